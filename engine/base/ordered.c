@@ -115,6 +115,37 @@ static sdb_status add_bytes(const sdb_allocator *a, struct buffer *to, uint8_t t
     return SDB_OK;
 }
 
+void sdb__ordered_interval(const uint8_t *text, size_t size, uint8_t to[ORDERED_INTERVAL_SIZE])
+{
+    __extension__ unsigned __int128 total = (unsigned __int128)1 << 127, term = 0;
+    uint64_t field = 0, unit = 1000000;
+    bool is_negative = false, in_fraction = false;
+
+    for (size_t i = 0; i <= size; i++) {
+        const int c = i < size ? text[i] : 0;
+
+        if (c >= '0' && c <= '9') {
+            field = 10 * field + (uint64_t)(c - '0');
+            if (in_fraction) {
+                term *= 10;
+                unit /= 10;
+            }
+        } else if (c == ':') {
+            term = 60 * (term + field);
+            field = 0;
+        } else if (!c || c == 'y' || c == 'm' || c == 'd') { /* the y of "day" adds 0 */
+            term = (term + field) * unit;
+            if (c) term *= UINT64_C(86400) * (c == 'y' ? 360 : c == 'm' ? 30 : 1);
+            total += is_negative ? -term : term;
+            term = field = 0;
+            is_negative = false;
+        }
+        is_negative |= c == '-';
+        in_fraction |= c == '.';
+    }
+    for (int i = ORDERED_INTERVAL_SIZE; i--; total >>= 8) to[i] = (uint8_t)total;
+}
+
 sdb_status sdb__ordered_text(const sdb_allocator *a, struct buffer *to, const void *data,
                              size_t size, enum ordered_text how)
 {
@@ -124,6 +155,10 @@ sdb_status sdb__ordered_text(const sdb_allocator *a, struct buffer *to, const vo
 
     if (how == ORDERED_DECIMAL && sdb__decimal_read(data, size, &d)) {
         size = sdb__decimal_key(&d, key);
+        text = key;
+    } else if (how == ORDERED_INTERVAL) {
+        sdb__ordered_interval(text, size, key);
+        size = ORDERED_INTERVAL_SIZE;
         text = key;
     }
     while (how == ORDERED_RTRIM && size && text[size - 1] == ' ') size--;

@@ -32,8 +32,14 @@ enum ordered_text {
     ORDERED_BYTES = 0, /* by their bytes */
     ORDERED_NOCASE,    /* A to Z as a to z */
     ORDERED_RTRIM,     /* without the blanks at their ends */
-    ORDERED_DECIMAL    /* as the numbers that they are (decimal.h), behind those that are none */
+    ORDERED_DECIMAL,   /* as the numbers that they are (decimal.h), behind those that are none */
+    ORDERED_INTERVAL   /* SQL intervals by their length, with 30 days a month */
 };
+
+enum { ORDERED_INTERVAL_SIZE = 16 };
+
+/* The key of an interval in its stored form: its microseconds plus 2^127, big-endian. */
+void sdb__ordered_interval(const uint8_t *text, size_t size, uint8_t to[ORDERED_INTERVAL_SIZE]);
 
 enum { ORDERED_NUMBER_MOST = 17, ORDERED_TAG_TEXT = 0x40, ORDERED_TAG_BYTES = 0x50 };
 

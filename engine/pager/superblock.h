@@ -34,10 +34,12 @@ enum {
     FEATURE_SQL_METHODS = 256,   /* tables and indexes may use an access method */
     FEATURE_SQL_ENGINES = 512,   /* tables may have a table engine: COLUMN or SERIES */
     FEATURE_PREPARED = 1024,     /* transactions may be prepared; cleared when none is */
+    FEATURE_SQL_TYPES = 2048,    /* indexes may hold results of semantics version 2 */
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS |
-                          FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED,
+                          FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
+                          FEATURE_SQL_TYPES,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536

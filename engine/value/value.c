@@ -211,6 +211,15 @@ static int compare_decimal(const struct value *a, const struct value *b)
     return is_x || is_y ? is_x - is_y : compare_bytes(a->data, a->size, b->data, b->size);
 }
 
+static __attribute__((noinline)) int compare_interval(const struct value *a, const struct value *b)
+{
+    uint8_t x[ORDERED_INTERVAL_SIZE], y[ORDERED_INTERVAL_SIZE];
+
+    sdb__ordered_interval(a->data, a->size, x);
+    sdb__ordered_interval(b->data, b->size, y);
+    return memcmp(x, y, sizeof x);
+}
+
 int sdb__value_compare(const struct value *a, const struct value *b, enum ordered_text how)
 {
     int rank = rank_of(a) - rank_of(b);
@@ -223,7 +232,8 @@ int sdb__value_compare(const struct value *a, const struct value *b, enum ordere
         return (a->r > b->r) - (a->r < b->r);
     }
     if (a->type == VALUE_TEXT && how == ORDERED_NOCASE) return compare_nocase(a, b);
-    if (a->type == VALUE_TEXT && how == ORDERED_DECIMAL) return compare_decimal(a, b);
+    if (a->type == VALUE_TEXT && how >= ORDERED_DECIMAL && how <= ORDERED_INTERVAL)
+        return how == ORDERED_DECIMAL ? compare_decimal(a, b) : compare_interval(a, b);
     if (a->type == VALUE_TEXT && how == ORDERED_RTRIM)
         return compare_bytes(a->data, trimmed(a), b->data, trimmed(b));
     return compare_bytes(a->data, a->size, b->data, b->size);

@@ -18,6 +18,8 @@
  *   - The schema is that of the rows, even if a table was altered after the statement was prepared.
  *   - After get_next has failed, it returns the same error on every call. Resetting the statement
  *     before the stream has read its last row is such an error.
+ *   - TIME is time64, TIMESTAMPTZ a timestamp in UTC, and INTERVAL month_day_nano. These types and
+ *     the following also apply to expressions (sdb_stmt_result_type).
  *   - Of STRICT tables BOOLEAN is boolean, DATE date32, TIMESTAMP timestamp[us], and DECIMAL(p, s)
  *     decimal128 if p is at most 38. Other decimals, and UUID, are utf8. A TIMESTAMP column is
  *     timestamp[ns] if its first batch needs that.

@@ -234,6 +234,19 @@ SDB_API unsigned sdb_stmt_columns(const sdb_stmt *stmt);
 SDB_API const char *sdb_stmt_name(const sdb_stmt *stmt, unsigned column);
 /* The type that a table's column was declared with; NULL: it is something else. */
 SDB_API const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column);
+
+/* A column's static type. Its values still have the five types of sdb_stmt_type(). */
+typedef struct sdb_result_type {
+    const char *name;          /* a constant string; NULL if only the values have a type */
+    unsigned precision, scale; /* of a DECIMAL; both are 0 if its scale can vary */
+} sdb_result_type;
+
+/*
+ * Returns the type of a result column, also of an expression, and before the first step. The name
+ * is BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ, INTERVAL, DECIMAL, UUID, JSON, INTEGER, REAL,
+ * TEXT or BLOB. As in SQLite, INTEGER arithmetic that overflows gives a real.
+ */
+SDB_API sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column);
 /*
  * The table's column that a column of its rows is, seen through views and selects; NULL: it is
  * something else. Good as long as the statement.

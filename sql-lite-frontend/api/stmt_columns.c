@@ -22,6 +22,16 @@ const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column)
     return column < stmt->column_count ? stmt->columns[column].type : NULL;
 }
 
+sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column)
+{
+    struct strict type = {0};
+
+    if (column < stmt->column_count) type = stmt->columns[column].strict;
+    if (strict_is_dynamic(type) || type.flags & TYPE_UNCERTAIN) return (sdb_result_type){0};
+    if (type.type == STRICT_INT) type.type = STRICT_INTEGER;
+    return (sdb_result_type){sdb__strict_base_name(type), type.precision, type.places};
+}
+
 sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
 {
     const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;

@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/create_as.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
@@ -122,41 +123,6 @@ sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
 }
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
-
-/* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
-static size_t length_of(const char *name)
-{
-    size_t size = strlen(name) + 2;
-
-    for (; *name; name++) size += *name == '"';
-    return size;
-}
-
-/* CREATE TABLE t AS SELECT: the text that would make it, as SQLite writes it. */
-static sdb_status text_of_select(struct sdb_stmt *stmt, const char *name, const struct select *s,
-                                 const char **out)
-{
-    static const char *const types[] = {"", "", " TEXT", " NUM", " INT", " REAL"};
-    struct sql_text text = {.allocator = stmt->run.allocator};
-    size_t length = length_of(name);
-    bool fits;
-
-    sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
-    TRY(stmt->parse.status);
-    for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
-    fits = length < 50;
-    sdb__text_add(&text, "CREATE TABLE ");
-    sdb__text_word(&text, name);
-    sdb__text_add(&text, "(");
-    for (unsigned i = 0; i < s->column_count; i++) {
-        sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
-        sdb__text_word(&text, s->columns[i].name);
-        sdb__text_add(&text, types[s->columns[i].affinity]);
-    }
-    sdb__text_add(&text, fits ? ")" : "\n)");
-    sdb__engine_text(&text, stmt->parse.statement->definition);
-    return sdb__text_keep(&text, &stmt->arena, out);
-}
 
 enum { NO_ROWS = -1 };
 
@@ -361,7 +327,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         r.at.queries = 1; /* its columns are called as those of a query in FROM */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);
-        TRY(text_of_select(stmt, d->name, first.statement->definition->select, &text));
+        TRY(sdb__create_as_text(stmt, d->name, first.statement->definition->select, &text));
     } else {
         TRY(sdb__ddl_text(&stmt->parse, &text));
     }

@@ -174,13 +174,18 @@ static bool is_computed_alike(const struct shape *old, const struct shape *new, 
     return true;
 }
 
+static int stored_type_of(const struct column *column)
+{
+    return column->strict.type == STRICT_JSON ? STRICT_TEXT : column->strict.type;
+}
+
 /* What a column would no longer have in common with its values; NULL: nothing. */
 static const char *column_differs(const struct shape *old, const struct shape *new, unsigned number)
 {
     const struct column *a = &old->table->columns[number], *b = &new->table->columns[number];
 
     if (sdb__name_compare(a->name, b->name) != 0) return "name or position";
-    if (a->affinity != b->affinity || a->strict.type != b->strict.type ||
+    if (a->affinity != b->affinity || stored_type_of(a) != stored_type_of(b) ||
         a->strict.precision != b->strict.precision || a->strict.places != b->strict.places)
         return "type";
     if (sdb__name_compare(column_collation(a), column_collation(b)) != 0) return "collation";

@@ -69,7 +69,8 @@ static bool has_huge_number(const struct vector *v, unsigned count)
 /* Whether the values of a vector are already as the column stores them. */
 static bool conforms(const struct vector *v, unsigned count, const struct column *column)
 {
-    const enum strict_type strict = column->strict.type;
+    const enum strict_type strict =
+        column->strict.type == STRICT_JSON ? STRICT_TEXT : column->strict.type;
 
     if (v->nulls && column->not_null) return false;
     switch (v->type) {

@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 struct needing {
     const struct writer *w;
@@ -70,6 +71,19 @@ static bool survives_migration(const struct schema *schema, const struct table *
            is_parent_key(schema, table, column);
 }
 
+/* A column without a type would compare a computed decimal as text, so it gets a real. */
+static const struct expr *stored_expression(struct parse *p, const struct table *table,
+                                            const struct column *column)
+{
+    struct expr *x = column->generated;
+
+    if (column->affinity > AFFINITY_BLOB || x->kind == EXPR_NAME ||
+        sdb__key_type(table, x).type != STRICT_DECIMAL)
+        return x;
+    return sdb__expr_clone(p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
+                                             .left = x, .at = x->at});
+}
+
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)
 {
     const struct table *table = w->table;
@@ -89,7 +103,7 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             (void)sdb__expr_walk(table->columns[i].generated, look_for_missing, &n);
             if (n.missing) continue;
             w->generated[w->generated_count].code =
-                sdb__writer_compile(w, r, over, table->columns[i].generated);
+                sdb__writer_compile(w, r, over, stored_expression(r->p, table, &table->columns[i]));
             w->generated[w->generated_count].is_kept =
                 table->is_stale && survives_migration(r->schema, table, (int)i);
             w->generated[w->generated_count++].column = (int)i;
@@ -100,6 +114,16 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
     }
 }
 
+/* A value that the type refuses is left for the constraints, which come later. */
+static sdb_status to_stored_form(struct writer *w, const struct column *column, struct value *v)
+{
+    sdb_status status = sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, v);
+
+    if (status == SDB_OK && strict_is_own(column->strict))
+        status = sdb__strict_take(column->strict, &w->eval.texts, v);
+    return status == SDB_END ? SDB_OK : status;
+}
+
 sdb_status sdb__writer_generate(struct writer *w)
 {
     const struct table *table = w->table;
@@ -108,15 +132,13 @@ sdb_status sdb__writer_generate(struct writer *w)
     if (!w->generated_count && !table->triggers) return SDB_OK;
     for (unsigned i = 0; i < table->column_count; i++)
         if (!table->columns[i].generated && (int)i != table->rowid)
-            TRY(sdb__value_apply(&w->eval.texts, (enum affinity)table->columns[i].affinity,
-                                 &w->row[i]));
+            TRY(to_stored_form(w, &table->columns[i], &w->row[i]));
     for (unsigned i = 0; i < w->generated_count; i++) {
         struct value *to = &w->row[w->generated[i].column];
 
         TRY(sdb__code_value(w->generated[i].code, &w->eval, &value));
         *to = *value;
-        TRY(sdb__value_apply(&w->eval.texts,
-                             (enum affinity)table->columns[w->generated[i].column].affinity, to));
+        TRY(to_stored_form(w, &table->columns[w->generated[i].column], to));
     }
     return SDB_OK;
 }
@@ -130,16 +152,13 @@ sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
         const struct column *column = &w->table->columns[g->column];
         struct value *stored = &w->row[g->column], fresh;
         const struct value *value;
-        sdb_status status;
 
         run->now_ms = 0;
         TRY(sdb__code_value(g->code, &w->eval, &value));
         g->is_kept = g->is_kept || run->now_ms; /* a constant is evaluated only once */
         if (g->is_kept) continue;
         fresh = *value;
-        TRY(sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, &fresh));
-        status = sdb__strict_take(column->strict, &w->eval.texts, &fresh);
-        if (status != SDB_OK && status != SDB_END) return status;
+        TRY(to_stored_form(w, column, &fresh));
         *out_changed = *out_changed || fresh.type != stored->type ||
                        sdb__value_compare(&fresh, stored, ORDERED_BYTES) != 0;
         *stored = fresh;

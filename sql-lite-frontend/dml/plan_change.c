@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/types/typing.h"
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
@@ -44,6 +45,17 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
     for (const struct item *i = names->first; targets && i; i = i->next)
         if (!find_target(r, source, i, is_insert, &targets[count++])) return NULL;
     return targets;
+}
+
+static void type_assignments(struct parse *p, const struct table *table, const int *targets,
+                             const struct items *values)
+{
+    for (struct item *i = values->first; i && targets; i = i->next, targets++) {
+        const struct column *column = *targets >= 0 ? &table->columns[*targets] : NULL;
+
+        if (column && table->strict) sdb__type_assigned_literal(p, i->expr, column->strict);
+        if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
+    }
 }
 
 static void mark_assigned(const struct changer *c)
@@ -201,6 +213,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
+    type_assignments(r->p, c->writer->table, c->targets, &core->result);
     mark_assigned(c);
     add_old_row(r, core, copy, c, change);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
@@ -351,6 +364,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         (void)sdb__expr_walk(u->where, pin_subquery, c);
         to->upsert = u;
         to->targets = find_targets(planner, r, there, &u->sets, false);
+        type_assignments(r->p, table, to->targets, &u->sets);
         planner->next_source = r->next_source;
         to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
         if (!to->targets || !to->codes ||
@@ -415,6 +429,10 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);
     if (r->p->status != SDB_OK) return false;
+    for (const struct rows *row = select->values; row; row = row->next)
+        type_assignments(r->p, source->table, c->targets, &row->items);
+    for (const struct select *arm = select; arm; arm = arm->before)
+        type_assignments(r->p, source->table, c->targets, &arm->result);
     is_listed = select->values && !select->before;
     c->is_direct = (is_listed && !select->values->next) ||
                    ((is_listed || (!source->table->triggers && !c->outer)) &&

@@ -102,7 +102,8 @@ bool sdb__expr_is_literal(const struct expr *x)
 
 bool sdb__expr_is_constant(const struct expr *x)
 {
-    if (x->kind == EXPR_CALL && x->strict && x->list.count == 1 && x->function->scalar)
+    if (x->kind == EXPR_CALL && x->strict.type && x->list.count == 1 && x->function->scalar &&
+        x->function->purity == PURE)
         x = x->list.first->expr; /* a parameter, as a STRICT table would store it */
     return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
 }
@@ -136,6 +137,7 @@ bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out)
     }
     if (x->kind != EXPR_CAST && (x->kind != EXPR_UNARY || !sdb__expr_is_literal(&sign)))
         return false;
+    if (x->op == OP_CAST || x->op == OP_TRY_CAST) return false;
     if (!sdb__expr_fold(p, x->left, &below.value)) return false;
     if (x->kind == EXPR_UNARY)
         below.value = sdb__expr_literal(&sign);

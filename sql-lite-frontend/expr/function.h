@@ -51,6 +51,11 @@ struct code;
 typedef void (*steps_fn)(void *const *states, const struct code *arg, const uint16_t *rows,
                          unsigned count);
 
+/* Result types beside enum strict_type: that of the first argument, or the common type of all. */
+enum { RETURNS_FIRST = 254, RETURNS_COMMON };
+struct parse;
+struct expr;
+
 struct function {
     const char *name;
     int16_t least, most; /* arguments */
@@ -66,6 +71,9 @@ struct function {
     void (*drop)(const struct call *call, void *state); /* finishes it if nobody has */
     steps_fn steps;      /* NULL: step by step */
     code_fn loop;        /* of a scalar one: looks at its arguments itself, as far as it has to */
+    uint8_t returns;     /* enum strict_type, or RETURNS_... */
+    /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
+    void (*bind)(struct parse *p, struct expr *call);
 };
 
 /* The outcome so far: more rows may come. */

@@ -128,7 +128,7 @@ static void go_behind(struct buffer *key)
 /* What the values of a part prefer to be. */
 static enum affinity affinity_of(const struct scan_op *s, const struct part *part)
 {
-    if (part->expr) return sdb__expr_affinity(part->expr);
+    if (part->expr) return part->is_typed_text ? AFFINITY_TEXT : sdb__expr_affinity(part->expr);
     return part->column >= 0 ? (enum affinity)s->table->columns[part->column].affinity
                              : AFFINITY_INTEGER;
 }

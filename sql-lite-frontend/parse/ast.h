@@ -9,6 +9,7 @@
 #define SDB_SQL_AST_H
 
 #include "engine/value/value.h"
+#include "sql-lite-frontend/parse/sql_type.h"
 
 /* The databases of a connection, by number: names before a dot, in their order. */
 enum { DATABASE_MAIN, DATABASE_TEMP, DATABASE_ATTACHED, DATABASES_MOST = 12, DATABASE_ANY = -1 };
@@ -23,7 +24,7 @@ enum expr_kind {
     EXPR_IN,      /* left IN (list), or (select) */
     EXPR_CASE,    /* CASE left WHEN list[0] THEN list[1] … ELSE right END;
                    * with OP_AND: left, computed once, BETWEEN list[0] AND list[1] */
-    EXPR_CAST,    /* left, to `affinity` */
+    EXPR_CAST,    /* left, to `affinity`, or with an `op` to the type `name` */
     EXPR_COLLATE, /* left, with `collation` */
     EXPR_CALL,    /* name(list) */
     EXPR_SELECT,  /* the first value of the first row */
@@ -39,7 +40,8 @@ enum expr_op {
     OP_ADD, OP_SUB, OP_MUL, OP_DIV, OP_REM,
     OP_BIT_AND, OP_BIT_OR, OP_SHIFT_LEFT, OP_SHIFT_RIGHT, OP_BIT_NOT,
     OP_CONCAT, OP_NEGATE, OP_PLUS,
-    OP_IS_NULL, OP_NOT_NULL, OP_IS_TRUE, OP_IS_FALSE
+    OP_IS_NULL, OP_NOT_NULL, OP_IS_TRUE, OP_IS_FALSE,
+    OP_CAST, OP_TRY_CAST
 };
 
 struct expr;
@@ -93,7 +95,8 @@ struct expr {
     bool is_unknown;    /* a COLLATE whose collation does not exist (unknown_collation.h) */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
-    uint8_t strict;     /* the type of a STRICT table that its values have (strict.h); 0: none */
+    struct strict strict; /* its static type */
+    uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -104,7 +107,11 @@ struct expr {
     struct items list;
     struct select *select;
     struct window *window; /* of a call: OVER */
-    const char *schema, *table, *name;
+    union {
+        const char *schema;
+        const char *spelling; /* of a REAL literal: its text; may be NULL */
+    };
+    const char *table, *name;
     const struct function *function; /* of a call, once it is resolved */
     struct select *owner;            /* of an aggregate: whose rows it is of */
     int source, column;
@@ -167,7 +174,7 @@ struct fact {
     const char *schema, *table; /* of a join in parentheses: whose column it is */
     const char *type;   /* as it was declared; may be NULL */
     uint8_t affinity, collation;
-    uint8_t strict;     /* as of an expression */
+    struct strict strict; /* as of an expression */
     /* Of a compound's select: without those before it; of VALUES: the last row's. As IN has it. */
     uint8_t own_affinity, own_collation;
     bool has_collation; /* a column has one, and what somebody wrote */

@@ -240,6 +240,8 @@ struct expr *sdb__parse_literal(struct parse *p, struct token token)
         read_hex(p, x, token);
     } else if ((first | 0x20) != 'n') {
         (void)sdb__numeral_read(token.text, token.size, &x->value);
+        text = x->value.type == VALUE_REAL ? sdb__parse_array(p, token.size + 1, 1) : NULL;
+        if (text) x->spelling = memcpy(text, token.text, token.size);
     }
     if (value_is_bytes(&x->value)) sdb__parse_count(p, SDB_LIMIT_VALUE_BYTES, x->value.size, x->at);
     return x;
@@ -371,7 +373,8 @@ struct expr *sdb__parse_cast(struct parse *p, struct token at, struct expr *x, s
     struct expr *y = new_expr(p, EXPR_CAST, at);
 
     y->left = x;
-    y->affinity = (uint8_t)sdb__affinity_of(type.size ? sdb__parse_type(p, type) : "NUMERIC");
+    y->name = type.size ? sdb__parse_type(p, type) : "NUMERIC";
+    y->affinity = (uint8_t)sdb__affinity_of(y->name);
     put_over(p, y, x);
     return y;
 }

@@ -161,6 +161,9 @@ struct expr *sdb__parse_between(struct parse *p, struct expr *x, struct expr *lo
 struct expr *sdb__parse_like(struct parse *p, struct word word, struct expr *x,
                              struct expr *pattern, struct expr *escape);
 struct expr *sdb__parse_cast(struct parse *p, struct token at, struct expr *x, struct token type);
+/* x::type and typed literals (OP_CAST), or TRY_CAST (OP_TRY_CAST). `type` is not copied. */
+struct expr *sdb__parse_typed_cast(struct parse *p, enum expr_op op, struct expr *x,
+                                   const char *type);
 struct expr *sdb__parse_collate(struct parse *p, struct expr *x, struct token name);
 
 struct items sdb__parse_add(struct parse *p, struct items list, struct expr *x,

@@ -28,7 +28,19 @@ enum affinity sdb__affinity_of(const char *type)
     return AFFINITY_NUMERIC;
 }
 
-static const char *const collations[] = {"BINARY", "NOCASE", "RTRIM", "DECIMAL"}; /* ordered_text */
+struct expr *sdb__parse_typed_cast(struct parse *p, enum expr_op op, struct expr *x,
+                                   const char *type)
+{
+    struct expr *cast = sdb__parse_unary(p, op, (struct token){p->text + x->at, 0}, x);
+
+    cast->kind = EXPR_CAST;
+    cast->name = type ? type : "";
+    cast->affinity = (uint8_t)sdb__affinity_of(cast->name);
+    return cast;
+}
+
+/* By enum ordered_text. The last name is one that no program has registered. */
+static const char *const collations[] = {"BINARY", "NOCASE", "RTRIM", "DECIMAL", "SDB_INTERVAL"};
 
 const char *sdb__collation_name(enum ordered_text collation)
 {

@@ -174,9 +174,11 @@ static struct value type_of(const char *type)
 static struct value view_column_type(const struct fact *column)
 {
     const bool is_dropped = column->affinity == AFFINITY_BLOB && column->type &&
-                            column->strict != STRICT_ANY &&
+                            column->strict.type != STRICT_ANY &&
                             sdb__affinity_of(column->type) != AFFINITY_BLOB;
 
+    if (!column->type && strict_is_own(column->strict))
+        return text(sdb__strict_base_name(column->strict));
     return type_of(is_dropped ? "BLOB" : column->type);
 }
 

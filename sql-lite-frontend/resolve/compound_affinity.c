@@ -10,7 +10,6 @@
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
 
 /* The storage classes that matter here, as a set. */
 enum { MAY_BE_NUMBER = 1, MAY_BE_TEXT = 2, MAY_BE_EITHER = MAY_BE_NUMBER | MAY_BE_TEXT };
@@ -54,8 +53,7 @@ static unsigned classes_of(const struct expr *x)
 /* Accounts for one more origin of a column's values, with that affinity and those classes. */
 static void add_origin(struct fact *column, enum affinity affinity, unsigned classes)
 {
-    if (column->affinity < AFFINITY_TEXT || strict_without_flags(column->strict) > STRICT_ANY)
-        return;
+    if (column->affinity < AFFINITY_TEXT || strict_is_own(column->strict)) return;
     if (classes & ~classes_of_affinity((enum affinity)column->affinity))
         column->affinity = AFFINITY_BLOB;
     column->needs_real = column->affinity == AFFINITY_REAL &&
@@ -86,14 +84,6 @@ void sdb__affinity_of_values(struct select *values)
     if (values->values->next) relax_casts(values->columns, values);
 }
 
-/* Beside the times of a series, the column may have times in another form, or other text. */
-static void mix_with_series_time(struct fact *column)
-{
-    const uint8_t type = strict_without_flags(column->strict);
-
-    column->strict = type ? type : (uint8_t)TIME_UNCHECKED;
-}
-
 static void add_arm(struct fact *columns, const struct select *arm)
 {
     const struct item *i = arm->values ? arm->values->items.first : arm->result.first;
@@ -102,7 +92,6 @@ static void add_arm(struct fact *columns, const struct select *arm)
     for (const struct fact *own = arm->columns; i; i = i->next, own++, columns++) {
         const enum affinity affinity = (enum affinity)own->affinity;
 
-        if ((columns->strict ^ own->strict) & TIME_OF_SERIES) mix_with_series_time(columns);
         add_origin(columns, own->needs_real ? AFFINITY_NUMERIC : affinity,
                    has_many_rows ? classes_of_affinity(affinity) : classes_of(i->expr));
     }

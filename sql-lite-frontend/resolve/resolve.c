@@ -10,7 +10,6 @@
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
@@ -123,6 +122,7 @@ static void merge_column(struct resolver *r, struct expr *x, const struct select
             x->function = sdb__function_find(NULL, x->name, 2, &exists);
             x->list = sdb__parse_add(r->p, x->list, own, (struct token){0});
             x->list = sdb__parse_add(r->p, x->list, other, (struct token){0});
+            sdb__resolve_strict(r, x);
         }
 }
 
@@ -299,7 +299,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
     sdb__collation_check_operation(r, x);
-    if (r->p->status == SDB_OK && !r->is_definition) sdb__resolve_strict(r, x);
+    sdb__resolve_strict(r, x);
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
 
@@ -307,7 +307,7 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
 {
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
     /* it was resolved: BETWEEN has its left side twice */
-    if (x->strict || x->function == &sdb__function_plain) return;
+    if (x->strict.type || x->function == &sdb__function_plain) return;
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
         return;
@@ -344,7 +344,7 @@ static void join_by(struct resolver *r, struct select *core, struct source *righ
     take_column(y, right, column);
     fact->merged = true;
     x = sdb__parse_binary(r->p, OP_EQ, x, y);
-    if (r->p->status == SDB_OK) sdb__time_resolve(r->p, x);
+    sdb__resolve_strict(r, x);
     right->on = right->on ? sdb__parse_binary(r->p, OP_AND, right->on, x) : x;
 }
 
@@ -612,6 +612,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     if (r->p->status != SDB_OK) return;
     if (select != first) {
         sdb__resolve_compound_order(r, select);
+        sdb__resolve_compound_types(r, select);
         take_names(r->p, chain, arm_count);
     }
     sdb__collation_check_clauses(r, select);
@@ -658,7 +659,7 @@ void sdb__resolve_apart(struct source *row)
         struct fact *fact = &row->columns[i];
 
         fact->merged = true;
-        fact->strict = STRICT_NONE;
+        if (strict_is_own(fact->strict)) continue;
         if (!fact->hidden && (int)i != number) fact->affinity = AFFINITY_NONE;
     }
 }

@@ -177,6 +177,10 @@ static inline int resolver_only(int database)
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
 void sdb__resolve_strict(struct resolver *r, struct expr *x);
+/* The same for the columns of VALUES and of a compound; and the type of a table's column. */
+void sdb__resolve_values_types(struct resolver *r, struct select *values);
+void sdb__resolve_compound_types(struct resolver *r, struct select *last);
+struct strict sdb__resolve_column_type(const struct table *table, const struct column *column);
 /* Has a BETWEEN compute its left side once, where that matters; resolved or not. */
 void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved);
 /*

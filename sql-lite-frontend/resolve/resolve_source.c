@@ -13,7 +13,6 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
 struct open_view {
@@ -96,7 +95,7 @@ static void take_table(struct resolver *r, struct source *source, struct table *
 
         source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
                                            .of_column = (int)i, .affinity = c->affinity,
-                                           .strict = sdb__time_column_type(table, c),
+                                           .strict = sdb__resolve_column_type(table, c),
                                            .hidden = c->is_hidden, .is_argument = c->is_hidden,
                                            .collation = sdb__collate_column(r, c)};
     }

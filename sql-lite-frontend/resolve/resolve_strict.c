@@ -1,251 +1,105 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * resolve_strict.c: what the types of STRICT tables (strict.h) mean in expressions (resolve.h).
- *
- * Idea: expressions are rewritten before anything is planned, so that indexes, scans and hashes all
- *   see the same. A constant that is compared with a TIMESTAMP or a UUID becomes what would be
- *   stored of it. sum() of decimals is decimal_sum(). What chooses among values has their type.
- *
- *     at = '2026-01-02T03:04'       at = '2026-01-02 03:04:00'
- *     sum(price * n) > 100          CAST(decimal_sum(decimal_mul(price, n)) AS TEXT) > 100, DECIMAL
- *
- * Invariants: I1 what is a DECIMAL is text with a column's affinity and collation: else it would be
- *   above all numbers. I2 only what was resolved has a type.
- * Not here: definitions of tables and indexes, whose outcomes files have. Arithmetic outside of
- *   sum(): it would hand texts to all who expect numbers.
- */
-#include "engine/base/status.h"
-#include "sql-lite-frontend/expr/function.h"
+/* resolve_strict.c: applies the type rules (types/typing.h) to each resolved operation. */
+#include "engine/base/ascii.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
+#include "sql-lite-frontend/types/typing.h"
 
-/* ---- comparisons -------------------------------------------------------------------------- */
-
-/* What is none of the type stays as it is. */
-static sdb_status as_stored(uint8_t type, struct arena *arena, struct value *v)
+struct strict sdb__resolve_column_type(const struct table *table, const struct column *column)
 {
-    sdb_status status = sdb__strict_take((struct strict){.type = type}, arena, v);
+    struct strict type = column->strict;
 
-    return status == SDB_END ? SDB_OK : status;
+    if (type.type == STRICT_TIMESTAMP)
+        type.flags = sdb__kind_of_table(table)->has_exact_time ? TIME_OF_SERIES : TIME_PADDED;
+    if (type.type || !table_has_engine(table) || !column->type) return type;
+    if (ascii_casecmp(column->type, "DATE") == 0) type.hint = STRICT_DATE;
+    if (ascii_ncasecmp(column->type, "DATETIME", 8) == 0 ||
+        ascii_ncasecmp(column->type, "TIMESTAMP", 9) == 0)
+        type.hint = STRICT_TIMESTAMP;
+    if (type.hint) type.flags = TIME_UNCHECKED;
+    return type;
 }
 
-static sdb_status f_stored(const struct call *call, const struct value *const *args, unsigned count,
-                           struct value *out);
-
-static const struct function as_uuid = {.name = "uuid", 1, 1, PURE, f_stored};
-
-static sdb_status f_stored(const struct call *call, const struct value *const *args, unsigned count,
-                           struct value *out)
+static struct typing typing_of(const struct resolver *r)
 {
-    (void)count;
-    *out = *args[0];
-    return as_stored(STRICT_UUID, call->arena, out);
+    if (r->is_definition) return (struct typing){r->p, TYPING_DEFINITION};
+    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT};
 }
 
-static struct expr *call_of(struct parse *p, const struct function *function, struct expr *first,
-                            struct expr *second)
+void sdb__resolve_values_types(struct resolver *r, struct select *values)
 {
-    struct expr *x = sdb__parse_alloc(p, sizeof *x);
-    struct items list = sdb__parse_add(p, (struct items){0}, first, (struct token){0});
+    const struct typing t = typing_of(r);
 
-    if (second) list = sdb__parse_add(p, list, second, (struct token){0});
-    *x = (struct expr){.kind = EXPR_CALL, .name = function->name, .function = function,
-                       .list = list, .at = first->at};
-    return x;
+    if (r->p->status == SDB_OK) sdb__type_values(&t, values);
 }
 
-/*
- * *at is compared with something of a type. It is replaced, not changed: other comparisons may have
- * it, too. The other types have one way to be written, or an affinity or collation that sees to it.
- */
-static void meet(struct parse *p, uint8_t type, struct expr **at)
+void sdb__resolve_compound_types(struct resolver *r, struct select *last)
 {
-    struct expr *x = *at, *made;
+    const struct typing t = typing_of(r);
 
-    if (type != STRICT_UUID) return; /* times: time_operand.c */
-    if (x->kind == EXPR_PARAM) {
-        made = call_of(p, &as_uuid, x, NULL);
-        made->strict = type;
-    } else if (x->kind == EXPR_VALUE) {
-        made = sdb__parse_alloc(p, sizeof *made);
-        *made = *x;
-        if (p->status == SDB_OK) p->status = as_stored(type, p->arena, &made->value);
-    } else {
+    if (r->p->status == SDB_OK) sdb__type_compound(&t, last);
+}
+
+static bool has_typed_operand(const struct expr *x)
+{
+    if (expr_is_typed(x->left) || expr_is_typed(x->right)) return true;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (expr_is_typed(i->expr)) return true;
+    if (x->kind != EXPR_IN || !x->select || !x->left) return false;
+    for (unsigned i = 0; i < x->select->column_count; i++)
+        if (strict_is_own(x->select->columns[i].strict)) return true;
+    return x->left->kind == EXPR_ROW && has_typed_operand(x->left);
+}
+
+static void spell_boolean(struct parse *p, struct expr **at)
+{
+    if (*at && (*at)->strict.type == STRICT_BOOLEAN)
+        sdb__expr_coerce(p, at, strict_of(STRICT_TEXT));
+}
+
+static void type_operator(const struct typing *t, struct expr *x)
+{
+    const bool is_own =
+        strict_is_own(x->left->strict) || (x->right && strict_is_own(x->right->strict));
+
+    if (x->op == OP_CONCAT) {
+        spell_boolean(t->p, &x->left);
+        spell_boolean(t->p, &x->right);
         return;
     }
-    if (p->status == SDB_OK) *at = made;
-}
-
-static void meet_list(struct parse *p, struct expr *x)
-{
-    unsigned column = 0;
-
-    for (struct item *i = x->list.first; i; i = i->next) meet(p, x->left->strict, &i->expr);
-    if (!x->select) return;
-    if (x->left->kind != EXPR_ROW) meet(p, x->select->columns[0].strict, &x->left);
-    if (x->left->kind != EXPR_ROW) return;
-    for (struct item *i = x->left->list.first; i && column < x->select->column_count; i = i->next)
-        meet(p, x->select->columns[column++].strict, &i->expr);
-}
-
-/* ---- decimals ----------------------------------------------------------------------------- */
-
-static const struct function *library(const char *name, unsigned count)
-{
-    bool exists;
-
-    return sdb__function_find(NULL, name, count, &exists);
-}
-
-/* Has it be compared and ordered as a DECIMAL column is (I1). */
-static void be_decimal(struct parse *p, struct expr *x)
-{
-    struct expr *own = sdb__parse_alloc(p, sizeof *own), *text = sdb__parse_alloc(p, sizeof *text);
-
-    if (p->status != SDB_OK) return;
-    *own = *x;
-    *text = (struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_TEXT, .left = own, .at = x->at};
-    *x = (struct expr){.kind = EXPR_COLLATE, .collation = ORDERED_DECIMAL, .was_column = true,
-                       .strict = STRICT_DECIMAL, .left = text, .at = x->at};
-}
-
-static bool is_arithmetic(const struct expr *x)
-{
-    return x->op == OP_ADD || x->op == OP_SUB || x->op == OP_MUL || x->op == OP_NEGATE;
-}
-
-/* Is it made by + - * of decimals, whole numbers and written ones? *out_any: there is a decimal. */
-static bool is_exact(const struct expr *x, bool *out_any)
-{
-    if (is_arithmetic(x))
-        return is_exact(x->left, out_any) && (!x->right || is_exact(x->right, out_any));
-    if (x->kind == EXPR_VALUE) return value_is_number(&x->value);
-    if (x->strict == STRICT_DECIMAL) return *out_any = true;
-    return x->strict == STRICT_INT || x->strict == STRICT_INTEGER || x->strict == STRICT_BOOLEAN;
-}
-
-static struct expr *exactly(struct parse *p, struct expr *x)
-{
-    const char *name = x->op == OP_ADD   ? "decimal_add"
-                       : x->op == OP_MUL ? "decimal_mul" : "decimal_sub";
-    struct expr *left;
-
-    if (!is_arithmetic(x)) return x;
-    if (x->right) return call_of(p, library(name, 2), exactly(p, x->left), exactly(p, x->right));
-    left = sdb__parse_alloc(p, sizeof *left);
-    *left = (struct expr){.kind = EXPR_VALUE, .value = value_int(0), .at = x->at};
-    return call_of(p, library(name, 2), left, exactly(p, x->left));
-}
-
-static void sum_exactly(struct parse *p, struct expr *x)
-{
-    struct expr *made;
-    bool any = false;
-
-    if (!is_exact(x->list.first->expr, &any) || !any || x->function != library("sum", 1)) return;
-    made = exactly(p, x->list.first->expr);
-    if (x->distinct && is_arithmetic(x->list.first->expr)) be_decimal(p, made); /* 1.0 is 1.00 */
-    if (p->status != SDB_OK) return;
-    x->list.first->expr = made;
-    x->function = library("decimal_sum", 1);
-    be_decimal(p, x);
-}
-
-/* ---- what gives one of its operands ------------------------------------------------------- */
-
-struct outcomes {
-    uint8_t type; /* of those so far; STRICT_NONE: they differ */
-    bool any, has_decimal, has_blob, has_series_time;
-};
-
-static void note(struct outcomes *o, const struct expr *x)
-{
-    if (!x || (x->kind == EXPR_VALUE && x->value.type == VALUE_NULL)) return;
-    if (!o->any) o->type = x->strict;
-    o->type = strict_without_flags(o->type ^ x->strict) ? STRICT_NONE : o->type & x->strict;
-    o->any = true;
-    o->has_series_time = o->has_series_time || x->strict & TIME_OF_SERIES;
-    o->has_decimal = o->has_decimal || x->strict == STRICT_DECIMAL;
-    o->has_blob = o->has_blob || x->value.type == VALUE_BLOB || x->strict == STRICT_BLOB;
-}
-
-/* A number that stands in for a decimal, as in coalesce(sum(price), 0), becomes one. */
-static void take_outcomes(struct parse *p, struct expr *x, const struct outcomes *o)
-{
-    if (o->has_decimal && !o->has_blob)
-        be_decimal(p, x);
-    else if (!o->has_decimal)
-        x->strict = !o->type && o->has_series_time ? TIME_UNCHECKED : o->type;
-}
-
-static void resolve_case(struct parse *p, struct expr *x)
-{
-    struct outcomes o = {0};
-    bool is_test = true;
-
-    for (struct item *i = x->list.first; i; i = i->next, is_test = x->op == OP_AND || !is_test)
-        if (!is_test)
-            note(&o, i->expr);
-        else if (x->left)
-            meet(p, x->left->strict, &i->expr);
-    note(&o, x->right);
-    take_outcomes(p, x, &o);
-}
-
-static const struct chooser {
-    const char *name;
-    uint8_t others; /* arguments that it never gives, a bit each */
-    bool compares;
-} choosers[] = {{"coalesce", 0, false},    {"ifnull", 0, false},     {"iif", 1, false},
-                {"min", 0, true},          {"max", 0, true},         {"nullif", 2, true},
-                {"lag", 2, false},         {"lead", 2, false},       {"nth_value", 2, false},
-                {"first_value", 0, false}, {"last_value", 0, false}, {NULL, 0, false}};
-
-static void resolve_choice(struct parse *p, struct expr *x)
-{
-    const unsigned count = expr_arg_count(x);
-    const struct chooser *c = choosers;
-    struct item *i = x->list.first;
-    struct outcomes o = {0};
-
-    while (i && !i->expr->strict) i = i->next;
-    while (i && c->name && sdb__name_compare(c->name, x->name) != 0) c++;
-    if (!i || !c->name || (c->others && count > 3) || x->function != library(c->name, count))
+    if (x->op >= OP_ADD && x->op <= OP_PLUS) {
+        sdb__type_arithmetic(t, x);
         return;
-    i = x->list.first;
-    for (unsigned k = 0; k < count; k++, i = i->next)
-        if (k > 2 || !(c->others >> k & 1)) note(&o, i->expr);
-    if (c->compares && count > 1 && o.has_decimal && !o.has_blob)
-        for (i = x->list.first; i; i = i->next)
-            if (i->expr->strict != STRICT_DECIMAL) be_decimal(p, i->expr);
-    take_outcomes(p, x, &o);
+    }
+    if (x->kind == EXPR_IN || x->kind == EXPR_CASE || (x->op >= OP_EQ && x->op <= OP_IS_NOT))
+        sdb__type_comparison(t, x);
+    if (is_own) x->strict = strict_of(STRICT_BOOLEAN);
 }
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
-    sdb__time_resolve(r->p, x);
-    switch (x->kind) {
-    case EXPR_BINARY:
-        if (x->op < OP_EQ || x->op > OP_IS_NOT) return;
-        meet(r->p, x->left->strict, &x->right);
-        meet(r->p, x->right->strict, &x->left);
-        return;
-    case EXPR_IN: meet_list(r->p, x); return;
-    case EXPR_CASE: resolve_case(r->p, x); return;
-    case EXPR_COLLATE: /* of a decimal: it is to be compared otherwise */
-        if (x->left->strict != STRICT_DECIMAL) x->strict = x->left->strict;
-        return;
-    case EXPR_SELECT:
+    const struct typing t = typing_of(r);
+
+    if (r->p->status != SDB_OK) return;
+    if (x->kind == EXPR_CALL) {
+        sdb__type_call(&t, x);
+    } else if (x->kind == EXPR_CAST) {
+        sdb__type_cast(&t, x);
+    } else if (x->kind == EXPR_SELECT) {
         if ((unsigned)x->column >= x->select->column_count) return;
         x->strict = x->select->columns[x->column].strict;
-        if (x->strict == STRICT_DECIMAL && x->among < 2) be_decimal(r->p, x);
+        if (x->among < 2) sdb__expr_set_type(r->p, x, x->strict);
+    } else if (x->kind == EXPR_COLLATE) { /* another collation makes a decimal plain text */
+        const enum ordered_text own = sdb__strict_collation(x->left->strict);
+
+        if (own == ORDERED_BYTES || own == x->collation) x->strict = x->left->strict;
+    } else if (!has_typed_operand(x)) {
         return;
-    case EXPR_CALL:
-        if (expr_arg_count(x) == 1 && sdb__name_compare(x->name, "sum") == 0)
-            sum_exactly(r->p, x);
-        else
-            resolve_choice(r->p, x);
-        return;
-    default: return;
+    } else if (sdb__expr_is_choice(x)) {
+        if (x->left) sdb__type_comparison(&t, x);
+        sdb__type_choice(&t, x);
+    } else if (x->left) {
+        type_operator(&t, x);
     }
 }

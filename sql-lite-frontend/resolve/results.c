@@ -5,6 +5,7 @@
 
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 static const char *result_name(struct resolver *r, const struct item *item)
 {
@@ -74,7 +75,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
-        fact->strict = i->expr->strict;
+        fact->strict = sdb__expr_type(i->expr);
         fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));
         fact->own_affinity = (uint8_t)sdb__expr_affinity(last->expr);
         fact->own_collation = (uint8_t)sdb__expr_collation(last->expr, &written);
@@ -91,6 +92,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         fact->merged = core->grouped && i->merged;
     }
+    if (core->values) sdb__resolve_values_types(r, core);
     if (core->values && r->p->status == SDB_OK) sdb__affinity_of_values(core);
     count_lists(r->p, core);
 }

@@ -152,7 +152,7 @@ void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved)
     bounds = sdb__parse_add(p, bounds, x->left->right, (struct token){0});
     bounds = sdb__parse_add(p, bounds, x->right->right, (struct token){0});
     *x = (struct expr){.kind = EXPR_CASE, .op = OP_AND, .left = x->left->left, .list = bounds,
-                       .at = x->at, .depth = x->depth};
+                       .at = x->at, .depth = x->depth, .strict = x->strict};
 }
 
 const struct expr *sdb__truth_word(const struct expr *x)

@@ -45,10 +45,15 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
             !sdb__name_is_rowid(word))
             word = NULL; /* a text, as in any expression */
         if (!word && is_index && name) {
+            const struct strict type = sdb__key_type(table, name);
+            const uint8_t own = (uint8_t)sdb__strict_collation(type);
+
             parts[count++] = (struct part){
                 .column = EXPRESSION, .expr = item->expr, .descending = item->descending,
                 .collation_text = x->kind == EXPR_COLLATE ? x->name : NULL,
-                .collation = x->kind == EXPR_COLLATE ? x->collation : (uint8_t)ORDERED_BYTES};
+                .collation = x->kind == EXPR_COLLATE ? x->collation : own,
+                .is_typed_text = own || (name->kind == EXPR_CAST &&
+                                         sdb__strict_affinity(type) == AFFINITY_TEXT)};
             continue;
         }
         if (!word) {
@@ -142,9 +147,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
     }
 }
 
-#define STRICT_TYPES                                                                               \
-    "; a STRICT table allows INT, INTEGER, REAL, TEXT, BLOB, ANY, BOOLEAN, DATE, TIMESTAMP, "      \
-    "DECIMAL and UUID"
+#define STRICT_TYPES "; a STRICT table allows " STRICT_TYPE_NAMES
 
 /* The type that a column of a STRICT table has. */
 static void take_type(struct parse *p, const char *table, const struct column_definition *c,

@@ -82,20 +82,22 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
 {
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
-    const bool is_marked =
-        state == INDEX_DUPLICATES ||
-        (state == INDEX_READY && sdb__semantics_needed(entry->kind, entry->text));
+    bool is_marked;
+    int needed;
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
     uint32_t room;
     sdb_status status;
 
+    TRY(sdb__semantics_stored(db, txn, entry, &needed));
+    is_marked = state == INDEX_DUPLICATES || (state == INDEX_READY && needed);
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
-    values[FIELD_SEMANTICS] = value_int(SEMANTICS_VERSION);
+    values[FIELD_SEMANTICS] = value_int(needed ? needed : SEMANTICS_FUNCTIONS);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
+    if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values,
                              is_marked ? FIELDS : FIELD_SEMANTICS);
@@ -182,6 +184,14 @@ static enum index_state state_of(const struct value fields[FIELDS], int semantic
     return sdb__value_integer(&fields[FIELD_DUPLICATES]) ? INDEX_DUPLICATES : INDEX_READY;
 }
 
+sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena, struct entry *out)
+{
+    struct value fields[FIELDS];
+
+    TRY(read_fields(key, value, &out->id, fields));
+    return keep_entry(arena, fields, out);
+}
+
 /* The state of the stored entry with a number; READY if there is none. */
 static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index_state *out)
 {
@@ -192,6 +202,7 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index
     sdb_slice value;
     uint32_t room;
     const sdb_slice key = key_of(id, &room);
+    int needed;
     sdb_status status;
 
     *out = INDEX_READY;
@@ -200,7 +211,8 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &entry);
-    if (status == SDB_OK) *out = state_of(fields, sdb__semantics_needed(entry.kind, entry.text));
+    if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, &needed);
+    if (status == SDB_OK) *out = state_of(fields, needed);
     sdb__arena_done(&arena);
     return status;
 }
@@ -449,7 +461,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     else
         TRY(keep_entry(&schema->parsed->arena, fields, &made.entry));
     made.semantics_needed = before ? before->semantics_needed
-                                   : sdb__semantics_needed(made.entry.kind, made.entry.text);
+                                   : sdb__semantics_loaded(list, &made.entry);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
     schema->stale_entries += made.data_state == INDEX_STALE;
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,

@@ -60,6 +60,7 @@ struct part {
     uint8_t collation;
     bool descending;
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
+    bool is_typed_text; /* an expression that has text affinity once it is typed */
 };
 
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
@@ -366,5 +367,8 @@ static inline void sdb__text_table(struct sql_text *t, const struct table *table
 {
     sdb__text_place(t, table->schema, table->name);
 }
+
+/* The type of an unresolved index expression, as far as it decides the order of the keys. */
+struct strict sdb__key_type(const struct table *table, const struct expr *x);
 
 #endif

@@ -15,7 +15,7 @@ struct made {
     struct index *index;
     struct trigger *trigger;
     struct name_node *names;             /* its nodes in schema->lookup */
-    int semantics_needed;                /* sdb__semantics_needed() of the entry */
+    int semantics_needed;                /* sdb__semantics_loaded() of the entry */
     uint8_t data_state;                  /* enum index_state, also for a table */
 };
 
@@ -24,6 +24,15 @@ struct made {
 /* Reads and parses entry `id`, which is higher than all loaded ones, into a whole schema. */
 SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct schema *schema,
                                            int database, uint32_t id);
+SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena,
+                                          struct entry *out);
+
+/* ---- semantics.c -------------------------------------------------------------------------- */
+
+/* The semantics version that an entry needs. An index's table is found in `txn`, or in `list`. */
+SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
+                                              int *out);
+int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
 
 /* ---- schema_lookup.c ---------------------------------------------------------------------- */
 

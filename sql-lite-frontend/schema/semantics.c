@@ -2,11 +2,17 @@
 /* semantics.c: the functions whose results have changed, and the search for them in definitions. */
 #include "sql-lite-frontend/schema/semantics.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
+enum { NAME_SLOTS = 4093 };
 enum use { AS_CALL, AS_OPERATOR, AS_CALL_PREFIX };
 
 static const struct change_of_result {
@@ -45,8 +51,9 @@ static bool is_plain_type(struct token type)
 }
 
 /* The version that changed what a token of an expression stands for, or 0. */
-static int version_of(struct token token, struct token next)
+static int version_of(const void *context, struct token token, struct token next)
 {
+    (void)context;
     if (is_word(token, "as")) return is_plain_type(next) ? 0 : CAST_NUMERIC_VERSION;
     if (ascii_is_digit(*token.text) && token.size > INT64_DIGITS &&
         memchr(token.text, '_', token.size))
@@ -75,7 +82,11 @@ static bool may_have_generated_column(const char *text)
     return strstr(text, "--") || strstr(text, "/*");
 }
 
-int sdb__semantics_needed(const char *kind, const char *text)
+typedef int (*token_score_fn)(const void *context, struct token token, struct token next);
+
+/* The highest score of any token in the stored expressions of a definition. */
+static int highest_score(const char *kind, const char *text, token_score_fn score,
+                         const void *context)
 {
     const bool is_index = strcmp(kind, "index") == 0;
     const char *end;
@@ -97,10 +108,142 @@ int sdb__semantics_needed(const char *kind, const char *text)
         } else if (is_word(token, ")")) {
             if (!is_index) depth--; /* the WHERE of an index follows its columns */
         } else {
-            int version = version_of(token, next);
+            int version = score(context, token, next);
 
             if (version > needed) needed = version;
         }
     }
     return needed;
+}
+
+int sdb__semantics_needed(const char *kind, const char *text)
+{
+    return highest_score(kind, text, version_of, NULL);
+}
+
+/* ---- typed expressions -------------------------------------------------------------------- */
+
+/* In a plain list of columns, each name is followed by a separator, an order or a collation. */
+static int is_expression_token(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    return !is_word(token, ",") && !is_word(token, "collate") && !is_word(next, ",") &&
+           !is_word(next, ")") && !is_word(next, "asc") && !is_word(next, "desc") &&
+           !is_word(next, "collate");
+}
+
+/* Whether it is an index with an expression or WHERE, or a table with a generated column. */
+static bool stores_expressions(const char *kind, const char *text)
+{
+    if (strcmp(kind, "table") == 0) return text && may_have_generated_column(text);
+    return highest_score(kind, text, is_expression_token, NULL);
+}
+
+/* A hash of a name that ignores its case and quotes. */
+static uint16_t name_slot(struct token name)
+{
+    uint32_t hash = 0;
+
+    for (size_t i = 0; i < name.size; i++)
+        if (!strchr("\"'`[]", name.text[i]))
+            hash = 31 * hash + (uint8_t)ascii_to_lower(name.text[i]);
+    return (uint16_t)(hash % NAME_SLOTS);
+}
+
+static int is_typed_name(const void *is_typed, struct token token, struct token next)
+{
+    (void)next;
+    return ((const bool *)is_typed)[name_slot(token)];
+}
+
+static bool is_own_type_word(struct token word)
+{
+    static const char *const starts[] = {"bool", "date", "time", "decimal", "uuid", "json",
+                                         "interval"};
+
+    if (word.size > 2 && strchr("\"'`[", *word.text))
+        word = (struct token){word.text + 1, word.size - 2};
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        if (starts_with(word, starts[i])) return true;
+    return false;
+}
+
+/* Whether the stored expressions name a column that has one of sdb's own types. */
+static bool uses_typed_column(const char *kind, const char *text, const char *table_text)
+{
+    const char *end = table_text + strlen(table_text);
+    bool is_typed[NAME_SLOTS] = {false}, keeps_types = false, begins_column = false;
+    int depth = 0;
+
+    for (struct token token = next_word(&table_text, end), next; token.size; token = next) {
+        next = next_word(&table_text, end);
+        if (begins_column && is_own_type_word(next)) is_typed[name_slot(token)] = true;
+        depth += is_word(token, "(") - is_word(token, ")");
+        begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
+        keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "engine"));
+    }
+    return keeps_types && highest_score(kind, text, is_typed_name, is_typed);
+}
+
+/* ---- schema entries ----------------------------------------------------------------------- */
+
+/* The text of a table among the entries up to number `last`. *out stays if there is none. */
+static sdb_status find_table_text(sdb_cursor *cursor, uint32_t last, const char *name,
+                                  struct arena *arena, const char **out)
+{
+    struct entry entry;
+    sdb_slice key, value;
+    const uint32_t id = htobe32(last);
+    sdb_status status = sdb_cursor_seek(cursor, (sdb_slice){&id, sizeof id}, &key, &value);
+
+    if (status == SDB_END) status = sdb_cursor_last(cursor, &key, &value);
+    for (; status == SDB_OK; status = sdb_cursor_prev(cursor, &key, &value)) {
+        if (key.size == sizeof id && !get_u32(key.data)) break; /* the schema version */
+        sdb__arena_reset(arena);
+        TRY(sdb__entry_decode(key, value, arena, &entry));
+        if (strcmp(entry.kind, "table") != 0 || sdb__name_compare(entry.name, name) != 0) continue;
+        *out = entry.text;
+        break;
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry, int *out)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(db)};
+    const char *table_text = entry->text;
+    sdb_status status = SDB_OK;
+
+    *out = sdb__semantics_needed(entry->kind, entry->text);
+    if (!stores_expressions(entry->kind, entry->text)) return SDB_OK;
+    if (strcmp(entry->kind, "index") == 0) {
+        sdb_keyspace *keyspace;
+        sdb_cursor *cursor;
+
+        TRY(sdb_keyspace_open(db, SCHEMA_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+        TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
+        status = find_table_text(cursor, entry->id, entry->table, &arena, &table_text);
+        sdb_cursor_close(cursor);
+    }
+    if (table_text && uses_typed_column(entry->kind, entry->text, table_text))
+        *out = SEMANTICS_TYPES;
+    sdb__arena_done(&arena);
+    return status;
+}
+
+int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
+{
+    const struct entry *table = strcmp(entry->kind, "table") == 0 ? entry : NULL;
+
+    if (!stores_expressions(entry->kind, entry->text))
+        return sdb__semantics_needed(entry->kind, entry->text);
+    for (size_t i = list->count; !table && i--;) {
+        const struct made *made = &list->items[i];
+
+        if (made->state != DROPPED && strcmp(made->entry.kind, "table") == 0 &&
+            sdb__name_compare(made->entry.name, entry->table) == 0)
+            table = &made->entry;
+    }
+    return table && table->text && uses_typed_column(entry->kind, entry->text, table->text)
+               ? SEMANTICS_TYPES : sdb__semantics_needed(entry->kind, entry->text);
 }

@@ -7,16 +7,16 @@
  * records the version that computed its data (docs/format/sql.md), and api/migrate.c brings it up
  * to date.
  *
- * To change a function's result: raise SEMANTICS_VERSION, list the function in semantics.c with
+ * To change a function's result: add a version below, list the function in semantics.c with
  * that version, and add a feature bit so that earlier releases stop writing to migrated files.
  */
 #ifndef SDB_SQL_SEMANTICS_H
 #define SDB_SQL_SEMANTICS_H
 
-enum { SEMANTICS_VERSION = 1 };
+enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES = 2 };
 
 /*
- * Returns the last version that changed something which a definition stores, or 0. `kind` and
+ * Returns the last version that changed a function which a definition stores, or 0. `kind` and
  * `text` are those of a schema entry; `text` may be NULL. The text is tokenized, not parsed, so a
  * false positive is possible. It costs one needless rebuild.
  */

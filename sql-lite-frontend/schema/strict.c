@@ -16,7 +16,6 @@
 #include "sql-lite-frontend/parse/token.h"
 
 enum { DATE_SIZE = 10, MINUTE_SIZE = 16, SECOND_SIZE = 19, TIMESTAMP_MOST = 29 };
-enum { PRECISION_MOST = 100 }; /* digits of a DECIMAL(p, s) */
 
 static sdb_status take_boolean(struct strict type, struct arena *arena, struct value *v)
 {
@@ -36,8 +35,13 @@ static sdb_status take_date(struct strict type, struct arena *arena, struct valu
 
     (void)type;
     (void)arena;
-    if (v->size != DATE_SIZE) return SDB_END;
-    return sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time) ? SDB_OK : SDB_END;
+    if (!sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time)) return SDB_END;
+    /* A date plus an interval is a timestamp, which loses nothing if it is at midnight. */
+    if (v->size != DATE_SIZE && (!time.has_seconds || time.offset_s || time.nanoseconds ||
+                                 time.seconds % DATETIME_DAY_S))
+        return SDB_END;
+    v->size = DATE_SIZE;
+    return SDB_OK;
 }
 
 int32_t sdb__strict_days(const uint8_t *text)
@@ -84,6 +88,50 @@ static sdb_status take_timestamp(struct strict type, struct arena *arena, struct
     own[DATE_SIZE] = ' ';
     if (time.offset_s && !move_back(own, (int)(time.offset_s / 60))) return SDB_END;
     *v = value_text(own, size < SECOND_SIZE ? SECOND_SIZE : size);
+    return SDB_OK;
+}
+
+sdb_status sdb__strict_write_time(struct arena *arena, enum strict_type type, struct datetime t,
+                                  struct value *out)
+{
+    char *text = sdb__arena_alloc(arena, DATETIME_TEXT_MAX);
+    size_t size;
+
+    if (!text) return SDB_NOMEM;
+    size = type == STRICT_DATE   ? sdb__date_write(t, text)
+           : type == STRICT_TIME ? sdb__time_of_day_write(t, text) : sdb__datetime_write(t, text);
+    for (const char *zone = "+00"; type == STRICT_TIMESTAMPTZ && *zone;) text[size++] = *zone++;
+    *out = value_text(text, size);
+    return SDB_OK;
+}
+
+static sdb_status take_instant(struct strict type, struct arena *arena, struct value *v)
+{
+    struct timestamp time;
+    struct datetime t;
+
+    if (!sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time)) return SDB_END;
+    t = (struct datetime){time.seconds, (int32_t)time.nanoseconds};
+    return datetime_in_range(t) ? sdb__strict_write_time(arena, type.type, t, v) : SDB_END;
+}
+
+static sdb_status take_time_of_day(struct strict type, struct arena *arena, struct value *v)
+{
+    struct datetime t;
+
+    if (!sdb__time_of_day_parse(v->data, v->size, &t)) return SDB_END;
+    return sdb__strict_write_time(arena, type.type, t, v);
+}
+
+static sdb_status take_interval(struct strict type, struct arena *arena, struct value *v)
+{
+    char *text = sdb__arena_alloc(arena, INTERVAL_TEXT_MAX);
+    struct interval span;
+
+    (void)type;
+    if (!text) return SDB_NOMEM;
+    if (!sdb__interval_parse(v->data, v->size, &span)) return SDB_END;
+    *v = value_text(text, sdb__interval_write(span, text));
     return SDB_OK;
 }
 
@@ -143,7 +191,11 @@ static const struct {
     {"DATE", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_date},
     {"TIMESTAMP", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_timestamp},
     {"DECIMAL", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_decimal},
-    {"UUID", AFFINITY_TEXT, VALUE_TEXT, VALUE_BLOB, take_uuid}};
+    {"UUID", AFFINITY_TEXT, VALUE_TEXT, VALUE_BLOB, take_uuid},
+    {"JSON", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, NULL},
+    {"TIME", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_time_of_day},
+    {"TIMESTAMPTZ", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_instant},
+    {"INTERVAL", AFFINITY_TEXT, VALUE_TEXT, VALUE_TEXT, take_interval}};
 
 /* (10, 2) or (10), behind DECIMAL. */
 static bool read_digits(const char *text, struct strict *out)
@@ -156,8 +208,16 @@ static bool read_digits(const char *text, struct strict *out)
     end = end ? end : end_short;
     out->precision = (uint8_t)precision;
     out->places = (uint8_t)places;
-    return end && !text[end] && precision >= 1 && precision <= PRECISION_MOST && places >= 0 &&
-           places <= precision;
+    return end && !text[end] && precision >= 1 && precision <= STRICT_PRECISION_MAX &&
+           places >= 0 && places <= precision;
+}
+
+/* Whether `name` is `words` up to its parenthesis, ignoring case and white space. */
+static bool spells_type(const char *name, const char *words)
+{
+    for (; *name && *name != '('; name++)
+        if (!ascii_is_space(*name) && ascii_to_upper(*name) != *words++) return false;
+    return !*words;
 }
 
 bool sdb__strict_find(const char *name, struct strict *out)
@@ -168,9 +228,52 @@ bool sdb__strict_find(const char *name, struct strict *out)
     for (uint8_t i = 1; i < sizeof types / sizeof *types; i++)
         if (strlen(types[i].name) == size && ascii_ncasecmp(name, types[i].name, size) == 0)
             out->type = i;
-    if (size == 4 && ascii_ncasecmp(name, "JSON", size) == 0) out->type = STRICT_TEXT;
     if (!out->type || !name[size]) return out->type;
+    if (out->type != STRICT_DECIMAL && !strchr(name, '(')) {
+        if (spells_type(name, "TIMESTAMPWITHTIMEZONE")) out->type = STRICT_TIMESTAMPTZ;
+        return spells_type(name + size, "WITHOUTTIMEZONE")
+                   ? out->type == STRICT_TIMESTAMP || out->type == STRICT_TIME
+                   : spells_type(name, "TIMESTAMPWITHTIMEZONE");
+    }
     return types[out->type].take == take_decimal && read_digits(name + size, out);
+}
+
+bool sdb__strict_find_alias(const char *name, struct strict *out)
+{
+    static const struct {
+        const char *name;
+        uint8_t type;
+    } aliases[] = {
+        {"BIGINT", STRICT_INTEGER},  {"SMALLINT", STRICT_INTEGER}, {"TINYINT", STRICT_INTEGER},
+        {"HUGEINT", STRICT_INTEGER}, {"INT2", STRICT_INTEGER},     {"INT4", STRICT_INTEGER},
+        {"INT8", STRICT_INTEGER},    {"INT64", STRICT_INTEGER},    {"DOUBLE", STRICT_REAL},
+        {"FLOAT", STRICT_REAL},      {"FLOAT4", STRICT_REAL},      {"DOUBLEPRECISION", STRICT_REAL},
+        {"FLOAT8", STRICT_REAL},     {"VARCHAR", STRICT_TEXT},     {"CHAR", STRICT_TEXT},
+        {"STRING", STRICT_TEXT},     {"BYTEA", STRICT_BLOB},       {"BOOL", STRICT_BOOLEAN},
+        {"NUMERIC", STRICT_DECIMAL}, {"JSONB", STRICT_JSON},       {"DATETIME", STRICT_TIMESTAMP},
+        {"CHARACTERVARYING", STRICT_TEXT}};
+    const char *digits = strchr(name, '(');
+
+    if (sdb__strict_find(name, out)) return true;
+    for (size_t i = 0; i < sizeof aliases / sizeof *aliases; i++) {
+        if (!spells_type(name, aliases[i].name)) continue;
+        *out = strict_of(aliases[i].type);
+        return !digits || out->type == STRICT_TEXT ||
+               (out->type == STRICT_DECIMAL && read_digits(digits, out));
+    }
+    return false;
+}
+
+const char *sdb__strict_base_name(struct strict type)
+{
+    return types[type.type].name;
+}
+
+const char *sdb__strict_name(struct strict type, char buffer[STRICT_NAME_MAX])
+{
+    if (!type.precision) return types[type.type].name;
+    (void)snprintf(buffer, STRICT_NAME_MAX, "DECIMAL(%d,%d)", type.precision, type.places);
+    return buffer;
 }
 
 enum affinity sdb__strict_affinity(struct strict type)
@@ -180,6 +283,7 @@ enum affinity sdb__strict_affinity(struct strict type)
 
 enum ordered_text sdb__strict_collation(struct strict type)
 {
+    if (type.type == STRICT_INTERVAL) return ORDERED_INTERVAL;
     return types[type.type].take == take_decimal ? ORDERED_DECIMAL : ORDERED_BYTES;
 }
 

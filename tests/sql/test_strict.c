@@ -22,7 +22,7 @@ static const struct {
     {ID " IS id", "1"},
     {"id <> " ID, "2"},
     {"id = x'000102030405060708090a0b0c0d0e0f'", "2"},
-    {"id IN ('none', " ID ")", "1"},
+    {"id IN (NULL, " ID ")", "1"},
     {"at = " AT, "1"},
     {"at > " AT, "2"},
     {"n AND at <= '2026-01-02T05:04+02:00'", "1"},
@@ -78,15 +78,16 @@ START_TEST(a_parameter_is_taken_so_each_time_and_leads_to_an_index)
 }
 END_TEST
 
-START_TEST(ordinary_tables_and_definitions_compare_as_it_is_written)
+START_TEST(ordinary_tables_compare_as_written_and_definitions_by_type)
 {
     DO("CREATE TABLE o(at TIMESTAMP, d TEXT COLLATE DECIMAL); INSERT INTO o VALUES (" AT ", 1.5)");
     GIVES("SELECT typeof(sum(d)) FROM o WHERE at = " AT, "real");
     DO("CREATE TABLE t(a INT, at TIMESTAMP) STRICT;"
        "CREATE UNIQUE INDEX i ON t(a) WHERE at > " AT "; INSERT INTO t VALUES (1, '2026-01-03'),"
-       "(2, '2026-01-02 09:00'), (2, '2026-01-02 09:00')");
+       "(2, '2026-01-02 09:00'), (2, '2026-01-02 01:00')");
+    BALKS("INSERT INTO t VALUES (2, '2026-01-02 09:00')", "UNIQUE");
     DO("INSERT INTO t VALUES (1, '2026-01-04') ON CONFLICT (a) WHERE at > " AT " DO NOTHING");
-    GIVES("SELECT a FROM t WHERE a = 2 AND at > " AT "; PRAGMA integrity_check", "2;2;ok");
+    GIVES("SELECT a FROM t WHERE a = 2 AND at > " AT "; PRAGMA integrity_check", "2;ok");
 }
 END_TEST
 
@@ -119,7 +120,7 @@ START_TEST(sums_of_decimals_are_exact)
     GIVES("SELECT sum(DISTINCT price * 0 + n), sum(price) FILTER (WHERE k > 1) FROM t",
           "6.00|4.00");
     GIVES("SELECT sum(price), typeof(sum(price)) FROM t WHERE k = 4", "NULL|null");
-    GIVES("SELECT sum(price / 2), avg(price), sum(price) + 1 FROM t WHERE k = 2", "4.5|9.0|10.0");
+    GIVES("SELECT sum(price / 2), avg(price), sum(price) + 1 FROM t WHERE k = 2", "4.5|9.0|10.00");
 }
 END_TEST
 
@@ -130,8 +131,8 @@ START_TEST(they_are_compared_and_ordered_as_numbers)
     GIVES("SELECT k FROM t GROUP BY k HAVING sum(price) BETWEEN 8 AND 10", "2");
     GIVES("SELECT k FROM t GROUP BY k HAVING 10 < max(price) OR sum(price) IN (-5)", "1;3");
     GIVES("SELECT k, coalesce(sum(price), 0) s FROM t GROUP BY k HAVING s < 10 ORDER BY s",
-          "3|-5.00;4|0;2|9.00");
-    GIVES("SELECT max(sum(price), 0), nullif(sum(price), -5) FROM t WHERE k = 3", "0|NULL");
+          "3|-5.00;4|0.00;2|9.00");
+    GIVES("SELECT max(sum(price), 0), nullif(sum(price), -5) FROM t WHERE k = 3", "0.00|NULL");
     GIVES("SELECT (SELECT sum(price) FROM t WHERE k = 2) < 10, 9 IN (SELECT sum(price) FROM t "
           "GROUP BY k), CASE WHEN k THEN sum(price) END < 10 FROM t WHERE k = 2", "1|1|1");
     GIVES("SELECT sum(price) FROM t WHERE k = 2 UNION SELECT sum(price) FROM t WHERE k = 1 "
@@ -158,7 +159,7 @@ int main(void)
     tcase_add_loop_test(cases, what_was_inserted_is_found_as_it_was_written, 0,
                         sizeof conditions / sizeof *conditions);
     tcase_add_loop_test(cases, a_parameter_is_taken_so_each_time_and_leads_to_an_index, 0, 6);
-    tcase_add_test(cases, ordinary_tables_and_definitions_compare_as_it_is_written);
+    tcase_add_test(cases, ordinary_tables_compare_as_written_and_definitions_by_type);
     tcase_add_test(cases, a_timestamp_is_stored_in_utc);
     tcase_add_test(cases, sums_of_decimals_are_exact);
     tcase_add_test(cases, they_are_compared_and_ordered_as_numbers);

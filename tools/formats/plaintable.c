@@ -154,9 +154,11 @@ static void write_strict_part(struct rewriting *r, struct piece open, struct pie
 
     if (is(type, "decimal") && *after(whole).begin == '(')
         for (struct piece p = whole; *p.begin && *p.begin != ')'; whole.end = p.end) p = after(p);
+    if (is(after(type), "with") || is(after(type), "without")) /* TIME ZONE */
+        whole.end = after(after(after(type))).end;
     if (is(type, "boolean")) replace(r, whole.begin, whole.end, "INT");
     if (is(type, "decimal") || is(type, "date") || is(type, "timestamp") || is(type, "uuid") ||
-        is(type, "json"))
+        is(type, "json") || is(type, "time") || is(type, "timestamptz") || is(type, "interval"))
         replace(r, whole.begin, whole.end, "TEXT");
     for (struct piece p = after(before); p.begin < end; p = after_all(p))
         if (is(p, "check")) write_check(r, open, p);

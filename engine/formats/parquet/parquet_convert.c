@@ -308,7 +308,7 @@ void sdb__parquet_type_name(const struct parquet_type *type, char out[PARQUET_TY
     static const char *const names[] = {
         [KIND_BOOLEAN] = "BOOLEAN", [KIND_INTEGER] = "INTEGER", [KIND_UINT32] = "INTEGER",
         [KIND_UINT64] = "DECIMAL(20, 0)", [KIND_REAL] = "REAL", [KIND_DATE] = "DATE",
-        [KIND_TIME] = "TEXT", [KIND_TIMESTAMP] = "TIMESTAMP", [KIND_INTERVAL] = "TEXT",
+        [KIND_TIME] = "TIME", [KIND_TIMESTAMP] = "TIMESTAMP", [KIND_INTERVAL] = "INTERVAL",
         [KIND_UUID] = "UUID", [KIND_TEXT] = "TEXT", [KIND_JSON] = "TEXT", [KIND_BLOB] = "BLOB"};
 
     if (type && type->kind == KIND_DECIMAL)

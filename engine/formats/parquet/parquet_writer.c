@@ -243,7 +243,8 @@ static void put_statistics(struct thrift_writer *t, const struct chunk *c)
     }
     sdb__thrift_begin(t, META_STATISTICS);
     put_i64(t, STATISTICS_NULLS, c->rows - c->count);
-    if (c->count && plain_size(c->type, min) <= STATISTIC_BYTES_MAX &&
+    if (c->count && c->type->kind != KIND_INTERVAL && /* which has no order */
+        plain_size(c->type, min) <= STATISTIC_BYTES_MAX &&
         plain_size(c->type, max) <= STATISTIC_BYTES_MAX) {
         put_bound(t, STATISTICS_MAX, c->type, *max);
         put_bound(t, STATISTICS_MIN, c->type, *min);
@@ -319,12 +320,15 @@ static void put_empty(struct thrift_writer *t, unsigned id)
 }
 
 /* Writes both forms of the annotation. A timestamp's older form would claim that it is UTC. */
-static void put_annotation(struct thrift_writer *t, const struct parquet_type *type)
+static void put_annotation(struct thrift_writer *t, const struct parquet_type *type, bool is_utc)
 {
     static const uint8_t logical_types[KIND_BLOB + 1] = {
         [KIND_DECIMAL] = LOGICAL_DECIMAL, [KIND_DATE] = LOGICAL_DATE, [KIND_UUID] = LOGICAL_UUID,
-        [KIND_TIMESTAMP] = LOGICAL_TIMESTAMP, [KIND_TEXT] = LOGICAL_STRING};
+        [KIND_TIMESTAMP] = LOGICAL_TIMESTAMP, [KIND_TEXT] = LOGICAL_STRING,
+        [KIND_TIME] = LOGICAL_TIME, [KIND_JSON] = LOGICAL_JSON};
 
+    if (type->kind == KIND_INTERVAL) put_i32(t, ELEMENT_CONVERTED, CONVERTED_INTERVAL);
+    if (type->kind == KIND_JSON) put_i32(t, ELEMENT_CONVERTED, CONVERTED_JSON);
     if (!logical_types[type->kind]) return;
     if (type->kind == KIND_TEXT) put_i32(t, ELEMENT_CONVERTED, CONVERTED_UTF8);
     if (type->kind == KIND_DATE) put_i32(t, ELEMENT_CONVERTED, CONVERTED_DATE);
@@ -338,8 +342,8 @@ static void put_annotation(struct thrift_writer *t, const struct parquet_type *t
     if (type->kind == KIND_DECIMAL) {
         put_i32(t, DECIMAL_TYPE_SCALE, type->scale);
         put_i32(t, DECIMAL_TYPE_PRECISION, type->precision);
-    } else if (type->kind == KIND_TIMESTAMP) {
-        sdb__thrift_put_bool(t, TIME_TYPE_IS_UTC, false);
+    } else if (type->kind == KIND_TIMESTAMP || type->kind == KIND_TIME) {
+        sdb__thrift_put_bool(t, TIME_TYPE_IS_UTC, is_utc);
         sdb__thrift_begin(t, TIME_TYPE_UNIT);
         put_empty(t, type->scale / 3u);
         sdb__thrift_end(t);
@@ -363,7 +367,7 @@ static void put_schema(struct thrift_writer *t, const struct parquet_writer *w)
         if (f->type.physical == PHYSICAL_FIXED) put_i32(t, ELEMENT_LENGTH, f->type.width);
         put_i32(t, ELEMENT_REPETITION, REPETITION_OPTIONAL);
         sdb__thrift_put_binary(t, ELEMENT_NAME, f->name, strlen(f->name));
-        put_annotation(t, &f->type);
+        put_annotation(t, &f->type, f->is_utc);
         sdb__thrift_end(t);
     }
 }

@@ -10,10 +10,11 @@
 
 #include "engine/formats/parquet/parquet_file.h"
 
-/* Its kind is BOOLEAN, INTEGER, REAL, DECIMAL, DATE, TIMESTAMP, UUID, TEXT or BLOB. */
+/* Its kind is any but UINT32 and UINT64. */
 struct parquet_field {
     const char *name;
     struct parquet_type type;
+    bool is_utc; /* a timestamp is an instant */
 };
 
 /* Set the first group of members, and zero the rest. */

@@ -74,7 +74,9 @@ static uint8_t reader_type_of(const char *declared)
         [STRICT_BLOB] = TYPE_INFERRED,         [STRICT_ANY] = TYPE_INFERRED,
         [STRICT_BOOLEAN] = SDB_READER_BOOLEAN, [STRICT_DATE] = SDB_READER_DATE,
         [STRICT_TIMESTAMP] = SDB_READER_TIMESTAMP, [STRICT_DECIMAL] = SDB_READER_DECIMAL,
-        [STRICT_UUID] = SDB_READER_TEXT};
+        [STRICT_UUID] = SDB_READER_TEXT,       [STRICT_JSON] = SDB_READER_TEXT,
+        [STRICT_TIME] = TYPE_INFERRED,         [STRICT_TIMESTAMPTZ] = TYPE_INFERRED,
+        [STRICT_INTERVAL] = TYPE_INFERRED};
     const enum affinity affinity = sdb__affinity_of(declared);
     struct strict strict;
 

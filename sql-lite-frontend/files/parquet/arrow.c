@@ -24,7 +24,6 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
@@ -235,7 +234,11 @@ static int get_schema(struct ArrowArrayStream *stream, struct ArrowSchema *out)
         if (c->format == 'd')
             (void)snprintf(own, sizeof own, "d:%d,%d", c->strict.precision, c->strict.places);
         if (c->format == 'D') (void)snprintf(own, sizeof own, "tdD");
-        if (c->format == 't') (void)snprintf(own, sizeof own, c->has_nanos ? "tsn:" : "tsu:");
+        if (c->format == 'i') (void)snprintf(own, sizeof own, "tin");
+        if (c->format == 'T') (void)snprintf(own, sizeof own, c->has_nanos ? "ttn" : "ttu");
+        if (c->format == 't')
+            (void)snprintf(own, sizeof own, "ts%c:%s", c->has_nanos ? 'n' : 'u',
+                           c->strict.type == STRICT_TIMESTAMPTZ ? "UTC" : "");
         status = begin_schema(out->children[i], own, c->name, 0);
     }
     if (status != SDB_OK) release_schema(out);
@@ -290,16 +293,21 @@ static char declared_format(const char *type)
 /* So does the type of a STRICT table. A DECIMAL has to say its digits, and have few enough. */
 static void take_strict(struct arrow_column *c, const struct fact *fact)
 {
-    struct strict type = {.type = strict_without_flags(fact->strict)};
+    static const char formats[] = {
+        [STRICT_BOOLEAN] = 'b', [STRICT_DATE] = 'D', [STRICT_TIMESTAMP] = 't',
+        [STRICT_DECIMAL] = 'd', [STRICT_TIME] = 'T', [STRICT_TIMESTAMPTZ] = 't',
+        [STRICT_INTERVAL] = 'i'};
+    const struct strict type = fact->strict;
 
-    if (type.type == STRICT_DECIMAL) {
-        if (fact->of) type = fact->of->columns[fact->of_column].strict;
-        if (!type.precision || type.precision > DECIMAL128_MOST) return;
-    } else if (type.type < STRICT_BOOLEAN || type.type == STRICT_UUID) {
-        return;
+    if (type.type == STRICT_UUID || type.type == STRICT_JSON) c->format = 'u';
+    if (type.type == STRICT_DECIMAL && (!type.precision || type.precision > DECIMAL128_MOST)) {
+        if (type.precision || type.flags != DECIMAL_COMPUTED) return;
+        c->format = 'g'; /* its scale depends on a value, such as a parameter */
+        c->strict = type;
+    } else if (formats[type.type]) {
+        c->format = formats[type.type];
+        c->strict = type;
     }
-    c->strict = type;
-    c->format = "bDtd"[type.type - STRICT_BOOLEAN];
 }
 
 static sdb_status begin(struct reader *r)

@@ -6,6 +6,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 __extension__ typedef __int128 int128;
 
@@ -28,10 +29,11 @@ static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' ||
 sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows)
 {
     const bool may_have_bytes = !c->format || has_bytes(c);
+    const bool is_wide = c->format == 'd' || c->format == 'i';
 
     c->there = sdb__mem_zalloc(memory, rows / 8 + 1, 1);
     c->numbers = sdb__mem_zalloc(memory, has_bytes(c) ? 1 : rows + 1,
-                                 c->format == 'd' ? sizeof(int128) : sizeof *c->numbers);
+                                 is_wide ? sizeof(int128) : sizeof *c->numbers);
     c->ends = sdb__mem_zalloc(memory, may_have_bytes ? rows + 2 : 1, sizeof *c->ends);
     c->texts.allocator = memory;
     if (!c->there || !c->numbers || !c->ends) return SDB_NOMEM;
@@ -104,22 +106,31 @@ static sdb_status add_bytes(struct arrow_column *c, struct value v, uint64_t row
 static sdb_status put_timestamp(struct arrow_column *c, const struct value *v, uint64_t row,
                                 bool is_settled)
 {
-    enum { FRACTION = 20, NANO_DIGITS = 9 };
-    int128 nanos = (int64_t)sdb__strict_days(v->data) * 86400 + sdb__strict_seconds(v->data);
-    int64_t fraction = 0;
+    struct datetime t;
+    int128 nanos;
 
-    for (uint32_t i = FRACTION; i < FRACTION + NANO_DIGITS; i++)
-        fraction = 10 * fraction + (i < v->size ? v->data[i] - '0' : 0);
-    if (!c->has_nanos && fraction % 1000 == 0) {
-        c->numbers[row] = (int64_t)nanos * 1000000 + fraction / 1000;
+    TRY(c->format == 'T' ? sdb__time_from_value(v, &t) : sdb__datetime_from_value(v, &t));
+    if (!c->has_nanos && t.nanos % 1000 == 0) {
+        c->numbers[row] = datetime_micros(t);
         return SDB_OK;
     }
     for (uint64_t i = 0; !c->has_nanos && !is_settled && i < row; i++)
         if (__builtin_mul_overflow(c->numbers[i], 1000, &c->numbers[i])) return fail_inexact(c);
     c->has_nanos = c->has_nanos || !is_settled;
-    nanos = nanos * 1000000000 + fraction;
+    nanos = (int128)t.seconds * 1000000000 + t.nanos;
     c->numbers[row] = (int64_t)nanos;
     return c->has_nanos && c->numbers[row] == nanos ? SDB_OK : fail_inexact(c);
+}
+
+/* Arrow's layout is months, days and nanoseconds. */
+static sdb_status put_month_day_nano(struct arrow_column *c, const struct value *v, uint64_t row)
+{
+    struct interval span;
+
+    TRY(sdb__interval_from_value(v, &span));
+    memcpy(&c->numbers[2 * row], (int32_t[]){span.months, span.days}, sizeof *c->numbers);
+    return __builtin_mul_overflow(span.micros, 1000, &c->numbers[2 * row + 1]) ? fail_inexact(c)
+                                                                               : SDB_OK;
 }
 
 /* False: the text is not in the form that the type stores, with exactly its digits and places. */
@@ -155,7 +166,8 @@ static sdb_status add_strict(struct arrow_column *c, struct value v, uint64_t ro
         sdb__arena_reset(&c->texts);
     status = sdb__strict_take(c->strict, &c->texts, &v);
     TRY(status == SDB_END ? fail_inexact(c) : status);
-    if (c->format == 't') return put_timestamp(c, &v, row, is_settled);
+    if (c->format == 'i') return put_month_day_nano(c, &v, row);
+    if (c->format == 't' || c->format == 'T') return put_timestamp(c, &v, row, is_settled);
     if (c->format == 'd') return put_decimal(c, &v, row) ? SDB_OK : fail_inexact(c);
     if (c->format == 'b')
         ((uint8_t *)c->numbers)[row / 8] |= (uint8_t)(v.i << row % 8);
@@ -177,6 +189,7 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
         c->nulls++;
         return SDB_OK;
     }
+    if (c->format == 'g' && c->strict.type) v = value_real(sdb__value_double(&v));
     if (!c->format) c->format = formats[v.type];
     if (c->format == 'l' && v.type == VALUE_REAL && !is_settled && !c->is_declared)
         TRY(widen_to_reals(c, row));
@@ -186,7 +199,7 @@ sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_
         return FAIL(SDB_INVALID, "column \"%s\" has values of several types, but an Arrow column "
                     "has one; use CAST", c->name);
     c->there[row / 8] |= (uint8_t)(1u << row % 8);
-    if (c->strict.type) return add_strict(c, v, row, is_settled);
+    if (c->strict.type && c->format != 'g') return add_strict(c, v, row, is_settled);
     if (has_bytes(c)) return add_bytes(c, v, row);
     if (c->format == 'g' && v.type == VALUE_INT) return put_as_real(c, row, v.i);
     c->numbers[row] = v.i; /* or the bits of a real */

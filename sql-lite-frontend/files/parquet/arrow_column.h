@@ -15,14 +15,17 @@
 
 /* The buffers come from sdb__mem_default, because a batch may outlive the database. */
 struct arrow_column {
-    /* Arrow's l, g, u, z, b or d; D for a date; t for a timestamp; 0 until a value is not NULL. */
+    /*
+     * Arrow's l, g, u, z, b or d; D for a date, T a time, t a timestamp and i an interval; 0 until
+     * a value is not NULL.
+     */
     char format;
-    struct strict strict; /* of b, d, D and t */
+    struct strict strict; /* if the values have one of sdb's own types */
     bool is_declared;     /* `format` comes from the column's declaration */
     bool has_nanos;
     char *name;
     uint8_t *there;       /* the validity bitmap */
-    int64_t *numbers;     /* or reals, bits, days; two for a decimal */
+    int64_t *numbers;     /* or reals, bits, days; two for a decimal or an interval */
     int32_t *ends;        /* offsets into `bytes`, one more than rows */
     char *bytes;
     size_t size, capacity;

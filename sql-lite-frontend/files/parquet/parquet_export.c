@@ -3,6 +3,7 @@
 #include <sdb/id.h>
 #include <sdb/parquet.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_codec.h"
@@ -73,6 +74,8 @@ static struct parquet_type type_of(const struct arrow_column *c, const struct fa
     case 'D': return (struct parquet_type){PHYSICAL_INT32, KIND_DATE, 0, 0, 4};
     case 't':
         return (struct parquet_type){PHYSICAL_INT64, KIND_TIMESTAMP, 0, c->has_nanos ? 9 : 6, 8};
+    case 'T': return (struct parquet_type){PHYSICAL_INT64, KIND_TIME, 0, c->has_nanos ? 9 : 6, 8};
+    case 'i': return (struct parquet_type){PHYSICAL_FIXED, KIND_INTERVAL, 0, 0, 12};
     case 'd':
         if (precision <= 9)
             return (struct parquet_type){PHYSICAL_INT32, KIND_DECIMAL, precision, scale, 4};
@@ -81,8 +84,10 @@ static struct parquet_type type_of(const struct arrow_column *c, const struct fa
         return (struct parquet_type){PHYSICAL_FIXED, KIND_DECIMAL, precision, scale, WIDE_SIZE};
     case 'z': return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_BLOB, 0, 0, 0};
     default:
-        if (fact->strict == STRICT_UUID)
+        if (fact->strict.type == STRICT_UUID)
             return (struct parquet_type){PHYSICAL_FIXED, KIND_UUID, 0, 0, WIDE_SIZE};
+        if (fact->strict.type == STRICT_JSON)
+            return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_JSON, 0, 0, 0};
         return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_TEXT, 0, 0, 0};
     }
 }
@@ -101,7 +106,8 @@ static sdb_status describe_fields(struct exporter *e)
                 return FAIL(SDB_INVALID, "columns %u and %u are both named \"%s\"; rename one with "
                             "AS", k + 1, i + 1, columns[i].name);
         fields[i] = (struct parquet_field){columns[i].name,
-                                           type_of(&columns[i], &e->stmt->columns[i])};
+                                           type_of(&columns[i], &e->stmt->columns[i]),
+                                           columns[i].strict.type == STRICT_TIMESTAMPTZ};
     }
     e->writer.fields = fields;
     e->writer.field_count = count;
@@ -118,6 +124,21 @@ static struct value string_at(const struct ArrowArray *array, size_t row)
                       (size_t)(ends[row + 1] - ends[row]));
 }
 
+/* Parquet's interval has unsigned months, days and milliseconds. */
+static sdb_status narrow_interval(const struct parquet_field *field, const uint8_t *from,
+                                  uint8_t *to)
+{
+    const uint64_t nanos = get_u64(from + 8);
+
+    if ((get_u32(from) | get_u32(from + 4)) > INT32_MAX || nanos % 1000000 ||
+        nanos / 1000000 > UINT32_MAX)
+        return FAIL(SDB_INVALID, "column \"%s\" has an interval that Parquet cannot hold: "
+                    "negative, finer than 1 ms, or over 1193 hours; CAST it AS TEXT", field->name);
+    memcpy(to, from, 8);
+    put_u32(to + 8, (uint32_t)(nanos / 1000000));
+    return SDB_OK;
+}
+
 /* A UUID is text in Arrow, and a wide decimal is little-endian. */
 static sdb_status to_wide(const struct parquet_field *field, const struct ArrowArray *array,
                           size_t row, uint8_t *to)
@@ -131,6 +152,8 @@ static sdb_status to_wide(const struct parquet_field *field, const struct ArrowA
         for (unsigned i = 0; i < WIDE_SIZE; i++) to[i] = from[WIDE_SIZE - 1 - i];
         return SDB_OK;
     }
+    if (field->type.kind == KIND_INTERVAL)
+        return narrow_interval(field, (const uint8_t *)array->buffers[1] + row * WIDE_SIZE, to);
     text = string_at(array, row);
     if (sdb_uuid_parse((const char *)text.data, text.size, &id) != SDB_OK)
         return FAIL(SDB_INVALID, "column \"%s\" has a value that is not a UUID; use CAST",
@@ -166,7 +189,7 @@ static sdb_status write_column(struct exporter *e, const struct parquet_field *f
         if (!(validity[row / 8] >> row % 8 & 1)) continue;
         if (type->physical == PHYSICAL_FIXED) {
             TRY(to_wide(field, array, row, e->wide.data + row * WIDE_SIZE));
-            values[count++] = value_blob(e->wide.data + row * WIDE_SIZE, WIDE_SIZE);
+            values[count++] = value_blob(e->wide.data + row * WIDE_SIZE, type->width);
         } else {
             values[count++] = parquet_is_bytes(type)
                                   ? string_at(array, row)

@@ -164,7 +164,8 @@ enum { SKIP_ROWS = 6000 };
 /* Row i is NULL if i is a multiple of 8, and otherwise the text of i % modulus. */
 static void write_small_pages(unsigned modulus, bool is_version_2)
 {
-    static const struct parquet_field field = {"x", {PHYSICAL_BYTE_ARRAY, KIND_TEXT, 0, 0, 0}};
+    static const struct parquet_field field = {
+        .name = "x", .type = {PHYSICAL_BYTE_ARRAY, KIND_TEXT, 0, 0, 0}};
     static struct value values[SKIP_ROWS];
     static char texts[SKIP_ROWS][12];
     uint8_t validity[SKIP_ROWS / 8];

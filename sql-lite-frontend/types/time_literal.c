@@ -3,9 +3,13 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
+#include "engine/text/timestamp.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 enum { LITERAL_SUFFIX_MAX = 16 }; /* a fraction of 9 digits, and a UTC offset */
+
+#define LITERAL_DEFAULTS "0000-01-01 00:00:00"
+enum { LITERAL_PADDED_MAX = sizeof LITERAL_DEFAULTS + LITERAL_SUFFIX_MAX };
 
 struct literal_reader {
     const uint8_t *at, *end;
@@ -45,25 +49,44 @@ static bool copy_fields(struct literal_reader *r, bool allows_period, char *text
     return r->at == r->end || *r->at != '.';
 }
 
-sdb_status sdb__time_literal_parse(struct arena *arena, bool allows_period, struct value *v)
+/* Writes over LITERAL_DEFAULTS in `text`. Returns the size, or 0 if the value is not a time. */
+static size_t pad_time_literal(const struct value *v, bool allows_period, char *text)
 {
-    char text[sizeof "0000-01-01 00:00:00" + LITERAL_SUFFIX_MAX] = "0000-01-01 00:00:00";
     size_t size = strlen(text);
     struct literal_reader r;
-    struct value padded;
-    sdb_status status;
 
-    if (v->type != VALUE_TEXT || !v->size) return SDB_END;
+    if (v->type != VALUE_TEXT || !v->size) return 0;
     r = (struct literal_reader){v->data, v->data + v->size};
     while (r.at < r.end && ascii_is_space(*r.at)) r.at++;
     while (r.at < r.end && ascii_is_space(r.end[-1])) r.end--;
     if (r.end - r.at > 4 && ascii_ncasecmp((const char *)r.end - 4, " UTC", 4) == 0) r.end -= 4;
-    if (!copy_fields(&r, allows_period, text) || r.end - r.at > LITERAL_SUFFIX_MAX + 1)
-        return SDB_END;
+    if (!copy_fields(&r, allows_period, text) || r.end - r.at > LITERAL_SUFFIX_MAX + 1) return 0;
     for (; r.at < r.end; r.at++)
         if (*r.at != ' ' || r.at + 1 == r.end || !strchr("+-Zz", r.at[1]))
             text[size++] = (char)ascii_to_upper(*r.at);
-    padded = value_text(text, size);
+    return size;
+}
+
+bool sdb__time_literal_read(const struct value *v, struct datetime *out)
+{
+    char text[LITERAL_PADDED_MAX] = LITERAL_DEFAULTS;
+    struct timestamp time;
+
+    *out = (struct datetime){0};
+    if (v->type != VALUE_TEXT || !v->size) return false;
+    if (!sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time) &&
+        !sdb__timestamp_parse(text, pad_time_literal(v, false, text), TIMESTAMP_EXACT, &time))
+        return false;
+    *out = (struct datetime){time.seconds, (int32_t)time.nanoseconds};
+    return datetime_in_range(*out);
+}
+
+sdb_status sdb__time_literal_parse(struct arena *arena, bool allows_period, struct value *v)
+{
+    char text[LITERAL_PADDED_MAX] = LITERAL_DEFAULTS;
+    struct value padded = value_text(text, pad_time_literal(v, allows_period, text));
+    sdb_status status;
+
     status = sdb__strict_take((struct strict){.type = STRICT_TIMESTAMP}, arena, &padded);
     if (status == SDB_OK) *v = padded;
     return status;

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* create_as.c: derives column definitions from the result of a select. */
+#include "sql-lite-frontend/ddl/create_as.h"
+
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/method/instance.h"
+
+/* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
+static size_t length_of(const char *name)
+{
+    size_t size = strlen(name) + 2;
+
+    for (; *name; name++) size += *name == '"';
+    return size;
+}
+
+static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_strict)
+{
+    static const char *const by_affinity[] = {"", "", "TEXT", "NUM", "INT", "REAL"};
+    const struct strict type = column->strict;
+    const char *name = by_affinity[column->affinity];
+    char buffer[STRICT_NAME_MAX];
+
+    if (is_strict && type.flags & TYPE_UNCERTAIN)
+        name = type.type == STRICT_DECIMAL ? "TEXT COLLATE DECIMAL" : "ANY";
+    else if (is_strict)
+        name = type.type ? sdb__strict_name(type, buffer) : "ANY";
+    else if (type.hint && column->affinity == AFFINITY_NUMERIC)
+        name = sdb__strict_name(strict_of(type.hint), buffer);
+    sdb__text_add(text, *name ? " " : "");
+    sdb__text_add(text, name);
+}
+
+sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const struct select *s,
+                               const char **out)
+{
+    const struct definition *definition = stmt->parse.statement->definition;
+    struct sql_text text = {.allocator = stmt->run.allocator};
+    size_t length = length_of(name);
+    bool fits, is_strict = false;
+
+    sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
+    TRY(stmt->parse.status);
+    for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
+    for (unsigned i = 0; i < s->column_count; i++) is_strict |= strict_is_own(s->columns[i].strict);
+    fits = length < 50;
+    sdb__text_add(&text, "CREATE TABLE ");
+    sdb__text_word(&text, name);
+    sdb__text_add(&text, "(");
+    for (unsigned i = 0; i < s->column_count; i++) {
+        sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
+        sdb__text_word(&text, s->columns[i].name);
+        add_derived_type(&text, &s->columns[i], is_strict);
+    }
+    sdb__text_add(&text, fits ? ")" : "\n)");
+    if (is_strict)
+        sdb__text_add(&text, definition->method || definition->engine ? " STRICT," : " STRICT");
+    sdb__engine_text(&text, definition);
+    return sdb__text_keep(&text, &stmt->arena, out);
+}

@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * time_operand.c: comparisons with dates and timestamps.
+ *
+ * Times are text whose byte order is their order in time, so the other operand must be written in
+ * the same form. It is converted before planning, and so scans, indexes, joins and filters agree.
+ *
+ *   compared with           converted              refused
+ *   the time of a series    every operand          all that is not a time
+ *   DATE, TIMESTAMP(TZ)     all but text columns   a range bound that does not sort like a time;
+ *                                                  any other literal that is not a time
+ *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
+ *
+ * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
+ * which are adjacent in byte order. A bound becomes the first or the last of them, and an equality
+ * with a constant becomes IN with all of them.
+ *
+ * A refusal happens when the operand is evaluated, so a view that has one can still be listed.
+ */
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/typed_value.h"
+#include "sql-lite-frontend/types/typing.h"
+
+enum { DAY_TEXT_SIZE = 10, SECOND_TEXT_SIZE = 19, OPERAND_SHOWN_MAX = 40 };
+
+enum time_form {
+    FORM_SHORTEST, /* this and the next 9: a timestamp with at least so many fraction digits */
+    FORM_LONGEST = 9,
+    FORM_TIMESTAMP, /* with the fraction as given */
+    FORM_SERIES, FORM_ZONED,
+    FORM_DATE, /* a date at midnight, and otherwise a timestamp, which sorts between two dates */
+    FORM_AS_GIVEN, FORM_COUNT
+};
+
+enum time_refusal { REFUSES_NOTHING, REFUSES_UNSORTABLE, REFUSES_ALL, REFUSAL_COUNT };
+
+struct time_conversion {
+    struct function function; /* first, so that a call finds the rest */
+    enum time_form form;
+    enum time_refusal refuses;
+};
+
+/* ---- values ------------------------------------------------------------------------------- */
+
+/* Whether the text is whole leading fields of the stored form, like 2024-03 or 2024-02-31. */
+static bool sorts_like_a_time(const uint8_t *text, size_t size)
+{
+    static const char pattern[] = "0000-00-00 00:00:00.000000000";
+
+    if (size >= sizeof pattern) return false;
+    for (size_t i = 0; i < size; i++)
+        if (pattern[i] == '0' ? !ascii_is_digit(text[i]) : text[i] != (uint8_t)pattern[i])
+            return false;
+    return !size || size > SECOND_TEXT_SIZE || pattern[size] != '0' || pattern[size - 1] != '0';
+}
+
+static sdb_status normalize_fraction(struct arena *arena, enum time_form form, struct value *v)
+{
+    const size_t start = SECOND_TEXT_SIZE + 1;
+    size_t digits = v->size > start ? v->size - start : 0, size;
+    char *text;
+
+    while (digits && v->data[start + digits - 1] == '0') digits--;
+    if (form == FORM_SERIES) digits = (digits + 2) / 3 * 3;
+    if (form <= FORM_LONGEST && digits < form) digits = form;
+    size = digits ? start + digits : SECOND_TEXT_SIZE;
+    if (size <= v->size) {
+        v->size = (uint32_t)size;
+        return SDB_OK;
+    }
+    text = sdb__arena_alloc(arena, size);
+    if (!text) return SDB_NOMEM;
+    *v = value_text(memcpy(memset(text, '0', size), v->data, v->size), size);
+    text[SECOND_TEXT_SIZE] = '.';
+    return SDB_OK;
+}
+
+/* Whether the text begins with a date of three numbers that do not have 4, 2 and 2 digits. */
+static bool is_unsortable_date(const struct value *v)
+{
+    size_t digits[3] = {0}, field = 0;
+
+    for (size_t i = 0; i < v->size; i++) {
+        const uint8_t c = v->data[i];
+
+        if (ascii_is_digit(c))
+            digits[field]++;
+        else if (field < 2 && digits[field] && (c == '-' || c == '/' || c == '.'))
+            field++;
+        else
+            break;
+    }
+    return digits[2] && (digits[0] != 4 || digits[1] != 2 || digits[2] != 2);
+}
+
+/* SDB_END: the conversion refuses the value. */
+static sdb_status convert_time(const struct time_conversion *how, struct arena *arena,
+                               struct value *v)
+{
+    struct value text = *v;
+    sdb_status status;
+
+    if (value_is_number(v) && how->refuses && how->form != FORM_AS_GIVEN)
+        TRY(sdb__value_to_text(arena, v, &text));
+    if (text.type != VALUE_TEXT) return SDB_OK;
+    if (how->form == FORM_AS_GIVEN) return is_unsortable_date(v) ? SDB_END : SDB_OK;
+    status = sdb__time_literal_parse(arena, how->form == FORM_SERIES, &text);
+    if (status == SDB_END && how->refuses != REFUSES_ALL &&
+        (!how->refuses || sorts_like_a_time(text.data, text.size)))
+        return SDB_OK;
+    TRY(status);
+    if (how->form == FORM_ZONED)
+        TRY(sdb__strict_take(strict_of(STRICT_TIMESTAMPTZ), arena, &text));
+    else if (how->form != FORM_TIMESTAMP)
+        TRY(normalize_fraction(arena, how->form, &text));
+    if (how->form == FORM_DATE && text.size == SECOND_TEXT_SIZE && !sdb__strict_seconds(text.data))
+        text.size = DAY_TEXT_SIZE;
+    *v = text;
+    return SDB_OK;
+}
+
+static sdb_status call_conversion(const struct call *call, const struct value *const *args,
+                                  unsigned count, struct value *out)
+{
+    sdb_status status;
+
+    (void)count;
+    *out = *args[0];
+    status = convert_time((const struct time_conversion *)call->function, call->arena, out);
+    if (status != SDB_END) return status;
+    if (value_is_number(out))
+        return FAIL(SDB_INVALID, "a time cannot be compared with a number; use "
+                    "datetime(seconds, 'unixepoch')");
+    return FAIL(SDB_INVALID, "a time cannot be compared with '%.*s'; write it as '2024-01-31' or "
+                "'2024-01-31 23:59:00'",
+                (int)(out->size < OPERAND_SHOWN_MAX ? out->size : OPERAND_SHOWN_MAX),
+                out->size ? (const char *)out->data : "");
+}
+
+#define CONVERSION(form, refuses)                                                                  \
+    {{.name = "timestamp", 1, 1, PURE, call_conversion}, (form), (refuses)}
+#define CONVERSIONS(form)                                                                          \
+    [form] = {CONVERSION(form, REFUSES_NOTHING), CONVERSION(form, REFUSES_UNSORTABLE),             \
+              CONVERSION(form, REFUSES_ALL)}
+
+static const struct time_conversion conversions[FORM_COUNT][REFUSAL_COUNT] = {
+    CONVERSIONS(0), CONVERSIONS(1), CONVERSIONS(2), CONVERSIONS(3), CONVERSIONS(4),
+    CONVERSIONS(5), CONVERSIONS(6), CONVERSIONS(7), CONVERSIONS(8), CONVERSIONS(9),
+    CONVERSIONS(FORM_TIMESTAMP), CONVERSIONS(FORM_SERIES), CONVERSIONS(FORM_ZONED),
+    CONVERSIONS(FORM_DATE), CONVERSIONS(FORM_AS_GIVEN)};
+
+/* ---- expressions -------------------------------------------------------------------------- */
+
+/* Replaces *at instead of changing it, because BETWEEN shares its left operand. */
+static void apply_conversion(struct parse *p, enum time_form form, enum time_refusal refuses,
+                             struct expr **at)
+{
+    const struct time_conversion *how = &conversions[form][refuses];
+    struct expr *x = *at, *made = sdb__parse_alloc(p, sizeof *made);
+    sdb_status status = SDB_END;
+
+    if (p->status != SDB_OK) return;
+    *made = *x;
+    if (x->kind == EXPR_VALUE) status = convert_time(how, p->arena, &made->value);
+    if (status == SDB_END) /* with a type, it counts as resolved */
+        *made = (struct expr){.kind = EXPR_CALL, .name = how->function.name, .at = x->at,
+                              .function = &how->function, .strict = strict_of(STRICT_ANY),
+                              .list = sdb__parse_add(p, (struct items){0}, x, (struct token){0})};
+    else
+        p->status = status;
+    if (p->status == SDB_OK) *at = made;
+}
+
+static bool is_row_independent(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_COLUMN && !x->select && (!x->function || x->function->scalar);
+}
+
+static bool is_fixed_time(struct expr *x)
+{
+    return sdb__expr_walk(x, is_row_independent, NULL) && sdb__expr_is_steady(x, false);
+}
+
+static bool is_range_operator(unsigned op) { return op >= OP_LT && op <= OP_GE; }
+
+static bool have_same_form(struct strict a, struct strict b)
+{
+    return a.type == b.type && a.flags == b.flags;
+}
+
+static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
+{
+    if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
+    if (is_range_operator(op)) return REFUSES_UNSORTABLE;
+    return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
+}
+
+static enum time_form form_beside(struct strict type, unsigned op)
+{
+    if (type.type != STRICT_TIMESTAMP) return type.type == STRICT_DATE ? FORM_DATE : FORM_ZONED;
+    if (!(type.flags & TIME_PADDED) || op == OP_LT || op == OP_GE) return FORM_SHORTEST;
+    return is_range_operator(op) ? FORM_LONGEST : FORM_TIMESTAMP;
+}
+
+/* Converts the right side of "time `op` *at", where the time has `type`. */
+static void convert_operand(const struct typing *t, struct strict type, unsigned op,
+                            struct expr **at)
+{
+    const struct expr *x = *at;
+    const enum time_refusal refuses = refusal_of(t, op, x);
+
+    if (have_same_form(type, x->strict) || expr_is_null_literal(x)) return;
+    if (type.flags & TIME_OF_SERIES)
+        apply_conversion(t->p, FORM_SERIES, REFUSES_ALL, at);
+    else if (strict_is_datetime(type))
+        apply_conversion(t->p, form_beside(type, op), refuses, at);
+    else if (type.flags & TIME_UNCHECKED && refuses == REFUSES_UNSORTABLE)
+        apply_conversion(t->p, FORM_AS_GIVEN, refuses, at);
+}
+
+/* Makes a stored timestamp comparable by equality. Its indexes then do not apply. */
+static void drop_padding(struct parse *p, struct expr **at)
+{
+    if (!((*at)->strict.flags & TIME_PADDED)) return;
+    apply_conversion(p, FORM_SHORTEST, REFUSES_NOTHING, at);
+    (*at)->strict = strict_of(STRICT_TIMESTAMP);
+}
+
+static void add_spellings(const struct typing *t, const struct expr *time, struct items *list)
+{
+    for (unsigned form = FORM_SHORTEST; form <= FORM_LONGEST && t->p->status == SDB_OK; form++) {
+        struct expr *spelling = sdb__expr_copy(t->p, time);
+
+        if (t->p->status != SDB_OK) return;
+        apply_conversion(t->p, (enum time_form)form, refusal_of(t, OP_EQ, time), &spelling);
+        if (!list->last || !sdb__expr_same(list->last->expr, spelling))
+            *list = sdb__parse_add(t->p, *list, spelling, (struct token){0});
+    }
+}
+
+/* Whether it is a literal time that is not written in the stored form. */
+static bool is_irregular_time(struct parse *p, const struct expr *x)
+{
+    struct value v = x->value;
+    sdb_status status;
+
+    if (x->kind != EXPR_VALUE || v.type != VALUE_TEXT || sorts_like_a_time(v.data, v.size))
+        return false;
+    status = sdb__time_literal_parse(p->arena, false, &v);
+    if (status == SDB_NOMEM) p->status = status;
+    return status == SDB_OK;
+}
+
+/* Of two operands, the one with the higher rank keeps its form. 0: it is not a time. */
+static int form_rank(struct expr *x)
+{
+    if (x->strict.flags & TIME_OF_SERIES) return 5;
+    if (!strict_is_datetime(x->strict)) return x->strict.flags & TIME_UNCHECKED ? 1 : 0;
+    return is_fixed_time(x) ? 2 : x->kind == EXPR_COLUMN ? 4 : 3;
+}
+
+/* A join with a text column, or with an unchecked column of the same type, keeps its indexes. */
+static bool is_compared_as_text(struct expr *time, const struct expr *other)
+{
+    const struct strict type = time->strict;
+
+    if (other->kind != EXPR_COLUMN || strict_is_own(other->strict) || type.flags & TIME_OF_SERIES)
+        return false;
+    return other->strict.hint ? other->strict.hint == STRICT_DATE && type.type == STRICT_DATE
+                              : time->kind == EXPR_COLUMN || time->kind == EXPR_SELECT;
+}
+
+static void convert_comparison(const struct typing *t, struct expr *x)
+{
+    static const uint8_t mirrored[] = {[OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT,
+                                       [OP_GE] = OP_LE};
+    const bool is_mirrored = form_rank(x->right) > form_rank(x->left);
+    struct expr **time = is_mirrored ? &x->right : &x->left;
+    struct expr **other = is_mirrored ? &x->left : &x->right;
+    const unsigned op = is_mirrored && is_range_operator(x->op) ? mirrored[x->op] : x->op;
+    const struct strict type = (*time)->strict;
+
+    if (have_same_form(type, (*other)->strict) || expr_is_null_literal(*other) ||
+        is_compared_as_text(*time, *other))
+        return;
+    if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
+        /* The column may hold times in the literal's form too, so both sides are converted. */
+        apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
+        apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, other);
+    } else if (type.flags & TIME_PADDED && op == OP_EQ && is_fixed_time(*other)) {
+        struct expr in = {.kind = EXPR_IN, .left = *time, .at = x->at, .depth = x->depth};
+
+        add_spellings(t, *other, &in.list);
+        if (t->p->status == SDB_OK) *x = in;
+    } else {
+        if (op == OP_NE || (!is_range_operator(op) && strict_is_own((*other)->strict)))
+            drop_padding(t->p, time);
+        convert_operand(t, (*time)->strict, op, other);
+    }
+}
+
+/* *left is looked for in a column of a subquery. */
+static void convert_subquery(const struct typing *t, struct expr **left, struct select *select,
+                             unsigned column)
+{
+    struct strict own = (*left)->strict, other;
+    struct expr ***slots;
+    size_t count;
+
+    if (column >= select->column_count) return;
+    other = select->columns[column].strict;
+    if (have_same_form(own, other)) return;
+    if (!strict_is_datetime(own)) {
+        if ((*left)->kind != EXPR_COLUMN || other.flags & TIME_OF_SERIES)
+            convert_operand(t, other, OP_EQ, left);
+        return;
+    }
+    if (strict_is_own(other)) drop_padding(t->p, left);
+    slots = sdb__column_slots(t->p, select, column, &count);
+    for (size_t i = 0; i < count; i++) convert_operand(t, (*left)->strict, OP_EQ, slots[i]);
+}
+
+/* An IN list, BETWEEN, or the tests of a CASE. */
+static void convert_listed(const struct typing *t, struct expr *x)
+{
+    const bool has_results = x->kind == EXPR_CASE && x->op != OP_AND;
+    const struct strict type = x->left->strict;
+    bool converts_both = false, is_fixed = x->kind == EXPR_IN, is_alike = true;
+    struct items spellings = {0};
+
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
+        converts_both |= type.flags & TIME_UNCHECKED && is_irregular_time(t->p, i->expr);
+        converts_both |= !strict_is_own(type) && strict_is_datetime(i->expr->strict);
+        is_fixed = is_fixed && is_fixed_time(i->expr);
+        is_alike = is_alike && have_same_form(type, i->expr->strict);
+    }
+    if (converts_both) apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &x->left);
+    if (!is_fixed && !is_alike) drop_padding(t->p, &x->left);
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
+        if (converts_both)
+            apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &i->expr);
+        else if (is_fixed && type.flags & TIME_PADDED)
+            add_spellings(t, i->expr, &spellings);
+        else
+            convert_operand(t, x->left->strict, x->op == OP_AND ? OP_GE : OP_EQ, &i->expr);
+    if (spellings.count && t->p->status == SDB_OK) x->list = spellings;
+}
+
+void sdb__time_resolve(const struct typing *t, struct expr *x)
+{
+    unsigned column = 0;
+
+    if (x->kind == EXPR_BINARY)
+        convert_comparison(t, x);
+    else if (!x->select)
+        convert_listed(t, x);
+    else if (x->left->kind != EXPR_ROW)
+        convert_subquery(t, &x->left, x->select, 0);
+    else
+        for (struct item *i = x->left->list.first; i; i = i->next)
+            convert_subquery(t, &i->expr, x->select, column++);
+}

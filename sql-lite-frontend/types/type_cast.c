@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* type_cast.c: explicit casts, and the promotion of untyped expressions (typing.h). */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/typed_value.h"
+#include "sql-lite-frontend/types/typing.h"
+
+enum { REAL_EXACT_DIGITS = 15 };
+
+void sdb__type_refuse(const struct typing *t, struct expr *x, const char *format, ...)
+{
+    enum { MESSAGE_SIZE = 200 };
+    char *message = t->origin == TYPING_DEFINITION ? NULL : sdb__parse_array(t->p, MESSAGE_SIZE, 1);
+    va_list list;
+
+    if (!message) return;
+    va_start(list, format);
+    (void)vsnprintf(message, MESSAGE_SIZE, format, list);
+    va_end(list);
+    if (t->origin == TYPING_STATEMENT || x->window)
+        sdb__parse_fail(t->p, SDB_INVALID, x->at, "%s", message);
+    else
+        *x = *sdb__expr_typed_op(t->p, TYPED_ERROR, strict_of(STRICT_ANY),
+                                 sdb__expr_constant(t->p, value_text(message, strlen(message))),
+                                 NULL, NULL);
+}
+
+/* ---- casts -------------------------------------------------------------------------------- */
+
+static void make_typed_cast(const struct typing *t, struct expr *x, struct strict to)
+{
+    char from_name[STRICT_NAME_MAX], to_name[STRICT_NAME_MAX];
+    const bool is_exact = strict_is_integer(to) || to.type == STRICT_DECIMAL;
+    struct expr *made = x->left;
+    struct strict from;
+
+    sdb__type_promote(t, made, is_exact ? strict_of(STRICT_DECIMAL) : to);
+    from = sdb__expr_type(made);
+    if (x->op != OP_TRY_CAST && !sdb__typed_can_cast(from, to)) {
+        sdb__type_refuse(x->op ? &(struct typing){t->p, TYPING_STATEMENT} : t, x,
+                         "cannot cast %s to %s", sdb__strict_name(from, from_name),
+                         sdb__strict_name(to, to_name));
+        return;
+    }
+    /* A cast that changes nothing must not hide a column from its indexes. */
+    if (from.type == to.type && strict_is_temporal(to) && !from.flags &&
+        made->kind == EXPR_COLUMN) {
+        *x = *made;
+        return;
+    }
+    made = sdb__expr_typed_op(t->p, x->op == OP_TRY_CAST ? TYPED_TRY_CAST : TYPED_CAST, to, made,
+                              sdb__expr_constant(t->p, value_int(typed_cast_code(from, to))), NULL);
+    if (to.type < STRICT_BLOB) made = sdb__expr_plain_cast(t->p, made, sdb__strict_affinity(to));
+    *x = *made;
+}
+
+/* The target of a CAST that SQLite would accept. NUMERIC alone is SQLite's own type. */
+static bool find_cast_target(const struct expr *x, struct strict *out)
+{
+    return x->name && sdb__name_compare(x->name, "numeric") != 0 &&
+           sdb__strict_find_alias(x->name, out);
+}
+
+static bool is_untyped_node(void *context, struct expr *x)
+{
+    (void)context;
+    return !expr_is_typed(x);
+}
+
+/* Whether SQLite's CAST to one of its own types gives the right result. */
+static bool plain_cast_suffices(struct strict from, const struct expr *x, struct strict to)
+{
+    if (!strict_is_own(from) || from.type == STRICT_JSON) return true;
+    if (x->affinity != sdb__strict_affinity(to)) return false;
+    if (to.type == STRICT_TEXT) return !strict_is_number(from) && from.type != STRICT_INTERVAL;
+    return from.type == STRICT_BOOLEAN || (from.type == STRICT_DECIMAL && to.type == STRICT_REAL);
+}
+
+void sdb__type_cast(const struct typing *t, struct expr *x)
+{
+    struct strict to;
+
+    if (x->op) {
+        if (sdb__strict_find_alias(x->name, &to))
+            make_typed_cast(t, x, to);
+        else
+            sdb__parse_fail(t->p, SDB_INVALID, x->at, "no such type: %s; the types are "
+                            STRICT_TYPE_NAMES, x->name);
+    } else if (sdb__expr_walk(x->left, is_untyped_node, NULL)) {
+        return;
+    } else if (find_cast_target(x, &to)) {
+        if (strict_is_own(to) || !plain_cast_suffices(x->left->strict, x, to))
+            make_typed_cast(t, x, to);
+    } else if (strict_is_temporal(x->left->strict) && x->affinity >= AFFINITY_NUMERIC) {
+        sdb__type_refuse(t, x, "cannot cast a date, time or interval to %s",
+                         x->name ? x->name : "a number");
+    }
+}
+
+/* ---- promotion ---------------------------------------------------------------------------- */
+
+/* Reads a literal with a point, or an integer too large for 64 bits, but none with an exponent. */
+static bool read_exact_literal(const struct expr *x, struct decimal *out)
+{
+    return x->kind == EXPR_VALUE && x->value.type == VALUE_REAL && x->spelling &&
+           !strpbrk(x->spelling, "eE") && sdb__decimal_read(x->spelling, strlen(x->spelling), out);
+}
+
+static __attribute__((noinline)) void promote_literal(struct parse *p, struct expr *x)
+{
+    struct decimal d;
+
+    if (!read_exact_literal(x, &d)) return;
+    p->status = sdb__decimal_to_value(p->arena, &d, &x->value);
+    sdb__expr_set_type(p, x, strict_decimal(d.count > d.places ? d.count : d.places + 1, d.places));
+}
+
+static void promote_operands(const struct typing *t, struct expr *x, struct strict context)
+{
+    unsigned position = 0;
+
+    if (x->op == OP_DIV) context = strict_of(STRICT_REAL);
+    if (x->left && x->kind != EXPR_CASE) sdb__type_promote(t, x->left, context);
+    if (x->right) sdb__type_promote(t, x->right, context);
+    for (struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) sdb__type_promote(t, i->expr, context);
+}
+
+static void promote_clock_call(struct expr *x)
+{
+    if (sdb__expr_calls(x, " current_date date "))
+        x->strict = strict_of(STRICT_DATE);
+    else if (sdb__expr_calls(x, " current_timestamp "))
+        x->strict = strict_of(STRICT_TIMESTAMP);
+    else if (sdb__expr_calls(x, " current_time "))
+        x->strict = strict_of(STRICT_TIME);
+    else if (sdb__expr_calls(x, " datetime "))
+        x->strict.hint = STRICT_TIMESTAMP;
+}
+
+void sdb__type_promote(const struct typing *t, struct expr *x, struct strict context)
+{
+    const uint8_t pass = context.type == STRICT_DECIMAL ? 2 : 1;
+    struct strict to;
+
+    /* Each node is visited once for each kind of context, so the cost stays linear. */
+    if (t->p->status != SDB_OK || x->strict.type || x->promoted & pass) return;
+    x->promoted |= pass;
+    if (x->kind == EXPR_VALUE) {
+        if (context.type == STRICT_DECIMAL) promote_literal(t->p, x);
+    } else if (x->kind == EXPR_CAST) {
+        if (find_cast_target(x, &to) && strict_is_own(to)) make_typed_cast(t, x, to);
+    } else if (expr_is_arithmetic(x)) {
+        promote_operands(t, x, context);
+        if (expr_is_typed(x->left) || expr_is_typed(x->right)) sdb__type_arithmetic(t, x);
+    } else if (sdb__expr_is_choice(x)) {
+        promote_operands(t, x, context);
+        sdb__type_choice(t, x);
+    } else if (!strict_is_number(context)) {
+        promote_clock_call(x);
+    }
+}
+
+void sdb__type_as_plain_number(struct parse *p, struct expr **at)
+{
+    if ((*at)->strict.flags == DECIMAL_COMPUTED) *at = sdb__expr_plain_cast(p, *at, AFFINITY_REAL);
+}
+
+void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column)
+{
+    struct decimal d;
+    struct value v;
+    sdb_status status;
+
+    if (column.type != STRICT_DECIMAL) return;
+    if (!read_exact_literal(x->op == OP_NEGATE ? x->left : x, &d) || d.count <= REAL_EXACT_DIGITS)
+        return;
+    d.negative = x->op == OP_NEGATE;
+    status = sdb__decimal_to_value(p->arena, &d, &v);
+    if (status == SDB_OK) status = sdb__strict_take(column, p->arena, &v);
+    if (status == SDB_OK) *x = (struct expr){.kind = EXPR_VALUE, .value = v, .at = x->at};
+    if (status == SDB_NOMEM) p->status = status;
+}

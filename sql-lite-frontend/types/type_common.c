@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_common.c: the common type of the branches of a CASE, or the arms of a compound (typing.h).
+ *
+ * Branches without a common type are not an error, because SQLite programs write coalesce(day,
+ * 'none'). Such values stay as they are, and the result is untyped.
+ */
+#include "sql-lite-frontend/types/typing.h"
+
+static struct strict common_number_type(struct parse *p, struct expr **const *slots, size_t count)
+{
+    struct strict all = strict_decimal(1, 0);
+    bool has_real = false, has_other = false;
+    uint8_t flags = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct expr *x = *slots[i];
+        const struct strict type = sdb__expr_type(x);
+        struct value v;
+
+        if (type.type == STRICT_BLOB) return strict_of(STRICT_NONE);
+        all = sdb__decimal_type_union(all, sdb__decimal_type_of(x), 0);
+        flags |= type.flags & DECIMAL_COMPUTED;
+        has_real |= type.type == STRICT_REAL;
+        if (x->kind == EXPR_VALUE)
+            has_other |= !sdb__literal_converts(p, x, strict_of(STRICT_DECIMAL), &v);
+        else
+            has_other |= !strict_is_number(type) || type.flags & TYPE_UNCERTAIN;
+    }
+    if (has_other) return (struct strict){.type = STRICT_DECIMAL, .flags = flags | TYPE_UNCERTAIN};
+    all.flags = flags;
+    return has_real ? strict_of(STRICT_REAL) : all;
+}
+
+static struct strict common_datetime_type(struct parse *p, struct expr **const *slots, size_t count,
+                                          bool compares)
+{
+    struct strict all = strict_of(STRICT_DATE);
+    uint8_t any_form = 0, every_form = TIME_OF_SERIES | TIME_PADDED;
+    bool has_other = false;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct expr *x = *slots[i];
+        struct strict type = x->strict;
+        struct value v;
+
+        if (expr_is_null_literal(x)) continue;
+        if (expr_is_text_literal(x) && sdb__literal_converts(p, x, all, &v))
+            type.type = memchr(x->value.data, ':', x->value.size) ? STRICT_TIMESTAMP : STRICT_DATE;
+        has_other |= !strict_is_datetime(type);
+        if (type.hint) type.type = type.hint;
+        if (strict_is_datetime(type) && type.type > all.type) all.type = type.type;
+        any_form |= type.flags;
+        every_form &= type.flags;
+    }
+    if (has_other) return (struct strict){.flags = TIME_UNCHECKED, .hint = all.type};
+    if (all.type == STRICT_TIMESTAMP)
+        all.flags = every_form || !any_form || compares ? every_form : (uint8_t)TIME_PADDED;
+    return all;
+}
+
+static bool can_join_type(struct parse *p, const struct expr *x, struct strict type)
+{
+    struct value v;
+
+    if (x->strict.type == type.type || expr_is_null_literal(x)) return true;
+    if (type.type == STRICT_INTERVAL) return true; /* as plain text, it would sort wrongly */
+    if (x->kind != EXPR_VALUE) return false;
+    if (type.type == STRICT_BOOLEAN) return x->name && x->value.type == VALUE_INT; /* TRUE, FALSE */
+    return expr_is_text_literal(x) && sdb__literal_converts(p, x, type, &v);
+}
+
+/* The type whose rules apply. */
+static struct strict leading_type(struct expr **const *slots, size_t count)
+{
+    struct strict lead = {0};
+
+    for (size_t i = 0; i < count && (!lead.type || lead.type == STRICT_BOOLEAN); i++) {
+        const struct strict type = (*slots[i])->strict;
+
+        if (expr_is_typed(*slots[i])) lead = strict_of(type.hint ? type.hint : type.type);
+    }
+    return lead;
+}
+
+struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots, size_t count,
+                              bool compares)
+{
+    struct parse *p = t->p;
+    struct strict type = leading_type(slots, count);
+    bool has_own = false;
+
+    if (!type.type) return type;
+    for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
+    for (size_t i = 0; i < count && has_own; i++) sdb__type_promote(t, *slots[i], type);
+    if (p->status != SDB_OK) return strict_of(STRICT_NONE);
+    if (type.type == STRICT_DECIMAL)
+        type = common_number_type(p, slots, count);
+    else if (strict_is_datetime(type))
+        type = common_datetime_type(p, slots, count, compares);
+    else
+        for (size_t i = 0; i < count; i++)
+            if (!can_join_type(p, *slots[i], type)) return strict_of(STRICT_NONE);
+    for (size_t i = 0; i < count && type.type != STRICT_JSON; i++) {
+        if (!(type.flags & TYPE_UNCERTAIN)) {
+            sdb__expr_coerce(p, slots[i], type);
+        } else if ((*slots[i])->strict.type != STRICT_DECIMAL) {
+            *slots[i] = sdb__expr_clone(p, *slots[i]);
+            sdb__expr_set_type(p, *slots[i], type);
+        }
+    }
+    return type;
+}
+
+/* ---- expressions that return an operand --------------------------------------------------- */
+
+bool sdb__expr_is_choice(const struct expr *x)
+{
+    if (x->kind == EXPR_CASE) return x->op != OP_AND;
+    return (x->kind == EXPR_CALL && x->function && x->function->returns == RETURNS_COMMON) ||
+           sdb__expr_calls(x, " min max coalesce ifnull iif if nullif lag lead first_value "
+                              "last_value nth_value ");
+}
+
+bool sdb__choice_returns(const struct expr *x, unsigned position)
+{
+    if (x->kind == EXPR_CASE) return position % 2;
+    if (x->function->loop == sdb__eval_case) return position % 2 || position + 1 == x->list.count;
+    return position < expr_arg_count(x) && (position != 1 || !x->function->window);
+}
+
+void sdb__type_choice(const struct typing *t, struct expr *x)
+{
+    const bool compares = x->kind == EXPR_CALL && x->function->scalar && !x->function->loop;
+    bool has_typed = expr_is_typed(x->right);
+    struct strict first, type;
+    struct expr ***slots;
+    unsigned position = 0;
+    size_t count = 0;
+
+    for (struct item *i = x->list.first; i; i = i->next) has_typed |= expr_is_typed(i->expr);
+    if (!has_typed || t->p->status != SDB_OK) return;
+    slots = (struct expr ***)sdb__parse_array(t->p, x->list.count + 1, sizeof *slots);
+    if (!slots) return;
+    for (struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
+    if (x->right) slots[count++] = &x->right;
+    first = (*slots[0])->strict;
+    type = count == 1 ? first : sdb__type_unify(t, slots, count, compares);
+    if (strict_is_own(first) && strict_is_own(type) && !(type.flags & TYPE_UNCERTAIN) &&
+        sdb__expr_calls(x, " nullif ")) { /* it compares in the common type, but returns its own */
+        struct expr *call = sdb__expr_clone(t->p, x);
+
+        sdb__expr_set_type(t->p, call, type);
+        sdb__expr_coerce(t->p, &call, first);
+        *x = *call;
+    } else {
+        sdb__expr_set_type(t->p, x, type);
+    }
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * typing.h: the type rules. Each takes a node whose operands are resolved and typed, and rewrites
+ * it in place. README.md has the design.
+ */
+#ifndef SDB_SQL_TYPES_TYPING_H
+#define SDB_SQL_TYPES_TYPING_H
+
+#include "sql-lite-frontend/types/typed_expr.h"
+
+/* Where the SQL comes from decides what a type error does. */
+enum typing_origin {
+    TYPING_STATEMENT, /* it fails the statement */
+    TYPING_STORED,    /* it fails when evaluated, so that a view or trigger can still be listed */
+    TYPING_DEFINITION /* SQLite's meaning stays, so that an existing table can still be written */
+};
+
+struct typing {
+    struct parse *p;
+    enum typing_origin origin;
+};
+
+/* ---- type_cast.c -------------------------------------------------------------------------- */
+
+/* Reports a type error at `x`, as `origin` says. */
+__attribute__((format(printf, 3, 4))) void sdb__type_refuse(const struct typing *t, struct expr *x,
+                                                            const char *format, ...);
+void sdb__type_cast(const struct typing *t, struct expr *x);
+/*
+ * Gives an untyped expression the meaning that it has beside a value of type `context`: casts to
+ * sdb's types are real ones, CURRENT_DATE is a DATE, and beside a DECIMAL, 0.1 is exact.
+ */
+void sdb__type_promote(const struct typing *t, struct expr *x, struct strict context);
+/* Makes the result of decimal arithmetic a real, for a receiver that would take it for text. */
+void sdb__type_as_plain_number(struct parse *p, struct expr **at);
+/* Keeps all digits of a numeric literal that is assigned to a DECIMAL column, if they fit. */
+void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column);
+
+/* ---- type_arithmetic.c -------------------------------------------------------------------- */
+
+/* Arithmetic and bitwise operators, with at least one typed operand. */
+void sdb__type_arithmetic(const struct typing *t, struct expr *x);
+/* Makes an unchecked time fail at run time unless it is a number. *at may be NULL. */
+void sdb__type_require_number(struct parse *p, struct expr **at);
+/* The narrowest DECIMAL that holds a decimal or an integer. */
+struct strict sdb__decimal_type_of(const struct expr *x);
+/* The DECIMAL that holds both, and `carry` more digits. */
+struct strict sdb__decimal_type_union(struct strict a, struct strict b, unsigned carry);
+
+/* ---- type_common.c ------------------------------------------------------------------------ */
+
+/* The SQLite type that several expressions share. Zeroed, it has seen none. */
+struct plain_type {
+    struct strict type;
+    bool has_any;
+};
+
+void sdb__plain_type_add(struct plain_type *all, const struct expr *x);
+/*
+ * Converts expressions to their common type, if there is one, and returns it. `compares`: equal
+ * values must also have equal text.
+ */
+struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots, size_t count,
+                              bool compares);
+/* Whether it returns one of its operands, as CASE and coalesce() do. */
+bool sdb__expr_is_choice(const struct expr *x);
+/* Whether such an expression may return that element of its list. */
+bool sdb__choice_returns(const struct expr *x, unsigned position);
+void sdb__type_choice(const struct typing *t, struct expr *x);
+
+/* ---- type_call.c -------------------------------------------------------------------------- */
+
+void sdb__type_call(const struct typing *t, struct expr *x);
+
+/* ---- type_compare.c, time_operand.c ------------------------------------------------------- */
+
+/* A comparison, IN, or the tests of a CASE with an operand. */
+void sdb__type_comparison(const struct typing *t, struct expr *x);
+/* The part of that which gives dates and timestamps the same textual form. */
+void sdb__time_resolve(const struct typing *t, struct expr *x);
+
+/* ---- type_compound.c ---------------------------------------------------------------------- */
+
+/* Unifies each column of a VALUES, or of a compound and its ORDER BY, and updates their facts. */
+void sdb__type_values(const struct typing *t, struct select *values);
+void sdb__type_compound(const struct typing *t, struct select *last);
+/* The expressions that produce a column, in all arms and rows. NULL: `p` has failed. */
+struct expr ***sdb__column_slots(struct parse *p, struct select *last, unsigned column,
+                                 size_t *out_count);
+/* Records in all arms that the values of a column have been converted to `type`. */
+void sdb__column_set_type(struct select *last, unsigned column, struct strict type);
+
+#endif

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_types.c: expressions over dates, times, intervals, decimals, booleans and UUIDs. */
+#include <stdio.h>
+
+#include "engine/text/datetime.h"
+#include "engine/value/value.h"
+#include "tests/sql/sql_memory.h"
+
+#define COLUMNS                                                                                    \
+    "(n INT, d DATE, ts TIMESTAMP, tz TIMESTAMPTZ, tm TIME, i INTERVAL, p DECIMAL(10, 2), "        \
+    "b BOOLEAN, u UUID) STRICT"
+#define ROWS_OF_T                                                                                  \
+    "; INSERT INTO t VALUES (1, '2024-01-31', '2024-03-01 10:00:00.500', "                         \
+    "'2024-03-01 12:00:00.5+02', '23:00', '1 month', 9.5, 1, "                                     \
+    "'0189ab00-ffff-7abc-8def-001122334455'), (2, '2024-02-01', '2024-02-01 00:00:00.000', "       \
+    "'2024-01-01', '7:30', '9 days', 100, 0, NULL), (3, '2024-03-16', '2024-03-16 08:30', NULL, "  \
+    "NULL, '100 hours', 20, 1, NULL)"
+#define FIRST(list) "SELECT " list " FROM t WHERE n = 1"
+#define WHERE(condition) "SELECT n FROM t WHERE " condition " ORDER BY n"
+
+static const char *const tables[] = {
+    "CREATE TABLE t" COLUMNS ROWS_OF_T,
+    "CREATE TABLE t" COLUMNS ", ENGINE = COLUMN" ROWS_OF_T,
+    "CREATE TABLE t" COLUMNS ROWS_OF_T "; CREATE INDEX a ON t(ts); CREATE INDEX b ON t(i);"
+    "CREATE INDEX c ON t(p * n); CREATE INDEX d ON t(CAST(ts AS DATE)); CREATE INDEX e ON t(d)"};
+
+static const char *const answers[][2] = {
+    {FIRST("d + 30, 1 + d, d - '2023-12-31', d + i, d + tm"),
+     "2024-03-01|2024-02-01|31|2024-02-29 00:00:00|2024-01-31 23:00:00"},
+    {FIRST("ts - d, tz - i, tm + '2 hours', i * 1.5, -i"),
+     "30 days 10:00:00.5|2024-02-01 10:00:00.5+00|01:00:00|1 month 15 days|-1 month"},
+    {FIRST("CAST(ts AS DATE), CAST(ts AS TIME), CAST(p AS INT), CAST(b AS TEXT), date(tz) + 1"),
+     "2024-03-01|10:00:00.5|10|true|2024-03-02"},
+    {FIRST("p * 1.10, p * (1 + 0.1), p % 4, -p, p / 2, round(p), floor(-p), p * 1e0"),
+     "10.4500|10.450|1.50|-9.50|4.75|10|-10|9.5"},
+    {FIRST("p + 123456789012345678.91, json_array(p * 2)"), "123456789012345688.41|[19.00]"},
+    {"SELECT max(p * n), max(d) - min(d), sum(i), max(i), avg(d) FROM t",
+     "200.00|45|1 month 9 days 100:00:00|1 month|2024-02-15 08:00:00"},
+    {"SELECT n FROM t ORDER BY i", "3;2;1"},
+    {"SELECT p + 1, count(*) FROM t GROUP BY p + 1 ORDER BY 1", "10.50|1;21.00|1;101.00|1"},
+    {"SELECT CASE n WHEN 1 THEN d WHEN 2 THEN '2024-5-1' ELSE ts END FROM t ORDER BY n",
+     "2024-01-31 00:00:00;2024-05-01 00:00:00;2024-03-16 08:30:00"},
+    {"SELECT coalesce(tz, 'never') FROM t WHERE n = 3", "never"},
+    {"SELECT 20 UNION SELECT p FROM t UNION SELECT 50.125 ORDER BY 1",
+     "9.500;20.000;50.125;100.000"},
+    {"SELECT d FROM t INTERSECT SELECT ts FROM t", "2024-02-01 00:00:00"},
+    {"WITH c(x) AS (SELECT 50 UNION ALL SELECT p FROM t) SELECT max(x) FROM c", "100.00"},
+    {"WITH c(x) AS (SELECT min(d) FROM t UNION ALL SELECT x + '1 day' FROM c "
+     "WHERE x < '2024-2-1') SELECT x FROM c", "2024-01-31;2024-02-01"},
+    {"WITH c(x) AS (SELECT 0 UNION ALL SELECT x + p FROM c, t WHERE n = 1 AND x < 10) "
+     "SELECT count(*) FROM c", "3"},
+    {"SELECT count(*) OVER (ORDER BY d RANGE '1 day' PRECEDING), "
+     "count(*) OVER (ORDER BY p RANGE 10.5 PRECEDING) FROM t ORDER BY n", "1|1;2|1;1|2"},
+    {WHERE("ts = '2024-03-01 10:00:00.5'"), "1"},
+    {WHERE("ts <= '2024-02-01'"), "2"},
+    {WHERE("ts <> '2024-02-01'"), "1;3"},
+    {WHERE("ts = d OR ts = tz"), "1;2"},
+    {WHERE("ts IN (SELECT d FROM t) AND d IN (SELECT ts FROM t)"), "2"},
+    {WHERE("d BETWEEN CAST('2024-03-01' AS DATE) - 29 AND current_date - 1"), "2;3"},
+    {WHERE("CAST(ts AS DATE) BETWEEN '2024-3-1' AND '2025'"), "1;3"},
+    {WHERE("b = 'true' AND tm > '9:00' AND u = '0189AB00FFFF7ABC8DEF001122334455'"), "1"},
+    {WHERE("i IN ('30 days', '4 days 4 hours')"), "1;3"},
+    {WHERE("p * n > 10"), "2;3"},
+    {WHERE("20 IN (p, 7) AND p IN (SELECT n * 10 FROM t)"), "3"},
+    {"SELECT n FROM (SELECT avg(p) a FROM t), t WHERE a < p", "2"},
+};
+
+static const char *const refusals[][2] = {
+    {FIRST("d * 2"), "operator * is not defined for DATE and INTEGER"},
+    {FIRST("ts + 1"), "not defined for TIMESTAMP"},
+    {FIRST("sum(d)"), "sum() is not defined"},
+    {FIRST("CAST(d AS INTEGER)"), "cannot cast DATE"},
+    {FIRST("CAST(p * 10 AS DECIMAL(2, 1))"), "cannot convert '95.00'"},
+    {FIRST("d + 9223372036854775807"), "out of range"},
+    {FIRST("i * 1e30"), "out of range"},
+    {WHERE("d = '01/31/2024'"), "cannot be compared"},
+    {WHERE("d > n"), "cannot be compared"},
+    {WHERE("b = 'maybe'"), "cannot convert"},
+    {WHERE("u IN ('none')"), "cannot convert"},
+    {WHERE("p > '1,5'"), "cannot convert"},
+};
+
+START_TEST(expressions_keep_their_types)
+{
+    DO(tables[_i]);
+    for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
+        const char *rows = sql_rows(sql, answers[i][0]);
+
+        ck_assert_msg(strcmp(rows, answers[i][1]) == 0, "%s gives %s", answers[i][0], rows);
+    }
+    for (size_t i = 0; i < sizeof refusals / sizeof *refusals; i++)
+        BALKS(refusals[i][0], refusals[i][1]);
+}
+END_TEST
+
+START_TEST(typed_conditions_use_indexes)
+{
+    static const char *const conditions[] = {"ts = CAST(? AS DATE)", "i = '1 day'", "p * n = 60",
+                                             "CAST(ts AS DATE) = ?", "d = current_date - 1"};
+    char text[100];
+
+    DO(tables[2]);
+    for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
+        (void)snprintf(text, sizeof text, "EXPLAIN SELECT * FROM t WHERE %s", conditions[i]);
+        ck_assert_msg(strstr(sql_rows(sql, text), "=?)") != NULL, "%s", text);
+    }
+}
+END_TEST
+
+START_TEST(plain_tables_keep_the_meaning_of_sqlite)
+{
+    DO("CREATE TABLE o(d DATE, p DECIMAL(9, 2), b BOOLEAN);"
+       "INSERT INTO o VALUES ('2024-01-31', 9.5, 1); CREATE TABLE c AS SELECT * FROM o");
+    GIVES("SELECT d + 30, CAST(d AS DATE), p * 2, CAST(p AS INT), b = 'true' FROM o",
+          "2054|2024|19.0|9|0");
+    GIVES("SELECT sql FROM sqlite_master WHERE name = 'c'", "CREATE TABLE c(d NUM,p NUM,b NUM)");
+}
+END_TEST
+
+START_TEST(series_and_unchecked_columns_compute_or_refuse)
+{
+    DO("CREATE TABLE m(time TIMESTAMP, v INT) ENGINE = SERIES;"
+       "CREATE TABLE c(d DATE, ts TIMESTAMP, unix TIMESTAMP) ENGINE = COLUMN;"
+       "INSERT INTO m VALUES ('2024-01-31 10:00:00.5', 1);"
+       "INSERT INTO c VALUES ('2024-01-31', '2024-01-31T09:00', 60)");
+    GIVES("SELECT d + 1, time - ts, unix + 1 FROM m, c WHERE CAST(time AS DATE) = d",
+          "2024-02-01|01:00:00.5|61");
+    BALKS("SELECT ts + 1 FROM c", "has no type");
+    GIVES("CREATE TABLE k ENGINE = SERIES AS SELECT * FROM m; SELECT max(time) - min(time) FROM k",
+          "00:00:00");
+}
+END_TEST
+
+START_TEST(copies_views_and_results_have_types)
+{
+    sdb_stmt *stmt;
+
+    DO(tables[0]);
+    DO("CREATE VIEW v AS SELECT d + 1 e, p * p q, p > 10 big, ts - d span, n FROM t;"
+       "CREATE TABLE c ENGINE = COLUMN AS SELECT *, iif(b, 1, 'x') mixed FROM v JOIN "
+       "(SELECT n, b FROM t) USING (n); CREATE VIEW wrong AS SELECT d * 2 x FROM t");
+    GIVES("SELECT type FROM pragma_table_info('c')",
+          "DATE;DECIMAL(20,4);BOOLEAN;INTERVAL;INT;BOOLEAN;ANY");
+    GIVES("SELECT name FROM pragma_table_info('wrong')", "x");
+    BALKS("SELECT * FROM wrong", "not defined");
+    OK(sdb_stmt_prepare(sql, "SELECT sum(q), ?1, min(e + ?1) FROM v", SDB_SQL_WHOLE, &stmt, NULL));
+    ck_assert_str_eq(sdb_stmt_result_type(stmt, 0).name, "DECIMAL");
+    ck_assert_uint_eq(sdb_stmt_result_type(stmt, 0).scale, 4);
+    ck_assert_ptr_null(sdb_stmt_result_type(stmt, 1).name);
+    OK(sdb_stmt_bind_int(stmt, 1, 2));
+    OK(sdb_stmt_step(stmt));
+    ck_assert(kv_is(sdb_stmt_text(stmt, 2), "2024-02-03"));
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(constraints_triggers_and_upserts_are_typed)
+{
+    DO("CREATE TABLE t(d DATE PRIMARY KEY CHECK (d - '2024-01-01' < 90 AND d <> ''), "
+       "p DECIMAL(24, 2), due DATE AS (d + 30)) STRICT; CREATE TABLE log(x);"
+       "CREATE TRIGGER g AFTER UPDATE ON t WHEN new.p > 9 BEGIN "
+       "INSERT INTO log VALUES (new.d - old.d); END;"
+       "INSERT INTO t VALUES ('2024-01-31', 123456789012345678.91)");
+    GIVES("INSERT INTO t VALUES ('2024-01-31', 0.1) ON CONFLICT DO UPDATE SET p = p + excluded.p, "
+          "d = excluded.d + '1 month' RETURNING *; SELECT x FROM log",
+          "2024-02-29|123456789012345679.01|2024-03-30;29");
+    BALKS("UPDATE t SET d = d + 60", "CHECK");
+    BALKS("UPDATE t SET d = d + '1 hour'", "cannot store");
+}
+END_TEST
+
+/* Fuzzes the parsers: what they accept must survive printing, and sort by its length. */
+START_TEST(random_intervals_and_times_round_trip)
+{
+    static const char *const pieces[] = {"1", "59", "0", "2147483647", "9223372036854775807", " ",
+                                         "-", ":", ":07", ".5", " days ", "y", " mon ", "us", "h",
+                                         " ago"};
+    uint64_t seed = suite_seed("types", 1);
+
+    for (unsigned round = suite_count(50000, 5000000); round--;) {
+        char text[200], out[INTERVAL_TEXT_MAX];
+        struct interval span, again;
+        struct datetime t, u;
+        __extension__ __int128 length;
+        uint8_t key[ORDERED_INTERVAL_SIZE];
+        size_t size = 0;
+
+        for (unsigned i = 0; i < round % 9; i++) {
+            seed = seed * 6364136223846793005u + 1442695040888963407u;
+            size += (size_t)snprintf(text + size, sizeof text - size, "%s", pieces[seed >> 60]);
+        }
+        if (sdb__time_of_day_parse(text, size, &t))
+            ck_assert(sdb__time_of_day_parse(out, sdb__time_of_day_write(t, out), &u) &&
+                      t.seconds == u.seconds && t.nanos == u.nanos);
+        if (!sdb__interval_parse(text, size, &span)) continue;
+        size = sdb__interval_write(span, out);
+        ck_assert(sdb__interval_parse(out, size, &again));
+        ck_assert_mem_eq(&span, &again, sizeof span);
+        sdb__ordered_interval((const uint8_t *)out, size, key);
+        length = (int64_t)span.months * 30 + span.days;
+        length = length * DATETIME_DAY_US + span.micros;
+        ck_assert_int_eq(key[0], length < 0 ? 0x7f : 0x80);
+        for (size_t i = sizeof key; --i; length >>= 8) ck_assert(key[i] == (uint8_t)length);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("types");
+    TCase *cases = tcase_create("types");
+
+    tcase_set_timeout(cases, 60);
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_add_loop_test(cases, expressions_keep_their_types, 0, 3);
+    tcase_add_test(cases, typed_conditions_use_indexes);
+    tcase_add_test(cases, plain_tables_keep_the_meaning_of_sqlite);
+    tcase_add_test(cases, series_and_unchecked_columns_compute_or_refuse);
+    tcase_add_test(cases, copies_views_and_results_have_types);
+    tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
+    tcase_add_test(cases, random_intervals_and_times_round_trip);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
