@@ -16,7 +16,7 @@
 # http or s3, are built only with the server. "sql" is always built.
 SDB_FEATURE([sql], [], [tools/commands/files/convert tools/commands/replication/replica],
   [sql:convert sql:server_data tool:kv tool:transfer tool:convert tool:recovery tool:maintenance
-  tool:about tool:replica])
+  tool:about tool:replica sql:dbstat])
 SDB_FEATURE([rados], [], [tools/commands/rados], [tool:rados], [], [rados])
 SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:text], [fts5*
   fulltext])

@@ -42,6 +42,8 @@ SDB_API sdb_violation sdb_sql_violation(sdb_sql *sql);
 
 /* SDB_CONSTRAINT if the open transaction violates a deferred foreign key. Changes nothing. */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_check_foreign_keys(sdb_sql *sql);
+/* Accepts the violations of deferred foreign keys so far, so that they do not fail the commit. */
+SDB_API void sdb_sql_waive_foreign_keys(sdb_sql *sql);
 
 /* ---- schema and databases ----------------------------------------------------------------- */
 
@@ -100,6 +102,13 @@ SDB_API unsigned sdb_stmt_subtype(const sdb_stmt *stmt, unsigned column);
 
 /* Nonzero if the argument is a parameter of the statement. */
 SDB_API int sdb_arg_is_parameter(const sdb_call *call, unsigned arg);
+
+/* ---- parameters and aggregates ------------------------------------------------------------ */
+
+/* Binds each parameter of `to` to its value in `from`. SDB_INVALID: their counts differ. */
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_copy_bindings(const sdb_stmt *from, sdb_stmt *to);
+/* How often an aggregate's `step` has been called for this group; 0 for other functions. */
+SDB_API uint64_t sdb_call_steps(const sdb_call *call);
 
 #ifdef __cplusplus
 }

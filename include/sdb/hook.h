@@ -35,6 +35,26 @@ typedef void (*sdb_row_change_fn)(void *context, sdb_action action, const char *
 /* fn NULL, here and below: nobody is told. */
 SDB_API void sdb_sql_on_row(sdb_sql *sql, sdb_row_change_fn fn, void *context);
 
+/* A row that is about to change. Only the library creates one; it is valid during the call. */
+typedef struct sdb_row_update {
+    size_t size;
+    sdb_action action; /* SDB_INSERT, SDB_UPDATE or SDB_DELETE */
+    const char *database, *table;
+    int64_t old_rowid, new_rowid; /* equal unless an update changes it; 0 if WITHOUT ROWID */
+    /* All columns, for sdb_arg_* of sdb/function.h. An insert has no old row, a delete no new. */
+    struct sdb_call *old_row, *new_row;
+    unsigned depth;  /* how many triggers and foreign key actions are running */
+    int blob_column; /* -1, or the column that sdb_blob_write changes: an update with no new row */
+} sdb_row_update;
+
+/*
+ * The pre-update hook. Unlike sdb_sql_on_row, it reports every row of every table that is not
+ * virtual, and may run queries on its connection. A table engine's new row is reported just after
+ * the change. Consecutive writes to a blob are reported once.
+ */
+typedef void (*sdb_row_update_fn)(void *context, const sdb_row_update *update);
+SDB_API void sdb_sql_before_row(sdb_sql *sql, sdb_row_update_fn fn, void *context);
+
 /*
  * Called before a transaction that has changed something is committed. Not 0: it is rolled back
  * instead, and SDB_CONSTRAINT says so. May be called again if the transaction is run again.

@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/row_hook.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/inherited.h"
@@ -413,6 +414,12 @@ sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
     return SDB_OK;
 }
 
+static sdb_status announce_write(struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
+{
+    TRY(find(b, txns, f));
+    return sdb__row_hook_blob(b->sql, f->table, f->values, b->row, f->column);
+}
+
 sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from, size_t size)
 {
     if (!blob || (!from && size)) return FAIL(SDB_INVALID, "sdb_blob_write: an argument is NULL");
@@ -421,6 +428,7 @@ sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from, size_
                                    "the blob handle is read-only; open it with SDB_BLOB_WRITE");
     TRY(sdb__session_may_write(blob->sql));
     TRY(judge_piece(blob, offset, size));
+    if (blob->sql->hooks.before_row && !blob->is_dirty) TRY(look(blob, announce_write));
     for (struct sdb_blob *twin = blob->sql->blobs; twin && size; twin = twin->next) {
         if (!are_twins(twin, blob)) continue;
         memcpy(twin->value.data + offset, from, size);

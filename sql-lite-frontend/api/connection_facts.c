@@ -32,6 +32,11 @@ sdb_status sdb_sql_check_foreign_keys(sdb_sql *sql)
     return sdb__references_test(sql, true);
 }
 
+void sdb_sql_waive_foreign_keys(sdb_sql *sql)
+{
+    sdb__references_forget(sql, true);
+}
+
 static const sdb_column_facts rowid_facts = {.type = "INTEGER", .collation = "BINARY",
                                              .primary_key = 1};
 

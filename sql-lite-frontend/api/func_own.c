@@ -46,6 +46,7 @@ static sdb_status own_step(const struct call *call, void *state, const struct va
     struct sdb_call own = {.call = call, .state = state, .args = args, .count = count};
 
     own.state->begun = true;
+    own.state->steps++;
     return run_own(&own, own_of(call)->step);
 }
 
@@ -258,6 +259,11 @@ void *sdb_call_state(sdb_call *call, size_t size)
         if (state->memory) memset(state->memory, 0, size);
     }
     return state->memory;
+}
+
+uint64_t sdb_call_steps(const sdb_call *call)
+{
+    return call->state ? call->state->steps : 0;
 }
 
 unsigned sdb_call_args(const sdb_call *call)

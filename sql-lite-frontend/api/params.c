@@ -109,6 +109,15 @@ sdb_status sdb_stmt_bind_blob(sdb_stmt *stmt, unsigned number, const void *data,
     return bind(stmt, number, value_blob(data, size));
 }
 
+sdb_status sdb_stmt_copy_bindings(const sdb_stmt *from, sdb_stmt *to)
+{
+    if (from->run.param_count != to->run.param_count)
+        return FAIL(SDB_INVALID, "the statements have different numbers of parameters");
+    for (unsigned i = 0; from != to && i < from->run.param_count; i++)
+        TRY(sdb__stmt_bind(to, i + 1, from->run.params[i]));
+    return SDB_OK;
+}
+
 /* ---- its text, with them -------------------------------------------------------------------- */
 
 /* The number of the parameter that is written so; *last: of the highest before it. */

@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -59,6 +60,7 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
 
     if (w->eval.run->quota) TRY(sdb__quota_judge(w->eval.run));
     w->eval.run->changes++;
+    if (row && table_has_engine(w->table)) TRY(row_hook(w, old, row)); /* it has a rowid now */
     tell(c, old, row);
     TRY(sdb__references_note(w->references, old, row));
     if (c->returning) TRY(return_row(c, returned));
@@ -268,6 +270,7 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
     TRY(key_of(w, old, &key));
+    if (!table_is_virtual(w->table)) TRY(row_hook(w, old, NULL));
     TRY(w->table->method->remove(w, key, old));
     return note_row(c, old, NULL, returned);
 }

@@ -62,7 +62,7 @@ static bool needs_old_value(const struct changer *c, const struct change *change
     if (table->computes_hidden && table->columns[column].is_hidden) return false;
     if (table_has_engine(table))
         return c->kind != STATEMENT_DELETE || change->returning.count || table->triggers ||
-               table->references;
+               table->references || c->writer->eval.run->sql->hooks.before_row;
     return c->kind == STATEMENT_UPDATE ? !c->writer->assigned[column] : change->returning.count;
 }
 
@@ -644,6 +644,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         c->is_direct = false; /* rows that go with others may be among those that are read */
     c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
                 !c->returning && !c->triggers && !c->writer->references &&
+                !planner->run->sql->hooks.before_row &&
                 sdb__method_can_clear(planner->run->sql, c->writer->table);
     return c;
 }

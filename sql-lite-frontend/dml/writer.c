@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/session.h"
@@ -323,6 +324,7 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
             status = read_other(w); /* which they may have changed */
         }
         if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
+        TRY(row_hook(w, w->other, NULL));
         TRY(sdb__writer_delete(w, slice(&w->other_key), w->other));
         TRY(sdb__references_note(w->references, w->other, NULL));
         return sdb__triggers_run(w->removal, TRIGGER_AFTER, &skip);
@@ -501,6 +503,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
     }
     TRY(status);
     if (is_last) w->knows_last = true; /* also if it has replaced the last one */
+    TRY(row_hook(w, NULL, w->row));
     TRY(put_row(w, number));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
     *out_written = WRITTEN_ROW;
@@ -542,6 +545,7 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
 {
     unsigned at = 0;
 
+    TRY(row_hook(w, old, w->row));
     if (moved) {
         TRY(sdb__writer_delete(w, key, old));
     } else {

@@ -18,6 +18,7 @@ struct own_function {
 
 struct own_state {
     void *memory;
+    uint64_t steps;
     bool begun, finished;
 };
 

@@ -13,9 +13,13 @@
 #include "sql-lite-frontend/expr/function.h"
 
 static const char *const traits[] = {
+    "ENABLE_COLUMN_METADATA",
+    "ENABLE_DBSTAT_VTAB",
     "ENABLE_FTS5",
     "ENABLE_MATH_FUNCTIONS",
+    "ENABLE_PREUPDATE_HOOK",
     "ENABLE_RTREE",
+    "ENABLE_SESSION",
     "MAX_ATTACHED=10",
     "MAX_COLUMN=2000",
     "MAX_COMPOUND_SELECT=500",

@@ -41,6 +41,8 @@ struct hooks {
     void (*rollback)(void *context);
     void (*omission)(void *context, const char *message);
     void *row_context, *commit_context, *rollback_context, *omission_context;
+    sdb_row_update_fn before_row;
+    void *before_row_context;
 };
 
 /* Statements that were freed, and may be asked for again (plan_cache.c). */

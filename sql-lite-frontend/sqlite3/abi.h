@@ -399,14 +399,22 @@ ABI void sqlite3_thread_cleanup(void);
 ABI int sqlite3_memory_alarm(void (*fn)(void *, sqlite3_int64, int), void *context,
                              sqlite3_int64 size);
 
-/* What programs take from the system's interface: clock and names. Files cannot be opened by it. */
+/* ---- obsolete, or for SQLite's tests (ext/shim_legacy.c) ----------------------------------- */
+
+ABI int sqlite3_aggregate_count(sqlite3_context *context);
+ABI int sqlite3_transfer_bindings(sqlite3_stmt *from, sqlite3_stmt *to);
+ABI int sqlite3_test_control(int what, ...);
+
+/* ---- file systems (vfs/) ------------------------------------------------------------------ */
+
+typedef struct sqlite3_file sqlite3_file;
 typedef struct sqlite3_vfs sqlite3_vfs;
 struct sqlite3_vfs {
     int version, file_size, path_size;
     sqlite3_vfs *next;
     const char *name;
     void *data;
-    int (*open)(sqlite3_vfs *, const char *, void *, int, int *);
+    int (*open)(sqlite3_vfs *, const char *, sqlite3_file *, int, int *);
     int (*remove)(sqlite3_vfs *, const char *, int);
     int (*access)(sqlite3_vfs *, const char *, int, int *);
     int (*full_path)(sqlite3_vfs *, const char *, int, char *);
@@ -419,8 +427,21 @@ struct sqlite3_vfs {
     int (*day)(sqlite3_vfs *, double *);
     int (*last_error)(sqlite3_vfs *, int, char *);
     int (*day_ms)(sqlite3_vfs *, sqlite3_int64 *);
+    /* From version 3. */
+    int (*set_system_call)(sqlite3_vfs *, const char *, void (*)(void));
+    void (*(*get_system_call)(sqlite3_vfs *, const char *))(void);
+    const char *(*next_system_call)(sqlite3_vfs *, const char *);
 };
 ABI sqlite3_vfs *sqlite3_vfs_find(const char *name);
+ABI int sqlite3_vfs_register(sqlite3_vfs *vfs, int is_default);
+ABI int sqlite3_vfs_unregister(sqlite3_vfs *vfs);
+ABI const char *sqlite3_create_filename(const char *database, const char *journal, const char *wal,
+                                        int count, const char **parameters);
+ABI void sqlite3_free_filename(const char *name);
+ABI const char *sqlite3_filename_database(const char *name);
+ABI const char *sqlite3_filename_journal(const char *name);
+ABI const char *sqlite3_filename_wal(const char *name);
+ABI sqlite3_file *sqlite3_database_file_object(const char *name);
 
 /* ---- for all connections (shim_process.c) ------------------------------------------------- */
 

@@ -93,6 +93,13 @@ struct sqlite3_context {
     sqlite3_call_fn function; /* NULL: an aggregate's result, or a column */
 };
 
+/* The program's pre-update hook, or a session (ext/shim_preupdate.h). */
+struct row_observer {
+    struct row_observer *next;
+    sdb_row_update_fn fn;
+    void *context;
+};
+
 struct sqlite3 {
     struct database *database;
     sdb_sql *sql;
@@ -135,6 +142,12 @@ struct sqlite3 {
     int (*commits)(void *);
     void (*rolled_back)(void *);
     void *updated_context, *commits_context, *rolled_back_context;
+    struct row_observer *observers, preupdate_observer;
+    void (*preupdate)(void *, sqlite3 *, int, const char *, const char *, sqlite3_int64,
+                      sqlite3_int64);
+    void *preupdate_context;
+    struct preupdate_call *preupdating; /* while that runs */
+    sqlite3_vfs *vfs;      /* that it was opened with, and that ATTACH uses */
     void (*needed)(void *, sqlite3 *, int, const char *); /* of a collation that is not there */
     void (*needed16)(void *, sqlite3 *, int, const void *); /* or this one */
     void *needed_context;
@@ -244,6 +257,7 @@ void shim_init_mutex(sqlite3 *db);
 /* These reset their file's global state in the child. */
 void shim_databases_after_fork(void);
 void shim_process_after_fork(void);
+void shim_vfs_after_fork(void);
 
 static inline bool shim_is_inherited(sqlite3 *db)
 {
@@ -284,10 +298,10 @@ int shim_prepare_internal(sqlite3 *db, sqlite3_stmt **out, const char *format, .
 /* Runs one such statement. *out_value (may be NULL) is its first value; 0 if there is no row. */
 int shim_run_internal(sqlite3 *db, sqlite3_int64 *out_value, const char *format, ...);
 /*
- * Opens a second connection to the main database of `db`, with the same limits and busy handler,
+ * Opens a second connection to a database of `db`, with the same limits and busy handler,
  * but no temporary or attached objects, callbacks or functions. Errors are reported on `db`.
  */
-int shim_open_private(sqlite3 *db, sqlite3 **out);
+int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out);
 /* Defines the functions, or the collations, of `from` on `to`. `from` still owns their contexts. */
 int shim_lend_functions(const sqlite3 *from, sqlite3 *to);
 int shim_lend_collations(const sqlite3 *from, sqlite3 *to);
@@ -335,8 +349,13 @@ int shim_refresh_copy(sqlite3 *db);
 /* Main or an attached database; NULL for temp and unknown names. */
 struct database *shim_database_named(const sqlite3 *db, const char *schema);
 bool shim_has_moved(const struct database *d);
-bool shim_is_vfs(const char *name);
 const char *shim_temporary_folder(void);
+/* Moves a descriptor off 0, 1 and 2, which the program may use as its standard streams. */
+int shim_above_standard(int file);
+/* Copies `size` bytes to a new temporary file. The caller unlinks and frees *out_path. */
+typedef int (*shim_read_fn)(void *source, void *to, int size, sqlite3_int64 offset);
+int shim_write_image(sqlite3 *db, shim_read_fn read_part, void *source, sqlite3_int64 size,
+                     char **out_path);
 /* Would further text be dropped? */
 bool shim_str_is_full(const sqlite3_str *str);
 
@@ -386,6 +405,10 @@ const void *shim_keep_16(struct shim_text *to, sdb_slice text, int encoding, siz
 sdb_slice shim_value_bytes(sqlite3_value *value);
 const sdb_pointer *shim_value_pointer(const sqlite3_value *value);
 void shim_value_done(sqlite3_value *value);
+/* These make a value that sqlite3_value_free frees. NULL: no memory. */
+sqlite3_value *shim_value_of_integer(int64_t integer);
+sqlite3_value *shim_value_of_real(double real);
+sqlite3_value *shim_value_of_bytes(sdb_type type, sdb_slice bytes);
 /* Copies a text into one that grows; NULL: no memory. */
 const char *shim_keep(struct shim_text *to, const void *data, size_t size);
 static inline int shim_type(sdb_type type)

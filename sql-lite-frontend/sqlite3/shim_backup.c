@@ -25,6 +25,7 @@ struct sqlite3_backup {
     sqlite3 *to, *from;
     sqlite3 *writer;  /* the private connection (I1), while its transaction is open */
     char *schema;     /* the source database's name */
+    char *to_schema;  /* the destination's, which is the writer's "main" */
     sqlite3_str *last; /* while copying: statements that need the whole schema */
     int left;         /* pages */
     uint64_t commits; /* of the source's main database, when it was copied */
@@ -334,10 +335,10 @@ static int open_writer(sqlite3_backup *b)
     static const char *const settings[] = {"synchronous", "cache_size", "max_page_count",
                                            "query_only"};
     sqlite3_int64 folds_case = 1;
-    int code = shim_open_private(b->to, &b->writer);
+    int code = shim_open_private(b->to, b->to_schema, &b->writer);
 
     for (size_t i = 0; i < sizeof settings / sizeof *settings && code == SQLITE_OK; i++)
-        code = copy_pragma(b, b->to, "main", settings[i]);
+        code = copy_pragma(b, b->to, b->to_schema, settings[i]);
     /* PRAGMA case_sensitive_like cannot be read, and a partial index may depend on it. */
     if (code == SQLITE_OK && !shim_has_function(b->to, "like"))
         code = shim_run_internal(b->to, &folds_case, "SELECT 'a' LIKE 'A'");
@@ -403,7 +404,7 @@ static int copy_all(sqlite3_backup *b)
                ? open_writer(b) : shim_fail(b->to, SQLITE_ERROR, "destination database is in use");
     shim_unlock(b->to);
     if (!b->writer) return code;
-    if (code == SQLITE_OK && (b->to->readonly || b->to->database->readonly))
+    if (code == SQLITE_OK && sqlite3_db_readonly(b->to, b->to_schema))
         code = shim_fail(b->to, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
     if (code == SQLITE_OK)
         code = report(b, b->writer, shim_run_internal(b->writer, NULL, "BEGIN IMMEDIATE"));
@@ -420,10 +421,16 @@ static int copy_all(sqlite3_backup *b)
 
 /* ---- the interface ------------------------------------------------------------------------ */
 
+static void free_backup(sqlite3_backup *b)
+{
+    sqlite3_free(b->schema);
+    sqlite3_free(b->to_schema);
+    free(b);
+}
+
 sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 *from,
                                     const char *from_schema)
 {
-    const bool to_main = !to_schema || sqlite3_stricmp(to_schema, "main") == 0;
     sqlite3_backup *b;
 
     if (!to || !from || to == from) {
@@ -435,12 +442,14 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
         return NULL;
     }
     if (!from_schema) from_schema = "main";
-    if (!to_main || !to->sql || sqlite3_db_readonly(from, from_schema) < 0) {
-        char message[200];
-
-        (void)sqlite3_snprintf(sizeof message, message, "unknown database %s",
-                               to_main && to->sql ? from_schema : to_schema);
-        (void)shim_fail(to, SQLITE_ERROR, message);
+    if (!to_schema) to_schema = "main";
+    if (sqlite3_db_readonly(from, from_schema) < 0 || sqlite3_db_readonly(to, to_schema) < 0) {
+        (void)shim_failf(to, SQLITE_ERROR, "unknown database %s",
+                         sqlite3_db_readonly(to, to_schema) < 0 ? to_schema : from_schema);
+        return NULL;
+    }
+    if (sqlite3_stricmp(to_schema, "temp") == 0) {
+        (void)shim_fail(to, SQLITE_ERROR, "sdb cannot back up into the temp database");
         return NULL;
     }
     if (!sqlite3_get_autocommit(to)) {
@@ -449,14 +458,15 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
     }
     b = shim_new(sizeof *b);
     if (b) *b = (sqlite3_backup){.to = to, .from = from, .left = 2,
-                                 .schema = sqlite3_mprintf("%s", from_schema)};
-    if (b && b->schema) {
+                                 .schema = sqlite3_mprintf("%s", from_schema),
+                                 .to_schema = sqlite3_mprintf("%s", to_schema)};
+    if (b && b->schema && b->to_schema) {
         shim_lock(from);
         from->backups++;
         shim_unlock(from);
         return b;
     }
-    free(b);
+    if (b) free_backup(b);
     (void)shim_note(to, SDB_NOMEM);
     return NULL;
 }
@@ -468,7 +478,8 @@ int sqlite3_backup_step(sqlite3_backup *backup, int pages)
     if (!b) return SQLITE_MISUSE;
     if (shim_is_inherited(b->to) || shim_is_inherited(b->from)) return shim_fail_inherited(b->to);
     /* sqlite3_deserialize may have replaced the destination's database. */
-    if (b->writer && (b->commits != source_commits(b) || b->writer->database != b->to->database)) {
+    if (b->writer && (b->commits != source_commits(b) ||
+                      b->writer->database != shim_database_named(b->to, b->to_schema))) {
         close_writer(b);
         b->left = 2;
     }
@@ -498,8 +509,7 @@ int sqlite3_backup_finish(sqlite3_backup *backup)
     shim_lock(backup->from);
     backup->from->backups--;
     shim_let_go(backup->from);
-    sqlite3_free(backup->schema);
-    free(backup);
+    free_backup(backup);
     return code;
 }
 

@@ -139,7 +139,7 @@ static int control(sqlite3 *db, const char *schema, int what, void *argument)
 
     if (sqlite3_db_readonly(db, schema) < 0) return SQLITE_ERROR;
     if (what == FCNTL_VFS_POINTER) {
-        *(sqlite3_vfs **)argument = sqlite3_vfs_find(NULL);
+        *(sqlite3_vfs **)argument = db->vfs;
         return SQLITE_OK;
     }
     if (d && what == FCNTL_DATA_VERSION) return read_data_version(db, schema, d, argument);
@@ -150,7 +150,9 @@ static int control(sqlite3 *db, const char *schema, int what, void *argument)
     case FCNTL_LAST_ERRNO: *(int *)argument = db->system_error; return SQLITE_OK;
     case FCNTL_HAS_MOVED: *(int *)argument = shim_has_moved(d); return SQLITE_OK;
     case FCNTL_TEMPFILENAME: return name_temporary(argument);
-    case FCNTL_VFSNAME: return (*(char **)argument = sqlite3_mprintf("unix")) ? 0 : SQLITE_NOMEM;
+    case FCNTL_VFSNAME:
+        *(char **)argument = sqlite3_mprintf("%s", db->vfs->name);
+        return *(char **)argument ? SQLITE_OK : SQLITE_NOMEM;
     case FCNTL_PERSIST_WAL: /* readers never need the log of a closed database */
         if (*(int *)argument < 0) *(int *)argument = 0;
         return SQLITE_OK;

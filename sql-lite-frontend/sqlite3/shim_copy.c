@@ -34,8 +34,7 @@ static char *temporary_name(const char *what)
     return path;
 }
 
-/* Moves a descriptor off 0, 1 and 2, which the program may use as its standard streams. */
-static int above_standard(int file)
+int shim_above_standard(int file)
 {
     int moved, error;
 
@@ -49,7 +48,7 @@ static int above_standard(int file)
 
 static unsigned char *read_whole(const char *path, sqlite3_int64 *out_size)
 {
-    int file = above_standard(open(path, O_RDONLY | O_CLOEXEC));
+    int file = shim_above_standard(open(path, O_RDONLY | O_CLOEXEC));
     unsigned char *data = NULL;
     struct stat about;
     ssize_t got = 1;
@@ -70,41 +69,69 @@ static unsigned char *read_whole(const char *path, sqlite3_int64 *out_size)
     return NULL;
 }
 
-unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 *out_size,
-                                 unsigned flags)
+static unsigned char *serialize_committed(sqlite3 *db, sdb_db *handle, sqlite3_int64 *out_size)
 {
-    char *folder, *path = NULL;
+    char *folder = temporary_name("copy"), *path = NULL;
     unsigned char *data = NULL;
-    sqlite3_int64 ignored;
-    sdb_db *handle = NULL;
-    const char *name;
 
-    if (out_size) *out_size = -1;
-    if (shim_refuses(db) || !db->sql) return NULL;
-    shim_lock(db);
-    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
-        if (!schema || sqlite3_stricmp(name, schema) == 0) break;
-    folder = name && handle ? temporary_name("copy") : NULL;
     if (folder && mkdtemp(folder)) {
         path = sqlite3_mprintf("%s/copy", folder);
-        if (path && shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK &&
-            shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
-            data = read_whole(path, out_size ? out_size : &ignored);
+        if (path && shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
+            data = read_whole(path, out_size);
         if (path) (void)unlink(path);
         (void)rmdir(folder);
     }
     sqlite3_free(path);
     sqlite3_free(folder);
+    return data;
+}
+
+/* What a transaction sees is not in any set of pages, so its rows are copied first. */
+static unsigned char *serialize_transaction(sqlite3 *db, const char *schema,
+                                            sqlite3_int64 *out_size)
+{
+    sqlite3_backup *backup = NULL;
+    unsigned char *data = NULL;
+    sqlite3 *copy;
+
+    if (sqlite3_open(":memory:", &copy) == SQLITE_OK)
+        backup = sqlite3_backup_init(copy, "main", db, schema);
+    if (backup && sqlite3_backup_step(backup, -1) == SQLITE_DONE)
+        data = serialize_committed(db, copy->database->db, out_size);
+    else
+        (void)shim_fail(db, sqlite3_extended_errcode(copy), sqlite3_errmsg(copy));
+    (void)sqlite3_backup_finish(backup);
+    (void)sqlite3_close(copy);
+    return data;
+}
+
+unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 *out_size,
+                                 unsigned flags)
+{
+    unsigned char *data = NULL;
+    sqlite3_int64 ignored;
+    sdb_db *handle = NULL;
+    const char *name;
+
+    if (!out_size) out_size = &ignored;
+    *out_size = -1;
+    if (shim_refuses(db) || !db->sql) return NULL;
+    shim_lock(db);
+    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
+        if (!schema || sqlite3_stricmp(name, schema) == 0) break;
+    if (name && handle && shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK)
+        data = sdb_sql_txn(db->sql) ? serialize_transaction(db, name, out_size)
+                                    : serialize_committed(db, handle, out_size);
     shim_unlock(db);
     if (!(flags & SQLITE_SERIALIZE_NOCOPY)) return data;
     sqlite3_free(data); /* the image is never contiguous in memory: only its size is returned */
     return NULL;
 }
 
-/* Returns 0, or an errno value. Closes `file`. */
+/* Returns 0, or an errno value. */
 static int write_whole(int file, const unsigned char *data, sqlite3_int64 size)
 {
-    int error = file < 0 ? errno : 0;
+    int error = 0;
 
     for (sqlite3_int64 written = 0; !error && written < size;) {
         ssize_t got = write(file, data + written, (size_t)(size - written));
@@ -112,7 +139,6 @@ static int write_whole(int file, const unsigned char *data, sqlite3_int64 size)
         if (got > 0) written += got;
         else if (got == 0 || errno != EINTR) error = got ? errno : EIO;
     }
-    if (file >= 0 && close(file) != 0 && !error) error = errno;
     return error;
 }
 
@@ -128,18 +154,50 @@ static int fail_temporary(sqlite3 *db, int error)
                          : is_full             ? SQLITE_FULL : SQLITE_IOERR, message);
 }
 
-static int load_image(sqlite3 *db, const char *schema, const unsigned char *data,
-                      sqlite3_int64 size, bool readonly)
+int shim_write_image(sqlite3 *db, shim_read_fn read_part, void *source, sqlite3_int64 size,
+                     char **out_path)
 {
+    enum { PART_BYTES = 16384 };
+    unsigned char part[PART_BYTES];
     char *path = temporary_name("image");
-    int file, error, code;
+    int created, file, error, code = SQLITE_OK;
 
     if (!path) return shim_note(db, SDB_NOMEM);
-    file = mkostemp(path, O_CLOEXEC);
-    error = write_whole(above_standard(file), data, size);
-    code = error ? fail_temporary(db, error) : shim_replace(db, schema, path, readonly);
+    created = mkostemp(path, O_CLOEXEC);
+    file = shim_above_standard(created);
+    error = file < 0 ? errno : 0;
+    for (sqlite3_int64 at = 0; at < size && !error && code == SQLITE_OK; at += PART_BYTES) {
+        const int count = size - at < PART_BYTES ? (int)(size - at) : PART_BYTES;
+
+        code = read_part(source, part, count, at);
+        if (code == SQLITE_OK) error = write_whole(file, part, count);
+    }
+    if (file >= 0 && close(file) != 0 && !error) error = errno;
+    if (!error && code == SQLITE_OK) {
+        *out_path = path;
+        return SQLITE_OK;
+    }
+    if (created >= 0) (void)unlink(path);
+    sqlite3_free(path);
+    return error ? fail_temporary(db, error) : shim_fail(db, code, sqlite3_errstr(code));
+}
+
+static int read_memory(void *data, void *to, int size, sqlite3_int64 offset)
+{
+    memcpy(to, (const char *)data + offset, (size_t)size);
+    return SQLITE_OK;
+}
+
+static int load_image(sqlite3 *db, const char *schema, unsigned char *data, sqlite3_int64 size,
+                      bool readonly)
+{
+    char *path = NULL;
+    int code = shim_write_image(db, read_memory, data, size, &path);
+
+    if (!path) return code;
+    code = shim_replace(db, schema, path, readonly);
     if (code == SQLITE_OK) return code;
-    if (file >= 0) (void)unlink(path);
+    (void)unlink(path);
     sqlite3_free(path);
     return code;
 }

@@ -22,6 +22,7 @@ static void reset_in_child(void)
     (void)pthread_mutex_init(&adoption_mutex, NULL);
     shim_databases_after_fork();
     shim_process_after_fork();
+    shim_vfs_after_fork();
 }
 
 __attribute__((constructor)) static void watch_forks(void)

@@ -198,7 +198,7 @@ int sqlite3_create_window_function(sqlite3 *db, const char *name, int args, int 
                                    sqlite3_outcome_fn value, sqlite3_call_fn inverse,
                                    sqlite3_free_fn done)
 {
-    if (!is_sound(db, name, args) || !step != !finish || !value != !inverse || !step != !value) {
+    if (!is_sound(db, name, args) || !step != !finish || !value != !inverse || (value && !step)) {
         if (done) done(context);
         return db ? shim_fail(db, SQLITE_MISUSE, "bad parameter or other API misuse")
                   : SQLITE_MISUSE;

@@ -25,8 +25,14 @@ const char *sqlite3_libversion(void)
     return sqlite3_version;
 }
 
+/*
+ * Programs recognize sdb by this. But SQLite's own shell exits unless the first 60 characters are
+ * those of the release that it was built with.
+ */
 const char *sqlite3_sourceid(void)
 {
+    if (strcmp(program_invocation_short_name, "sqlite3") == 0)
+        return "2022-12-28 14:03:47 df5c253c0b3dd24916e4ec7cf77d3db5294cc9fd-" SDB_SQL_SOURCE;
     return SDB_SQL_SOURCE;
 }
 
@@ -185,87 +191,4 @@ int sqlite3_status(int what, int *now, int *most, int reset)
 
     if (code == SQLITE_OK) *now = *most = wide < INT_MAX ? (int)wide : INT_MAX;
     return code;
-}
-
-/* ---- the system --------------------------------------------------------------------------- */
-
-static int no_file(sqlite3_vfs *vfs, const char *name, void *file, int flags, int *out_flags)
-{
-    (void)vfs;
-    (void)name;
-    (void)file;
-    (void)flags;
-    (void)out_flags;
-    return SQLITE_CANTOPEN;
-}
-
-static int remove_file(sqlite3_vfs *vfs, const char *name, int sync)
-{
-    (void)vfs;
-    (void)sync;
-    if (unlink(name) == 0) return SQLITE_OK;
-    return errno == ENOENT ? SQLITE_IOERR_DELETE_NOENT : SQLITE_IOERR_DELETE;
-}
-
-/* how: 0: is it there; 1: can it be written; 2: can it be read? */
-static int look_at_file(sqlite3_vfs *vfs, const char *name, int how, int *out)
-{
-    (void)vfs;
-    *out = access(name, how == 1 ? R_OK | W_OK : how ? R_OK : F_OK) == 0;
-    return SQLITE_OK;
-}
-
-static int full_path(sqlite3_vfs *vfs, const char *name, int size, char *to)
-{
-    char folder[4096];
-
-    (void)vfs;
-    if (*name != '/' && !getcwd(folder, sizeof folder)) return SQLITE_CANTOPEN;
-    (void)sqlite3_snprintf(size, to, "%s%s%s", *name == '/' ? "" : folder, *name == '/' ? "" : "/",
-                           name);
-    return SQLITE_OK;
-}
-
-static int fill_random(sqlite3_vfs *vfs, int size, char *to)
-{
-    (void)vfs;
-    sqlite3_randomness(size, to);
-    return size;
-}
-
-static int sleep_us(sqlite3_vfs *vfs, int us)
-{
-    (void)vfs;
-    return sqlite3_sleep((us + 999) / 1000) * 1000;
-}
-
-/* Since noon in Greenwich on 24 November 4714 B.C. */
-static int day_ms(sqlite3_vfs *vfs, sqlite3_int64 *out)
-{
-    struct timespec now;
-
-    (void)vfs;
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    *out = 210866760000000LL + now.tv_sec * 1000LL + now.tv_nsec / 1000000;
-    return SQLITE_OK;
-}
-
-static int day(sqlite3_vfs *vfs, double *out)
-{
-    sqlite3_int64 ms;
-
-    (void)day_ms(vfs, &ms);
-    *out = (double)ms / 86400000;
-    return SQLITE_OK;
-}
-
-sqlite3_vfs *sqlite3_vfs_find(const char *name)
-{
-    static sqlite3_vfs vfs = {.version = 2, .path_size = 4096, .name = "unix", .open = no_file,
-                              .remove = remove_file, .access = look_at_file,
-                              .full_path = full_path, .randomness = fill_random,
-                              .sleep = sleep_us, .day = day,
-                              .day_ms = day_ms};
-
-    return !name || shim_is_vfs(name) ? &vfs : NULL;
 }

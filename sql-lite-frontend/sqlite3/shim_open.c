@@ -196,11 +196,46 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     return SQLITE_OK;
 }
 
+static sdb_status open_image(const char *path, bool readonly, sdb_db **out)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+
+    if (!sdb_convert_is_sqlite(path)) {
+        options.flags = SDB_OPEN_EMPTY_OK | (readonly ? SDB_OPEN_READONLY : SDB_OPEN_MUST_EXIST);
+        options.cache_most_bytes = CACHE_MOST_BYTES;
+        return sdb_open(path, &options, out);
+    }
+    if (readonly) return sdb_convert_open(path, NULL, out);
+    options.flags = SDB_OPEN_NO_THREADS;
+    status = sdb_open(":memory:", &options, out);
+    return status == SDB_OK ? sdb_convert_into(path, *out, NULL) : status;
+}
+
+/* Takes the file `image` and its name, also if it fails. */
+static int open_fetched(sqlite3 *db, const struct place *place, char *image, struct database **out)
+{
+    struct database *d = new_database();
+    int code;
+
+    if (d) d->name = strdup(place->name);
+    code = shim_note_open(db, d && d->name ? open_image(image, true, &d->db) : SDB_NOMEM);
+    (void)unlink(image); /* at once: the VFS may have decrypted it */
+    free(image);
+    if (d) d->readonly = true;
+    if (code == SQLITE_OK) *out = d;
+    else if (d) free_database(d);
+    return code;
+}
+
 /* The handle of a place: one that others have, too, or a new one. */
 static int find_database(sqlite3 *db, const struct place *place, struct database **out)
 {
-    int code;
+    char *image;
+    int code = shim_vfs_fetch(db, place, &image);
 
+    if (code != SQLITE_OK) return code;
+    if (image) return open_fetched(db, place, image, out);
     if (place->memory && !place->joined) return open_database(db, place, NULL, out);
     (void)pthread_mutex_lock(&databases_mutex);
     code = join_database(db, place, out);
@@ -395,6 +430,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
 
     if (code == SQLITE_OK) code = find_database(db, &place, &db->database);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
+    db->vfs = place.vfs;
     db->flags = flags;
     db->readonly = place.readonly;
     free(place.name);
@@ -425,14 +461,16 @@ static sqlite3 *new_connection(void)
     return db;
 }
 
-int shim_open_private(sqlite3 *db, sqlite3 **out)
+int shim_open_private(sqlite3 *db, const char *schema, sqlite3 **out)
 {
-    sqlite3 *own = new_connection();
+    struct database *database = shim_database_named(db, schema);
+    sqlite3 *own = database ? new_connection() : NULL;
     int code;
 
+    if (!database) return shim_failf(db, SQLITE_ERROR, "unknown database %s", schema);
     if (!own) return shim_note(db, SDB_NOMEM);
     own->principal = db;
-    own->database = db->database;
+    own->database = database;
     own->readonly = db->readonly;
     own->extended = db->extended;
     own->busy_ms = db->busy_ms;
@@ -544,22 +582,6 @@ static int replace_attached(sqlite3 *db, const char *schema, struct database *d)
     free(a->filename);
     free(a);
     return code;
-}
-
-static sdb_status open_image(const char *path, bool readonly, sdb_db **out)
-{
-    sdb_options options = SDB_OPTIONS_INIT;
-    sdb_status status;
-
-    if (!sdb_convert_is_sqlite(path)) {
-        options.flags = SDB_OPEN_EMPTY_OK | (readonly ? SDB_OPEN_READONLY : SDB_OPEN_MUST_EXIST);
-        options.cache_most_bytes = CACHE_MOST_BYTES;
-        return sdb_open(path, &options, out);
-    }
-    if (readonly) return sdb_convert_open(path, NULL, out);
-    options.flags = SDB_OPEN_NO_THREADS;
-    status = sdb_open(":memory:", &options, out);
-    return status == SDB_OK ? sdb_convert_into(path, *out, NULL) : status;
 }
 
 int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly)

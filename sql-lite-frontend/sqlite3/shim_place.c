@@ -67,15 +67,6 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags
     return code;
 }
 
-bool shim_is_vfs(const char *name)
-{
-    static const char *const names[] = {"unix", "unix-excl", "unix-dotfile", "unix-none", "memdb"};
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (strcmp(name, names[i]) == 0) return true;
-    return false;
-}
-
 /* Is any component of the path a symbolic link? */
 static bool has_link(char *path)
 {
@@ -105,8 +96,10 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
     code = is_uri ? read_uri(db, name, place, &flags, &vfs) : SQLITE_OK;
     if (code != SQLITE_OK) return code;
     if (!place->name) return shim_note(db, SDB_NOMEM);
-    if (vfs && !shim_is_vfs(vfs)) return shim_failf(db, SQLITE_ERROR, "no such vfs: %s", vfs);
-    is_memdb = vfs && strcmp(vfs, "memdb") == 0;
+    /* ATTACH uses the connection's VFS, except that it opens files beside a memdb database. */
+    place->vfs = !vfs && db->vfs ? db->vfs : sqlite3_vfs_find(vfs);
+    if (!place->vfs) return shim_failf(db, SQLITE_ERROR, "no such vfs: %s", vfs);
+    is_memdb = (vfs || !db->vfs) && strcmp(place->vfs->name, "memdb") == 0;
     place->memory = is_memdb || flags & SQLITE_OPEN_MEMORY || !*place->name ||
                     strcmp(place->name, ":memory:") == 0;
     place->joined = (is_memdb && *place->name == '/') ||

@@ -11,10 +11,17 @@ struct place {
     bool joined;         /* in memory, and shared by name */
     bool may_skip_locks; /* if the file system has none */
     bool is_attached;
+    sqlite3_vfs *vfs;    /* NULL: the built-in one */
 };
 
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
+
+/*
+ * If only a program's VFS can read the file, copies it to a temporary file, which the caller then
+ * owns (vfs/vfs_open.c). *out_image is NULL if sdb can open the path itself.
+ */
+int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image);
 
 /* Reports a failure of sdb_open or of a conversion (shim_open.c). */
 int shim_note_open(sqlite3 *db, sdb_status status);

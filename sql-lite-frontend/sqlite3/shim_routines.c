@@ -7,22 +7,16 @@
 #include "sql-lite-frontend/sqlite3/abi_vtab.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
-static int unsupported(void)
-{
-    return SQLITE_ERROR;
-}
-
 static void *absent(void)
 {
     return NULL;
 }
 
 #define F(name) ((shim_routine)sqlite3_##name)
-#define UNSUPPORTED(name) ((shim_routine)unsupported)
 #define ABSENT(name) ((shim_routine)absent)
 
 const shim_routine shim_routines[] = {
-    F(aggregate_context), ABSENT(aggregate_count), F(bind_blob), F(bind_double), F(bind_int),
+    F(aggregate_context), F(aggregate_count), F(bind_blob), F(bind_double), F(bind_int),
     F(bind_int64), F(bind_null), F(bind_parameter_count), F(bind_parameter_index),
     F(bind_parameter_name), F(bind_text), F(bind_text16), F(bind_value), F(busy_handler),
     F(busy_timeout), F(changes), F(close), F(collation_needed), F(collation_needed16),
@@ -41,7 +35,7 @@ const shim_routine shim_routines[] = {
     F(result_int64), F(result_null), F(result_text), F(result_text16), F(result_text16be),
     F(result_text16le), F(result_value), F(rollback_hook), F(set_authorizer), F(set_auxdata),
     F(snprintf), F(step), F(table_column_metadata), F(thread_cleanup), F(total_changes), F(trace),
-    UNSUPPORTED(transfer_bindings), F(update_hook), F(user_data), F(value_blob), F(value_bytes),
+    F(transfer_bindings), F(update_hook), F(user_data), F(value_blob), F(value_bytes),
     F(value_bytes16), F(value_double), F(value_int), F(value_int64), F(value_numeric_type),
     F(value_text), F(value_text16), F(value_text16be), F(value_text16le), F(value_type),
     F(vmprintf), F(overload_function), F(prepare_v2), F(prepare16_v2), F(clear_bindings),
@@ -49,8 +43,8 @@ const shim_routine shim_routines[] = {
     F(blob_write), F(create_collation_v2), F(file_control), F(memory_highwater), F(memory_used),
     F(mutex_alloc), F(mutex_enter), F(mutex_free), F(mutex_leave), F(mutex_try), F(open_v2),
     F(release_memory), F(result_error_nomem), F(result_error_toobig), F(sleep), F(soft_heap_limit),
-    F(vfs_find), UNSUPPORTED(vfs_register), UNSUPPORTED(vfs_unregister), F(threadsafe),
-    F(result_zeroblob), F(result_error_code), ABSENT(test_control), F(randomness),
+    F(vfs_find), F(vfs_register), F(vfs_unregister), F(threadsafe),
+    F(result_zeroblob), F(result_error_code), F(test_control), F(randomness),
     F(context_db_handle), F(extended_result_codes), F(limit), F(next_stmt), F(sql), F(status),
     F(backup_finish), F(backup_init), F(backup_pagecount), F(backup_remaining), F(backup_step),
     F(compileoption_get), F(compileoption_used), F(create_function_v2), F(db_config), F(db_mutex),
@@ -69,9 +63,9 @@ const shim_routine shim_routines[] = {
     F(keyword_check), F(str_new), F(str_finish), F(str_appendf), F(str_vappendf), F(str_append),
     F(str_appendall), F(str_appendchar), F(str_reset), F(str_errcode), F(str_length), F(str_value),
     F(create_window_function), ABSENT(normalized_sql), F(stmt_isexplain), F(value_frombind),
-    F(drop_modules), F(hard_heap_limit64), F(uri_key), ABSENT(filename_database),
-    ABSENT(filename_journal), ABSENT(filename_wal), ABSENT(create_filename), ABSENT(free_filename),
-    ABSENT(database_file_object), F(txn_state), F(changes64), F(total_changes64),
+    F(drop_modules), F(hard_heap_limit64), F(uri_key), F(filename_database),
+    F(filename_journal), F(filename_wal), F(create_filename), F(free_filename),
+    F(database_file_object), F(txn_state), F(changes64), F(total_changes64),
     F(autovacuum_pages), F(error_offset), F(vtab_rhs_value), F(vtab_distinct), F(vtab_in),
     F(vtab_in_first), F(vtab_in_next), F(deserialize), F(serialize), F(db_name), F(value_encoding),
 };

@@ -54,20 +54,6 @@ char *shim_uri_read(const char *at)
     return name;
 }
 
-char *shim_uri_name(const char *path, const char *with)
-{
-    const char *options = with ? shim_behind(with) : "", *end = options;
-    size_t size = strlen(path) + 1;
-    char *name;
-
-    while (*end) end = shim_behind(shim_behind(end));
-    name = shim_new(size + (size_t)(end - options) + 1);
-    if (!name) return NULL;
-    memcpy(name, path, size);
-    memcpy(name + size, options, (size_t)(end - options));
-    return name;
-}
-
 /* ---- what programs ask -------------------------------------------------------------------- */
 
 const char *sqlite3_uri_key(const char *name, int number)

@@ -3,13 +3,14 @@
  * shim_value.c: sqlite3_value, by which programs hand on a value whatever its type.
  *
  * Idea: an argument is read from its call when it is asked for. Any other value is a copy that has
- *   all its forms (integer, real, text) as sdb gave them, so no conversion is written again here.
+ *   all its forms (integer, real, text), which sdb supplies unless it comes from a changeset.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- what it is --------------------------------------------------------------------------- */
@@ -138,6 +139,49 @@ sqlite3_value *sqlite3_value_dup(const sqlite3_value *value)
     if (own && copy(own, (sqlite3_value *)value)) return own;
     free(own);
     return NULL;
+}
+
+static sqlite3_value *new_value(sdb_type type, int64_t integer, double real, sdb_slice text)
+{
+    sqlite3_value *value = shim_new(sizeof *value);
+
+    if (value && fill(value, type, integer, real, text)) return value;
+    free(value);
+    return NULL;
+}
+
+sqlite3_value *shim_value_of_integer(int64_t integer)
+{
+    char text[32];
+
+    (void)sqlite3_snprintf(sizeof text, text, "%lld", (long long)integer);
+    return new_value(SDB_INTEGER, integer, (double)integer, (sdb_slice){text, strlen(text)});
+}
+
+sqlite3_value *shim_value_of_real(double real)
+{
+    const int64_t integer = real >= 0x1p63 ? INT64_MAX : real > -0x1p63 ? (int64_t)real : INT64_MIN;
+    char text[32];
+
+    if (real != real) return new_value(SDB_NULL, 0, 0, (sdb_slice){"", 0});
+    (void)sqlite3_snprintf(sizeof text, text, "%!.15g", real);
+    return new_value(SDB_REAL, integer, real, (sdb_slice){text, strlen(text)});
+}
+
+sqlite3_value *shim_value_of_bytes(sdb_type type, sdb_slice bytes)
+{
+    sqlite3_value *value = new_value(type, 0, 0, bytes);
+    char *end, after;
+
+    if (!value) return NULL;
+    /* Ending the text early keeps strtod from reading "inf" or a hexadecimal number. */
+    end = value->text.data + strspn(value->text.data, " \t\n\v\f\r+-.0123456789eE");
+    after = *end;
+    *end = '\0';
+    value->integer = strtoll(value->text.data, NULL, 10);
+    value->real = c_strtod(value->text.data, NULL);
+    *end = after;
+    return value;
 }
 
 /* What a text is, if all of it but for blanks is one number; else SDB_TEXT. */

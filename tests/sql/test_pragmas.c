@@ -164,7 +164,7 @@ START_TEST(compile_options_have_the_limits_that_hold)
           "('THREAD'), ('THREADSAFE=0'), ('ENABLE_FTS4'), (''), (NULL))", "1;0;0;0;0;NULL");
     GIVES("SELECT sqlite_compileoption_get(value) FROM generate_series(-1, 99) "
           "EXCEPT SELECT compile_options FROM pragma_compile_options", "NULL");
-    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_FTS5|sdb");
+    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_COLUMN_METADATA|sdb");
 }
 END_TEST
 

@@ -239,6 +239,9 @@ struct rtree_cursor {
     struct nearest_node *spare; /* a free list */
 };
 
+/* Ends the search with `status`, which is not SDB_OK, and returns what the caller reports. */
+sdb_status sdb__rtree_cursor_end(struct rtree_cursor *cursor, sdb_status status);
+
 /* ---- building (rtree_pack.c) -------------------------------------------------------------- */
 
 SDB_MUST_USE sdb_status sdb__rtree_changes_reserve(const struct rtree *tree,

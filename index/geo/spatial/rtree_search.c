@@ -94,8 +94,7 @@ static sdb_status begin(struct rtree_cursor *cursor, const struct rtree_io *io)
     return SDB_OK;
 }
 
-/* Ends the search with `status`, which is not SDB_OK. */
-static sdb_status end(struct rtree_cursor *cursor, sdb_status status)
+sdb_status sdb__rtree_cursor_end(struct rtree_cursor *cursor, sdb_status status)
 {
     sdb__rtree_cursor_stop(cursor);
     if (status != SDB_CORRUPT || cursor->rollbacks == cursor->io.tree->rollbacks) return status;
@@ -136,7 +135,7 @@ sdb_status sdb__rtree_next_leaf(struct rtree_cursor *cursor, const struct rtree_
 {
     sdb_status status = cursor->view ? next_leaf(cursor) : SDB_END;
 
-    if (status != SDB_OK) return end(cursor, status);
+    if (status != SDB_OK) return sdb__rtree_cursor_end(cursor, status);
     *out_leaf = cursor->leaf;
     *out_slots = cursor->slots;
     return SDB_OK;
@@ -171,7 +170,7 @@ sdb_status sdb__rtree_next(struct rtree_cursor *cursor, unsigned max, int64_t *o
         sdb_status status = next_leaf(cursor);
 
         if (status == SDB_END) sdb__rtree_cursor_stop(cursor);
-        else if (status != SDB_OK) return end(cursor, status);
+        else if (status != SDB_OK) return sdb__rtree_cursor_end(cursor, status);
     }
     *out_count = count;
     return count ? SDB_OK : SDB_END;
@@ -323,7 +322,7 @@ sdb_status sdb__rtree_search_nearest(struct rtree_cursor *cursor, const struct r
         const struct rtree_root *root = &cursor->view->runs[run].entries;
         sdb_status status = root->count ? open_node(cursor, run, root->pin, true) : SDB_OK;
 
-        if (status != SDB_OK) return end(cursor, status);
+        if (status != SDB_OK) return sdb__rtree_cursor_end(cursor, status);
     }
     return SDB_OK;
 }
@@ -385,9 +384,9 @@ sdb_status sdb__rtree_next_nearest(struct rtree_cursor *cursor, int64_t *out_id,
             return SDB_OK;
         }
         status = open_child(cursor, run, (uint64_t)id, (int)level - 1);
-        if (status != SDB_OK) return end(cursor, status);
+        if (status != SDB_OK) return sdb__rtree_cursor_end(cursor, status);
     }
-    return end(cursor, SDB_END);
+    return sdb__rtree_cursor_end(cursor, SDB_END);
 }
 
 sdb_status sdb__rtree_each(const struct rtree_io *io, rtree_entry_fn fn, void *context)

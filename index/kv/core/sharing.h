@@ -123,6 +123,7 @@ enum admin_op {
     ADMIN_LEVEL,         /* a: level; sdb_level */
     ADMIN_COMPACT,       /* a: flags */
     ADMIN_TRAIN,         /* a: dictionary bytes; b: flags; sdb_train_result */
+    ADMIN_SURVEY,        /* name: parent; a: tree; b: slot; struct page_survey */
     ADMIN_OPS
 };
 

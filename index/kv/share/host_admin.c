@@ -26,6 +26,7 @@ static const struct {
     [ADMIN_KEYSPACE_STAT] = {true, sizeof(sdb_keyspace_stats)},
     [ADMIN_LEVEL] = {true, sizeof(sdb_level)},
     [ADMIN_TRAIN] = {false, sizeof(sdb_train_result)},
+    [ADMIN_SURVEY] = {true, sizeof(struct page_survey)},
 };
 
 size_t sdb__admin_result_size(enum admin_op op)
@@ -94,6 +95,9 @@ static sdb_status run_on_keyspace(struct request *r, const struct admin *call, u
         return call->a ? sdb__keyspace_brief(keyspace, &result->keyspace)
                        : sdb_keyspace_stat(keyspace, &result->keyspace);
     case ADMIN_LEVEL: return sdb_keyspace_level(keyspace, (unsigned)call->a, &result->level);
+    case ADMIN_SURVEY:
+        return sdb__keyspace_survey(keyspace, call->a, call->name ? call->name : "",
+                                    (unsigned)call->b, &result->page);
     case ADMIN_COMPACT: return sdb_compact(keyspace, (unsigned)call->a, stops, r);
     default:
         return sdb_keyspace_train(keyspace, (size_t)call->a, (unsigned)call->b, stops, r,

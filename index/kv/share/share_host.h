@@ -16,6 +16,7 @@
 #include <sdb/snapshot.h>
 
 #include "index/kv/core/sharing.h"
+#include "index/kv/read/keyspace_survey.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/share/share_channel.h"
 #include "index/kv/share/share_wire.h"
@@ -206,6 +207,7 @@ union admin_result {
     sdb_level level;
     sdb_prepared_info prepared;
     sdb_train_result train;
+    struct page_survey page;
 };
 
 /* Adds an untrusted operation with the checks of a local call. SDB_PEER: it is malformed. */

@@ -4,12 +4,14 @@
  *
  * There are three paths: a lookup by id, a search of the tree for comparisons on coordinates, and
  * a scan of the rows by id. A comparison becomes a bound on the stored coordinate that holds for
- * exactly the same rows, so SQL does not test it again.
+ * exactly the same rows, so SQL does not test it again. MATCH adds a region (sdb/region.h) to the
+ * search.
  */
 #include <math.h>
 
 #include "engine/base/status.h"
 #include "engine/value/record.h"
+#include "index/geo/spatial/rtree_region.h"
 #include "sql-lite-frontend/models/spatial/rtree_table.h"
 
 enum table_path { PATH_BY_ID, PATH_BY_BOX, PATH_ALL_ROWS };
@@ -22,6 +24,8 @@ struct table_cursor {
     bool is_done, needs_box, needs_payload;
     int64_t id;
     struct rtree_cursor *search;
+    struct region_search *in_region; /* NULL: the search has no MATCH */
+    const struct method_path *plan;
     sdb_cursor *rows;
     int64_t ids[ROWS];
     int32_t boxes[ROWS * RTREE_COLUMNS_MAX];
@@ -36,6 +40,12 @@ static bool is_bound(const struct rtree_table *table, const struct method_term *
     return term->usable && term->column > 0 && term->column <= (int)table->coordinates &&
            (term->op == TERM_EQ || term->op == TERM_LT || term->op == TERM_LE ||
             term->op == TERM_GT || term->op == TERM_GE);
+}
+
+static bool is_region(const struct method_term *term)
+{
+    return term->op == TERM_CALL && term->arg_count == 1 && term->position == 1 &&
+           strcmp(term->function, "match") == 0;
 }
 
 static sdb_status choose(struct method_path *path, enum table_path choice, double rows, double cost)
@@ -54,10 +64,21 @@ static sdb_status choose(struct method_path *path, enum table_path choice, doubl
 sdb_status sdb__rtree_table_plan(struct instance *instance, struct method_path *path)
 {
     enum { LOOKUP_COST = 10, SEARCH_COST = 30, SELECTIVITY = 4 };
+    const struct rtree_table *table = instance->self;
     double rows = path->table_rows;
     bool has_bound = false;
 
     for (unsigned i = 0; i < path->term_count; i++) {
+        if (!is_region(&path->terms[i]) || path->terms[i].column > (int)table->coordinates)
+            continue;
+        if (!path->terms[i].usable) {
+            path->verdict = PATH_IMPOSSIBLE;
+            return SDB_OK;
+        }
+        path->terms[i].used = path->terms[i].exact = has_bound = true;
+        rows /= SELECTIVITY;
+    }
+    for (unsigned i = 0; i < path->term_count && !has_bound; i++) {
         struct method_term *term = &path->terms[i];
 
         if (!term->usable || term->op != TERM_EQ || !is_id(term->column)) continue;
@@ -65,7 +86,7 @@ sdb_status sdb__rtree_table_plan(struct instance *instance, struct method_path *
         return choose(path, PATH_BY_ID, 1, LOOKUP_COST);
     }
     for (unsigned i = 0; i < path->term_count; i++) {
-        if (!is_bound(instance->self, &path->terms[i])) continue;
+        if (!is_bound(table, &path->terms[i])) continue;
         path->terms[i].used = path->terms[i].exact = has_bound = true;
         rows /= SELECTIVITY;
     }
@@ -123,18 +144,73 @@ static bool add_bound(const struct rtree_table *table, const struct method_term 
     return true;
 }
 
+/* ---- regions ------------------------------------------------------------------------------ */
+
+/* NULL if the operand is something else. */
+static const sdb_region *region_of(const struct method_term *term)
+{
+    const struct value *v = term->args[0];
+    const sdb_pointer *pointer =
+        v->type == VALUE_NULL && v->subtype == SUBTYPE_POINTER ? (const void *)v->data : NULL;
+
+    return pointer && strcmp(pointer->type, SDB_REGION_TYPE) == 0 ? pointer->object : NULL;
+}
+
+static sdb_status test_all_regions(void *cursor, sdb_region_box *box)
+{
+    const struct method_path *path = ((const struct table_cursor *)cursor)->plan;
+    const sdb_region_box given = *box;
+
+    box->within = SDB_FULLY_WITHIN;
+    box->score = INFINITY;
+    for (unsigned i = 0; i < path->term_count && box->within != SDB_NOT_WITHIN; i++) {
+        const struct method_term *term = &path->terms[i];
+        const sdb_region *region = term->used && term->op == TERM_CALL ? region_of(term) : NULL;
+        sdb_region_box answer = given;
+
+        if (!region) continue;
+        TRY(region->test(region->context, &answer));
+        if (answer.within < box->within) box->within = answer.within;
+        box->score = fmin(box->score, answer.score);
+    }
+    return SDB_OK;
+}
+
 /* ---- scanning ----------------------------------------------------------------------------- */
 
 static sdb_status start_search(struct table_cursor *c, const struct method_path *path)
 {
     struct rtree_filter filter;
+    bool has_region = false;
 
     sdb__rtree_filter_all(&filter);
-    for (unsigned i = 0; i < path->term_count && !c->is_done; i++)
-        c->is_done = path->terms[i].used && !add_bound(c->table, &path->terms[i], &filter);
+    for (unsigned i = 0; i < path->term_count && !c->is_done; i++) {
+        const struct method_term *term = &path->terms[i];
+
+        if (!term->used) continue;
+        if (term->op != TERM_CALL) c->is_done = !add_bound(c->table, term, &filter);
+        else if (region_of(term)) has_region = true;
+        else return FAIL(SDB_INVALID, "MATCH on an rtree table needs a geometry function");
+    }
     if (c->is_done) return SDB_OK;
     if (!c->search) TRY(sdb__rtree_cursor_new(c->io.tree, &c->search));
-    return sdb__rtree_search(c->search, &c->io, &filter);
+    TRY(sdb__rtree_search(c->search, &c->io, &filter));
+    if (!has_region) return SDB_OK;
+    c->plan = path;
+    sdb__region_search_free(c->in_region);
+    return sdb__region_search_new(c->search, (sdb_region){sizeof(sdb_region), test_all_regions, c},
+                                  &c->in_region);
+}
+
+/* Fills c->ids and c->boxes. A region's callback is not run ahead of the row that is wanted. */
+static sdb_status continue_search(struct table_cursor *c, unsigned want, unsigned *out_count)
+{
+    if (!c->in_region)
+        return sdb__rtree_next(c->search, want, c->ids,
+                               c->needs_box || c->needs_payload ? c->boxes : NULL, out_count);
+    TRY(sdb__region_search_next(c->in_region, c->ids, c->boxes));
+    *out_count = 1;
+    return SDB_OK;
 }
 
 static void start_lookup(struct table_cursor *c, const struct method_path *path)
@@ -159,6 +235,7 @@ sdb_status sdb__rtree_table_start(struct instance *instance, const struct method
         if (!c) return SDB_NOMEM;
         c->allocator = instance->allocator;
         c->search = NULL;
+        c->in_region = NULL;
         c->rows = NULL;
     }
     c->table = table;
@@ -217,7 +294,7 @@ static sdb_status read_found_rows(struct table_cursor *c, struct method_batch *b
     while (!batch->count) {
         unsigned count;
 
-        TRY(sdb__rtree_next(c->search, batch->want, c->ids, c->boxes, &count));
+        TRY(continue_search(c, batch->want, &count));
         for (unsigned i = 0; i < count; i++) {
             struct box_row row;
             sdb_status status = sdb__box_table_get(&c->io, c->ids[i], &row);
@@ -239,9 +316,7 @@ static sdb_status read_rows(struct table_cursor *c, struct method_batch *batch)
     sdb_status status = SDB_OK;
 
     if (c->path == PATH_BY_BOX && c->needs_payload) return read_found_rows(c, batch);
-    if (c->path == PATH_BY_BOX)
-        return sdb__rtree_next(c->search, batch->want, c->ids, c->needs_box ? c->boxes : NULL,
-                               &batch->count);
+    if (c->path == PATH_BY_BOX) return continue_search(c, batch->want, &batch->count);
     if (c->path == PATH_BY_ID) {
         c->is_done = true;
         status = sdb__box_table_get(&c->io, c->id, &row);
@@ -280,6 +355,7 @@ void sdb__rtree_table_close_cursor(void *cursor)
 {
     struct table_cursor *c = cursor;
 
+    sdb__region_search_free(c->in_region);
     sdb__rtree_cursor_free(c->search);
     sdb_cursor_close(c->rows);
     sdb__mem_free(c->allocator, c);

@@ -23,6 +23,4 @@ is "$(words sqlite3/keyword_list.h | comm -3 - grammar | tr -d '",' | xargs)" \
 . "$top/tests/sql/sqlite3/shim.sh"
 nm -D --defined-only "$library" | sed -n 's/.* sqlite3_//p' | sort >exported
 is "$(listed 'Implemented functions' | diff - exported)" "" "it has the calls that are listed"
-listed 'Missing functions' >absent
-is "$(grep -c '^vfs_register$' absent):$(comm -12 absent exported)" 1: "and none of the absent ones"
 done_testing

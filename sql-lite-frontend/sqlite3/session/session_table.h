@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * session_table.h: a table of the database as changesets see it, read and written with SQL.
+ *
+ * Generated columns are left out. sqlite_stat1 counts as having the primary key (tbl, idx), and its
+ * NULL in idx is an empty blob in a changeset.
+ */
+#ifndef SDB_SQLITE3_SESSION_SESSION_TABLE_H
+#define SDB_SQLITE3_SESSION_SESSION_TABLE_H
+
+#include "sql-lite-frontend/sqlite3/session/changeset.h"
+
+enum { SESSION_STATEMENTS_MAX = 16 };
+
+struct session_table {
+    sqlite3 *db;
+    const char *schema;               /* borrowed */
+    struct change_table *header;      /* has no columns if the table does not exist */
+    struct change_bytes names;        /* of those columns, each with its NUL */
+    struct change_bytes is_generated; /* a byte for each of all columns */
+    struct change_bytes row;          /* read last; header->change.new has its fields */
+    struct change_bytes shape;
+    struct shaped_statement {
+        struct change_bytes shape;
+        sqlite3_stmt *stmt;
+    } statements[SESSION_STATEMENTS_MAX];
+    unsigned next_evicted;
+};
+
+/* Close it also after a failure. A zeroed one may be closed too. */
+int shim_table_open(struct session_table *t, sqlite3 *db, const char *schema, const char *name);
+void shim_table_close(struct session_table *t);
+bool shim_table_has_key(const struct change_table *header);
+/* The type that a value of a column has in a changeset. */
+sdb_type shim_table_field_type(const struct change_table *header, size_t column, sdb_type type);
+
+/* Reads the row that has the key of `record`, by the table's collations. */
+int shim_table_find(struct session_table *t, const change_field *record, bool *out_found);
+/* Reads the first or next of all rows. */
+int shim_table_next(struct session_table *t, bool *out_found);
+/*
+ * Makes a change. An update or delete needs a row with its key, and if `checks_old` with its other
+ * old values too. A violated constraint is SQLITE_CONSTRAINT.
+ */
+int shim_table_write(struct session_table *t, const struct row_change *change, bool checks_old,
+                     bool *out_found);
+
+#endif

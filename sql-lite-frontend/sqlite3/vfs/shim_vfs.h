@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shim_vfs.h: the files of the built-in VFS, on which programs build their own. */
+#ifndef SDB_SQLITE3_VFS_SHIM_VFS_H
+#define SDB_SQLITE3_VFS_SHIM_VFS_H
+
+#include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/vfs/abi_vfs.h"
+
+struct unix_file {
+    sqlite3_file base;
+    int descriptor, lock;
+};
+
+/* True if it finds and opens files as the built-in VFS does. */
+bool shim_vfs_is_builtin(const sqlite3_vfs *vfs);
+/* The xOpen of the built-in VFS. */
+int shim_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags,
+                  int *out_flags);
+/* True if reads and writes of an open file go, unchanged, to the file at `path`. */
+bool shim_vfs_is_plain_file(const sqlite3_file *file, const char *path);
+
+#endif
