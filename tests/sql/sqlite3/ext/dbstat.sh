@@ -7,7 +7,7 @@
 # returns SQL WANTED NAME
 returns()
 {
-    run "$sdb" sql --list a.db "$1"
+    run "$sdb" a.db "$1"
     is "$out$err" "$2" "$3"
 }
 
@@ -38,7 +38,7 @@ returns "ATTACH ':memory:' AS aux; CREATE TABLE aux.x(a);
 0
 aux" "other databases"
 printf '%s\n' 'INSERT INTO big VALUES(2);' \
-    ".system $sdb sql --list a.db \"SELECT ncell FROM dbstat('main', 1) WHERE name = 'big'\"" |
-    "$sdb" sql a.db >guest 2>&1
+    ".system $sdb a.db \"SELECT ncell FROM dbstat('main', 1) WHERE name = 'big'\"" |
+    "$sdb" a.db >guest 2>&1
 is "$(cat guest)" 3 "a second process sees the pages too"
 done_testing
