@@ -28,6 +28,7 @@ enum expr_kind {
     EXPR_CALL,    /* name(list) */
     EXPR_SELECT,  /* the first value of the first row */
     EXPR_EXISTS,  /* is there a row? */
+    EXPR_ANY,     /* left < ANY (select), with the operator in `column`; EXPR_IN until resolved */
     EXPR_ROW      /* (list) of at least two */
 };
 
@@ -133,6 +134,12 @@ enum join_kind {
     JOIN_FULL = JOIN_LEFT | JOIN_RIGHT
 };
 
+/* Which matches a join returns. The resolver rewrites all but the first (special_joins.c). */
+enum join_match { JOIN_MATCHES_ALL, JOIN_ASOF, JOIN_SEMI, JOIN_ANTI };
+
+/* A source whose rows describe its `select`, or the schema (inspection.c). */
+enum inspection { INSPECT_NONE, INSPECT_DESCRIBE, INSPECT_SUMMARIZE, INSPECT_TABLES };
+
 /* What stands in FROM: a table, a view, or a SELECT, joined to what stands before it. */
 struct source {
     struct source *next;
@@ -144,11 +151,13 @@ struct source {
     struct items args;
     bool lateral;               /* a select that sees the rows of those before it */
     uint8_t join;               /* enum join_kind */
+    uint8_t match, inspection;  /* enum join_match, enum inspection */
     bool natural, not_indexed;
     bool insists; /* on `indexed_by`: the table is not read in its place */
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */
+    const struct item *column_aliases; /* AS t(a, b) */
     uint32_t at;
     /* found out by resolve.c */
     int number;                 /* unlike that of any other source in the statement */
@@ -257,7 +266,9 @@ struct select {
     struct sources from;
     struct expr *where, *having;
     struct items group;
-    unsigned rolled;        /* the last so many of them are a ROLLUP's */
+    unsigned rolled;        /* the number of grouping sets; 0 for a plain GROUP BY */
+    const bool *sets;       /* [set * group.count + term]: whether the set has that term */
+    struct expr *qualify, *distinct_on; /* the second is a row; the resolver rewrites both */
     struct window *windows; /* WINDOW */
     struct rows *values;    /* instead of all that: VALUES */
     const char *const *value_names; /* of its columns; NULL: column1 … */
@@ -267,6 +278,7 @@ struct select {
     /* found out by resolve.c */
     bool grouped;           /* a join in parentheses, without a name: all columns are its own */
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
+    bool is_asof;           /* it finds the right row of an ASOF join (op_asof.c) */
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */
     unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
@@ -324,6 +336,16 @@ struct change {
     struct items order;
     struct expr *limit, *offset;
     struct items returning;
+};
+
+/* COPY. The rows of COPY TO are the statement's `select`. */
+struct copy {
+    struct source *table; /* NULL: COPY (query) TO */
+    struct items columns; /* names */
+    bool is_from;
+    const char *path;
+    struct items options; /* names; `expr` is NULL for an option without a value */
+    const char *query;    /* the text in parentheses; NULL for a table */
 };
 
 /* ---- definitions -------------------------------------------------------------------------- */
@@ -406,6 +428,7 @@ struct definition {
     uint8_t alter;                  /* enum alter_kind */
     uint32_t constraint_at;         /* where the text of the constraint that ALTER adds begins */
     bool unique, temporary;
+    bool replaces;                  /* CREATE OR REPLACE */
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict;
     uint8_t engine;                 /* sdb_engine */
@@ -435,7 +458,8 @@ enum statement_kind {
     STATEMENT_PREPARE, STATEMENT_COMMIT_PREPARED, STATEMENT_ROLLBACK_PREPARED,
     STATEMENT_SAVEPOINT, STATEMENT_RELEASE, STATEMENT_ROLLBACK_TO,
     STATEMENT_PRAGMA,
-    STATEMENT_ATTACH, STATEMENT_DETACH /* `select`: what is attached, and as what */
+    STATEMENT_ATTACH, STATEMENT_DETACH, /* `select`: what is attached, and as what */
+    STATEMENT_COPY
 };
 
 struct statement {
@@ -447,6 +471,7 @@ struct statement {
     bool serializable, immediate; /* of BEGIN */
     struct select *select;
     struct change *change;
+    struct copy *copy;
     struct definition *definition;
     const char *schema, *name; /* of a savepoint, a pragma */
     struct expr *expr;         /* a pragma's argument */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grammar.y: the statements that there are, for lemon. Their dialect is SQLite's.
+ * grammar.y: the statements that there are, for lemon. Their dialect is SQLite's, and the rules at
+ * the end extend it (extended.h).
  *
  * Words that are not needed to tell statements apart may be names, too (%fallback). What a rule
  * builds comes from parse.h.
@@ -24,7 +25,7 @@
 #include <sdb/sql.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/parse/parse.h"
+#include "sql-lite-frontend/parse/extended.h"
 #include "sql-lite-frontend/parse/grammar.h"
 
 #define NOTHING ((struct token){NULL, 0})
@@ -63,27 +64,24 @@ static struct statement *alter_constraint(struct parse *p, struct source *table,
     return s;
 }
 
-/* An unterminated literal or quoted name is reported with the rest of the text, as in SQLite. */
-static void fail_unrecognized(struct parse *p, struct token token)
+static struct select *new_core(struct parse *p, struct select *clauses, struct token at,
+                               struct items result, struct sources from)
 {
-    const bool is_blob = (*token.text | 0x20) == 'x' && token.text + 1 < p->end;
+    clauses->at = PLACE(at);
+    clauses->result = result;
+    clauses->from = from;
+    return clauses;
+}
 
-    if (*token.text == '!')
-        token.size = 1;
-    else if (memchr("'\"`[", token.text[is_blob], 4))
-        token.size = (uint32_t)(p->end - token.text);
-    sdb__parse_fail(p, SDB_INVALID, PLACE(token), "unrecognized token: \"%.*s\"",
-                    token_shown(token), token.text);
+static struct expr *integer(struct parse *p, int value)
+{
+    return sdb__parse_constant(p, value_int(value), PLACE(p->last));
 }
 }
 
 %syntax_error {
     (void)yymajor;
-    if (TOKEN.size)
-        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "near \"%.*s\": syntax error",
-                        token_shown(TOKEN), TOKEN.text);
-    else
-        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "incomplete input");
+    parse_reject(p, TOKEN);
 }
 %stack_overflow {
     sdb__parse_fail(p, SDB_LIMIT, PLACE(p->last),
@@ -107,8 +105,10 @@ static void fail_unrecognized(struct parse *p, struct token token)
 %left PLUS MINUS.
 %left STAR SLASH REM.
 %left CONCAT ARROW.
+%left AT_TIME_ZONE.
 %left COLLATE.
 %right BITNOT.
+%left DOUBLE_COLON.
 
 // ---- the whole ----------------------------------------------------------------------------------
 
@@ -205,12 +205,13 @@ compound_word(A) ::= UNION ALL. { A = COMPOUND_UNION_ALL; }
 compound_word(A) ::= EXCEPT. { A = COMPOUND_EXCEPT; }
 compound_word(A) ::= INTERSECT. { A = COMPOUND_INTERSECT; }
 
-core(A) ::= SELECT(T) distinct(D) result(R) from(F) where(W) group_by(G) having(H) windows(X). {
-    A = NEW(struct select);
-    A->at = PLACE(T);
+core(A) ::= SELECT(T) distinct(D) result(R) from(F) clauses(C). {
+    A = new_core(p, C, T, R, F);
     A->distinct = D;
-    A->result = R;
-    A->from = F;
+}
+%type clauses {struct select *}
+clauses(A) ::= where(W) group_by(G) having(H) windows(X). {
+    A = NEW(struct select);
     A->where = W;
     A->rolled = sdb__parse_rollup(p, &G);
     A->group = G;
@@ -275,6 +276,10 @@ sources(A) ::= source(S) on(X). {
     if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
 }
 sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
+    const char *alias = L.last->alias;
+
+    if (alias && sdb__join_match_of((struct token){alias, (uint32_t)strlen(alias)}))
+        p->has_join_word = true;
     A = sdb__parse_join(p, L, S, J);
     S->on = X;
     S->using = U;
@@ -331,7 +336,7 @@ where(A) ::= . { A = NULL; }
 where(A) ::= WHERE expr(X). { A = X; }
 %type group_by {struct items}
 group_by(A) ::= . { A = (struct items){0}; }
-group_by(A) ::= GROUP BY exprs(L). { A = L; }
+group_by(A) ::= GROUP BY group_terms(L). { A = L; }
 %type having {struct expr *}
 having(A) ::= . { A = NULL; }
 having(A) ::= HAVING expr(X). { A = X; }
@@ -1108,7 +1113,246 @@ statement(A) ::= PRAGMA full_name(F) LP pragma_value(X) RP. {
 pragma_value(A) ::= expr(A).
 pragma_value(A) ::= ON|DELETE|DEFAULT(T). { A = sdb__parse_column(p, NOTHING, NOTHING, T); }
 
+// ---- extended syntax: expressions ---------------------------------------------------------------
+
+expr(A) ::= expr(X) DOUBLE_COLON cast_type(T). {
+    if (p->last.text == T.text + T.size && p->last.size && *p->last.text == '[')
+        parse_reject(p, p->last); // a list type, which would be taken for an alias
+    A = sdb__parse_typed_cast(p, false, X, T);
+}
+cast_type(A) ::= ID|TYPE_NAME(A).
+cast_type(A) ::= ID|TYPE_NAME(X) LP number RP(Y). { A = sdb__parse_span(X, Y); }
+cast_type(A) ::= ID|TYPE_NAME(X) LP number COMMA number RP(Y). { A = sdb__parse_span(X, Y); }
+term(A) ::= TRY_CAST LP expr(X) AS type(T) RP. { A = sdb__parse_typed_cast(p, true, X, T); }
+term(A) ::= TYPE_NAME(T) STRING(S). {
+    A = sdb__parse_typed_cast(p, false, sdb__parse_literal(p, S), T);
+}
+term(A) ::= INTERVAL(T) STRING(S). {
+    A = sdb__parse_typed_cast(p, false, sdb__parse_literal(p, S), T);
+}
+term(A) ::= INTERVAL(T) unit_count(X) UNIT(U). { A = sdb__parse_interval(p, T, X, U); }
+%type unit_count {struct expr *}
+unit_count(A) ::= STRING(T). { A = sdb__parse_literal(p, T); }
+unit_count(A) ::= INTEGER(T). { A = sdb__parse_literal(p, T); }
+unit_count(A) ::= VARIABLE(T). { A = sdb__parse_param(p, T); }
+unit_count(A) ::= LP expr(X) RP. { A = X; }
+
+expr(A) ::= expr(X) AT_TIME_ZONE(T) expr(Z). {
+    A = sdb__parse_named_call(p, "timezone", items_with(p, items_of_one(p, Z), X), PLACE(T));
+}
+
+expr(A) ::= expr(X) EQ ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_EQ, Q, S); }
+expr(A) ::= expr(X) NE ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_NE, Q, S); }
+expr(A) ::= expr(X) LT ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_LT, Q, S); }
+expr(A) ::= expr(X) LE ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_LE, Q, S); }
+expr(A) ::= expr(X) GT ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_GT, Q, S); }
+expr(A) ::= expr(X) GE ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_GE, Q, S); }
+
+term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FROM expr(X) RP. {
+    A = sdb__parse_keyword_call(p, N, L, X, NULL);
+}
+term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FROM expr(X) ARGUMENT_FOR expr(Y) RP. {
+    A = sdb__parse_keyword_call(p, N, L, X, Y);
+}
+term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FOR expr(Y) RP. {
+    A = sdb__parse_keyword_call(p, N, L, NULL, Y);
+}
+term(A) ::= TRIM(T) expr(C) FROM expr(X) RP. { A = sdb__parse_trim(p, T, C, X); }
+term(A) ::= TRIM(T) FROM expr(X) RP. { A = sdb__parse_trim(p, T, NULL, X); }
+term(A) ::= called(N) LP distinct(D) exprs_opt(L) RP WITHIN_GROUP LP ORDER BY terms(O) RP filter(F)
+            over(W). {
+    A = sdb__parse_within_group(p, N, L, O);
+    A->distinct = D;
+    A->filter = F;
+    A->window = W;
+}
+
+// ---- extended syntax: queries -------------------------------------------------------------------
+
+core(A) ::= SELECT(T) DISTINCT_ON LP exprs(L) RP result(R) from(F) clauses(C). {
+    A = new_core(p, C, T, R, F);
+    A->distinct_on = sdb__parse_list(p, EXPR_ROW, T, NULL, L);
+}
+core(A) ::= LEADING_FROM(T) sources(F) clauses(C). {
+    A = new_core(p, C, T, items_of_one(p, sdb__parse_star(p, NOTHING, T)), F);
+}
+core(A) ::= LEADING_FROM(T) sources(F) SELECT distinct(D) result(R) clauses(C). {
+    A = new_core(p, C, T, R, F);
+    A->distinct = D;
+}
+core(A) ::= QUERY_LP(T) select(S) RP. { A = sdb__parse_select_query(p, S, INSPECT_NONE, PLACE(T)); }
+clauses(A) ::= clauses(A) QUALIFY(T) expr(X). {
+    if (A->qualify) parse_reject(p, T);
+    A->qualify = X;
+}
+
+// A star's list has the columns that it modifies, as names (shorthands.c).
+result(A) ::= result_before(L) STAR(T) modifiers(M). {
+    A = items_with(p, L.items, sdb__parse_star(p, NOTHING, T));
+    A.last->expr->list = M;
+}
+result(A) ::= result_before(L) name(N) DOT STAR(T) modifiers(M). {
+    A = items_with(p, L.items, sdb__parse_star(p, N, T));
+    A.last->expr->list = M;
+}
+%type modifiers {struct items}
+%type modifier {struct items}
+%type excluded {struct items}
+%type replaced {struct items}
+%type replacement {struct items}
+%type renamed {struct items}
+%type starred {struct expr *}
+modifiers(A) ::= modifier(A).
+modifiers(A) ::= modifiers(L) modifier(M). { A = sdb__parse_append(L, M); }
+modifier(A) ::= STAR_EXCLUDE starred(X). { A = items_of_one(p, X); }
+modifier(A) ::= STAR_EXCLUDE LP excluded(L) RP. { A = L; }
+modifier(A) ::= STAR_REPLACE LP replaced(L) RP. { A = L; }
+modifier(A) ::= STAR_RENAME LP renamed(L) RP. { A = L; }
+excluded(A) ::= starred(X). { A = items_of_one(p, X); }
+excluded(A) ::= excluded(L) COMMA starred(X). { A = items_with(p, L, X); }
+replaced(A) ::= replacement(A).
+replaced(A) ::= replaced(L) COMMA replacement(R). { A = sdb__parse_append(L, R); }
+replacement(A) ::= expr(X) AS name(N). {
+    A = sdb__parse_add(p, (struct items){0}, sdb__parse_column(p, NOTHING, NOTHING, N), N);
+    A.last->expr->left = X;
+}
+renamed(A) ::= starred(X) AS name(N). { A = sdb__parse_add(p, (struct items){0}, X, N); }
+renamed(A) ::= renamed(L) COMMA starred(X) AS name(N). { A = sdb__parse_add(p, L, X, N); }
+starred(A) ::= name(N). { A = sdb__parse_column(p, NOTHING, NOTHING, N); }
+starred(A) ::= name(T) DOT name(N). { A = sdb__parse_column(p, NOTHING, T, N); }
+
+source(A) ::= source(S) ALIASES_LP(T) names(L) RP. {
+    if (!S->alias || S->column_aliases) parse_reject(p, T);
+    A = sdb__parse_column_aliases(p, S, L);
+}
+source(A) ::= LATERAL_CALL full_name(N) LP exprs_opt(X) RP alias(L). {
+    A = N;
+    A->is_call = true;
+    A->args = X;
+    A->alias = sdb__parse_name(p, L);
+}
+join(A) ::= ASOF(W) JOIN. { A = sdb__parse_join_match(p, W, JOIN_INNER); }
+join(A) ::= ASOF(W) join_word(X) JOIN. {
+    A = sdb__parse_join_match(p, W, sdb__parse_join_kind(p, X, NOTHING, NOTHING));
+}
+join(A) ::= ASOF(W) join_word(X) join_word(Y) JOIN. {
+    A = sdb__parse_join_match(p, W, sdb__parse_join_kind(p, X, Y, NOTHING));
+}
+join(A) ::= SEMI_OR_ANTI(W) JOIN. { A = sdb__parse_join_match(p, W, JOIN_INNER); }
+join(A) ::= join_word(X) SEMI_OR_ANTI(W) JOIN. {
+    A = sdb__parse_join_match(p, W, sdb__parse_join_kind(p, X, NOTHING, NOTHING));
+}
+
+// ROLLUP and CUBE are parsed as calls (grouping_sets.c).
+group_by(A) ::= GROUP BY ALL_COLUMNS(T). { A = items_of_one(p, sdb__parse_star(p, NOTHING, T)); }
+%type group_terms {struct items}
+%type group_term {struct expr *}
+group_terms(A) ::= group_term(X). { A = items_of_one(p, X); }
+group_terms(A) ::= group_terms(L) COMMA group_term(X). { A = items_with(p, L, X); }
+group_term(A) ::= expr(A).
+group_term(A) ::= EMPTY_SET(T). { A = sdb__parse_list(p, EXPR_ROW, T, NULL, (struct items){0}); }
+group_term(A) ::= GROUPING_SETS(T) LP group_terms(L) RP. {
+    A = sdb__parse_named_call(p, sdb__grouping_sets, L, PLACE(T));
+}
+
+select(A) ::= with(W) compound(S) ORDER BY ALL_COLUMNS(T) descending(D) nulls(N) limit(L). {
+    A = S->values && !S->before ? sdb__parse_select_query(p, S, INSPECT_NONE, S->at) : S;
+    A->with = W;
+    A->order = items_of_one(p, sdb__parse_star(p, NOTHING, T));
+    A->order.last->descending = D;
+    A->order.last->nulls_first = N == 1;
+    A->order.last->nulls_last = N != 1;
+    A->limit = L.count;
+    A->offset = L.offset;
+}
+
+limit(A) ::= fetch(X). { A = (struct limits){X, NULL}; }
+limit(A) ::= fetch(X) skip(Y). { A = (struct limits){X, Y}; }
+limit(A) ::= skip(Y). { A = (struct limits){integer(p, -1), Y}; }
+limit(A) ::= skip(Y) fetch(X). { A = (struct limits){X, Y}; }
+limit(A) ::= skip(Y) LIMIT expr(X). { A = (struct limits){X, Y}; }
+%type fetch {struct expr *}
+fetch(A) ::= LIMIT_ALL. { A = integer(p, -1); }
+fetch(A) ::= FETCH ROWS_ONLY. { A = integer(p, 1); }
+fetch(A) ::= FETCH expr(X) ROWS_ONLY. { A = X; }
+%type skip {struct expr *}
+skip(A) ::= LEADING_OFFSET expr(X). { A = X; }
+skip(A) ::= LEADING_OFFSET expr(X) ROW|ROWS. { A = X; }
+
+// ---- extended syntax: statements ----------------------------------------------------------------
+
+select(A) ::= DESCRIBE(T) inspected(S). {
+    A = sdb__parse_select_query(p, S, INSPECT_DESCRIBE, PLACE(T));
+}
+select(A) ::= SUMMARIZE(T) inspected(S). {
+    A = sdb__parse_select_query(p, S, INSPECT_SUMMARIZE, PLACE(T));
+}
+select(A) ::= SHOW_TABLES(T). { A = sdb__parse_select_query(p, NULL, INSPECT_TABLES, PLACE(T)); }
+%type inspected {struct select *}
+inspected(A) ::= select(A).
+inspected(A) ::= in_source(F). { A = sdb__parse_select_source(p, F); }
+inspected(A) ::= TABLE full_name(F). { A = sdb__parse_select_source(p, F); }
+
+statement(A) ::= COPY full_name(F) names_opt(L) TO|FROM(D) STRING(P) copy_options(O). {
+    A = sdb__parse_copy(p, (struct copy){F, L, @D == TK_FROM, sdb__parse_name(p, P), O, NULL},
+                        NULL);
+}
+statement(A) ::= COPY LP(B) select(S) RP(E) TO STRING(P) copy_options(O). {
+    A = sdb__parse_copy(p, (struct copy){.path = sdb__parse_name(p, P), .options = O}, S);
+    A->copy->query = sdb__parse_name(p, (struct token){B.text + 1, PLACE(E) - PLACE(B) - 1});
+}
+%type copy_options {struct items}
+%type copy_list {struct items}
+%type copy_words {struct items}
+%type copy_value {struct expr *}
+copy_options(A) ::= copy_with LP copy_list(L) RP. { A = L; }
+copy_options(A) ::= copy_with copy_words(L). { A = L; }
+copy_with ::= .
+copy_with ::= WITH.
+copy_name(A) ::= ID|NULL|ESCAPE(A).
+copy_list(A) ::= copy_name(N) copy_value(X). { A = sdb__parse_add(p, (struct items){0}, X, N); }
+copy_list(A) ::= copy_list(L) COMMA copy_name(N) copy_value(X). { A = sdb__parse_add(p, L, X, N); }
+copy_value(A) ::= . { A = NULL; }
+copy_value(A) ::= pragma_value(X). { A = sdb__parse_word(X); }
+copy_words(A) ::= . { A = (struct items){0}; }
+copy_words(A) ::= copy_words(L) copy_name(N). {
+    A = sdb__parse_add(p, L, NULL, N);
+    if (is_word(p, N, "CSV")) {
+        A.last->expr = sdb__parse_constant(p, value_text("CSV", 3), PLACE(N));
+        A.last->name = "FORMAT";
+    }
+}
+copy_words(A) ::= copy_words(L) copy_name(N) STRING(S). {
+    A = sdb__parse_add(p, L, sdb__parse_literal(p, S), N);
+}
+
 %code {
+/* Runs the parser's automaton, without its actions, on a copy of its stack. */
+unsigned sdb__grammar_accepts(const void *engine, const int *codes, unsigned count)
+{
+    const yyParser *parser = engine;
+    YYACTIONTYPE states[YYSTACKDEPTH];
+    int top = (int)(parser->yytos - parser->yystack);
+    unsigned accepted = 0;
+
+    for (int i = 0; i <= top; i++) states[i] = parser->yystack[i].stateno;
+    while (accepted < count && codes[accepted] >= 0 && top + 1 < YYSTACKDEPTH) {
+        YYACTIONTYPE action = yy_find_shift_action((YYCODETYPE)codes[accepted], states[top]);
+
+        if (action >= YY_MIN_REDUCE) {
+            top += yyRuleInfoNRhs[action - YY_MIN_REDUCE]; /* which is negative */
+            action = yy_find_reduce_action(states[top], yyRuleInfoLhs[action - YY_MIN_REDUCE]);
+        } else if (action <= YY_MAX_SHIFTREDUCE) {
+            if (action > YY_MAX_SHIFT) action += YY_MIN_REDUCE - YY_MIN_SHIFTREDUCE;
+            accepted++;
+        } else {
+            return action == YY_ACCEPT_ACTION ? count : accepted;
+        }
+        states[++top] = action;
+    }
+    return accepted;
+}
+
 /* The code of the next word behind `at`, which goes behind it. */
 static int next_word(const struct parse *p, const char **at)
 {
@@ -1242,6 +1486,7 @@ static void read_words(struct parse *p)
             code = sdb__token_read(p->at, p->end, &p->last.size);
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
+        if (p->is_extended) code = sdb__extended_keyword(p, &engine, code);
         if (!last && (code == TK_ID || code == TK_COMMIT || code == TK_ROLLBACK))
             code = read_two_phase(p, code);
         if (clause || last == TK_CREATE || last == TK_UNIQUE)
@@ -1250,7 +1495,7 @@ static void read_words(struct parse *p)
             code = read_engine_clause(p, code, &options);
         if ((size_t)(p->at - p->text) > p->most_bytes)
             sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
-        if (code == TOKEN_WRONG) fail_unrecognized(p, p->last);
+        if (code == TOKEN_WRONG) parse_reject(p, p->last);
         if (p->status != SDB_OK) break;
         if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
         if ((code == TK_WINDOW && !is_window_clause(p)) ||
@@ -1268,12 +1513,37 @@ static void read_words(struct parse *p)
 }
 
 /* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
-void sdb__grammar_run(struct parse *p)
+static void run_pass(struct parse *p)
 {
     jmp_buf escape;
 
     p->escape = &escape;
     if (setjmp(escape) == 0) read_words(p);
     p->escape = NULL;
+}
+
+static void run_extended_pass(struct parse *p)
+{
+    const struct join_words words = sdb__extended_join_words(p);
+    const struct token first = p->rejected;
+    const uint32_t most_bytes = p->most_bytes;
+    const char *end = p->end;
+
+    if (!first.text && !(words.before_join & ~words.qualifiers)) return;
+    parse_init(p, p->arena, p->text);
+    p->end = end;
+    p->most_bytes = most_bytes;
+    p->is_extended = true;
+    p->join_aliases = (uint8_t)words.qualifiers;
+    run_pass(p);
+    if (!p->rejected.text) return;
+    p->status = SDB_OK;
+    sdb__syntax_error(p, first, p->rejected);
+}
+
+void sdb__grammar_run(struct parse *p)
+{
+    run_pass(p);
+    if (p->rejected.text || (p->has_join_word && p->status == SDB_OK)) run_extended_pass(p);
 }
 }

@@ -516,7 +516,8 @@ struct sources sdb__parse_join(struct parse *p, struct sources list, struct sour
                                int join)
 {
     (void)p;
-    source->join = (uint8_t)(join & ~JOIN_NATURAL);
+    source->join = (uint8_t)(join & (JOIN_CROSS | JOIN_FULL));
+    source->match = (uint8_t)(join >> JOIN_MATCH_SHIFT);
     source->natural = join & JOIN_NATURAL;
     if (list.last)
         list.last->next = source;

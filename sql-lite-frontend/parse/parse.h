@@ -25,7 +25,11 @@ struct parse {
     uint32_t wrong_at;           /* where the mistake is */
     struct statement *statement;
     struct token last;           /* the one that is read: where a mistake is */
+    struct token rejected;       /* the token of a syntax error; its text is NULL without one */
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
+    bool is_extended;            /* this is the second pass (extended.h) */
+    bool has_join_word;          /* a table before a join has the alias ASOF, SEMI or ANTI */
+    uint8_t join_aliases;        /* which of those words qualify a name: 1 << enum join_match */
     bool has_unknown_collation;  /* some expression has `is_unknown` set */
     const char *constraint_name; /* CONSTRAINT name: of the one that comes next */
     const char *databases[2];    /* two different ones of those that stand before a table's name */
@@ -92,6 +96,14 @@ sdb_status sdb__parse_point(const char *text, size_t size, uint32_t at, sdb_stat
                             const char *what);
 
 /* ---- for the grammar ---------------------------------------------------------------------- */
+
+/* Ends this pass with a syntax error, which sdb__grammar_run reports if no other pass succeeds. */
+static inline void parse_reject(struct parse *p, struct token token)
+{
+    if (p->status != SDB_OK) return;
+    p->rejected = token;
+    p->status = SDB_INVALID;
+}
 
 struct limits {
     struct expr *count, *offset;
@@ -184,7 +196,7 @@ void sdb__parse_indexed(struct parse *p, struct source *source, struct word word
 struct sources sdb__parse_join(struct parse *p, struct sources list, struct source *source,
                                int join);
 /* What words like NATURAL LEFT OUTER stand for: enum join_kind, and JOIN_NATURAL. */
-enum { JOIN_NATURAL = 1 << 4 };
+enum { JOIN_NATURAL = 1 << 4, JOIN_MATCH_SHIFT = 5 };
 int sdb__parse_join_kind(struct parse *p, struct token a, struct token b, struct token c);
 
 struct statement *sdb__parse_plain(struct parse *p, enum statement_kind kind, struct token name);

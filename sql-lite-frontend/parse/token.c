@@ -191,6 +191,8 @@ static int read_variable(const char *at, const char *end, uint32_t *out_size)
     if (*at == '?') return TK_VARIABLE;
     while (end - at > size + 1 && at[size] == ':' && at[size + 1] == ':')
         size = run_name(at, end, size + 2);
+    /* The cast operator is no token of SQLite's, and its second colon starts no parameter. */
+    if (size == 1 && end - at > 1 && at[0] == ':' && at[1] == ':') *out_size = 2;
     if (size == 1) return TOKEN_WRONG;
     if (at + size < end && at[size] == '(') {
         while (at + size < end && at[size] && at[size] != ')' && !(kind_of(at[size]) & BLANK))

@@ -42,6 +42,8 @@ static const struct {
     {"database ", "; finish the statements"},
     {"default value of column [", "; put a string"},
     {"foreign key mismatch - ", "; the parent columns"},
+    {"near \"", "; sdb does not support"},
+    {"no such column: ", "; sdb does not support"},
     {"missing datatype for ", "; a STRICT table allows"},
     {"no such module: ", "; sdb does not support"},
     {"no such table: ", "; a foreign key of"},
@@ -50,6 +52,7 @@ static const struct {
     {"too many columns on ", "; the limit is"},
     {"unknown datatype for ", "; a STRICT table allows"},
     {"unknown table option: ", "; use WITHOUT ROWID"},
+    {"unrecognized token: ", "; sdb does not support"},
     {"unsafe use of ", "; stored SQL cannot"},
     {"", "; a plan must number its arguments"},
 };

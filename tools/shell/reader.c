@@ -103,15 +103,18 @@ static bool is_sql_transaction(struct span verb, struct span rest)
 /* Whether the first words are those of an SQL statement other than EXPLAIN. */
 static bool starts_statement(struct span text, bool ends_line)
 {
-    struct span verb = take_name(&text);
+    struct span verb = take_name(&text), second;
 
     if (is_one_of(verb, "begin commit rollback savepoint")) return is_sql_transaction(verb, text);
     if (!is_one_of(verb, "create drop alter"))
         return is_one_of(verb, "select insert update delete with values replace pragma release "
-                               "reindex end vacuum analyze attach detach prepare");
+                               "reindex end vacuum analyze attach detach prepare copy describe "
+                               "summarize show from");
     if (text.at == text.end) return ends_line; /* the next line says what */
-    return starts_with_comment(text) ||
-           is_one_of(take_name(&text), "table index unique view temp temporary trigger virtual");
+    if (starts_with_comment(text)) return true;
+    second = take_name(&text);
+    return is_one_of(second, "table index unique view temp temporary trigger virtual") ||
+           (is_one_of(second, "or") && is_one_of(take_name(&text), "replace"));
 }
 
 bool reader_starts_with_keyword(const char *text)
