@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/dml/quota.h"
@@ -257,7 +258,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
     s->run.told = s->sql->changes;
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
-    if (is_definition(s)) return sdb__ddl_run(s);
+    if (is_definition(s)) return s->parse.replaces ? sdb__ddl_replace(s) : sdb__ddl_run(s);
     sdb__rowlist_done(&s->returned, &s->run);
     if (s->entries) return sdb__redefine_run(s);
     if (s->language) return s->language->write(s);

@@ -320,14 +320,20 @@ struct grouping {
     struct aggregate *aggregates;
     unsigned key_count, count, bare_count;
     bool streams;        /* rows come in the order of their keys */
-    bool has_total;      /* all keys are a ROLLUP's, and its level: there is a group of no rows */
+    const bool *sets;    /* as in struct select; then the last key is the number of a set */
+    unsigned set_count;
 };
 /* `number`: of the source that the groups are. */
 struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,
                          int number);
 
-/* Rows once for each group that ROLLUP of `keys` has them in; the last column says which. */
-struct op *sdb__op_rollup(struct planner *planner, struct op *child, unsigned keys, int number);
+/* Each row once for each grouping set, whose number is column 0 of source `number`. */
+struct op *sdb__op_rollup(struct planner *planner, struct op *child, unsigned sets, int number);
+/* What those rows are grouped by: each term, or NULL if the set lacks it, and the set's number. */
+struct items sdb__grouping_keys(struct parse *p, const struct select *core, int number);
+/* GROUPING() of some terms, given the column that has the number of the set. */
+struct expr *sdb__grouping_bits(struct parse *p, const struct select *core, const unsigned *terms,
+                                unsigned count, int source, int column);
 
 /* ---- plans -------------------------------------------------------------------------------- */
 

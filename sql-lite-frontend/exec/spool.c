@@ -171,6 +171,13 @@ sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key)
     return s->is_over ? SDB_OK : status;
 }
 
+sdb_status sdb__spool_seek_from(struct spool *s, sdb_slice key)
+{
+    s->has_only = s->is_over = false;
+    s->is_open = true;
+    return sdb__sorter_seek(s->sorter, key);
+}
+
 sdb_status sdb__spool_read(struct spool *s, const struct binding *bindings, unsigned width,
                            unsigned *out_count)
 {

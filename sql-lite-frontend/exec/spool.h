@@ -59,6 +59,8 @@ SDB_MUST_USE sdb_status sdb__spool_next(struct spool *s, sdb_slice *out_key,
  * NULL.
  */
 SDB_MUST_USE sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key);
+/* Continues at the first row whose key is not less than `key`. The spool must have rows. */
+SDB_MUST_USE sdb_status sdb__spool_seek_from(struct spool *s, sdb_slice key);
 /* The next batch, into columns like those that were put in. END. */
 SDB_MUST_USE sdb_status sdb__spool_read(struct spool *s, const struct binding *bindings,
                                         unsigned width, unsigned *out_count);

@@ -2,6 +2,9 @@
 /* func_text.c: functions of text. Characters are Unicode's; a byte that is no UTF-8 is one, too. */
 #include <stdio.h>
 #include <string.h>
+#ifdef HAVE_UTF8PROC
+#include <utf8proc.h>
+#endif
 
 #include "engine/base/lanes.h"
 #include "engine/base/status.h"
@@ -484,6 +487,51 @@ static sdb_status f_like(ARGS)
     return match(call, args, count, out, like_marks(call->run));
 }
 
+/* Converts the letters beyond ASCII to lower case. The matcher folds the others. */
+static sdb_status lower_wide_letters(const struct call *call, struct value *text)
+{
+    size_t at = 0;
+
+    if (text->type != VALUE_TEXT) return SDB_OK;
+    while (at < text->size && text->data[at] < 0x80) at++;
+    if (at == text->size) return SDB_OK;
+#ifdef HAVE_UTF8PROC
+    uint8_t *lower = sdb__arena_alloc(call->arena, 2 * (size_t)text->size);
+    size_t size = 0;
+
+    if (!lower) return SDB_NOMEM;
+    for (at = 0; at < text->size;) {
+        uint32_t code;
+        const size_t length = utf8_decode(text->data + at, text->size - at, &code);
+
+        if (length < 2) {
+            lower[size++] = text->data[at++];
+        } else {
+            size += utf8_put(lower + size, (uint32_t)utf8proc_tolower((utf8proc_int32_t)code));
+            at += length;
+        }
+    }
+    *text = value_text((const char *)lower, size);
+    return SDB_OK;
+#else
+    (void)call;
+    return FAIL(SDB_INVALID, "ILIKE needs utf8proc for text beyond ASCII, and this build of sdb "
+                "does not have it; use LIKE");
+#endif
+}
+
+static sdb_status f_ilike(ARGS)
+{
+    struct value lower[3];
+
+    for (unsigned i = 0; i < count; i++) {
+        lower[i] = *args[i];
+        TRY(lower_wide_letters(call, &lower[i]));
+    }
+    return match(call, (const struct value *const[]){&lower[0], &lower[1], &lower[2]}, count, out,
+                 (struct marks){'%', '_', 0, true, false});
+}
+
 static sdb_status f_glob(ARGS)
 {
     return match(call, args, count, out, glob_marks);
@@ -531,6 +579,7 @@ const struct function sdb__functions_text[] = {
     {.name = "concat", 1, ARGS_MOST, PURE, f_concat},
     {.name = "concat_ws", 2, ARGS_MOST, PURE, f_concat_ws},
     {.name = "glob", 2, 2, PURE, f_glob},
+    {.name = "ilike", 2, 3, PURE, f_ilike},
     {.name = "instr", 2, 2, PURE, f_instr},
     {.name = "length", 1, 1, PURE, f_length},
     {.name = "like", 2, 3, PURE, f_like},

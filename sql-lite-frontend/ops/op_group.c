@@ -418,16 +418,19 @@ static sdb_status run_codes(struct group_op *g)
     return SDB_OK;
 }
 
-/* Of no rows: at the level where no key counts, so that each is nothing. */
-static sdb_status add_total(struct group_op *g)
+/* An empty grouping set has a group even if there are no rows. */
+static sdb_status add_totals(struct group_op *g)
 {
-    unsigned level = g->by.key_count - 1;
+    const size_t terms = g->by.key_count - 1;
     size_t group;
     bool is_new;
 
-    TRY(sdb__keyset_add(&g->keys, g->op.eval.run, "", 0, &group, &is_new));
-    TRY(new_group(g, group));
-    values_of(g, group)[level] = value_int(level);
+    for (unsigned set = 0; set < g->by.set_count; set++) {
+        if (memchr(&g->by.sets[set * terms], true, terms)) continue;
+        TRY(sdb__keyset_add(&g->keys, g->op.eval.run, &set, sizeof set, &group, &is_new));
+        TRY(new_group(g, group));
+        values_of(g, group)[terms] = value_int(set);
+    }
     return SDB_OK;
 }
 
@@ -458,7 +461,7 @@ static sdb_status gather(struct group_op *g)
         TRY(add_rows(g, &full));
     }
     g->at = 0;
-    if (g->by.has_total && !g->keys.count && !g->later.sorter) TRY(add_total(g));
+    if (g->by.sets && !g->keys.count && !g->later.sorter) TRY(add_totals(g));
     if (g->seen.more.sorter) TRY(catch_up(g));
     TRY(sdb__ordered_sort(&g->ordered));
     if (!g->by.key_count || g->by.streams) return SDB_OK; /* a stream may be descending */

@@ -428,7 +428,6 @@ struct definition {
     uint8_t alter;                  /* enum alter_kind */
     uint32_t constraint_at;         /* where the text of the constraint that ALTER adds begins */
     bool unique, temporary;
-    bool replaces;                  /* CREATE OR REPLACE */
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict;
     uint8_t engine;                 /* sdb_engine */

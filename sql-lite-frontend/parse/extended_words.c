@@ -14,7 +14,7 @@
 
 enum { PHRASE_TOKENS_MAX = 4, KEYWORD_LOOKAHEAD = 3 };
 
-/* A phrase comes before any shorter one that it starts with. */
+/* The first phrase that fits is taken. */
 static const struct contextual_keyword {
     const char *phrase;
     int code;
@@ -39,7 +39,13 @@ static const struct contextual_keyword {
     {"from", TK_LEADING_FROM}, {"(", TK_QUERY_LP}, {"lateral", TK_LATERAL_CALL},
     {"offset", TK_LEADING_OFFSET}, {"limit all", TK_LIMIT_ALL}, {"fetch first", TK_FETCH},
     {"fetch next", TK_FETCH}, {"row only", TK_ROWS_ONLY}, {"rows only", TK_ROWS_ONLY},
-    {"copy", TK_COPY},
+    {"ilike", TK_LIKE_KW}, {"any", TK_ANY}, {"some", TK_ANY}, {"all", TK_ANY},
+    {"distinct on", TK_DISTINCT_ON}, {"qualify", TK_QUALIFY}, {"all", TK_ALL_COLUMNS},
+    {"exclude", TK_STAR_EXCLUDE}, {"replace", TK_STAR_REPLACE}, {"rename", TK_STAR_RENAME},
+    {"grouping sets", TK_GROUPING_SETS}, {"( )", TK_EMPTY_SET}, {"(", TK_ALIASES_LP},
+    {"asof", TK_ASOF}, {"semi", TK_SEMI_OR_ANTI}, {"anti", TK_SEMI_OR_ANTI},
+    {"describe", TK_DESCRIBE}, {"summarize", TK_SUMMARIZE}, {"show tables", TK_SHOW_TABLES},
+    {"copy", TK_COPY}, {"create or replace", TK_CREATE},
 };
 
 enum { CONTEXTUAL_COUNT = sizeof contextual_keywords / sizeof *contextual_keywords };
@@ -162,6 +168,7 @@ int sdb__extended_keyword(struct parse *p, const void *engine, int code)
         if (!end || !reads_as_keyword(p, engine, k->code, end)) continue;
         p->at = end;
         p->last.size = (uint32_t)(end - p->last.text);
+        p->replaces |= k->code == TK_CREATE;
         return k->code;
     }
     return code;

@@ -213,7 +213,6 @@ core(A) ::= SELECT(T) distinct(D) result(R) from(F) clauses(C). {
 clauses(A) ::= where(W) group_by(G) having(H) windows(X). {
     A = NEW(struct select);
     A->where = W;
-    A->rolled = sdb__parse_rollup(p, &G);
     A->group = G;
     A->having = H;
     A->windows = X;

@@ -439,22 +439,6 @@ struct items sdb__parse_append(struct items list, struct items more)
     return list;
 }
 
-unsigned sdb__parse_rollup(const struct parse *p, struct items *list)
-{
-    struct item *last = list->last, **at = &list->first;
-    struct items keys;
-
-    if (p->status != SDB_OK || !last || last->expr->kind != EXPR_CALL || !last->expr->list.count ||
-        sdb__name_compare(last->expr->name, "rollup") != 0)
-        return 0;
-    keys = last->expr->list;
-    while (*at != last) at = &(*at)->next;
-    *at = keys.first;
-    list->last = keys.last;
-    list->count += keys.count - 1;
-    return keys.count;
-}
-
 struct expr *sdb__parse_pick(struct parse *p, const struct expr *select, unsigned column,
                              unsigned among)
 {

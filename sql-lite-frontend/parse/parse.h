@@ -28,6 +28,7 @@ struct parse {
     struct token rejected;       /* the token of a syntax error; its text is NULL without one */
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
     bool is_extended;            /* this is the second pass (extended.h) */
+    bool replaces;               /* CREATE OR REPLACE, which is one CREATE token */
     bool has_join_word;          /* a table before a join has the alias ASOF, SEMI or ANTI */
     uint8_t join_aliases;        /* which of those words qualify a name: 1 << enum join_match */
     bool has_unknown_collation;  /* some expression has `is_unknown` set */
@@ -178,8 +179,6 @@ struct expr *sdb__parse_collate(struct parse *p, struct expr *x, struct token na
 struct items sdb__parse_add(struct parse *p, struct items list, struct expr *x,
                             struct token name);
 struct items sdb__parse_append(struct items list, struct items more);
-/* Puts what a ROLLUP at the end of GROUP BY has into its place. Returns how many they are. */
-unsigned sdb__parse_rollup(const struct parse *p, struct items *list);
 /* One of the columns that a SELECT gives instead of `among` values. */
 struct expr *sdb__parse_pick(struct parse *p, const struct expr *select, unsigned column,
                              unsigned among);

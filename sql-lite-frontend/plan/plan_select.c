@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
+#include "sql-lite-frontend/plan/plan_asof.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
@@ -46,7 +47,7 @@ struct groups {
     struct select *core;
     const struct scope *scope; /* of the rows that are grouped */
     int number;                /* of the groups' source */
-    int levels;                /* of the source of ROLLUP's level, its column 0 */
+    int levels;                /* of the source whose column 0 numbers the grouping sets */
     struct expr **keys;        /* as they were written */
     const struct expr **key_places;
     struct expr **calls, **bare;
@@ -88,32 +89,23 @@ static bool is_own(const struct select *core, int source)
     return false;
 }
 
-/* Is a key one that does not count for a row? The row's level is a column. */
-static struct expr *is_rolled(const struct groups *g, unsigned key, int source, int column)
-{
-    struct parse *p = g->planner->p;
-    struct expr *level = sdb__parse_alloc(p, sizeof *level);
-    struct expr *least = sdb__parse_alloc(p, sizeof *least);
-
-    *level = (struct expr){.kind = EXPR_COLUMN, .affinity = AFFINITY_INTEGER, .source = source,
-                           .column = column};
-    *least = (struct expr){.kind = EXPR_VALUE, .value = value_int(g->core->group.count - key)};
-    return sdb__parse_binary(p, OP_GE, level, least);
-}
-
-/* GROUPING(key) */
+/* GROUPING(key, …) */
 static bool take_grouping(struct groups *g, struct expr *x)
 {
-    const struct expr *key = x->list.first->expr, *rolled;
     struct parse *p = g->planner->p;
-    unsigned i = 0, count = g->core->group.count;
+    const unsigned count = g->core->group.count;
+    unsigned *keys = sdb__plan_alloc(g->planner, x->list.count, sizeof *keys), *key = keys;
+    const struct expr *bits;
 
-    while (i < count && !sdb__expr_same(g->keys[i], key)) i++;
-    if (i == count)
-        sdb__parse_fail(p, SDB_INVALID, x->at, "an argument of GROUPING must be a GROUP BY term");
-    rolled = is_rolled(g, i, g->number, (int)count);
+    for (const struct item *i = x->list.first; keys && i; i = i->next, key++) {
+        while (*key < count && !sdb__expr_same(g->keys[*key], i->expr)) ++*key;
+        if (*key == count)
+            sdb__parse_fail(p, SDB_INVALID, x->at,
+                            "an argument of GROUPING must be a GROUP BY term");
+    }
+    bits = sdb__grouping_bits(p, g->core, keys, x->list.count, g->number, (int)count);
     if (p->status != SDB_OK) return false; /* what was made may be no tree */
-    *x = *rolled;
+    *x = *bits;
     return true;
 }
 
@@ -193,37 +185,11 @@ static void rewrite(struct groups *g, expr_fn fn)
         (void)sdb__expr_walk_deep(i->expr, fn, g);
 }
 
-/* What rows are grouped by: the keys, but nothing where they do not count, and the level. */
-static struct items roll_up(const struct groups *g)
-{
-    static const struct token nameless = {NULL, 0};
-    struct parse *p = g->planner->p;
-    const struct select *core = g->core;
-    struct items list = {0};
-    struct expr *x;
-
-    for (const struct item *i = core->group.first; i; i = i->next) {
-        struct items when = {0};
-
-        x = i->expr;
-        if (list.count + core->rolled >= core->group.count) {
-            when = sdb__parse_add(p, when, is_rolled(g, list.count, g->levels, 0), nameless);
-            when = sdb__parse_add(p, when, sdb__parse_alloc(p, sizeof *x), nameless);
-            when.last->expr->kind = EXPR_VALUE;
-            x = sdb__parse_alloc(p, sizeof *x);
-            *x = (struct expr){.kind = EXPR_CASE, .list = when, .right = i->expr};
-        }
-        list = sdb__parse_add(p, list, x, nameless);
-    }
-    x = sdb__parse_alloc(p, sizeof *x);
-    *x = (struct expr){.kind = EXPR_COLUMN, .source = g->levels};
-    return sdb__parse_add(p, list, x, nameless);
-}
-
 static bool compile_keys(struct groups *g)
 {
     struct planner *planner = g->planner;
-    const struct items list = g->core->rolled ? roll_up(g) : g->core->group;
+    const struct items list =
+        g->core->rolled ? sdb__grouping_keys(planner->p, g->core, g->levels) : g->core->group;
     unsigned at = 0;
     bool written;
 
@@ -297,7 +263,7 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
     struct scope scope = {.cells = cells};
     struct groups g = {.planner = planner, .core = core, .scope = &scope,
                        .by.streams = core->streams,
-                       .by.has_total = core->rolled && core->rolled == core->group.count,
+                       .by.sets = core->sets, .by.set_count = core->rolled,
                        .number = planner->next_source++, .levels = planner->next_source++};
 
     if (core->rolled) child = sdb__op_rollup(planner, child, core->rolled, g.levels);
@@ -482,7 +448,8 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     struct group *group;
 
     if (core->values) return sdb__op_values(planner, core, &(struct scope){NULL, 0, cells});
-    if (!sdb__plan_views(planner, core)) return NULL;
+    op = core->is_asof ? sdb__plan_asof(planner, core, cells) : NULL;
+    if (op || !sdb__plan_views(planner, core)) return op;
     if (!out_ordered && core->limit) sdb__plan_push_limit(planner, core);
     if (!out_ordered) typed = sdb__vector_analyze(planner, core, cells, &copy);
     if (planner->p->status != SDB_OK) return NULL;

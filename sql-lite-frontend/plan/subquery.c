@@ -7,9 +7,11 @@
  *   once, and one that needs a column in which values repeat runs once for each run of them.
  * The twin of one that needs nothing has no plan: it reads what the original has found.
  * For IN the rows are kept as keys, in the file if memory is short, and the others are looked up.
+ * For ANY only the least and the greatest key are kept.
  */
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -38,6 +40,8 @@ struct subquery {
     struct arena arena;   /* what it points to */
     struct spillset set;  /* of IN */
     const struct keyset *lent; /* of a twin: the original's, in its place */
+    uint8_t comparison;   /* of ANY, which is otherwise run as IN; else OP_NONE */
+    struct buffer extremes[2]; /* of ANY: the least and the greatest key; empty without one */
     bool has_null, any;
     bool live;            /* with the same cells it may find something else */
     struct rowlist rows;  /* of IN with several columns, for where one of them is nothing */
@@ -60,6 +64,34 @@ static sdb_status make_key(struct subquery *q, struct eval *e, const struct valu
     return SDB_OK;
 }
 
+static int compare_with_extreme(const struct subquery *q, int which)
+{
+    return compare_bytes(q->set.key.data, q->set.key.size, q->extremes[which].data,
+                         q->extremes[which].size);
+}
+
+static sdb_status widen_extremes(struct subquery *q, const sdb_allocator *allocator)
+{
+    for (int which = 0; which < 2; which++) {
+        if (q->extremes[which].size && (compare_with_extreme(q, which) > 0) != which) continue;
+        q->extremes[which].size = 0;
+        TRY(sdb__buffer_append(allocator, &q->extremes[which], q->set.key.data, q->set.key.size));
+    }
+    return SDB_OK;
+}
+
+static bool holds_for_any(const struct subquery *q)
+{
+    if (!q->extremes[0].size) return false;
+    switch (q->comparison) {
+    case OP_LT: return compare_with_extreme(q, 1) < 0;
+    case OP_LE: return compare_with_extreme(q, 1) <= 0;
+    case OP_GT: return compare_with_extreme(q, 0) > 0;
+    case OP_GE: return compare_with_extreme(q, 0) >= 0;
+    default: return compare_with_extreme(q, 0) != 0 || compare_with_extreme(q, 1) != 0;
+    }
+}
+
 static sdb_status gather_keys(struct subquery *q, struct eval *e)
 {
     const struct value **values = q->values;
@@ -72,7 +104,9 @@ static sdb_status gather_keys(struct subquery *q, struct eval *e)
         q->any = true;
         q->has_null = q->has_null || !whole;
         if (q->width > 1) TRY(sdb__rowlist_add(&q->rows, e->run, q->plan->bindings, row));
-        if (whole) TRY(sdb__spillset_add(&q->set, e->run, 0, NULL, 0, 0, &is_new));
+        if (!whole) continue;
+        TRY(q->comparison ? widen_extremes(q, e->run->allocator)
+                          : sdb__spillset_add(&q->set, e->run, 0, NULL, 0, 0, &is_new));
     }
     return SDB_OK;
 }
@@ -83,6 +117,7 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     sdb_status status;
 
     q->any = q->has_null = false;
+    q->extremes[0].size = q->extremes[1].size = 0;
     sdb__spillset_done(&q->set, e->run);
     sdb__rowlist_done(&q->rows, e->run);
     sdb__arena_reset(&q->arena);
@@ -141,6 +176,7 @@ static sdb_status may_be_one(struct subquery *q, struct eval *e, const struct va
 /* END: it is not there. */
 static sdb_status find_key(struct subquery *q)
 {
+    if (q->comparison) return holds_for_any(q) ? SDB_OK : SDB_END;
     if (!q->lent) return sdb__spillset_find(&q->set);
     return sdb__keyset_find(q->lent, q->set.key.data, q->set.key.size) != SIZE_MAX ? SDB_OK
                                                                                    : SDB_END;
@@ -195,6 +231,8 @@ void sdb__subqueries_close(struct subquery *list, struct run *run)
         q->arena = (struct arena){.allocator = run->allocator};
         sdb__spillset_done(&q->set, run);
         sdb__rowlist_done(&q->rows, run);
+        sdb__buffer_done(run->allocator, &q->extremes[0]);
+        sdb__buffer_done(run->allocator, &q->extremes[1]);
     }
 }
 
@@ -227,7 +265,7 @@ void *sdb__twin_subquery(struct twin *t, const struct code *of, const struct cod
     const struct subquery *original = of->data;
     struct subquery *q = new_subquery(&t->planner, original->kind, original->width);
 
-    if (!q || original->live || original->pick.next ||
+    if (!q || original->live || original->pick.next || original->comparison ||
         (original->cells.first ? q->kind == EXPR_IN : !can_lend(original, &t->run)))
         return sdb__twin_refuse(t);
     q->pick = (struct pick){.column = original->pick.column, .out = code->out};
@@ -290,7 +328,8 @@ static void limit_to_one_row(struct parse *p, struct select *select)
 sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                  const struct scope *scope, struct code *code)
 {
-    struct subquery *q = new_subquery(planner, x->kind, code->arg_count);
+    struct subquery *q =
+        new_subquery(planner, x->kind == EXPR_ANY ? EXPR_IN : x->kind, code->arg_count);
     struct scope *outside = sdb__plan_alloc(planner, 1, sizeof *outside);
     static const char *const titles[2][2] = {
         {"SCALAR SUBQUERY", "CORRELATED SCALAR SUBQUERY"},
@@ -306,11 +345,12 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
               !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = x->select}, true);
     q->epoch = x->select->epoch;
     q->pick.column = (unsigned)x->column;
-    if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
+    if (x->kind == EXPR_ANY) q->comparison = (uint8_t)x->column;
+    if (q->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
     if (x->kind == EXPR_EXISTS) sdb__plan_exists(planner->p, select);
-    if (x->kind != EXPR_IN) limit_to_one_row(planner->p, select);
+    if (q->kind != EXPR_IN) limit_to_one_row(planner->p, select);
     TRY(planner->p->status);
     group = sdb__group_begin(planner, "", "");
     if (!group) return planner->p->status;
@@ -319,7 +359,7 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->plan = sdb__plan_select(planner, select, &q->cells, planner->next_source++);
     sdb__group_end(planner, group);
     if (!q->plan) return planner->p->status;
-    group->text = titles[x->kind == EXPR_IN][q->cells.first != NULL];
+    group->text = titles[q->kind == EXPR_IN][q->cells.first != NULL];
     for (const struct cell *cell = q->cells.first; cell; cell = cell->next)
         single = single && !cell->from->mask && !q->live;
     for (unsigned i = 0; i < code->arg_count; i++) single = single && !code->args[i]->mask;

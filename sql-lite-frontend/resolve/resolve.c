@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
@@ -69,6 +70,14 @@ static void read_column(struct resolver *r, struct expr *x, const struct source 
     take_column(x, source, column);
     if (!sdb__ask_column(r, source, column, x->at))
         *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
+}
+
+struct expr *sdb__source_column(struct parse *p, const struct source *source, unsigned column)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+
+    take_column(x, source, column);
+    return x;
 }
 
 /* Looks for a column in the sources of one select. Returns how many there are. */
@@ -183,10 +192,11 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
     } else if (!x->table && (truth || sdb__name_compare(x->name, "false") == 0)) {
         x->kind = EXPR_VALUE;
         x->value = value_int(truth);
-    } else {
+    } else if (!sdb__resolve_typed_literal(r, x, core)) {
         sdb__watch_miss(r);
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s",
-                        x->table ? x->table : "", x->table ? "." : "", x->name);
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s%s",
+                        x->table ? x->table : "", x->table ? "." : "", x->name,
+                        sdb__column_hint(r, x));
     }
 }
 
@@ -202,71 +212,14 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
     for (struct item *i = items->first; i; i = i->next) resolve_expr(r, i->expr, core);
 }
 
-/* a IN (SELECT b COLLATE c): a COLLATE c IN … */
-static void take_collation(struct parse *p, struct expr **at, const struct expr *result)
-{
-    bool own, other;
-    enum ordered_text how = sdb__expr_collation(result, &other);
-    struct expr *left = *at;
-
-    if (!other || sdb__expr_collation(left, &own) == how || own) return;
-    *at = sdb__parse_alloc(p, sizeof *left);
-    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
-                         .at = left->at};
-}
-
-/* The same for each value of a row. */
-static void take_collations(struct parse *p, struct expr *x)
-{
-    const struct item *result = x->select->result.first;
-
-    if (x->left->kind != EXPR_ROW) {
-        take_collation(p, &x->left, result->expr);
-        return;
-    }
-    for (struct item *i = x->left->list.first; i && result; i = i->next, result = result->next)
-        take_collation(p, &i->expr, result->expr);
-}
-
-static void resolve_within(struct resolver *r, struct expr *x, struct select *core)
-{
-    unsigned count = x->kind == EXPR_IN && x->left->kind == EXPR_ROW ? x->left->list.count : 1;
-
-    if (x->among) count = x->among;
-    /* several may be of one SELECT: they are copies of its expression */
-    if (!x->select->names)
-        sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
-    if (r->p->status != SDB_OK || (x->kind == EXPR_IN && core && core->resolving_idle)) return;
-    if (x->kind == EXPR_EXISTS) {
-        if (x->select->before) return;
-        x->select->order = (struct items){0}; /* neither changes whether there is a row */
-        x->select->distinct = false; /* (and OFFSET counts equal ones, as in SQLite) */
-    } else if (x->select->column_count != count)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "sub-select returns %u columns - expected %u",
-                        x->select->column_count, count);
-    else if (x->kind == EXPR_IN && !x->select->values)
-        take_collations(r->p, x);
-}
-
-/* Has a SELECT instead of a row know how many columns its stars are. */
-static void count_columns(struct resolver *r, struct expr *x, struct select *core)
-{
-    if (!x || x->kind != EXPR_SELECT || x->among || x->select->names) return;
-    for (const struct item *i = x->select->result.first; i; i = i->next)
-        if (i->expr->kind == EXPR_NAME && i->expr->star) {
-            sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
-            return;
-        }
-}
-
 static void resolve_operation(struct resolver *r, struct expr *x, struct select *core)
 {
     bool may = core && core->may_aggregate, may_window = core && core->may_window, is_aggregate;
     const struct expr *truth;
 
     if (x->kind == EXPR_BINARY || x->kind == EXPR_IN) {
-        count_columns(r, x->left, core);
-        count_columns(r, x->right, core);
+        sdb__resolve_subquery_width(r, x->left, core);
+        sdb__resolve_subquery_width(r, x->right, core);
         if (r->p->status != SDB_OK) return;
     }
     if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);
@@ -275,6 +228,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     sdb__collation_resolve_or_mark(r, x);
     truth = sdb__truth_word(x);
     if (x->kind == EXPR_CALL) {
+        if (x->list.count == 1 && x->list.first->expr->left) sdb__resolve_position(r, x);
         if (!sdb__ask_plain(r, SDB_CALL, x->name, x->at)) {
             *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
             return;
@@ -297,9 +251,10 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (r->p->status != SDB_OK) return;
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
-    if (x->select) resolve_within(r, x, core);
+    if (x->select) sdb__resolve_subquery(r, x, core);
     sdb__collation_check_operation(r, x);
     if (r->p->status == SDB_OK && !r->is_definition) sdb__resolve_strict(r, x);
+    if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
 
@@ -334,7 +289,8 @@ static bool find_left(const struct select *core, const struct source *right, con
     return false;
 }
 
-static void join_by(struct resolver *r, struct select *core, struct source *right, unsigned column)
+static void join_by(struct resolver *r, struct select *core, struct source *right, unsigned column,
+                    enum expr_op op)
 {
     struct fact *fact = &right->columns[column];
     struct expr *x = sdb__parse_alloc(r->p, sizeof *x), *y = sdb__parse_alloc(r->p, sizeof *y);
@@ -343,7 +299,7 @@ static void join_by(struct resolver *r, struct select *core, struct source *righ
     merge_column(r, x, core, right);
     take_column(y, right, column);
     fact->merged = true;
-    x = sdb__parse_binary(r->p, OP_EQ, x, y);
+    x = sdb__parse_binary(r->p, op, x, y);
     if (r->p->status == SDB_OK) sdb__time_resolve(r->p, x);
     right->on = right->on ? sdb__parse_binary(r->p, OP_AND, right->on, x) : x;
 }
@@ -370,10 +326,35 @@ static void resolve_join(struct resolver *r, struct select *core, struct source 
         }
         sdb__watch_name(r, &left, core);
         sdb__watch_column(r, right, (int)i, name->at);
-        join_by(r, core, right, i);
+        join_by(r, core, right, i, right->match == JOIN_ASOF && !name->next ? OP_GE : OP_EQ);
     }
     for (unsigned i = 0; right->natural && i < right->column_count; i++)
-        if (!right->columns[i].hidden && !right->columns[i].merged) join_by(r, core, right, i);
+        if (!right->columns[i].hidden && !right->columns[i].merged)
+            join_by(r, core, right, i, OP_EQ);
+}
+
+/* Joins are resolved before any name: a column that is merged later is one and the same. */
+static void resolve_from(struct resolver *r, struct select *core)
+{
+    struct source *unjoined = core->from.first;
+
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
+        sdb__resolve_source(r, s, core);
+        if (s->column_aliases) sdb__resolve_column_aliases(r, s);
+        if (s->next && s->match < JOIN_SEMI) continue;
+        for (; unjoined != s->next && r->p->status == SDB_OK; unjoined = unjoined->next)
+            resolve_join(r, core, unjoined);
+        if (s->match >= JOIN_SEMI && r->p->status == SDB_OK) sdb__resolve_semi_join(r, core, s);
+    }
+}
+
+void sdb__resolve_source_terms(struct resolver *r, struct source *s, struct select *core)
+{
+    if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
+    core->resolving_args = true;
+    sdb__resolve_items(r, &s->args, core);
+    core->resolving_args = false;
+    if (s->table) sdb__resolve_table_args(r, s);
 }
 
 /* ---- results ------------------------------------------------------------------------------ */
@@ -423,6 +404,7 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
     for (const struct source *s = core->from.first; s; s = s->next)
         for (unsigned i = 0; i < s->column_count; i++) {
             struct fact *fact = &s->columns[i];
+            const struct item *modifier;
             struct expr *x, own;
 
             if (fact->hidden || (!is_of(s, fact, star) && !core->grouped)) continue;
@@ -433,6 +415,10 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
                 return list;
             }
             sdb__watch_star(r, s, star);
+            modifier = star->list.first ? sdb__star_modifier(r, star, core, s, i) : NULL;
+            if (modifier && modifier->expr->left)
+                list = add_starred(r->p, list, modifier->expr->left, fact->name, false);
+            if (modifier && (modifier->expr->left || !modifier->name)) continue;
             x = sdb__parse_alloc(r->p, sizeof *x);
             x->at = star->at;
             read_column(r, x, s, i);
@@ -442,12 +428,14 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
             if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
                 merge_column(r, x, core, NULL);
             if (star->table && x->kind == EXPR_COLUMN) merge_starred(r, x, core, s);
-            list = add_starred(r->p, list, x, fact->name, fact->merged);
+            list = add_starred(r->p, list, x, modifier ? modifier->name : fact->name, fact->merged);
             if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
             x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
             list = add_starred(r->p, list, x, fact->name, true);
         }
-    if (!list.count && star->table)
+    if (star->list.first)
+        sdb__star_check_modifiers(r, star);
+    else if (!list.count && star->table)
         sdb__parse_fail(r->p, SDB_INVALID, star->at, "no such table: %s", star->table);
     else if (!list.count)
         sdb__parse_fail(r->p, SDB_INVALID, star->at, "no tables specified");
@@ -459,18 +447,21 @@ static void expand_stars(struct resolver *r, struct select *core)
     struct items list = {0};
 
     for (struct item *i = core->result.first, *next; i && r->p->status == SDB_OK; i = next) {
+        struct items more = {i, i, 1};
+
         next = i->next;
         i->next = NULL;
-        list = sdb__parse_append(list, i->expr->star && i->expr->kind == EXPR_NAME
-                                           ? expand(r, i->expr, core)
-                                           : (struct items){i, i, 1});
+        if (i->expr->star && i->expr->kind == EXPR_NAME) more = expand(r, i->expr, core);
+        if (more.count) list = sdb__parse_append(list, more);
     }
+    if (core->result.count && !list.count)
+        sdb__parse_fail(r->p, SDB_INVALID, core->at, "EXCLUDE leaves no result columns");
     core->result = list;
 }
 
 /* ---- a select ----------------------------------------------------------------------------- */
 
-static void resolve_core(struct resolver *r, struct select *core)
+void sdb__resolve_arm(struct resolver *r, struct select *core)
 {
     core->resolving_result = true;
     sdb__resolve_values(r, core);
@@ -480,27 +471,19 @@ static void resolve_core(struct resolver *r, struct select *core)
                             "all VALUES must have the same number of terms");
         sdb__resolve_items(r, &row->items, core);
     }
-    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
-        sdb__resolve_source(r, s, core);
-    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
-        resolve_join(r, core, s); /* first: a column that is merged later is one and the same */
+    resolve_from(r, core);
     if (r->p->status != SDB_OK) return;
     expand_stars(r, core);
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     sdb__resolve_items(r, &core->result, core);
     core->may_aggregate = core->may_window = core->resolving_result = false;
-    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
-        if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
-        core->resolving_args = true;
-        sdb__resolve_items(r, &s->args, core);
-        core->resolving_args = false;
-        if (s->table) sdb__resolve_table_args(r, s);
-    }
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
+        if (s->match < JOIN_SEMI) sdb__resolve_source_terms(r, s, core);
     resolve_expr(r, core->where, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->function) sdb__resolve_call_terms(r->p, s, core->where);
-    sdb__resolve_terms(r, core, &core->group, false);
+    if (core->group.first) sdb__resolve_group(r, core);
     core->may_aggregate = true;
     resolve_expr(r, core->having, core);
     sdb__resolve_windows(r, core);
@@ -544,11 +527,15 @@ static bool count_window(void *count, struct expr *x)
 static void resolve_part(struct resolver *r, struct select *core, unsigned behind)
 {
     const struct nesting before = sdb__nesting_begin(r);
-    const uint32_t steps = behind + 2 * core->from.count; /* a join has much on the stack */
+    const bool is_qualified = core->qualify || core->distinct_on;
+    /* A join has much on the stack, and so have the subqueries of qualify.c. */
+    const uint32_t steps = behind + 2 * core->from.count + (is_qualified ? 16 : 0);
     struct nesting height;
 
     r->at.steps += steps;
-    if (sdb__nesting_reach(r, (struct nesting){0}, core->at)) resolve_core(r, core);
+    if (sdb__nesting_reach(r, (struct nesting){0}, core->at))
+        (is_qualified ? sdb__resolve_qualified : sdb__resolve_arm)(r, core);
+    if (core->from.count > 1) sdb__rewrite_special_joins(r, core);
     r->at.steps -= steps;
     height = sdb__nesting_end(r, before);
     if (r->p->status != SDB_OK || !core->windowed) return;

@@ -12,7 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
@@ -213,6 +213,19 @@ static void resolve_call(struct resolver *r, struct source *source)
     }
 }
 
+static void resolve_unknown_table(struct resolver *r, struct source *source, struct select *core,
+                                  int place)
+{
+    if (sdb__recognize_inspection(r, source, core)) {
+        sdb__resolve_source(r, source, core);
+        return;
+    }
+    if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
+    sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s",
+                    source->schema ? source->schema : "", source->schema ? "." : "",
+                    source->name);
+}
+
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
 {
     struct table *table = NULL;
@@ -227,7 +240,9 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         resolve_call(r, source);
         return;
     }
-    if (source->select) {
+    if (source->inspection) {
+        sdb__resolve_inspection(r, source, core);
+    } else if (source->select) {
         sdb__resolve_select(r, source->select, source->lateral ? core : core->outer, core->names);
         sdb__collation_check_result(r, source->select);
     } else if (!sdb__resolve_with(r, source, core)) {
@@ -259,10 +274,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         if (!table && !source->select && core->result.count && resolve_by_feature(r, source))
             return;
         if (!table && !source->select) {
-            if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
-            sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s",
-                            source->schema ? source->schema : "", source->schema ? "." : "",
-                            source->name);
+            resolve_unknown_table(r, source, core, place);
             return;
         }
         session_note_read(r->schema->sql, table ? table->database : place);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* terms.c: what terms of ORDER BY and GROUP BY mean: columns of the result first (resolve.h). */
 #include "engine/base/status.h"
-#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/extended_query.h"
 
 /* Is it a whole number, as a term that stands for a column? */
 static bool is_place(const struct expr *x, int64_t *out)
@@ -121,9 +121,11 @@ static void resolve_idle(struct resolver *r, struct select *core, struct item *f
 
 void sdb__resolve_order(struct resolver *r, struct select *core)
 {
-    struct item *rest = core->order.first;
     bool is_decided = has_one_row(core);
+    struct item *rest;
 
+    if (items_are_all(&core->order)) sdb__expand_order_all(r->p, core, core->result.count);
+    rest = core->order.first;
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
     core->order = (struct items){0};
     while (rest && (!is_decided || has_effect(core, rest)) && r->p->status == SDB_OK) {
@@ -186,6 +188,7 @@ void sdb__resolve_compound_order(struct resolver *r, struct select *select)
 {
     unsigned number = 1;
 
+    if (items_are_all(&select->order)) sdb__expand_order_all(r->p, select, select->column_count);
     for (struct item *i = select->order.first; i && r->p->status == SDB_OK; i = i->next, number++) {
         struct expr *x = i->expr->kind == EXPR_COLLATE ? i->expr->left : i->expr;
         int column = -1;

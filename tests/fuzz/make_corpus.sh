@@ -247,6 +247,18 @@ CREATE TRIGGER r AFTER UPDATE OF c ON t WHEN new.c > old.c BEGIN DELETE FROM t W
 INSERT INTO t(b, c) VALUES('p', 1), ('q', 2.5e3); UPDATE t SET c = c + 1; SELECT * FROM v; DROP
 VIEW v;
 SQL
+statement extended <<'SQL'
+CREATE OR REPLACE TABLE t AS FROM (VALUES (1, 'a'), (2, NULL)) v(a, b); SHOW TABLES; SUMMARIZE t;
+SELECT DISTINCT ON (b) * EXCLUDE (u.b) REPLACE (a::text AS a) FROM (DESCRIBE t), t u
+QUALIFY rank() OVER () >= ALL (SELECT a FROM t) ORDER BY ALL OFFSET 1 FETCH FIRST ROW ONLY;
+SELECT a, grouping(a, t.b) FROM t ASOF LEFT JOIN t u USING (a) ANTI JOIN t v ON v.b ILIKE u.b
+GROUP BY GROUPING SETS (CUBE (a), ()), ROLLUP ((a, t.b)); (FROM t GROUP BY ALL) UNION (FROM t);
+SQL
+statement literals <<'SQL'
+SELECT DATE '2024-01-31', position('a' IN 'b' || 'a'); SELECT TRY_CAST('x' AS DECIMAL(4, 1)),
+EXTRACT(day FROM TIMESTAMP '2024-01-31 10:00' AT TIME ZONE 'UTC' + INTERVAL 3 DAY),
+trim(BOTH 'x' FROM substring('xyz' FROM 1 FOR 2)), percentile_disc(.5) WITHIN GROUP (ORDER BY 1);
+SQL
 statement select <<'SQL'
 SELECT DISTINCT a.x + -1 * 2 AS n, count(*) FILTER (WHERE y IS NOT NULL), group_concat(y, '-')
 FROM (SELECT 1 AS x, NULL AS y UNION ALL VALUES(2, x'6869')) a LEFT JOIN (SELECT 2 z) b ON a.x = b.z

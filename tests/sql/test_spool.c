@@ -139,6 +139,8 @@ START_TEST(groups)
         true);
     ask("SELECT k, id, count(*), min(s), GROUPING(id) FROM t GROUP BY ROLLUP(k, id) ORDER BY k, id",
         ROWS_IN_T + 10007 + 1, true);
+    ask("SELECT t.j, sum(u.id), max(u.s) FROM t ASOF JOIN t u ON t.j = u.j AND t.id > u.id "
+        "WHERE t.id % 50 = 0 GROUP BY ALL", 3, true);
     ask("SELECT j, count(*) FROM t GROUP BY j", 3, false);
     ask("SELECT count(*), avg(k) FROM t", 1, false);
 }

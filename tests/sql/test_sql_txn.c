@@ -342,6 +342,9 @@ static const char *const rewritten[] = {
     "SELECT n FROM r) SELECT n FROM r) FROM w, w v RIGHT JOIN json_each('1')",
     ("SELECT a FROM big EXCEPT SELECT a FROM t INTERSECT SELECT rowid FROM big "
      "ORDER BY 1 NULLS LAST LIMIT 1"),
+    ("SELECT DISTINCT ON (a) * EXCLUDE b FROM t ASOF JOIN t u USING (a) ANTI JOIN t v(c) ON c = a "
+     "GROUP BY ALL QUALIFY rank() OVER () > ANY (FROM (DESCRIBE t) SELECT 1) ORDER BY ALL"),
+    "SELECT grouping(a, b), position(a IN b), date '2024-01-31' FROM t GROUP BY CUBE (a, b)",
     "UPDATE t SET b = (a, b) IN ((1, 2), (3, 4), (5, 6))"};
 
 /* A plan takes its memory in few large pieces: a list that grows has them end at each step. */

@@ -162,7 +162,7 @@ sdb_status sdb__sorter_open(struct sorter *s)
     return sdb__spill_heap_open(&s->heap, s->spill, s->spill->runs, s->spill->run_count);
 }
 
-sdb_status sdb__sorter_find(struct sorter *s, sdb_slice key)
+static sdb_status sorter_position(struct sorter *s, sdb_slice key, bool is_exact)
 {
     struct spill *spill = s->spill;
     const struct bytes bytes = {key.data, key.size};
@@ -172,9 +172,20 @@ sdb_status sdb__sorter_find(struct sorter *s, sdb_slice key)
     if (!s->is_found) sdb__spill_heap_done(&s->heap);
     if (!s->is_united) TRY(sdb__spill_unite(spill, (size_t)(spill->next_seq - 1)));
     s->is_found = s->is_united = true;
-    if (spill->runs[0].keys && !sdb__live_ask(spill->runs[0].keys, spill_hash(0, bytes)))
+    if (is_exact && spill->runs[0].keys &&
+        !sdb__live_ask(spill->runs[0].keys, spill_hash(0, bytes)))
         return SDB_END;
     return sdb__spill_place(spill, &spill->runs[0], 0, bytes, &s->place);
+}
+
+sdb_status sdb__sorter_find(struct sorter *s, sdb_slice key)
+{
+    return sorter_position(s, key, true);
+}
+
+sdb_status sdb__sorter_seek(struct sorter *s, sdb_slice key)
+{
+    return sorter_position(s, key, false);
 }
 
 static sdb_status give(const struct spill_entry *entry, sdb_slice *out_key, sdb_slice *out_value)

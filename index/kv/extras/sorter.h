@@ -37,6 +37,8 @@ SDB_MUST_USE sdb_status sdb__sorter_open(struct sorter *s);
  * one. SDB_END: no entry has this very key.
  */
 SDB_MUST_USE sdb_status sdb__sorter_find(struct sorter *s, sdb_slice key);
+/* The same, whether or not an entry has this very key. SDB_END: there are no entries. */
+SDB_MUST_USE sdb_status sdb__sorter_seek(struct sorter *s, sdb_slice key);
 /* The next entry, borrowed until the next call. SDB_END. */
 SDB_MUST_USE sdb_status sdb__sorter_next(struct sorter *s, sdb_slice *out_key,
                                          sdb_slice *out_value);

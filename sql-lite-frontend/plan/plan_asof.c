@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_asof.c: splits the condition of an ASOF join, and chooses between an index and a sort.
+ *
+ * Equations and the inequality form the search key. Terms on the right side alone filter it before
+ * the sort, and terms on the left side alone are tested before the search. Any other term is tested
+ * on the candidates, nearest first.
+ */
+#include "sql-lite-frontend/plan/plan_asof.h"
+
+#include "sql-lite-frontend/resolve/extended_query.h"
+
+enum { READS_RIGHT = 1, READS_OTHERS = 2 };
+
+struct sides_read {
+    int right;
+    unsigned sides;
+};
+
+static bool note_side_read(void *context, struct expr *x)
+{
+    struct sides_read *read = context;
+
+    if (x->kind == EXPR_COLUMN)
+        read->sides |= x->source == read->right ? READS_RIGHT : READS_OTHERS;
+    return true;
+}
+
+static unsigned sides_read_by(struct expr *x, int right)
+{
+    struct sides_read read = {right, 0};
+
+    (void)sdb__expr_walk_deep(x, note_side_read, &read);
+    return read.sides;
+}
+
+bool sdb__asof_term(struct expr *x, int right, struct asof_term *out)
+{
+    const enum expr_op op = (enum expr_op)x->op;
+
+    if (x->kind != EXPR_BINARY || op < OP_EQ || op > OP_GE || op == OP_NE) return false;
+    *out = sides_read_by(x->left, right) == READS_RIGHT
+               ? (struct asof_term){.key = x->left, .probe = x->right, .op = op}
+               : (struct asof_term){.key = x->right, .probe = x->left, .op = turned(op)};
+    out->affinity = (uint8_t)sdb__compare_affinity(x->left, x->right);
+    out->collation = (uint8_t)sdb__compare_collation(x->left, x->right);
+    return sides_read_by(out->key, right) == READS_RIGHT &&
+           sides_read_by(out->probe, right) == READS_OTHERS;
+}
+
+struct items sdb__asof_columns(struct parse *p, const struct source *source)
+{
+    struct items list = {0};
+
+    for (unsigned i = 0; i < source->column_count; i++)
+        list = items_with(p, list, source->columns[i].used
+                                       ? sdb__source_column(p, source, i)
+                                       : sdb__parse_constant(p, value_null(), source->at));
+    return list;
+}
+
+struct asof_condition {
+    struct asof_term equations[PARTS_MOST], bound;
+    unsigned equation_count;
+    struct expr *right_only;
+    struct items left_only, residual;
+};
+
+static void split_asof_condition(struct parse *p, struct expr *x, int right,
+                                 struct asof_condition *c)
+{
+    struct asof_term term;
+    const bool is_term = sdb__asof_term(x, right, &term);
+
+    if (is_op(x, OP_AND)) {
+        split_asof_condition(p, x->left, right, c);
+        split_asof_condition(p, x->right, right, c);
+    } else if (is_term && term.op != OP_EQ) {
+        assert(!c->bound.probe); /* the resolver has counted the inequalities */
+        c->bound = term;
+    } else if (is_term && c->equation_count < PARTS_MOST) {
+        c->equations[c->equation_count++] = term;
+    } else if (sides_read_by(x, right) == READS_OTHERS) {
+        c->left_only = items_with(p, c->left_only, x);
+    } else if (sides_read_by(x, right) & READS_OTHERS) {
+        c->residual = items_with(p, c->residual, x);
+    } else {
+        c->right_only = conjunction(p, c->right_only, x);
+    }
+}
+
+static bool searches_part(const struct asof_term *term, const struct part *part)
+{
+    const struct expr *key = term->key;
+
+    return key->kind == EXPR_COLUMN && key->column == part->column &&
+           term->collation == part->collation && key->collation == part->collation &&
+           (key->affinity >= AFFINITY_NUMERIC || term->affinity < AFFINITY_NUMERIC);
+}
+
+/* Whether a key starts with the columns of the equations, and then has that of the inequality. */
+static bool key_serves_asof(const struct asof_condition *c, const struct part *parts,
+                            unsigned count)
+{
+    uint32_t searched = 0;
+
+    if (count <= c->equation_count) return false;
+    for (unsigned i = 0; i < c->equation_count; i++)
+        for (unsigned k = 0; k < c->equation_count; k++)
+            if (searches_part(&c->equations[k], &parts[i])) searched |= 1U << i;
+    return searched + 1 == 1U << c->equation_count &&
+           searches_part(&c->bound, &parts[c->equation_count]);
+}
+
+/* If one B-tree search finds the row, restricts the source to that tree. */
+static bool choose_asof_index(const struct asof_condition *c, struct source *source)
+{
+    const struct table *table = source->table;
+
+    if (!table || table->spec || c->right_only || source->indexed_by || source->not_indexed)
+        return false;
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (!i->spec && !i->where && i->state == INDEX_READY &&
+            key_serves_asof(c, i->parts, i->count)) {
+            source->indexed_by = i->name;
+            return true;
+        }
+    source->not_indexed = table->without_rowid
+                              ? key_serves_asof(c, table->key, table->key_count)
+                              : key_serves_asof(c, &(struct part){.column = table->rowid}, 1);
+    return source->not_indexed;
+}
+
+static struct op *plan_asof_search(struct planner *planner, const struct select *core,
+                                   const struct asof_condition *c, struct cells *outer)
+{
+    const unsigned count = c->equation_count + 1;
+    struct asof_key *keys = sdb__plan_alloc(planner, count, sizeof *keys);
+    struct select *rows = sdb__plan_alloc(planner, 1, sizeof *rows);
+    struct cells *cells = sdb__cells_within(planner, outer);
+    const struct items columns = sdb__asof_columns(planner->p, core->from.first);
+    const struct scope left = {NULL, 0, outer};
+    struct op *child;
+
+    if (planner->p->status != SDB_OK) return NULL;
+    *rows = (struct select){.result = columns, .from = core->from, .where = c->right_only,
+                            .columns = core->columns, .column_count = core->column_count};
+    child = sdb__plan_select(planner, rows, cells, core->from.first->number);
+    if (!child) return NULL;
+    for (unsigned i = 0; i < count; i++) {
+        const struct asof_term *term = i < c->equation_count ? &c->equations[i] : &c->bound;
+        const struct scope right = {child->bindings, child->width, cells};
+
+        keys[i] = (struct asof_key){NULL, NULL, term->op, term->affinity, term->collation};
+        if (sdb__compile(planner, term->key, &right, &keys[i].key) != SDB_OK ||
+            (term->probe && sdb__compile(planner, term->probe, &left, &keys[i].probe) != SDB_OK))
+            return NULL;
+    }
+    return sdb__op_asof(planner, child, cells, keys, count);
+}
+
+struct op *sdb__plan_asof(struct planner *planner, struct select *core, struct cells *cells)
+{
+    const struct item *order = core->order.first;
+    /* If the left side has become a constant, the inequality is a filter and leaves only this. */
+    struct asof_condition c = {.bound.key = order->expr};
+    struct code **filters, **once, **results;
+    struct scope scope;
+    struct op *op;
+    bool is_written;
+
+    c.bound.op = order->descending ? OP_LE : OP_GE;
+    c.bound.collation = (uint8_t)sdb__expr_collation(order->expr, &is_written);
+    split_asof_condition(planner->p, core->where, core->from.first->number, &c);
+    if (planner->p->status != SDB_OK || choose_asof_index(&c, core->from.first)) return NULL;
+    op = plan_asof_search(planner, core, &c, cells);
+    if (!op) return NULL;
+    scope = (struct scope){op->bindings, op->width, cells};
+    filters = sdb__plan_codes(planner, &c.residual, 0, &scope);
+    once = sdb__plan_codes(planner, &c.left_only, 0, &scope);
+    results = sdb__plan_codes(planner, &core->result, 0, &scope);
+    if (!filters || !once || !results) return NULL;
+    op = sdb__op_filter(planner, op, filters, c.residual.count, once, c.left_only.count);
+    return op ? sdb__op_project(planner, op, results, core->result.count) : NULL;
+}
