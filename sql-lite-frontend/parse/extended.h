@@ -66,9 +66,15 @@ struct expr *sdb__parse_typed_cast(struct parse *p, bool is_try, struct expr *x,
 /* INTERVAL count unit */
 struct expr *sdb__parse_interval(struct parse *p, struct token word, struct expr *count,
                                  struct token unit);
+
+struct call_head {
+    struct token name;
+    struct item *first;
+};
+
 /* name(first FROM from FOR length), of EXTRACT, SUBSTRING or TRIM. The last two may be NULL. */
-struct expr *sdb__parse_keyword_call(struct parse *p, struct token name, struct items first,
-                                     struct expr *from, struct expr *length);
+struct expr *sdb__parse_keyword_call(struct parse *p, struct call_head head, struct expr *from,
+                                     struct expr *length);
 /* TRIM(side characters FROM x). `head` ends with the side, and `characters` may be NULL. */
 struct expr *sdb__parse_trim(struct parse *p, struct token head, struct expr *characters,
                              struct expr *x);

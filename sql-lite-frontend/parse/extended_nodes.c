@@ -75,19 +75,22 @@ struct expr *sdb__parse_trim(struct parse *p, struct token head, struct expr *ch
     return sdb__parse_named_call(p, name, args, offset_of_token(p, head));
 }
 
-struct expr *sdb__parse_keyword_call(struct parse *p, struct token name, struct items first,
-                                     struct expr *from, struct expr *length)
+struct expr *sdb__parse_keyword_call(struct parse *p, struct call_head head, struct expr *from,
+                                     struct expr *length)
 {
+    const struct token name = head.name;
     const uint32_t at = offset_of_token(p, name);
-    struct expr *x = first.first->expr;
+    struct expr *x = head.first->expr;
+    struct items first = items_of_one(p, x);
 
-    if (first.count == 1 && token_spells(name, "substring")) {
+    if (head.first->next) parse_reject(p, name);
+    if (token_spells(name, "substring")) {
         first = items_with(p, first, from ? from : sdb__parse_constant(p, value_int(1), at));
         return sdb__parse_call(p, name, length ? items_with(p, first, length) : first);
     }
-    if (first.count == 1 && !length && token_spells(name, "trim"))
+    if (!length && token_spells(name, "trim"))
         return sdb__parse_trim(p, name, x, from);
-    if (first.count == 1 && !length && token_spells(name, "extract")) {
+    if (!length && token_spells(name, "extract")) {
         if (x->kind == EXPR_NAME && !x->table)
             x = sdb__parse_constant(p, value_text(x->name, strlen(x->name)), x->at);
         return sdb__parse_named_call(p, "date_part", items_with(p, items_of_one(p, x), from), at);

@@ -133,6 +133,19 @@ static int lookahead_code(const struct parse *p, const char **at)
     return code == TK_SEMI && !p->in_trigger ? TOKEN_END : code;
 }
 
+/* Whether a set operator follows the parenthesis that closes the one before `at`. */
+static bool encloses_compound_arm(const struct parse *p, const char *at)
+{
+    int code;
+
+    for (int depth = 1; depth; depth += (code == TK_LP) - (code == TK_RP)) {
+        code = lookahead_code(p, &at);
+        if (code == TOKEN_END || (code == TOKEN_WRONG && at[-1] != ':')) return false;
+    }
+    code = lookahead_code(p, &at);
+    return code == TK_UNION || code == TK_EXCEPT || code == TK_INTERSECT;
+}
+
 /* Whether the phrase from p->last to `end` reads better as `keyword` than as ordinary tokens. */
 static bool reads_as_keyword(const struct parse *p, const void *engine, int keyword,
                              const char *end)
@@ -151,7 +164,9 @@ static bool reads_as_keyword(const struct parse *p, const void *engine, int keyw
     keyword_reach =
         length - 1 + sdb__grammar_accepts(engine, &codes[length - 1], 1 + KEYWORD_LOOKAHEAD);
     if (keyword_reach != plain_reach) return keyword_reach > plain_reach;
-    if (keyword == TK_QUERY_LP || p->join_aliases >> sdb__join_match_of(p->last) & 1) return false;
+    if (keyword == TK_QUERY_LP) return encloses_compound_arm(p, end);
+    if (keyword == TK_ALIASES_LP || p->join_aliases >> sdb__join_match_of(p->last) & 1)
+        return false;
     /* If neither reading accepts the next token, that may be a keyword itself: date::text. */
     return keyword_reach > length;
 }

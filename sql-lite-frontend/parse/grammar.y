@@ -1147,14 +1147,19 @@ expr(A) ::= expr(X) LE ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X,
 expr(A) ::= expr(X) GT ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_GT, Q, S); }
 expr(A) ::= expr(X) GE ANY(Q) LP select(S) RP. { A = sdb__parse_quantified(p, X, OP_GE, Q, S); }
 
-term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FROM expr(X) RP. {
-    A = sdb__parse_keyword_call(p, N, L, X, NULL);
+// In any other call, FROM follows a missing parenthesis, and is reported as SQLite does.
+%type call_from {struct call_head}
+call_from(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FROM(T). {
+    if (!is_word(p, N, "EXTRACT") && !is_word(p, N, "SUBSTRING") && !is_word(p, N, "TRIM"))
+        parse_reject(p, T);
+    A = (struct call_head){N, L.first};
 }
-term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FROM expr(X) ARGUMENT_FOR expr(Y) RP. {
-    A = sdb__parse_keyword_call(p, N, L, X, Y);
+term(A) ::= call_from(C) expr(X) RP. { A = sdb__parse_keyword_call(p, C, X, NULL); }
+term(A) ::= call_from(C) expr(X) ARGUMENT_FOR expr(Y) RP. {
+    A = sdb__parse_keyword_call(p, C, X, Y);
 }
 term(A) ::= called(N) LP distinct exprs(L) ARGUMENT_FOR expr(Y) RP. {
-    A = sdb__parse_keyword_call(p, N, L, NULL, Y);
+    A = sdb__parse_keyword_call(p, (struct call_head){N, L.first}, NULL, Y);
 }
 term(A) ::= TRIM(T) expr(C) FROM expr(X) RP. { A = sdb__parse_trim(p, T, C, X); }
 term(A) ::= TRIM(T) FROM expr(X) RP. { A = sdb__parse_trim(p, T, NULL, X); }

@@ -28,6 +28,7 @@ static const struct {
     {"SELECT z.* FROM t", "no such table: z"},
     {"SELECT *", "no tables specified"},
     {"PIVOT t ON a", "near \"PIVOT\": syntax error"},
+    {"SELECT count(a FROM t WHERE a", "near \"FROM\": syntax error"},
     {"SELECT 2 ^ 3", "unrecognized token: \"^\""},
     {"SELECT 1::", "unrecognized token: \":\""},
     {"SELECT [1, 2]", "no such column: 1, 2"},

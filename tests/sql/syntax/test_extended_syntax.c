@@ -20,6 +20,7 @@ START_TEST(keywords_remain_names)
     GIVES("SELECT date 'x', interval day, qualify ilike, 5 = any FROM copy qualify", "1|2|3|1");
     GIVES("SELECT date::int, interval - 1, qualify ilike, 5 = any, fetch first FROM copy qualify "
           "WHERE ilike ILIKE ilike", "1|1|3|1|7");
+    GIVES("FROM json_each('[7]') SELECT value", "7");
     GIVES("SELECT count(*) FROM t asof JOIN t u ON asof.a >= u.a", "6");
     GIVES("SELECT count(*)::int FROM t anti JOIN t u ON \"anti\".a >= u.a", "6");
     GIVES("SELECT count(*) FROM t AS semi JOIN t u USING (b)", "5");
