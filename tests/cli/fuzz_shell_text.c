@@ -33,7 +33,7 @@ static void guard_cells(const uint8_t *data, size_t size)
     before = row.size;
     escape_guard_row(&row, 0, ',');
     if (strcmp(row.data + row.size - 7, ",x,'=y\n") != 0) abort();
-    if (escape_needs_guard(data, size) && (row.size != before + 2 || row.data[1] != '\'')) abort();
+    if (formula_needs_guard(data, size) && (row.size != before + 2 || row.data[1] != '\'')) abort();
     bytebuf_done(&row);
 }
 

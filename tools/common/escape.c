@@ -55,37 +55,6 @@ bool escape_write(FILE *out, const void *text, size_t size)
 
 /* ---- spreadsheets ------------------------------------------------------------------------- */
 
-static size_t skip_digits(const char *text, size_t at, size_t size)
-{
-    while (at < size && text[at] >= '0' && text[at] <= '9') at++;
-    return at;
-}
-
-/* -12, -1.5 or -2.5e-7 */
-static bool is_negative_number(const char *text, size_t size)
-{
-    size_t at = skip_digits(text, 1, size);
-
-    if (*text != '-' || at == 1) return false;
-    if (at < size && text[at] == '.') at = skip_digits(text, at + 1, size);
-    if (at + 1 < size && (text[at] == 'e' || text[at] == 'E')) {
-        size_t exponent = at + (text[at + 1] == '+' || text[at + 1] == '-' ? 2 : 1);
-
-        at = skip_digits(text, exponent, size);
-        if (at == exponent) return false;
-    }
-    return at == size;
-}
-
-bool escape_needs_guard(const void *cell, size_t size)
-{
-    const char *text = cell;
-    size_t at = 0;
-
-    while (at < size && text[at] == '\'') at++;
-    return at < size && text[at] && strchr("=+-@\t\r", text[at]) && !is_negative_number(text, size);
-}
-
 /* The end of the cell at `at`: a separator or line end outside quotes. */
 static size_t cell_end(const struct bytebuf *row, size_t at, char separator)
 {
@@ -102,7 +71,7 @@ void escape_guard_row(struct bytebuf *row, size_t from, char separator)
         size_t start = row->data[at] == '"' ? at + 1 : at;
 
         at = cell_end(row, at, separator);
-        if (!escape_needs_guard(row->data + start, at - start)) continue;
+        if (!formula_needs_guard(row->data + start, at - start)) continue;
         bytebuf_add_byte(row, '\'');
         if (row->failed) return;
         memmove(row->data + start + 1, row->data + start, row->size - 1 - start);

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "engine/text/formula_guard.h"
 #include "tools/common/bytebuf.h"
 
 /*
@@ -13,12 +14,6 @@
  */
 bool escape_write(FILE *out, const void *text, size_t size);
 
-/*
- * Whether a cell needs a leading apostrophe to stay text in a spreadsheet: it starts with = + - @,
- * tab or CR, and is not a negative number. Apostrophes before that character count too, so that an
- * import can tell the guard from the text.
- */
-bool escape_needs_guard(const void *cell, size_t size);
 /* Guards the cells of the CSV row that starts at row->data[from] and extends to the end. */
 void escape_guard_row(struct bytebuf *row, size_t from, char separator);
 

@@ -214,7 +214,7 @@ static void add_cell(struct sheet *sheet, unsigned column, bool is_name)
     bool is_null = !is_name && sdb_stmt_type(sheet->stmt, column) == SDB_NULL;
     struct bytebuf *to = &sheet->text;
 
-    if (sheet->style->guards && !is_null && escape_needs_guard(text.data, text.size) &&
+    if (sheet->style->guards && !is_null && formula_needs_guard(text.data, text.size) &&
         (sheet->style->mode == SHEET_CSV || sheet->style->mode == SHEET_TABS)) {
         bytebuf_clear(&sheet->held);
         bytebuf_add_byte(&sheet->held, '\'');

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* text_export.h: writes the rows of a statement as CSV, JSON or JSON Lines. */
+#ifndef SDB_SQL_API_TEXT_EXPORT_H
+#define SDB_SQL_API_TEXT_EXPORT_H
+
+#include <sdb/sql.h>
+#include <stdbool.h>
+
+enum export_format { EXPORT_CSV, EXPORT_JSON, EXPORT_JSON_LINES };
+
+struct text_export {
+    enum export_format format;
+    char separator;
+    bool omits_header;
+    bool is_raw;           /* no apostrophe before a cell that a spreadsheet would run */
+    const char *null_text; /* CSV; NULL: an empty cell */
+    sdb_status (*write)(void *context, const void *data, size_t size);
+    /* May be NULL. Told of a column whose name JSON cannot repeat. */
+    void (*on_rename)(void *context, unsigned column, const char *name);
+    void *context;
+    uint64_t rows, guarded; /* so far */
+};
+
+/* Sets the format and separator for csv, tsv, json, jsonl or ndjson. False for another name. */
+bool sdb__export_choose(struct text_export *job, const char *format);
+/* Runs the statement to its end. Errors: those of the statement and of `write`. */
+SDB_MUST_USE sdb_status sdb__export_text(struct text_export *job, sdb_stmt *stmt);
+
+#endif
