@@ -182,6 +182,7 @@ include engine/text/local.am
 include engine/batch/local.am
 include engine/remote/http/local.am
 include engine/remote/s3/local.am
+include engine/formats/xlsx/local.am
 include engine/formats/tabular/local.am
 include engine/cluster/local.am
 include engine/io/local.am

@@ -23,7 +23,7 @@ SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:tex
 SDB_FEATURE([geo], [], [index/geo sql-lite-frontend/models/geo sql-lite-frontend/models/spatial],
   [sql:geo sql:spatial], [st_* rtree* spatial quadtree])
 SDB_FEATURE([import], [], [sql-lite-frontend/files/import tools/commands/files/import],
-  [sql:import tool:import], [read_csv read_json], [import:table])
+  [sql:import tool:import], [read_csv read_json read_geojson read_xlsx copy], [import:table])
 SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column
   tools/commands/models/column], [sql:column tool:column], [column column_stats])
 SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* expat_library.h: the functions of expat, which libsdb does not link. */
-#ifndef SDB_ENGINE_REMOTE_S3_EXPAT_LIBRARY_H
-#define SDB_ENGINE_REMOTE_S3_EXPAT_LIBRARY_H
+#ifndef SDB_ENGINE_TEXT_EXPAT_LIBRARY_H
+#define SDB_ENGINE_TEXT_EXPAT_LIBRARY_H
 
-struct expat_functions;
+#include <sdb/status.h>
+
+/* SDB_INVALID, with a message that begins with `purpose`, if the build or the system lacks it. */
+SDB_MUST_USE sdb_status sdb__expat_load(const char *purpose);
 
 #ifdef HAVE_EXPAT
 #include <expat.h>
@@ -18,7 +21,7 @@ struct expat_functions {
 #undef X
 };
 
-/* The functions may be called once sdb__s3_xml_load has succeeded. */
+/* The functions may be called once sdb__expat_load has succeeded. */
 const struct expat_functions *sdb__expat(void);
 #endif
 

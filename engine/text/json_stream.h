@@ -31,4 +31,10 @@ static inline bool json_is_space(char c)
     return c == ' ' || c == '\n' || c == '\r' || c == '\t';
 }
 
+static inline const char *json_skip_spaces(const char *at, const char *end)
+{
+    while (at < end && json_is_space(*at)) at++;
+    return at;
+}
+
 #endif

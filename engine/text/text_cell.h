@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 enum cell_kind {
     CELL_NULL,   /* JSON null, or a missing cell */
@@ -29,6 +30,11 @@ enum scan_result {
     SCAN_BAD,  /* the row is malformed */
     SCAN_LIMIT /* too many columns, or nested too deeply */
 };
+
+static inline bool cell_equals(const struct text_cell *cell, const char *text)
+{
+    return cell->size == strlen(text) && memcmp(cell->text, text, cell->size) == 0;
+}
 
 /* Drops spaces and tabs around the text. */
 static inline struct text_cell cell_trimmed(struct text_cell c)

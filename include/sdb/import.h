@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/import.h: a streaming reader of CSV, TSV, JSON and JSON Lines, and loading them into tables.
+ * sdb/import.h: a streaming reader of CSV, JSON, GeoJSON and xlsx files, and loading them into tables.
  *
  *     sdb_reader *reader;
  *     sdb_reader_row row;
@@ -36,9 +36,10 @@ extern "C" {
 
 /* In each of these enums, 0 means "detect it". */
 typedef enum sdb_import_format {
-    SDB_IMPORT_CSV = 1, /* delimited text with any separator */
+    SDB_IMPORT_CSV = 1, /* delimited text with any separator, or a sheet of an xlsx workbook */
     SDB_IMPORT_JSON,    /* one array of values, or a sequence of values such as JSON Lines */
-    SDB_IMPORT_PARQUET  /* only for sdb_import_table */
+    SDB_IMPORT_PARQUET, /* only for sdb_import_table */
+    SDB_IMPORT_GEOJSON  /* a row for each Feature; sdb_reader_format says SDB_IMPORT_JSON */
 } sdb_import_format;
 
 typedef enum sdb_import_codec {
@@ -80,7 +81,11 @@ enum {
     SDB_IMPORT_KEEP_EMPTY_ROWS = 1 << 14, /* a row of empty cells is a row of NULLs */
     SDB_IMPORT_KEEP_BAD_UTF8 = 1 << 15,   /* invalid bytes in a UTF-8 file get only a warning */
     /* Rename columns as the sqlite3 shell does: a_1, a_2 and "?", not a, a_2 and column3. */
-    SDB_IMPORT_SQLITE_NAMES = 1 << 16
+    SDB_IMPORT_SQLITE_NAMES = 1 << 16,
+    SDB_IMPORT_FILENAME = 1 << 17, /* add the column `filename` */
+    /* Whether each folder named key=value gives a column. Default: if the path is a pattern. */
+    SDB_IMPORT_HIVE = 1 << 18,
+    SDB_IMPORT_NO_HIVE = 1 << 19
 };
 
 typedef enum sdb_import_notice {
@@ -119,13 +124,15 @@ typedef struct sdb_import_options {
      */
     int (*progress)(void *context, uint64_t done, uint64_t total);
     void *context;
+    const char *sheet; /* xlsx: its name, or its number from 1; default: the first visible one */
 } sdb_import_options;
 
 /*
  * Sets an option from text, by the name of its flag in `sdb import`: format, separator, quote,
  * line-end, encoding, decompress, skip, skip-footer, header, trim, decimal, date-order, null,
- * types, records, raw, pad-rows, keep-empty-rows, keep-going or max-row-size. '_' may stand for
- * '-'. A switch takes "true" or "false". `value` is not copied.
+ * types, records, sheet, raw, pad-rows, keep-empty-rows, keep-going, max-row-size, filename or
+ * hive-partitioning. '_' may stand for '-'. A switch takes "true" or "false". `value` is not
+ * copied.
  * SDB_INVALID: no such option or value; the message lists the choices.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_import_set(sdb_import_options *options, const char *name,
@@ -190,6 +197,9 @@ typedef struct sdb_reader_row {
  * Opens a file as sdb_input_open does, and finds its columns. Unless SDB_IMPORT_TEXT (for CSV) or
  * SDB_IMPORT_DOCUMENTS is set, this reads the whole file once to infer the types, and so reports
  * any malformed row. An empty file has no columns. The caller owns *out_reader.
+ *
+ * Without those two flags, the path may be a pattern with *, ?, [a-z] and **. The matching files
+ * are read in the order of their paths, and their columns are matched by name.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_reader_open(const char *path, const sdb_import_options *options,
                                                 sdb_reader **out_reader);

@@ -104,6 +104,7 @@ static const struct tool_option table[OPTION_TOTAL] = {
                       .help = "column types; *:text turns inference off"},
     [OPTION_RECORDS] = {"records", "MEMBER",
                         .help = "json: read the array in this member, such as a.b"},
+    [OPTION_SHEET] = {"sheet", "NAME|N", .help = "xlsx: the sheet to read (default: the first)"},
     [OPTION_PAD_ROWS] = {"pad-rows", NULL, .help = "fill short rows with NULL"},
     [OPTION_KEEP_EMPTY_ROWS] = {"keep-empty-rows", NULL,
                                 .help = "keep rows whose cells are all empty"},

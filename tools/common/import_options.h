@@ -12,7 +12,7 @@
 #define ACCEPT_ENCODING (ACCEPT(ENCODING) | ACCEPT(DECOMPRESS) | ACCEPT(MAX_ROW_SIZE))
 #define ACCEPT_DIALECT                                                                             \
     (ACCEPT_ENCODING | ACCEPT(SEPARATOR) | ACCEPT(QUOTE) | ACCEPT(LINE_END) | ACCEPT(SKIP) |       \
-     ACCEPT(SKIP_FOOTER) | ACCEPT(TRIM) | ACCEPT(NO_TRIM) | ACCEPT(RECORDS))
+     ACCEPT(SKIP_FOOTER) | ACCEPT(TRIM) | ACCEPT(NO_TRIM) | ACCEPT(RECORDS) | ACCEPT(SHEET))
 #define ACCEPT_TYPING                                                                              \
     (ACCEPT(HEADER) | ACCEPT(DECIMAL) | ACCEPT(DATE_ORDER) | ACCEPT(NULL_TEXT) | ACCEPT(TYPES) |   \
      ACCEPT(RAW) | ACCEPT(PAD_ROWS) | ACCEPT(KEEP_EMPTY_ROWS))

@@ -31,7 +31,7 @@ static sdb_status fail_system(const struct byte_stream *s, const char *what)
                                                  "%s: %s", what, strerror(error)));
 }
 
-static sdb_status report_progress(const struct byte_stream *s)
+sdb_status sdb__stream_poll(const struct byte_stream *s)
 {
     const sdb_import_options *o = s->options;
     const uint64_t total = s->pipe_fd >= 0 ? 0 : s->size;
@@ -72,9 +72,15 @@ static sdb_status create_copy(struct byte_stream *s)
     return s->fd >= 0 ? SDB_OK : fail_system(s, "cannot create a temporary copy");
 }
 
+sdb_status sdb__stream_open_temporary(struct byte_stream *s, const sdb_import_options *options)
+{
+    *s = (struct byte_stream){.options = options, .fd = -1, .pipe_fd = -1};
+    return create_copy(s);
+}
+
 static int is_cancelled(void *stream)
 {
-    return report_progress(stream) != SDB_OK;
+    return sdb__stream_poll(stream) != SDB_OK;
 }
 
 static sdb_status open_object(struct byte_stream *s, const char *url)
@@ -100,7 +106,7 @@ sdb_status sdb__stream_open(struct byte_stream *s, const char *path,
     /* Opening a FIFO waits for its writer. */
     while ((s->fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY)
                          : duplicate(STDIN_FILENO)) < 0 && errno == EINTR)
-        TRY(report_progress(s));
+        TRY(sdb__stream_poll(s));
     if (s->fd < 0 || fstat(s->fd, &facts) != 0) return fail_system(s, "cannot open file");
     errno = EISDIR;
     if (S_ISDIR(facts.st_mode)) return fail_system(s, "cannot be read");
@@ -120,7 +126,7 @@ sdb_status sdb__stream_share(struct byte_stream *s, const struct byte_stream *ot
                              const sdb_import_options *options)
 {
     *s = (struct byte_stream){.options = options, .fd = duplicate(other->fd), .pipe_fd = -1,
-                              .size = other->size};
+                              .size = other->size, .is_sheet = other->is_sheet};
     return s->fd >= 0 ? SDB_OK : fail_system(s, "cannot be read a second time");
 }
 
@@ -140,7 +146,7 @@ static void free_decompressor(struct byte_stream *s)
 
 void sdb__stream_drop_copy(struct byte_stream *s)
 {
-    if (s->is_pipe) close_descriptor(&s->fd);
+    if (s->is_pipe && !s->is_sheet) close_descriptor(&s->fd);
 }
 
 void sdb__stream_park(struct byte_stream *s)
@@ -173,14 +179,14 @@ sdb_status sdb__stream_rewind(struct byte_stream *s)
 
 /* ---- stored bytes ------------------------------------------------------------------------- */
 
-static sdb_status extend_copy(struct byte_stream *s, const uint8_t *data, size_t size)
+sdb_status sdb__stream_append(struct byte_stream *s, const void *data, size_t size)
 {
     while (size) {
         const ssize_t written = pwrite(s->fd, data, size, (off_t)s->size);
 
         if (written < 0 && errno == EINTR) continue;
         if (written < 0) return fail_system(s, "cannot write a temporary copy");
-        data += written;
+        data = (const uint8_t *)data + written;
         size -= (size_t)written;
         s->size += (uint64_t)written;
     }
@@ -199,11 +205,11 @@ static sdb_status read_pipe(struct byte_stream *s, uint8_t *to, size_t capacity,
         if (ready > 0) size = read(s->pipe_fd, to, capacity);
         if (size < 0 && ready && errno != EINTR && errno != EAGAIN)
             return fail_system(s, "cannot be read");
-        if (size < 0) TRY(report_progress(s));
+        if (size < 0) TRY(sdb__stream_poll(s));
     }
     *out_size = (size_t)size;
     if (!size) close_descriptor(&s->pipe_fd);
-    return s->fd >= 0 ? extend_copy(s, to, *out_size) : SDB_OK;
+    return s->fd >= 0 ? sdb__stream_append(s, to, *out_size) : SDB_OK;
 }
 
 static sdb_status read_stored(struct byte_stream *s, uint8_t *to, size_t capacity, size_t *out_size)
@@ -319,7 +325,8 @@ static sdb_status start(struct byte_stream *s)
         TRY(read_stored(s, s->stored + s->stored_end, STORED_BYTES - s->stored_end, &size));
         s->stored_end += size;
     }
-    s->codec = s->options->codec ? s->options->codec : codec_of(s->stored, s->stored_end);
+    s->codec = s->options->codec && !s->is_sheet ? s->options->codec
+                                                 : codec_of(s->stored, s->stored_end);
     if (s->codec == SDB_IMPORT_GZIP) return start_gzip(s);
     if (s->codec != SDB_IMPORT_ZSTD) return SDB_OK;
     s->decompressor = ZSTD_createDStream();
@@ -337,7 +344,7 @@ static sdb_status decompress(struct byte_stream *s, uint8_t *to, size_t capacity
         s->stored_at = 0;
         TRY(read_stored(s, s->stored, STORED_BYTES, &s->stored_end));
         if (!s->stored_end) break;
-        TRY(report_progress(s));
+        TRY(sdb__stream_poll(s));
     }
     return s->is_in_frame ? fail_damaged(s, "the file is truncated") : SDB_OK;
 }
@@ -347,7 +354,7 @@ sdb_status sdb__stream_read(struct byte_stream *s, uint8_t *to, size_t capacity,
     size_t waiting;
 
     *out_size = 0;
-    TRY(report_progress(s));
+    TRY(sdb__stream_poll(s));
     if (!s->codec) TRY(start(s));
     if (s->codec != SDB_IMPORT_UNCOMPRESSED) return decompress(s, to, capacity, out_size);
     waiting = s->stored_end - s->stored_at;

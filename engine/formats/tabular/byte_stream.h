@@ -13,6 +13,7 @@ struct byte_stream {
     int pipe_fd;        /* what cannot be read twice; -1: none, or it has ended */
     sdb_s3_reader *object; /* instead of both */
     bool is_pipe;
+    bool is_sheet;      /* the file is a workbook, and `fd` has one of its sheets as CSV */
     uint64_t start;     /* of the data in `fd` */
     uint64_t position;  /* stored bytes read so far */
     uint64_t size;      /* of a regular file, or of the copy so far */
@@ -39,5 +40,17 @@ void sdb__stream_done(struct byte_stream *s);
 SDB_MUST_USE sdb_status sdb__stream_read(struct byte_stream *s, uint8_t *to, size_t capacity,
                                          size_t *out_size);
 SDB_MUST_USE sdb_status sdb__stream_rewind(struct byte_stream *s);
+
+/* ---- sheet_stream.c, and what it needs ---------------------------------------------------- */
+
+/* Opens an empty temporary file as a stream, which sdb__stream_append fills. */
+SDB_MUST_USE sdb_status sdb__stream_open_temporary(struct byte_stream *s,
+                                                   const sdb_import_options *options);
+SDB_MUST_USE sdb_status sdb__stream_append(struct byte_stream *s, const void *data, size_t size);
+SDB_MUST_USE sdb_status sdb__stream_poll(const struct byte_stream *s);
+
+/* Replaces a workbook by the text of a sheet. `head` is all that has been read from the stream. */
+SDB_MUST_USE sdb_status sdb__stream_enter_sheet(struct byte_stream *s, const void *head,
+                                                size_t size);
 
 #endif

@@ -30,7 +30,7 @@ sdb_status sdb__import_configure(const sdb_import_options *given, const char *pa
         return FAIL(SDB_INVALID, "at most %d footer lines can be skipped", FOOTER_LINES_MAX);
     if (out->decimal && out->decimal != '.' && out->decimal != ',')
         return FAIL(SDB_INVALID, "the decimal mark must be a point or a comma");
-    if ((unsigned)out->format > SDB_IMPORT_PARQUET || (unsigned)out->codec > SDB_IMPORT_ZSTD ||
+    if ((unsigned)out->format > SDB_IMPORT_GEOJSON || (unsigned)out->codec > SDB_IMPORT_ZSTD ||
         (unsigned)out->encoding > SDB_IMPORT_WINDOWS_1252 ||
         (unsigned)out->date_order > SDB_IMPORT_YEAR_FIRST)
         return FAIL(SDB_INVALID, "sdb_import_options has an unknown format, codec, encoding or "
@@ -54,7 +54,7 @@ struct choice {
 static const struct choice formats[] = {
     {"csv", SDB_IMPORT_CSV},     {"tsv", SDB_IMPORT_CSV},     {"json", SDB_IMPORT_JSON},
     {"jsonl", SDB_IMPORT_JSON},  {"ndjson", SDB_IMPORT_JSON}, {"parquet", SDB_IMPORT_PARQUET},
-    {NULL, 0}};
+    {"xlsx", SDB_IMPORT_CSV},    {"geojson", SDB_IMPORT_GEOJSON}, {NULL, 0}};
 static const struct choice codecs[] = {
     {"none", SDB_IMPORT_UNCOMPRESSED}, {"gzip", SDB_IMPORT_GZIP}, {"zstd", SDB_IMPORT_ZSTD},
     {NULL, 0}};
@@ -147,6 +147,9 @@ static sdb_status set_switch(const struct setting *s)
         unsigned on, off;
     } switches[] = {{"header", SDB_IMPORT_HEADER, SDB_IMPORT_NO_HEADER},
                     {"trim", SDB_IMPORT_TRIM, SDB_IMPORT_NO_TRIM},
+                    {"hive-partitioning", SDB_IMPORT_HIVE, SDB_IMPORT_NO_HIVE},
+                    {"filename", SDB_IMPORT_FILENAME, 0},
+                    {"union-by-name", 0, 0}, /* columns are always matched by name */
                     {"raw", SDB_IMPORT_RAW, 0},
                     {"pad-rows", SDB_IMPORT_RAGGED, 0},
                     {"keep-empty-rows", SDB_IMPORT_KEEP_EMPTY_ROWS, 0},
@@ -170,7 +173,7 @@ static sdb_status set_choice(const struct setting *s)
     int value = 0;
 
     if (is_word(s->name, "format")) {
-        TRY(choose(s, formats, "csv, tsv, json, jsonl or parquet", &value));
+        TRY(choose(s, formats, "csv, tsv, json, jsonl, geojson, xlsx or parquet", &value));
         o->format = (sdb_import_format)value;
         if (value == SDB_IMPORT_CSV) o->likely_separator = is_word(s->value, "tsv") ? '\t' : 0;
     } else if (is_word(s->name, "decompress")) {
@@ -203,7 +206,8 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
 
     if (status == SDB_NOTFOUND) status = set_choice(&s);
     if (status != SDB_NOTFOUND) return status;
-    if (is_word(name, "separator") || is_word(name, "sep") || is_word(name, "delim"))
+    if (is_word(name, "separator") || is_word(name, "sep") || is_word(name, "delim") ||
+        is_word(name, "delimiter"))
         return set_character(&s, &options->separator);
     if (is_word(name, "skip-footer")) return read_count(&s, false, &options->skip_footer);
     if (is_word(name, "skip")) {
@@ -216,17 +220,20 @@ sdb_status sdb_import_set(sdb_import_options *options, const char *name, const c
     } else if (is_word(name, "max-row-size")) {
         TRY(read_count(&s, true, &size));
         options->max_row_bytes = (size_t)size;
-    } else if (is_word(name, "null")) {
+    } else if (is_word(name, "null") || is_word(name, "nullstr")) {
         options->null_text = value;
     } else if (is_word(name, "types")) {
         options->types = value;
     } else if (is_word(name, "records")) {
         options->records = value;
+    } else if (is_word(name, "sheet")) {
+        options->sheet = value;
     } else {
         return FAIL(SDB_INVALID, "unknown option %s; the options are format, separator, quote, "
                     "line_end, encoding, decompress, skip, skip_footer, header, trim, decimal, "
-                    "date_order, null, types, records, raw, pad_rows, keep_empty_rows, keep_going "
-                    "and max_row_size", EXCERPT(name, strlen(name)));
+                    "date_order, null, types, records, sheet, raw, pad_rows, keep_empty_rows, "
+                    "keep_going, max_row_size, filename and hive_partitioning",
+                    EXCERPT(name, strlen(name)));
     }
     return SDB_OK;
 }
@@ -321,4 +328,9 @@ bool sdb__path_has_extension(const char *path, const char *extension)
     else if (ends_with(path, size, ".zst"))
         size -= strlen(".zst");
     return ends_with(path, size, extension);
+}
+
+bool sdb__path_is_geojson(const char *path)
+{
+    return sdb__path_has_extension(path, ".geojson") || sdb__path_has_extension(path, ".geojsonl");
 }

@@ -52,5 +52,6 @@ static inline const char *plural(uint64_t count)
 
 /* Does the path end in `extension` (".csv"), in any case, perhaps followed by .gz or .zst? */
 bool sdb__path_has_extension(const char *path, const char *extension);
+bool sdb__path_is_geojson(const char *path);
 
 #endif

@@ -1,19 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * parquet_glob.c: expands *, ?, [a-z] and ** in a path. glob(3) lacks ** and follows the locale.
+ * path_pattern.c: expands *, ?, [a-z] and ** in a path. glob(3) lacks ** and follows the locale.
  *
  * As in a shell, a wildcard does not match a leading dot, and ** does not follow symbolic links.
  */
+#include "engine/formats/tabular/path_pattern.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/files/parquet/parquet_files.h"
 
 struct walk {
-    const struct parquet_env *env;
+    const struct object_cancel *cancel;
     sdb_status (*found)(void *context, const char *path);
     void *context;
     char path[PATH_MAX];
@@ -151,7 +154,7 @@ static sdb_status list_folder(struct walk *w, size_t size, const char *pattern, 
     for (errno = 0; status == SDB_OK && (entry = readdir(folder)) != NULL; errno = 0) {
         const char *name = entry->d_name;
 
-        status = parquet_env_check(w->env);
+        if (w->cancel->check) status = w->cancel->check(w->cancel->context);
         if (status == SDB_OK && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
             matches(pattern, end, name))
             status = visit(w, size, name, pattern, is_recursive, depth);
@@ -169,8 +172,8 @@ static sdb_status walk(struct walk *w, size_t size, const char *pattern, unsigne
     bool is_recursive;
     struct stat st;
 
-    if (depth > PARQUET_FOLDER_DEPTH_MAX)
-        return FAIL(SDB_LIMIT, "folders are nested more than %d deep", PARQUET_FOLDER_DEPTH_MAX);
+    if (depth > GLOB_DEPTH_MAX)
+        return FAIL(SDB_LIMIT, "folders are nested more than %d deep", GLOB_DEPTH_MAX);
     while (literal && pattern[literal] && pattern[literal - 1] != '/') literal--;
     TRY(extend(w, &size, pattern, literal));
     pattern += literal;
@@ -192,11 +195,24 @@ sdb_status sdb__glob_check(const char *pattern)
     return SDB_OK;
 }
 
-sdb_status sdb__glob_expand(const struct parquet_env *env, const char *pattern,
+sdb_status sdb__glob_expand(const struct object_cancel *cancel, const char *pattern,
                             sdb_status (*found)(void *context, const char *path), void *context)
 {
-    struct walk w = {env, found, context, ""};
+    struct walk w = {cancel, found, context, ""};
 
     TRY(sdb__glob_check(pattern));
     return walk(&w, 0, pattern, 0);
+}
+
+sdb_status sdb__glob_list_candidates(struct object_store *store, const char *pattern,
+                                     struct object_list list, const struct object_cancel *cancel)
+{
+    const size_t literal = strcspn(pattern, GLOB_WILDCARDS);
+    char prefix[OBJECT_KEY_MAX + 1];
+
+    TRY(sdb__glob_check(pattern));
+    (void)snprintf(prefix, sizeof prefix, "%.*s", (int)literal, pattern);
+    list.prefix = prefix;
+    list.groups_folders = !strchr(pattern + literal, '/') && !strstr(pattern, "**");
+    return store->ops->list(store, &list, cancel);
 }

@@ -116,7 +116,7 @@ static sdb_status add_row(const struct read_ahead *a, struct slot *slot)
         to->data = memcpy(slot->text + slot->text_size, from->data, from->size);
         slot->text_size += from->size;
     }
-    batch->lines[batch->count++] = a->reader->line;
+    batch->lines[batch->count++] = reader_position(a->reader);
     return SDB_OK;
 }
 

@@ -266,6 +266,20 @@ sdb_status sdb__columns_from_header(sdb_reader *r, const struct text_cell *cells
     return SDB_OK;
 }
 
+sdb_status sdb__column_for_name(sdb_reader *r, const char *name, unsigned *out_column)
+{
+    const unsigned found = r->name_slots ? *name_slot(r, name) : 0;
+
+    *out_column = found ? found - 1 : r->column_count;
+    if (found) return SDB_OK;
+    if (r->phase == PHASE_FINAL) return sdb__reader_fail_changed(r);
+    if (r->column_count == SDB_IMPORT_COLUMNS_MAX)
+        return IMPORT_FAIL(reader_options(r), SDB_LIMIT, "the files have more than 4,096 columns");
+    TRY(add_column(r, name, strlen(name)));
+    set_wanted(r, *out_column);
+    return SDB_OK;
+}
+
 /* ---- JSON keys ---------------------------------------------------------------------------- */
 
 static sdb_status add_key(sdb_reader *r, const struct text_cell *key)

@@ -26,7 +26,7 @@ static sdb_status scan(sdb_reader *r, struct csv_row *row)
                            (unsigned long long)r->line);
     if (row->size > in->options.max_row_bytes + 2) return sdb__input_fail_long_row(in);
     in->at += row->size;
-    in->line += row->lines;
+    in->line += in->stream.is_sheet ? 1 : row->lines;
     if (result == SCAN_DONE) return SDB_OK;
     return READER_BAD_ROW(r, "%s; if quotes are ordinary characters here, use %s", row->problem,
                           OPTION(&in->options, "quote", "none"));
@@ -75,6 +75,12 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
     const char stated = take_separator_line(in);
 
     if (!options.separator) options.separator = stated;
+    if (in->stream.is_sheet) {
+        options.separator = ',';
+        options.quote = '"';
+        options.line_end = '\n';
+        options.flags &= ~(unsigned)SDB_IMPORT_NO_QUOTES;
+    }
     for (;;) {
         sdb__csv_sniff(&options, in->data + in->at, in->data + in->end, in->is_last, r->cells,
                        guess);
@@ -94,6 +100,18 @@ static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
     return SDB_OK;
 }
 
+static uint64_t count_sheet_rows(const char *text, size_t size)
+{
+    bool is_quoted = false;
+    uint64_t rows = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        is_quoted ^= text[i] == '"';
+        rows += text[i] == '\n' && !is_quoted;
+    }
+    return rows;
+}
+
 static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
 {
     struct sdb_input *in = &r->input;
@@ -102,13 +120,33 @@ static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
 
     while (guess->title_offset + size < guess->offset && title[size] != '\n' && title[size] != '\r')
         size++;
+    in->line += in->stream.is_sheet ? count_sheet_rows(in->data + in->at, guess->offset)
+                                    : guess->lines;
     in->at += guess->offset;
-    in->line += guess->lines;
     if (guess->titles)
         IMPORT_WARN(&in->options, "skipped %u title row%s above the header on line %llu, starting "
                     "with %s (%s)", guess->titles, plural(guess->titles),
                     (unsigned long long)in->line, EXCERPT(title, size),
                     OPTION(&in->options, "skip", "N"));
+}
+
+/* Does the row have a word where the table has numbers or times? */
+static bool contradicts_target(const sdb_reader *r, const struct csv_row *row)
+{
+    const char *null_text = reader_options(r)->null_text;
+
+    for (unsigned i = 0; i < row->count && i < r->target.count; i++) {
+        const struct reader_column column = {.wanted = r->target.columns[i].type};
+        const struct text_cell cell = cell_trimmed(row->cells[i]);
+        struct parsed_cell parsed;
+
+        if (column.wanted == SDB_READER_TEXT || column.wanted == TYPE_INFERRED || !cell.size ||
+            (null_text && cell_equals(&cell, null_text)))
+            continue;
+        sdb__cell_parse(&column, &cell, 0, &parsed);
+        if (parsed.class == CLASS_TEXT) return true;
+    }
+    return false;
 }
 
 static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
@@ -117,7 +155,9 @@ static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
     const unsigned flags = reader_options(r)->flags;
 
     if (flags & SDB_IMPORT_NO_HEADER) return false;
-    if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT) || !guess->looks_like_data) return true;
+    if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT)) return true;
+    if (!guess->looks_like_data && (!r->target.is_positional || contradicts_target(r, row)))
+        return true;
     for (unsigned i = 0; i < row->count; i++) {
         const struct text_cell name = cell_trimmed(row->cells[i]);
 
@@ -173,7 +213,7 @@ static sdb_status take_header(sdb_reader *r, struct csv_row *row)
         if (is_typed && !(o->flags & SDB_IMPORT_RAW)) (void)sdb__cell_unguard(name);
         if (name->size) r->layout.min_cells = i + 1;
     }
-    return sdb__columns_from_header(r, row->cells, row->count);
+    return sdb__columns_from_header(r, r->target.is_positional ? NULL : row->cells, row->count);
 }
 
 /* The first row that is not malformed gives the number of columns. */
@@ -245,7 +285,8 @@ sdb_status sdb__csv_begin(sdb_reader *r)
     struct csv_guess guess;
     sdb_status status;
 
-    if (!(in->options.flags & SDB_IMPORT_TEXT) && !in->options.encoding && looks_binary(in))
+    if (!(in->options.flags & SDB_IMPORT_TEXT) && !in->options.encoding && !in->stream.is_sheet &&
+        looks_binary(in))
         return IMPORT_FAIL(&in->options, SDB_INVALID, "the file has NUL bytes, so it does not look "
                            "like text; to read it anyway, use %s",
                            OPTION(&in->options, "encoding", "utf-8"));
@@ -375,6 +416,18 @@ static sdb_status even_out(sdb_reader *r, unsigned count)
     return SDB_OK;
 }
 
+/* Like JSON, a sheet says which cells are numbers and booleans: the unquoted ones. */
+static void type_sheet_cells(const sdb_reader *r, const struct csv_row *row)
+{
+    const char *null_text = reader_options(r)->null_text;
+
+    for (struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++) {
+        if (!cell->size || (null_text && cell_equals(cell, null_text))) cell->kind = CELL_NULL;
+        else if (cell->kind == CELL_QUOTED) cell->kind = CELL_STRING;
+        else cell->kind = ascii_is_alpha(*cell->text) ? CELL_TRUTH : CELL_NUMBER;
+    }
+}
+
 sdb_status sdb__csv_next(sdb_reader *r)
 {
     struct csv_row row;
@@ -384,9 +437,10 @@ sdb_status sdb__csv_next(sdb_reader *r)
     } while ((!row.cells->size || row.count == 1) &&
              (is_blank_line(r, &row) || is_empty_row(r, &row)));
     if (row.has_stray_quote) tally_add(&r->pass.stray_quotes, r->line);
-    if (row.lines > 1) check_swallowed_rows(r, &row);
+    if (row.lines > 1 && !r->input.stream.is_sheet) check_swallowed_rows(r, &row);
     finish_cells(r, &row);
     if (r->phase != PHASE_TEXT) r->pass.total_line = is_total(&row) ? r->line : 0;
+    if (r->phase != PHASE_TEXT && r->input.stream.is_sheet) type_sheet_cells(r, &row);
     r->cell_count = r->column_count;
     return row.count == r->column_count ? SDB_OK : even_out(r, row.count);
 }

@@ -9,15 +9,9 @@
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/json.h"
 
-static const char *skip_spaces(const char *at, const char *end)
-{
-    while (at < end && json_is_space(*at)) at++;
-    return at;
-}
-
 bool sdb__json_is_likely(const struct sdb_input *in)
 {
-    const char *end = in->data + in->end, *at = skip_spaces(in->data + in->at, end), *next;
+    const char *end = in->data + in->end, *at = json_skip_spaces(in->data + in->at, end), *next;
     struct json_record record = {0};
     enum scan_result result;
 
@@ -27,7 +21,7 @@ bool sdb__json_is_likely(const struct sdb_input *in)
     if (result == SCAN_DONE) return next == end || (*next != ',' && *next != ';' && *next != '|');
     if (result != SCAN_BAD) return true;
     /* Broken JSON should get a JSON error, but [id],[name] is a CSV header. */
-    next = skip_spaces(at + 1, end);
+    next = json_skip_spaces(at + 1, end);
     return next < end && (*next == '"' || *next == '{' || (*at == '{' && *next == '\''));
 }
 
@@ -176,7 +170,7 @@ static bool has_array_lines(const struct sdb_input *in)
     struct json_record record = {0};
 
     return sdb__json_scan(at, end, in->is_last, &record) == SCAN_DONE && !record.lines &&
-           *skip_spaces(at + 1, end) != '{' && skip_spaces(at + record.size, end) < end;
+           *json_skip_spaces(at + 1, end) != '{' && json_skip_spaces(at + record.size, end) < end;
 }
 
 sdb_status sdb__json_begin(sdb_reader *r)
@@ -186,6 +180,9 @@ sdb_status sdb__json_begin(sdb_reader *r)
     sdb_status status;
     char next = 0;
 
+    r->layout.records = records && *records ? records : NULL;
+    TRY(sdb__geojson_detect(r));
+    records = r->layout.records;
     r->layout.is_array = true; /* until then, every error is final */
     for (const char *at = records; at && *at;) {
         const size_t size = strcspn(at, ".");
@@ -195,8 +192,8 @@ sdb_status sdb__json_begin(sdb_reader *r)
     }
     status = peek(in, &next);
     if (status < SDB_OK) return status;
-    if (records && *records && next != '[') return fail_here(r, "expected an array of records");
-    r->layout.is_array = next == '[' && ((records && *records) || !has_array_lines(in));
+    if (records && next != '[') return fail_here(r, "expected an array of records");
+    r->layout.is_array = next == '[' && (records || !has_array_lines(in));
     in->at += r->layout.is_array;
     r->layout.data_offset = in->offset + in->at;
     r->layout.data_line = in->line;
@@ -205,6 +202,29 @@ sdb_status sdb__json_begin(sdb_reader *r)
 }
 
 /* ---- records ------------------------------------------------------------------------------ */
+
+/* Reads the members of a FeatureCollection that follow its features. Returns SDB_END. */
+static sdb_status end_collection(sdb_reader *r)
+{
+    bool is_crs = false;
+    char next = 0;
+
+    for (char mark = ',';; mark = mark == ',' ? ':' : ',') {
+        struct json_record record = {0};
+
+        TRY(peek_more(r, &next));
+        if (mark == ',' && next == '}') break;
+        if (next != mark) return fail_here(r, "invalid JSON after the features");
+        r->input.at++;
+        TRY(peek_more(r, &next));
+        TRY(scan(r, &record));
+        if (is_crs) TRY(sdb__geojson_check_late_crs(r, &record.value));
+        is_crs = mark == ',' && cell_equals(&record.value, "crs");
+    }
+    r->input.at++;
+    TRY(peek(&r->input, &next));
+    return fail_here(r, "unexpected text after the FeatureCollection");
+}
 
 /* Moves to the next element. Another array may follow the first, as pages of an API do. */
 static sdb_status find_element(sdb_reader *r)
@@ -216,7 +236,7 @@ static sdb_status find_element(sdb_reader *r)
         TRY(peek_more(r, &next));
         if (next != ']') break;
         in->at++;
-        if (in->options.records && *in->options.records) return SDB_END;
+        if (r->layout.records) return r->layout.is_geojson ? end_collection(r) : SDB_END;
         TRY(peek(in, &next));
         if (next != '[') return fail_here(r, "invalid JSON: unexpected text after the array");
         in->at++;
@@ -257,6 +277,8 @@ static sdb_status place_members(sdb_reader *r, struct json_member *members, unsi
         if (m->key.is_escaped) TRY(unescape(r, &m->key));
         if (m->value.is_escaped) TRY(unescape(r, &m->value));
         if (m->value.kind == CELL_NESTED && r->phase != PHASE_INFERRING) minify(r, &m->value);
+        if (r->layout.crs && cell_equals(&m->key, "geometry"))
+            TRY(sdb__geojson_add_crs(r, &m->value));
         TRY(find_column(r, &m->key, &column));
         if (r->cells[column].text)
             return READER_BAD_ROW(r, "the object has the member %s twice",
@@ -281,6 +303,7 @@ sdb_status sdb__json_next_record(sdb_reader *r)
         r->cell_count = 1;
         return SDB_OK;
     }
+    if (r->layout.is_geojson) TRY(sdb__geojson_flatten(r, &record));
     if (record.value.kind == CELL_NESTED && *record.value.text == '{')
         return place_members(r, record.members, record.count);
     only.value = record.value;

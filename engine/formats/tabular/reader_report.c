@@ -31,12 +31,17 @@ void sdb__report_layout(const sdb_reader *r)
                    in->decoder.has_bom ? " with BOM" : "", codecs[in->stream.codec]);
     if (layout->format == SDB_IMPORT_JSON) {
         sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "%s, %s",
-                           layout->is_array ? "JSON array" : "JSON Lines", encoding);
+                           layout->is_geojson ? "GeoJSON"
+                           : layout->is_array ? "JSON array" : "JSON Lines", encoding);
         return;
     }
     if (layout->has_header)
         (void)snprintf(header, sizeof header, "header on line %llu",
                        (unsigned long long)layout->header_line);
+    if (in->stream.is_sheet) {
+        sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "xlsx, %s", header);
+        return;
+    }
     sdb__import_notify(&in->options, SDB_NOTICE_DETECTED, "CSV, separator %s, %s, %s line ends, %s",
                        SEPARATOR(layout->dialect.separator), header, line_end_name(r), encoding);
 }
@@ -98,7 +103,7 @@ static void report_tally(const sdb_reader *r, struct tally tally, const char *ve
                 OPTION(reader_options(r), option, value));
 }
 
-void sdb__report_pass(const sdb_reader *r)
+void sdb__report_rows(const sdb_reader *r)
 {
     const sdb_import_options *o = reader_options(r);
     const struct pass *pass = &r->pass;
@@ -117,6 +122,14 @@ void sdb__report_pass(const sdb_reader *r)
     if (pass->total_line && pass->rows > 1)
         IMPORT_WARN(o, "the last row, on line %llu, looks like a total; to leave it out, use %s",
                     (unsigned long long)pass->total_line, OPTION(o, "skip-footer", "1"));
+}
+
+void sdb__report_pass(const sdb_reader *r)
+{
+    sdb__report_rows(r);
+    if (r->files)
+        sdb__import_notify(reader_options(r), SDB_NOTICE_DETECTED, "%zu file%s", r->pass.file,
+                           plural(r->pass.file));
     if (r->phase == PHASE_TEXT || !r->column_count) return;
     suggest_records(r);
     report_columns(r);

@@ -9,6 +9,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/csv_sniff.h"
+#include "engine/formats/tabular/file_list.h"
 
 enum { SKIPPED_ROWS_SHOWN = 10, ROW_CELLS = SDB_IMPORT_COLUMNS_MAX + 1 };
 
@@ -40,6 +41,7 @@ static void free_if_set(const sdb_reader *r, void *memory)
 
 void sdb__reader_park(sdb_reader *r)
 {
+    sdb__files_end_walk(r);
     free_if_set(r, r->cells);
     free_if_set(r, r->values);
     free_if_set(r, r->members);
@@ -63,6 +65,7 @@ void sdb_reader_close(sdb_reader *reader)
         free_if_set(reader, reader->name_slots);
         free_if_set(reader, reader->key_slots);
         sdb__arena_done(&reader->names);
+        sdb__file_list_free(reader->files);
     }
     sdb__input_done(&reader->input);
     free_if_set(reader, reader);
@@ -83,8 +86,9 @@ static sdb_import_format detect_format(const struct sdb_input *in)
 {
     const sdb_import_options *o = &in->options;
 
-    if (o->format) return o->format;
+    if (o->format) return o->format == SDB_IMPORT_GEOJSON ? SDB_IMPORT_JSON : o->format;
     if (o->separator) return SDB_IMPORT_CSV;
+    if (sdb__path_is_geojson(in->path)) return SDB_IMPORT_JSON;
     return o->flags & SDB_IMPORT_DOCUMENTS || o->records || sdb__json_is_likely(in) ||
                    sdb__path_has_extension(in->path, ".json") ||
                    sdb__path_has_extension(in->path, ".jsonl") ||
@@ -109,6 +113,8 @@ static sdb_status begin(sdb_reader *r, const char *path, sdb_import_options *o)
     TRY(sdb__input_skip_lines(in, o->skip));
     TRY(sdb__input_sample(in, SNIFF_BYTES, is_documents ? 2 : SNIFF_ROWS));
     r->layout.format = detect_format(in);
+    if (in->stream.is_sheet && r->layout.format != SDB_IMPORT_CSV)
+        return IMPORT_FAIL(&in->options, SDB_INVALID, "the file is a workbook, not JSON");
     r->phase = is_documents || (o->flags & SDB_IMPORT_TEXT && r->layout.format == SDB_IMPORT_CSV)
                    ? PHASE_TEXT : PHASE_INFERRING;
     if (r->phase == PHASE_TEXT && !will_rewind) sdb__stream_drop_copy(&in->stream);
@@ -129,6 +135,30 @@ static sdb_status hand_over(sdb_reader *r, sdb_status status, sdb_reader **out)
     return status;
 }
 
+static sdb_reader *new_reader(const sdb_import_options *options, struct target target)
+{
+    sdb_reader *r = sdb__mem_zalloc(options->allocator, 1, sizeof *r);
+
+    if (!r) return NULL;
+    r->input.options = *options;
+    r->names.allocator = options->allocator;
+    r->target = target;
+    return r;
+}
+
+static sdb_status begin_files(sdb_reader *r, const char *path, sdb_import_options *o)
+{
+    if (path && !(o->flags & (SDB_IMPORT_TEXT | SDB_IMPORT_DOCUMENTS)))
+        TRY(sdb__file_list_open(path, o, &r->files));
+    else if (o->flags & (SDB_IMPORT_FILENAME | SDB_IMPORT_HIVE))
+        return IMPORT_FAIL(o, SDB_INVALID, "columns from the path need a named file, and types");
+    if (!r->files) return begin(r, path, o);
+    r->phase = PHASE_INFERRING;
+    r->layout.format = SDB_IMPORT_CSV;
+    TRY(sdb__columns_check_types(r, false));
+    return make_row_buffers(r);
+}
+
 sdb_status sdb__reader_begin(const char *path, const sdb_import_options *options,
                              struct target target, sdb_reader **out)
 {
@@ -136,11 +166,19 @@ sdb_status sdb__reader_begin(const char *path, const sdb_import_options *options
     sdb_reader *r;
 
     TRY(sdb__import_configure(options, path, &full));
-    r = sdb__mem_zalloc(full.allocator, 1, sizeof *r);
+    r = new_reader(&full, target);
+    return r ? hand_over(r, begin_files(r, path, &full), out) : SDB_NOMEM;
+}
+
+sdb_status sdb__reader_begin_part(const char *path, sdb_import_options *options,
+                                  struct target target, sdb_reader **out)
+{
+    sdb_reader *r = new_reader(options, target);
+
     if (!r) return SDB_NOMEM;
-    r->names.allocator = full.allocator;
-    r->target = target;
-    return hand_over(r, begin(r, path, &full), out);
+    TRY(hand_over(r, begin(r, path, options), out));
+    r->phase = PHASE_PROVISIONAL; /* cells are complete, and JSON may still add columns */
+    return SDB_OK;
 }
 
 sdb_status sdb_reader_open(const char *path, const sdb_import_options *options,
@@ -163,9 +201,11 @@ sdb_status sdb__reader_clone(const sdb_reader *r, int (*progress)(void *, uint64
     *clone = (sdb_reader){.layout = r->layout, .phase = PHASE_FINAL, .is_clone = true,
                           .has_reported = true, .columns = r->columns,
                           .column_count = r->column_count, .shown_count = r->shown_count,
-                          .shown = r->shown, .key_slots = r->key_slots};
+                          .shown = r->shown, .key_slots = r->key_slots,
+                          .name_slots = r->name_slots, .files = r->files};
     status = sdb__input_init_like(&clone->input, &r->input, progress, context);
     if (status == SDB_OK) status = make_row_buffers(clone);
+    if (r->files) return hand_over(clone, status, out);
     if (status == SDB_OK) status = sdb__csv_verify(clone);
     if (status == SDB_OK)
         status = sdb__input_seek(&clone->input, r->layout.data_offset, r->layout.data_line);
@@ -175,6 +215,8 @@ sdb_status sdb__reader_clone(const sdb_reader *r, int (*progress)(void *, uint64
 sdb_status sdb_reader_rewind(sdb_reader *reader)
 {
     reader->pass = (struct pass){0};
+    sdb__files_end_walk(reader);
+    if (reader->files) return SDB_OK;
     TRY(sdb_input_rewind(&reader->input));
     return sdb__input_seek(&reader->input, reader->layout.data_offset, reader->layout.data_line);
 }
@@ -207,8 +249,7 @@ static bool is_missing(const sdb_reader *r, const struct text_cell *cell)
 
     if (cell->kind != CELL_PLAIN && !(cell->kind == CELL_QUOTED && r->layout.quotes_all))
         return cell->kind == CELL_NULL;
-    return !cell->size || (null_text && strlen(null_text) == cell->size &&
-                           memcmp(null_text, cell->text, cell->size) == 0);
+    return !cell->size || (null_text && cell_equals(cell, null_text));
 }
 
 /* A cell that is not missing, of a column that is not certain to be text. SDB_END: a misfit. */
@@ -296,24 +337,28 @@ static void report_skipped(sdb_reader *r)
     const size_t prefix = strlen(o->name) + strlen(": ");
     const char *message = sdb_errmsg();
 
-    if (++r->pass.skipped > SKIPPED_ROWS_SHOWN + 1 || r->line <= r->reported_line) return;
-    r->reported_line = r->line;
+    if (++r->pass.skipped > SKIPPED_ROWS_SHOWN + 1 || reader_position(r) <= r->reported_line)
+        return;
+    r->reported_line = reader_position(r);
     if (r->pass.skipped > SKIPPED_ROWS_SHOWN)
         IMPORT_WARN(o, "further skipped rows are counted but not listed");
     else
         IMPORT_WARN(o, "skipped %s", strlen(message) > prefix ? message + prefix : message);
 }
 
+sdb_status sdb__reader_next_cells(sdb_reader *r)
+{
+    sdb__arena_reset(&r->texts);
+    if (r->files) return sdb__files_next(r);
+    return r->layout.format == SDB_IMPORT_CSV ? sdb__csv_next(r) : sdb__json_next_record(r);
+}
+
 /* Reads a row, and with SDB_IMPORT_KEEP_GOING skips malformed ones. */
 static sdb_status read_row(sdb_reader *r)
 {
     for (;;) {
-        sdb_status status = SDB_END;
+        sdb_status status = r->pass.has_ended ? SDB_END : sdb__reader_next_cells(r);
 
-        sdb__arena_reset(&r->texts);
-        if (!r->pass.has_ended)
-            status = r->layout.format == SDB_IMPORT_CSV ? sdb__csv_next(r)
-                                                        : sdb__json_next_record(r);
         if (status == SDB_OK && r->phase == PHASE_TEXT)
             take_text_row(r);
         else if (status == SDB_OK)
@@ -370,6 +415,7 @@ sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows)
     sdb_status status = SDB_OK;
     bool has_changed;
 
+    if (r->files) rows = UINT64_MAX; /* the last file may add columns */
     /* A pass that the caller has abandoned may have stopped inside a row. */
     if (r->phase == PHASE_PROVISIONAL && !r->must_restart) {
         reset_profiles(r);

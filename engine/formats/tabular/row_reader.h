@@ -24,6 +24,7 @@ struct target_column {
 struct target {
     const struct target_column *columns;
     unsigned count; /* 0: there is no such table */
+    bool is_positional; /* the names in a CSV header are ignored */
 };
 
 /* What opening found out about the file. */
@@ -39,7 +40,9 @@ struct file_layout {
     bool has_extra_cell;   /* or have a trailing separator that the header lacks */
     uint64_t header_offset, header_line, header_digest;
     /* JSON */
-    bool is_array;
+    bool is_array, is_geojson;
+    const char *records; /* the path of the array; NULL: it is at the top */
+    const char *crs;     /* GeoJSON: the collection's coordinate system, unless it is the default */
 };
 
 /* Something that may happen on many lines, and is reported once. */
@@ -50,6 +53,7 @@ struct tally {
 /* What one pass over the rows has met. */
 struct pass {
     uint64_t rows, skipped;
+    size_t file; /* the current one of several */
     struct tally stray_quotes, swallowed_rows, empty_rows, padded_rows, guards;
     uint64_t total_line; /* of the last row, if that looks like a sum */
     bool has_element;    /* JSON: a comma or the end of the array comes next */
@@ -68,11 +72,13 @@ struct sdb_reader {
     struct sdb_input input; /* which also holds the options */
     struct file_layout layout;
     struct target target;
+    struct file_list *files; /* if set, `input` has only the options, and `walk` reads these */
+    struct file_walk *walk;
     uint8_t phase;          /* enum reader_phase */
     bool must_restart;
     bool is_clone;          /* the columns belong to another reader */
     bool has_reported;
-    uint64_t reported_line; /* of the last skipped row that got a notice */
+    uint64_t reported_line; /* the position of the last skipped row that got a notice */
     uint64_t total_rows;    /* once the types are final */
     struct pass pass;
     /* The columns of the file, of which `shown` lists those that are not dropped. */
@@ -98,6 +104,19 @@ static inline const sdb_import_options *reader_options(const struct sdb_reader *
     return &r->input.options;
 }
 
+/* The line of the current row, with the number of its file in the higher bits. */
+enum { POSITION_LINE_BITS = 40 };
+
+static inline uint64_t reader_position(const struct sdb_reader *r)
+{
+    return (uint64_t)r->pass.file << POSITION_LINE_BITS | r->line;
+}
+
+static inline uint64_t position_line(uint64_t position)
+{
+    return position & ((UINT64_C(1) << POSITION_LINE_BITS) - 1);
+}
+
 static inline void tally_add(struct tally *tally, uint64_t line)
 {
     if (!tally->count++) tally->first_line = line;
@@ -113,6 +132,11 @@ static inline void tally_add(struct tally *tally, uint64_t line)
 /* Opens a reader up to its header. `target` must outlive it. sdb__reader_infer follows. */
 SDB_MUST_USE sdb_status sdb__reader_begin(const char *path, const sdb_import_options *options,
                                           struct target target, sdb_reader **out);
+/* The same for one of several files, with complete options. Only sdb__reader_next_cells follows. */
+SDB_MUST_USE sdb_status sdb__reader_begin_part(const char *path, sdb_import_options *options,
+                                               struct target target, sdb_reader **out);
+/* Fills r->cells and r->line. */
+SDB_MUST_USE sdb_status sdb__reader_next_cells(sdb_reader *r);
 /* Sets the types from `rows` more rows, or from the rest of the file, and rewinds. */
 SDB_MUST_USE sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows);
 /* As sdb_reader_next, into r->values and r->line. */
@@ -134,6 +158,8 @@ SDB_MUST_USE sdb_status sdb__columns_from_header(sdb_reader *r, const struct tex
 /* The column of a JSON member. SDB_NOTFOUND, without a message, if it is new and not `may_add`. */
 SDB_MUST_USE sdb_status sdb__column_for_key(sdb_reader *r, const struct text_cell *key,
                                             bool may_add, unsigned *out_column);
+/* The column with this name in any case. It is added, unless the columns are final. */
+SDB_MUST_USE sdb_status sdb__column_for_name(sdb_reader *r, const char *name, unsigned *out_column);
 /* The column of the target that has this name; NULL: none. */
 const struct target_column *sdb__target_find(struct target target, const char *name, size_t size);
 /* Checks the syntax of the `types` option, and with `has_columns` that its columns exist. */
@@ -153,10 +179,29 @@ bool sdb__json_is_likely(const struct sdb_input *in);
 SDB_MUST_USE sdb_status sdb__json_begin(sdb_reader *r);
 SDB_MUST_USE sdb_status sdb__json_next_record(sdb_reader *r);
 
+/* ---- reader_geojson.c --------------------------------------------------------------------- */
+
+/* Sets the layout's GeoJSON members from the start of the text. */
+SDB_MUST_USE sdb_status sdb__geojson_detect(sdb_reader *r);
+/* Replaces the members of a Feature by its properties, its geometry and its other members. */
+SDB_MUST_USE sdb_status sdb__geojson_flatten(sdb_reader *r, struct json_record *record);
+/* Copies the collection's coordinate system into a geometry, which would otherwise lose it. */
+SDB_MUST_USE sdb_status sdb__geojson_add_crs(sdb_reader *r, struct text_cell *geometry);
+/* Fails if a "crs" after the features would have changed them. */
+SDB_MUST_USE sdb_status sdb__geojson_check_late_crs(sdb_reader *r, const struct text_cell *crs);
+
+/* ---- reader_files.c ----------------------------------------------------------------------- */
+
+SDB_MUST_USE sdb_status sdb__files_next(sdb_reader *r);
+void sdb__files_end_walk(sdb_reader *r);
+/* The name, for messages, of the file that a reader_position is in. */
+const char *sdb__reader_name_at(const sdb_reader *r, uint64_t position);
+
 /* ---- reader_report.c ---------------------------------------------------------------------- */
 
 void sdb__report_layout(const sdb_reader *r);
-/* After the first complete pass. */
+/* After the first complete pass: of the rows only, or also of the columns. */
+void sdb__report_rows(const sdb_reader *r);
 void sdb__report_pass(const sdb_reader *r);
 
 #endif

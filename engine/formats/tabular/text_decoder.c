@@ -37,10 +37,8 @@ static bool starts_with(const uint8_t *data, size_t size, const char *magic, siz
 
 const char *sdb__decoder_foreign_format(const uint8_t *data, size_t size)
 {
-    if (STARTS_WITH(data, size, "PK\3\4"))
-        return "a ZIP archive or a spreadsheet (xlsx, ods); unpack it, or save the sheet as CSV";
     if (STARTS_WITH(data, size, "\xd0\xcf\x11\xe0\xa1\xb1"))
-        return "an Excel workbook; save the sheet as CSV";
+        return "an xls or encrypted Excel workbook; save the sheet as CSV or plain xlsx";
     if (STARTS_WITH(data, size, "PAR1\x15"))
         return "Parquet, which must be read from a regular file, by read_parquet() or --table";
     if (STARTS_WITH(data, size, "SQLite format 3\0"))

@@ -30,6 +30,7 @@ sdb_status sdb__input_init_like(struct sdb_input *in, const struct sdb_input *ot
     in->options.notice = NULL;
     in->options.progress = progress;
     in->options.context = context;
+    if (!other->stream.options) return SDB_OK; /* it stands for several files */
     if (other->stream.is_pipe) return sdb__stream_share(&in->stream, &other->stream, &in->options);
     return sdb__stream_open(&in->stream, other->path, &in->options);
 }
@@ -138,11 +139,19 @@ static sdb_status read_block(struct sdb_input *in)
         TRY(sdb__stream_read(&in->stream, in->block + size, BLOCK_BYTES - size, &got));
         size += got;
     } while (got && !in->has_started && size < START_BYTES);
+    if (!in->has_started && size >= START_BYTES && memcmp(in->block, "PK\3\4", START_BYTES) == 0) {
+        TRY(sdb__stream_enter_sheet(&in->stream, in->block, size));
+        TRY(sdb__stream_read(&in->stream, in->block, BLOCK_BYTES, &got));
+        size = got;
+        in->decoder.encoding = SDB_IMPORT_UTF8;
+    }
     in->has_stream_ended = !got;
     if (!in->has_started) {
         const char *format = sdb__decoder_foreign_format(in->block, size);
 
         if (format && !o->encoding) return IMPORT_FAIL(o, SDB_INVALID, "the file is %s", format);
+        if (o->sheet && !in->stream.is_sheet)
+            return IMPORT_FAIL(o, SDB_INVALID, "a sheet is given, but the file is not a workbook");
         mark = sdb__decoder_start(&in->decoder, in->block, size);
         in->has_started = true;
     }
@@ -164,6 +173,7 @@ static size_t footer_start(const struct sdb_input *in)
 {
     size_t at = in->filled;
 
+    if (in->stream.is_sheet) return at; /* its footer is gone already */
     for (uint64_t lines = in->options.skip_footer; lines && at > in->end;) {
         bool has_text = false;
 

@@ -6,12 +6,10 @@
  */
 #include "engine/remote/s3/s3_xml.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 
 #include "engine/base/status.h"
-#include "engine/base/dynamic_library.h"
-#include "engine/remote/s3/expat_library.h"
+#include "engine/text/expat_library.h"
 #include "engine/remote/s3/s3_text.h"
 #include "engine/text/ascii_text.h"
 #include "engine/text/percent.h"
@@ -26,33 +24,12 @@ void sdb__s3_document_done(struct s3_document *document)
     *document = (struct s3_document){.arena.allocator = a};
 }
 
-#ifdef HAVE_EXPAT
-
-static struct expat_functions expat;
-static struct library_problem expat_problem;
-
-const struct expat_functions *sdb__expat(void)
-{
-    return &expat;
-}
-
-static void load_expat(void)
-{
-#define X(name) {"XML_" #name, (void *)&expat.name, false},
-    static const struct library_symbol symbols[] = {EXPAT_FUNCTIONS(X)};
-#undef X
-
-    sdb__library_load("libexpat.so.1", symbols, sizeof symbols / sizeof *symbols, &expat_problem);
-}
-
 sdb_status sdb__s3_xml_load(void)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-    (void)pthread_once(&once, load_expat);
-    return *expat_problem.text ? FAIL(SDB_INVALID, "S3 needs expat: %s", expat_problem.text)
-                               : SDB_OK;
+    return sdb__expat_load("S3");
 }
+
+#ifdef HAVE_EXPAT
 
 struct xml_reader {
     XML_Parser parser;
@@ -73,7 +50,7 @@ static void stop_unless_ok(struct xml_reader *reader, sdb_status status)
 {
     if (status == SDB_OK) return;
     reader->status = status;
-    (void)expat.StopParser(reader->parser, XML_FALSE);
+    (void)sdb__expat()->StopParser(reader->parser, XML_FALSE);
 }
 
 static sdb_status begin_element(struct xml_reader *reader, const char *name)
@@ -193,6 +170,7 @@ static sdb_status finish_entries(struct s3_document *d, bool is_url_encoded)
 
 sdb_status sdb__s3_xml_parse(const void *data, size_t size, struct s3_document *document)
 {
+    const struct expat_functions *expat = sdb__expat();
     struct xml_reader reader = {.document = document};
     const char *text = data;
 
@@ -200,26 +178,21 @@ sdb_status sdb__s3_xml_parse(const void *data, size_t size, struct s3_document *
     /* While it completes an upload, a store sends spaces to keep the connection alive. */
     for (; size && (*text == ' ' || *text == '\n' || *text == '\r'); size--) text++;
     if (!size) return malformed("it is empty");
-    reader.parser = expat.ParserCreate(NULL);
+    reader.parser = expat->ParserCreate(NULL);
     if (!reader.parser) return FAIL(SDB_NOMEM, "out of memory for an XML parser");
-    expat.SetUserData(reader.parser, &reader);
-    expat.SetElementHandler(reader.parser, on_start, on_end);
-    expat.SetCharacterDataHandler(reader.parser, on_text);
-    expat.SetStartDoctypeDeclHandler(reader.parser, on_doctype);
-    if (expat.Parse(reader.parser, text, (int)size, XML_TRUE) != XML_STATUS_OK &&
+    expat->SetUserData(reader.parser, &reader);
+    expat->SetElementHandler(reader.parser, on_start, on_end);
+    expat->SetCharacterDataHandler(reader.parser, on_text);
+    expat->SetStartDoctypeDeclHandler(reader.parser, on_doctype);
+    if (expat->Parse(reader.parser, text, (int)size, XML_TRUE) != XML_STATUS_OK &&
         reader.status == SDB_OK)
-        reader.status = malformed(expat.ErrorString(expat.GetErrorCode(reader.parser)));
-    expat.ParserFree(reader.parser);
+        reader.status = malformed(expat->ErrorString(expat->GetErrorCode(reader.parser)));
+    expat->ParserFree(reader.parser);
     TRY(reader.status);
     return finish_entries(document, reader.is_url_encoded);
 }
 
 #else
-
-sdb_status sdb__s3_xml_load(void)
-{
-    return FAIL(SDB_INVALID, "S3 needs expat, and this build of sdb was made without it");
-}
 
 sdb_status sdb__s3_xml_parse(const void *data, size_t size, struct s3_document *document)
 {

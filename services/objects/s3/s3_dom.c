@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "engine/base/status.h"
-#include "engine/remote/s3/expat_library.h"
+#include "engine/text/expat_library.h"
 #include "engine/remote/s3/s3_text.h"
 #include "engine/remote/s3/s3_xml.h"
 

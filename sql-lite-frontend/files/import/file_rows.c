@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * file_rows.c: read_csv() and read_json().
+ * file_rows.c: read_csv(), read_json(), read_geojson() and read_xlsx().
  *
  * Preparing a statement reads the whole file to infer its types, because a row that was returned
  * cannot be taken back when a later one widens its column. The instance keeps that reader, without
@@ -11,7 +11,7 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 
-/* read_csv or read_json, as registered by sdb_import_on_notice. */
+/* One of these, as registered by sdb_import_on_notice. */
 struct notified_method {
     struct method method;
     void *memory; /* of this struct */
@@ -90,11 +90,17 @@ static int check_preparation(void *context, uint64_t done, uint64_t total)
     return table->stop != SDB_OK;
 }
 
+static bool is_builtin_reader(const struct method *method)
+{
+    for (const struct method *const *builtin = sdb__feature_import.methods; *builtin; builtin++)
+        if (*builtin == method) return true;
+    return false;
+}
+
 static sdb_status take_options(struct file_table *table, sdb_import_options *options)
 {
     const struct instance *instance = table->instance;
-    const bool is_builtin = instance->method == &sdb__method_read_csv ||
-                            instance->method == &sdb__method_read_json;
+    const bool is_builtin = is_builtin_reader(instance->method);
     const uint32_t value_max = instance->sql->limits[SDB_LIMIT_VALUE_BYTES];
     const char *name, *value;
 
@@ -103,6 +109,7 @@ static sdb_status take_options(struct file_table *table, sdb_import_options *opt
                                     .notice = is_builtin ? NULL : forward_notice,
                                     .progress = check_preparation};
     if (strcmp(instance->method->name, "read_json") == 0) options->format = SDB_IMPORT_JSON;
+    if (strcmp(instance->method->name, "read_geojson") == 0) options->format = SDB_IMPORT_GEOJSON;
     for (unsigned i = 0; sdb__file_option(instance, i, &name, &value); i++)
         TRY(sdb_import_set(options, name, value));
     if (!options->max_row_bytes) options->max_row_bytes = SDB_IMPORT_ROW_BYTES_DEFAULT;
@@ -245,6 +252,8 @@ static void close_cursor(void *cursor)
 
 const struct method sdb__method_read_csv = FILE_METHOD("read_csv");
 const struct method sdb__method_read_json = FILE_METHOD("read_json");
+const struct method sdb__method_read_geojson = FILE_METHOD("read_geojson");
+const struct method sdb__method_read_xlsx = FILE_METHOD("read_xlsx");
 
 /* ---- notices ------------------------------------------------------------------------------ */
 

@@ -14,12 +14,13 @@ struct file_cursor {
     unsigned at, width;
 };
 
-/* A row's rowid is the line on which it starts. */
+/* A row's rowid is its reader_position. */
 SDB_MUST_USE sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch *out);
 sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path);
 
-/* The `open` of read_csv and read_json. */
+/* The `open` of these methods. */
 sdb_status sdb__file_rows_open(struct instance *instance, bool is_new);
-extern const struct method sdb__method_read_csv, sdb__method_read_json;
+extern const struct method sdb__method_read_csv, sdb__method_read_json, sdb__method_read_geojson,
+    sdb__method_read_xlsx;
 
 #endif

@@ -90,11 +90,12 @@ static const char *function_for(const char *path)
     static const struct {
         const char *extension, *function;
     } formats[] = {{".csv", "read_csv"},    {".tsv", "read_csv"},     {".json", "read_json"},
-                   {".jsonl", "read_json"}, {".ndjson", "read_json"}, {".parquet", "read_parquet"}};
+                   {".jsonl", "read_json"}, {".ndjson", "read_json"}, {".parquet", "read_parquet"},
+                   {".xlsx", "read_xlsx"},  {".xlsm", "read_xlsx"}};
 
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
         if (sdb__path_has_extension(path, formats[i].extension)) return formats[i].function;
-    return NULL;
+    return sdb__path_is_geojson(path) ? "read_geojson" : NULL;
 }
 
 bool sdb__file_make_call(struct resolver *r, struct source *source)

@@ -7,7 +7,8 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 
 static const struct method *const import_methods[] = {
-    &sdb__method_read_csv, &sdb__method_read_json, NULL};
+    &sdb__method_read_csv, &sdb__method_read_json, &sdb__method_read_geojson,
+    &sdb__method_read_xlsx, NULL};
 
 static struct table *find_data_file(struct resolver *r, struct source *source)
 {

@@ -23,7 +23,7 @@ struct row_source {
     bool has_ended;
     int64_t first_change; /* run->changes before the last batch */
     unsigned batch_rows;
-    uint64_t failed_line; /* of the row that INSERT refused; 0: unknown */
+    uint64_t failed_line; /* the position of the row that INSERT refused; 0: unknown */
 };
 
 static struct row_source *source_of(const struct instance *instance)
@@ -130,8 +130,9 @@ static sdb_status insert_rows(struct table_load *load)
     sdb__method_unregister(load->sql, SOURCE_NAME);
     if (status != SDB_CONSTRAINT) return status;
     if (!source.failed_line) return sdb__status_add(status, "%s", load->options.name);
-    return sdb__status_add(status, "%s: line %llu", load->options.name,
-                           (unsigned long long)source.failed_line);
+    return sdb__status_add(status, "%s: line %llu",
+                           sdb__reader_name_at(load->reader, source.failed_line),
+                           (unsigned long long)position_line(source.failed_line));
 }
 
 static sdb_status next_vectors(void *ahead, const struct vector **out_columns, unsigned *out_count)

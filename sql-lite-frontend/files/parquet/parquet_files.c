@@ -7,10 +7,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/text/percent.h"
+#include "engine/formats/tabular/hive_path.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-
-#define HIVE_NULL "__HIVE_DEFAULT_PARTITION__"
 
 sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status)
 {
@@ -30,8 +28,8 @@ sdb_status sdb__file_set_add(struct file_set *set, const char *path)
     const char *copy = sdb__string_keep(&set->arena, path, strlen(path));
 
     if (!copy) return SDB_NOMEM;
-    if (set->file_count == PARQUET_FILES_MAX)
-        return FAIL(SDB_LIMIT, "the pattern matches more than %d files", PARQUET_FILES_MAX);
+    if (set->file_count == GLOB_FILES_MAX)
+        return FAIL(SDB_LIMIT, "the pattern matches more than %d files", GLOB_FILES_MAX);
     TRY(sdb__mem_reserve(&set->env.allocator, (void *)&set->files, &set->file_capacity,
                          set->file_count + 1, sizeof *set->files));
     set->files[set->file_count++] = (struct set_file){.path = copy};
@@ -50,8 +48,10 @@ static int compare_paths(const void *a, const void *b)
 
 static sdb_status find_files(struct file_set *set, const char *path)
 {
+    const struct object_cancel cancel = {set->env.check, set->env.context};
+
     if (!sdb__glob_is_pattern(path)) return add_file(set, path);
-    TRY(sdb__glob_expand(&set->env, path, add_file, set));
+    TRY(sdb__glob_expand(&cancel, path, add_file, set));
     if (!set->file_count) return FAIL(SDB_INVALID, "no file matches the pattern");
     qsort(set->files, set->file_count, sizeof *set->files, compare_paths);
     return SDB_OK;
@@ -154,83 +154,62 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
 
 /* ---- columns from the path ---------------------------------------------------------------- */
 
-static char *percent_decode(struct arena *arena, const char *from, const char *end)
-{
-    char *text = sdb__string_keep(arena, from, (size_t)(end - from)), *to = text;
-
-    if (!text) return NULL;
-    for (; from < end; from++) {
-        const int byte = percent_escape_at(from, (size_t)(end - from));
-
-        *to++ = (char)(byte > 0 ? byte : *from);
-        if (byte > 0) from += 2;
-    }
-    *to = '\0';
-    return text;
-}
-
-/* The value is text until all files are known. A column of the file wins over the folder's name. */
-static sdb_status add_partition(struct file_set *set, struct set_file *file, const char *from,
-                                const char *equals, const char *end)
-{
-    const struct set_column column = {percent_decode(&set->arena, from, equals), "TEXT"};
-    const char *text = percent_decode(&set->arena, equals + 1, end);
-    struct file_column where = {0};
-    unsigned number;
-
-    if (!column.name || !text) return SDB_NOMEM;
-    number = find_column(set, column.name, 0);
-    if (has_column(file, number)) return SDB_OK;
-    if (strcmp(text, HIVE_NULL) != 0) where.constant = value_text(text, strlen(text));
-    return put_column(set, file, number, &column, where);
-}
-
+/* A value is text until all files are known. A folder's name wins over a column of the file. */
 static sdb_status add_partitions(struct file_set *set, struct set_file *file)
 {
-    for (const char *at = file->path, *end; (end = strchr(at, '/')) != NULL; at = end + 1) {
-        const char *equals = memchr(at, '=', (size_t)(end - at));
+    const char *at = file->path;
+    struct hive_key key;
+    sdb_status status;
 
-        if (equals && equals > at) TRY(add_partition(set, file, at, equals, end));
+    while ((status = sdb__hive_next(&set->arena, &at, &key)) == SDB_OK) {
+        const unsigned number = find_column(set, key.name, 0);
+        const struct set_column column = number < set->column_count
+                                             ? set->columns[number]
+                                             : (struct set_column){key.name, "TEXT", true};
+        struct file_column where = {0};
+
+        if (key.value) where.constant = value_text(key.value, strlen(key.value));
+        TRY(put_column(set, file, number, &column, where));
+        set->columns[number].is_partition = true;
     }
-    return SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
 }
 
-/* Whether the text is NULL or an integer without a plus sign or leading zeros. */
-static bool to_integer(struct value *v)
+static void type_partition(struct file_set *set, unsigned number)
 {
-    struct value number;
-    char text[24];
+    struct set_column *column = &set->columns[number];
+    uint8_t type = TYPE_INFERRED;
+    bool is_also_stored = false; /* in a file whose path lacks the key */
+    const char *name;
 
-    if (v->type == VALUE_NULL) return true;
-    if (sdb__numeral_read(v->data, v->size, &number) != NUMERAL_WHOLE || number.type != VALUE_INT)
-        return false;
-    (void)snprintf(text, sizeof text, "%lld", (long long)number.i);
-    if (strcmp(text, (const char *)v->data) != 0) return false;
-    *v = number;
-    return true;
-}
-
-static void type_partition(struct file_set *set, unsigned column)
-{
     for (size_t i = 0; i < set->file_count; i++) {
-        struct value copy = file_column_at(&set->files[i], column).constant;
+        const struct file_column where = file_column_at(&set->files[i], number);
 
-        if (!to_integer(&copy)) return;
+        is_also_stored |= where.node != NULL;
+        if (where.constant.type == VALUE_TEXT)
+            type = sdb__hive_widen(type, (const char *)where.constant.data);
     }
-    for (size_t i = 0; i < set->file_count; i++)
-        if (column < set->files[i].column_count)
-            (void)to_integer(&set->files[i].columns[column].constant);
-    (void)snprintf(set->columns[column].type, sizeof set->columns->type, "INTEGER");
+    if (type == TYPE_INFERRED) return;
+    for (size_t i = 0; type == SDB_READER_INTEGER && i < set->file_count; i++) {
+        const struct value text = file_column_at(&set->files[i], number).constant;
+
+        if (text.type == VALUE_TEXT)
+            set->files[i].columns[number].constant = sdb__value_number(&text);
+    }
+    name = sdb_reader_type_name((sdb_reader_type)type);
+    if (is_also_stored && strcmp(column->type, name) != 0) name = "ANY";
+    (void)snprintf(column->type, sizeof column->type, "%s", name);
 }
 
 static sdb_status add_path_columns(struct file_set *set, const struct parquet_call *call)
 {
-    static const struct set_column filename = {"filename", "TEXT"};
-    unsigned number = set->column_count;
+    static const struct set_column filename = {"filename", "TEXT", false};
+    unsigned number = 0;
 
     for (size_t i = 0; call->hive_partitioning && i < set->file_count; i++)
         TRY(add_partitions(set, &set->files[i]));
-    for (; number < set->column_count; number++) type_partition(set, number);
+    for (; number < set->column_count; number++)
+        if (set->columns[number].is_partition) type_partition(set, number);
     if (call->filename && find_column(set, filename.name, 0) < number)
         return FAIL(SDB_INVALID, "filename=true cannot be used: there is a column of that name");
     for (size_t i = 0; call->filename && i < set->file_count; i++) {

@@ -10,8 +10,7 @@
 
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_object.h"
-
-enum { PARQUET_FILES_MAX = 100000, PARQUET_FOLDER_DEPTH_MAX = 64 };
+#include "engine/formats/tabular/path_pattern.h"
 
 /* The arguments of read_parquet(). */
 struct parquet_call {
@@ -37,6 +36,7 @@ struct set_file {
 struct set_column {
     const char *name;
     char type[PARQUET_TYPE_NAME_SIZE];
+    bool is_partition;
 };
 
 struct file_set {
@@ -81,20 +81,5 @@ SDB_MUST_USE sdb_status sdb__file_set_read_footer(struct file_set *set, struct s
 /* Opens the store, and adds the objects that the URL names. */
 SDB_MUST_USE sdb_status sdb__file_set_find_objects(struct file_set *set, const char *url);
 SDB_MUST_USE sdb_status sdb__file_set_fetch_footers(struct file_set *set);
-
-/* ---- parquet_glob.c ----------------------------------------------------------------------- */
-
-#define GLOB_WILDCARDS "*?["
-
-/* SDB_INVALID if the pattern has ** twice. */
-SDB_MUST_USE sdb_status sdb__glob_check(const char *pattern);
-/* Whether an object's key matches a checked pattern, as a path of folders would. */
-bool sdb__glob_matches_key(const char *pattern, const char *key);
-/* Whether the path has wildcards, and is not also the name of a file. */
-bool sdb__glob_is_pattern(const char *path);
-/* Calls `found` for each regular file that matches, in no particular order. */
-SDB_MUST_USE sdb_status sdb__glob_expand(const struct parquet_env *env, const char *pattern,
-                                         sdb_status (*found)(void *context, const char *path),
-                                         void *context);
 
 #endif

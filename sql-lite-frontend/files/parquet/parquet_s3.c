@@ -48,16 +48,10 @@ static sdb_status visit_object(void *context, const char *key, const struct obje
 static sdb_status list_objects(struct file_set *set, const char *pattern,
                                const struct object_cancel *cancel)
 {
-    const size_t literal = strcspn(pattern, GLOB_WILDCARDS);
     struct object_search search = {set, pattern};
-    const struct object_list list = {
-        .prefix = sdb__string_keep(&set->arena, pattern, literal), .visit = visit_object,
-        .groups_folders = !strchr(pattern + literal, '/') && !strstr(pattern, "**"),
-        .context = &search};
+    const struct object_list list = {.visit = visit_object, .context = &search};
 
-    if (!list.prefix) return SDB_NOMEM;
-    TRY(sdb__glob_check(pattern));
-    TRY(set->store->ops->list(set->store, &list, cancel));
+    TRY(sdb__glob_list_candidates(set->store, pattern, list, cancel));
     return set->file_count ? SDB_OK : FAIL(SDB_INVALID, "no object matches the pattern");
 }
 

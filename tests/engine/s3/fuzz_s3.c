@@ -2,12 +2,12 @@
 /* fuzz_s3.c: gives the input to every parser of the S3 client, and to the matcher of keys. */
 #include <stdlib.h>
 
+#include "engine/formats/tabular/path_pattern.h"
 #include "engine/remote/s3/s3_config.h"
 #include "engine/remote/s3/s3_xml.h"
 #include "engine/remote/s3/sigv4.h"
 #include "engine/text/percent.h"
 #include "engine/text/timestamp.h"
-#include "sql-lite-frontend/files/parquet/parquet_files.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

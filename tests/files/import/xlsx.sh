@@ -1,0 +1,45 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# xlsx.sh: workbooks written by XlsxWriter, in each form of import.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if [ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" != 2 ] ||
+    ! /usr/bin/python3 -c 'import xlsxwriter' 2>/dev/null; then
+    skip "needs python3-xlsxwriter, and a build with libzip and expat"
+    done_testing
+    exit
+fi
+ok "the workbooks are written" /usr/bin/python3 "$top/tests/files/import/workbooks.py"
+
+for name in report mac inline; do
+    run "$sdb" import t.sdb $name.xlsx --table $name --skip-footer 1
+    like "$status:$err" '0:*only sheet "Sales & more" of "lookup", *skipped 1 title row*' \
+        "$name: the first visible sheet, below its title"
+    run "$sdb" t.sdb "SELECT group_concat(type) FROM pragma_table_info('$name')" \
+        "SELECT day, seen, took, amount, zip, paid, json_quote(note) FROM $name"
+    is "$out" 'DATE,TIMESTAMP,TEXT,REAL,TEXT,BOOLEAN,TEXT
+2024-02-29|2024-01-05 23:59:59|36:00:00|1.234|123|1|"a \"b\"\n_x0041_\u0001"
+1999-12-31|2024-01-06 00:00:00||3.0|7|0|"'"'"'=1"' "$name: types and values"
+done
+run "$sdb" :memory: "SELECT * FROM read_xlsx('report.xlsx', sheet='LOOKUP')" \
+    "SELECT count(code) FROM read_xlsx('[mr]*.xlsx', sheet=1)" \
+    "SELECT group_concat(rowid) FROM 'report.xlsx'" \
+    "SELECT max(rowid) FROM read_xlsx('report.xlsx', skip=2)"
+is "$(echo "$out" | tr '\n' ' ')" "x 2 4,5,7 7 " "sheets by name and number; patterns; row numbers"
+gzip <report.xlsx | "$sdb" import t.sdb - --table piped --sheet lookup >.out 2>&1
+run "$sdb" t.sdb '.import --sheet 1 report.xlsx shell' 'SELECT * FROM piped, shell'
+is "$out" "x|x" "a pipe, and .import"
+run "$sdb" :memory: "SELECT ab, c FROM 'formulas.xlsx'"
+is "$out" "1.1|
+|9007199254740993" "formulas give their saved results"
+like "$err" "*1 cell with an error*row 2*no saved result*row 3*" "or a warning"
+
+run "$sdb" import t.sdb report.xlsx --table t --sheet 3
+like "$status:$err" '1:*no such sheet; the workbook has "lookup", "Sales & more"' "a missing sheet"
+head -c 2000 report.xlsx >cut.xlsx
+for case in cut:truncated 'string:text is missing' 'order:out of order' \
+    'doctype:document type' 'long:more than 2 MiB'; do
+    run "$sdb" import t.sdb "${case%%:*}.xlsx" --table t
+    like "$status:$err" "1:*nothing was imported*${case#*:}*" "refused: ${case#*:}"
+done
+done_testing
