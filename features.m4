@@ -19,7 +19,7 @@ SDB_FEATURE([sql], [], [tools/commands/files/convert tools/commands/replication/
   tool:about tool:replica])
 SDB_FEATURE([rados], [], [tools/commands/rados], [tool:rados], [], [rados])
 SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:text], [fts5*
-  fulltext])
+  fts3* fts4* fulltext])
 SDB_FEATURE([geo], [], [index/geo sql-lite-frontend/models/geo sql-lite-frontend/models/spatial],
   [sql:geo sql:spatial], [st_* rtree* spatial quadtree])
 SDB_FEATURE([import], [], [sql-lite-frontend/files/import tools/commands/files/import],

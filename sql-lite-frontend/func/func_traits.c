@@ -13,6 +13,9 @@
 #include "sql-lite-frontend/expr/function.h"
 
 static const char *const traits[] = {
+    "ENABLE_FTS3",
+    "ENABLE_FTS3_PARENTHESIS",
+    "ENABLE_FTS4",
     "ENABLE_FTS5",
     "ENABLE_MATH_FUNCTIONS",
     "ENABLE_RTREE",

@@ -104,6 +104,32 @@ void sdb__method_unregister(struct sdb_sql *sql, const char *name)
     remove_registration(sql, find_registration(sql, name, false));
 }
 
+/* ---- shared state -------------------------------------------------------------------------- */
+
+struct method_state {
+    struct method_state *next;
+    const struct method_state_type *type;
+    uint64_t data[];
+};
+
+void *sdb__method_state(const struct sdb_sql *sql, const struct method_state_type *type)
+{
+    struct method_state *state = sql->methods.states;
+
+    while (state && state->type != type) state = state->next;
+    return state ? state->data : NULL;
+}
+
+void *sdb__method_state_add(struct sdb_sql *sql, const struct method_state_type *type)
+{
+    struct method_state *state = sdb__mem_zalloc(sql->allocator, 1, sizeof *state + type->size);
+
+    if (!state) return NULL;
+    *state = (struct method_state){sql->methods.states, type};
+    sql->methods.states = state;
+    return state->data;
+}
+
 /* ---- closing ------------------------------------------------------------------------------ */
 
 static void free_opened(struct sdb_sql *sql, struct opened *o)
@@ -173,6 +199,13 @@ void sdb__methods_done(struct sdb_sql *sql)
     for (int database = 0; database < DATABASES_MOST; database++)
         sdb__instances_retire(sql, database, NULL);
     while (sql->methods.registrations) remove_registration(sql, sql->methods.registrations);
+    while (sql->methods.states) {
+        struct method_state *state = sql->methods.states;
+
+        sql->methods.states = state->next;
+        state->type->done(state->data);
+        sdb__mem_free(sql->allocator, state);
+    }
 }
 
 /* Retires the idle instances of objects that were dropped or renamed, perhaps by others. */
@@ -257,6 +290,20 @@ static sdb_keyspace *ref_keyspace(const struct method_ref *ref)
     return ref->index ? ref->index->keyspace : ref->table->keyspace;
 }
 
+bool sdb__method_predates(const struct sdb_sql *sql, const struct method *method,
+                          const struct table *table)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_keyspace *extra;
+    sdb_status status;
+
+    if (!method->upgrade_advice) return false;
+    sdb__method_keyspace_name(table->keyspace, 1, name);
+    ASIDE(status = sdb_keyspace_open(sql->databases[table->database].db, name,
+                                     SDB_KEYSPACE_MUST_EXIST, &extra));
+    return status == SDB_NOTFOUND;
+}
+
 static const char *ref_text(const struct method_ref *ref)
 {
     return ref->index ? ref->index->text : ref->table->text;
@@ -320,6 +367,9 @@ static sdb_status open_instance(struct sdb_sql *sql, const struct method_ref *re
     if (!method)
         return FAIL(SDB_INVALID, "no such %s: %s%s", ref->index ? "index method" : "module", name,
                     sdb__feature_hint(name));
+    if (sdb__method_predates(sql, method, ref->table))
+        return FAIL(SDB_INVALID, "table %s was stored without the module %s; %s", ref->table->name,
+                    name, method->upgrade_advice);
     o = sdb__mem_zalloc(sql->allocator, 1, sizeof *o);
     if (!o) return SDB_NOMEM;
     o->instance = (struct instance){.method = method, .sql = sql, .allocator = sql->allocator,

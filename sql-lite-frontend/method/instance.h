@@ -62,6 +62,9 @@ const char *sdb__method_name(const struct sdb_sql *sql, unsigned number);
 /* The name of extra keyspace `number`, from 1. */
 void sdb__method_keyspace_name(const sdb_keyspace *first, unsigned number,
                                char out[SDB_KEYSPACE_NAME_MAX + 1]);
+/* Whether a table was defined by a release that lacked its method; see upgrade_advice. */
+bool sdb__method_predates(const struct sdb_sql *sql, const struct method *method,
+                          const struct table *table);
 /* Finds or opens an instance, and counts a user: sdb__instance_put. `is_new`: this is CREATE. */
 SDB_MUST_USE sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool is_new,
                                           struct opened **out);
@@ -136,6 +139,15 @@ bool sdb__resolve_method_call(struct resolver *r, struct expr *x, struct select 
 const char *sdb__method_lower_case(struct parse *p, const char *name);
 /* Such a call has the rowid as an extra, last argument. */
 bool sdb__function_is_method(const struct function *function);
+/* What find_function returned for it; NULL for any other function. */
+const void *sdb__method_function_id(const struct function *function);
+/* Whether two such functions belong to the same table or index. */
+bool sdb__method_same_owner(const struct function *a, const struct function *b);
+/* A copy with another identifier. NULL: `p` has failed. */
+const struct function *sdb__method_function_with(struct parse *p, const struct function *function,
+                                                 const void *id);
+/* Whether the table, or one of its indexes, has an access method. */
+bool sdb__table_has_method(const struct table *table);
 /* The function to run for one call site. NULL: planner->p has failed. */
 const struct function *sdb__method_call_site(struct planner *planner,
                                              const struct function *function);

@@ -216,7 +216,10 @@ struct method {
     bool is_eponymous_only;
     bool reads_buffer;   /* scans and calls see buffered writes, so SQL does not flush first */
     bool computes_hidden; /* hidden columns are not stored, so UPDATE passes NULL for them */
+    bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     unsigned extra_keyspaces;
+    /* If releases without the method could define its tables, which lack those: what to do. */
+    const char *upgrade_advice;
     sdb_compression compression; /* of the pages of keyspaces[0] */
     /* Of a table engine with its own operator, which replaces `plan` and the cursor. */
     const struct table_method *table_method;
@@ -224,7 +227,7 @@ struct method {
     const struct vector_source *vectors;
     /* Of an eponymous table whose columns depend on its arguments. NULL: r->p has failed. */
     struct table *(*resolve_call)(struct resolver *r, struct source *source);
-    /* Fills a new table from the shadow tables in an SQLite file (files/convert/conversion.h). */
+    /* Creates a table, filled from an SQLite file's shadow tables (files/convert/conversion.h). */
     sdb_status (*convert)(struct conversion *conversion, const struct source_object *table,
                           const struct method_spec *spec);
 
@@ -367,6 +370,15 @@ SDB_MUST_USE sdb_status sdb__method_register(struct sdb_sql *sql, const struct m
                                              void (*release)(const struct method *method));
 /* Removes the table method of that name, if one was added. */
 void sdb__method_unregister(struct sdb_sql *sql, const char *name);
+/* What the instances of a connection share. `done` is called after they have all closed. */
+struct method_state_type {
+    size_t size;
+    void (*done)(void *state);
+};
+/* NULL if none of this type was added. */
+void *sdb__method_state(const struct sdb_sql *sql, const struct method_state_type *type);
+/* Returns the new state, zeroed, or NULL. */
+void *sdb__method_state_add(struct sdb_sql *sql, const struct method_state_type *type);
 /* Closes the instances that no cursor or transaction uses. They are reopened on demand. */
 void sdb__methods_close_idle(struct sdb_sql *sql);
 

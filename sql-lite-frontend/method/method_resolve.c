@@ -63,6 +63,11 @@ static bool has_index_method(const struct table *table)
     return index != NULL;
 }
 
+bool sdb__table_has_method(const struct table *table)
+{
+    return table->spec || has_index_method(table);
+}
+
 struct table *sdb__resolve_virtual(struct resolver *r, const struct source *source)
 {
     const int place = sdb__resolve_place(r, source);
@@ -238,6 +243,7 @@ struct method_function {
     struct method_ref ref;
     const void *id;
     int column;
+    bool works_through_views;
     struct opened *opened; /* from the first call until the run ends */
     void *state;
 };
@@ -266,6 +272,31 @@ static sdb_status call_method(const struct call *call, const struct value *const
 bool sdb__function_is_method(const struct function *function)
 {
     return function && function->scalar == call_method;
+}
+
+const void *sdb__method_function_id(const struct function *function)
+{
+    if (!sdb__function_is_method(function)) return NULL;
+    return ((const struct method_function *)function)->id;
+}
+
+bool sdb__method_same_owner(const struct function *a, const struct function *b)
+{
+    const struct method_ref *x = &((const struct method_function *)a)->ref;
+    const struct method_ref *y = &((const struct method_function *)b)->ref;
+
+    return x->table == y->table && x->index == y->index;
+}
+
+const struct function *sdb__method_function_with(struct parse *p, const struct function *function,
+                                                 const void *id)
+{
+    struct method_function *copy = sdb__parse_array(p, 1, sizeof *copy);
+
+    if (!copy) return NULL;
+    *copy = *(const struct method_function *)function;
+    copy->id = id;
+    return &copy->function;
 }
 
 static void close_call_site(struct op *op)
@@ -347,8 +378,9 @@ static struct method_function *ask_method(struct resolver *r, const struct expr 
     if (name)
         id = o->instance.method->find_function(&o->instance, name, x->list.count, column,
                                                r->p->arena);
-    sdb__instance_put(o);
     if (id) f = sdb__parse_array(r->p, 1, sizeof *f);
+    if (f) f->works_through_views = o->instance.method->calls_through_views;
+    sdb__instance_put(o);
     if (!f) return NULL;
     f->function = (struct function){.name = name, .purity = PURE_IN_RUN, .scalar = call_method};
     f->ref = ref;
@@ -381,21 +413,57 @@ static struct method_function *find_overload(struct resolver *r, const struct ex
     return found;
 }
 
-/* Does a statement name any table that a method might overload a function for? */
-static bool sees_methods(const struct select *core)
+/* The table whose hidden column a view, subquery or WITH passes on, or NULL. Updates *column. */
+static const struct source *hidden_origin(const struct source *source, int *column)
+{
+    while (source && !source->table) {
+        const struct select *select = source->with ? source->with->select : source->select;
+        const struct item *item = select ? select->result.first : NULL;
+
+        if (source->with && (source->with->recursive || source->with->busy)) return NULL;
+        for (int i = 0; item && i < *column; i++) item = item->next;
+        if (!item || item->expr->kind != EXPR_COLUMN) return NULL;
+        *column = item->expr->column;
+        source = select->from.first;
+        while (source && source->number != item->expr->source) source = source->next;
+    }
+    return source && source->columns[*column].is_argument ? source : NULL;
+}
+
+static struct method_function *find_through_views(struct resolver *r, const struct expr *x,
+                                                  const struct source *source, int column)
+{
+    const struct source *origin = hidden_origin(source, &column);
+    struct method_function *f = origin ? find_overload(r, x, origin, (unsigned)column) : NULL;
+
+    return f && f->works_through_views ? f : NULL;
+}
+
+static bool passes_on_hidden(const struct source *source, const char *name)
+{
+    for (int i = 0; name && source->columns && i < (int)source->column_count; i++)
+        if (source->columns[i].name && sdb__name_compare(source->columns[i].name, name) == 0)
+            return hidden_origin(source, &i) != NULL;
+    return false;
+}
+
+/* Might a column of this name come from a table that a method overloads functions for? */
+static bool sees_methods(const struct select *core, const char *name)
 {
     for (; core; core = core->outer)
         for (const struct source *s = core->from.first; s; s = s->next)
-            if (s->table && (s->table->spec || has_index_method(s->table))) return true;
+            if (s->table ? sdb__table_has_method(s->table) : passes_on_hidden(s, name)) return true;
     return false;
 }
 
 /* MATCH on a column that a view or subquery takes from such a table works once it is flattened. */
-static bool is_matchable(const struct resolver *r, const struct expr *x, const struct fact *fact)
+static bool is_matchable(const struct resolver *r, const struct expr *x,
+                         const struct source *source, int column)
 {
+    const struct fact *fact = &source->columns[column];
     bool exists;
 
-    if (!fact->of && !fact->is_argument) return false;
+    if (!fact->of && !fact->is_argument && !hidden_origin(source, &column)) return false;
     if (fact->of && !fact->of->spec && !has_index_method(fact->of)) return false;
     return !sdb__function_find(r->schema->functions, x->name, 2, &exists);
 }
@@ -408,21 +476,25 @@ bool sdb__resolve_method_call(struct resolver *r, struct expr *x, struct select 
     struct source *source;
 
     if (sdb__function_is_method(x->function)) return true;
-    if (r->is_definition || (!is_match && !sees_methods(core))) return false;
+    if (r->is_definition) return false;
     column = selecting_argument(x);
     if (!column || (column->kind != EXPR_NAME && column->kind != EXPR_COLUMN)) return false;
+    if (!is_match && !sees_methods(core, column->name)) return false;
     sdb__resolve_column_name(r, column, core);
     source = r->p->status == SDB_OK && column->kind == EXPR_COLUMN ? source_of(column, core) : NULL;
     if (!source) return false;
     if (source->table && !source->table->is_view && x->list.count < ARGS_MOST)
         f = find_overload(r, x, source, (unsigned)column->column);
+    else if (!is_match && x->list.count < ARGS_MOST)
+        f = find_through_views(r, x, source, column->column);
     if (!f) {
-        if (!is_match || !is_matchable(r, x, &source->columns[column->column])) return false;
+        if (!is_match || !is_matchable(r, x, source, column->column)) return false;
         x->function = &unusable_match;
         return true;
     }
-    rowid = source->table->without_rowid ? sdb__parse_alloc(r->p, sizeof *rowid)
-                                         : column_expr(r->p, source, source->table->column_count);
+    rowid = source->table && !source->table->without_rowid
+                ? column_expr(r->p, source, source->table->column_count)
+                : sdb__parse_alloc(r->p, sizeof *rowid);
     x->list = sdb__parse_add(r->p, x->list, rowid, (struct token){0});
     x->function = &f->function;
     return true;

@@ -182,6 +182,15 @@ static bool has_own_function(const struct resolver *r, const struct source *sour
            sdb__function_own(r->schema->functions, source->name, source->args.count, true, &exists);
 }
 
+/* A feature's view stands in for a table. Its last column is the rowid. */
+static void take_unlisted_view(struct resolver *r, struct source *source, const struct table *view)
+{
+    resolve_view(r, source, view);
+    if (r->p->status != SDB_OK) return;
+    source->select->columns[source->select->column_count - 1].hidden = true;
+    take_facts(r, source, source->select->columns, source->select->column_count);
+}
+
 /* Returns false if no feature knows the name. */
 static bool resolve_by_feature(struct resolver *r, struct source *source)
 {
@@ -190,7 +199,8 @@ static bool resolve_by_feature(struct resolver *r, struct source *source)
     EACH_FEATURE(feature)
         if (!table && r->p->status == SDB_OK && (*feature)->find_table)
             table = (*feature)->find_table(r, source);
-    if (table) take_table(r, source, table);
+    if (table && table->is_view) take_unlisted_view(r, source, table);
+    else if (table) take_table(r, source, table);
     return table || r->p->status != SDB_OK;
 }
 

@@ -56,6 +56,7 @@ struct plans {
 struct methods {
     struct registration *registrations;
     struct opened *instances;
+    struct method_state *states;
     unsigned generation; /* raised when an instance is retired or closed */
     unsigned writers;    /* instances that have written in the open transaction */
     unsigned statements; /* savepoints of running statements */

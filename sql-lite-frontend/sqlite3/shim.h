@@ -141,6 +141,7 @@ struct sqlite3 {
     struct shim_collation *collations;
     struct program *functions; /* that the program has defined (shim_function.c) */
     struct shim_module *modules;   /* that the program has registered (shim_module.c) */
+    struct fts5_api *fts5;         /* NULL until the program asks for it */
     struct shim_vtab *connecting;  /* the table whose xCreate or xConnect is running */
     unsigned module_calls;         /* nested callbacks of virtual tables that are running */
     int on_conflict;               /* for sqlite3_vtab_on_conflict, during xUpdate */
@@ -291,6 +292,10 @@ int shim_open_private(sqlite3 *db, sqlite3 **out);
 /* Defines the functions, or the collations, of `from` on `to`. `from` still owns their contexts. */
 int shim_lend_functions(const sqlite3 *from, sqlite3 *to);
 int shim_lend_collations(const sqlite3 *from, sqlite3 *to);
+/* Lets `to` use the FTS5 tokenizers of two connections, which outlive it (shim_fts5.c). */
+int shim_lend_tokenizers(const sqlite3 *first, const sqlite3 *second, sqlite3 *to);
+/* Called before a pointer is bound. If it is for fts5(), this sets that function up. */
+void shim_expect_pointer(sqlite3 *db, const char *type);
 /* Wraps the arguments of `call`. After a failure there are none. Free them in either case. */
 sdb_status shim_args_init(struct shim_args *args, sdb_call *call);
 void shim_args_done(struct shim_args *args);

@@ -200,7 +200,7 @@ static int copy_builtin(const sqlite3_backup *b, const struct vtab_copy *copy, c
 
 static int copy_virtual(const sqlite3_backup *b, const char *name, const char *text)
 {
-    struct vtab_copy copy = {.schema = b->schema, .name = name};
+    struct vtab_copy copy = {.schema = b->schema, .name = name, .source = b->from->sql};
     sqlite3 *writer = b->writer;
     int code;
 
@@ -220,7 +220,7 @@ static int copy_virtual(const sqlite3_backup *b, const char *name, const char *t
 /* The writer lacks the program's modules, so it drops such a table through a placeholder. */
 static int drop_virtual(const sqlite3_backup *b, const char *name, const char *text)
 {
-    struct vtab_copy copy = {.schema = "main", .name = name};
+    struct vtab_copy copy = {.schema = "main", .name = name, .source = b->writer->sql};
     sqlite3 *writer = b->writer;
     int code = shim_note(writer, vtab_copy_init(&copy, text) ? SDB_OK : SDB_NOMEM);
 
@@ -363,6 +363,7 @@ static int borrow_functions(const sqlite3_backup *b)
     if (code == SQLITE_OK) code = shim_lend_collations(b->from, b->writer);
     if (code == SQLITE_OK) code = shim_lend_functions(b->to, b->writer);
     if (code == SQLITE_OK) code = shim_lend_collations(b->to, b->writer);
+    if (code == SQLITE_OK) code = shim_lend_tokenizers(b->to, b->from, b->writer);
     return report(b, b->writer, code);
 }
 

@@ -86,7 +86,8 @@ static int add(sqlite3 *db, const char *name, const sqlite3_module *methods, voi
 }
 
 /* SQLite lets a program drop these too. */
-static const char *const builtins[] = {"fts5", "fts5vocab", "rtree", "rtree_i32", NULL};
+static const char *const builtins[] = {"fts3", "fts4", "fts4aux", "fts3tokenize",
+                                       "fts5", "fts5vocab", "rtree", "rtree_i32", NULL};
 
 static bool is_listed(const char *const *names, const char *name)
 {

@@ -103,6 +103,7 @@ int sqlite3_bind_pointer(sqlite3_stmt *stmt, int number, void *object, const cha
         return code;
     }
     shim_lock(stmt->db);
+    shim_expect_pointer(stmt->db, type);
     owned = hold(stmt, number, object, type, done);
     code = shim_note(stmt->db, owned ? sdb_stmt_bind_pointer(stmt->stmt, (unsigned)number,
                                                              &owned->pointer) : SDB_NOMEM);

@@ -136,6 +136,7 @@ struct column {
 struct builder {
     struct vtab_copy *copy;
     struct column *columns;
+    char *language; /* the column of FTS4's `languageid`, or NULL */
     char **text; /* the one being written */
     size_t size, capacity;
     bool failed;
@@ -190,6 +191,12 @@ static void add_table(struct builder *b, const char *suffix)
     add(b, "\"%w\".\"%w%s\"", b->copy->schema, b->copy->name, suffix);
 }
 
+/* FTS3 allows a text column named rowid. */
+static const char *rowid_name(const struct builder *b)
+{
+    return b->copy->fts3_version ? "docid" : "rowid";
+}
+
 static void add_columns(struct builder *b)
 {
     for (unsigned i = 0; i < b->copy->column_count; i++) add(b, ",\"%w\"", b->columns[i].name);
@@ -209,6 +216,9 @@ static void add_documents(struct builder *b)
 {
     if (!b->copy->from_sqlite)
         add(b, "fts5_documents('%q', '%q')", b->copy->name, b->copy->schema);
+    else if (b->copy->fts3_version)
+        add(b, "(SELECT docid AS id FROM \"%w\".\"%w%s\")", b->copy->schema, b->copy->name,
+            b->copy->has_sizes ? "_docsize" : "");
     else if (b->copy->has_sizes)
         add_table(b, "_docsize");
     else
@@ -265,7 +275,8 @@ static void write_rows_target(struct builder *b, bool has_command)
     struct vtab_step *step = &b->copy->rows;
 
     begin(b, &step->into);
-    add(b, has_command ? "\"%w\"(\"%w\",rowid" : "\"%w\"(rowid", b->copy->name, b->copy->name);
+    add(b, has_command ? "\"%w\"(\"%w\"," : "\"%w\"(", b->copy->name, b->copy->name);
+    add(b, rowid_name(b));
     add_columns(b);
     add(b, ")");
     step->width = b->copy->column_count + 1 + has_command;
@@ -274,7 +285,9 @@ static void write_rows_target(struct builder *b, bool has_command)
 static void write_stored_rows(struct builder *b)
 {
     begin(b, &b->copy->rows.select);
-    add(b, "SELECT rowid, * FROM ");
+    add(b, "SELECT %s", rowid_name(b));
+    add_columns(b);
+    add(b, " FROM ");
     add_table(b, "");
     write_rows_target(b, false);
 }
@@ -315,6 +328,26 @@ static void write_token_rows(struct builder *b)
         "USING fts5vocab('%q', '%q', instance)", copy->schema, copy->name);
 }
 
+/* One list has all columns, because the definition need not name them. */
+static void write_fts4_token_rows(struct builder *b)
+{
+    struct vtab_copy *copy = b->copy;
+
+    copy->rows_are_tokens = true;
+    copy->cannot_copy_rows = copy->from_sqlite || copy->to_sqlite;
+    if (copy->cannot_copy_rows) return;
+    begin(b, &copy->rows.select);
+    add(b, "SELECT 'insert-tokens=' || group_concat(item, ' '), doc FROM "
+        "(SELECT doc, hex(term) || ':' || \"offset\" || '@' || col AS item FROM ");
+    add_instances(b);
+    add(b, " UNION ALL SELECT id, '' FROM ");
+    add_documents(b);
+    add(b, ") GROUP BY doc ORDER BY doc");
+    begin(b, &copy->rows.into);
+    add(b, "\"%w\"(\"%w\",docid)", copy->name, copy->name);
+    copy->rows.width = 2;
+}
+
 static void write_rebuild(struct builder *b)
 {
     begin(b, &b->copy->can_rebuild);
@@ -340,10 +373,10 @@ static bool is_one_of(const char *name, const char *const *names)
 
 static enum vtab_kind kind_of(const char *module)
 {
-    if (is_one_of(module, LIST("fts5"))) return VTAB_FTS5_STORED;
-    if (is_one_of(module, LIST("fts5vocab"))) return VTAB_VOCABULARY;
+    if (is_one_of(module, LIST("fts3", "fts4", "fts5"))) return VTAB_TEXT_STORED;
+    if (is_one_of(module, LIST("fts5vocab", "fts4aux", "fts3tokenize"))) return VTAB_VOCABULARY;
     if (is_one_of(module, LIST("rtree", "rtree_i32"))) return VTAB_RTREE;
-    return is_one_of(module, LIST("fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly", "dbstat",
+    return is_one_of(module, LIST("geopoly", "dbstat",
                                   "sqlite_dbpage", "sqlite_stmt", "bytecode", "tables_used"))
                ? VTAB_UNSUPPORTED : VTAB_OF_PROGRAM;
 }
@@ -355,8 +388,8 @@ static void read_option(struct vtab_copy *copy, struct token key, struct token v
 
     if (is_prefix_of(key, "content")) {
         copy->has_content_option = true;
-        if (copy->kind >= VTAB_FTS5_STORED)
-            copy->kind = is_empty ? VTAB_FTS5_CONTENTLESS : VTAB_FTS5_EXTERNAL;
+        if (copy->kind >= VTAB_TEXT_STORED)
+            copy->kind = is_empty ? VTAB_TEXT_CONTENTLESS : VTAB_TEXT_EXTERNAL;
     } else if (is_prefix_of(key, "columnsize")) {
         copy->has_sizes = !is_word(value, "0");
     } else if (is_prefix_of(key, "tokenize")) {
@@ -366,25 +399,81 @@ static void read_option(struct vtab_copy *copy, struct token key, struct token v
     }
 }
 
+/* Takes the name, which is NULL if there was no memory. */
+static void append_column(struct builder *b, char *name, bool is_unindexed)
+{
+    struct column *columns =
+        name ? realloc(b->columns, (b->copy->column_count + 1) * sizeof *columns) : NULL;
+
+    if (!columns) {
+        b->failed = true;
+        free(name);
+        return;
+    }
+    b->columns = columns;
+    columns[b->copy->column_count++] = (struct column){name, is_unindexed};
+}
+
+static void read_fts3_argument(struct builder *b, struct token first)
+{
+    struct vtab_copy *copy = b->copy;
+    const struct token second = next(first), value = next(second);
+    const bool has_value = !strchr(",)", *value.begin);
+
+    if (is_word(first, "tokenize") && !copy->has_tokenize_option && !strchr(",)", *second.begin)) {
+        copy->has_tokenize_option = true;
+    } else if (*second.begin != '=' || copy->fts3_version == 3) {
+        append_column(b, unquote(first), false);
+    } else if (is_word(first, "content")) {
+        read_option(copy, first, has_value ? inside_quotes(value) : token_at(""));
+    } else if (is_word(first, "matchinfo")) {
+        copy->has_sizes = false;
+    } else if (is_word(first, "languageid")) {
+        free(b->language);
+        b->language = unquote(value);
+        b->failed = !b->language;
+    }
+}
+
 static void read_argument(struct builder *b, struct token first)
 {
     struct vtab_copy *copy = b->copy;
     const struct token second = next(first);
-    struct column *columns;
 
     copy->arg_count++;
     copy->auxiliary_count += *first.begin == '+';
-    if (*second.begin == '=') {
+    if (copy->fts3_version)
+        read_fts3_argument(b, first);
+    else if (*second.begin == '=')
         read_option(copy, first, inside_quotes(next(second)));
-        return;
-    }
-    columns = realloc(b->columns, (copy->column_count + 1) * sizeof *columns);
-    b->failed = !columns;
-    if (!columns) return;
-    b->columns = columns;
-    columns[copy->column_count] =
-        (struct column){unquote(first), is_word(inside_quotes(second), "unindexed")};
-    b->failed = !columns[copy->column_count++].name;
+    else
+        append_column(b, unquote(first), is_word(inside_quotes(second), "unindexed"));
+}
+
+static bool can_read(struct builder *b, const char *suffix)
+{
+    sdb_stmt *stmt = NULL;
+    char *select = NULL;
+    bool is_readable;
+
+    begin(b, &select);
+    add(b, "SELECT 1 FROM ");
+    add_table(b, suffix);
+    is_readable = !b->failed &&
+                  sdb_stmt_prepare(b->copy->source, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK;
+    sdb_stmt_free(stmt);
+    free(select);
+    b->text = NULL;
+    return is_readable;
+}
+
+static void finish_fts3(struct builder *b)
+{
+    if (!b->copy->column_count) append_column(b, strdup("content"), false);
+    if (b->language) append_column(b, b->language, true);
+    /* Version 0.2.0 kept only the definition and the shadow tables. They are copied as they are. */
+    if (b->copy->source && can_read(b, "_segdir") && !can_read(b, ""))
+        b->copy->kind = VTAB_UNSUPPORTED;
 }
 
 static void write_steps(struct builder *b)
@@ -395,10 +484,11 @@ static void write_steps(struct builder *b)
     if (model && !b->copy->to_sqlite) write_model_step(b, &model->settings, &b->copy->settings);
     if (model) write_model_step(b, &model->rows, &b->copy->rows);
     if (kind == VTAB_RTREE) write_all_rows(b, b->copy->arg_count);
-    if (kind >= VTAB_FTS5_STORED) write_settings(b);
-    if (kind == VTAB_FTS5_STORED) write_stored_rows(b);
-    if (kind > VTAB_FTS5_STORED) write_token_rows(b);
-    if (kind == VTAB_FTS5_EXTERNAL) write_rebuild(b);
+    if (kind >= VTAB_TEXT_STORED && !b->copy->fts3_version) write_settings(b);
+    if (kind == VTAB_TEXT_STORED) write_stored_rows(b);
+    if (kind > VTAB_TEXT_STORED && b->copy->fts3_version) write_fts4_token_rows(b);
+    else if (kind > VTAB_TEXT_STORED) write_token_rows(b);
+    if (kind == VTAB_TEXT_EXTERNAL) write_rebuild(b);
 }
 
 bool vtab_copy_init(struct vtab_copy *copy, const char *definition)
@@ -414,7 +504,9 @@ bool vtab_copy_init(struct vtab_copy *copy, const char *definition)
         if (sdb_kind_table_copy(copy->module, &copy->model) != SDB_OK) copy->kind = VTAB_UNCOPYABLE;
         if (copy->model) copy->kind = VTAB_MODEL;
     }
-    copy->has_sizes = true;
+    if (is_one_of(copy->module, LIST("fts3", "fts4")))
+        copy->fts3_version = (unsigned)(copy->module[3] - '0');
+    copy->has_sizes = copy->fts3_version != 3;
     copy->arguments_at = (size_t)(next(module).end - definition);
     for (struct token at = next(module); !b.failed && (*at.begin == '(' || *at.begin == ',');) {
         const struct token first = next(at);
@@ -422,6 +514,7 @@ bool vtab_copy_init(struct vtab_copy *copy, const char *definition)
         at = end_of_argument(first);
         if (at.begin != first.begin) read_argument(&b, first);
     }
+    if (copy->fts3_version) finish_fts3(&b);
     if (!b.failed) write_steps(&b);
     for (unsigned i = 0; b.columns && i < copy->column_count; i++) free(b.columns[i].name);
     free(b.columns);
@@ -441,8 +534,8 @@ void vtab_copy_done(struct vtab_copy *copy)
 enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table)
 {
     const size_t size = strlen(copy->name);
-    const bool is_fts3 = is_one_of(copy->module, LIST("fts3", "fts4"));
-    const bool is_fts5 = copy->kind >= VTAB_FTS5_STORED;
+    const bool is_fts3 = copy->fts3_version;
+    const bool is_fts5 = copy->kind >= VTAB_TEXT_STORED && !is_fts3;
     const char *suffix;
 
     if (ascii_ncasecmp(table, copy->name, size) != 0 || table[size] != '_') return SHADOW_NONE;
@@ -451,10 +544,10 @@ enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table)
         return SHADOW_DATA;
     if ((is_fts3 || is_fts5) && is_one_of(suffix, LIST("content")))
         return !copy->has_content_option || copy->keeps_unindexed ? SHADOW_DATA : SHADOW_NONE;
-    if (is_fts5 && is_one_of(suffix, LIST("docsize")))
+    if ((is_fts3 || is_fts5) && is_one_of(suffix, LIST("docsize")))
         return copy->has_sizes ? SHADOW_INDEX : SHADOW_NONE;
     if (is_fts5 && is_one_of(suffix, LIST("data", "idx", "config"))) return SHADOW_INDEX;
-    return is_fts3 && is_one_of(suffix, LIST("segments", "segdir", "docsize", "stat"))
+    return is_fts3 && is_one_of(suffix, LIST("segments", "segdir", "stat"))
                ? SHADOW_INDEX : SHADOW_NONE;
 }
 

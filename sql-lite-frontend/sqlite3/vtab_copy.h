@@ -5,7 +5,7 @@
  * sqlite3_backup and the sdb program (import, export, .dump) both compile this file. It needs only
  * libc and sdb's public headers. The caller runs the SQL, on sdb or on SQLite.
  *
- * An R*Tree or an FTS5 table with stored content is copied by its rows. A contentless table is
+ * An R*Tree or a full-text table with stored content is copied by its rows. A contentless table is
  * copied by the tokens in its index. An external-content table is rebuilt if it indexes exactly the
  * rows of its content table, and otherwise copied by its tokens.
  */
@@ -18,11 +18,11 @@
 
 enum vtab_kind {
     VTAB_OF_PROGRAM,  /* a module that some program registers; its data is in ordinary tables */
-    VTAB_UNSUPPORTED, /* a module of SQLite's own that sdb lacks, such as fts4 */
-    VTAB_VOCABULARY,  /* fts5vocab, which stores nothing */
+    VTAB_UNSUPPORTED, /* a module of SQLite's own that sdb lacks, such as geopoly */
+    VTAB_VOCABULARY,  /* fts5vocab and the like, which store nothing */
     VTAB_MODEL,       /* one of sdb's own modules, whose kind of data supplies the SQL */
     VTAB_UNCOPYABLE,  /* the same without that SQL: the copy must fail with sdb_errmsg() */
-    VTAB_RTREE, VTAB_FTS5_STORED, VTAB_FTS5_EXTERNAL, VTAB_FTS5_CONTENTLESS
+    VTAB_RTREE, VTAB_TEXT_STORED, VTAB_TEXT_EXTERNAL, VTAB_TEXT_CONTENTLESS
 };
 
 /* Each row of `select` goes to INSERT INTO `into` VALUES(...). `select` is NULL for no step. */
@@ -34,11 +34,13 @@ struct vtab_step {
 struct vtab_copy {
     /* Set by the caller. The destination is the table of the same name in the default schema. */
     const char *schema, *name;
+    sdb_sql *source; /* may be NULL; finds FTS3 tables that are still in SQLite's format */
     bool from_sqlite;
     bool to_sqlite; /* tokens are then inserted as text, for a tokenizer that decodes them */
 
     enum vtab_kind kind;
     char *module;
+    unsigned fts3_version; /* 3, 4, or 0 for another module */
     const sdb_table_copy *model; /* NULL unless the kind is VTAB_MODEL */
     unsigned arg_count, column_count;
     unsigned auxiliary_count; /* of an R*Tree's columns */
@@ -47,6 +49,7 @@ struct vtab_copy {
     char *setup;             /* NULL, or statements to run on the source first */
     struct vtab_step settings, rows;
     bool rows_are_tokens;
+    bool cannot_copy_rows; /* they are FTS4's tokens, which SQLite neither lists nor accepts */
     /* External content: if this query returns 1, skip `rows` and run `rebuild` at the very end. */
     char *can_rebuild, *rebuild;
 };

@@ -70,9 +70,9 @@ like "$status:$err" "2:*optional only if SOURCE is an SQLite file*" "other files
 run "$sdb" import new.sdb users a.db
 is "$status" 2 "tables go into no keyspace"
 sqlite3 v.db "CREATE TABLE t(a); INSERT INTO t VALUES(1);
-    CREATE VIRTUAL TABLE words USING fts4(text)"
+    CREATE VIRTUAL TABLE words USING fts4(text, compress=trim, uncompress=trim)"
 run "$sdb" import v.sdb v.db
-like "$status:$err" "0:*skipped virtual table words:*" "an FTS4 table is named and left out"
+like "$status:$err" "0:*skipped virtual table words:*" "a compressed table is named and left out"
 is "$("$sdb" v.sdb .tables | xargs)" "t words_content" "with its index, but not its text"
 sqlite3 c.db "CREATE TABLE t(a CHECK(a > 0)); PRAGMA ignore_check_constraints = on;
     INSERT INTO t VALUES(1), (-1)"
@@ -96,7 +96,8 @@ mkfifo pipe
 run "$sdb" export u.sdb pipe --format sqlite --force
 like "$status:$err" "1:*cannot replace pipe: not a regular file" "nor what is no file"
 sqlite3 s.db "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE t;
-    CREATE VIRTUAL TABLE mail USING fts4(body); CREATE TABLE mail_accounts(name);
+    CREATE VIRTUAL TABLE mail USING fts4(body, compress=trim, uncompress=trim);
+    CREATE TABLE mail_accounts(name);
     INSERT INTO mail_accounts VALUES('ada'); CREATE TABLE posts(t);
     CREATE TRIGGER note AFTER INSERT ON posts BEGIN INSERT INTO mail VALUES(new.t); END"
 run "$sdb" import s.sdb s.db

@@ -154,7 +154,7 @@ is "$out" "off
 1|0|0|SCAN v
 QUERY PLAN
 \`--SCAN v" "or, after .explain off, rows"
-run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING fts4(a)"
+run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING geopoly(a)"
 like "$status:$err" '1:*no such module: *' "an unknown module is refused as SQL"
 "$sdb" o.sdb "CREATE TABLE n AS SELECT randomblob(999) FROM generate_series(1, 999)"
 "$sdb" o.sdb "CREATE TABLE stays(a); DROP TABLE n"

@@ -161,10 +161,10 @@ START_TEST(compile_options_have_the_limits_that_hold)
         GIVES(text, "1");
     }
     GIVES("SELECT sqlite_compileoption_used(column1) FROM (VALUES('sqlite_threadsafe'), "
-          "('THREAD'), ('THREADSAFE=0'), ('ENABLE_FTS4'), (''), (NULL))", "1;0;0;0;0;NULL");
+          "('THREAD'), ('THREADSAFE=0'), ('ENABLE_ICU'), (''), (NULL))", "1;0;0;0;0;NULL");
     GIVES("SELECT sqlite_compileoption_get(value) FROM generate_series(-1, 99) "
           "EXCEPT SELECT compile_options FROM pragma_compile_options", "NULL");
-    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_FTS5|sdb");
+    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_FTS3|sdb");
 }
 END_TEST
 

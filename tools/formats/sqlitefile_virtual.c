@@ -107,7 +107,7 @@ static void write_creation(struct copy *c, const struct object *o, const struct 
         return;
     }
     bytebuf_add(out, o->sql, vtab->arguments_at);
-    if (vtab->rows_are_tokens && !vtab->has_tokenize_option) {
+    if (vtab->rows_are_tokens && !vtab->fts3_version && !vtab->has_tokenize_option) {
         bytebuf_add_text(out, "tokenize=unicode61, ");
         bytebuf_add_text(&c->last, "PRAGMA writable_schema=ON; UPDATE sqlite_schema SET sql = ");
         bytebuf_add_quoted_text(&c->last, o->sql, '\'');
@@ -133,7 +133,7 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
                   o->name);
         return STATUS_DONE;
     }
-    if (vtab->rows_are_tokens && !c->can_send_tokens) {
+    if (vtab->rows_are_tokens && !vtab->fts3_version && !c->can_send_tokens) {
         if (fts5_tokens_install(c->lite, &c->sends_tokens) != SQLITE_OK) return sqlitefile_fail(c);
         c->can_send_tokens = true;
     }
@@ -147,14 +147,28 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
     return done ? done : fill_virtual(c, vtab);
 }
 
+static int refuse_tokens(const struct copy *c, struct object *o, const struct vtab_copy *vtab)
+{
+    if (!c->import)
+        return tool_fail(c->tool, "the index of FTS4 table %s cannot be rebuilt from text, so "
+                         "SQLite cannot load it", o->name);
+    tool_note("sdb: skipped virtual table %s: its index cannot be rebuilt from text; "
+              "'sdb convert' keeps it", o->name);
+    o->is_skipped = true;
+    skip_shadows(c, o, vtab);
+    return STATUS_DONE;
+}
+
 int sqlitefile_copy_virtual(struct copy *c, struct object *o)
 {
     struct vtab_copy vtab = {.schema = "main", .name = o->name, .from_sqlite = c->import,
-                             .to_sqlite = !c->import};
+                             .to_sqlite = !c->import, .source = c->import ? NULL : c->sql};
     int done;
 
     if (!vtab_copy_init(&vtab, o->sql))
         done = tool_fail(c->tool, "out of memory");
+    else if (vtab.cannot_copy_rows && !(vtab.can_rebuild && ask_source(c, vtab.can_rebuild)))
+        done = refuse_tokens(c, o, &vtab);
     else
         done = c->import ? import_virtual(c, o, &vtab) : export_virtual(c, o, &vtab);
     vtab_copy_done(&vtab);

@@ -87,7 +87,7 @@ static void offer_names(struct shell *shell, struct candidates *out, const char 
     static const char select[] =
         "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') UNION SELECT c.name "
         "FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type IN ('table', 'view') AND "
-        "(s.sql NOT LIKE 'CREATE VIRTUAL%' OR s.sql LIKE '%fts5%' OR s.sql LIKE '%rtree%')";
+        "(s.sql NOT LIKE 'CREATE VIRTUAL%' OR s.sql LIKE '%fts%' OR s.sql LIKE '%rtree%')";
     char typed[SDB_KEYSPACE_NAME_MAX + 1];
     size_t begin = size;
     sdb_stmt *stmt;

@@ -320,6 +320,9 @@ static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stm
     /* If the content table cannot be read, the tokens still can. */
     if (copy->can_rebuild)
         (void)!sdb_sql_exec(d->shell->sql, copy->can_rebuild, read_truth, &rebuilds);
+    if (d->for_sqlite && copy->rows_are_tokens && !rebuilds && copy->fts3_version)
+        return tool_fail(d->shell->tool, "the index of FTS4 table %s cannot be rebuilt from text, "
+                         "so SQLite cannot load it", copy->name);
     if (d->for_sqlite && copy->rows_are_tokens && !rebuilds)
         return tool_fail(d->shell->tool, "the index of FTS5 table %s cannot be rebuilt from text, "
                          "so SQLite cannot load it from a dump; use 'sdb export'", copy->name);
@@ -335,7 +338,7 @@ static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stm
 /* A table of a program's module is written as sqlite3 does, so that loading needs no module. */
 static int dump_virtual(struct dumping *d, const char *table, const char *definition, sdb_stmt *row)
 {
-    struct vtab_copy copy = {.schema = "main", .name = table};
+    struct vtab_copy copy = {.schema = "main", .name = table, .source = d->shell->sql};
     int done = STATUS_DONE;
 
     if (!vtab_copy_init(&copy, definition))

@@ -7,12 +7,12 @@
  * definition and lets the shadow tables load as ordinary ones. Before the dump commits, it creates
  * the table, fills it from the shadow tables and drops them:
  *
- *     FTS5               rows from NAME_content, settings from NAME_config
+ *     full text          rows from NAME_content, settings from NAME_config
  *     external content   rebuilt from its content table
  *     R*Tree             boxes decoded from NAME_node, auxiliary columns from NAME_rowid
  *     a program's module only the definition; its tables stay
  *
- * A contentless FTS5 table exists only as SQLite's index segments, so it needs `sdb import`.
+ * A contentless table exists only as SQLite's index segments, so it needs the SQLite file.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -82,9 +82,11 @@ static int check_pending(const struct shell *shell, struct pending_vtab *table)
     if (!vtab_is_definition(table->definition) || !shell->txn)
         return tool_fail(shell->tool, "table sqlite_schema may not be modified; only a virtual "
                          "table can be inserted, inside a transaction, as in a dump");
-    if (table->copy.kind == VTAB_FTS5_CONTENTLESS)
-        return tool_fail(shell->tool, "cannot load contentless FTS5 table %s from a dump of "
-                         "sqlite3; use 'sdb import' on the SQLite file", table->name);
+    if (table->copy.kind == VTAB_TEXT_CONTENTLESS)
+        return tool_fail(shell->tool, "cannot load contentless %s table %s from a dump of "
+                         "sqlite3; use 'sdb %s' on the SQLite file",
+                         table->copy.fts3_version ? "FTS4" : "FTS5", table->name,
+                         table->copy.fts3_version ? "convert" : "import");
     if (table->copy.kind == VTAB_UNSUPPORTED)
         return tool_fail(shell->tool, "cannot load virtual table %s: sdb has no module %s; 'sdb "
                          "import' on the SQLite file copies everything else", table->name,
@@ -131,11 +133,18 @@ static void add_shadow(struct bytebuf *to, const struct vtab_copy *copy, const c
     bytebuf_done(&name);
 }
 
-static void write_fts5(struct bytebuf *to, const struct vtab_copy *copy)
+static void write_full_text(struct bytebuf *to, const struct vtab_copy *copy)
 {
-    bytebuf_add_format(to, "INSERT INTO %s %s;", copy->settings.into, copy->settings.select);
-    if (copy->kind == VTAB_FTS5_EXTERNAL) {
+    if (copy->settings.select)
+        bytebuf_add_format(to, "INSERT INTO %s %s;", copy->settings.into, copy->settings.select);
+    if (copy->kind == VTAB_TEXT_EXTERNAL) {
         bytebuf_add_format(to, "%s;", copy->rebuild);
+        return;
+    }
+    if (copy->fts3_version) {
+        bytebuf_add_format(to, "INSERT INTO %s SELECT * FROM ", copy->rows.into);
+        add_shadow(to, copy, "content");
+        bytebuf_add_byte(to, ';');
         return;
     }
     bytebuf_add_format(to, "INSERT INTO %s SELECT id", copy->rows.into);
@@ -203,7 +212,8 @@ static void write_rtree(struct bytebuf *to, const struct vtab_copy *copy)
 static void write_drops(struct bytebuf *to, const struct vtab_copy *copy)
 {
     static const char *const suffixes[] = {"data",   "idx",  "content", "docsize",
-                                           "config", "node", "parent",  "rowid"};
+                                           "config", "node", "parent",  "rowid",
+                                           "segdir", "stat", "segments"};
     struct bytebuf name = {0};
 
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
@@ -228,7 +238,7 @@ static sdb_status convert(sdb_sql *sql, struct pending_vtab *table)
     if (copy->kind == VTAB_OF_PROGRAM)
         return vtab_create_without_module(sql, copy, table->definition);
     if (copy->kind == VTAB_RTREE) write_rtree(&script, copy);
-    if (copy->kind >= VTAB_FTS5_STORED) write_fts5(&script, copy);
+    if (copy->kind >= VTAB_TEXT_STORED) write_full_text(&script, copy);
     write_drops(&script, copy);
     status = script.failed ? SDB_NOMEM : sdb_sql_define(sql, &decoder);
     if (status == SDB_OK) status = sdb_sql_exec(sql, table->definition, NULL, NULL);
@@ -246,7 +256,7 @@ int shell_vtab_finish(struct shell *shell)
 
     for (int is_last = 0; is_last < 2; is_last++) {
         for (struct pending_vtab *t = shell->pending_vtabs; t && !done; t = t->next) {
-            if ((t->copy.kind == VTAB_FTS5_EXTERNAL) != is_last) continue;
+            if ((t->copy.kind == VTAB_TEXT_EXTERNAL) != is_last) continue;
             if (convert(shell->sql, t) != SDB_OK)
                 done = tool_fail(shell->tool, "cannot load virtual table %s: %s", t->name,
                                  sdb_errmsg());

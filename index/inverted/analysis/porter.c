@@ -9,6 +9,9 @@
  * The measure of a stem is the number of times that a consonant follows a vowel in it. The letter y
  * is a vowel after a consonant. Any byte that is not a lower-case vowel is a consonant. Each step
  * considers only the first rule whose suffix matches, and a suffix is never the whole word.
+ *
+ * In FTS3's variant a suffix may be the whole word, and "yy" is undoubled only if the last y is a
+ * consonant.
  */
 #include <string.h>
 #include "index/inverted/analysis/tokenizer_builtin.h"
@@ -16,6 +19,7 @@
 struct word {
     uint8_t *text;
     uint32_t size;
+    bool is_fts3;
 };
 
 struct rule {
@@ -86,7 +90,8 @@ static bool ends_in_short_syllable(const struct word *word, uint32_t size)
 
 static inline bool has_suffix(const struct word *word, const char *suffix, uint32_t size)
 {
-    return word->size > size && word->text[word->size - 1] == (uint8_t)suffix[size - 1] &&
+    return word->size + word->is_fts3 > size &&
+           word->text[word->size - 1] == (uint8_t)suffix[size - 1] &&
            !memcmp(word->text + word->size - size, suffix, size);
 }
 
@@ -113,7 +118,8 @@ static void remove_ed_or_ing(struct word *word)
     word->size -= suffix_size;
     last = word->text[word->size - 1];
     if (word->size >= 2 && last == word->text[word->size - 2] && !is_plain_vowel(last) &&
-        last != 'l' && last != 's' && last != 'z')
+        last != 'l' && last != 's' && last != 'z' &&
+        !(word->is_fts3 && vowels(word, word->size) & 1))
         word->size--;
     else if (ENDS(word, "at") || ENDS(word, "bl") || ENDS(word, "iz") ||
              (measure(word, word->size) == 1 && ends_in_short_syllable(word, word->size)))
@@ -137,9 +143,9 @@ static void apply_rules(struct word *word, const struct rule *rule, int min_meas
     }
 }
 
-uint32_t sdb__porter_stem(uint8_t *text, uint32_t size)
+static uint32_t stem_word(uint8_t *text, uint32_t size, bool is_fts3)
 {
-    struct word word = {text, size};
+    struct word word = {text, size, is_fts3};
 
     remove_plural(&word);
     remove_ed_or_ing(&word);
@@ -154,4 +160,14 @@ uint32_t sdb__porter_stem(uint8_t *text, uint32_t size)
     }
     if (ENDS(&word, "ll") && measure(&word, word.size - 1) > 1) word.size--;
     return word.size;
+}
+
+uint32_t sdb__porter_stem(uint8_t *text, uint32_t size)
+{
+    return stem_word(text, size, false);
+}
+
+uint32_t sdb__porter_stem_fts3(uint8_t *text, uint32_t size)
+{
+    return stem_word(text, size, true);
 }

@@ -37,6 +37,7 @@ struct text_phrase {
     uint32_t term_count;    /* 0 only in a TEXT_NODE_NONE */
     uint32_t number;        /* its index in text_query.phrases */
     bool anchored;          /* ^: it must start at position 0 of a column */
+    uint32_t chain_distance; /* in a chain: the most tokens between it and the phrase before */
     struct text_node *node; /* the leaf that holds it */
 };
 
@@ -61,6 +62,7 @@ struct text_node {
     uint32_t phrase_count;
     struct text_phrase **phrases;
     uint32_t near_distance;  /* the maximum number of tokens between the phrases; <= INT32_MAX */
+    bool is_chain;           /* FTS3's NEAR: each phrase need only be near its neighbors */
     const uint64_t *columns; /* a bitmap of (column_count + 63) / 64 words; NULL: all columns */
 };
 
@@ -86,6 +88,8 @@ enum text_query_syntax {
     TEXT_SYNTAX_EXTENDED,  /* FTS5's, with suffix and fuzzy terms */
     TEXT_SYNTAX_ANY_WORDS, /* free text without operators: the OR of its tokens */
     TEXT_SYNTAX_ALL_WORDS, /* the same with AND */
+    TEXT_SYNTAX_FTS3,      /* only for sdb__text_query_fts3 */
+    TEXT_SYNTAX_FTS4,      /* the same with ^ before a word */
 };
 
 struct text_query_options {
@@ -107,6 +111,17 @@ struct text_query_options {
  */
 sdb_status sdb__text_query_parse(const struct text_query_options *options, const char *text,
                                  size_t size, struct text_query **out, size_t *out_error_offset);
+
+/*
+ * Parses a query of FTS3 or FTS4. A phrase without a column filter searches `default_column`, or
+ * all columns if there is no such column.
+ */
+sdb_status sdb__text_query_fts3(const struct text_query_options *options, uint32_t default_column,
+                                const char *text, size_t size, struct text_query **out);
+
+/* Creates a query of one phrase of `query`, or of all phrases of a leaf. It borrows their terms. */
+sdb_status sdb__text_query_part(const struct text_query *query, struct text_phrase *const *phrases,
+                                uint32_t count, struct text_query **out);
 
 /*
  * Creates the query that a trigram index uses for `column LIKE pattern` or `column GLOB pattern`.

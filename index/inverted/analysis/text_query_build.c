@@ -84,6 +84,12 @@ static sdb_status collect_term(void *context, const struct text_token *token)
     return sdb__query_builder_count(builder);
 }
 
+sdb_status sdb__query_builder_token(struct query_builder *builder, struct text_phrase *phrase,
+                                    const struct text_token *token)
+{
+    return collect_term(&(struct term_collector){.builder = builder, .phrase = phrase}, token);
+}
+
 static sdb_status collect_terms(struct term_collector *collector, unsigned flags, const char *text,
                                 size_t size)
 {
@@ -148,8 +154,10 @@ sdb_status sdb__query_builder_add_phrase(struct query_builder *builder, struct q
     struct text_node *node = &leaf->node;
     struct text_phrase *copy;
 
-    if (node->phrase_count && !phrase->term_count) return SDB_OK;
-    if (node->phrase_count && !node->phrases[0]->term_count) node->phrase_count = 0;
+    if (node->phrase_count && !node->is_chain) {
+        if (!phrase->term_count) return SDB_OK;
+        if (!node->phrases[0]->term_count) node->phrase_count = 0;
+    }
     node->phrases = grow(builder, node->phrases, node->phrase_count, sizeof(void *));
     copy = sdb__query_builder_alloc(builder, sizeof *copy);
     if (!node->phrases || !copy) return SDB_NOMEM;
@@ -233,6 +241,34 @@ sdb_status sdb__query_builder_finish(struct query_builder *builder, sdb_status s
     builder->query->root = &root->node;
     *out = builder->query;
     return SDB_OK;
+}
+
+static sdb_status copy_leaf(struct query_builder *builder, struct text_phrase *const *phrases,
+                            uint32_t count, struct query_node **out)
+{
+    const struct text_node *original = phrases[0]->node;
+
+    TRY(sdb__query_builder_leaf(builder, original->columns, out));
+    (*out)->node.near_distance = original->near_distance;
+    (*out)->node.is_chain = original->is_chain;
+    for (uint32_t i = 0; i < count; i++)
+        TRY(sdb__query_builder_add_phrase(builder, *out, phrases[i]));
+    (*out)->node.kind = original->kind;
+    return SDB_OK;
+}
+
+sdb_status sdb__text_query_part(const struct text_query *query, struct text_phrase *const *phrases,
+                                uint32_t count, struct text_query **out)
+{
+    const struct text_query_options options = {.allocator = query->arena.allocator,
+                                               .column_count = query->column_count};
+    struct query_builder builder;
+    struct query_node *leaf = NULL;
+    sdb_status status;
+
+    TRY(sdb__query_builder_init(&builder, &options));
+    status = copy_leaf(&builder, phrases, count, &leaf);
+    return sdb__query_builder_finish(&builder, status, leaf, out);
 }
 
 /* Joins the tokens of `text` to *root: as one phrase, or with `split` as one leaf each. */

@@ -51,6 +51,10 @@ sdb_status sdb__query_builder_terms(struct query_builder *builder, struct text_p
 sdb_status sdb__query_builder_suffix(struct query_builder *builder, struct text_phrase *phrase,
                                      const char *text, size_t size);
 
+/* Appends one token to a phrase as an exact term. */
+sdb_status sdb__query_builder_token(struct query_builder *builder, struct text_phrase *phrase,
+                                    const struct text_token *token);
+
 /* Sets the kind of a term and of its synonyms. */
 void sdb__query_term_set_kind(struct text_term *term, enum text_term_kind kind, unsigned max_edits);
 
@@ -58,7 +62,7 @@ void sdb__query_term_set_kind(struct text_term *term, enum text_term_kind kind, 
 sdb_status sdb__query_builder_leaf(struct query_builder *builder, const uint64_t *columns,
                                    struct query_node **out);
 
-/* Copies a phrase into a leaf. A leaf keeps an empty phrase only if it has no other. */
+/* Copies a phrase into a leaf. Only a chain keeps an empty phrase beside others. */
 sdb_status sdb__query_builder_add_phrase(struct query_builder *builder, struct query_node *leaf,
                                          const struct text_phrase *phrase);
 

@@ -21,6 +21,14 @@ static const struct {
     {"english", sdb__tokenizer_english},
 };
 
+bool sdb__tokenizer_is_builtin(const char *name)
+{
+    for (size_t i = 0; i < sizeof base_tokenizers / sizeof *base_tokenizers; i++)
+        if (!ascii_casecmp(name, base_tokenizers[i].name)) return true;
+    return !ascii_casecmp(name, "porter") || !ascii_casecmp(name, "snowball") ||
+           !ascii_casecmp(name, "stopwords");
+}
+
 sdb_status sdb__tokenizer_option_digit(const char *name, const char *value, unsigned max,
                                        unsigned *out)
 {
@@ -42,7 +50,7 @@ static sdb_status create_wrapper(const struct chain *chain, const char *const *w
     struct tokenizer *tokenizer = NULL;
     sdb_status status;
 
-    if (!porter && !snowball && ascii_casecmp(words[0], "stopwords") != 0)
+    if (!sdb__tokenizer_is_builtin(words[0]))
         return FAIL(SDB_INVALID, "no such tokenizer: %s", words[0]);
     if (count < own)
         return TOKENIZER_FAIL("%s needs %s", words[0],

@@ -102,6 +102,8 @@ sdb_status sdb__tokenizer_parse(const sdb_allocator *allocator,
                                 const struct tokenizer_registry *registry, const char *spec,
                                 struct tokenizer **out);
 
+bool sdb__tokenizer_is_builtin(const char *name);
+
 /* Accepts NULL. */
 void sdb__tokenizer_free(struct tokenizer *tokenizer);
 

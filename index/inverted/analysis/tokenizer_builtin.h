@@ -32,6 +32,7 @@ sdb_status sdb__tokenizer_option_digit(const char *name, const char *value, unsi
 
 /* Stems a lower-case word of 3 to PORTER_WORD_MAX bytes in place. Returns its new size. */
 uint32_t sdb__porter_stem(uint8_t *word, uint32_t size);
+uint32_t sdb__porter_stem_fts3(uint8_t *word, uint32_t size);
 
 /* A token under construction. Characters beyond TEXT_TOKEN_MAX bytes are dropped. */
 struct token_buffer {

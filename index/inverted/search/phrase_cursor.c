@@ -186,3 +186,31 @@ bool sdb__phrase_cursors_near(struct phrase_cursor *cursors, uint32_t count, uin
     for (uint32_t i = 0; i < count; i++) cursors[i].position_count = cursors[i].near_kept;
     return cursors[0].position_count != 0;
 }
+
+/* Keeps the positions near one of `other`. Phrases that end at the same token are not near. */
+static bool keep_near(struct phrase_cursor *cursor, const struct phrase_cursor *other,
+                      uint32_t distance)
+{
+    const uint64_t *at = other->positions, *end = at + other->position_count;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < cursor->position_count; i++) {
+        const uint64_t start = cursor->positions[i], after = start + cursor->term_count;
+        const uint64_t *nearest;
+
+        while (at < end && *at + other->term_count + distance < start) at++;
+        nearest = at + (at < end && *at + other->term_count == after);
+        if (nearest < end && *nearest <= after + distance) cursor->positions[kept++] = start;
+    }
+    cursor->position_count = kept;
+    return kept && search_work(cursor->state, 1);
+}
+
+bool sdb__phrase_cursors_chain(struct phrase_cursor *cursors, uint32_t count)
+{
+    for (struct phrase_cursor *c = cursors + 1; c < cursors + count; c++)
+        if (!keep_near(c, c - 1, c->phrase->chain_distance)) return false;
+    for (struct phrase_cursor *c = cursors + count - 1; c > cursors; c--)
+        if (!keep_near(c - 1, c, c->phrase->chain_distance)) return false;
+    return true;
+}

@@ -52,6 +52,9 @@ bool sdb__phrase_cursor_confirm(struct phrase_cursor *cursor);
  */
 bool sdb__phrase_cursors_near(struct phrase_cursor *cursors, uint32_t count, uint32_t distance);
 
+/* The same for a chain, in which each phrase has its own distance from the one before. */
+bool sdb__phrase_cursors_chain(struct phrase_cursor *cursors, uint32_t count);
+
 /* Returns the number of positions in the confirmed document; they are borrowed until it moves. */
 size_t sdb__phrase_cursor_positions(struct phrase_cursor *cursor, const uint64_t **out_positions);
 

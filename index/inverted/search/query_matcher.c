@@ -180,6 +180,7 @@ static bool test(const struct matcher *matcher, struct match_node *node)
     case TEXT_NODE_MATCH:
         for (uint32_t i = 0; i < node->count; i++)
             if (!sdb__phrase_cursor_confirm(&node->phrases[i])) return false;
+        if (node->syntax->is_chain) return sdb__phrase_cursors_chain(node->phrases, node->count);
         return node->count == 1 ||
                sdb__phrase_cursors_near(node->phrases, node->count, node->syntax->near_distance);
     case TEXT_NODE_AND:

@@ -45,6 +45,8 @@ SDB_MUST_USE sdb_status sdb__convert_prepare(struct conversion *c, struct sql_te
 /* The table with this name plus suffix, or NULL. */
 struct source_object *sdb__convert_table(const struct conversion *c, const char *name,
                                          const char *suffix);
+/* Copies an ordinary table now, if the file has it, because a virtual table needs its columns. */
+SDB_MUST_USE sdb_status sdb__convert_dependency(struct conversion *c, const char *name);
 /* Counts a table that was filled, or drops one that sdb cannot hold. Returns `status`. */
 SDB_MUST_USE sdb_status sdb__convert_end_table(struct conversion *c, const char *name,
                                                sdb_status status);

@@ -227,6 +227,13 @@ static sdb_status copy_object(struct conversion *c, struct source_object *o)
     return sdb__status_add(SDB_INVALID, "unsupported %.40s \"%.100s\"", o->type, o->name);
 }
 
+sdb_status sdb__convert_dependency(struct conversion *c, const char *name)
+{
+    struct source_object *o = sdb__convert_table(c, name, "");
+
+    return o && o->root && !o->is_done ? copy_object(c, o) : SDB_OK;
+}
+
 /* SQL reserves the names of these tables. `create` is the statement that makes one anyway. */
 static sdb_status copy_system_table(struct conversion *c, const char *name, const char *create,
                                     const char *clear)

@@ -2,7 +2,7 @@
 /*
  * convert_virtual.c: virtual tables of a SQLite file.
  *
- * FTS5 and R*Tree tables are filled from their shadow tables, which sdb does not need afterwards.
+ * Full-text and R*Tree tables are filled from their shadow tables, which sdb then does not need.
  * The table of any other module keeps its definition, and its shadow tables are copied as they are.
  */
 #include <sdb/module.h>
@@ -161,8 +161,7 @@ static bool is_module(const struct method_spec *spec, const char *name)
 static sdb_status copy_definition(struct conversion *c, const struct source_object *o,
                                   const struct method_spec *spec)
 {
-    static const char *const absent[] = {"fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly",
-                                         "dbstat", "sqlite_dbpage"};
+    static const char *const absent[] = {"geopoly", "dbstat", "sqlite_dbpage"};
     sdb_status status;
 
     TRY(sdb_convert_placeholder(c->sql, spec->name));
@@ -178,13 +177,16 @@ static sdb_status copy_definition(struct conversion *c, const struct source_obje
 sdb_status sdb__convert_virtual(struct conversion *c, const struct source_object *o,
                                 const struct method_spec *spec)
 {
+    /* These store nothing, or else this build lacks them and refuses the definition. */
+    static const char *const text_modules[] = {"fts5vocab", "fts4aux", "fts3tokenize",
+                                               "fts3", "fts4", "fts5"};
     const bool is_rtree = is_module(spec, "rtree") || is_module(spec, "rtree_i32");
     const struct method *method = sdb__method_find(c->sql, spec->name, false);
 
-    if (!is_rtree && !is_module(spec, "fts5") && !is_module(spec, "fts5vocab"))
-        return copy_definition(c, o, spec);
+    if (method && method->convert) return method->convert(c, o, spec);
+    for (size_t i = 0; i < sizeof text_modules / sizeof *text_modules; i++)
+        if (is_module(spec, text_modules[i])) return sdb__convert_run(c, o->sql);
+    if (!is_rtree) return copy_definition(c, o, spec);
     TRY(sdb__convert_run(c, o->sql));
-    if (is_module(spec, "fts5vocab")) return SDB_OK;
-    return sdb__convert_end_table(c, o->name, is_rtree ? copy_rtree(c, o, spec)
-                                                       : method->convert(c, o, spec));
+    return sdb__convert_end_table(c, o->name, copy_rtree(c, o, spec));
 }

@@ -7,6 +7,9 @@
  * order. An item is a term in hexadecimal, optionally followed by ":" and its offset:
  *
  *     INSERT INTO t(t, rowid, body) VALUES('insert-tokens', 7, '62:1 61:0')    -- as for 'a b'
+ *
+ * FTS3 has its argument in the command, as in 'merge=200,8'. There the list may also follow
+ * 'insert-tokens=', with "@" and a column number after each item.
  */
 #include <stdlib.h>
 
@@ -15,7 +18,7 @@
 #include "engine/text/hex.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/exec/op.h"
-#include "sql-lite-frontend/models/text/fts_table.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
 
 enum { MERGE_PAGE_BYTES = 4096 }; /* the unit of the argument of 'merge' */
 
@@ -65,7 +68,8 @@ static sdb_status rebuild(struct fts_table *table, struct method_change *change)
     sdb_status status;
 
     if (table->config.content == FTS_CONTENT_NONE)
-        return FAIL(SDB_INVALID, "'rebuild' may not be used with a contentless fts5 table");
+        return FAIL(SDB_INVALID, "'rebuild' may not be used with a contentless %s table",
+                    table->instance->method->name);
     TRY(sdb__fts_clear(table->instance));
     status = sdb__fts_rows_open(&rows, table, change->run, FTS_ALL_ROWS);
     while (status == SDB_OK) {
@@ -94,9 +98,8 @@ static sdb_status optimize(struct fts_table *table, struct method_change *change
 }
 
 /* A negative amount merges everything. A positive one does merges that are due, in advance. */
-static sdb_status merge(struct fts_table *table, struct method_change *change)
+static sdb_status merge_pages(struct fts_table *table, struct method_change *change, int64_t pages)
 {
-    int64_t pages = sdb__value_integer(argument(table, change));
     sdb_status status = SDB_END;
 
     if (pages < 0) return optimize(table, change);
@@ -108,6 +111,11 @@ static sdb_status merge(struct fts_table *table, struct method_change *change)
     return status == SDB_END || status == SDB_CONFLICT ? SDB_OK : status;
 }
 
+static sdb_status merge(struct fts_table *table, struct method_change *change)
+{
+    return merge_pages(table, change, sdb__value_integer(argument(table, change)));
+}
+
 static sdb_status flush(struct fts_table *table, struct method_change *change)
 {
     (void)change;
@@ -117,6 +125,7 @@ static sdb_status flush(struct fts_table *table, struct method_change *change)
 static sdb_status integrity_check(struct fts_table *table, struct method_change *change)
 {
     const bool compares = table->config.content != FTS_CONTENT_EXTERNAL ||
+                          table->config.fts3_version ||
                           sdb__value_integer(argument(table, change)) != 0;
 
     return sdb__fts_verify(table, change->run, NULL, compares);
@@ -126,31 +135,42 @@ static sdb_status integrity_check(struct fts_table *table, struct method_change 
 
 struct token_item {
     const uint8_t *term;
-    uint32_t size, offset;
+    uint32_t size, column, offset;
 };
 
 static int compare_items(const void *a, const void *b)
 {
     const struct token_item *x = a, *y = b;
 
+    if (x->column != y->column) return x->column < y->column ? -1 : 1;
     return (x->offset > y->offset) - (x->offset < y->offset);
 }
 
-/* Reads the item at *at into `term`. Its offset is preset. False: it is malformed. */
-static bool read_item(const uint8_t **at, const uint8_t *end, uint8_t *term,
-                      struct token_item *item)
+/* Reads `mark` and a number, if they are there. A number that is too large becomes INT32_MAX. */
+static const uint8_t *read_marked(const uint8_t *c, const uint8_t *end, uint8_t mark, uint32_t *out)
+{
+    uint64_t number = 0;
+
+    if (end - c < 2 || *c != mark || !ascii_is_digit(c[1])) return c;
+    for (c++; c < end && ascii_is_digit(*c) && number < INT32_MAX; c++)
+        number = number * 10 + (uint64_t)(*c - '0');
+    *out = number < INT32_MAX ? (uint32_t)number : INT32_MAX;
+    return c;
+}
+
+/* Reads the item at *at into `term`. Its position is preset. False: it is malformed. */
+static bool read_item(const struct fts_config *config, const uint8_t **at, const uint8_t *end,
+                      uint8_t *term, struct token_item *item)
 {
     const uint8_t *c = *at;
-    uint64_t offset = item->offset;
 
     item->term = term;
     for (; end - c >= 2 && hex_decode(c, 2, term + item->size); c += 2) item->size++;
-    if (end - c >= 2 && *c == ':' && ascii_is_digit(c[1]))
-        for (offset = 0, c++; c < end && ascii_is_digit(*c) && offset < INT32_MAX; c++)
-            offset = offset * 10 + (uint64_t)(*c - '0');
+    c = read_marked(c, end, ':', &item->offset);
+    if (config->fts3_version) c = read_marked(c, end, '@', &item->column);
     *at = c;
-    item->offset = (uint32_t)offset;
-    return item->size && offset < INT32_MAX && (c == end || *c == ' ');
+    return item->size && item->offset < INT32_MAX && item->column < config->column_count &&
+           (c == end || *c == ' ');
 }
 
 static sdb_status add_tokens(struct fts_table *table, uint32_t column, const struct value *list)
@@ -167,8 +187,8 @@ static sdb_status add_tokens(struct fts_table *table, uint32_t column, const str
     for (count = 0;; count++) {
         while (at < end && *at == ' ') at++;
         if (at == end) break;
-        items[count] = (struct token_item){.offset = next_offset};
-        if (!read_item(&at, end, terms, &items[count]))
+        items[count] = (struct token_item){.column = column, .offset = next_offset};
+        if (!read_item(&table->config, &at, end, terms, &items[count]))
             return FAIL(SDB_INVALID, "'insert-tokens': malformed token at byte %td of column %s",
                         at - list->data, table->config.names[column]);
         terms += items[count].size;
@@ -176,21 +196,28 @@ static sdb_status add_tokens(struct fts_table *table, uint32_t column, const str
     }
     qsort(items, count, sizeof *items, compare_items);
     for (size_t i = 0; i < count; i++)
-        TRY(sdb__inv_writer_token(table->writer, items[i].term, items[i].size, column,
+        TRY(sdb__inv_writer_token(table->writer, items[i].term, items[i].size, items[i].column,
                                   items[i].offset));
     return SDB_OK;
 }
 
-static sdb_status insert_tokens(struct fts_table *table, struct method_change *change)
+static sdb_status begin_tokens(struct fts_table *table, struct method_change *change)
 {
+    const struct fts5_registry *registry = sdb__fts5_registry(table->instance->sql);
     struct inv_writer *writer;
 
-    TRY(refuse_stored(table, "insert-tokens"));
+    /* A conversion without the table's tokenizer stores the rows, and then their tokens. */
+    if (!registry || !registry->has_placeholder) TRY(refuse_stored(table, "insert-tokens"));
     TRY(sdb__fts_require_rowid(table, change));
     TRY(sdb__fts_writer(table, &writer));
     table->generation++;
     table->knows_highest = false;
-    TRY(sdb__inv_writer_begin(writer, change->rowid.i));
+    return sdb__inv_writer_begin(writer, change->rowid.i);
+}
+
+static sdb_status insert_tokens(struct fts_table *table, struct method_change *change)
+{
+    TRY(begin_tokens(table, change));
     for (uint32_t i = 0; i < table->config.column_count; i++) {
         struct value list;
 
@@ -199,24 +226,53 @@ static sdb_status insert_tokens(struct fts_table *table, struct method_change *c
         TRY(sdb__value_to_text(&table->scratch, &change->values[i], &list));
         if (list.size) TRY(add_tokens(table, i, &list));
     }
-    TRY(sdb__inv_writer_end(writer));
-    if (!fts_has_records(table)) return SDB_OK;
+    TRY(sdb__inv_writer_end(table->writer));
+    if (!table->config.contentless_unindexed) return SDB_OK;
     return sdb__fts_record_put(table, change->rowid.i, change->values);
 }
 
 /* ---- dispatch ----------------------------------------------------------------------------- */
+
+/* Whether a command starts with `name`. If so, *out is the rest. */
+static bool has_argument(const char *command, const char *name, struct value *out)
+{
+    const size_t size = strlen(name);
+
+    if (ascii_ncasecmp(command, name, size) != 0) return false;
+    *out = value_text(command + size, strlen(command + size));
+    return true;
+}
+
+/* Merging is always automatic, so 'automerge=' has no effect. */
+static sdb_status run_fts3_command(struct fts_table *table, struct method_change *change,
+                                   const char *command)
+{
+    struct value rest;
+
+    if (has_argument(command, "automerge=", &rest) && rest.size) return SDB_OK;
+    if (has_argument(command, "merge=", &rest) && rest.size &&
+        strspn((const char *)rest.data, "0123456789,") == rest.size)
+        return merge_pages(table, change, sdb__value_integer(&rest));
+    if (!has_argument(command, "insert-tokens=", &rest))
+        return FAIL(SDB_INVALID, "no such %s command: %s", table->instance->method->name, command);
+    TRY(begin_tokens(table, change));
+    TRY(add_tokens(table, 0, &rest));
+    return sdb__inv_writer_end(table->writer);
+}
 
 sdb_status sdb__fts_command(struct fts_table *table, struct method_change *change)
 {
     static const struct {
         const char *name;
         sdb_status (*run)(struct fts_table *table, struct method_change *change);
+        bool is_in_fts3;
     } commands[] = {
-        {"delete", delete_one}, {"delete-all", delete_all},
-        {"flush", flush},       {"insert-tokens", insert_tokens},
-        {"merge", merge},       {"integrity-check", integrity_check},
-        {"optimize", optimize}, {"rebuild", rebuild},
+        {"delete", delete_one, false}, {"delete-all", delete_all, false},
+        {"flush", flush, true},        {"insert-tokens", insert_tokens, true},
+        {"merge", merge, false},       {"integrity-check", integrity_check, true},
+        {"optimize", optimize, true},  {"rebuild", rebuild, true},
     };
+    const bool is_fts3 = table->config.fts3_version;
     struct value text;
     const char *name;
     sdb_status status;
@@ -227,7 +283,9 @@ sdb_status sdb__fts_command(struct fts_table *table, struct method_change *chang
     name = sdb__string_keep(&table->scratch, text.data, text.size);
     if (!name) return SDB_NOMEM;
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
-        if (!ascii_casecmp(name, commands[i].name)) return commands[i].run(table, change);
+        if (!ascii_casecmp(name, commands[i].name) && (!is_fts3 || commands[i].is_in_fts3))
+            return commands[i].run(table, change);
+    if (is_fts3) return run_fts3_command(table, change, name);
     status = sdb__fts_setting_put(table, name, argument(table, change));
     return status == SDB_NOTFOUND ? FAIL(SDB_INVALID, "no such fts5 command: %s", name) : status;
 }

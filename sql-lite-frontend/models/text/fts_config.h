@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fts_config.h: parsers for the arguments of USING fts5 and USING fulltext, and for rank functions.
+ * fts_config.h: parsers for the arguments of full-text tables and indexes, and for rank functions.
  *
  * They touch no database. Results lie in the caller's arena. Bad input is SDB_INVALID, with FTS5's
  * message where it has one.
@@ -38,7 +38,24 @@ struct fts_config {
     const char *content_table, *content_rowid; /* FTS_CONTENT_EXTERNAL */
     bool columnsize, contentless_delete, contentless_unindexed;
     struct fts_rank rank; /* the default; an fts5 table may store another */
+
+    unsigned fts3_version; /* 3 or 4; otherwise 0, as are the following */
+    const char **tokenizer_words, **notindexed;
+    unsigned tokenizer_word_count, notindexed_count, prefix_count;
+    const char *language; /* the column of the `languageid` option, or NULL */
+    bool is_descending;
 };
+
+/* A row of the content has the text columns, and then the language if there is one. */
+static inline unsigned fts_row_width(const struct fts_config *config)
+{
+    return config->column_count + (config->language != NULL);
+}
+
+static inline const char *fts_row_name(const struct fts_config *config, unsigned column)
+{
+    return column < config->column_count ? config->names[column] : config->language;
+}
 
 /* The arguments of CREATE VIRTUAL TABLE `table` USING fts5(…). */
 SDB_MUST_USE sdb_status sdb__fts_config_table(struct arena *arena, const char *table,
@@ -54,5 +71,14 @@ SDB_MUST_USE sdb_status sdb__fts_config_index(struct arena *arena, const char *c
 SDB_MUST_USE sdb_status sdb__fts_rank_parse(struct arena *arena, const char *text,
                                             struct fts_rank *out);
 
+/*
+ * The arguments of USING fts3(…) or fts4(…). If the columns are those of the content table,
+ * column_count is 0, and sdb__fts3_config_columns completes the result.
+ */
+SDB_MUST_USE sdb_status sdb__fts3_config(struct arena *arena, unsigned version,
+                                         const char *const *args, unsigned arg_count,
+                                         struct fts_config *out);
+SDB_MUST_USE sdb_status sdb__fts3_config_columns(struct arena *arena, const char *const *names,
+                                                 unsigned count, struct fts_config *config);
 
 #endif

@@ -23,7 +23,7 @@ static sdb_status set_column(const struct fts_row *row, unsigned column, struct 
 
 static void set_nulls(const struct fts_table *table, const struct fts_row *row)
 {
-    for (unsigned i = 0; i < table->config.column_count; i++) row->values[i] = value_null();
+    for (unsigned i = 0; i < fts_row_width(&table->config); i++) row->values[i] = value_null();
 }
 
 sdb_status sdb__fts_content_missing(const struct fts_table *table, int64_t rowid)
@@ -51,7 +51,7 @@ static sdb_status damaged_record(const struct fts_table *table)
 static sdb_status decode_record(struct fts_table *table, sdb_slice record,
                                 const struct fts_row *row)
 {
-    const unsigned count = table->config.column_count;
+    const unsigned count = fts_row_width(&table->config);
 
     for (unsigned i = 0; i < count; i++) table->row[i] = value_null();
     if (!sdb__record_get(record.data, record.size, table->numbers, count, table->row,
@@ -81,7 +81,7 @@ sdb_status sdb__fts_record_put(struct fts_table *table, int64_t rowid, const str
     }
     put_row_number(key, rowid);
     table->record.size = 0;
-    TRY(sdb__record_put(table->instance->allocator, &table->record, values, config->column_count));
+    TRY(sdb__record_put(table->instance->allocator, &table->record, values, fts_row_width(config)));
     return sdb_put(table->instance->txn, records(table), (sdb_slice){key, sizeof key},
                    (sdb_slice){table->record.data, table->record.size});
 }
@@ -145,8 +145,8 @@ static sdb_status prepare_external(struct fts_table *table, const char *filter, 
 
     TRY(sdb__fts_check_recursion(table));
     add_content_column(&text, "SELECT ", config->content_rowid);
-    for (unsigned i = 0; i < config->column_count; i++)
-        add_content_column(&text, ", ", config->names[i]);
+    for (unsigned i = 0; i < fts_row_width(config); i++)
+        add_content_column(&text, ", ", fts_row_name(config, i));
     sdb__text_add(&text, " FROM ");
     sdb__text_place(&text, table->instance->schema, config->content_table);
     sdb__text_add(&text, " AS T");
@@ -176,7 +176,7 @@ static sdb_status step_external(struct fts_table *table, struct run *run, sdb_st
     table->is_in_content = true;
     status = sdb__method_step(run, stmt);
     table->is_in_content = false;
-    for (unsigned i = 0; status == SDB_OK && i < table->config.column_count; i++)
+    for (unsigned i = 0; status == SDB_OK && i < fts_row_width(&table->config); i++)
         status = set_column(row, i, *sdb__method_column(stmt, i + 1));
     return status;
 }
@@ -244,13 +244,28 @@ sdb_status sdb__fts_take_rowid(const struct inv_reader *reader, struct fts_range
         found = true;
     }
     if (!found) return SDB_END;
-    if (*out_rowid == (range->descending ? range->min : range->max))
+    sdb__fts_range_pass(range, *out_rowid);
+    return SDB_OK;
+}
+
+void sdb__fts_range_pass(struct fts_range *range, int64_t rowid)
+{
+    if (rowid == (range->descending ? range->min : range->max))
         *range = (struct fts_range){1, 0, range->descending};
     else if (range->descending)
-        range->max = *out_rowid - 1;
+        range->max = rowid - 1;
     else
-        range->min = *out_rowid + 1;
-    return SDB_OK;
+        range->min = rowid + 1;
+}
+
+uint32_t sdb__fts_row_tokens(const struct inv_reader *reader, int64_t rowid, int column)
+{
+    uint32_t ordinal;
+    const struct inv_segment *segment = sdb__inv_reader_find(reader, rowid, &ordinal);
+
+    if (!segment) return 0;
+    return column < 0 ? segment->lengths[ordinal]
+                      : sdb__inv_segment_column_length(segment, ordinal, (uint32_t)column);
 }
 
 static sdb_status find_highest(struct fts_table *table, int64_t *out_rowid)

@@ -8,18 +8,59 @@
 #include <limits.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/models/text/fts_query.h"
+#include "sql-lite-frontend/models/text/fts3.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
 
-enum { HIGHLIGHT_ARGS = 3, SNIPPET_ARGS = 5 }; /* after the query column */
+/* ---- finding a function -------------------------------------------------------------------- */
 
-/* find_function returns an entry of this array. Its index is the enum fts_function. */
-static const char *const names[] = {"match", "bm25", "tfidf", "highlight", "snippet"};
+const struct fts_definition sdb__fts_builtins[] = {
+    {"match", FTS_NO_FUNCTION, 1, 1},   {"bm25", FTS_BM25, 0, UINT_MAX},
+    {"tfidf", FTS_TFIDF, 0, UINT_MAX},  {"highlight", FTS_HIGHLIGHT, 3, 3},
+    {"snippet", FTS_SNIPPET, 5, 5},     {"matchinfo", FTS3_MATCHINFO, 0, 1},
+    {"offsets", FTS3_OFFSETS, 0, 0},    {"snippet", FTS3_SNIPPET, 0, 5},
+    {"describe", FTS_DESCRIBE, 1, 1},   {"rank", FTS_RANK, 1, 1},
+};
 
-enum fts_function sdb__fts_function_named(const char *name)
+static const struct fts_definition *find_definition(const struct fts_table *table, const char *name)
 {
-    for (int i = FTS_BM25; i <= FTS_SNIPPET; i++)
-        if (strcmp(name, names[i]) == 0) return (enum fts_function)i;
-    return FTS_NO_FUNCTION;
+    const bool is_fts3 = table->config.fts3_version;
+    const struct fts5_registry *registry = sdb__fts5_registry(table->instance->sql);
+    const struct fts5_entry *own = registry ? sdb__fts5_entry(registry->functions, name) : NULL;
+    const int last = is_fts3 ? FTS3_SNIPPET : FTS_SNIPPET;
+
+    if (own && !is_fts3) return &own->definition;
+    for (int i = is_fts3 ? FTS3_MATCHINFO : FTS_BM25; i <= last; i++)
+        if (strcmp(name, sdb__fts_builtins[i].name) == 0) return &sdb__fts_builtins[i];
+    return NULL;
+}
+
+struct fts_call sdb__fts_call_named(const struct fts_table *table, const char *name,
+                                    const struct value *const *args, unsigned arg_count)
+{
+    const struct fts_definition *found = find_definition(table, name);
+
+    return (struct fts_call){found ? found->function : FTS_NO_FUNCTION, found, args, arg_count};
+}
+
+sdb_status sdb__fts_rank_of(struct fts_table *table, sdb_txn *txn, const struct value *operand,
+                            struct arena *arena, struct fts_rank *out)
+{
+    const char *text;
+
+    if (!operand) return sdb__fts_setting_rank(table, txn, arena, out);
+    TRY(sdb__fts_string_argument(arena, operand, &text));
+    return sdb__fts_rank_parse(arena, text ? text : "", out);
+}
+
+sdb_status sdb__fts_rank_call(const struct fts_table *table, const struct fts_rank *rank,
+                              struct arena *arena, struct fts_call *out)
+{
+    const struct value **args = sdb__arena_alloc(arena, (rank->arg_count + 1) * sizeof(void *));
+
+    if (!args) return SDB_NOMEM;
+    for (unsigned i = 0; i < rank->arg_count; i++) args[i] = &rank->args[i];
+    *out = sdb__fts_call_named(table, rank->function, args, rank->arg_count);
+    return out->definition ? SDB_OK : FAIL(SDB_INVALID, "no such function: %s", rank->function);
 }
 
 /* ---- scores ------------------------------------------------------------------------------- */
@@ -65,8 +106,8 @@ static int int_argument(const struct value *value)
     return number < INT_MIN ? INT_MIN : number > INT_MAX ? INT_MAX : (int)number;
 }
 
-/* NULL stays NULL. */
-static sdb_status string_argument(struct arena *arena, const struct value *value, const char **out)
+sdb_status sdb__fts_string_argument(struct arena *arena, const struct value *value,
+                                    const char **out)
 {
     struct value text;
 
@@ -77,12 +118,11 @@ static sdb_status string_argument(struct arena *arena, const struct value *value
     return *out ? SDB_OK : SDB_NOMEM;
 }
 
-/* Reads one column of a row as text, or all if `column` is negative. The others become NULL. */
-static sdb_status read_texts(struct fts_match *match, int64_t rowid, int column,
-                             struct arena *arena, sdb_slice **out_texts)
+sdb_status sdb__fts_read_texts(struct fts_match *match, int64_t rowid, int column,
+                               struct arena *arena, sdb_slice **out_texts)
 {
     struct fts_table *table = match->table;
-    const unsigned count = table->config.column_count;
+    const unsigned count = fts_row_width(&table->config);
     bool *needed = sdb__arena_alloc(arena, count);
     sdb_slice *texts = sdb__arena_alloc(arena, count * sizeof *texts);
     const struct fts_row row = {table->row, needed, arena};
@@ -95,6 +135,7 @@ static sdb_status read_texts(struct fts_match *match, int64_t rowid, int column,
     }
     *out_texts = texts;
     status = sdb__fts_content_get(table, match->run, rowid, &row);
+    if (status == SDB_NOTFOUND && fts_may_lack_rows(table)) return SDB_OK;
     if (status == SDB_NOTFOUND)
         return fts_is_stale(match) ? SDB_OK : sdb__fts_content_missing(table, rowid);
     for (unsigned i = 0; status == SDB_OK && i < count; i++) {
@@ -105,18 +146,6 @@ static sdb_status read_texts(struct fts_match *match, int64_t rowid, int column,
             texts[i] = (sdb_slice){text.size ? text.data : (const uint8_t *)"", text.size};
     }
     return status;
-}
-
-static sdb_status find_instances(struct fts_match *match, int64_t rowid,
-                                 struct text_highlight *highlight)
-{
-    bool is_found;
-
-    highlight->query = match->query;
-    TRY(sdb__fts_match_find(match, rowid, &is_found));
-    if (!is_found) return SDB_OK;
-    return sdb__text_search_instances(match->probe.cursor, &highlight->instances,
-                                      &highlight->instance_count);
 }
 
 /* Leaves the result in `text`, or sets *out_is_null. `scratch` holds the row meanwhile. */
@@ -134,17 +163,18 @@ static sdb_status mark_up(struct fts_match *match, const struct fts_call *call, 
 
     if (call->function == FTS_HIGHLIGHT && !fts_is_text_column(table, column)) return SDB_OK;
     if (column >= (int)blank.column_count) return FAIL(SDB_INVALID, "column index out of range");
-    TRY(string_argument(scratch, call->args[1], &highlight.open));
-    TRY(string_argument(scratch, call->args[2], &highlight.close));
-    TRY(read_texts(match, rowid, column, scratch, &texts));
+    TRY(sdb__fts_string_argument(scratch, call->args[1], &highlight.open));
+    TRY(sdb__fts_string_argument(scratch, call->args[2], &highlight.close));
+    TRY(sdb__fts_read_texts(match, rowid, column, scratch, &texts));
     *out_is_null = column >= 0 && !texts[column].data;
     if (*out_is_null) return SDB_OK;
     TRY(sdb__fts_tokenizer(table, &highlight.tokenizer));
-    if (match->query) TRY(find_instances(match, rowid, &highlight));
+    if (match->query) highlight.query = match->query;
+    TRY(sdb__fts_match_instances(match, rowid, &highlight.instances, &highlight.instance_count));
     /* As in FTS5, the snippet of an unindexed column is its whole text. */
     if (call->function == FTS_HIGHLIGHT || (column >= 0 && table->config.unindexed[column]))
         return sdb__text_highlight(&highlight, chosen, texts[chosen], text);
-    TRY(string_argument(scratch, call->args[3], &ellipsis));
+    TRY(sdb__fts_string_argument(scratch, call->args[3], &ellipsis));
     TRY(sdb__text_snippet(&highlight, column, texts, ellipsis, int_argument(call->args[4]), text,
                           &chosen));
     *out_is_null = !texts[chosen].data;
@@ -160,9 +190,13 @@ sdb_status sdb__fts_evaluate(struct fts_match *match, const struct fts_call *cal
     sdb_status status;
 
     if (fts_is_score(call->function)) return score(match, call, rowid, out);
-    if (call->arg_count != (call->function == FTS_HIGHLIGHT ? HIGHLIGHT_ARGS : SNIPPET_ARGS))
+    if (call->arg_count < call->definition->min_args ||
+        call->arg_count > call->definition->max_args)
         return FAIL(SDB_INVALID, "wrong number of arguments to function %s()",
-                    names[call->function]);
+                    call->definition->name);
+    if (call->function == FTS_PROGRAM) return sdb__fts5_evaluate(match, call, rowid, arena, out);
+    if (match->table->config.fts3_version)
+        return sdb__fts3_evaluate(match, call, rowid, arena, out);
     status = mark_up(match, call, rowid, &scratch, &text, &is_null);
     if (status == SDB_OK) status = run_judge_size(match->run, text.size);
     if (status == SDB_OK) {
@@ -185,13 +219,11 @@ const void *sdb__fts_find_function(struct instance *instance, const char *name, 
                                    int column, struct arena *arena)
 {
     const struct fts_table *table = instance->self;
-    const enum fts_function function = sdb__fts_function_named(name);
 
     (void)arena;
-    if (function != FTS_NO_FUNCTION)
-        return fts_is_query_column(table, column) ? &names[function] : NULL;
-    if (strcmp(name, "match") != 0 || count != 2) return NULL;
-    return column >= 0 && column < table->rank_column ? &names[FTS_NO_FUNCTION] : NULL;
+    if (strcmp(name, "match") != 0 || count != 2)
+        return fts_is_query_column(table, column) ? find_definition(table, name) : NULL;
+    return column >= 0 && column < table->rank_column ? &sdb__fts_builtins[FTS_NO_FUNCTION] : NULL;
 }
 
 /* A MATCH that no scan could use: under OR, NOT or CASE, or in a result column. */
@@ -211,25 +243,61 @@ static sdb_status call_match(struct fts_table *table, const struct method_call *
     return SDB_OK;
 }
 
+/* describe(query, earlier) of fts_branches.c */
+static sdb_status call_describe(struct fts_table *table, const struct method_call *call,
+                                struct buffer *descriptor, struct value *out)
+{
+    int64_t rowid = call->rowid->i;
+    sdb_slice earlier = {"", 0};
+
+    if (call->args[1]->type != VALUE_NULL)
+        TRY(sdb__fts_query_value_read(table, call->args[1], &earlier, &rowid));
+    descriptor->size = 0;
+    TRY(sdb__buffer_append(table->instance->allocator, descriptor, earlier.data, earlier.size));
+    TRY(sdb__fts_describe(table, descriptor, FTS_MATCH, call->column, call->args[0]));
+    return sdb__fts_query_value(table, descriptor, rowid, call->call->arena, out);
+}
+
+/* The query value is NULL where an outer join has no row, or an index did not produce the row. */
+static sdb_status call_auxiliary(struct fts_table *table, const struct method_call *call,
+                                 struct call_state *state, struct value *out)
+{
+    const struct fts_definition *definition = call->function;
+    struct fts_call auxiliary = {definition->function, definition, call->args + 1, call->count - 1};
+    int64_t rowid = call->rowid ? call->rowid->i : 0;
+    struct arena *arena = call->call->arena;
+    sdb_slice descriptor = {"", 0};
+
+    if (call->args[0]->type != VALUE_NULL)
+        TRY(sdb__fts_query_value_read(table, call->args[0], &descriptor, &rowid));
+    else if (!call->rowid)
+        return SDB_OK;
+    if (auxiliary.function == FTS_RANK) {
+        const struct value *operand = call->args[1]->type == VALUE_NULL ? NULL : call->args[1];
+        struct fts_rank rank;
+
+        TRY(sdb__fts_rank_of(table, call->txn, operand, arena, &rank));
+        TRY(sdb__fts_rank_call(table, &rank, arena, &auxiliary));
+    }
+    TRY(sdb__fts_match_acquire(table, call->call->run, descriptor, false, &state->match));
+    return sdb__fts_evaluate(state->match, &auxiliary, rowid, arena, out);
+}
+
 sdb_status sdb__fts_call(struct instance *instance, const struct method_call *call,
                          struct value *out)
 {
-    const ptrdiff_t function = (const char *const *)call->function - names;
-    const struct fts_call auxiliary = {(enum fts_function)function, call->args + 1,
-                                       call->count - 1};
-    sdb_slice descriptor = {"", 0};
+    const enum fts_function function = ((const struct fts_definition *)call->function)->function;
     struct call_state *state;
 
     *out = value_null();
-    if (!call->rowid || call->rowid->type != VALUE_INT) return SDB_OK;
     if (!*call->state) *call->state = sdb__mem_zalloc(instance->allocator, 1, sizeof *state);
     state = *call->state;
     if (!state) return SDB_NOMEM;
-    if (function == FTS_NO_FUNCTION) return call_match(instance->self, call, state, out);
-    if (call->args[0]->type == VALUE_BLOB && call->args[0]->size)
-        descriptor = (sdb_slice){call->args[0]->data, call->args[0]->size};
-    TRY(sdb__fts_match_acquire(instance->self, call->call->run, descriptor, false, &state->match));
-    return sdb__fts_evaluate(state->match, &auxiliary, call->rowid->i, call->call->arena, out);
+    if (function != FTS_NO_FUNCTION && function != FTS_DESCRIBE)
+        return call_auxiliary(instance->self, call, state, out);
+    if (!call->rowid) return SDB_OK;
+    return function == FTS_DESCRIBE ? call_describe(instance->self, call, &state->descriptor, out)
+                                    : call_match(instance->self, call, state, out);
 }
 
 void sdb__fts_free_call_state(struct instance *instance, void *state)

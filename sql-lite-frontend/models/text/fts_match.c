@@ -4,9 +4,9 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
-#include "sql-lite-frontend/models/text/fts_query.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
 
-enum { ENTRY_HEAD_SIZE = 7 };
+enum { ENTRY_HEAD_SIZE = 7, VALUE_TAIL_SIZE = 12 };
 
 /* ---- descriptors -------------------------------------------------------------------------- */
 
@@ -25,6 +25,36 @@ sdb_status sdb__fts_describe(struct fts_table *table, struct buffer *descriptor,
     return sdb__buffer_append(allocator, descriptor, text.data, text.size);
 }
 
+sdb_status sdb__fts_query_value(const struct fts_table *table, const struct buffer *descriptor,
+                                int64_t rowid, struct arena *arena, struct value *out)
+{
+    uint8_t *bytes = sdb__arena_alloc(arena, descriptor->size + VALUE_TAIL_SIZE);
+
+    if (!bytes) return SDB_NOMEM;
+    if (descriptor->size) memcpy(bytes, descriptor->data, descriptor->size);
+    put_u64(bytes + descriptor->size, (uint64_t)rowid);
+    put_u32(bytes + descriptor->size + sizeof rowid, table->tag);
+    *out = value_blob(bytes, descriptor->size + VALUE_TAIL_SIZE);
+    return SDB_OK;
+}
+
+static sdb_status not_a_query(const struct fts_table *table)
+{
+    return FAIL(SDB_INVALID, "the first argument is not a full-text query of %s",
+                table->instance->name);
+}
+
+sdb_status sdb__fts_query_value_read(const struct fts_table *table, const struct value *value,
+                                     sdb_slice *out_descriptor, int64_t *out_rowid)
+{
+    if (value->type != VALUE_BLOB || value->size < VALUE_TAIL_SIZE ||
+        get_u32(value->data + value->size - sizeof table->tag) != table->tag)
+        return not_a_query(table);
+    *out_descriptor = (sdb_slice){value->data, value->size - VALUE_TAIL_SIZE};
+    *out_rowid = (int64_t)get_u64(value->data + out_descriptor->size);
+    return SDB_OK;
+}
+
 /* Parses one entry, and adds it to the query of the match. */
 static sdb_status add_condition(struct fts_match *match, enum fts_condition condition,
                                 unsigned column, const char *text, size_t size)
@@ -39,7 +69,19 @@ static sdb_status add_condition(struct fts_match *match, enum fts_condition cond
     struct text_query *query = NULL;
     sdb_status status;
 
+    if (condition == FTS_LANGUAGE) {
+        const struct value language = value_text(text, size);
+
+        match->language = fts_language_of(&language);
+        return SDB_OK;
+    }
     TRY(sdb__fts_tokenizer(table, &options.tokenizer));
+    if (table->config.fts3_version) {
+        table->language = match->language;
+        options.syntax = table->config.fts3_version == 4 ? TEXT_SYNTAX_FTS4 : TEXT_SYNTAX_FTS3;
+        TRY(sdb__text_query_fts3(&options, column, text, size, &query));
+        return sdb__text_query_and(&match->query, query);
+    }
     if (condition != FTS_MATCH) {
         TRY(sdb__text_query_pattern(&options, condition == FTS_GLOB, column, text, size, &query));
         return sdb__text_query_and(&match->query, query);
@@ -56,6 +98,7 @@ static sdb_status add_condition(struct fts_match *match, enum fts_condition cond
 static bool is_entry(const struct fts_table *table, const uint8_t *at, size_t size)
 {
     if (size < ENTRY_HEAD_SIZE || get_u32(at + 3) > size - ENTRY_HEAD_SIZE) return false;
+    if (at[0] == FTS_LANGUAGE) return table->config.language != NULL;
     return at[0] == FTS_MATCH || (at[0] <= FTS_GLOB && fts_is_text_column(table, get_u16(at + 1)));
 }
 
@@ -64,9 +107,7 @@ static sdb_status parse_descriptor(struct fts_match *match)
     const uint8_t *at = match->descriptor, *end = at + match->descriptor_size;
 
     for (; at < end; at += ENTRY_HEAD_SIZE + get_u32(at + 3)) {
-        if (!is_entry(match->table, at, (size_t)(end - at)))
-            return FAIL(SDB_INVALID, "the first argument is not a full-text query of %s",
-                        match->table->instance->name);
+        if (!is_entry(match->table, at, (size_t)(end - at))) return not_a_query(match->table);
         TRY(add_condition(match, (enum fts_condition)at[0], get_u16(at + 1),
                           (const char *)at + ENTRY_HEAD_SIZE, get_u32(at + 3)));
     }
@@ -133,16 +174,52 @@ sdb_status sdb__fts_match_acquire(struct fts_table *table, struct run *run, sdb_
     return SDB_OK;
 }
 
+sdb_status sdb__fts_match_part(const struct fts_match *whole, struct text_phrase *const *phrases,
+                               uint32_t count, struct fts_match **out)
+{
+    struct fts_match *part = sdb__mem_alloc(whole->table->instance->allocator, sizeof *part);
+    sdb_status status;
+
+    if (!part) return SDB_NOMEM;
+    *part = (struct fts_match){.table = whole->table, .references = 1, .is_part = true,
+                               .run = whole->run, .generation = whole->generation,
+                               .reader = whole->reader};
+    status = sdb__text_query_part(whole->query, phrases, count, &part->query);
+    if (status == SDB_OK)
+        *out = part;
+    else
+        sdb__fts_match_release(part);
+    return status;
+}
+
+struct fts_attachment *sdb__fts_match_attachment(struct fts_match *match, const void *key)
+{
+    struct fts_attachment **link = &match->attachments;
+
+    while (*link && (*link)->key != key) link = &(*link)->next;
+    if (!*link) *link = sdb__mem_zalloc(match->table->instance->allocator, 1, sizeof **link);
+    if (*link) (*link)->key = key;
+    return *link;
+}
+
 void sdb__fts_match_release(struct fts_match *match)
 {
-    struct fts_match **link;
-
     if (!match || --match->references) return;
-    link = &match->table->matches;
-    while (*link != match) link = &(*link)->next;
-    *link = match->next;
+    while (match->attachments) {
+        struct fts_attachment *first = match->attachments;
+
+        match->attachments = first->next;
+        if (first->destroy) first->destroy(first->data);
+        sdb__mem_free(match->table->instance->allocator, first);
+    }
     sdb__fts_search_close(&match->probe);
-    sdb__inv_reader_close(match->reader);
+    if (!match->is_part) {
+        struct fts_match **link = &match->table->matches;
+
+        while (*link != match) link = &(*link)->next;
+        *link = match->next;
+        sdb__inv_reader_close(match->reader);
+    }
     sdb__text_query_free(match->query);
     sdb__mem_free(match->table->instance->allocator, match);
 }
@@ -167,6 +244,29 @@ sdb_status sdb__fts_match_find(struct fts_match *match, int64_t rowid, bool *out
     return SDB_OK;
 }
 
+sdb_status sdb__fts_match_instances(struct fts_match *match, int64_t rowid,
+                                    const struct text_instance **out, size_t *out_count)
+{
+    bool is_found = false;
+
+    *out = NULL;
+    *out_count = 0;
+    if (match->query) TRY(sdb__fts_match_find(match, rowid, &is_found));
+    return is_found ? sdb__text_search_instances(match->probe.cursor, out, out_count) : SDB_OK;
+}
+
+sdb_status sdb__fts_match_take(struct fts_match *match, struct fts_range *rest, int64_t *out_rowid)
+{
+    bool is_found;
+
+    if (rest->min > rest->max) return SDB_END;
+    TRY(sdb__fts_match_find(match, rest->min, &is_found));
+    if (match->probe_state == PROBE_AT_END) return SDB_END;
+    *out_rowid = match->probe_at;
+    sdb__fts_range_pass(rest, *out_rowid);
+    return SDB_OK;
+}
+
 /* ---- searches ----------------------------------------------------------------------------- */
 
 static sdb_status poll_run(void *context, size_t memory_bytes)
@@ -180,8 +280,11 @@ static sdb_status poll_run(void *context, size_t memory_bytes)
 sdb_status sdb__fts_search_open(struct fts_search *search, struct fts_match *match,
                                 struct text_search_options options)
 {
+    const struct fts5_registry *registry = sdb__fts5_registry(match->table->instance->sql);
+
     sdb__fts_search_close(search);
     search->run = match->run;
+    options.colocated = registry && registry->tokenizers;
     options.allocator = match->table->instance->allocator;
     options.memory_max = SIZE_MAX; /* poll_run applies the statement's limit */
     options.phrase_documents = match->phrase_documents;

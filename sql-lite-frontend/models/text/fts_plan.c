@@ -28,12 +28,19 @@ static enum fts_role pattern_role(const struct fts_table *table, const struct me
     return FTS_ROLE_NONE;
 }
 
+static bool is_rowid_column(const struct fts_table *table, int column)
+{
+    return column == ROWID || (table->config.fts3_version && column == table->rank_column);
+}
+
 static enum fts_role term_role(const struct fts_table *table, const struct method_term *term)
 {
     const bool is_operator = term->op == TERM_CALL && term->position == 1 && term->arg_count == 1;
     const bool is_match = is_operator && strcmp(term->function, "match") == 0;
 
-    if (term->column == ROWID)
+    if (table->config.language && term->column == fts_language_column(table))
+        return term->op == TERM_EQ ? FTS_ROLE_LANGUAGE : FTS_ROLE_NONE;
+    if (is_rowid_column(table, term->column))
         return term->op == TERM_EQ || (term->op >= TERM_LT && term->op <= TERM_GE)
                    ? FTS_ROLE_ROWID : FTS_ROLE_NONE;
     if (is_match || (term->op == TERM_EQ && !fts_is_text_column(table, term->column)))
@@ -43,7 +50,7 @@ static enum fts_role term_role(const struct fts_table *table, const struct metho
 
 /* What a path's terms amount to. */
 struct summary {
-    bool has_match, has_pattern, has_rowid, is_impossible;
+    bool has_match, has_pattern, has_rowid, has_language, awaits_language, is_impossible;
     unsigned bounds;
 };
 
@@ -57,16 +64,20 @@ static struct summary use_terms(struct fts_table *table, struct method_path *pat
 
         if (!term->usable) {
             summary.is_impossible |= role == FTS_ROLE_MATCH || role == FTS_ROLE_RANK;
+            summary.awaits_language |= role == FTS_ROLE_LANGUAGE;
             role = FTS_ROLE_NONE;
         }
         roles[i] = (uint8_t)role;
         term->used = role != FTS_ROLE_NONE;
-        term->exact = term->used && role != FTS_ROLE_LIKE && role != FTS_ROLE_GLOB;
+        term->exact = term->used && role != FTS_ROLE_LIKE && role != FTS_ROLE_GLOB &&
+                      role != FTS_ROLE_LANGUAGE;
+        summary.has_language |= role == FTS_ROLE_LANGUAGE;
         summary.has_match |= role == FTS_ROLE_MATCH;
-        summary.has_pattern |= term->used && !term->exact;
+        summary.has_pattern |= role == FTS_ROLE_LIKE || role == FTS_ROLE_GLOB;
         summary.has_rowid |= role == FTS_ROLE_ROWID && term->op == TERM_EQ;
         summary.bounds += role == FTS_ROLE_ROWID;
     }
+    summary.is_impossible |= summary.has_match && summary.awaits_language && !summary.has_language;
     return summary;
 }
 
@@ -81,7 +92,7 @@ static void use_order(const struct fts_table *table, struct method_path *path, b
     struct method_term *first = path->orders;
 
     if (!path->order_count) return;
-    if (is_column_order(first, ROWID)) {
+    if (first->op == TERM_COLUMN && is_rowid_column(table, first->column)) {
         plan->order = first->descending ? FTS_BY_ROWID_DESC : FTS_BY_ROWID;
         path->sorted = path->order_count;
         return;
@@ -91,7 +102,7 @@ static void use_order(const struct fts_table *table, struct method_path *path, b
         plan->order = FTS_BY_RANK;
     } else if (first->op == TERM_CALL && first->position == 0 &&
                fts_is_query_column(table, first->column) &&
-               fts_is_score(sdb__fts_function_named(first->function))) {
+               fts_is_score(sdb__fts_call_named(table, first->function, NULL, 0).function)) {
         plan->order = FTS_BY_CALL;
         first->used = true;
     } else {
@@ -134,7 +145,7 @@ sdb_status sdb__fts_plan(struct instance *instance, struct method_path *path)
     if (!plan) return SDB_NOMEM;
     /* A scan that needs the tokenizer reports its error. */
     ASIDE(sdb__fts_tokenizer(table, &tokenizer));
-    plan->order = FTS_BY_ROWID;
+    plan->order = table->config.is_descending ? FTS_BY_ROWID_DESC : FTS_BY_ROWID;
     summary = use_terms(table, path, plan->roles);
     use_order(table, path, summary.has_match, plan);
     estimate(path, &summary);

@@ -43,6 +43,7 @@ struct cursor {
     bool has_query;
     struct arena arena;      /* of this scan */
     bool needs_text;
+    bool *needed;            /* by column of the content */
     struct value *texts;     /* the text columns of the current row */
 
     struct fts_call rank;        /* FTS_NO_FUNCTION if the rank column is not computed */
@@ -113,6 +114,10 @@ static sdb_status read_terms(struct cursor *c, const struct value **out_rank)
     c->range.descending = plan_of(c)->order == FTS_BY_ROWID_DESC;
     c->descriptor.size = 0;
     *out_rank = NULL;
+    for (unsigned i = 0; i < path->term_count; i++)
+        if (plan_of(c)->roles[i] == FTS_ROLE_LANGUAGE)
+            TRY(sdb__fts_describe(c->table, &c->descriptor, FTS_LANGUAGE, 0,
+                                  path->terms[i].args[0]));
     for (unsigned i = 0; i < path->term_count; i++) {
         const struct method_term *term = &path->terms[i];
         const enum fts_role role = plan_of(c)->roles[i];
@@ -123,21 +128,11 @@ static sdb_status read_terms(struct cursor *c, const struct value **out_rank)
             narrow(&c->range, term->op, term->args[0]);
         else if (role == FTS_ROLE_RANK)
             *out_rank = term->args[0];
-        else if (role != FTS_ROLE_NONE)
+        else if (role != FTS_ROLE_NONE && role != FTS_ROLE_LANGUAGE)
             TRY(sdb__fts_describe(c->table, &c->descriptor, condition, term->column,
                                   term->args[0]));
     }
     return SDB_OK;
-}
-
-static sdb_status parse_rank(struct cursor *c, const struct value *operand, struct fts_rank *out)
-{
-    struct value text = value_text("", 0);
-    const char *string;
-
-    if (operand->type != VALUE_NULL) TRY(sdb__value_to_text(&c->arena, operand, &text));
-    string = sdb__string_keep(&c->arena, text.data, text.size);
-    return string ? sdb__fts_rank_parse(&c->arena, string, out) : SDB_NOMEM;
 }
 
 static sdb_status make_ranking(struct cursor *c, const struct fts_call *call,
@@ -152,18 +147,12 @@ static sdb_status make_ranking(struct cursor *c, const struct fts_call *call,
 
 static sdb_status set_rank(struct cursor *c, const struct value *operand)
 {
-    const struct value **args;
+    const bool is_read = c->scan.needed[c->table->rank_column] || plan_of(c)->order == FTS_BY_RANK;
     struct fts_rank rank;
 
-    if (operand) TRY(parse_rank(c, operand, &rank));
-    if (!c->scan.needed[c->table->rank_column] && plan_of(c)->order != FTS_BY_RANK) return SDB_OK;
-    if (!operand) TRY(sdb__fts_setting_rank(c->table, c->scan.txn, &c->arena, &rank));
-    args = sdb__arena_alloc(&c->arena, (rank.arg_count + 1) * sizeof(const struct value *));
-    if (!args) return SDB_NOMEM;
-    for (unsigned i = 0; i < rank.arg_count; i++) args[i] = &rank.args[i];
-    c->rank = (struct fts_call){sdb__fts_function_named(rank.function), args, rank.arg_count};
-    if (c->rank.function == FTS_NO_FUNCTION)
-        return FAIL(SDB_INVALID, "no such function: %s", rank.function);
+    if (operand || is_read) TRY(sdb__fts_rank_of(c->table, c->scan.txn, operand, &c->arena, &rank));
+    if (!is_read) return SDB_OK;
+    TRY(sdb__fts_rank_call(c->table, &rank, &c->arena, &c->rank));
     return fts_is_score(c->rank.function) ? make_ranking(c, &c->rank, &c->ranking) : SDB_OK;
 }
 
@@ -208,10 +197,11 @@ static sdb_status start_search(struct cursor *c)
     options->order = c->range.descending ? TEXT_ORDER_ROWID_DESC : TEXT_ORDER_ROWID;
     if (fts_is_score(c->rank.function)) options->ranking = c->ranking;
     if (order == FTS_BY_CALL) {
-        const struct method_term *call = c->scan.path->orders;
+        const struct method_term *term = c->scan.path->orders;
+        const struct fts_call call =
+            sdb__fts_call_named(c->table, term->function, term->args, term->arg_count);
 
-        TRY(make_ranking(c, &(struct fts_call){sdb__fts_function_named(call->function), call->args,
-                                               call->arg_count}, &options->ranking));
+        TRY(make_ranking(c, &call, &options->ranking));
     }
     if (order == FTS_BY_CALL || (order == FTS_BY_RANK && !sorts)) {
         options->order = TEXT_ORDER_RANK;
@@ -250,8 +240,11 @@ sdb_status sdb__fts_start(struct instance *instance, const struct method_scan *s
     c->arena.allocator = instance->allocator;
     stop(c);
     c->scan = *scan;
-    c->texts = sdb__arena_alloc(&c->arena, column_count * sizeof *c->texts);
-    if (!c->texts) return SDB_NOMEM;
+    c->texts = sdb__arena_alloc(&c->arena, (column_count + 1) * sizeof *c->texts);
+    c->needed = sdb__arena_alloc(&c->arena, column_count + 1);
+    if (!c->texts || !c->needed) return SDB_NOMEM;
+    memcpy(c->needed, scan->needed, column_count);
+    c->needed[column_count] = true; /* the language */
     c->needs_text = false;
     for (unsigned i = 0; i < column_count; i++) c->needs_text |= scan->needed[i];
     TRY(read_terms(c, &rank));
@@ -260,7 +253,7 @@ sdb_status sdb__fts_start(struct instance *instance, const struct method_scan *s
                                    (sdb_slice){c->descriptor.data, c->descriptor.size}, true,
                                    &c->match));
     c->has_query = c->match && c->match->query;
-    if (c->has_query) TRY(set_rank(c, rank));
+    if (c->has_query && !table->config.fts3_version) TRY(set_rank(c, rank));
     if (c->range.min >= c->range.max) {
         if (c->range.min == c->range.max) c->source = SOURCE_LOOKUP;
         return SDB_OK;
@@ -352,6 +345,10 @@ static sdb_status next_row(struct cursor *c, int64_t *out_rowid, const struct ft
         if (!c->needs_text) return SDB_OK;
         status = sdb__fts_content_get(c->table, c->scan.run, *out_rowid, row);
         if (status != SDB_NOTFOUND) return status;
+        if (fts_may_lack_rows(c->table)) {
+            for (unsigned i = 0; i < c->table->config.column_count; i++) c->texts[i] = value_null();
+            return SDB_OK;
+        }
         if (!fts_is_stale(c->match)) return sdb__fts_content_missing(c->table, *out_rowid);
     }
 }
@@ -360,8 +357,12 @@ static sdb_status get_rank(struct cursor *c, int64_t rowid, struct arena *arena,
 {
     double score;
 
-    *out = value_null();
+    *out = c->table->config.fts3_version ? value_int(rowid) : value_null();
     if (c->rank.function == FTS_NO_FUNCTION) return SDB_OK;
+    if (c->source == SOURCE_SORTED) {
+        *out = c->sorted[c->position - 1].rank;
+        return sdb__value_keep(arena, out);
+    }
     if (c->source != SOURCE_SEARCH || !fts_is_score(c->rank.function))
         return sdb__fts_evaluate(c->match, &c->rank, rowid, arena, out);
     TRY(sdb__text_search_score(c->search.cursor,
@@ -373,7 +374,7 @@ static sdb_status get_rank(struct cursor *c, int64_t rowid, struct arena *arena,
 static sdb_status add_row(struct cursor *c, struct method_batch *batch)
 {
     const struct fts_table *table = c->table;
-    const struct fts_row row = {c->texts, c->scan.needed, batch->texts};
+    const struct fts_row row = {c->texts, c->needed, batch->texts};
     const int text_count = (int)table->config.column_count;
     struct value *const *columns = batch->columns;
     const unsigned at = batch->count;
@@ -383,8 +384,11 @@ static sdb_status add_row(struct cursor *c, struct method_batch *batch)
         if (columns[i]) columns[i][at] = c->texts[i];
     for (int i = text_count; i < table->rank_column; i++)
         if (columns[i])
-            columns[i][at] = value_blob(c->descriptor.size ? (void *)c->descriptor.data : "",
-                                        c->descriptor.size);
+            TRY(sdb__fts_query_value(table, &c->descriptor, batch->rowids[at], batch->texts,
+                                     &columns[i][at]));
+    if (table->config.language && columns[fts_language_column(table)])
+        columns[fts_language_column(table)][at] =
+            value_int(c->has_query ? c->match->language : fts_language_of(&c->texts[text_count]));
     if (columns[table->rank_column])
         TRY(get_rank(c, batch->rowids[at], batch->texts, &columns[table->rank_column][at]));
     batch->count++;

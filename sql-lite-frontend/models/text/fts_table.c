@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fts_table.c: the fts5 and fulltext access methods: opening, closing and transactions. */
+/* fts_table.c: the full-text access methods: opening, closing and transactions. */
 #include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/models/text/fts_query.h"
+#include "sql-lite-frontend/models/text/fts3.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
 
 /* The planner's guess for a table whose rows cannot be counted without a transaction. */
 enum { UNKNOWN_ROWS = 100000 };
@@ -29,7 +31,7 @@ static void close_table(struct instance *instance)
 
 static void add_query_column(struct fts_table *table, struct sql_text *text, const char *name)
 {
-    if (!ascii_casecmp(name, "rank")) return;
+    if (!ascii_casecmp(name, "rank") && !table->config.fts3_version) return;
     sdb__text_name(text, name);
     sdb__text_add(text, " HIDDEN, ");
     table->rank_column++;
@@ -52,9 +54,28 @@ static sdb_status declare_columns(struct fts_table *table)
         }
     }
     add_query_column(table, &text, instance->name);
-    sdb__text_add(&text, "rank HIDDEN)");
+    sdb__text_add(&text, table->config.fts3_version ? "docid INTEGER HIDDEN" : "rank HIDDEN");
+    if (table->config.language) {
+        sdb__text_add(&text, ", ");
+        sdb__text_name(&text, table->config.language);
+        sdb__text_add(&text, " INTEGER HIDDEN");
+    }
+    sdb__text_add(&text, ")");
     TRY(sdb__text_keep(&text, &table->scratch, &declaration));
     return sdb__method_declare(instance, declaration);
+}
+
+static sdb_status configure_table(struct fts_table *table)
+{
+    const struct instance *instance = table->instance;
+
+    if (instance->method->is_index)
+        return sdb__fts_config_index(&table->arena, instance->keys, instance->key_count,
+                                     instance->args, instance->arg_count, &table->config);
+    if (instance->method == &sdb__fts5_method)
+        return sdb__fts_config_table(&table->arena, instance->name, instance->args,
+                                     instance->arg_count, &table->config);
+    return sdb__fts3_configure(table, instance->method == &sdb__fts3_method ? 3 : 4);
 }
 
 static sdb_status set_up(struct fts_table *table, bool is_new)
@@ -63,14 +84,13 @@ static sdb_status set_up(struct fts_table *table, bool is_new)
     struct tokenizer *tokenizer;
     unsigned count;
 
-    TRY(instance->method->is_index
-            ? sdb__fts_config_index(&table->arena, instance->keys, instance->key_count,
-                                    instance->args, instance->arg_count, &table->config)
-            : sdb__fts_config_table(&table->arena, instance->name, instance->args,
-                                    instance->arg_count, &table->config));
-    count = table->config.column_count;
+    TRY(configure_table(table));
+    table->tag = (uint32_t)sdb__digest(instance->name, strlen(instance->name),
+                                       (uint64_t)instance->database);
+    count = fts_row_width(&table->config);
     /* Positions are kept at every `detail`: ranking and highlighting then need no content. */
-    table->index = (struct inv_index){instance->keyspaces[0], count, INV_DETAIL_FULL};
+    table->index =
+        (struct inv_index){instance->keyspaces[0], table->config.column_count, INV_DETAIL_FULL};
     table->row = sdb__arena_alloc(&table->arena, count * sizeof *table->row);
     table->fields = sdb__arena_alloc(&table->arena, count * sizeof(struct value *));
     table->numbers = sdb__arena_alloc(&table->arena, count * sizeof *table->numbers);
@@ -102,12 +122,18 @@ static sdb_status rename_table(struct instance *instance, const char *name)
 {
     const struct fts_table *table = instance->self;
 
-    if (!ascii_casecmp(name, "rank"))
-        return FAIL(SDB_INVALID, "reserved fts5 table name: %s", name);
-    for (unsigned i = 0; i < table->config.column_count; i++)
-        if (!ascii_casecmp(name, table->config.names[i]))
-            return FAIL(SDB_INVALID, "an fts5 table cannot have the name of its column %s", name);
+    if (!ascii_casecmp(name, table->config.fts3_version ? "docid" : "rank"))
+        return FAIL(SDB_INVALID, "reserved %s table name: %s", instance->method->name, name);
+    for (unsigned i = 0; i < fts_row_width(&table->config); i++)
+        if (!ascii_casecmp(name, fts_row_name(&table->config, i)))
+            return FAIL(SDB_INVALID, "an %s table cannot have the name of its column %s",
+                        instance->method->name, name);
     return SDB_OK;
+}
+
+bool sdb__fts_is_method(const struct method *method)
+{
+    return method && method->open == open_table;
 }
 
 sdb_status sdb__fts_use(struct run *run, const char *schema, const char *name,
@@ -115,7 +141,7 @@ sdb_status sdb__fts_use(struct run *run, const char *schema, const char *name,
 {
     sdb_status status = sdb__method_use(run, schema, name, out);
 
-    if (status == SDB_OK && (*out)->method->open != open_table) {
+    if (status == SDB_OK && !sdb__fts_is_method((*out)->method)) {
         sdb__method_unuse(*out);
         status = SDB_NOTFOUND;
     }
@@ -128,9 +154,13 @@ sdb_status sdb__fts_use(struct run *run, const char *schema, const char *name,
 
 sdb_status sdb__fts_tokenizer(struct fts_table *table, struct tokenizer **out)
 {
+    const struct fts_config *config = &table->config;
+
+    if (!table->tokenizer && config->fts3_version)
+        TRY(sdb__fts3_tokenizer(table->instance->allocator, config->tokenizer_words,
+                                config->tokenizer_word_count, &table->language, &table->tokenizer));
     if (!table->tokenizer)
-        TRY(sdb__tokenizer_parse(table->instance->allocator, NULL, table->config.tokenize,
-                                 &table->tokenizer));
+        TRY(sdb__fts5_tokenizer(table->instance->sql, config->tokenize, &table->tokenizer));
     *out = table->tokenizer;
     return SDB_OK;
 }
@@ -147,9 +177,16 @@ static uint64_t estimate_rows(struct instance *instance)
 static sdb_status check_table(struct instance *instance, struct run *run, struct method_rows *rows)
 {
     struct fts_table *table = instance->self;
+    struct tokenizer *tokenizer;
+    sdb_status status;
 
-    /* As in FTS5, external content may differ from the index. */
-    return sdb__fts_verify(table, run, rows, table->config.content != FTS_CONTENT_EXTERNAL);
+    /*
+     * As in FTS5, external content may differ from the index. Without the program's tokenizer, too,
+     * only the index's own structure can be checked.
+     */
+    ASIDE(status = sdb__fts_tokenizer(table, &tokenizer));
+    return sdb__fts_verify(table, run, rows,
+                           table->config.content != FTS_CONTENT_EXTERNAL && status != SDB_INVALID);
 }
 
 int sdb__fts_progress(void *run, uint64_t done, uint64_t total)
@@ -242,7 +279,7 @@ static void discard(struct instance *instance)
 #define SHARED_CALLBACKS                                                                           \
     .reads_buffer = true, .open = open_table, .close = close_table, .plan = sdb__fts_plan,         \
     .start = sdb__fts_start, .next = sdb__fts_next, .close_cursor = sdb__fts_close_cursor,         \
-    .find_function = sdb__fts_find_function, .call = sdb__fts_call,                                \
+    .find_function = sdb__fts_find_function, .call = sdb__fts_call, .calls_through_views = true,   \
     .free_call_state = sdb__fts_free_call_state, .check = check_table, .flush = flush,             \
     .mark = mark, .rollback_to_mark = rollback_to_mark, .release = release, .discard = discard
 
@@ -257,6 +294,14 @@ const struct method sdb__fts5_method = {
     SHARED_CALLBACKS,
 };
 
+#define FTS3_CALLBACKS                                                                             \
+    .convert = sdb__convert_fts3, .computes_hidden = true, .extra_keyspaces = 1,                   \
+    .upgrade_advice = "export the database to an SQLite file and run 'sdb convert' on that",       \
+    .rename = rename_table, .estimate = estimate_rows, .write = sdb__fts3_write, SHARED_CALLBACKS
+
+const struct method sdb__fts3_method = {.name = "fts3", FTS3_CALLBACKS};
+const struct method sdb__fts4_method = {.name = "fts4", FTS3_CALLBACKS};
+
 const struct method sdb__fulltext_method = {
     .name = "fulltext",
     .is_index = true,
@@ -264,6 +309,10 @@ const struct method sdb__fulltext_method = {
     .clear = sdb__fts_clear,
     SHARED_CALLBACKS,
 };
+
+const struct data_kind sdb__kind_fts3 = {
+    KIND_SQLITE_FACTS("fts3-tables"), .rebuild = "INSERT INTO @(@) VALUES ('rebuild')",
+    .methods = KIND_NAMES("fts3", "fts4", "fts4aux", "fts3tokenize")};
 
 const struct data_kind sdb__kind_fts5 = {
     KIND_SQLITE_FACTS("fts5-tables"), .methods = KIND_NAMES("fts5", "fts5vocab"),

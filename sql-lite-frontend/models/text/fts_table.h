@@ -4,7 +4,7 @@
  *
  * Both have the same columns: the text columns, then one or two query columns (named after the
  * table and the index), then rank. Keyspace 0 holds the inverted index and the settings. Keyspace 1
- * of an fts5 table holds stored content as records, by rowid.
+ * of an fts5 table holds stored content as records, by rowid. fts3.h describes FTS3 and FTS4.
  */
 #ifndef SDB_SQL_MODELS_TEXT_FTS_TABLE_H
 #define SDB_SQL_MODELS_TEXT_FTS_TABLE_H
@@ -21,7 +21,9 @@ struct fts_table {
     struct arena arena; /* of the configuration and the arrays below */
     struct fts_config config;
     struct inv_index index;
-    int rank_column;
+    int rank_column;             /* in FTS3 it is `docid` */
+    uint32_t tag;                /* tells its query values from those of other tables */
+    int32_t language;            /* of the text that FTS4's tokenizer is given next */
     struct tokenizer *tokenizer; /* see sdb__fts_tokenizer */
     struct fts_match *matches;   /* the queries in use, newest first */
     uint64_t generation;         /* raised by every write and rollback */
@@ -53,6 +55,29 @@ static inline bool fts_is_query_column(const struct fts_table *table, int column
     return column >= (int)table->config.column_count && column < table->rank_column;
 }
 
+/* Only if config.language is set. */
+static inline int fts_language_column(const struct fts_table *table)
+{
+    return table->rank_column + 1;
+}
+
+static inline int32_t fts_language_of(const struct value *value)
+{
+    return (int32_t)sdb__value_integer(value);
+}
+
+static inline bool fts_is_command(const struct fts_table *table, const struct method_change *change)
+{
+    return change->kind == CHANGE_INSERT &&
+           change->values[table->config.column_count].type != VALUE_NULL;
+}
+
+/* FTS4 reads a row that its external content lacks as NULLs. For FTS5 that is an error. */
+static inline bool fts_may_lack_rows(const struct fts_table *table)
+{
+    return table->config.fts3_version && table->config.content == FTS_CONTENT_EXTERNAL;
+}
+
 /* Whether the content keyspace has a record for each row. */
 static inline bool fts_has_records(const struct fts_table *table)
 {
@@ -61,7 +86,11 @@ static inline bool fts_has_records(const struct fts_table *table)
 
 /* ---- fts_table.c -------------------------------------------------------------------------- */
 
-extern const struct method sdb__fts5_method, sdb__fulltext_method;
+extern const struct method sdb__fts3_method, sdb__fts4_method, sdb__fts5_method,
+    sdb__fulltext_method;
+
+/* Whether it is one of these. Accepts NULL. */
+bool sdb__fts_is_method(const struct method *method);
 
 /*
  * Creates the tokenizer on first use. So a table whose tokenizer this build lacks can still be read
@@ -89,7 +118,7 @@ SDB_MUST_USE sdb_status sdb__fts_stopped(const struct run *run, sdb_status statu
 
 /* Where the text columns of a row go. */
 struct fts_row {
-    struct value *values; /* by column; those that are not needed become NULL */
+    struct value *values; /* fts_row_width of them; those that are not needed become NULL */
     const bool *needed;   /* by column; NULL: all */
     struct arena *arena;  /* for text and blobs */
 };
@@ -126,6 +155,12 @@ struct fts_range {
 SDB_MUST_USE sdb_status sdb__fts_take_rowid(const struct inv_reader *reader,
                                             struct fts_range *range, int64_t *out_rowid);
 
+/* Removes a rowid, and all before it in the range's direction. */
+void sdb__fts_range_pass(struct fts_range *range, int64_t rowid);
+
+/* The tokens of a row in one column, or in all if `column` is negative. 0 if it is not indexed. */
+uint32_t sdb__fts_row_tokens(const struct inv_reader *reader, int64_t rowid, int column);
+
 /* A cursor over the rows of an fts5 table, or the rowids of an index. Zeroed, it is closed. */
 struct fts_rows {
     struct fts_table *table;
@@ -157,6 +192,9 @@ SDB_MUST_USE sdb_status sdb__fts_delete_terms(struct fts_table *table,
 SDB_MUST_USE sdb_status sdb__fts_require_rowid(const struct fts_table *table,
                                                struct method_change *change);
 
+/* An INSERT, UPDATE or DELETE that is not a command. */
+SDB_MUST_USE sdb_status sdb__fts_change_row(struct fts_table *table, struct method_change *change);
+
 sdb_status sdb__fts_table_write(struct instance *instance, struct method_change *change);
 sdb_status sdb__fts_index_write(struct instance *instance, struct method_change *change);
 sdb_status sdb__fts_clear(struct instance *instance);
@@ -184,9 +222,17 @@ SDB_MUST_USE sdb_status sdb__fts_setting_next(struct fts_table *table, sdb_txn *
 /* ---- fts_vocab.c -------------------------------------------------------------------------- */
 
 extern const struct method sdb__fts5vocab_method, sdb__fts5_instances_method,
-    sdb__fts5_documents_method, sdb__fts5_config_method;
+    sdb__fts5_documents_method, sdb__fts5_config_method, sdb__fts5_sizes_method,
+    sdb__fts5_totals_method, sdb__fts4aux_method;
 
-/* The `convert` callback of FTS5 tables. */
+/* ---- fts_shadow.c, convert_fts3.c, convert_fts5.c ------------------------------------------ */
+
+/* The feature's `find_table` callback. */
+struct table *sdb__fts_find_shadow(struct resolver *r, struct source *source);
+
+/* The `convert` callbacks. */
+SDB_MUST_USE sdb_status sdb__convert_fts3(struct conversion *c, const struct source_object *o,
+                                          const struct method_spec *spec);
 SDB_MUST_USE sdb_status sdb__convert_fts5(struct conversion *c, const struct source_object *o,
                                           const struct method_spec *spec);
 

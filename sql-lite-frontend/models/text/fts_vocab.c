@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fts_vocab.c: read-only views of an fts5 table or fulltext index.
+ * fts_vocab.c: read-only views of a full-text table or index.
  *
+ *   USING fts4aux([schema,] t)               term, col, documents, occurrences, languageid
  *   USING fts5vocab([schema,] t, row)        term, doc, cnt
  *   USING fts5vocab([schema,] t, col)        term, col, doc, cnt
  *   USING fts5vocab([schema,] t, instance)   term, doc, col, offset
  *   FROM fts5_instances(t [, schema])        the same
  *   FROM fts5_documents(t [, schema])        id: the rowids in the index
+ *   FROM fts5_sizes(t [, schema])            id, sz: with the tokens of each column, as varints
+ *   FROM fts5_totals(t [, schema])           block: the rows and those tokens in all, likewise
  *   FROM fts5_config(t [, schema])           k, v: the stored settings
  *
- * The last three need no CREATE, so a read-only connection can copy a table with them. The index
+ * The functions need no CREATE, so a read-only connection can copy a table with them. The index
  * always has positions, but as in FTS5 the views show only what the table's `detail` would keep.
  */
 #include "engine/base/ascii.h"
@@ -18,9 +21,10 @@
 #include "index/inverted/store/inv_scan.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/method_args.h"
-#include "sql-lite-frontend/models/text/fts_table.h"
+#include "sql-lite-frontend/models/text/fts3.h"
 
-enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_DOCUMENTS, VIEW_CONFIG };
+enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_AUX, VIEW_DOCUMENTS, VIEW_SIZES,
+                 VIEW_TOTALS, VIEW_CONFIG };
 enum { VIEW_COLUMNS_MAX = 6, DOCUMENTS_PER_CHECK = 4096 };
 
 #define TERM_ROWS 10000.0 /* the planner's guess */
@@ -58,6 +62,9 @@ struct cursor {
     uint32_t position_count;
     int64_t document;
     struct fts_range range;       /* VIEW_DOCUMENTS: those still to come */
+    uint8_t language[FTS3_LANGUAGE_PREFIX_MAX]; /* VIEW_AUX: the prefix of its terms */
+    size_t language_size;
+    uint8_t *varints; /* VIEW_SIZES and VIEW_TOTALS */
 };
 
 /* ---- opening and planning ----------------------------------------------------------------- */
@@ -70,22 +77,41 @@ static void close_view(struct instance *instance)
     sdb__mem_free(instance->allocator, view);
 }
 
+/* Only a temporary view may name a schema before its `count` arguments. */
+static sdb_status read_source_name(const struct instance *instance, struct view *view,
+                                   unsigned count)
+{
+    const bool names_schema =
+        instance->arg_count == count + 1 && !ascii_casecmp(instance->schema, "temp");
+    const char *const *args = instance->args + names_schema;
+
+    if (instance->arg_count != count && !names_schema)
+        return FAIL(SDB_INVALID, "wrong number of vtable arguments");
+    view->schema = names_schema ? argument_unquote(&view->arena, args[-1]) : instance->schema;
+    view->table = argument_unquote(&view->arena, args[0]);
+    return view->schema && view->table ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status declare_aux(struct instance *instance, struct view *view)
+{
+    TRY(read_source_name(instance, view, 1));
+    view->kind = VIEW_AUX;
+    view->width = 4;
+    return sdb__method_declare(
+        instance, "CREATE TABLE x(term, col, documents, occurrences, languageid HIDDEN)");
+}
+
 static sdb_status declare_vocab(struct instance *instance, struct view *view)
 {
     static const char *const types[] = {"row", "col", "instance"};
     static const char *const declarations[] = {"CREATE TABLE x(term, doc, cnt)",
                                                "CREATE TABLE x(term, col, doc, cnt)",
                                                "CREATE TABLE x(term, doc, col, \"offset\")"};
-    const bool names_schema = instance->arg_count == 3 && !ascii_casecmp(instance->schema, "temp");
-    const char *const *args = instance->args + names_schema;
     const char *type;
 
-    if (instance->arg_count != 2 && !names_schema)
-        return FAIL(SDB_INVALID, "wrong number of vtable arguments");
-    view->schema = names_schema ? argument_unquote(&view->arena, args[-1]) : instance->schema;
-    view->table = argument_unquote(&view->arena, args[0]);
-    type = argument_unquote(&view->arena, args[1]);
-    if (!view->schema || !view->table || !type) return SDB_NOMEM;
+    TRY(read_source_name(instance, view, 2));
+    type = argument_unquote(&view->arena, instance->args[instance->arg_count - 1]);
+    if (!type) return SDB_NOMEM;
     for (int kind = VIEW_ROW; kind <= VIEW_INSTANCE; kind++) {
         if (ascii_casecmp(type, types[kind]) != 0) continue;
         view->kind = (enum view_kind)kind;
@@ -105,6 +131,10 @@ static sdb_status declare_view(struct instance *instance, struct view *view)
         return DECLARE(VIEW_INSTANCE, 4, "term, doc, col, \"offset\"");
     if (instance->method == &sdb__fts5_documents_method) return DECLARE(VIEW_DOCUMENTS, 1, "id");
     if (instance->method == &sdb__fts5_config_method) return DECLARE(VIEW_CONFIG, 2, "k, v");
+    if (instance->method == &sdb__fts5_sizes_method)
+        return DECLARE(VIEW_SIZES, 2, "id INTEGER, sz BLOB");
+    if (instance->method == &sdb__fts5_totals_method) return DECLARE(VIEW_TOTALS, 1, "block BLOB");
+    if (instance->method == &sdb__fts4aux_method) return declare_aux(instance, view);
     return declare_vocab(instance, view);
 #undef DECLARE
 }
@@ -123,10 +153,10 @@ static sdb_status open_view(struct instance *instance, bool is_new)
     return status;
 }
 
-/* Whether a term or an order is on the term column, and compares bytes. */
+/* Whether a term or an order is on the term or id column, and compares bytes. */
 static bool is_on_term(const struct view *view, const struct method_term *term)
 {
-    return view->kind <= VIEW_INSTANCE && term->column == 0 && term->collation == ORDERED_BYTES;
+    return view->kind <= VIEW_SIZES && term->column == 0 && term->collation == ORDERED_BYTES;
 }
 
 static sdb_status plan_view(struct instance *instance, struct method_path *path)
@@ -181,7 +211,7 @@ static sdb_status open_source(struct cursor *c, const struct instance *instance,
 {
     const char *names[] = {c->view->table, c->view->schema};
 
-    for (unsigned i = 0; i < path->term_count; i++) {
+    for (unsigned i = 0; !c->view->table && i < path->term_count; i++) {
         const struct method_term *term = &path->terms[i];
         const int argument = term->column - c->view->width;
 
@@ -195,22 +225,57 @@ static sdb_status open_source(struct cursor *c, const struct instance *instance,
     return sdb__fts_use(c->run, names[1], names[0], &c->source);
 }
 
+/* Restricts fts4aux to one language, and turns *from into a term of that language. */
+static sdb_status choose_language(struct cursor *c, const struct method_path *path, sdb_slice *from)
+{
+    uint8_t *term = sdb__arena_alloc(&c->arena, sizeof c->language + from->size);
+    int32_t language = 0;
+
+    if (!term) return SDB_NOMEM;
+    for (unsigned i = 0; i < path->term_count; i++)
+        if (path->terms[i].used && path->terms[i].column == c->view->width)
+            language = fts_language_of(path->terms[i].args[0]);
+    c->row[c->view->width] = value_int(language);
+    c->language_size = sdb__fts3_language_prefix(language, c->language);
+    memcpy(term, c->language, c->language_size);
+    if (from->size) memcpy(term + c->language_size, from->data, from->size);
+    *from = (sdb_slice){term, c->language_size + from->size};
+    if (!language && (!from->size || !*term)) *from = (sdb_slice){"\1", 1};
+    return SDB_OK;
+}
+
+/* Bounds that are not integers are left to SQL. */
+static sdb_status open_documents(struct cursor *c, const struct method_path *path)
+{
+    for (unsigned i = 0; i < path->term_count; i++) {
+        const struct method_term *term = &path->terms[i];
+
+        if (!term->used || term->column != 0 || term->args[0]->type != VALUE_INT) continue;
+        if (term->op != TERM_LT && term->op != TERM_LE) c->range.min = term->args[0]->i;
+        if (term->op != TERM_GT && term->op != TERM_GE) c->range.max = term->args[0]->i;
+    }
+    c->varints =
+        sdb__arena_alloc(&c->arena, ((size_t)c->reader->index.column_count + 1) * VARINT_MAX);
+    return c->varints ? SDB_OK : SDB_NOMEM;
+}
+
 /* Bounds that are not text are left to SQL, which checks every term again. */
 static sdb_status open_terms(struct cursor *c, const struct method_path *path)
 {
-    const struct value *min = NULL;
+    sdb_slice from = {"", 0};
 
     for (unsigned i = 0; i < path->term_count; i++) {
         const struct method_term *term = &path->terms[i];
 
         if (!term->used || term->column != 0 || term->args[0]->type != VALUE_TEXT) continue;
-        if (term->op != TERM_LT && term->op != TERM_LE) min = term->args[0];
+        if (term->op != TERM_LT && term->op != TERM_LE)
+            from = (sdb_slice){term->args[0]->data, term->args[0]->size};
         if (term->op != TERM_GT && term->op != TERM_GE) c->max_term = term->args[0];
     }
     c->counts = sdb__arena_alloc(&c->arena, c->reader->index.column_count * sizeof *c->counts);
     if (!c->counts) return SDB_NOMEM;
-    TRY(sdb__inv_vocab_open(c->reader, min ? (sdb_slice){min->data, min->size} : (sdb_slice){"", 0},
-                            &c->terms));
+    if (c->view->kind == VIEW_AUX) TRY(choose_language(c, path, &from));
+    TRY(sdb__inv_vocab_open(c->reader, from, &c->terms));
     return sdb__inv_scan_open(c->reader, false, &c->postings);
 }
 
@@ -227,7 +292,7 @@ static sdb_status start(struct instance *instance, const struct method_scan *sca
     TRY(open_source(c, instance, scan->path));
     if (c->view->kind == VIEW_CONFIG) return SDB_OK;
     TRY(sdb__fts_reader(c->source->self, instance_txn(c->source, c->run), &c->reader));
-    return c->view->kind == VIEW_DOCUMENTS ? SDB_OK : open_terms(c, scan->path);
+    return c->view->kind > VIEW_AUX ? open_documents(c, scan->path) : open_terms(c, scan->path);
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
@@ -241,6 +306,7 @@ static struct value column_name(const struct cursor *c, uint32_t column)
 {
     const struct fts_config *config = config_of(c);
 
+    if (config->fts3_version) return value_int(column);
     if (config->detail == TEXT_QUERY_DETAIL_NONE) return value_null();
     return value_text(config->names[column], strlen(config->names[column]));
 }
@@ -248,10 +314,13 @@ static struct value column_name(const struct cursor *c, uint32_t column)
 static sdb_status next_term(struct cursor *c)
 {
     const struct value *max = c->max_term;
+    const size_t prefix = c->language_size;
+    struct value *text = &c->row[0];
 
     TRY(sdb__inv_vocab_next(c->terms, &c->term, &c->term_documents));
-    if (max && compare_bytes(c->term.data, c->term.size, max->data, max->size) > 0) return SDB_END;
-    c->row[0] = value_text(c->term.data, c->term.size);
+    if (c->term.size < prefix || memcmp(c->term.data, c->language, prefix) != 0) return SDB_END;
+    *text = value_text((const char *)c->term.data + prefix, c->term.size - prefix);
+    if (max && compare_bytes(text->data, text->size, max->data, max->size) > 0) return SDB_END;
     return SDB_OK;
 }
 
@@ -344,15 +413,73 @@ static sdb_status next_instance(struct cursor *c)
     return SDB_OK;
 }
 
+/* A term has a row for all columns together, "*", and then one for each column that has it. */
+static sdb_status next_aux(struct cursor *c)
+{
+    const unsigned count = config_of(c)->column_count;
+    struct counts counts;
+
+    while (c->term.data && c->next < count && !c->counts[c->next].documents) c->next++;
+    if (c->term.data && c->next < count) {
+        c->row[1] = value_int(c->next);
+        counts = c->counts[c->next++];
+    } else {
+        TRY(next_term(c));
+        TRY(count_term(c, true));
+        c->next = 0;
+        c->row[1] = value_text("*", 1);
+        counts = (struct counts){(int64_t)c->term_documents, 0};
+        for (unsigned i = 0; i < count; i++) counts.occurrences += c->counts[i].occurrences;
+    }
+    c->row[2] = value_int(counts.documents);
+    c->row[3] = value_int(counts.occurrences);
+    return SDB_OK;
+}
+
+/* Appends a number below 2^56. Its groups of 7 bits are little-endian in FTS3, else big-endian. */
+static void append_count(struct cursor *c, struct value *blob, uint64_t count)
+{
+    unsigned groups = 1;
+
+    while (groups < 8 && count >> 7 * groups) groups++;
+    for (unsigned i = 0; i < groups; i++) {
+        const unsigned shift = 7 * (config_of(c)->fts3_version ? i : groups - 1 - i);
+
+        c->varints[blob->size++] = (uint8_t)((count >> shift & 0x7f) | (i + 1 < groups ? 0x80 : 0));
+    }
+}
+
+static sdb_status next_sizes(struct cursor *c)
+{
+    c->row[0].type = VALUE_INT;
+    TRY(sdb__fts_take_rowid(c->reader, &c->range, &c->row[0].i));
+    if (c->view->kind != VIEW_SIZES || !c->needed[1]) return SDB_OK;
+    c->row[1] = value_blob(c->varints, 0);
+    for (unsigned i = 0; i < config_of(c)->column_count; i++)
+        append_count(c, &c->row[1], sdb__fts_row_tokens(c->reader, c->row[0].i, (int)i));
+    return SDB_OK;
+}
+
+static sdb_status next_totals(struct cursor *c)
+{
+    if (c->rowid) return SDB_END;
+    c->row[0] = value_blob(c->varints, 0);
+    append_count(c, &c->row[0], c->reader->doc_count);
+    for (unsigned i = 0; i < config_of(c)->column_count; i++)
+        append_count(c, &c->row[0], c->reader->column_tokens[i]);
+    return SDB_OK;
+}
+
 static sdb_status next_row(struct cursor *c)
 {
     switch (c->view->kind) {
     case VIEW_ROW: return next_by_row(c);
     case VIEW_COL: return next_by_column(c);
     case VIEW_INSTANCE: return next_instance(c);
+    case VIEW_AUX: return next_aux(c);
     case VIEW_DOCUMENTS:
-        c->row[0].type = VALUE_INT;
-        return sdb__fts_take_rowid(c->reader, &c->range, &c->row[0].i);
+    case VIEW_SIZES: return next_sizes(c);
+    case VIEW_TOTALS: return next_totals(c);
     default:
         return sdb__fts_setting_next(c->source->self, instance_txn(c->source, c->run), &c->arena,
                                      &c->next, &c->row[0], &c->row[1]);
@@ -362,7 +489,7 @@ static sdb_status next_row(struct cursor *c)
 static sdb_status next(void *cursor, struct method_batch *batch)
 {
     struct cursor *c = cursor;
-    const int count = c->view->width + (c->view->table ? 0 : 2);
+    const int count = c->view->width + (c->view->table ? c->view->kind == VIEW_AUX : 2);
 
     for (; !c->is_done && batch->count < batch->want; batch->count++) {
         const sdb_status status = next_row(c);
@@ -391,3 +518,6 @@ const struct method sdb__fts5vocab_method = VIEW_METHOD("fts5vocab", false);
 const struct method sdb__fts5_instances_method = VIEW_METHOD("fts5_instances", true);
 const struct method sdb__fts5_documents_method = VIEW_METHOD("fts5_documents", true);
 const struct method sdb__fts5_config_method = VIEW_METHOD("fts5_config", true);
+const struct method sdb__fts5_sizes_method = VIEW_METHOD("fts5_sizes", true);
+const struct method sdb__fts5_totals_method = VIEW_METHOD("fts5_totals", true);
+const struct method sdb__fts4aux_method = VIEW_METHOD("fts4aux", false);

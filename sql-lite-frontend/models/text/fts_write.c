@@ -72,6 +72,8 @@ static sdb_status tokenize_row(struct fts_table *table, const struct value *valu
     struct tokenizer *tokenizer;
 
     TRY(sdb__fts_tokenizer(table, &tokenizer));
+    if (table->config.language)
+        table->language = fts_language_of(&values[table->config.column_count]);
     for (unsigned i = 0; i < table->config.column_count; i++) {
         struct value text = values[i];
 
@@ -249,7 +251,8 @@ static sdb_status update_row(struct fts_table *table, struct method_change *chan
     }
     if (!moves && !sets_any && config->contentless_unindexed) return update_record(table, change);
     if (config->content == FTS_CONTENT_NONE && !config->contentless_delete)
-        return FAIL(SDB_INVALID, "cannot UPDATE contentless fts5 table: %s", name);
+        return FAIL(SDB_INVALID, "cannot UPDATE contentless %s table: %s",
+                    table->instance->method->name, name);
     if (config->content == FTS_CONTENT_NONE && !moves && !sets_any) return SDB_OK;
     if (config->content == FTS_CONTENT_NONE && !sets_all)
         return FAIL(SDB_INVALID,
@@ -260,19 +263,23 @@ static sdb_status update_row(struct fts_table *table, struct method_change *chan
     return put_row(table, change);
 }
 
+sdb_status sdb__fts_change_row(struct fts_table *table, struct method_change *change)
+{
+    if (change->kind == CHANGE_UPDATE) return update_row(table, change);
+    if (change->kind == CHANGE_INSERT) return insert_row(table, change);
+    if (table->config.content == FTS_CONTENT_NONE && !table->config.contentless_delete)
+        return FAIL(SDB_INVALID, "cannot DELETE from contentless %s table: %s",
+                    table->instance->method->name, table->instance->name);
+    return sdb__fts_delete_row(table, change->old_rowid.i);
+}
+
 sdb_status sdb__fts_table_write(struct instance *instance, struct method_change *change)
 {
     struct fts_table *table = instance->self;
-    const struct fts_config *config = &table->config;
 
     TRY(sdb__fts_check_recursion(table));
-    if (change->kind == CHANGE_UPDATE) return update_row(table, change);
-    if (change->kind == CHANGE_INSERT)
-        return change->values[config->column_count].type == VALUE_NULL
-                   ? insert_row(table, change) : sdb__fts_command(table, change);
-    if (config->content == FTS_CONTENT_NONE && !config->contentless_delete)
-        return FAIL(SDB_INVALID, "cannot DELETE from contentless fts5 table: %s", instance->name);
-    return sdb__fts_delete_row(table, change->old_rowid.i);
+    return fts_is_command(table, change) ? sdb__fts_command(table, change)
+                                         : sdb__fts_change_row(table, change);
 }
 
 /* ---- checking ----------------------------------------------------------------------------- */

@@ -2,12 +2,18 @@
 /* text_builtins.c: the access methods and kinds of data of full-text search. */
 #include "index/model/data_kind.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
-#include "sql-lite-frontend/models/text/fts_table.h"
+#include "sql-lite-frontend/models/text/fts3.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
 
-extern const struct data_kind sdb__kind_fts5, sdb__kind_fulltext;
+extern const struct data_kind sdb__kind_fts3, sdb__kind_fts5, sdb__kind_fulltext;
 
 const struct sql_feature sdb__feature_text = {
-    .kinds = FEATURE_KINDS(&sdb__kind_fts5, &sdb__kind_fulltext),
+    .kinds = FEATURE_KINDS(&sdb__kind_fts3, &sdb__kind_fts5, &sdb__kind_fulltext),
     .methods = FEATURE_METHODS(&sdb__fts5_method, &sdb__fts5vocab_method, &sdb__fts5_config_method,
-        &sdb__fts5_documents_method, &sdb__fts5_instances_method, &sdb__fulltext_method),
+        &sdb__fts5_documents_method, &sdb__fts5_instances_method, &sdb__fts5_sizes_method,
+        &sdb__fts5_totals_method, &sdb__fulltext_method, &sdb__fts3_method, &sdb__fts4_method,
+        &sdb__fts4aux_method, &sdb__fts3tokenize_method),
+    .functions = sdb__fts5_functions,
+    .find_table = sdb__fts_find_shadow,
+    .rewrite = sdb__fts_rewrite,
 };

@@ -10,7 +10,8 @@ if ! command -v sqlite3 >/dev/null; then
 fi
 unset SDB_SQLITE_CONVERT
 sqlite3 before "PRAGMA synchronous = OFF; CREATE TABLE t(a); INSERT INTO t VALUES('one'), ('two')"
-sqlite3 words.db "PRAGMA synchronous = OFF; CREATE VIRTUAL TABLE w USING fts4(a);
+sqlite3 words.db "PRAGMA synchronous = OFF;
+    CREATE VIRTUAL TABLE w USING fts4(a, compress=trim, uncompress=trim);
     INSERT INTO w VALUES('text')"
 mkdir files tmp
 TMPDIR=$work/tmp
@@ -38,7 +39,7 @@ is "$("$sdb" files/a.db "INSERT INTO t VALUES(3); SELECT count(*) FROM t")" 3 "t
 run "$sdb" convert files/a.db
 like "$status:$out" "0:*already" "a second conversion does nothing"
 run "$sdb" convert words.db
-like "$status:$err" '1:*table "w": sdb has no module fts4; --force*' "FTS4 is refused"
+like "$status:$err" '1:*table "w": *compress*; --force*' "compressed FTS4 is refused"
 run "$sdb" convert --force words.db
 like "$status:$err:$("$sdb" words.db "SELECT c0a FROM w_content")" '0:*skipped table "w"*:text' \
     "--force keeps its text"

@@ -225,7 +225,8 @@ START_TEST(unsupported_objects_are_refused_or_reported)
         {"CREATE INDEX o ON t(a COLLATE sized)", "index \"o\": "},
         {"CREATE INDEX o ON t(mine(a))", "index \"o\": it needs the application's function mine"},
         {"CREATE TABLE o(a, b AS (mine(a))); INSERT INTO o VALUES(1)", "table \"o\": it needs"},
-        {"CREATE VIRTUAL TABLE o USING fts4(a)", "table \"o\": sdb has no module fts4"}};
+        {"CREATE VIRTUAL TABLE o USING fts4(a, compress=trim, uncompress=trim)",
+         "table \"o\": the FTS4 options compress"}};
 
     lite = lite_open("a.db");
     ck_assert(!sqlite3_create_collation(lite, "sized", SQLITE_UTF8, NULL, compare_sizes));

@@ -34,6 +34,7 @@ KINDS = {
     "rollups": Kind("cpu_daily", "SELECT * FROM cpu_daily"),
     "collections": Kind("books", "SELECT doc, version, created FROM books"),
     "graphs": Kind("graph", "SELECT * FROM graph"),
+    "fts3-tables": Kind("memos", "SELECT docid, * FROM memos WHERE body MATCH 'tea'"),
     "fts5-tables": Kind("mail", "SELECT rowid, * FROM mail('tea')"),
     "fulltext-indexes": Kind("notes_text", "SELECT * FROM notes WHERE body MATCH 'tea'"),
     "rtree-tables": Kind("boxes", "SELECT * FROM boxes WHERE x0 < 5"),
@@ -80,6 +81,8 @@ CREATE VIRTUAL TABLE cpu_daily USING series_rollup(cpu, '1d');
 INSERT INTO cpu VALUES ('2024-05-01 09:00', 'web1', 20), ('2024-05-01 09:30', 'web1', 40);
 CREATE VIRTUAL TABLE books USING collection;
 INSERT INTO books(doc) VALUES ('{"_id": 1, "title": "Plain Bread"}');
+CREATE VIRTUAL TABLE memos USING fts4(body);
+INSERT INTO memos VALUES ('black tea'), ('milk');
 CREATE VIRTUAL TABLE mail USING fts5(body);
 INSERT INTO mail VALUES ('green tea'), ('coffee');
 CREATE TABLE notes(id INTEGER PRIMARY KEY, body);

@@ -140,7 +140,7 @@ is "$(sqlite3 exported.db "SELECT sql FROM sqlite_schema WHERE name = 'part'");"
 ok "SQLite accepts the index" sqlite3 exported.db "INSERT INTO bare(bare) VALUES('integrity-check')"
 
 sqlite3 other.db <<'SQL'
-CREATE VIRTUAL TABLE old USING fts4(body);
+CREATE VIRTUAL TABLE old USING fts4(body, compress=trim, uncompress=trim);
 INSERT INTO old VALUES('kept text');
 CREATE TABLE posts(body);
 CREATE TRIGGER note AFTER INSERT ON posts BEGIN INSERT INTO old VALUES(new.body); END;
@@ -151,7 +151,7 @@ INSERT INTO sqlite_schema VALUES('table', 'vectors', 'vectors', 0,
     'CREATE VIRTUAL TABLE vectors USING vec(a)');
 SQL
 run "$sdb" import other.sdb other.db
-like "$status:$err" "0:*skipped virtual table old*fts4*old_content*module vec*trigger note*" \
+like "$status:$err" "0:*skipped virtual table old*FTS4*old_content*module vec*trigger note*" \
     "import reports the modules that sdb lacks"
 kept="SELECT c0body, x, sql FROM old_content, vectors_data, sqlite_schema WHERE name = 'vectors'"
 wanted="kept text|42|CREATE VIRTUAL TABLE vectors USING vec(a)"
@@ -165,5 +165,5 @@ is "$("$sdb" again.sdb "$kept")" "$wanted" ".dump needs no module"
 is "$(sqlite3 back.db "$kept")" "$wanted" "export needs no module"
 sqlite3 other.db .dump >other.sql
 run "$sdb" refused.sdb ".read other.sql"
-like "$status:$err" "1:*no module fts4*sdb import*" "a dump with FTS4 says what to do"
+like "$status:$err" "1:*cannot load virtual table old*compress*" "a dump names what sdb lacks"
 done_testing

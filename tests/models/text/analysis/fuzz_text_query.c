@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fuzz_text_query.c: the full-text query parser. The first byte chooses the options; the rest is
+ * fuzz_text_query.c: the full-text query parsers. The first byte chooses the options; the rest is
  * parsed as a query and as a pattern. A tree must keep the promises of text_query.h, and a query
  * that is valid in FTS5's syntax must have the same tree with the extensions on.
  */
@@ -72,6 +72,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         query = parse(options, (enum text_query_syntax)syntax, text, size, &formatted[syntax]);
         if (query && data[0] & 32) CHECK(sdb__text_query_restrict(query, 2) == SDB_OK);
         (void)sdb__text_query_and(&all, query);
+    }
+    options.syntax = data[0] & 64 ? TEXT_SYNTAX_FTS3 : TEXT_SYNTAX_FTS4;
+    if (sdb__text_query_fts3(&options, data[0] & 32 ? 1 : 3, text, size, &query) == SDB_OK) {
+        CHECK(check_node(query, query->root) == query->phrase_count);
+        sdb__text_query_free(query);
     }
     if (all) CHECK(check_node(all, all->root) == all->phrase_count);
     if (formatted[0].size)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fuzz_fts_config.c: the parsers of fts5 and fulltext arguments, of rank functions and of token
+ * fuzz_fts_config.c: the parsers of table and index arguments, of rank functions and of token
  * lists. Each line of the input is one argument. An input that starts with "T" is instead a list
  * for the 'insert-tokens' command, after which the index must be sound.
  */
@@ -59,6 +59,8 @@ static void parse_arguments(const uint8_t *data, size_t size)
     if (is_accepted(
             sdb__fts_config_index(&arena, keys, 2, (const char *const *)args, count, &config)))
         require(config.rank.arg_count == 0 || config.rank.arg_count == 2);
+    if (is_accepted(sdb__fts3_config(&arena, 4, (const char *const *)args, count, &config)))
+        require(config.column_count || config.content == FTS_CONTENT_EXTERNAL);
     while (count) free(args[--count]);
     sdb__arena_done(&arena);
 }

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fts5_row_api.c: Fts5ExtensionApi, by which a program's auxiliary function reads the current row
+ * (sqlite.org/fts5.html, section 7.2). What it returns is valid until the function returns.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/exec/own.h"
+#include "sql-lite-frontend/models/text/fts5_registry.h"
+
+struct fts5_row {
+    const struct fts5_row_api *api;
+    const struct fts5_entry *entry;
+    struct fts_match *match;
+    int64_t rowid;
+    struct arena arena;
+    /* These are loaded on first use. */
+    sdb_slice *texts;
+    const struct text_instance *instances;
+    size_t instance_count;
+};
+
+/* ---- the table and the query -------------------------------------------------------------- */
+
+static void *api_user_data(struct fts5_row *row)
+{
+    return row->entry->context;
+}
+
+static int api_column_count(struct fts5_row *row)
+{
+    return (int)row->match->table->config.column_count;
+}
+
+static int api_row_count(struct fts5_row *row, long long *out)
+{
+    *out = (long long)row->match->reader->doc_count;
+    return FTS5_OK;
+}
+
+static int api_column_total_size(struct fts5_row *row, int column, long long *out)
+{
+    const struct inv_reader *reader = row->match->reader;
+
+    *out = 0;
+    if (column >= api_column_count(row)) return FTS5_RANGE;
+    *out = (long long)(column < 0 ? reader->token_count : reader->column_tokens[column]);
+    return FTS5_OK;
+}
+
+/* A tokenizer is not reentrant. If the callback needs one too, the table creates another. */
+static int api_tokenize(struct fts5_row *row, const char *text, int size, void *context,
+                        fts5_token_fn emit)
+{
+    struct fts_table *table = row->match->table;
+    struct tokenizer *tokenizer;
+    int code = sdb__fts5_code(sdb__fts_tokenizer(table, &tokenizer));
+
+    if (code != FTS5_OK) return code;
+    table->tokenizer = NULL;
+    code = sdb__fts5_builtin_tokenizer.tokenize(tokenizer, context, TOKENIZE_AUX, text, size, emit);
+    sdb__tokenizer_free(table->tokenizer);
+    table->tokenizer = tokenizer;
+    return code;
+}
+
+static int api_phrase_count(struct fts5_row *row)
+{
+    return row->match->query ? (int)row->match->query->phrase_count : 0;
+}
+
+static bool is_phrase_number(struct fts5_row *row, int phrase)
+{
+    return phrase >= 0 && phrase < api_phrase_count(row);
+}
+
+static int api_phrase_size(struct fts5_row *row, int phrase)
+{
+    return is_phrase_number(row, phrase) ? (int)row->match->query->phrases[phrase]->term_count : 0;
+}
+
+static int api_query_phrase(struct fts5_row *row, int phrase, void *context, fts5_row_fn visit)
+{
+    struct fts_range rest = FTS_ALL_ROWS;
+    struct fts_match *part = NULL;
+    int code;
+
+    if (!is_phrase_number(row, phrase)) return FTS5_RANGE;
+    code = sdb__fts5_code(
+        sdb__fts_match_part(row->match, &row->match->query->phrases[phrase], 1, &part));
+    while (code == FTS5_OK) {
+        struct fts5_row found = {row->api, row->entry, part,
+                                 .arena.allocator = row->arena.allocator};
+
+        code = sdb__fts5_code(sdb__fts_match_take(part, &rest, &found.rowid));
+        if (code == FTS5_OK) code = visit(row->api, &found, context);
+        sdb__arena_done(&found.arena);
+    }
+    sdb__fts_match_release(part);
+    return code == FTS5_DONE ? FTS5_OK : code;
+}
+
+static int api_set_auxdata(struct fts5_row *row, void *data, void (*destroy)(void *))
+{
+    struct fts_attachment *slot = sdb__fts_match_attachment(row->match, row->entry);
+
+    if (!slot) {
+        if (destroy) destroy(data);
+        return FTS5_NOMEM;
+    }
+    if (slot->destroy) slot->destroy(slot->data);
+    slot->data = data;
+    slot->destroy = destroy;
+    return FTS5_OK;
+}
+
+static void *api_get_auxdata(struct fts5_row *row, int clears)
+{
+    struct fts_attachment *slot = sdb__fts_match_attachment(row->match, row->entry);
+    void *data = slot ? slot->data : NULL;
+
+    if (slot && clears) {
+        slot->data = NULL;
+        slot->destroy = NULL;
+    }
+    return data;
+}
+
+/* ---- the row ------------------------------------------------------------------------------ */
+
+static long long api_rowid(struct fts5_row *row)
+{
+    return row->rowid;
+}
+
+/* As in FTS5, each text ends with a NUL. */
+static sdb_status load_row_texts(struct fts5_row *row)
+{
+    sdb_slice *texts;
+
+    TRY(sdb__fts_read_texts(row->match, row->rowid, -1, &row->arena, &texts));
+    for (int i = 0; i < api_column_count(row); i++) {
+        if (!texts[i].data) continue;
+        texts[i].data = sdb__string_keep(&row->arena, texts[i].data, texts[i].size);
+        if (!texts[i].data) return SDB_NOMEM;
+    }
+    row->texts = texts;
+    return SDB_OK;
+}
+
+static int api_column_text(struct fts5_row *row, int column, const char **out_text, int *out_size)
+{
+    sdb_status status;
+
+    *out_text = NULL;
+    *out_size = 0;
+    if (!fts_is_text_column(row->match->table, column)) return FTS5_RANGE;
+    status = row->texts ? SDB_OK : load_row_texts(row);
+    if (status != SDB_OK) return sdb__fts5_code(status);
+    *out_text = row->texts[column].data;
+    *out_size = (int)row->texts[column].size;
+    return FTS5_OK;
+}
+
+static int api_column_size(struct fts5_row *row, int column, int *out)
+{
+    *out = 0;
+    if (column >= api_column_count(row)) return FTS5_RANGE;
+    *out = (int)sdb__fts_row_tokens(row->match->reader, row->rowid, column);
+    return FTS5_OK;
+}
+
+/* ---- phrase instances --------------------------------------------------------------------- */
+
+static int load_row_instances(struct fts5_row *row)
+{
+    if (row->instances) return FTS5_OK;
+    return sdb__fts5_code(
+        sdb__fts_match_instances(row->match, row->rowid, &row->instances, &row->instance_count));
+}
+
+static int api_instance_count(struct fts5_row *row, int *out)
+{
+    const int code = load_row_instances(row);
+
+    *out = (int)row->instance_count;
+    return code;
+}
+
+static int api_instance(struct fts5_row *row, int number, int *out_phrase, int *out_column,
+                        int *out_offset)
+{
+    const int code = load_row_instances(row);
+
+    if (code != FTS5_OK) return code;
+    if (number < 0 || (size_t)number >= row->instance_count) return FTS5_RANGE;
+    *out_phrase = (int)row->instances[number].phrase;
+    *out_column = (int)row->instances[number].column;
+    *out_offset = (int)row->instances[number].position;
+    return FTS5_OK;
+}
+
+static void skip_to_phrase(struct fts5_iterator *it, uint32_t phrase)
+{
+    while (it->at != it->end && it->at->phrase != phrase) it->at++;
+}
+
+static int start_iterator(struct fts5_row *row, int phrase, struct fts5_iterator *it)
+{
+    const int code = is_phrase_number(row, phrase) ? load_row_instances(row) : FTS5_RANGE;
+
+    *it = (struct fts5_iterator){NULL, NULL};
+    if (code != FTS5_OK || !row->instance_count) return code;
+    *it = (struct fts5_iterator){row->instances, row->instances + row->instance_count};
+    skip_to_phrase(it, (uint32_t)phrase);
+    return FTS5_OK;
+}
+
+static void api_phrase_next(struct fts5_row *row, struct fts5_iterator *it, int *out_column,
+                            int *out_offset)
+{
+    const struct text_instance *instance = it->at;
+
+    (void)row;
+    *out_column = *out_offset = -1;
+    if (instance == it->end) return;
+    *out_column = (int)instance->column;
+    *out_offset = (int)instance->position;
+    it->at++;
+    skip_to_phrase(it, instance->phrase);
+}
+
+static int api_phrase_first(struct fts5_row *row, int phrase, struct fts5_iterator *it,
+                            int *out_column, int *out_offset)
+{
+    const int code = start_iterator(row, phrase, it);
+
+    api_phrase_next(row, it, out_column, out_offset);
+    return code;
+}
+
+static void api_phrase_next_column(struct fts5_row *row, struct fts5_iterator *it, int *out_column)
+{
+    int offset;
+
+    do {
+        api_phrase_next(row, it, out_column, &offset);
+    } while (it->at != it->end && (int)it->at->column == *out_column);
+}
+
+static int api_phrase_first_column(struct fts5_row *row, int phrase, struct fts5_iterator *it,
+                                   int *out_column)
+{
+    const int code = start_iterator(row, phrase, it);
+
+    api_phrase_next_column(row, it, out_column);
+    return code;
+}
+
+/* ---- the call ----------------------------------------------------------------------------- */
+
+sdb_status sdb__fts5_evaluate(struct fts_match *match, const struct fts_call *call, int64_t rowid,
+                              struct arena *arena, struct value *out)
+{
+    static const struct fts5_row_api api = {
+        FTS5_API_VERSION, api_user_data, api_column_count, api_row_count, api_column_total_size,
+        api_tokenize, api_phrase_count, api_phrase_size, api_instance_count, api_instance,
+        api_rowid, api_column_text, api_column_size, api_query_phrase, api_set_auxdata,
+        api_get_auxdata, api_phrase_first, api_phrase_next, api_phrase_first_column,
+        api_phrase_next_column};
+    const struct fts5_entry *entry = (const struct fts5_entry *)call->definition;
+    const struct fts5_host *host = &entry->registry->host;
+    const struct instance *instance = match->table->instance;
+    const struct call context = {.run = match->run, .arena = arena};
+    struct sdb_call own = {.call = &context, .args = call->args, .count = call->arg_count};
+    struct fts5_row row = {&api, entry, match, rowid, .arena.allocator = instance->allocator};
+    struct fts5_invocation invocation = {entry->function, &api, &row};
+    sdb_status status;
+
+    if (!match->reader)
+        TRY(sdb__fts_reader(match->table, instance_txn(instance, match->run), &match->reader));
+    status = host->invoke(host->connection, &own, &invocation);
+    sdb__arena_done(&row.arena);
+    *out = own.out;
+    return status == SDB_OK ? own.status : status;
+}

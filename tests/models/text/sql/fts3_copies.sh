@@ -1,0 +1,71 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# fts3_copies.sh: FTS3 and FTS4 tables survive conversion, import, export, dumps and backup.
+# shellcheck source=tests/lib/tap.sh
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if ! command -v sqlite3 >/dev/null; then
+    skip "there is no sqlite3"
+    done_testing
+    exit
+fi
+sqlite3 text.db <<'SQL'
+PRAGMA synchronous = OFF; PRAGMA page_size = 512;
+CREATE TABLE docs(id INTEGER PRIMARY KEY, body, lid);
+INSERT INTO docs SELECT value * 7 - 90, 'brewing w' || value || ' tea m' || (value % 5), value % 2
+    FROM generate_series(1, 150);
+CREATE VIRTUAL TABLE plain USING fts3;
+INSERT INTO plain(docid, content) VALUES(4, 'green tea');
+CREATE VIRTUAL TABLE "it's" USING FTS4("a""b" TEXT, [c d], tokenize porter, languageid="lid");
+INSERT INTO "it's"(docid, "a""b", [c d], lid) SELECT id, body, x'6162', lid FROM docs;
+CREATE VIRTUAL TABLE whole USING fts4(content="docs", notindexed=id);
+INSERT INTO whole(whole) VALUES('rebuild');
+CREATE VIRTUAL TABLE terms USING fts4aux(whole);
+CREATE VIRTUAL TABLE tokens USING fts3tokenize(porter);
+SQL
+queries="SELECT docid, snippet(plain) FROM plain WHERE content MATCH 'tea';
+SELECT docid, *, offsets([it's]) FROM [it's] WHERE [it's] MATCH 'brew m3' AND lid = 1;
+SELECT docid, hex(matchinfo(whole, 'nalx')) FROM whole WHERE body MATCH '\"tea m2\"';
+SELECT * FROM terms; SELECT token FROM tokens WHERE input = 'brewed'; PRAGMA integrity_check"
+wanted=$(sqlite3 text.db "$queries")
+
+answers()
+{
+    is "$("$1" "$2" "$queries" 2>&1)" "$wanted" "$3"
+}
+
+"$sdb" import imported.sdb text.db >/dev/null
+answers "$sdb" imported.sdb "import"
+sqlite3 text.db .dump | "$sdb" loaded.sdb
+answers "$sdb" loaded.sdb "a dump by sqlite3"
+is "$("$sdb" loaded.sdb "SELECT count(*) FROM sqlite_schema")" 6 "which leaves no shadow tables"
+"$sdb" export imported.sdb exported.db >/dev/null
+answers sqlite3 exported.db "export"
+"$sdb" imported.sdb ".dump --sqlite" | sqlite3 dumped.db
+answers sqlite3 dumped.db "a dump for sqlite3"
+
+sqlite3 text.db <<'SQL'
+PRAGMA synchronous = OFF;
+CREATE VIRTUAL TABLE bare USING fts4(a, b, content="", order=desc, prefix="1,0,3", languageid=l);
+INSERT INTO bare(docid, a, b, l) SELECT id, body, 'tea', lid FROM docs ORDER BY lid, id;
+INSERT INTO bare(docid) VALUES(5000);
+DELETE FROM whole WHERE docid % 3 = 0;
+INSERT INTO whole(docid, body) SELECT id, body FROM docs WHERE id % 9 = 0;
+INSERT INTO whole(whole) VALUES('merge=2,2');
+SQL
+queries="$queries; SELECT docid, hex(matchinfo(bare, 'nlx')) FROM bare
+    WHERE bare MATCH 'w1* NEAR/0 tea' AND l = 1"
+wanted=$(sqlite3 text.db "$queries")
+run "$sdb" import partial.sdb text.db
+like "$status:$err" "0:*skipped virtual table whole*bare*sdb convert*" "import needs the text"
+ok "conversion does not" "$sdb" convert text.db
+answers "$sdb" text.db "it decodes the index"
+is "$("$sdb" text.db "SELECT count(*) FROM sqlite_schema")" 7 "and leaves no shadow tables"
+ok "sdb check accepts it" "$sdb" check text.db
+"$sdb" text.db .dump | "$sdb" tokens.sdb
+answers "$sdb" tokens.sdb "a dump has the tokens"
+"$sdb" backup text.db backup.sdb >/dev/null
+answers "$sdb" backup.sdb "backup"
+run "$sdb" export text.db refused.db
+like "$status:$err" "1:*cannot be rebuilt from text*" "export refuses to lose an index"
+done_testing
