@@ -469,8 +469,11 @@ static bool can_read(struct builder *b, const char *suffix)
 
 static void finish_fts3(struct builder *b)
 {
-    if (!b->copy->column_count) append_column(b, strdup("content"), false);
-    if (b->language) append_column(b, b->language, true);
+    const bool is_stored = b->copy->kind == VTAB_TEXT_STORED;
+
+    if (is_stored && !b->copy->column_count) append_column(b, strdup("content"), false);
+    if (is_stored && b->language) append_column(b, b->language, true);
+    else free(b->language);
     /* Version 0.2.0 kept only the definition and the shadow tables. They are copied as they are. */
     if (b->copy->source && can_read(b, "_segdir") && !can_read(b, ""))
         b->copy->kind = VTAB_UNSUPPORTED;

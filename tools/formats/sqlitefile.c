@@ -119,7 +119,7 @@ static bool take_object(struct copy *c, const char *const *texts)
     if (!objects) return false;
     c->objects = objects;
     o = &objects[c->count++];
-    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2]), false};
+    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2]), false, false};
     return o->type && o->name && o->sql;
 }
 
@@ -408,6 +408,8 @@ static int copy_all(struct copy *c)
         if (vtab_is_definition(c->objects[i].sql))
             done = sqlitefile_copy_virtual(c, &c->objects[i]);
     for (size_t i = 0; i < c->count && !done; i++) done = copy_object(c, &c->objects[i]);
+    for (size_t i = 0; i < c->count && !done; i++)
+        if (c->objects[i].is_deferred) done = sqlitefile_copy_virtual(c, &c->objects[i]);
     if (!done && c->last.failed) done = tool_fail(c->tool, "out of memory");
     if (!done) done = run(c, bytebuf_text(&c->last));
     if (!done) done = copy_sequences(c);

@@ -14,6 +14,7 @@
 struct object {
     char *type, *name, *sql;
     bool is_skipped;
+    bool is_deferred; /* a virtual table that is copied after the table whose columns it takes */
 };
 
 struct copy {

@@ -159,20 +159,30 @@ static int refuse_tokens(const struct copy *c, struct object *o, const struct vt
     return STATUS_DONE;
 }
 
+static int defer_virtual(const struct copy *c, struct object *o, const struct vtab_copy *vtab)
+{
+    o->is_deferred = true;
+    if (c->import) skip_shadows(c, o, vtab);
+    return STATUS_DONE;
+}
+
 int sqlitefile_copy_virtual(struct copy *c, struct object *o)
 {
     struct vtab_copy vtab = {.schema = "main", .name = o->name, .from_sqlite = c->import,
                              .to_sqlite = !c->import, .source = c->import ? NULL : c->sql};
+    const bool was_deferred = o->is_deferred;
     int done;
 
     if (!vtab_copy_init(&vtab, o->sql))
         done = tool_fail(c->tool, "out of memory");
     else if (vtab.cannot_copy_rows && !(vtab.can_rebuild && ask_source(c, vtab.can_rebuild)))
         done = refuse_tokens(c, o, &vtab);
+    else if (vtab.kind == VTAB_TEXT_EXTERNAL && !vtab.column_count && !o->is_deferred)
+        done = defer_virtual(c, o, &vtab);
     else
         done = c->import ? import_virtual(c, o, &vtab) : export_virtual(c, o, &vtab);
     vtab_copy_done(&vtab);
-    c->tables += !o->is_skipped;
+    c->tables += !o->is_skipped && o->is_deferred == was_deferred;
     return done;
 }
 

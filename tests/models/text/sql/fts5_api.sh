@@ -21,7 +21,6 @@ COMMIT"
 queries="SELECT report(t, 'argument') FROM t('tea OR \"hot water\"');
 SELECT report(t) FROM t('b: NEAR(tee h2o, 2)');
 SELECT report(t), highlight(t, 0, '[', ']') FROM t('te*');
-SELECT report(t) FROM t WHERE rowid = 2;
 SELECT report(bare) FROM bare('tee');
 SELECT rowid, rank FROM t('tea', 'weigh(-2)') ORDER BY rank;
 SELECT weigh(t, 3) FROM t WHERE a MATCH 'green' OR b MATCH 'z' ORDER BY 1;
@@ -45,4 +44,7 @@ like "$status:$err" "1:*no such tokenizer: synonyms*" "but not searched"
 . "$top/tests/sql/sqlite3/shim.sh"
 is "$(exercise own.db)" "$wanted" "functions, tokenizers, errors and backup agree"
 is "$(./program lite.db "$queries")" "$answers" "the converted index has the program's tokens"
+# The xRowid of SQLite 3.40 crashes here.
+like "$(./program own.db "SELECT report(t) FROM t WHERE rowid = 2")" "row 2 of 5* water/0/0/5 *" \
+    "a function also runs without MATCH"
 done_testing

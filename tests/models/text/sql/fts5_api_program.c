@@ -65,7 +65,7 @@ static void report(const Fts5ExtensionApi *api, Fts5Context *row, sqlite3_contex
         if (column >= 0 && !code && api->xColumnText(row, column, &text, &size) == SQLITE_OK)
             api->xTokenize(row, text, size, out, print_token);
     }
-    if (api->xPhraseCount(row)) print_phrases(api, row, out); /* else SQLite 3.40 crashes */
+    print_phrases(api, row, out);
     sqlite3_result_text(result, sqlite3_str_finish(out), -1, sqlite3_free);
 }
 

@@ -153,12 +153,12 @@ START_TEST(random_statements_agree_with_fts3)
             add_change(&text, &shapes[_i]);
         else if (below(15))
             add_search(&text, &shapes[_i]);
-        else
-            add(&text, "SELECT %s",
+        else /* with order=desc, SQLite's fts4aux miscounts unless there is one segment */
+            add(&text, "INSERT INTO t(t) VALUES('optimize'); SELECT %s",
                 PICK("* FROM terms", shapes[_i].has_language ? "* FROM terms(1) WHERE term > 'c'"
                                                              : "* FROM terms WHERE term <= 'ef'",
                      "* FROM terms WHERE term = 'ab'", "docid, hex(size) FROM t_docsize",
-                     "* FROM t_content", "docid, *, lid FROM t",
+                     "* FROM t_content ORDER BY 1", "docid, *, lid FROM t",
                      "docid, *, snippet(t), offsets(t), hex(matchinfo(t)) FROM t"));
         run_both(text.data);
     }
