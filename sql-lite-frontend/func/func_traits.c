@@ -15,6 +15,9 @@
 static const char *const traits[] = {
     "ENABLE_COLUMN_METADATA",
     "ENABLE_DBSTAT_VTAB",
+    "ENABLE_FTS3",
+    "ENABLE_FTS3_PARENTHESIS",
+    "ENABLE_FTS4",
     "ENABLE_FTS5",
     "ENABLE_MATH_FUNCTIONS",
     "ENABLE_PREUPDATE_HOOK",
