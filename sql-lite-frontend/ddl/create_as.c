@@ -28,7 +28,7 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
         name = type.type == STRICT_DECIMAL ? "TEXT COLLATE DECIMAL" : "ANY";
     else if (is_strict)
         name = type.type ? sdb__strict_name(type, buffer) : "ANY";
-    else if (type.hint && column->affinity == AFFINITY_NUMERIC)
+    else if (type.hint && (type.type || column->affinity == AFFINITY_NUMERIC))
         name = sdb__strict_name(strict_of(type.hint), buffer);
     sdb__text_add(text, *name ? " " : "");
     sdb__text_add(text, name);

@@ -205,13 +205,20 @@ static void type_temporal_operator(const struct typing *t, struct expr *x)
     const bool counts_days =
         made && (made->strict.type == STRICT_DATE || made->strict.type == STRICT_INTEGER);
 
-    if (!counts_days && may_hold_numbers(x->left) && may_hold_numbers(x->right)) {
+    if (!may_hold_numbers(x->left) || !may_hold_numbers(x->right)) {
+        if (made)
+            *x = *made;
+        else
+            refuse_operator(t, x);
+    } else if (counts_days) {
+        *x = *made;
+        if (x->strict.type == STRICT_DATE)
+            x->strict = (struct strict){STRICT_ANY, .flags = TIME_UNCHECKED, .hint = STRICT_DATE};
+        else
+            x->strict.flags = TYPE_UNCERTAIN;
+    } else {
         sdb__type_require_number(t->p, &x->left);
         sdb__type_require_number(t->p, &x->right);
-    } else if (made) {
-        *x = *made;
-    } else {
-        refuse_operator(t, x);
     }
 }
 

@@ -36,8 +36,8 @@ static struct strict common_datetime_type(struct parse *p, struct expr **const *
                                           bool compares)
 {
     struct strict all = strict_of(STRICT_DATE);
-    uint8_t any_form = 0, every_form = TIME_OF_SERIES | TIME_PADDED;
-    bool has_other = false;
+    uint8_t every_form = TIME_OF_SERIES | TIME_PADDED;
+    bool has_other = false, is_stored = true;
 
     for (size_t i = 0; i < count; i++) {
         const struct expr *x = *slots[i];
@@ -50,12 +50,13 @@ static struct strict common_datetime_type(struct parse *p, struct expr **const *
         has_other |= !strict_is_datetime(type);
         if (type.hint) type.type = type.hint;
         if (strict_is_datetime(type) && type.type > all.type) all.type = type.type;
-        any_form |= type.flags;
+        is_stored = is_stored && type.flags;
         every_form &= type.flags;
     }
     if (has_other) return (struct strict){.flags = TIME_UNCHECKED, .hint = all.type};
+    /* Stored columns stay bare in a UNION ALL, so that filters still reach their indexes. */
     if (all.type == STRICT_TIMESTAMP)
-        all.flags = every_form || !any_form || compares ? every_form : (uint8_t)TIME_PADDED;
+        all.flags = every_form || !is_stored || compares ? every_form : (uint8_t)TIME_PADDED;
     return all;
 }
 

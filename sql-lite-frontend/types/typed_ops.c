@@ -81,6 +81,18 @@ static sdb_status run_decimal_function(enum typed_op op, struct arena *arena, co
 
 /* ---- dates and times ---------------------------------------------------------------------- */
 
+/* A DATE column that is not STRICT may hold numbers, such as Julian days, which stay numbers. */
+static struct value add_day_numbers(const struct value *a, const struct value *b, bool subtracts)
+{
+    int64_t sum;
+
+    if (a->type == VALUE_INT && b->type == VALUE_INT &&
+        !(subtracts ? __builtin_sub_overflow(a->i, b->i, &sum)
+                    : __builtin_add_overflow(a->i, b->i, &sum)))
+        return value_int(sum);
+    return value_real(sdb__value_double(a) + (subtracts ? -1 : 1) * sdb__value_double(b));
+}
+
 static sdb_status run_date_shift(enum typed_op op, struct arena *arena,
                                  const struct value *const *args, struct value *out)
 {
@@ -265,10 +277,15 @@ static sdb_status run_typed_op(const struct call *call, const struct value *cons
     case TYPED_DECIMAL_MUL:
     case TYPED_DECIMAL_REM: return run_decimal_operator(op, arena, args, out);
     case TYPED_DATE_ADD:
-    case TYPED_DATE_SUB: return run_date_shift(op, arena, args, out);
+    case TYPED_DATE_SUB:
+    case TYPED_DATE_DIFF:
+        if (value_is_number(args[0]) && value_is_number(args[1])) {
+            *out = add_day_numbers(args[0], args[1], op != TYPED_DATE_ADD);
+            return SDB_OK;
+        }
+        return (op == TYPED_DATE_DIFF ? run_time_difference : run_date_shift)(op, arena, args, out);
     case TYPED_TIME_ADD:
     case TYPED_TIME_SUB: return run_time_shift(op, arena, args, out);
-    case TYPED_DATE_DIFF:
     case TYPED_TIME_DIFF: return run_time_difference(op, arena, args, out);
     case TYPED_INTERVAL_ADD:
     case TYPED_INTERVAL_SUB:

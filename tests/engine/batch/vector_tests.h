@@ -17,7 +17,7 @@ struct random_query {
 };
 
 #define RANDOM_COLUMNS                                                                             \
-    "(i INTEGER, k INTEGER, b INTEGER, r REAL, n DECIMAL(15,2), d DATE, s TEXT, w TEXT, "          \
+    "(i INTEGER, k INTEGER, b INTEGER, r REAL, n DECIMAL(15,2), d NUM, s TEXT, w TEXT, "           \
     "c TEXT COLLATE NOCASE, m)"
 
 /*

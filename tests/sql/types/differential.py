@@ -83,7 +83,8 @@ def expand(rng, template, depth, own=None):
 
 def run(command, setup, queries):
     """Returns the fields of each query's result, or None if it was refused."""
-    script = '.nullvalue NULL\n' + setup + ''.join(f"\nSELECT '#';\n{q};" for q in queries)
+    script = '.bail off\n.nullvalue NULL\n' + setup
+    script += ''.join(f"\nSELECT '#';\n{q};" for q in queries)
     done = subprocess.run(command, input=script + '\n', capture_output=True, text=True, check=False)
     results = done.stdout.split('#\n')[1:]
     if done.returncode not in (0, 1) or len(results) != len(queries):
@@ -96,9 +97,18 @@ def normalize(field):
     return {'true': '1', 'false': '0'}.get(field, field)
 
 
+def interval_length(text):
+    units = {' year': 360 * 24, ' month': 30 * 24, ' day': 24, ':': 1}
+    hours = sum(int(count) * length for unit, length in units.items()
+                for count in re.findall(r'(?:^| )(\d+)' + unit, text))
+    return hours, text.partition(':')[2] or '00:00'
+
+
 def agrees(query, ours, theirs):
     if normalize(ours) == normalize(theirs):
         return True
+    if re.search('GROUP|UNION|max', query) and re.search('day|month|year', ours + theirs):
+        return interval_length(ours) == interval_length(theirs)  # either may stand for its equals
     return ('/* real */' in query and 'NULL' not in (ours, theirs)
             and math.isclose(float(ours), float(theirs), rel_tol=1e-12))
 
@@ -113,7 +123,7 @@ def main():
     # Both shells skip the rest of a line after an error.
     queries = [expand(rng, rng.choice(QUERIES), rng.randrange(4)) + "; SELECT 'end'"
                for _ in range(count)]
-    expected = run(['duckdb', '-list', '-noheader', '-cmd', '.bail off'],
+    expected = run(['duckdb', '-list', '-noheader'],
                    f"SET TimeZone = 'UTC'; SET threads = 1; {create};\n{insert}", queries)
     tables = {'row': '', 'indexed': ''.join(f'; CREATE INDEX by_{c} ON t({c})' for c in COLUMNS),
               'column': ', ENGINE = COLUMN'}

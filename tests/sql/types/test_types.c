@@ -43,6 +43,7 @@ static const char *const answers[][2] = {
     {"SELECT coalesce(tz, 'never') FROM t WHERE n = 3", "never"},
     {"SELECT 20 UNION SELECT p FROM t UNION SELECT 50.125 ORDER BY 1",
      "9.500;20.000;50.125;100.000"},
+    {"SELECT count(DISTINCT x) FROM (SELECT d x FROM t UNION ALL SELECT ts FROM t)", "5"},
     {"SELECT d FROM t INTERSECT SELECT ts FROM t", "2024-02-01 00:00:00"},
     {"WITH c(x) AS (SELECT 50 UNION ALL SELECT p FROM t) SELECT max(x) FROM c", "100.00"},
     {"WITH c(x) AS (SELECT min(d) FROM t UNION ALL SELECT x + '1 day' FROM c "
@@ -126,6 +127,7 @@ START_TEST(series_and_unchecked_columns_compute_or_refuse)
     GIVES("SELECT d + 1, time - ts, unix + 1 FROM m, c WHERE CAST(time AS DATE) = d",
           "2024-02-01|01:00:00.5|61");
     BALKS("SELECT ts + 1 FROM c", "has no type");
+    GIVES("UPDATE c SET d = 2460000.5; SELECT d + 1, d - d, d - 1 > 7 FROM c", "2460001.5|0.0|1");
     GIVES("CREATE TABLE k ENGINE = SERIES AS SELECT * FROM m; SELECT max(time) - min(time) FROM k",
           "00:00:00");
 }
