@@ -18,8 +18,10 @@ static struct strict named_column_type(const struct table *table, const struct e
     return column >= 0 ? table->columns[column].strict : strict_of(STRICT_NONE);
 }
 
-static bool names_no_typed_column(void *table, struct expr *x)
+static bool names_no_typed_column(void *context, struct expr *x)
 {
+    const struct table *table = *(const struct table **)context;
+
     return !strict_is_own(named_column_type(table, x));
 }
 
@@ -27,7 +29,7 @@ static struct strict cast_key_type(const struct table *table, const struct expr 
 {
     const bool is_typed =
         x->op || (sdb__name_compare(x->name, "numeric") != 0 &&
-                  !sdb__expr_walk(x->left, names_no_typed_column, (void *)(uintptr_t)table));
+                  !sdb__expr_walk(x->left, names_no_typed_column, (void *)&table));
     struct strict type;
 
     return is_typed && sdb__strict_find_alias(x->name, &type) ? type : strict_of(STRICT_NONE);

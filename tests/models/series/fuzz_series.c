@@ -9,7 +9,7 @@
 
 #include "index/series/line_protocol.h"
 #include "index/series/series_summary.h"
-#include "sql-lite-frontend/resolve/time_operand.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
