@@ -79,11 +79,19 @@ static sdb_status name_taken(const struct definition *d, const char *kind, bool 
                 d->name);
 }
 
+/* SQLite's shell creates temp.sqlite_parameters, under PRAGMA writable_schema. */
+static bool is_reserved_name(const struct sdb_sql *sql, const struct definition *d)
+{
+    if (sql->bears_mistakes && strcmp(d->name, "sqlite_parameters") == 0)
+        return d->database != DATABASE_TEMP;
+    return strncmp(d->name, "sqlite_", 7) == 0;
+}
+
 sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d)
 {
     const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
 
-    if (strncmp(d->name, "sqlite_", 7) == 0)
+    if (is_reserved_name(sql, d))
         return FAIL(SDB_INVALID, "object name reserved for internal use: %s", d->name);
     if (table) return name_taken(d, table->is_view ? "view" : "table", false);
     if (sdb__schema_index(sql->schema, d->database, d->name))
@@ -568,7 +576,8 @@ sdb_status sdb__ddl_forget(struct sdb_sql *sql, int database, const char *table,
 /* Programs may do without what ANALYZE wrote; the others are needed. */
 static bool is_needed(const char *table)
 {
-    return strncmp(table, "sqlite_", 7) == 0 && strcmp(table, "sqlite_stat1") != 0;
+    return strncmp(table, "sqlite_", 7) == 0 && strcmp(table, "sqlite_stat1") != 0 &&
+           strcmp(table, "sqlite_parameters") != 0;
 }
 
 static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, bool is_view)

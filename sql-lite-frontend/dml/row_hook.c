@@ -58,12 +58,22 @@ static sdb_status call_row_hook(struct sdb_sql *sql, const struct table *table,
     return status;
 }
 
+/* As in SQLite, the rows of CREATE TABLE AS and the upkeep of sqlite_sequence are not reported. */
+static bool is_part_of_definition(const struct writer *w)
+{
+    const struct statement *statement = w->planner->p->statement;
+
+    return (statement && statement->kind == STATEMENT_CREATE_TABLE) ||
+           (w->eval.run->sql->depth && strcmp(w->table->name, "sqlite_sequence") == 0);
+}
+
 sdb_status sdb__row_hook_write(const struct writer *w, const struct value *old,
                                const struct value *row)
 {
     sdb_row_update update = {.action = !old ? SDB_INSERT : row ? SDB_UPDATE : SDB_DELETE,
                              .blob_column = -1};
 
+    if (is_part_of_definition(w)) return SDB_OK;
     if (!w->table->without_rowid) {
         update.old_rowid = old ? old[w->table->column_count].i : w->number_at->i;
         update.new_rowid = row ? w->number_at->i : update.old_rowid;

@@ -94,6 +94,12 @@ static const struct trigger *made_next(const struct table *table, const struct t
 /* The last is the number of a row. */
 static const char *const schema_columns[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
 
+/* Programs take page 1 for that of sqlite_schema itself, and skip a table that has it. */
+static struct value root_page(uint32_t id)
+{
+    return value_int(id ? (int64_t)id + 1 : 0);
+}
+
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name)
 {
@@ -104,17 +110,16 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
     if (!schema_complete(p, schema)) return NULL;
     list = begin(p, schema_columns, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
-        bool own = t->database == database;
+        bool own = t->database == database, has_pages = !t->is_view && !table_is_virtual(t);
 
         if (own)
             add(&list, (const struct value[]){text(t->is_view ? "view" : "table"), text(t->name),
                                               text(t->name),
-                                              value_int(t->is_view || table_is_virtual(t) ? 0
-                                                                                          : t->id),
+                                              root_page(has_pages ? t->id : 0),
                                               text(t->text), value_int(t->id)});
         for (const struct index *i = own ? t->indexes : NULL; i; i = i->next)
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
-                                              value_int(i->id), text(i->text),
+                                              root_page(i->id), text(i->text),
                                               value_int(i->id)});
         for (const struct trigger *r = NULL; (r = made_next(t, r)) != NULL;)
             if (r->database == database)

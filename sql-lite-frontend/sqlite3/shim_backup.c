@@ -483,11 +483,12 @@ int sqlite3_backup_step(sqlite3_backup *backup, int pages)
         close_writer(b);
         b->left = 2;
     }
-    if (b->code == SQLITE_OK && b->left == 2 && pages) {
+    /* A step that was busy is tried again. Until then, sqlite3_backup_finish reports it. */
+    if (b->left == 2 && pages) {
         const int code = copy_all(b);
 
-        if ((code & 0xff) == SQLITE_BUSY) return code; /* the next step tries again */
         b->code = code;
+        if ((code & 0xff) == SQLITE_BUSY) return code;
         b->left--;
         /* Commits are counted for main only, so other sources are copied in one step. */
         if (pages == 1 && sqlite3_stricmp(b->schema, "main") == 0) return code;

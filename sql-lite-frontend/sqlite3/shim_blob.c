@@ -14,6 +14,7 @@ struct sqlite3_blob {
     sqlite3 *db;
     sdb_blob *blob;
     bool writes;
+    bool was_refused; /* its last access was a write that it may not do; closing reports that */
 };
 
 static int note(sqlite3 *db, sdb_status status)
@@ -62,6 +63,7 @@ int sqlite3_blob_close(sqlite3_blob *blob)
     db = blob->db;
     shim_lock(db);
     code = note(db, sdb_blob_close(blob->blob));
+    if (code == SQLITE_OK && blob->was_refused) code = note(db, SDB_READONLY);
     db->blobs--;
     db->writing_blobs -= blob->writes;
     if (blob->writes) shim_txn_after(db, true);
@@ -95,6 +97,7 @@ int sqlite3_blob_read(sqlite3_blob *blob, void *to, int size, int offset)
     if (!blob || shim_refuses(blob->db)) return SQLITE_MISUSE;
     shim_lock(blob->db);
     code = note(blob->db, sdb_blob_read(blob->blob, (size_t)offset, to, (size_t)size));
+    blob->was_refused = false;
     shim_unlock(blob->db);
     return code;
 }
@@ -108,6 +111,7 @@ int sqlite3_blob_write(sqlite3_blob *blob, const void *from, int size, int offse
     code = shim_txn_enter(blob->db, false, NULL); /* it is the writer already (I1) */
     if (code == SQLITE_OK)
         code = note(blob->db, sdb_blob_write(blob->blob, (size_t)offset, from, (size_t)size));
+    blob->was_refused = !blob->writes && code == SQLITE_READONLY;
     shim_unlock(blob->db);
     return code;
 }

@@ -343,7 +343,7 @@ static enum vtab_kind kind_of(const char *module)
     if (is_one_of(module, LIST("fts5"))) return VTAB_FTS5_STORED;
     if (is_one_of(module, LIST("fts5vocab"))) return VTAB_VOCABULARY;
     if (is_one_of(module, LIST("rtree", "rtree_i32"))) return VTAB_RTREE;
-    return is_one_of(module, LIST("fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly", "dbstat",
+    return is_one_of(module, LIST("fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly",
                                   "sqlite_dbpage", "sqlite_stmt", "bytecode", "tables_used"))
                ? VTAB_UNSUPPORTED : VTAB_OF_PROGRAM;
 }

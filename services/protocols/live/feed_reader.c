@@ -49,7 +49,7 @@ static sdb_status find_table(sdb_stmt *query, struct feed_table *table)
 
 static sdb_status find_tables(struct feed_reader *reader)
 {
-    static const char text[] = "SELECT s.rootpage, l.wr FROM sqlite_schema s JOIN pragma_table_list"
+    static const char text[] = "SELECT s.rowid, l.wr FROM sqlite_schema s JOIN pragma_table_list"
                                " l ON l.name = s.name WHERE s.type = 'table' AND l.type = 'table'"
                                " AND s.name = ? COLLATE NOCASE";
     sdb_stmt *query = NULL;

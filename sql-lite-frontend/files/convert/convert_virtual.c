@@ -162,7 +162,7 @@ static sdb_status copy_definition(struct conversion *c, const struct source_obje
                                   const struct method_spec *spec)
 {
     static const char *const absent[] = {"fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly",
-                                         "dbstat", "sqlite_dbpage"};
+                                         "sqlite_dbpage"};
     sdb_status status;
 
     TRY(sdb_convert_placeholder(c->sql, spec->name));

@@ -43,9 +43,9 @@ fi
 if LD_LIBRARY_PATH=$system_path /usr/bin/python3 -c \
     'import apsw; assert apsw.apswversion() == "3.40.0.0"' 2>/dev/null; then
     (cd apsw && timeout 900 /usr/bin/python3 -m apsw.tests) >apsw.out 2>&1 </dev/null || :
-    ok "APSW's tests run to their end" grep -q '^Ran 94 tests' apsw.out
-    sed -n '/^### APSW/,/^## /p' "$top/docs/compatibility.md" | grep -o '\<test[A-Z][A-Za-z0-9]*' |
-        sort -u >explained
+    ok "APSW's tests run to their end" grep -q '^Ran 101 tests' apsw.out
+    sed -n '/^### APSW/,/^## /p' "$top/docs/compatibility.md" |
+        grep -o '\<testz*[A-Z][A-Za-z0-9]*' | sort -u >explained
     is "$(sed -En 's/^(ERROR|FAIL): (test[^ ]*).*/\2/p' apsw.out | sort -u | diff explained -)" "" \
         "those that fail are the ones that docs/compatibility.md explains"
 else

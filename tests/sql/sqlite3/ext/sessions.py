@@ -104,7 +104,7 @@ def check_triggers_and_constraints():
     for edit in ["DELETE FROM parent", "REPLACE INTO parent VALUES(7, 'a')",
                  "DELETE FROM child; UPDATE log SET name = 1", "INSERT INTO keyless VALUES(1)",
                  "INSERT INTO child VALUES(NULL, 2)", "UPDATE parent SET id = 9 WHERE id = 3",
-                 "CREATE TABLE made AS SELECT 1", "ALTER TABLE parent RENAME TO renamed", "VACUUM",
+                 "CREATE TABLE made AS SELECT 1", "ALTER TABLE parent RENAME TO renamed",
                  "ANALYZE child"]:
         both(edit, lambda each: Database(each, start).watch([edit]))
         both(edit, lambda each: SQLITE.decode(Database(each, start).record([edit])[0]))

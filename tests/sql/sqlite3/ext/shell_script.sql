@@ -4,8 +4,8 @@
 CREATE TABLE author(id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, born REAL);
 CREATE TABLE book(title TEXT PRIMARY KEY, author REFERENCES author, cover BLOB) WITHOUT ROWID;
 CREATE INDEX by_birth ON author(born DESC);
-CREATE VIEW shelf AS SELECT title, name FROM book JOIN author ON id = author;
 CREATE TRIGGER gone AFTER DELETE ON author BEGIN DELETE FROM book WHERE author = old.id; END;
+CREATE VIEW shelf AS SELECT title, name FROM book JOIN author ON id = author;
 .changes on
 INSERT INTO author(name, born) VALUES('A, "one"', 1900.5), ('B''s', NULL);
 INSERT INTO book VALUES('first', 1, x'41'), ('two' || char(10) || 'lines', 2, NULL);

@@ -279,6 +279,23 @@ START_TEST(serialize_includes_the_open_transaction)
 }
 END_TEST
 
+START_TEST(backup_into_an_attached_database_reports_that_it_was_busy)
+{
+    RUN(db, "CREATE TABLE t(a); CREATE VIRTUAL TABLE s USING dbstat;"
+            "ATTACH 'file:/busy?vfs=memdb' AS aux");
+    RUN(other, "ATTACH 'file:/busy?vfs=memdb' AS aux");
+    for (int is_busy = 1; is_busy >= 0; is_busy--) {
+        sqlite3_backup *backup = sqlite3_backup_init(other, "aux", db, "main");
+
+        RUN(db, is_busy ? "BEGIN IMMEDIATE" : "COMMIT");
+        ck_assert_int_eq(sqlite3_backup_step(backup, -1), is_busy ? SQLITE_BUSY : SQLITE_DONE);
+        ck_assert_int_eq(sqlite3_backup_finish(backup), is_busy ? SQLITE_BUSY : SQLITE_OK);
+    }
+    RETURNS(other, "SELECT name, rootpage FROM aux.sqlite_schema", "t|2;s|0");
+    RETURNS(other, "SELECT ncell FROM aux.s('aux') WHERE name = 't'", "0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_ext");
@@ -297,6 +314,7 @@ int main(void)
     tcase_add_test(cases, window_function_without_inverse_is_an_aggregate);
     tcase_add_test(cases, bindings_move_between_statements);
     tcase_add_test(cases, serialize_includes_the_open_transaction);
+    tcase_add_test(cases, backup_into_an_attached_database_reports_that_it_was_busy);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
