@@ -376,8 +376,8 @@ static enum vtab_kind kind_of(const char *module)
     if (is_one_of(module, LIST("fts3", "fts4", "fts5"))) return VTAB_TEXT_STORED;
     if (is_one_of(module, LIST("fts5vocab", "fts4aux", "fts3tokenize"))) return VTAB_VOCABULARY;
     if (is_one_of(module, LIST("rtree", "rtree_i32"))) return VTAB_RTREE;
-    return is_one_of(module, LIST("geopoly", "dbstat",
-                                  "sqlite_dbpage", "sqlite_stmt", "bytecode", "tables_used"))
+    return is_one_of(module,
+                     LIST("geopoly", "sqlite_dbpage", "sqlite_stmt", "bytecode", "tables_used"))
                ? VTAB_UNSUPPORTED : VTAB_OF_PROGRAM;
 }
 

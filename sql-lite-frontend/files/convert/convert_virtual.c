@@ -161,7 +161,7 @@ static bool is_module(const struct method_spec *spec, const char *name)
 static sdb_status copy_definition(struct conversion *c, const struct source_object *o,
                                   const struct method_spec *spec)
 {
-    static const char *const absent[] = {"geopoly", "dbstat", "sqlite_dbpage"};
+    static const char *const absent[] = {"geopoly", "sqlite_dbpage"};
     sdb_status status;
 
     TRY(sdb_convert_placeholder(c->sql, spec->name));
