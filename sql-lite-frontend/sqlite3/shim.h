@@ -9,7 +9,7 @@
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
  * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
- * Absent: own collations in indexes, other file systems (VFS). docs/compatibility.md.
+ * Absent: own collations in indexes, writing through a VFS. docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
 #define SDB_SQLITE3_SHIM_H
