@@ -25,49 +25,14 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
 
 enum { NO_LOG_WAIT_MS = 10, PART_BYTES = 1024 * 1024 };
 enum { PUBLISH_EVERY_BYTES = 64 * 1024 };
 
-struct sdb_changes {
-    struct wal_source source; /* first; in a guest, `stream` reads from it */
-    struct log_state log;     /* a guest's last news of the log */
-    struct range_lock *lock;  /* in a shared file: on the LSNs from `published` on */
-    uint64_t published;
-    sdb_changes *next; /* in the database's list, under stream_lock */
-    sdb_db *db;
-    uint64_t keep_bytes;
-    _Atomic uint64_t place; /* what was dealt with ends here: the log is wanted from here on */
-    uint64_t resume;        /* behind the commit given last */
-    struct wal_stream *stream; /* NULL: there was no log yet */
-    struct wal_streamed part;  /* the part of the log that is being given */
-    struct body body;          /* the operations that are whole in it */
-    const uint8_t *at;         /* the next of them; NULL: there is no part, or it was given */
-    bool within;               /* a part of a commit was given, and not its last */
-    struct buffer whole;       /* a commit in several parts, put together */
-    sdb_change *changes;
-    size_t capacity;
-};
-
 /* ---- the log that streams want ------------------------------------------------------------ */
-
-uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
-{
-    struct wal *wal = atomic_load(&db->wal);
-    uint64_t end = wal ? sdb__wal_end(wal) : lsn;
-
-    (void)pthread_mutex_lock(&db->stream_lock);
-    for (const sdb_changes *c = db->streams; c; c = c->next) {
-        uint64_t place = atomic_load(&c->place);
-
-        if (place < lsn && end - place <= c->keep_bytes) lsn = place;
-    }
-    (void)pthread_mutex_unlock(&db->stream_lock);
-    sdb__streams_tidy(db);
-    return sdb__streams_oldest(db, lsn);
-}
 
 /* Has any owner keep the stream's part of the log. */
 static sdb_status publish_place(sdb_changes *c)
@@ -83,34 +48,6 @@ static sdb_status publish_place(sdb_changes *c)
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
-
-static void find_internal_ids(const sdb_db *db, struct log_state *state)
-{
-    const sdb_keyspace *internal[] = {db->receipts, db->replication_keyspace,
-                                      db->prepared.keyspace};
-
-    for (size_t i = 0; i < sizeof state->internal_ids / sizeof *state->internal_ids; i++)
-        state->internal_ids[i] = internal[i] ? internal[i]->tree.id : 0;
-}
-
-sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
-{
-    struct wal *wal;
-    struct wal_stats stats;
-
-    out->size = sizeof *out;
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .result = out);
-    (void)pthread_mutex_lock(&db->commit_lock);
-    wal = atomic_load(&db->wal);
-    if (wal) sdb__wal_stats(wal, &stats);
-    out->log_id = wal ? db->log_id : 0;
-    out->first_lsn = wal ? stats.first_lsn : db->lsn;
-    out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
-    out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
-    find_internal_ids(db, out);
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    return SDB_OK;
-}
 
 static sdb_status fail_removed(const sdb_changes *c, uint64_t lsn)
 {
@@ -258,7 +195,7 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
     const uint8_t *here = *at;
     size_t count = 0;
 
-    if (!c->source.locate) find_internal_ids(c->db, &c->log);
+    if (!c->source.locate) sdb__log_internal_ids(c->db, &c->log);
     while (here < end && count < most) {
         struct kv_op op;
         size_t step = sdb__op_read(here, end, &op);

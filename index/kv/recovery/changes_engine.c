@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * changes_engine.c: what the engine does for change streams. It is apart from changes.c, so that a
+ * static program that opens no stream does not link their reader.
+ */
+#include "index/kv/recovery/change_stream.h"
+#include "index/kv/recovery/shared_log.h"
+
+uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
+{
+    struct wal *wal = atomic_load(&db->wal);
+    uint64_t end = wal ? sdb__wal_end(wal) : lsn;
+
+    (void)pthread_mutex_lock(&db->stream_lock);
+    for (const sdb_changes *c = db->streams; c; c = c->next) {
+        uint64_t place = atomic_load(&c->place);
+
+        if (place < lsn && end - place <= c->keep_bytes) lsn = place;
+    }
+    (void)pthread_mutex_unlock(&db->stream_lock);
+    sdb__streams_tidy(db);
+    return sdb__streams_oldest(db, lsn);
+}
+
+void sdb__log_internal_ids(const sdb_db *db, struct log_state *state)
+{
+    const sdb_keyspace *internal[] = {db->receipts, db->replication_keyspace,
+                                      db->prepared.keyspace};
+
+    for (size_t i = 0; i < sizeof state->internal_ids / sizeof *state->internal_ids; i++)
+        state->internal_ids[i] = internal[i] ? internal[i]->tree.id : 0;
+}
+
+sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
+{
+    struct wal *wal;
+    struct wal_stats stats;
+
+    out->size = sizeof *out;
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .result = out);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    wal = atomic_load(&db->wal);
+    if (wal) sdb__wal_stats(wal, &stats);
+    out->log_id = wal ? db->log_id : 0;
+    out->first_lsn = wal ? stats.first_lsn : db->lsn;
+    out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
+    out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
+    sdb__log_internal_ids(db, out);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return SDB_OK;
+}
