@@ -58,6 +58,7 @@ static void add_table_name(const struct load *l, struct bytebuf *text)
 static sdb_status make_table(struct load *l)
 {
     struct bytebuf text = {0};
+    sdb_stmt *create = NULL;
     sdb_status status;
 
     l->columns = sdb_reader_columns(l->reader);
@@ -69,9 +70,14 @@ static sdb_status make_table(struct load *l)
         bytebuf_add_text(&text, " TEXT");
     }
     bytebuf_add_text(&text, ")");
-    status = text.failed ? SDB_NOMEM : sdb_sql_exec(l->shell->sql, bytebuf_text(&text), NULL, NULL);
+    status = text.failed ? SDB_NOMEM
+                         : sdb_stmt_prepare(l->shell->sql, bytebuf_text(&text), text.size, &create,
+                                            NULL);
+    if (status == SDB_OK) status = shell_lock(l->shell, create);
+    if (status == SDB_OK) status = sdb_stmt_step(create);
+    sdb_stmt_free(create);
     bytebuf_done(&text);
-    return status;
+    return status == SDB_END ? SDB_OK : status;
 }
 
 static sdb_status prepare_insert(struct load *l)
@@ -87,6 +93,17 @@ static sdb_status prepare_insert(struct load *l)
                          : sdb_stmt_prepare(l->shell->sql, bytebuf_text(&text), text.size,
                                             &l->insert, NULL);
     bytebuf_done(&text);
+    return status;
+}
+
+/* Takes the locks for an existing table, before anything is read from it. */
+static sdb_status lock_import_table(struct load *l)
+{
+    sdb_status status = prepare_insert(l);
+
+    if (status == SDB_OK) status = shell_lock(l->shell, l->insert);
+    sdb_stmt_free(l->insert);
+    l->insert = NULL;
     return status;
 }
 
@@ -152,6 +169,7 @@ static int load_all(struct load *l)
     sdb_status status = own ? shell_sql_run(l->shell, "BEGIN") : SDB_OK;
     int done = STATUS_DONE;
 
+    if (status == SDB_OK && l->columns) status = lock_import_table(l);
     if (status == SDB_OK) status = load_rows(l);
     if (status == SDB_CANCELLED)
         done = tool_fail(l->shell->tool, "interrupted; %s was not imported", l->path);

@@ -70,6 +70,10 @@ def shell_locks_at_its_first_write(c, shell):
     assert ask(shell, "ROLLBACK; BEGIN IMMEDIATE;") == ""
     assert outcome(c, "DELETE FROM t") == LOCKED
     assert ask(shell, "COMMIT;") == ""
+    for name in "t", "fresh":
+        ask(shell, f"BEGIN;\n.import t.csv {name}")
+        assert outcome(c, "DELETE FROM t") == LOCKED
+        assert ask(shell, "ROLLBACK;") == ""
 
 
 def exclusive_mode_excludes(c, shell):
@@ -102,9 +106,7 @@ def old_plan_takes_the_right_lock(c):
 
 
 def subcommand_waits(c):
-    with open("t.csv", "w") as rows:
-        rows.write("a\n7\n")
-    c.executescript("BEGIN IMMEDIATE")
+    c.execute("BEGIN IMMEDIATE")
     importer = start("import", "app.db", "t.csv", "--table", "t")
     try:
         raise AssertionError(importer.communicate(timeout=0.3))
@@ -118,6 +120,8 @@ def subcommand_waits(c):
 if sys.argv[1] == "trace":
     trace(sys.argv[2])
 else:
+    with open("t.csv", "w") as rows:
+        rows.write("a\n7\n")
     app = connect("app.db")
     app.execute("CREATE TABLE t(a)")
     with start("app.db") as sdb:
