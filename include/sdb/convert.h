@@ -20,7 +20,7 @@ extern "C" {
 enum {
     /*
      * Leave out what sdb does not support, and report it to `skipped`, instead of failing: a key or
-     * index that needs an application's collation or function, for example. An FTS3, FTS4 or
+     * index that needs an application's collation or function, for example. A
      * Geopoly table keeps its definition and shadow tables, but cannot be queried.
      */
     SDB_CONVERT_SKIP_UNSUPPORTED = 1 << 0

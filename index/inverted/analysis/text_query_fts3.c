@@ -247,7 +247,7 @@ static sdb_status parse_fts3_level(struct fts3_parser *p, enum fts3_symbol level
 {
     static const enum text_node_kind kinds[] = {TEXT_NODE_OR, TEXT_NODE_AND, TEXT_NODE_NOT};
 
-    if (level == SYMBOL_NEAR) return parse_fts3_chain(p, out);
+    if (level >= SYMBOL_NEAR) return parse_fts3_chain(p, out);
     for (;;) {
         struct query_node *right = NULL;
 

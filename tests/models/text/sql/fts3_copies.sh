@@ -7,7 +7,6 @@
 if ! command -v sqlite3 >/dev/null; then
     skip "there is no sqlite3"
     done_testing
-    exit
 fi
 sqlite3 text.db <<'SQL'
 PRAGMA synchronous = OFF; PRAGMA page_size = 512;

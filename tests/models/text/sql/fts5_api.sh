@@ -7,7 +7,6 @@
 if ! cc -o program "$top/tests/models/text/sql/fts5_api_program.c" -lsqlite3 2>/dev/null; then
     skip "there is no compiler or no libsqlite3"
     done_testing
-    exit
 fi
 schema="BEGIN;
 CREATE VIRTUAL TABLE t USING fts5(a, u UNINDEXED, b, tokenize = 'porter synonyms ascii');

@@ -7,7 +7,6 @@
 if ! command -v sqlite3 >/dev/null; then
     skip "there is no sqlite3"
     done_testing
-    exit
 fi
 rows="INSERT INTO f VALUES('x y', 'z'), ('q', 'z w'), ('x', 'r'), ('n', NULL), ('m', 'm'),
     ('k', replace(hex(zeroblob(200)), '00', 'k '));

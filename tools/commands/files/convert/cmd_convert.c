@@ -14,7 +14,7 @@ const char convert_details[] =
     "Replaces FILE atomically with an sdb database that has the same content and permissions,\n"
     "including the commits in its -wal. The original stays as FILE.sqlite. No program may have\n"
     "FILE open. A file that is converted already is left as it is.\n"
-    "It fails, and changes nothing, if sdb cannot hold an object: an FTS3, FTS4 or Geopoly table,\n"
+    "It fails, and changes nothing, if sdb cannot hold an object: a Geopoly table,\n"
     "or a key, index or generated column that needs an application's collation or function.\n"
     "--force reports each such object and converts the rest.";
 
