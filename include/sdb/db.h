@@ -111,6 +111,8 @@ enum {
     SDB_OPEN_READONLY_FALLBACK = 1 << 9,
     /* With READONLY or MUST_EXIST, a file of 0 bytes is an empty database, not SDB_INVALID. */
     SDB_OPEN_EMPTY_OK = 1 << 10,
+    /* Keep the log in NAME-sdblog, for programs that treat NAME-wal as SQLite's file. */
+    SDB_OPEN_SQLITE_NAMES = 1 << 20,
     /* Share the file with all other handles that have this flag, in any process (sdb/share.h). */
     SDB_OPEN_SHARED = 1 << 11,
     /* For file systems without locks. The caller ensures that no writer shares the file. */

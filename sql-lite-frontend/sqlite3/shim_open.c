@@ -111,7 +111,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     d->for_readers = !place->memory && place->readonly && stat(path, &about) == 0 &&
                      about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
-    if (!place->memory) options.flags |= SDB_OPEN_SHARED;
+    if (!place->memory) options.flags |= SDB_OPEN_SHARED | SDB_OPEN_SQLITE_NAMES;
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)
         code = shim_note_open(db, open_handle(place, path, &options, &d->db));
@@ -155,7 +155,7 @@ bool shim_has_moved(const struct database *d)
 /* As in SQLite, the connections of a deleted or replaced file can still read it. */
 static int release_path(sqlite3 *db, struct database *d)
 {
-    /* A guest has no log of its own. The open fails if the owner's is in the way. */
+    /* A guest has no log of its own. */
     const int code = sdb_share_is_guest(d->db) ? SQLITE_OK
                                                : shim_note_open(db, sdb_release_path(d->db));
 

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * log_folder.c: the search for a log that is not beside the file's resolved path.
+ * log_folder.c: the names of a database's log folder, and the search for it.
+ *
+ * The log is in NAME-wal. But programs written for SQLite unlink that name, and SQLite leaves a
+ * plain file there. In those cases the log is *hidden* in NAME-sdblog. The numbered names are for a
+ * file that is created while its deleted predecessors are still open. Every open looks under all
+ * names, and knows its log by the ids in the superblock.
  *
  * Release 0.1.0 put the log beside the name it was given, even a symbolic link, and every version
  * does so for a hard link. The search covers the given name, the names in its folder, and the names
@@ -9,27 +14,128 @@
  */
 #include "index/kv/core/log_folder.h"
 
+#include <assert.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
-#include "wal/wal.h"
 
-static const char suffix[] = "-wal";
+static const char *const log_suffixes[] = {"-wal", "-sdblog", "-sdblog2", "-sdblog3",
+                                           LOG_SUFFIX_LONGEST};
+enum { LOG_NAMES = sizeof log_suffixes / sizeof *log_suffixes };
+enum { LOG_PATH_MAX = PATH_MAX + sizeof LOG_SUFFIX_LONGEST };
+
+static unsigned count_log_names(const struct io *io)
+{
+    return sdb__io_is_native(io) ? LOG_NAMES : 1;
+}
+
+static sdb_status accept_any_name(void *context, const char *name)
+{
+    (void)context;
+    (void)name;
+    return SDB_OK;
+}
+
+/* Builds a name in `folder`, and looks for it. SDB_NOTFOUND. SDB_INVALID: it is no folder. */
+static sdb_status probe_log_name(struct io *io, const char *path, unsigned number,
+                                 char folder[LOG_PATH_MAX])
+{
+    (void)snprintf(folder, LOG_PATH_MAX, "%s%s", path, log_suffixes[number]);
+    return sdb__io_folder_list(io, folder, accept_any_name, NULL);
+}
+
+/* NAME-wal if that can be a folder, or else the first name that is not taken. */
+static void name_absent_log(struct io *io, const char *path, char folder[LOG_PATH_MAX])
+{
+    if (probe_log_name(io, path, 0, folder) != SDB_INVALID) return;
+    for (unsigned i = 1; i < count_log_names(io); i++)
+        if (probe_log_name(io, path, i, folder) == SDB_NOTFOUND) return;
+}
+
+sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_allocator *allocator,
+                                         const char *path, char **folder)
+{
+    char absent[LOG_PATH_MAX];
+
+    if (strcmp(strrchr(*folder, '-'), log_suffixes[0]) == 0) return SDB_OK;
+    name_absent_log(io, path, absent);
+    sdb__mem_free(allocator, *folder);
+    *folder = sdb__mem_strdup(allocator, absent);
+    return *folder ? SDB_OK : SDB_NOMEM;
+}
+
+sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator, const char *given,
+                                   char **out_folder)
+{
+    const char *suffix = strrchr(given, '-');
+    char path[PATH_MAX], folder[LOG_PATH_MAX];
+
+    if (suffix && strcmp(suffix, log_suffixes[0]) == 0 && sdb__io_is_native(io)) {
+        (void)snprintf(path, sizeof path, "%.*s", (int)(suffix - given), given);
+        if (probe_log_name(io, path, 0, folder) != SDB_OK &&
+            probe_log_name(io, path, 1, folder) == SDB_OK)
+            given = folder;
+    }
+    return sdb__io_resolve(io, allocator, given, IO_RESOLVE_FOLDER, out_folder);
+}
+
+sdb_status sdb__log_folders_exist(struct io *io, const char *path)
+{
+    char folder[LOG_PATH_MAX];
+
+    for (unsigned i = 0; i < count_log_names(io); i++) {
+        const sdb_status status = probe_log_name(io, path, i, folder);
+
+        if (status != SDB_NOTFOUND && status != SDB_INVALID) return status;
+    }
+    return SDB_NOTFOUND;
+}
+
+sdb_status sdb__log_folders_remove(struct io *io, const char *path, unsigned flags)
+{
+    char folder[LOG_PATH_MAX];
+
+    for (unsigned i = 0; i < count_log_names(io); i++) {
+        sdb_status status = probe_log_name(io, path, i, folder);
+
+        if (status == SDB_NOTFOUND || status == SDB_INVALID) continue;
+        if (status == SDB_OK) status = sdb__wal_remove(io, folder);
+        if (status != SDB_BUSY || (i == 0 && !(flags & SDB_OPEN_SQLITE_NAMES))) TRY(status);
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path,
+                                 unsigned flags, char *folder, struct wal **out_wal)
+{
+    const unsigned count = count_log_names(options->io);
+    sdb_status status = SDB_INVALID;
+
+    assert(options->folder == folder);
+    for (unsigned i = count > 1 && flags & SDB_OPEN_SQLITE_NAMES; i < count; i++) {
+        memcpy(folder + strlen(path), log_suffixes[i], strlen(log_suffixes[i]) + 1);
+        status = sdb__wal_begin(options, out_wal);
+        if (status != SDB_INVALID && (status != SDB_BUSY || i == 0)) break;
+    }
+    return status;
+}
+
+/* ---- the search --------------------------------------------------------------------------- */
 
 struct search {
     struct io *io;
     const struct io_file *file;
     const struct superblock *superblock;
-    char folder[PATH_MAX];                   /* that is being listed, with a final slash */
-    char found[PATH_MAX + sizeof suffix];    /* the latest candidate */
-    char fallback[PATH_MAX + sizeof suffix]; /* the first with any segment of this database */
+    char folder[PATH_MAX];       /* that is being listed, with a final slash */
+    char found[LOG_PATH_MAX];    /* the latest candidate */
+    char fallback[LOG_PATH_MAX]; /* the first with any segment of this database */
 };
 
 /* SDB_END: the log is beside `path`. SDB_OK: it is not, or it cannot be read from there. */
-static sdb_status try_path(struct search *search, const char *path)
+static sdb_status try_suffix(struct search *search, const char *path, const char *suffix)
 {
     const struct superblock *superblock = search->superblock;
     struct wal_identity identity;
@@ -47,16 +153,24 @@ static sdb_status try_path(struct search *search, const char *path)
     return status == SDB_NOMEM || status == SDB_IO ? status : SDB_OK;
 }
 
+static sdb_status try_path(struct search *search, const char *path)
+{
+    for (unsigned i = 0; i < LOG_NAMES; i++) TRY(try_suffix(search, path, log_suffixes[i]));
+    return SDB_OK;
+}
+
 static sdb_status try_name(void *context, const char *name)
 {
     struct search *search = context;
-    size_t size = strlen(name), stem = size - (sizeof suffix - 1);
+    const char *suffix = strrchr(name, '-');
     char path[PATH_MAX];
 
-    if (size < sizeof suffix || strcmp(name + stem, suffix) != 0 ||
-        snprintf(path, sizeof path, "%s%.*s", search->folder, (int)stem, name) >= (int)sizeof path)
-        return SDB_OK;
-    return try_path(search, path);
+    for (unsigned i = 0; suffix && i < LOG_NAMES; i++)
+        if (strcmp(suffix, log_suffixes[i]) == 0 &&
+            snprintf(path, sizeof path, "%s%.*s", search->folder, (int)(suffix - name), name) <
+                (int)sizeof path)
+            return try_suffix(search, path, suffix);
+    return SDB_OK;
 }
 
 static sdb_status try_neighbours(struct search *search, const char *path)
@@ -86,7 +200,7 @@ sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator *allocator,
     if (status == SDB_OK && search.fallback[0])
         memcpy(search.found, search.fallback, sizeof search.found);
     else if (status == SDB_OK)
-        (void)snprintf(search.found, sizeof search.found, "%s%s", path, suffix);
+        name_absent_log(io, path, search.found);
     else if (status != SDB_END)
         return status;
     return sdb__io_resolve(io, allocator, search.found, 0, out_folder);

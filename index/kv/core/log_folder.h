@@ -1,18 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* log_folder.h: where a database's log is, including one that release 0.1.0 left beside a link. */
+/* log_folder.h: the names of a database's log folder, and the search for it. */
 #ifndef SDB_INDEX_KV_CORE_LOG_FOLDER_H
 #define SDB_INDEX_KV_CORE_LOG_FOLDER_H
 
 #include "engine/pager/superblock.h"
+#include "wal/wal.h"
+
+/* The longest of the suffixes that a log folder adds to its database's path. */
+#define LOG_SUFFIX_LONGEST "-sdblog4"
 
 /*
  * Finds the folder of the log that continues `superblock`. `file` was opened by its resolved path,
- * and `given_path` is the name that the caller used. The result is the resolved path plus "-wal"
- * unless the log is beside another name of the same file. Free *out_folder with `allocator`.
+ * and `given_path` is the name that the caller used. If there is no such log, the result names a
+ * folder without it, which may not exist. Free *out_folder with `allocator`.
  */
 SDB_MUST_USE sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator *allocator,
                                              const struct io_file *file, const char *given_path,
                                              const struct superblock *superblock,
                                              char **out_folder);
+
+/*
+ * Replaces *folder with a name that has no log, unless it is a NAME-wal. A program that replaces
+ * the file at `path` deletes only that name, so the others may have outlived their file.
+ */
+SDB_MUST_USE sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_allocator *allocator,
+                                                      const char *path, char **folder);
+
+/* Like sdb__io_resolve of a log folder. A NAME-wal that is no folder stands for NAME-sdblog. */
+SDB_MUST_USE sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator,
+                                                const char *given, char **out_folder);
+
+/* SDB_OK if any log folder is beside the resolved `path`; otherwise SDB_NOTFOUND. */
+SDB_MUST_USE sdb_status sdb__log_folders_exist(struct io *io, const char *path);
+
+/*
+ * Removes the logs beside `path`, whose file needs none. `flags` are those of sdb_open.
+ * SDB_BUSY: a deleted file that is still open uses NAME-wal, which this handle would need.
+ */
+SDB_MUST_USE sdb_status sdb__log_folders_remove(struct io *io, const char *path, unsigned flags);
+
+/*
+ * Like sdb__wal_begin, in the first folder that is available. Its name goes to `folder`, which is
+ * options->folder and has room for `path` and LOG_SUFFIX_LONGEST.
+ */
+SDB_MUST_USE sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path,
+                                              unsigned flags, char *folder, struct wal **out_wal);
 
 #endif

@@ -79,10 +79,10 @@ static void done_locks(sdb_db *db)
     (void)pthread_mutex_destroy(&db->reap_lock);
 }
 
-/* path + suffix. Owned. */
+/* path + suffix, with room for any suffix of a log. Owned. */
 static char *with_suffix(const sdb_db *db, const char *suffix)
 {
-    size_t size = strlen(db->real_path) + strlen(suffix) + 1;
+    size_t size = strlen(db->real_path) + strlen(suffix) + sizeof LOG_SUFFIX_LONGEST;
     char *text = sdb__mem_alloc(db->allocator, size);
 
     if (text) (void)snprintf(text, size, "%s%s", db->real_path, suffix);
@@ -158,7 +158,7 @@ static sdb_status resolve_paths(sdb_db *db)
         TRY(sdb__io_resolve(db->io, db->allocator, db->options.archive_folder, IO_RESOLVE_FOLDER,
                             &db->archive));
     db->options.archive_folder = db->archive;
-    db->wal_folder = with_suffix(db, "-wal");
+    db->wal_folder = with_suffix(db, "-wal"); /* until sdb__log_folder_begin chooses */
     return db->wal_folder ? SDB_OK : SDB_NOMEM;
 }
 
@@ -195,7 +195,7 @@ static sdb_status make_database(sdb_db *db)
 /* Makes a database under its marker, which goes when the database is durable. */
 static sdb_status make_with_marker(sdb_db *db)
 {
-    TRY(sdb__wal_remove(db->io, db->wal_folder)); /* first, for it may be in use */
+    TRY(sdb__log_folders_remove(db->io, db->real_path, db->options.flags)); /* may be in use */
     TRY(sdb__birth_begin(db->io, db->allocator, db->real_path));
     TRY(sdb__io_truncate(db->file, 0));
     TRY(make_database(db));
@@ -234,13 +234,6 @@ sdb_status sdb__db_load(sdb_db *db)
     return sdb__keyspaces_load(db);
 }
 
-static sdb_status any_name(void *context, const char *name)
-{
-    (void)context;
-    (void)name;
-    return SDB_OK;
-}
-
 /*
  * While there is a log the handle before has not ended cleanly, perhaps because the newest
  * superblock could not be made durable: then the one before it still needs the log, and its pages.
@@ -249,7 +242,7 @@ static sdb_status confirm_superblock(sdb_db *db, uint64_t log_id)
 {
     sdb_status status = SDB_OK;
 
-    if (!log_id) status = sdb__io_folder_list(db->io, db->old_log.folder, any_name, NULL);
+    if (!log_id) status = sdb__log_folders_exist(db->io, db->real_path);
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
     return MUTANT(failed_sync_believed) ? SDB_OK : sdb__pager_confirm(db->pager);
@@ -272,11 +265,16 @@ static sdb_status open_database(sdb_db *db)
                                  &db->old_log.folder));
     else if (!(db->old_log.folder = with_suffix(db, "-wal")))
         return SDB_NOMEM;
+    if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) && !db->archive)
+        TRY(sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path,
+                                          &db->old_log.folder));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
     if (db->readonly) return log_id ? SDB_END : SDB_OK;
-    if (log_id) return sdb__recover(db, log_id);
-    if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
+    if (log_id) TRY(sdb__recover(db, log_id));
+    if (!db->recovers_in_memory)
+        TRY(sdb__log_folders_remove(db->io, db->real_path, db->options.flags));
+    if (log_id) return SDB_OK;
     db->changed = sdb__pager_is_lame(db->pager); /* a crash tore a superblock: write both anew */
     return db->changed ? sdb__db_checkpoint(db, true) : SDB_OK;
 }

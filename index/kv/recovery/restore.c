@@ -32,6 +32,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/verify/verify.h"
 #include "wal/wal_archive.h"
+#include "index/kv/core/log_folder.h"
 
 static const size_t NONE = SIZE_MAX;
 
@@ -452,7 +453,7 @@ static sdb_status resolve_paths(struct restore *r, const char *path)
         TRY(sdb__io_resolve(r->io, r->allocator, o->archive_folder, IO_RESOLVE_FOLDER,
                             &r->archive_folder));
     if (o->log_folder)
-        TRY(sdb__io_resolve(r->io, r->allocator, o->log_folder, IO_RESOLVE_FOLDER, &r->log_folder));
+        TRY(sdb__log_folder_resolve(r->io, r->allocator, o->log_folder, &r->log_folder));
     o->archive_folder = r->archive_folder;
     o->log_folder = r->log_folder;
     return sdb__io_resolve(r->io, r->allocator, path, 0, &r->path);

@@ -35,6 +35,7 @@
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/write_probe.h"
+#include "index/kv/core/log_folder.h"
 
 enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };
 enum { SAMPLE = 8 }; /* of so many commits one is asked whether it had to read */
@@ -249,7 +250,7 @@ static sdb_status begin_log_locked(sdb_db *db)
     do {
         options.identity.log_id = sdb__random_seed();
     } while (options.identity.log_id == 0);
-    TRY(sdb__wal_begin(&options, &wal));
+    TRY(sdb__log_folder_begin(&options, db->real_path, db->options.flags, db->wal_folder, &wal));
     status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
     if (status != SDB_OK) {
         sdb__wal_close(wal);
