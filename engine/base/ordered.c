@@ -85,14 +85,17 @@ sdb_status sdb__ordered_real(const sdb_allocator *a, struct buffer *to, double v
 /* Copies bytes so that none of them looks like their end. */
 static size_t escape(uint8_t *to, const uint8_t *data, size_t size, enum ordered_text how)
 {
+    uint8_t mask = 0xff;
     size_t at = 0;
 
     for (size_t i = 0; i < size; i++) {
-        uint8_t c = data[i];
+        uint8_t c = data[i] & mask;
 
         if (how == ORDERED_NOCASE && c >= 'A' && c <= 'Z') c = (uint8_t)(c - 'A' + 'a');
         to[at++] = c;
-        if (!c) to[at++] = 0xff;
+        if (c) continue;
+        to[at++] = 0xff;
+        if (how == ORDERED_NOCASE) mask = 0; /* every byte after a NUL counts as NUL */
     }
     return at;
 }

@@ -180,6 +180,7 @@ static int compare_nocase(const struct value *a, const struct value *b)
         if (x >= 'A' && x <= 'Z') x += 'a' - 'A';
         if (y >= 'A' && y <= 'Z') y += 'a' - 'A';
         if (x != y) return x - y;
+        if (!x) break; /* as in SQLite, only the sizes count after a NUL */
     }
     return (a->size > b->size) - (a->size < b->size);
 }

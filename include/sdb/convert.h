@@ -19,8 +19,8 @@ extern "C" {
 
 enum {
     /*
-     * Leave out what sdb does not support, and report it to `skipped`, instead of failing: a key or
-     * index that needs an application's collation or function, for example. An FTS3, FTS4 or
+     * Leave out what sdb does not support, and report it to `skipped`, instead of failing: an
+     * index that needs an application's function, for example. An FTS3, FTS4 or
      * Geopoly table keeps its definition and shadow tables, but cannot be queried.
      */
     SDB_CONVERT_SKIP_UNSUPPORTED = 1 << 0

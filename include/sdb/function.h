@@ -23,7 +23,7 @@
  * gives is compared byte by byte instead of the text: with "collate german" there is
  * ORDER BY name COLLATE german. It is asked for texts only. A column may have it, too; a connection
  * without it can read such a column, and fails when it compares texts by it. Keys and indexes
- * cannot have it: they say COLLATE BINARY, or are made of an expression.
+ * may have it as well. If its order ever changes, run REINDEX.
  */
 #ifndef SDB_FUNCTION_H
 #define SDB_FUNCTION_H

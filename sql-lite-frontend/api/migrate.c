@@ -137,9 +137,9 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
     for (const struct index *i = table->indexes; i; i = i->next)
         if (i->state != INDEX_READY)
             TRY(sdb__schema_mark(d->db, txn, schema, m->database, i->id,
-                                 i->state == INDEX_DUPLICATES));
-    return table->is_stale ? sdb__schema_mark(d->db, txn, schema, m->database, table->id, false)
-                           : SDB_OK;
+                                 (enum index_state)i->state));
+    if (!table->is_stale) return SDB_OK;
+    return sdb__schema_mark(d->db, txn, schema, m->database, table->id, INDEX_READY);
 }
 
 /* Migrates the table in sql->txns, unless another connection has done so or dropped it. */

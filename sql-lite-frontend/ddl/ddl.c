@@ -368,10 +368,9 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
-    for (unsigned i = 0; i < table->column_count; i++) {
+    for (unsigned i = 0; i < table->column_count; i++)
         TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
-        TRY(sdb__collate_judge(stmt->sql->schema, &table->columns[i]));
-    }
+    TRY(sdb__collate_judge_table(stmt->sql->schema, table));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
     if (counts_key(table))
         TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
@@ -498,10 +497,11 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
 {
     struct parse own = stmt->parse;
     struct table alone = *table;
-    struct index *ignored;
+    struct index *index;
 
     alone.indexes = NULL;
-    return sdb__index_define(&own, d, &alone, &ignored);
+    TRY(sdb__index_define(&own, d, &alone, &index));
+    return sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count);
 }
 
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)

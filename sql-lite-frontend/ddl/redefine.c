@@ -191,8 +191,7 @@ static bool is_same_key(const struct index *a, const struct index *b)
 {
     if (!a || !b) return a == b;
     for (unsigned i = 0; i < a->count && i < b->count; i++)
-        if (a->parts[i].column != b->parts[i].column ||
-            a->parts[i].collation != b->parts[i].collation ||
+        if (!parts_are_alike(&a->parts[i], &b->parts[i]) ||
             a->parts[i].descending != b->parts[i].descending)
             return false;
     return a->count == b->count && a->origin == b->origin;

@@ -13,7 +13,7 @@ static bool is_part(const struct writer *w, const struct expr *x, const struct p
 {
     if (part && part->expr) return x == part->expr;
     if (x->kind == EXPR_COLLATE) {
-        if (!part || x->collation != part->collation) return false;
+        if (!part || x->collation != sdb__collate_part(w->planner->schema, part)) return false;
         x = x->left;
     }
     if (x->kind != EXPR_COLUMN) return false;

@@ -7,6 +7,7 @@
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/exec/stored_key.h"
 
 static sdb_slice slice(const struct buffer *b)
 {
@@ -59,7 +60,8 @@ static sdb_status add_expression(struct writer *w, const struct index *index, un
 
     TRY(compute(w, index, w->parts[number_of(w, index)][part], &value));
     *out_alone = *out_alone && value->type != VALUE_NULL;
-    return key_add(w->eval.run->allocator, &w->entry, &index->parts[part], value);
+    return stored_key_add(w->eval.run, w->table, index->keyspace, &w->entry, &index->parts[part],
+                          value);
 }
 
 static sdb_status add_parts(struct writer *w, const struct index *index, const struct value *row,
@@ -76,7 +78,7 @@ static sdb_status add_parts(struct writer *w, const struct index *index, const s
         v = part->column == ROWID || part->column == w->table->rowid ? value_int(number)
                                                                      : row[part->column];
         *out_alone = *out_alone && v.type != VALUE_NULL;
-        TRY(key_add(w->eval.run->allocator, &w->entry, part, &v));
+        TRY(stored_key_add(w->eval.run, w->table, index->keyspace, &w->entry, part, &v));
     }
     return SDB_OK;
 }
@@ -110,7 +112,8 @@ sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned 
 {
     const struct value *value;
 
-    *out = index->state != INDEX_STALE;
+    *out = index->state != INDEX_STALE &&
+           !(w->eval.run->sql->is_converting && index_has_labels(index));
     if (!*out || !w->wheres[at]) return SDB_OK;
     TRY(compute(w, index, w->wheres[at], &value));
     *out = sdb__value_truth(value) == 1;
@@ -161,7 +164,19 @@ sdb_status sdb__entry_put(struct writer *w, const struct index *index, const str
         TRY(sdb__buffer_append(a, &w->entry, key.data, key.size));
         if (!w->table->without_rowid) value = (sdb_slice){NULL, 0};
     }
+    if (index_has_labels(index)) TRY(sdb__key_lock_labels(writer_txn(w), index->keyspace));
     return sdb_put(writer_txn(w), index->keyspace, slice(&w->entry), value);
+}
+
+/* A key with labels is not found if the program has changed what its collation does. */
+static sdb_status expect_key(struct writer *w, sdb_keyspace *keyspace, const struct buffer *key,
+                             const char *name)
+{
+    sdb_slice ignored;
+    const sdb_status status = sdb_get(writer_txn(w), keyspace, slice(key), &ignored);
+
+    if (status != SDB_NOTFOUND) return status;
+    return FAIL(SDB_CORRUPT, "the keys of %s are not in the order of their collation", name);
 }
 
 sdb_status sdb__entry_del(struct writer *w, const struct index *index, const struct value *row,
@@ -192,6 +207,8 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
         TRY(status);
         if (value.size != key.size || memcmp(value.data, key.data, key.size) != 0) return SDB_OK;
     }
+    if (!index->where && index_has_labels(index))
+        TRY(expect_key(w, index->keyspace, &w->entry, index->name));
     if (!index->where) return sdb__del_known(txn, index->keyspace, slice(&w->entry));
     status = sdb_del(txn, index->keyspace, slice(&w->entry)); /* there may be none of the row */
     return status == SDB_NOTFOUND ? SDB_OK : status;
@@ -234,6 +251,7 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
 
     *out = false;
     if (w->stays[t->at]) return SDB_OK;
+    TRY(sdb__collate_judge_key(w->eval.run->sql->schema, index->parts, index->count));
     if (index->state == INDEX_STALE)
         return FAIL(SDB_INVALID, "UNIQUE index \"%s\" was built by an earlier release and cannot "
                     "be enforced until it is rebuilt: run REINDEX", index->name);
@@ -328,6 +346,8 @@ sdb_status sdb__writer_verify(struct writer *w)
     unsigned at = 0;
 
     TRY(sdb__writer_key(w, w->row, number, &w->key));
+    if (parts_have_labels(w->table->key, w->table->key_count))
+        TRY(expect_key(w, w->table->keyspace, &w->key, w->table->name));
     for (unsigned i = 0; i < w->table->column_count; i++)
         if (w->table->columns[i].not_null && w->row[i].type == VALUE_NULL)
             return FAIL(SDB_CORRUPT, "NULL value in %s.%s", w->table->name,

@@ -217,7 +217,8 @@ static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
     orders[0].column = c->target_count + table->column_count;
     for (unsigned i = 0; table->without_rowid && i < count; i++)
         orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
-                                   .collation = table->key[i].collation,
+                                   .collation = table->key[i].own_collation
+                                                    ? ORDERED_BYTES : table->key[i].collation,
                                    .descending = table->key[i].descending};
     return sdb__op_sort(planner, c->rows, orders, count, 0, c->rows->width);
 }
@@ -259,7 +260,7 @@ static void match_part(struct resolver *r, const struct index *index, struct sel
         if (r->p->status != SDB_OK || !x) continue;
         if (x->kind == EXPR_COLLATE && y->kind != EXPR_COLLATE) x = x->left;
         if (y->kind == EXPR_COLLATE && x->kind != EXPR_COLLATE &&
-            y->collation == index->parts[k].collation)
+            y->collation == sdb__collate_part(r->schema, &index->parts[k]))
             y = y->left;
         if (!sdb__expr_same(x, y)) continue;
         item->expr = index->parts[k].expr;

@@ -46,7 +46,8 @@ static bool is_key(const struct link *l, const struct part *parts, unsigned coun
     for (unsigned i = 0; i < count; i++)
         for (unsigned k = 0; k < l->reference->count; k++)
             found += parts[i].column == l->parent_columns[k] && parts[i].column >= 0 &&
-                     parts[i].collation == l->parent->columns[parts[i].column].collation;
+                     part_has_collation(&parts[i], l->parent->columns[parts[i].column].collation,
+                                        l->parent->columns[parts[i].column].collation_text);
     return found == count && count == l->reference->count;
 }
 
@@ -404,15 +405,22 @@ static bool take_key(const struct value *row, const int *columns, unsigned count
 }
 
 /* As the parent's columns are compared. */
-static bool is_same(const struct link *l, const struct value *a, const struct value *b)
+static sdb_status compare_keys(const struct references *r, const struct value *a,
+                               const struct value *b, int *out)
 {
-    for (unsigned i = 0; i < l->reference->count; i++) {
-        uint8_t how = l->parent->columns[l->parent_columns[i]].collation;
+    *out = 0;
+    for (unsigned i = 0; i < r->link.reference->count && !*out; i++) {
+        const struct column *by = &r->link.parent->columns[r->link.parent_columns[i]];
+        const bool is_own = by->collation == COLLATION_OWN;
+        const struct function *function;
 
-        if (how == COLLATION_OWN) how = ORDERED_BYTES; /* which its key cannot have */
-        if (sdb__value_compare(&a[i], &b[i], (enum ordered_text)how) != 0) return false;
+        *out = sdb__value_compare(&a[i], &b[i],
+                                  is_own ? ORDERED_BYTES : (enum ordered_text)by->collation);
+        if (!*out || !is_own || a[i].type != VALUE_TEXT || b[i].type != VALUE_TEXT) continue;
+        TRY(sdb__collate_find(r->run, by->collation_text, &function));
+        TRY(sdb__collate_texts(r->run, function, &a[i], &b[i], out));
     }
-    return true;
+    return SDB_OK;
 }
 
 /* A child has come, or has another key: is there a parent? */
@@ -485,12 +493,14 @@ static sdb_status note(struct references *r, const struct value *old, const stru
     const int *columns = r->of_child ? l->reference->columns : l->parent_columns;
     struct value before[REFERENCE_MOST], after[REFERENCE_MOST];
     bool was = false, is = false;
+    int order = 1;
 
     if (!r->of_child && !old) return SDB_OK;
     if (l->is_mismatch) return mismatch(l);
     if (old) was = take_key(old, columns, l->reference->count, before);
     if (row) is = take_key(row, columns, l->reference->count, after);
-    if (was && is && is_same(l, before, after)) return SDB_OK;
+    if (was && is) TRY(compare_keys(r, before, after, &order));
+    if (!order) return SDB_OK;
     if (r->of_child) return is ? note_child(r, after) : SDB_OK;
     return was ? note_parent(r, before, row ? after : NULL) : SDB_OK;
 }

@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/dml/trigger.h"
+#include "sql-lite-frontend/exec/stored_key.h"
 
 /* ---- making one --------------------------------------------------------------------------- */
 
@@ -243,7 +244,8 @@ sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t nu
         return sdb__buffer_append(a, out, bytes, sizeof bytes);
     }
     for (unsigned i = 0; i < w->table->key_count; i++)
-        TRY(key_add(a, out, &w->table->key[i], &row[w->table->key[i].column]));
+        TRY(stored_key_add(w->eval.run, w->table, w->table->keyspace, out, &w->table->key[i],
+                           &row[w->table->key[i].column]));
     return SDB_OK;
 }
 
@@ -458,6 +460,8 @@ static sdb_status put_row(struct writer *w, int64_t number)
     if (table->rowid >= 0) w->row[table->rowid] = value_int(number);
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     key = slice(&w->key);
+    if (parts_have_labels(table->key, table->key_count))
+        TRY(sdb__key_lock_labels(writer_txn(w), table->keyspace));
     TRY(sdb_put(writer_txn(w), table->keyspace, key, slice(&w->record)));
     for (const struct index *i = table->indexes; i; i = i->next, at++) {
         if (w->stays[at]) continue;

@@ -6,8 +6,8 @@
  *   connection numbers the names that it meets, behind those that are built in (ordered.h): so
  *   expressions and plans hand all of them on alike. The function is looked for when texts are
  *   compared: a connection that lacks it can still read a column that has it.
- * Invariants: I1 texts stay between numbers and bytes. I2 no key in the file is made by one
- *   (decision 042).
+ * Invariants: I1 texts stay between numbers and bytes. I2 no result of the function is stored,
+ *   because it may hold for only one statement (exec/stored_key.h).
  * Costs: a call for each text of a key or a comparison, on the connection's thread.
  */
 #ifndef SDB_SQL_COLLATE_H
@@ -37,6 +37,13 @@ SDB_MUST_USE sdb_status sdb__collate_compare(struct run *run, const struct value
                                              const struct value *b, unsigned collation, int *out);
 SDB_MUST_USE sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct value *v,
                                          unsigned collation);
+
+/* The function of a user-defined collation. SDB_INVALID: the connection lacks it. */
+SDB_MUST_USE sdb_status sdb__collate_find(const struct run *run, const char *name,
+                                          const struct function **out);
+/* Compares two texts with such a function. */
+SDB_MUST_USE sdb_status sdb__collate_texts(struct run *run, const struct function *function,
+                                           const struct value *a, const struct value *b, int *out);
 
 /* As sdb__value_compare. */
 static inline sdb_status collate_compare(struct run *run, const struct value *a,

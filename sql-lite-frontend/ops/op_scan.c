@@ -30,6 +30,7 @@ static void scan_close(struct op *op)
     scan_free_lower(s, op->eval.run->allocator);
     sdb__buffer_done(op->eval.run->allocator, &s->upper);
     sdb__buffer_done(op->eval.run->allocator, &s->target);
+    if (s->head.data) sdb__buffer_done(op->eval.run->allocator, &s->head);
 }
 
 static sdb_status scan_open(struct op *op)

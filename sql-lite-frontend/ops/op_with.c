@@ -338,7 +338,8 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
     with->shared = s;
     s->epoch = &planner->run->runs;
     s->collations = collations;
-    for (unsigned i = 0; i < with->fact_count; i++) collations[i] = with->facts[i].collation;
+    for (unsigned i = 0; i < with->fact_count; i++)
+        collations[i] = with->select->columns[i].collation;
     sdb__given_init(&s->rows, planner->run, with->fact_count);
     sdb__keyset_init(&s->seen.keys, planner->run);
     if (with->recursive) {

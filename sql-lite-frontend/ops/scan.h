@@ -38,6 +38,9 @@ struct scan_op {
     size_t equal_size;         /* bytes of the parts that are known; behind them: */
     struct spellings spellings;
     struct buffer target;      /* of a jump */
+    struct buffer head;        /* the skipped parts for which `lower` and `upper` were computed, */
+    bool has_searched_bounds;  /* if they depend on stored keys (exec/stored_key.h) */
+    bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     bool outlines;             /* of large rows, only outlines are read (row_outline.h) */
     uint64_t sized;            /* then as in struct outlined */

@@ -23,6 +23,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/scan.h"
+#include "sql-lite-frontend/exec/stored_key.h"
 
 /* ---- ranges ------------------------------------------------------------------------------- */
 
@@ -133,6 +134,34 @@ static enum affinity affinity_of(const struct scan_op *s, const struct part *par
                              : AFFINITY_INTEGER;
 }
 
+static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const struct part *part,
+                                     const struct value *value)
+{
+    struct key_site site = {s->op.eval.run, s->table, s->table->keyspace,
+                            {s->head.data, s->head.size}, 0};
+
+    if (s->is_estimate) return SDB_END;
+    s->has_searched_bounds = true;
+    if (part == s->table->key) { /* perhaps after the parts of an index */
+        site.head.size = 0;
+        site.start = to->size;
+    } else if (s->path.index) {
+        site.keyspace = s->path.index->keyspace;
+    }
+    return sdb__key_search(&site, to, part, value);
+}
+
+static inline sdb_status add_bound(struct scan_op *s, struct buffer *to, const struct part *part,
+                                   const struct value *value)
+{
+    /* Until a skip scan has found its first key, the bounds only need to exist. */
+    if (key_needs_search(part, value) && s->path.skipped && !s->head.size)
+        s->has_searched_bounds = true;
+    else if (key_needs_search(part, value))
+        return add_searched_bound(s, to, part, value);
+    return key_add(s->op.eval.run->allocator, to, part, value);
+}
+
 /*
  * Adds the value of `code` to one end of a range. `behind`: the end lies behind keys that begin so.
  * Without a code it is where what is nothing ends, or begins in a descending part.
@@ -146,7 +175,7 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
         TRY(bound_value(s, code, affinity_of(s, part), &v));
         s->done = s->done || v.type == VALUE_NULL;
     }
-    TRY(key_add(s->op.eval.run->allocator, to, part, &v));
+    TRY(add_bound(s, to, part, &v));
     if (behind) go_behind(to);
     return SDB_OK;
 }
@@ -194,7 +223,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     for (unsigned i = 0; i < path->equal_count; i++) {
         TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v));
         s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
-        TRY(key_add(a, prefix, &parts[i], &v));
+        TRY(add_bound(s, prefix, &parts[i], &v));
     }
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;
@@ -288,6 +317,12 @@ static sdb_status judge(struct scan_op *s, sdb_slice key)
     const uint8_t *rest = (const uint8_t *)key.data + head;
 
     s->target.size = 0;
+    if (head && s->has_searched_bounds &&
+        (head != s->head.size || memcmp(key.data, s->head.data, head) != 0)) {
+        s->head.size = 0;
+        TRY(sdb__buffer_append(s->op.eval.run->allocator, &s->head, key.data, head));
+        TRY(open_keys(s, parts_of(s) + s->path.skipped));
+    }
     if (head && s->has_upper &&
         compare_bytes(rest, key.size - head, s->upper.data, s->upper.size) >= 0)
         return aim_behind(s, key, head);
@@ -360,7 +395,7 @@ static sdb_status count_range(struct scan_op *s, uint64_t *out_rows)
 double sdb__scan_estimate(struct run *run, const struct table *table, const struct path *path)
 {
     struct scan_op s = {.op.eval = {run, {.allocator = run->allocator}}, .table = table,
-                        .path = *path};
+                        .path = *path, .is_estimate = true};
     uint64_t rows = 0;
     sdb_status status;
 
@@ -375,7 +410,7 @@ sdb_status sdb__scan_begin(struct scan_op *s)
 {
     const struct path *path = &s->path;
 
-    s->target.size = 0;
+    s->target.size = s->head.size = 0;
     TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
     return s->done || path->one ? SDB_OK : open_cursor(s);

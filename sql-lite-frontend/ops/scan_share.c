@@ -55,6 +55,13 @@ static sdb_status cut_entries(struct op *op, struct morsel *morsel, uint64_t siz
 
 /* ---- twins -------------------------------------------------------------------------------- */
 
+/* A user-defined collation may only be called on the connection's thread. */
+static bool may_call_collation(const struct scan_op *s)
+{
+    return (s->path.index && index_has_labels(s->path.index)) ||
+           parts_have_labels(s->table->key, s->table->key_count);
+}
+
 /* With a feed, of the path only the index counts. */
 static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed)
 {
@@ -62,7 +69,7 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
     struct scan_op *s = sdb__op_new(&t->planner, op->kind, sizeof *s, op->width, true);
 
     if (!s) return NULL;
-    if (of->has_index_columns) return sdb__twin_refuse(t);
+    if (of->has_index_columns || (!feed && may_call_collation(of))) return sdb__twin_refuse(t);
     *s = (struct scan_op){.op = s->op, .table = of->table, .name = of->name, .feed = feed,
                           .path = feed ? (struct path){.index = of->path.index} : of->path,
                           .filter_count = of->filter_count, .sieve_count = of->sieve_count,

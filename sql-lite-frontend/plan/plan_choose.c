@@ -137,7 +137,7 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
         if (list->equation.sides[0] == UINT64_C(1) << i && !f->terms[list->origin].done &&
             (!best || list->values->among_rows < best->values->among_rows) &&
             known_side(f, &list->equation, i, part ? part->column : ROWID, own,
-                       part ? part->collation : -1, &op))
+                       part ? sdb__collate_part(f->planner->schema, part) : -1, &op))
             best = list;
     if (!best) return false;
     c->equal[c->equal_count] = best->equation.expr->right;
@@ -152,7 +152,8 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
 {
     const struct expr *own =
         part && part->expr ? sdb__from_over(f, f->sources[i], part->expr) : NULL;
-    int column = part ? part->column : ROWID, collation = part ? part->collation : -1;
+    int column = part ? part->column : ROWID;
+    int collation = part ? sdb__collate_part(f->planner->schema, part) : -1;
     enum expr_op op;
 
     *out_equal = false;
@@ -241,9 +242,7 @@ static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool
 static bool begins_index(const struct from *f, unsigned i, const struct part *part)
 {
     for (const struct index *x = f->sources[i]->table->indexes; x && !part->expr; x = x->next)
-        if (x->parts->column == part->column && x->parts->collation == part->collation &&
-            from_has_keys(f, i, x))
-            return true;
+        if (parts_are_alike(x->parts, part) && from_has_keys(f, i, x)) return true;
     return false;
 }
 

@@ -144,15 +144,16 @@ static struct expr *common_predicates(const struct from *f, unsigned i)
 }
 
 /* The rowid, or the first column of the primary key with that key's collation. */
-static struct expr *key_column(struct parse *p, const struct source *source)
+static struct expr *key_column(const struct planner *planner, const struct source *source)
 {
     const struct table *table = source->table;
-    struct expr *x = sdb__from_number(p, source);
+    struct expr *x = sdb__from_number(planner->p, source);
 
     if (!table->without_rowid) return x;
     x->column = table->key[0].column;
     x->affinity = table->columns[x->column].affinity;
-    x->collation = table->key[0].collation;
+    x->collation = sdb__collate_part(planner->schema, table->key);
+    if (x->collation == COLLATION_OWN) x->collation = ORDERED_BYTES;
     return x;
 }
 
@@ -169,7 +170,7 @@ struct expr *sdb__from_or_keys(struct from *f, const struct term *term, unsigned
         count_branches(term->expr) > BRANCHES_MAX)
         return NULL;
     if (sdb__expr_has_select(term->expr) && !sdb__expr_is_repeatable(term->expr)) return NULL;
-    o.key = key_column(p, source);
+    o.key = key_column(f->planner, source);
     o.common = source->table->spec ? NULL : common_predicates(f, i);
     if (p->status != SDB_OK || !add_branches(&o, term->expr)) return NULL;
     in = sdb__parse_alloc(p, sizeof *in);

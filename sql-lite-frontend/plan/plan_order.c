@@ -50,8 +50,8 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     } else if ((part->column == source->table->rowid ? ROWID : part->column) != column) {
         return false;
     }
-    return column == ROWID ||
-           (int)part->collation == (int)sdb__expr_collation(item->expr, &written);
+    return column == ROWID || (int)sdb__collate_part(f->planner->schema, part) ==
+                                  (int)sdb__expr_collation(item->expr, &written);
 }
 
 /* Does an item want NULL at the other end from where a key has it? */
@@ -98,8 +98,7 @@ static bool place_nulls(const struct choice *c, const struct item *item, struct 
 static bool is_repeated(const struct index *index, const struct part *key)
 {
     for (unsigned k = 0; k < index->count; k++)
-        if (index->parts[k].column == key->column && index->parts[k].collation == key->collation)
-            return true;
+        if (parts_are_alike(&index->parts[k], key)) return true;
     return false;
 }
 

@@ -541,7 +541,7 @@ static struct index listed_key(struct parse *p, struct table *table)
     for (unsigned i = 0; key.parts && i < table->key_count; i++) {
         const struct part *part = &table->key[i], *first = table->key;
 
-        while (first->column != part->column || first->collation != part->collation) first++;
+        while (!parts_are_alike(first, part)) first++;
         if (first == part) key.parts[key.count++] = *part;
     }
     return key;

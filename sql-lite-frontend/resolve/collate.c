@@ -75,37 +75,83 @@ sdb_status sdb__collate_judge(const struct schema *schema, const struct column *
     return FAIL(SDB_INVALID, MISSING, column->collation_text);
 }
 
+sdb_status sdb__collate_judge_key(const struct schema *schema, const struct part *parts,
+                                  unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (parts[i].own_collation && !function_of(schema->functions, parts[i].own_collation))
+            return FAIL(SDB_INVALID, MISSING, parts[i].own_collation);
+    return SDB_OK;
+}
+
+sdb_status sdb__collate_judge_table(const struct schema *schema, const struct table *table)
+{
+    for (unsigned i = 0; i < table->column_count; i++)
+        TRY(sdb__collate_judge(schema, &table->columns[i]));
+    for (const struct index *i = table->indexes; i; i = i->next)
+        TRY(sdb__collate_judge_key(schema, i->parts, i->count));
+    return sdb__collate_judge_key(schema, table->key, table->key_count);
+}
+
+uint8_t sdb__collate_part(const struct schema *schema, const struct part *part)
+{
+    for (unsigned i = 0; part->own_collation && i < schema->collations->count; i++)
+        if (sdb__name_compare(schema->collations->items[i].name, part->own_collation) == 0)
+            return (uint8_t)(COLLATION_FIRST_OWN + i);
+    return part->collation;
+}
+
 /* ---- texts -------------------------------------------------------------------------------- */
 
-/* What is compared instead of a text; it may point into the arena. */
-static sdb_status place_of(struct run *run, struct arena *arena, const struct value *text,
-                           unsigned collation, struct value *out)
+sdb_status sdb__collate_find(const struct run *run, const char *name, const struct function **out)
+{
+    *out = function_of(run->sql->functions, name);
+    return *out ? SDB_OK : FAIL(SDB_INVALID, MISSING, name);
+}
+
+static sdb_status find_numbered(struct run *run, unsigned collation, const struct function **out)
 {
     struct collation *c;
 
     assert(collation - COLLATION_FIRST_OWN < run->sql->collations.count);
     c = &run->sql->collations.items[collation - COLLATION_FIRST_OWN];
+    if (!c->function) TRY(sdb__collate_find(run, c->name, &c->function));
+    *out = c->function;
+    return SDB_OK;
+}
+
+/* What is compared instead of a text; it may point into the arena. */
+static sdb_status place_of(struct run *run, struct arena *arena, const struct value *text,
+                           const struct function *function, struct value *out)
+{
     *out = value_null();
-    if (!c->function) c->function = function_of(run->sql->functions, c->name);
-    if (!c->function) return FAIL(SDB_INVALID, MISSING, c->name);
-    return c->function->scalar(&(struct call){run, arena, ORDERED_BYTES, c->function}, &text, 1,
-                               out);
+    return function->scalar(&(struct call){run, arena, ORDERED_BYTES, function}, &text, 1, out);
+}
+
+sdb_status sdb__collate_texts(struct run *run, const struct function *function,
+                              const struct value *a, const struct value *b, int *out)
+{
+    struct arena arena = {.allocator = run->allocator};
+    struct value x, y;
+    sdb_status status = place_of(run, &arena, a, function, &x);
+
+    if (status == SDB_OK) status = place_of(run, &arena, b, function, &y);
+    if (status == SDB_OK) *out = sdb__value_compare(&x, &y, ORDERED_BYTES);
+    sdb__arena_done(&arena);
+    return status;
 }
 
 sdb_status sdb__collate_compare(struct run *run, const struct value *a, const struct value *b,
                                 unsigned collation, int *out)
 {
-    struct arena arena = {.allocator = run->allocator};
-    struct value x = *a, y = *b;
-    sdb_status status = SDB_OK;
+    const struct function *function;
 
-    if (a->type == VALUE_TEXT && b->type == VALUE_TEXT) {
-        status = place_of(run, &arena, a, collation, &x);
-        if (status == SDB_OK) status = place_of(run, &arena, b, collation, &y);
+    if (a->type != VALUE_TEXT || b->type != VALUE_TEXT) {
+        *out = sdb__value_compare(a, b, ORDERED_BYTES);
+        return SDB_OK;
     }
-    if (status == SDB_OK) *out = sdb__value_compare(&x, &y, ORDERED_BYTES);
-    sdb__arena_done(&arena);
-    return status;
+    TRY(find_numbered(run, collation, &function));
+    return sdb__collate_texts(run, function, a, b, out);
 }
 
 sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct value *v,
@@ -117,8 +163,11 @@ sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct val
     sdb_status status = SDB_OK;
 
     if (v->type == VALUE_TEXT) {
+        const struct function *function;
+
+        TRY(find_numbered(run, collation, &function));
         TRY(sdb__buffer_append(run->allocator, to, &tag, sizeof tag));
-        status = place_of(run, &arena, v, collation, &place);
+        status = place_of(run, &arena, v, function, &place);
     }
     if (status == SDB_OK) status = sdb__value_ordered(run->allocator, to, &place, ORDERED_BYTES);
     sdb__arena_done(&arena);

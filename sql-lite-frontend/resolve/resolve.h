@@ -135,6 +135,13 @@ void sdb__collate_resolve(struct resolver *r, struct expr *x);
 uint8_t sdb__collate_column(struct resolver *r, const struct column *column);
 SDB_MUST_USE sdb_status sdb__collate_judge(const struct schema *schema,
                                            const struct column *column);
+/* The same for a key, and for all columns and keys of a table. */
+SDB_MUST_USE sdb_status sdb__collate_judge_key(const struct schema *schema,
+                                               const struct part *parts, unsigned count);
+SDB_MUST_USE sdb_status sdb__collate_judge_table(const struct schema *schema,
+                                                 const struct table *table);
+/* A key part's collation as expressions number it. COLLATION_OWN: none has used it yet. */
+uint8_t sdb__collate_part(const struct schema *schema, const struct part *part);
 /* Resolves `x` if it is a name. Resolving it again later does nothing. */
 void sdb__resolve_column_name(struct resolver *r, struct expr *x, struct select *core);
 /* An expression over one table, such as a CHECK, or what a column is set to. */

@@ -104,6 +104,7 @@ struct sdb_sql {
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
     bool is_migrating;         /* STATEMENT_WIDEN recomputes generated columns (migrate.c) */
+    bool is_converting;        /* user-defined collations are only placeholders (files/convert) */
     bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
     const struct trigger *judged;
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */

@@ -14,11 +14,11 @@
 #include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/strict.h"
 
-/* Decision 042. */
-static void refuse_collation(struct parse *p, uint32_t at, const char *name)
+static void name_own_collation(const struct table *table, struct part *part)
 {
-    sdb__parse_fail(p, SDB_INVALID, at, "collation \"%s\" cannot be used in a key or index; "
-                    "specify COLLATE BINARY, NOCASE or RTRIM", name);
+    if (part->collation != COLLATION_OWN) return;
+    part->own_collation = part->collation_text ? part->collation_text
+                                               : table->columns[part->column].collation_text;
 }
 
 /* The parts of a key: columns by name, perhaps with a collation; of an index, expressions, too. */
@@ -34,10 +34,6 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         const char *word = NULL;
         int column;
 
-        if (expr_collates(x)) {
-            refuse_collation(p, x->at, x->name);
-            return NULL;
-        }
         if (name && name->kind == EXPR_NAME && !name->table) word = name->name;
         if (name && name->kind == EXPR_VALUE && name->value.type == VALUE_TEXT)
             word = (const char *)name->value.data;
@@ -65,9 +61,8 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
             .column = column, .descending = item->descending,
             .collation_text = x->kind == EXPR_COLLATE ? x->name : NULL,
             .collation = x->kind == EXPR_COLLATE ? x->collation : table->columns[column].collation};
-        if (parts[count - 1].collation == COLLATION_OWN)
-            refuse_collation(p, x->at, table->columns[column].collation_text);
     }
+    for (unsigned i = 0; i < count; i++) name_own_collation(table, &parts[i]);
     *out_count = count;
     return parts;
 }
@@ -209,9 +204,7 @@ static struct index *find_same(const struct table *table, const struct part *par
     for (struct index *index = table->indexes; index; index = index->next) {
         unsigned i = 0;
 
-        while (i < count && i < index->count && parts[i].column == index->parts[i].column &&
-               parts[i].collation == index->parts[i].collation)
-            i++;
+        while (i < count && i < index->count && parts_are_alike(&parts[i], &index->parts[i])) i++;
         if (i == count && i == index->count) return index;
     }
     return NULL;
@@ -410,8 +403,7 @@ static void add_keys(struct parse *p, struct table *table, const struct definiti
             if (!part) return;
             *part = (struct part){.column = number, .descending = k->descending,
                                   .collation = table->columns[number].collation};
-            if (part->collation == COLLATION_OWN)
-                refuse_collation(p, k->at, table->columns[number].collation_text);
+            name_own_collation(table, part);
             add_key(p, table, part, 1, k);
         }
     for (const struct constraint *k = d->constraints.first; k; k = k->next) {

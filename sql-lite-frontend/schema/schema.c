@@ -82,9 +82,8 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
 {
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
-    const bool is_marked =
-        state == INDEX_DUPLICATES ||
-        (state == INDEX_READY && sdb__semantics_needed(entry->kind, entry->text));
+    const bool has_version = sdb__semantics_needed(entry->kind, entry->text) != 0;
+    const bool is_marked = state == INDEX_DUPLICATES || (state == INDEX_READY) == has_version;
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
@@ -93,7 +92,7 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
 
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
-    values[FIELD_SEMANTICS] = value_int(SEMANTICS_VERSION);
+    values[FIELD_SEMANTICS] = value_int(state == INDEX_STALE ? -1 : SEMANTICS_VERSION);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     TRY(open_keyspace(db, 0, &keyspace));
@@ -214,12 +213,12 @@ sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 }
 
 sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
-                            uint32_t id, bool has_duplicates)
+                            uint32_t id, enum index_state state)
 {
     const struct made *made = schema->made[database].items;
 
     while (made->entry.id != id) made++;
-    return write_entry(db, txn, &made->entry, has_duplicates ? INDEX_DUPLICATES : INDEX_READY);
+    return write_entry(db, txn, &made->entry, state == INDEX_FILLING ? INDEX_READY : state);
 }
 
 /* Says of which entry a mistake is. */

@@ -57,10 +57,31 @@ struct part {
     int column; /* of the table; ROWID: its key; EXPRESSION: `expr` over its row */
     struct expr *expr;
     const char *collation_text; /* as it was written here; NULL: it was not */
+    const char *own_collation;  /* the name, if `collation` is COLLATION_OWN; otherwise NULL */
     uint8_t collation;
     bool descending;
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
 };
+
+static inline bool part_has_collation(const struct part *part, uint8_t collation, const char *name)
+{
+    return part->collation == collation &&
+           (collation != COLLATION_OWN || sdb__name_compare(part->own_collation, name) == 0);
+}
+
+/* Do they have the same column and collation? */
+static inline bool parts_are_alike(const struct part *a, const struct part *b)
+{
+    return a->column == b->column && part_has_collation(a, b->collation, b->own_collation);
+}
+
+/* Does a key use a user-defined collation (exec/stored_key.h)? */
+static inline bool parts_have_labels(const struct part *parts, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (parts[i].own_collation) return true;
+    return false;
+}
 
 enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
@@ -94,6 +115,11 @@ struct index {
     unsigned column_count;
     bool is_connected;
 };
+
+static inline bool index_has_labels(const struct index *index)
+{
+    return !index->spec && parts_have_labels(index->parts, index->count);
+}
 
 struct trigger {
     struct trigger *next;     /* of the same table, an older one */
@@ -329,9 +355,9 @@ struct entry {
 };
 /* Writes an entry. One that replaces an entry of the same number inherits its index_state. */
 SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
-/* Records that the data of entry `id` of `schema` has been computed by this release. */
+/* Records the state of the data of entry `id` of `schema`. */
 SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,
-                                         int database, uint32_t id, bool has_duplicates);
+                                         int database, uint32_t id, enum index_state state);
 SDB_MUST_USE sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id);
 
 /* Starts an empty log of changes. */

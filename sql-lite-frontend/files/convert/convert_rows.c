@@ -69,9 +69,7 @@ static void find_fields(const struct table *table, int *fields)
         bool is_repeated = false;
 
         /* A column that the key repeats with another collation is stored again. */
-        for (unsigned k = 0; k < i; k++)
-            is_repeated |= table->key[k].column == part->column &&
-                           table->key[k].collation == part->collation;
+        for (unsigned k = 0; k < i; k++) is_repeated |= parts_are_alike(&table->key[k], part);
         if (!is_repeated) fields[part->column] = next++;
     }
     for (unsigned i = 0; i < table->column_count; i++) {

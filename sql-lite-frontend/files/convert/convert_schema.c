@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/parse/parse.h"
+#include "sql-lite-frontend/api/session.h"
 
 enum { AT_USER_VERSION = 60, AT_APPLICATION_ID = 68, PLACEHOLDERS_MAX = 1000 };
 
@@ -251,6 +252,22 @@ static sdb_status copy_number(struct conversion *c, const char *pragma, size_t o
     return number ? sdb_sql_exec(c->sql, text, NULL, NULL) : SDB_OK;
 }
 
+/* These indexes were left empty. The first writer that has their collations builds them. */
+static sdb_status mark_unbuilt_indexes(struct conversion *c)
+{
+    const struct schema *schema;
+
+    TRY(sdb__session_look(c->sql));
+    schema = c->sql->schema;
+    TRY(sdb__schema_parse(schema, NULL));
+    for (const struct table *t = schema->tables; t; t = t->next)
+        for (const struct index *i = t->indexes; i; i = i->next)
+            if (index_has_labels(i))
+                TRY(sdb__schema_mark(c->db, sdb_sql_txn(c->sql), schema, DATABASE_MAIN, i->id,
+                                     INDEX_STALE));
+    return SDB_OK;
+}
+
 static sdb_status copy_all(struct conversion *c)
 {
     if (c->file->page_count) TRY(sdb__sqlite_scan(c->file, 1, true, add_object, c));
@@ -272,6 +289,7 @@ static sdb_status copy_all(struct conversion *c)
     TRY(copy_system_table(c, "sqlite_stat1", "ANALYZE sqlite_schema", "DELETE FROM sqlite_stat1"));
     TRY(copy_number(c, "user_version", AT_USER_VERSION));
     TRY(copy_number(c, "application_id", AT_APPLICATION_ID));
+    TRY(mark_unbuilt_indexes(c));
     return sdb_sql_exec(c->sql, "COMMIT", NULL, NULL);
 }
 
@@ -282,6 +300,7 @@ sdb_status sdb__convert_copy(struct conversion *c, sdb_db *db)
 
     c->db = db;
     TRY(sdb_sql_open(db, NULL, &c->sql));
+    c->sql->is_converting = true;
     if (c->options.progress) sdb_sql_on_progress(c->sql, poll_statement, c);
     status = copy_all(c);
     aside = sdb__status_aside(true);

@@ -222,7 +222,8 @@ static void give_argument(sqlite3_context *context, int count, sqlite3_value **a
 START_TEST(unsupported_objects_are_refused_or_reported)
 {
     static const char *const objects[][2] = {
-        {"CREATE INDEX o ON t(a COLLATE sized)", "index \"o\": "},
+        {"CREATE TABLE o(a COLLATE sized, b, PRIMARY KEY(a, b)) WITHOUT ROWID;"
+         "INSERT INTO o VALUES('x', 1), ('y', 2)", "table \"o\": it needs"},
         {"CREATE INDEX o ON t(mine(a))", "index \"o\": it needs the application's function mine"},
         {"CREATE TABLE o(a, b AS (mine(a))); INSERT INTO o VALUES(1)", "table \"o\": it needs"},
         {"CREATE VIRTUAL TABLE o USING fts4(a)", "table \"o\": sdb has no module fts4"}};

@@ -15,7 +15,7 @@ const char convert_details[] =
     "including the commits in its -wal. The original stays as FILE.sqlite. No program may have\n"
     "FILE open. A file that is converted already is left as it is.\n"
     "It fails, and changes nothing, if sdb cannot hold an object: an FTS3, FTS4 or Geopoly table,\n"
-    "or a key, index or generated column that needs an application's collation or function.\n"
+    "or an index or generated column that needs an application's function.\n"
     "--force reports each such object and converts the rest.";
 
 static int report(const struct tool *tool, const sdb_convert_result *result, double seconds,
