@@ -211,10 +211,8 @@ bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, un
 }
 
 sdb_status sdb__record_outline(const struct record_reader *reader, const uint16_t *wanted,
-                               unsigned count, const struct value *missing,
-                               struct value *const *out)
+                               unsigned count, struct value *const *out, unsigned *out_found)
 {
-    static const uint8_t zeros[8];
     uint8_t kinds[RECORD_PIECE_MIN];
     uint64_t columns, at;
     unsigned next = 0;
@@ -236,11 +234,16 @@ sdb_status sdb__record_outline(const struct record_reader *reader, const uint16_
             if (size == SIZE_MAX) return SDB_END;
             at += head;
         }
+        if (at + size > reader->size) return SDB_END;
+        if (next < count && wanted[next] == i) {
+            if (kinds[i] <= KIND_REAL && size) TRY(reader->read(reader->context, at, &piece));
+            *out[next] = get_value(kinds[i], piece.data, size);
+            if (kinds[i] > KIND_REAL) out[next]->i = (int64_t)at;
+            next++;
+        }
         at += size;
-        if (next == count || wanted[next] != i) continue;
-        *out[next++] = get_value(kinds[i], kinds[i] <= KIND_REAL ? zeros : NULL, size);
     }
-    for (; next < count; next++) *out[next] = missing[wanted[next]];
+    *out_found = next;
     return at == reader->size ? SDB_OK : SDB_END;
 }
 

@@ -41,12 +41,13 @@ struct record_reader {
 };
 
 /*
- * Like sdb__record_get, but finds only the type of each value, and the size of text and bytes.
- * Their data is NULL, and numbers mean nothing. SDB_END: the sizes do not add up to the record's.
+ * Like sdb__record_get, but text and bytes have their offset in `i` instead of their data, and
+ * there is no `missing`: *out_found of the wanted columns are in the record.
+ * SDB_END: the sizes do not add up to the record's.
  */
 SDB_MUST_USE sdb_status sdb__record_outline(const struct record_reader *reader,
                                             const uint16_t *wanted, unsigned count,
-                                            const struct value *missing, struct value *const *out);
+                                            struct value *const *out, unsigned *out_found);
 /* sdb__record_get of several: those of the k-th go to out[0][k], out[1][k] … */
 bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
                       unsigned count, const struct value *missing, struct value *const *out);

@@ -9,8 +9,9 @@
  *     status = sdb_blob_close(blob);
  *
  * Caveats first.
- *   - A handle has all of the value in memory. Opening and storing take as long as the row is
- *     large; a piece takes as long as copying it.
+ *   - A handle of a committed row of 16 KiB or more holds a snapshot, and reads only the pieces
+ *     that are asked for. From its first write on, and for any other row, it has all of the value
+ *     in memory. Storing takes as long as the row is large.
  *   - What is written is *stored* when the handle is closed or reopened, and before its connection
  *     begins a statement, except for queries of other tables and, within a transaction, plain
  *     changes of those. It goes into the open transaction, or is a commit of its own. If that

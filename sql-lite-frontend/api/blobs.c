@@ -6,6 +6,8 @@
  *   into the row as late as nobody can tell (decision 041). It holds no transaction and nothing of
  *   the schema: whenever it needs the row it finds it by its names, and knows by a digest whether
  *   the value is still the one that it has read.
+ *   A handle of a large row starts *lazy*: it has a read transaction instead of the copy, and reads
+ *   only what is asked for. It takes its copy when the row is written or may have been replaced.
  * Invariants: I1 twins, which are handles of the same value, have the same bytes, and are dirty
  *   together. I2 none is dirty when a transaction or savepoint begins or is committed: so what was
  *   written belongs to the present one.
@@ -22,6 +24,7 @@
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/large_row.h"
 
 struct sdb_blob {
     struct sdb_sql *sql;
@@ -30,7 +33,10 @@ struct sdb_blob {
     const char *database, *table, *column;
     int64_t row;
     const sdb_keyspace *keyspace; /* only compared */
-    struct buffer value;
+    struct buffer value;          /* while it is lazy, only the size is valid */
+    struct large_row lazy;        /* its txn is NULL unless the handle is lazy */
+    uint64_t lazy_offset;         /* of the value in the record */
+    uint8_t lazy_key[ROW_NUMBER_SIZE];
     uint64_t digest;              /* of the value as the row has it */
     bool writes, is_expired;
     bool is_dirty;                /* it has what the row has not */
@@ -140,6 +146,61 @@ static sdb_status find(const struct sdb_blob *b, sdb_txn *const *txns, struct fo
                 types[f->column == f->table->rowid ? VALUE_INT : f->values[f->column].type]);
 }
 
+/* ---- lazy handles ------------------------------------------------------------------------- */
+
+static void end_lazy(struct sdb_blob *b)
+{
+    sdb_txn_abort(b->lazy.txn);
+    b->lazy.txn = NULL;
+}
+
+/* SDB_END, SDB_NOTFOUND: the row has to be read whole. The caller then calls end_lazy. */
+static sdb_status begin_lazy(struct sdb_blob *b, sdb_txn *txn, const struct found *f)
+{
+    const sdb_slice key = {b->lazy_key, sizeof b->lazy_key};
+    const uint16_t column = (uint16_t)f->column;
+    struct value value, *at = &value;
+    struct large_value seen;
+    sdb_slice ignored;
+    unsigned count;
+
+    for (const struct sdb_blob *other = b->sql->blobs; other; other = other->next)
+        if (other->is_dirty && other->row == b->row) return SDB_END;
+    put_row_number(b->lazy_key, b->row);
+    TRY(sdb__get_part(txn, f->table->keyspace, key, 0, 0, &ignored, &seen));
+    if (seen.size < LARGE_ROW_MIN) return SDB_END;
+    b->lazy = (struct large_row){.keyspace = f->table->keyspace, .key = key};
+    TRY(sdb_txn_begin(b->sql->databases[f->table->database].db, SDB_TXN_READ, &b->lazy.txn));
+    /* This snapshot is newer than that of `txn`: the row, or its table, may be gone. */
+    if (sdb__large_row_open(&b->lazy) != SDB_OK || !b->lazy.has_checksums ||
+        b->lazy.stored.checksum != seen.checksum)
+        return SDB_END;
+    TRY(sdb__large_row_outline(&b->lazy, &column, 1, &at, &count));
+    if (!count || !value_is_bytes(&value)) return SDB_END;
+    b->lazy_offset = (uint64_t)value.i;
+    b->value.size = value.size;
+    return SDB_OK;
+}
+
+/* Gives a lazy handle its copy. */
+static sdb_status materialize(struct sdb_blob *b)
+{
+    struct buffer copy = {0};
+    sdb_slice record;
+
+    if (!b->lazy.txn) return SDB_OK;
+    b->lazy.part.size = 0;
+    TRY(sdb_get(b->lazy.txn, b->lazy.keyspace, b->lazy.key, &record));
+    assert(b->lazy_offset + b->value.size <= record.size);
+    TRY(sdb__buffer_append(b->sql->allocator, &copy, (const uint8_t *)record.data + b->lazy_offset,
+                           b->value.size));
+    sdb__buffer_done(b->sql->allocator, &b->value);
+    b->value = copy;
+    b->digest = sdb__digest(copy.data, copy.size, 0);
+    end_lazy(b);
+    return SDB_OK;
+}
+
 /* ---- what is done with it ----------------------------------------------------------------- */
 
 typedef sdb_status (*visit_fn)(struct sdb_blob *b, sdb_txn *const *txns, struct found *f);
@@ -153,11 +214,17 @@ static sdb_status keep_name(struct sdb_blob *b, const char *name, const char **o
 static sdb_status load(struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
 {
     const struct value *v;
+    sdb_status status;
 
-    TRY(find(b, txns, f));
+    TRY(sdb__session_schema(b->sql, txns));
+    TRY(find_column(b, f));
     if (!b->database) TRY(keep_name(b, f->table->schema, &b->database));
-    v = &f->values[f->column];
     b->keyspace = f->table->keyspace;
+    status = begin_lazy(b, txns[f->table->database], f);
+    if (status != SDB_OK) end_lazy(b);
+    if (status != SDB_END && status != SDB_NOTFOUND) return status;
+    TRY(find(b, txns, f));
+    v = &f->values[f->column];
     b->digest = sdb__digest(v->data, v->size, 0);
     return sdb__buffer_append(b->sql->allocator, &b->value, v->data, v->size);
 }
@@ -169,6 +236,7 @@ static sdb_status confirm(struct sdb_blob *b, sdb_txn *const *txns, struct found
     const struct value *v = status == SDB_OK ? &f->values[f->column] : NULL;
 
     if (!v && status != SDB_NOTFOUND && status != SDB_INVALID) return status;
+    if (v) TRY(materialize(b));
     if (v && f->table->keyspace == b->keyspace && v->size == b->value.size &&
         (sdb__digest(v->data, v->size, 0) == b->digest || MUTANT(blob_overwrites_another)))
         return SDB_OK;
@@ -185,6 +253,9 @@ static sdb_status put(struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
     b->sql->last_changer = NULL;
     f->values[f->column].data = b->value.data;
     status = sdb__record_put(b->sql->allocator, &record, f->values, f->table->column_count);
+    if (status == SDB_OK)
+        status = sdb__large_row_seal(b->sql->allocator, (sdb_slice){f->key, sizeof f->key},
+                                     &record);
     if (status == SDB_OK)
         status = sdb_put(txns[f->table->database], f->table->keyspace,
                          (sdb_slice){f->key, sizeof f->key}, (sdb_slice){record.data, record.size});
@@ -232,13 +303,14 @@ static sdb_status put_alone(void *context, bool *out_again)
 /* Each is its own, too. */
 static bool are_twins(const struct sdb_blob *a, const struct sdb_blob *b)
 {
-    return !a->is_expired && a->row == b->row && a->keyspace == b->keyspace &&
+    return !a->is_expired && !a->lazy.txn && a->row == b->row && a->keyspace == b->keyspace &&
            a->digest == b->digest && a->value.size == b->value.size &&
            sdb__name_compare(a->column, b->column) == 0;
 }
 
 static void expire(struct sdb_blob *b)
 {
+    end_lazy(b);
     b->has_lost = b->has_lost || (b->is_dirty && b->writes);
     b->is_expired = true;
     b->is_dirty = false;
@@ -285,6 +357,8 @@ sdb_status sdb__blobs_before(const struct sdb_stmt *s)
     bool defines = kind >= STATEMENT_CREATE_TABLE && kind <= STATEMENT_ANALYZE;
 
     for (struct sdb_blob *b = s->sql->blobs; b && kind != STATEMENT_ROLLBACK; b = b->next) {
+        /* These may close a database, or wait for its readers. */
+        if (defines || kind == STATEMENT_DETACH || kind == STATEMENT_VACUUM) TRY(materialize(b));
         if (!b->is_dirty) continue;
         TRY(sdb__session_look(s->sql));
         if (!is_apart(s, b)) TRY(store(b));
@@ -321,6 +395,7 @@ static sdb_status leave_row(struct sdb_blob *b)
     b->has_lost = b->is_dirty = b->is_doubted = false;
     b->is_expired = true;
     b->value.size = 0;
+    end_lazy(b);
     return status;
 }
 
@@ -409,6 +484,13 @@ sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
     if (!blob || (!to && size)) return FAIL(SDB_INVALID, "sdb_blob_read: an argument is NULL");
     TRY(session_check_process(blob->sql));
     TRY(judge_piece(blob, offset, size));
+    if (blob->lazy.txn) {
+        const sdb_status status =
+            sdb__large_row_read(&blob->lazy, blob->lazy_offset + offset, to, size);
+
+        if (status != SDB_END) return status;
+        TRY(materialize(blob));
+    }
     if (size) memcpy(to, blob->value.data + offset, size);
     return SDB_OK;
 }
@@ -421,6 +503,8 @@ sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from, size_
                                    "the blob handle is read-only; open it with SDB_BLOB_WRITE");
     TRY(sdb__session_may_write(blob->sql));
     TRY(judge_piece(blob, offset, size));
+    for (struct sdb_blob *other = blob->sql->blobs; other; other = other->next)
+        if (other->row == blob->row && other->keyspace == blob->keyspace) TRY(materialize(other));
     for (struct sdb_blob *twin = blob->sql->blobs; twin && size; twin = twin->next) {
         if (!are_twins(twin, blob)) continue;
         memcpy(twin->value.data + offset, from, size);

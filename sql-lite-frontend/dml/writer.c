@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/dml/trigger.h"
 #include "sql-lite-frontend/exec/stored_key.h"
+#include "sql-lite-frontend/schema/large_row.h"
 
 /* ---- making one --------------------------------------------------------------------------- */
 
@@ -460,6 +461,7 @@ static sdb_status put_row(struct writer *w, int64_t number)
     if (table->rowid >= 0) w->row[table->rowid] = value_int(number);
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     key = slice(&w->key);
+    TRY(sdb__large_row_seal(w->eval.run->allocator, key, &w->record));
     if (parts_have_labels(table->key, table->key_count))
         TRY(sdb__key_lock_labels(writer_txn(w), table->keyspace));
     TRY(sdb_put(writer_txn(w), table->keyspace, key, slice(&w->record)));
@@ -661,6 +663,7 @@ static sdb_status rewrite(struct writer *w, unsigned count)
 {
     w->record.size = 0;
     TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, count));
+    TRY(sdb__large_row_seal(w->eval.run->allocator, slice(&w->key), &w->record));
     return sdb_put(writer_txn(w), w->table->keyspace, slice(&w->key), slice(&w->record));
 }
 

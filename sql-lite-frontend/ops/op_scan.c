@@ -433,6 +433,17 @@ static void find_parts(struct planner *planner, struct scan_op *s)
     }
 }
 
+/* Whether the query leaves out a column that is declared as a BLOB. */
+static bool skips_blob(const struct source *source)
+{
+    for (unsigned i = 0; i < source->table->column_count; i++) {
+        const struct column *c = &source->table->columns[i];
+
+        if (c->affinity == AFFINITY_BLOB && *c->type && !source->columns[i].used) return true;
+    }
+    return false;
+}
+
 static void scan_describe(const struct op *op, struct sql_text *to)
 {
     const struct scan_op *s = (const struct scan_op *)op;
@@ -482,8 +493,10 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     s->path.covers = path->index && sdb__index_covers(source, path->index);
     if (s->path.covers) find_parts(planner, s);
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
-    s->outlines = outlined || (!s->wanted_count && !path->index);
+    s->outlines = outlined || (!s->wanted_count && !path->index) ||
+                  ((!path->index || path->one) && skips_blob(source));
     s->sized = outlined ? outlined->sized : 0;
+    s->valued = outlined ? outlined->valued : UINT64_MAX;
     return &s->op;
 }
 

@@ -10,6 +10,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/ops/scan.h"
+#include "sql-lite-frontend/schema/large_row.h"
 
 enum { SIZED_COLUMNS_MAX = 64 };
 
@@ -45,10 +46,14 @@ struct uses {
     const struct select *core;
     const struct source *source;
     const struct expr *allowed; /* the operand of the node that was just visited */
-    uint64_t sized;
+    uint64_t sized, valued, large; /* sets of columns */
     unsigned size_calls;
-    bool may_be_large;
 };
+
+static uint64_t outline_bit(int column)
+{
+    return column < SIZED_COLUMNS_MAX ? UINT64_C(1) << column : 0;
+}
 
 static bool is_stored_column(const struct uses *u, const struct expr *x)
 {
@@ -58,7 +63,6 @@ static bool is_stored_column(const struct uses *u, const struct expr *x)
            x->column != table->rowid && x->column != (int)table->column_count;
 }
 
-/* Stops at a use of a stored value. */
 static bool note_use(void *context, struct expr *x)
 {
     struct uses *u = context;
@@ -66,17 +70,17 @@ static bool note_use(void *context, struct expr *x)
     bool is_size;
 
     if (x->kind == EXPR_COLUMN) {
-        operand = u->allowed;
+        if (x != u->allowed && is_stored_column(u, x)) u->valued |= outline_bit(x->column);
         u->allowed = NULL;
-        return x == operand || !is_stored_column(u, x);
+        return true;
     }
     is_size = asks_size(x);
     operand = is_size ? x->list.first->expr : typed_operand(x);
     if (!is_stored_column(u, operand)) return true;
-    if (is_size && operand->column >= SIZED_COLUMNS_MAX) return false;
-    if (is_size) u->sized |= UINT64_C(1) << operand->column;
+    if (is_size) u->sized |= outline_bit(operand->column);
     u->size_calls += is_size;
-    u->may_be_large |= operand->affinity == AFFINITY_BLOB || (x->kind == EXPR_CALL && !is_size);
+    if (operand->affinity == AFFINITY_BLOB || (x->kind == EXPR_CALL && !is_size))
+        u->large |= outline_bit(operand->column);
     u->allowed = operand;
     return true;
 }
@@ -107,15 +111,18 @@ static bool sizes_before_grouping(const struct uses *all)
     return early.size_calls == all->size_calls || MUTANT(stand_in_leaks_from_group);
 }
 
-/* A quick test that spares most queries the walk: a stored column is used, but none is returned. */
+/* A quick test that spares most queries the walk: a possible blob is used, but not returned. */
 static bool may_need_outline(const struct uses *u)
 {
     const struct table *table = u->source->table;
+    uint64_t returned = 0;
 
     for (const struct item *i = u->core->result.first; i; i = i->next)
-        if (is_stored_column(u, i->expr)) return false;
-    for (unsigned i = 0; i < table->column_count; i++)
-        if (u->source->columns[i].used && (int)i != table->rowid) return true;
+        if (is_stored_column(u, i->expr)) returned |= outline_bit(i->expr->column);
+    for (int i = 0; i < (int)table->column_count; i++)
+        if (u->source->columns[i].used && i != table->rowid && outline_bit(i) & ~returned &&
+            (!returned || table->columns[i].affinity == AFFINITY_BLOB))
+            return true;
     return false;
 }
 
@@ -127,8 +134,10 @@ static bool needs_only_outline(struct uses *u)
     if (!table || table->method != &sdb__row_tables || !may_need_outline(u)) return false;
     alone = *u->core;
     alone.before = NULL;
+    for (unsigned i = 0; i < table->key_count; i++) /* a plan may add terms on the key */
+        u->valued |= outline_bit(table->key[i].column);
     if (!sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, note_use, u) ||
-        !u->may_be_large)
+        !(u->large & ~u->valued))
         return false;
     for (const struct index *index = table->indexes; index; index = index->next)
         if (index->spec) return false; /* its scan is not a scan_op */
@@ -143,7 +152,7 @@ void sdb__outline_sources(struct planner *planner, const struct select *core)
             needs_only_outline(&u) ? sdb__plan_alloc(planner, 1, sizeof *entry) : NULL;
 
         if (!entry) continue;
-        *entry = (struct outlined){planner->outlined, s->number, u.sized};
+        *entry = (struct outlined){planner->outlined, s->number, u.sized & ~u.valued, u.valued};
         planner->outlined = entry;
     }
 }
@@ -178,10 +187,11 @@ static sdb_status decode_size(const struct call *call, const struct value *const
 const struct function *sdb__outline_function(struct planner *planner, const struct expr *call)
 {
     const struct expr *arg = asks_size(call) ? call->list.first->expr : NULL;
+    const struct outlined *entry =
+        arg && arg->kind == EXPR_COLUMN ? sdb__outline_of(planner, arg->source) : NULL;
     struct size_function *f;
 
-    if (!arg || arg->kind != EXPR_COLUMN || !sdb__outline_of(planner, arg->source))
-        return call->function;
+    if (!entry || !(entry->sized & outline_bit(arg->column))) return call->function;
     f = sdb__plan_alloc(planner, 1, sizeof *f);
     if (!f) return NULL;
     *f = (struct size_function){*call->function, call->function->scalar};
@@ -191,49 +201,40 @@ const struct function *sdb__outline_function(struct planner *planner, const stru
 
 /* ---- scanning ----------------------------------------------------------------------------- */
 
-struct large_row {
-    const struct scan_op *scan;
-    sdb_slice key, part;
-    uint64_t part_at;
-};
-
-static sdb_status read_part(void *context, uint64_t offset, sdb_slice *out)
-{
-    struct large_row *row = context;
-    const struct table *table = row->scan->table;
-    uint64_t size;
-
-    if (offset && offset + VARINT_MAX > row->part_at + row->part.size) {
-        TRY(sdb__get_part(table_txn(row->scan->op.eval.run, table), table->keyspace, row->key,
-                          offset, &row->part, &size));
-        row->part_at = size ? offset : 0;
-    }
-    offset -= row->part_at;
-    if (offset > row->part.size) return SDB_END;
-    *out = (sdb_slice){(const uint8_t *)row->part.data + offset, row->part.size - (size_t)offset};
-    return SDB_OK;
-}
-
 static bool is_sized(const struct scan_op *s, unsigned wanted)
 {
-    return s->wanted[wanted] < SIZED_COLUMNS_MAX && s->sized >> s->wanted[wanted] & 1;
+    return s->sized & outline_bit(s->wanted[wanted]);
+}
+
+/* Turns the outline of a wanted column into its value or a stand-in. */
+static sdb_status finish_column(struct scan_op *s, struct large_row *row, unsigned wanted)
+{
+    struct value *v = s->at[wanted];
+    const uint64_t offset = (uint64_t)v->i;
+    const bool is_needed = is_sized(s, wanted) ? v->type != VALUE_BLOB && v->type != VALUE_NULL
+                                               : !(outline_bit(s->wanted[wanted]) & ~s->valued);
+    uint8_t *data;
+
+    if (is_needed && !row->has_checksums) return SDB_END;
+    if (!value_is_bytes(v)) return SDB_OK;
+    v->data = (const uint8_t *)"";
+    if (!is_needed && !is_sized(s, wanted)) v->size = 0;
+    if (!is_needed || !v->size) return SDB_OK;
+    v->data = data = sdb__arena_alloc(&s->op.eval.texts, v->size);
+    return data ? sdb__large_row_read(row, offset, data, v->size) : SDB_NOMEM;
 }
 
 /* SDB_END: the row has to be read whole. */
-static sdb_status take_outline(struct scan_op *s, struct large_row *row, uint64_t size)
+static sdb_status take_outline(struct scan_op *s, struct large_row *row)
 {
-    for (unsigned i = 0; i < s->wanted_count; i++)
-        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
-    TRY(sdb__record_outline(&(struct record_reader){read_part, row, size}, s->wanted,
-                            s->wanted_count, s->missing, s->at));
-    for (unsigned i = 0; i < s->wanted_count; i++) {
-        struct value *v = s->at[i];
+    unsigned found;
 
-        if (!is_sized(s, i) && value_is_bytes(v))
-            *v = (struct value){.data = (const uint8_t *)"", .type = v->type};
-        else if (is_sized(s, i) && v->type != VALUE_BLOB && v->type != VALUE_NULL)
-            return SDB_END;
+    for (unsigned i = 0; i < s->wanted_count; i++) {
+        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
+        *s->at[i] = s->missing[s->wanted[i]];
     }
+    TRY(sdb__large_row_outline(row, s->wanted, s->wanted_count, s->at, &found));
+    for (unsigned i = 0; i < found; i++) TRY(finish_column(s, row, i));
     return SDB_OK;
 }
 
@@ -241,15 +242,14 @@ sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_rec
                             bool *out_taken)
 {
     sdb_txn *txn = table_txn(s->op.eval.run, s->table);
-    struct large_row row = {.scan = s, .key = key};
+    struct large_row row = {.txn = txn, .keyspace = s->table->keyspace, .key = key};
     sdb_status status;
-    uint64_t size;
 
-    TRY(sdb__get_part(txn, s->table->keyspace, key, 0, &row.part, &size));
+    TRY(sdb__large_row_open(&row));
     *out_record = row.part;
     *out_taken = false;
-    if (!size) return SDB_OK;
-    status = take_outline(s, &row, size);
+    if (!row.stored.size) return SDB_OK;
+    status = take_outline(s, &row);
     *out_taken = status == SDB_OK;
     return status == SDB_END ? sdb_get(txn, s->table->keyspace, key, out_record) : status;
 }

@@ -2,26 +2,27 @@
 /*
  * row_outline.h: length(), typeof() and IS NULL of large values, without reading them.
  *
- * Idea: a large row is stored outside its page. If a query needs no stored value of a table, only
- *   types and blob sizes, its scan reads just the record's header and size fields: the outline.
- *   A column then holds stand-ins of the right type. Where length() or octet_length() is asked for,
+ * Idea: a large row is stored outside its page. If a query needs only the type or size of a
+ *   blob, its scan reads the record's header and size fields, the outline, and the other columns.
+ *   The blob's column then holds stand-ins. Where length() or octet_length() is asked for,
  *   each blob becomes a blob that contains its size, and those calls are compiled to decode it.
- * Invariants: I1 no stand-in reaches any other expression. I2 the checksum of a large row covers
- *   all of it, so an outline is checked only by its sizes adding up to the row's. If they do not,
- *   the row is read whole. Column values are never taken from unverified bytes.
- * Costs: one read of at most 8 KiB for the header, and one for each later size field.
- * Not here: length() of text, which counts characters; queries that also read a stored value.
+ * Invariants: I1 no stand-in reaches any other expression. I2 column values are never taken from
+ *   unverified bytes. The outline of a row without block checksums (schema/large_row.h) is checked
+ *   only by its sizes adding up, and such a row is read whole if any value is needed.
+ * Costs: a block and its checksum for the header, and for each later size field.
+ * Not here: length() of text, which counts characters; columns after the 64th.
  */
 #ifndef SDB_SQL_OPS_ROW_OUTLINE_H
 #define SDB_SQL_OPS_ROW_OUTLINE_H
 
 #include "sql-lite-frontend/exec/op.h"
 
-/* A source of which only outlines are needed, while its SELECT is being planned. */
+/* A source whose large rows are read in parts, while its SELECT is being planned. */
 struct outlined {
     const struct outlined *next;
     int source;
-    uint64_t sized; /* a bit for each column whose length is asked for */
+    uint64_t sized;  /* a bit for each column of which only the length is needed */
+    uint64_t valued; /* and for each whose value is */
 };
 
 struct scan_op;

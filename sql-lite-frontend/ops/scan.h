@@ -43,7 +43,7 @@ struct scan_op {
     bool is_estimate;          /* there is no transaction to search in */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
     bool outlines;             /* of large rows, only outlines are read (row_outline.h) */
-    uint64_t sized;            /* then as in struct outlined */
+    uint64_t sized, valued;    /* then as in struct outlined */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */

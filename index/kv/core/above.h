@@ -91,13 +91,19 @@ bool sdb__db_has_prepared(const sdb_db *db);
 /* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
 
+/* Identifies a value that is stored outside its page. */
+struct large_value {
+    uint64_t size, checksum;
+};
+
 /*
- * Like sdb_get, but if the value is stored outside its page, *out_part is only some of its bytes
- * from `offset` on, which no checksum has verified, and *out_size is its size. Otherwise *out_part
- * is the whole value and *out_size is 0.
+ * Like sdb_get, but if the value is stored outside its page, *out_part is only `size` of its bytes
+ * from `offset` on, or fewer at its end, which no checksum has verified. Otherwise *out_part is the
+ * whole value and out_value->size is 0.
  */
 SDB_MUST_USE sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
-                                      uint64_t offset, sdb_slice *out_part, uint64_t *out_size);
+                                      uint64_t offset, size_t size, sdb_slice *out_part,
+                                      struct large_value *out_value);
 /* Makes a cursor return an empty value for one that is stored outside its page. */
 void sdb__cursor_omit_large(sdb_cursor *cursor);
 

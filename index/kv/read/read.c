@@ -281,16 +281,14 @@ static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
 }
 
 sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
-                         sdb_slice *out_part, uint64_t *out_size)
+                         size_t size, sdb_slice *out_part, struct large_value *out_value)
 {
-    enum { PART_BLOCK = 4096, PART_MAX = 2 * PART_BLOCK };
-    const uint64_t start = offset - offset % PART_BLOCK;
+    const size_t lead = offset % IO_BLOCK; /* direct I/O needs aligned offsets */
     uint64_t place = 0;
     struct reading r;
     struct kv_op op;
-    size_t size = 0;
 
-    *out_size = 0;
+    *out_value = (struct large_value){0};
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
@@ -304,15 +302,16 @@ sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, ui
             *out_part = slice_of(view(&txn->value));
             return r.found ? SDB_OK : SDB_NOTFOUND;
         }
-        if (r.extent.place == place) break;
+        if (r.extent.place == place || !size) break;
         if (offset >= r.extent.size) return FAIL(SDB_INVALID, "the offset is beyond the value");
         place = r.extent.place;
-        size = r.extent.size - start < PART_MAX ? (size_t)(r.extent.size - start) : PART_MAX;
-        TRY(sdb__buffer_reserve(txn->db->allocator, &txn->before, size));
-        TRY(sdb__pager_extent_peek(txn->db->pager, &r.extent, start, size, txn->before.data));
+        if (size > r.extent.size - offset) size = (size_t)(r.extent.size - offset);
+        TRY(sdb__buffer_reserve(txn->db->allocator, &txn->before, lead + size));
+        TRY(sdb__pager_extent_peek(txn->db->pager, &r.extent, offset - lead, lead + size,
+                                   txn->before.data));
     }
-    *out_part = (sdb_slice){txn->before.data + (offset - start), size - (size_t)(offset - start)};
-    *out_size = r.extent.size;
+    *out_part = (sdb_slice){size ? txn->before.data + lead : NULL, size};
+    *out_value = (struct large_value){r.extent.size, r.extent.checksum};
     return SDB_OK;
 }
 

@@ -2,6 +2,7 @@
 /*
  * test_access_paths.c: selective queries read few rows, and return what they do without indexes.
  */
+#include <sdb/blob.h>
 #include "sql-lite-frontend/api/session.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -261,7 +262,99 @@ static const char *const outlines[][2] = {
     {"SELECT sum(length(c)), count(*) FROM f WHERE id <> 2", "500002|3"},
     {"SELECT length(b) FROM f WHERE id = 1", "300000"},
     {"SELECT length(x.b), length(y.c) FROM f x JOIN f y ON y.id = x.id + 2", "300000|300001;4|1"},
+    {"SELECT substr(t, -2), length(t), length(b), length(c) FROM f WHERE id = 1",
+     "00|18000|300000|200000"},
+    {"SELECT t, length(c) FROM f WHERE id > 2 ORDER BY t", "NULL|300001;7|1"},
+    {"SELECT b, t FROM f WHERE id = 3", "NULL|NULL"},
     {"SELECT sum(id) FROM f", "10"}};
+
+static struct io *open_large_row(void)
+{
+    const sdb_options options = kv_options(4096);
+    struct io *io = kv_disk(1);
+
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE f(b BLOB, n); INSERT INTO f VALUES(CAST(printf('%.*c', 1000000, 'a') || 'xyz' "
+       "AS BLOB), 2.5)");
+    OK(sdb_checkpoint(db));
+    return io;
+}
+
+static void close_large_row(struct io *io, sdb_blob *blob)
+{
+    OK(sdb_blob_close(blob));
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+
+static void expect_blob_end(sdb_blob *blob, const char *expected)
+{
+    char end[4];
+
+    OK(sdb_blob_read(blob, 999999, end, sizeof end));
+    ck_assert_mem_eq(end, expected, sizeof end);
+}
+
+START_TEST(a_blob_handle_reads_only_its_range)
+{
+    struct io *io = open_large_row();
+    const uint64_t before = kv_stats(db).bytes_read;
+    sdb_blob *reader, *writer;
+    sdb_sql *other;
+
+    OK(sdb_blob_open(sql, NULL, "f", "b", 1, SDB_BLOB_READ, &reader));
+    OK(sdb_blob_open(sql, NULL, "f", "b", 1, SDB_BLOB_WRITE, &writer));
+    expect_blob_end(writer, "axyz");
+    GIVES("SELECT n, length(b) FROM f", "2.5|1000003");
+    ck_assert_uint_lt(kv_stats(db).bytes_read - before, 50000);
+    OK(sdb_blob_write(writer, 1000000, "X", 1));
+    expect_blob_end(reader, "aXyz");
+    OK(sdb_blob_close(writer));
+    OK(sdb_blob_reopen(reader, 1));
+    OK(sdb_sql_open(db, NULL, &other));
+    OK(sdb_sql_exec(other, "UPDATE f SET b = zeroblob(1000003)", NULL, NULL));
+    sdb_sql_close(other);
+    expect_blob_end(reader, "aXyz");
+    close_large_row(io, reader);
+}
+END_TEST
+
+START_TEST(a_partial_read_detects_damage)
+{
+    static char middle[900000];
+    struct io *io = open_large_row();
+    sdb_blob *blob;
+
+    OK(sdb__sim_flip(io, KV_PATH, 500000, 1));
+    OK(sdb_blob_open(sql, NULL, "f", "b", 1, SDB_BLOB_READ, &blob));
+    expect_blob_end(blob, "axyz");
+    ck_assert_int_eq(sdb_blob_read(blob, 5, middle, sizeof middle), SDB_CORRUPT);
+    close_large_row(io, blob);
+}
+END_TEST
+
+START_TEST(a_row_without_block_checksums_is_read_whole)
+{
+    const sdb_slice key = {"\x80\0\0\0\0\0\0\x01", 8};
+    struct io *io = open_large_row();
+    sdb_keyspace *rows;
+    sdb_slice row;
+    sdb_blob *blob;
+
+    DO("BEGIN");
+    OK(sdb_keyspace_open(db, "sql/f/1", SDB_KEYSPACE_MUST_EXIST, &rows));
+    OK(sdb_get(sdb_sql_txn(sql), rows, key, &row));
+    ck_assert_uint_eq(row.size, 1000017 + 245 * 8);
+    OK(sdb_put(sdb_sql_txn(sql), rows, key, (sdb_slice){row.data, 1000017}));
+    GIVES("COMMIT; SELECT n, length(b) FROM f", "2.5|1000003");
+    GIVES("SELECT length(b) FROM f", "1000003");
+    OK(sdb_blob_open(sql, NULL, "f", "b", 1, SDB_BLOB_READ, &blob));
+    expect_blob_end(blob, "axyz");
+    close_large_row(io, blob);
+}
+END_TEST
 
 START_TEST(length_and_typeof_do_not_read_large_blobs)
 {
@@ -284,8 +377,7 @@ START_TEST(length_and_typeof_do_not_read_large_blobs)
         const uint64_t before = kv_stats(db).bytes_read;
 
         GIVES(outlines[i][0], outlines[i][1]);
-        if (_i != 1 || i == 0) /* without a rowid, `id` is a stored value */
-            ck_assert_uint_lt(kv_stats(db).bytes_read - before, 100000);
+        ck_assert_uint_lt(kv_stats(db).bytes_read - before, 100000);
     }
     GIVES("SELECT length(t), typeof(b) FROM f WHERE id = 1", "18000|blob");
     GIVES("SELECT length(b) FROM f GROUP BY id", "300000;4;NULL;5");
@@ -315,6 +407,9 @@ int main(void)
     tcase_add_test(indexes, a_trigger_searches_for_each_row);
     suite_add_tcase(suite, indexes);
     tcase_set_timeout(blobs, 120);
+    tcase_add_test(blobs, a_blob_handle_reads_only_its_range);
+    tcase_add_test(blobs, a_partial_read_detects_damage);
+    tcase_add_test(blobs, a_row_without_block_checksums_is_read_whole);
     tcase_add_loop_test(blobs, length_and_typeof_do_not_read_large_blobs, 0, 3);
     suite_add_tcase(suite, blobs);
     return suite_run(suite);
