@@ -61,6 +61,8 @@ typedef enum sdb_action {
     SDB_ALTER_TABLE = 26,  /* database, table */
     SDB_REINDEX = 27,
     SDB_ANALYZE = 28,      /* table, index or database; NULL: all */
+    SDB_CREATE_VTABLE = 29, /* table, module; only with sdb_sql_on_sqlite_access */
+    SDB_DROP_VTABLE = 30,
     SDB_CALL = 31,         /* NULL, function */
     SDB_SAVEPOINT = 32,    /* "BEGIN", "RELEASE", "ROLLBACK"; its name */
     SDB_RECURSIVE = 33     /* a WITH that reads itself */
@@ -90,6 +92,14 @@ typedef sdb_verdict (*sdb_access_fn)(void *context, const sdb_access *access);
  * again, and ask then.
  */
 SDB_API void sdb_sql_on_access(sdb_sql *sql, sdb_access_fn fn, void *context);
+
+/*
+ * The same, with the questions and errors of SQLite's authorizer. CREATE and DROP also ask about
+ * sqlite_master, and DROP about deleting the rows. ANALYZE asks for each table, REINDEX for each
+ * index, and a change for its foreign key actions. A denied function and an unknown verdict are
+ * SDB_INVALID.
+ */
+SDB_API void sdb_sql_on_sqlite_access(sdb_sql *sql, sdb_access_fn fn, void *context);
 
 #ifdef __cplusplus
 }

@@ -63,6 +63,13 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_describe(sdb_sql *sql, const char *datab
                                                  sdb_column_facts *facts);
 
 /*
+ * sdb_stmt_origin and sdb_stmt_declared by SQLite's rules: they see through a scalar subquery, take
+ * the last arm of a nested compound, and spell the standard types in capitals.
+ */
+SDB_API sdb_origin sdb_stmt_sqlite_origin(const sdb_stmt *stmt, unsigned column);
+SDB_API const char *sdb_stmt_sqlite_declared(const sdb_stmt *stmt, unsigned column);
+
+/*
  * Makes "main" or an attached database refer to another handle. The connection keeps its settings,
  * functions, statements and other databases. The old handle is closed as by DETACH, and the new one
  * will be; handles of "main" stay the caller's. If the call fails, nothing has changed.

@@ -69,6 +69,7 @@ static sdb_status describe_table(struct sdb_sql *sql, int place, const char *nam
     if (number < 0) return SDB_OK;
     c = &t->columns[number];
     out->type = c->type && *c->type ? c->type : NULL;
+    if (out->type) out->type = sdb__type_reported(out->type);
     out->collation = c->collation_text ? c->collation_text : column_collation(c);
     out->not_null = c->not_null;
     out->primary_key = c->is_key || number == t->rowid;

@@ -22,8 +22,7 @@
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
-    const char *name; /* REINDEX name: an index, a table or a collation */
-    const char *schema; /* its qualifier, or NULL */
+    const struct statement *statement; /* the REINDEX */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
 };
@@ -49,19 +48,24 @@ static const char *part_collation(const struct table *table, const struct part *
     return part->column >= 0 ? column_collation(&table->columns[part->column]) : "BINARY";
 }
 
-/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
-static bool is_selected(const struct migration *m, const struct index *index)
+bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
+                          const struct index *index)
 {
     const struct table *table = index->table;
 
-    if (!m->is_explicit) return false;
-    if (!m->name)
-        return table->database == DATABASE_MAIN || !m->sql->databases[table->database].is_readonly;
-    if (m->schema && sdb__name_compare(m->schema, table->schema) != 0) return false;
+    if (!s->name)
+        return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
+    if (s->schema && sdb__name_compare(s->schema, table->schema) != 0) return false;
     for (unsigned i = 0; i < index->count; i++)
-        if (sdb__name_compare(m->name, part_collation(table, &index->parts[i])) == 0) return true;
-    return sdb__name_compare(m->name, index->name) == 0 ||
-           sdb__name_compare(m->name, table->name) == 0;
+        if (sdb__name_compare(s->name, part_collation(table, &index->parts[i])) == 0) return true;
+    return sdb__name_compare(s->name, index->name) == 0 ||
+           sdb__name_compare(s->name, table->name) == 0;
+}
+
+static bool is_selected(const struct migration *m, const struct index *index)
+{
+    return m->is_explicit && sdb__reindex_selects(m->sql, m->statement, index) &&
+           !sdb__ask_has_ignored(m->statement, index->table->database, index->id);
 }
 
 static bool needs_migration(const struct migration *m, const struct table *table)
@@ -280,7 +284,7 @@ sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
 
 sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
 {
-    struct migration m = {.sql = sql, .is_explicit = true, .name = s->name, .schema = s->schema};
+    struct migration m = {.sql = sql, .is_explicit = true, .statement = s};
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
     TRY(migrate_all(&m));

@@ -22,9 +22,8 @@ const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column)
     return column < stmt->column_count ? stmt->columns[column].type : NULL;
 }
 
-sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
+static sdb_origin origin_of_fact(const struct fact *fact)
 {
-    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
     const struct column *of;
 
     if (!fact || !fact->of) return (sdb_origin){0};
@@ -33,6 +32,30 @@ sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
     of = &fact->of->columns[fact->of_column];
     return (sdb_origin){fact->of->schema, fact->of->name, of->name,
                         column_collation(of)};
+}
+
+sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
+{
+    return origin_of_fact(column < stmt->column_count ? &stmt->columns[column] : NULL);
+}
+
+static const struct fact *traced_fact(const sdb_stmt *stmt, unsigned column)
+{
+    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
+
+    return fact && fact->origin ? fact->origin : fact;
+}
+
+sdb_origin sdb_stmt_sqlite_origin(const sdb_stmt *stmt, unsigned column)
+{
+    return origin_of_fact(traced_fact(stmt, column));
+}
+
+const char *sdb_stmt_sqlite_declared(const sdb_stmt *stmt, unsigned column)
+{
+    const struct fact *fact = traced_fact(stmt, column);
+
+    return fact && fact->type && *fact->type ? sdb__type_reported(fact->type) : NULL;
 }
 
 static const struct value *value_at(const sdb_stmt *s, unsigned column)

@@ -24,6 +24,7 @@ enum { LOOK_EACH = 1024 };
 
 /* What was found of a database, as the statement that writes it. */
 struct analysis {
+    const struct statement *statement;
     const struct run *run;
     int database;
     struct sql_text insert; /* empty: nothing was found */
@@ -149,7 +150,9 @@ static sdb_status look_at_all(struct analysis *a)
     tables[count] = NULL;
     for (struct table *t = first; t; t = t->next)
         if (t->database == a->database) tables[--count] = t;
-    for (; *tables; tables++) TRY(look_at_table(a, *tables));
+    for (; *tables; tables++)
+        if (!sdb__ask_has_ignored(a->statement, a->database, (*tables)->id))
+            TRY(look_at_table(a, *tables));
     return SDB_OK;
 }
 
@@ -195,7 +198,8 @@ static bool is_wanted(const struct schema *schema, const struct target *target, 
 static sdb_status analyze(struct sdb_stmt *stmt, int database, const struct target *target)
 {
     const sdb_allocator *allocator = stmt->run.allocator;
-    struct analysis a = {&stmt->run, database, {.allocator = allocator}, {.allocator = allocator}};
+    struct analysis a = {stmt->parse.statement, &stmt->run, database, {.allocator = allocator},
+                         {.allocator = allocator}};
     sdb_status status;
 
     if (target->index) {

@@ -23,4 +23,8 @@ SDB_MUST_USE sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, c
  */
 SDB_MUST_USE sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index *index);
 
+/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
+bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
+                          const struct index *index);
+
 #endif

@@ -151,6 +151,7 @@ struct source {
     struct items using;         /* names */
     uint32_t at;
     /* found out by resolve.c */
+    bool is_ignored;            /* by the authorizer: it has no rows */
     int number;                 /* unlike that of any other source in the statement */
     struct table *table;        /* NULL: a select */
     struct with *with;          /* the name that it stands for; NULL: none */
@@ -173,6 +174,11 @@ struct fact {
     bool has_collation; /* a column has one, and what somebody wrote */
     const struct table *of; /* and a column of that: what it is in the end; NULL: something else */
     int of_column;
+    /*
+     * The column whose declared type SQLite reports, for this query and for one that reads it: of a
+     * compound, that of the first and of the last arm. NULL: this one.
+     */
+    const struct fact *origin, *inner_origin;
     bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */
@@ -450,6 +456,7 @@ struct statement {
     struct definition *definition;
     const char *schema, *name; /* of a savepoint, a pragma */
     struct expr *expr;         /* a pragma's argument */
+    struct ignored_object *ignored; /* what the authorizer leaves out of ANALYZE or REINDEX */
 };
 
 #endif

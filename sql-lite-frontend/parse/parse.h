@@ -229,6 +229,8 @@ int sdb__parse_stored(struct parse *p, struct token word);
 
 /* What a column of a type prefers, by words in its name (sqlite.org/datatype3.html, 3.1). */
 enum affinity sdb__affinity_of(const char *type);
+/* SQLite reports its six STRICT types in capitals, and all others as they were written. */
+const char *sdb__type_reported(const char *type);
 /* False: there is none of that name. */
 bool sdb__collation_of(const char *name, enum ordered_text *out);
 const char *sdb__collation_name(enum ordered_text collation);

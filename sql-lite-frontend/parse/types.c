@@ -17,6 +17,15 @@ static bool has_word(const char *type, const char *word)
     return false;
 }
 
+const char *sdb__type_reported(const char *type)
+{
+    static const char *const known[] = {"ANY", "BLOB", "INT", "INTEGER", "REAL", "TEXT"};
+
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (sdb__name_compare(type, known[i]) == 0) return known[i];
+    return type;
+}
+
 enum affinity sdb__affinity_of(const char *type)
 {
     if (has_word(type, "int")) return AFFINITY_INTEGER;

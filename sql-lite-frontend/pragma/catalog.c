@@ -93,6 +93,15 @@ static const struct trigger *made_next(const struct table *table, const struct t
 
 /* The last is the number of a row. */
 static const char *const schema_columns[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
+static const char *const schema_types[] = {"TEXT", "TEXT", "TEXT", "INT", "TEXT", "INTEGER"};
+
+void sdb__catalog_declare(struct fact *columns)
+{
+    for (size_t i = 0; i < sizeof schema_types / sizeof *schema_types; i++) {
+        columns[i].type = schema_types[i];
+        columns[i].hidden = !*schema_columns[i];
+    }
+}
 
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name)
@@ -160,14 +169,9 @@ static int64_t place_in_key(const struct table *table, unsigned column)
     return table->columns[column].is_key;
 }
 
-/* The types of STRICT tables are told in capitals, all others as they were written. */
 static struct value type_of(const char *type)
 {
-    static const char *const known[] = {"ANY", "BLOB", "INT", "INTEGER", "REAL", "TEXT"};
-
-    for (size_t i = 0; type && i < sizeof known / sizeof *known; i++)
-        if (sdb__name_compare(type, known[i]) == 0) return text(known[i]);
-    return text(type ? type : "");
+    return text(type ? sdb__type_reported(type) : "");
 }
 
 /* The declared type, unless a compound has dropped the affinity that this type implies. */
@@ -177,6 +181,7 @@ static struct value view_column_type(const struct fact *column)
                             column->strict != STRICT_ANY &&
                             sdb__affinity_of(column->type) != AFFINITY_BLOB;
 
+    if (!column->type && column->origin) return type_of(column->origin->type);
     return type_of(is_dropped ? "BLOB" : column->type);
 }
 
@@ -199,8 +204,7 @@ static void list_own_columns(struct listing *list)
 {
     for (unsigned i = 0; *schema_columns[i]; i++)
         add(list, (const struct value[]){
-                      value_int(i), text(schema_columns[i]),
-                      text(strcmp(schema_columns[i], "rootpage") == 0 ? "INT" : "TEXT"),
+                      value_int(i), text(schema_columns[i]), text(schema_types[i]),
                       value_int(0), text(NULL), value_int(0), value_int(0)});
 }
 

@@ -50,4 +50,7 @@ const char *sdb__catalog_argument(const struct statement *pragma);
 struct select *sdb__catalog_check_query(struct parse *p, const struct schema *schema,
                                         const char *pragma, const char *place, const char *table);
 
+/* Gives the resolved columns of sdb__catalog_schema their types, and hides the rowid. */
+void sdb__catalog_declare(struct fact *columns);
+
 #endif

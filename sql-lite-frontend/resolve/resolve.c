@@ -525,6 +525,7 @@ static void take_names(struct parse *p, struct select *const *arms, unsigned cou
 
         *fact = arms[count - 1]->columns[i];
         fact->collation = compared->collation;
+        fact->inner_origin = compared->inner_origin;
         fact->own_affinity = compared->own_affinity;
         fact->own_collation = compared->own_collation;
         fact->has_collation = compared->has_collation;
@@ -578,7 +579,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     unsigned count = 0, arm_count;
 
     if (!own) return;
-    if (!select->values && !select->is_part) (void)sdb__ask_plain(r, SDB_SELECT, NULL, select->at);
+    if (!select->values && !select->is_part) sdb__ask_select(r, SDB_SELECT, select);
     r->with = NULL;
     *own = (struct names){names, select->with, outer, 0};
     for (struct select *s = select; s; s = s->before) {
@@ -622,7 +623,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
         resolve_expr(r, select->limit, over);
         resolve_expr(r, select->offset, over);
     }
-    for (const struct select *s = select; s && !s->is_part; s = s->before) sdb__ask_rows(r, s);
+    for (struct select *s = select; s && !s->is_part; s = s->before) sdb__ask_rows(r, s);
 }
 
 void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,

@@ -69,10 +69,14 @@ static inline struct resolver resolver_aside(const struct resolver *r)
  */
 bool sdb__ask_column(const struct resolver *r, const struct source *source, unsigned column,
                      uint32_t at);
-void sdb__ask_rows(const struct resolver *r, const struct select *core);
+void sdb__ask_rows(const struct resolver *r, struct select *core);
 bool sdb__ask_plain(const struct resolver *r, sdb_action action, const char *detail, uint32_t at);
-void sdb__ask_call_source(const struct resolver *r, const struct source *source);
+void sdb__ask_call_source(const struct resolver *r, struct source *source);
 bool sdb__ask_statement(const struct resolver *r, const struct statement *statement);
+/* Asks SDB_SELECT or SDB_RECURSIVE before `select` is resolved. If ignored, it returns no rows. */
+void sdb__ask_select(const struct resolver *r, sdb_action action, struct select *select);
+/* Whether the authorizer has left a table out of ANALYZE, or an index out of REINDEX. */
+bool sdb__ask_has_ignored(const struct statement *statement, int database, uint32_t id);
 
 /* Tells whoever watches of a source, a column at some place, table.*, a name that was resolved. */
 void sdb__watch_source(const struct resolver *r, const struct source *source);

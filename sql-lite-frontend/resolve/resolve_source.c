@@ -238,8 +238,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
 
             sdb__resolve_select(&aside, source->select, NULL, NULL);
             r->next_source = aside.next_source;
-            if (r->p->status == SDB_OK) /* the last is the row's number */
-                source->select->columns[source->select->column_count - 1].hidden = true;
+            if (r->p->status == SDB_OK) sdb__catalog_declare(source->select->columns);
         }
         table = source->select ? NULL : schema_use(r->p, r->schema, place, source->name);
         if (r->p->status != SDB_OK) return;

@@ -53,7 +53,7 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
                         with->name);
         return;
     }
-    if (with->busy && !with->recursive) (void)sdb__ask_plain(r, SDB_RECURSIVE, NULL, source->at);
+    if (with->busy && !with->recursive) sdb__ask_select(r, SDB_RECURSIVE, with->select);
     with->recursive = with->recursive || with->busy;
     if (with->facts) return;
     with->busy = true;
@@ -63,6 +63,8 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     with->height = sdb__nesting_end(r, before);
     with->busy = false;
     sdb__with_publish(r, with, with->select);
+    for (unsigned i = 0; r->p->status == SDB_OK && i < with->fact_count; i++)
+        with->facts[i].inner_origin = with->select->columns[i].inner_origin;
     sdb__collation_check_result(r, with->select);
     if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);
 }

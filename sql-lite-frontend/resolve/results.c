@@ -45,6 +45,13 @@ static bool hands_on(const struct select *core)
            !core->group.count && !core->windowed;
 }
 
+/* `from` is the column that `x` reads, or NULL. */
+static void trace_origin(struct fact *fact, const struct expr *x, const struct fact *from)
+{
+    if (x->kind == EXPR_SELECT && x->select->column_count == 1) from = x->select->columns;
+    fact->origin = fact->inner_origin = !from ? fact : from->origin ? from->inner_origin : from;
+}
+
 void sdb__resolve_facts(struct resolver *r, struct select *core)
 {
     const struct items *list = core->values ? &core->values->items : &core->result;
@@ -67,6 +74,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
             fact->name = result_name(r, i);
         }
         from = sdb__expr_fact(i->expr, core);
+        trace_origin(fact, i->expr, from);
         if (from) {
             fact->type = from->type;
             fact->of = from->of;

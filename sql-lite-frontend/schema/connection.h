@@ -15,6 +15,7 @@
 struct guard {
     sdb_access_fn fn;
     void *context;
+    bool is_sqlite; /* set by sdb_sql_on_sqlite_access */
 };
 
 /* A keyspace that may belong to nobody once the transaction has ended: it was made or dropped. */

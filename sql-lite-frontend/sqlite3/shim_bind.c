@@ -242,9 +242,7 @@ const char *sqlite3_column_name(sqlite3_stmt *stmt, int column)
 
 const char *sqlite3_column_decltype(sqlite3_stmt *stmt, int column)
 {
-    const char *type = stmt ? sdb_stmt_declared(stmt->stmt, (unsigned)column) : NULL;
-
-    return type && *type ? type : NULL;
+    return stmt ? sdb_stmt_sqlite_declared(stmt->stmt, (unsigned)column) : NULL;
 }
 
 /* Another thread may end the transaction meanwhile, which moves the rows that are left. */

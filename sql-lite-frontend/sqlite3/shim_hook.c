@@ -102,7 +102,7 @@ int sqlite3_collation_needed16(sqlite3 *db, void *context,
 
 static sdb_origin origin_of(const sqlite3_stmt *stmt, int column)
 {
-    return stmt && column >= 0 ? sdb_stmt_origin(stmt->stmt, (unsigned)column) : (sdb_origin){0};
+    return stmt ? sdb_stmt_sqlite_origin(stmt->stmt, (unsigned)column) : (sdb_origin){0};
 }
 
 const char *sqlite3_column_database_name(sqlite3_stmt *stmt, int column)

@@ -301,7 +301,7 @@ void shim_watch(sqlite3 *db, sdb_sql *sql)
 {
     if (!sql) return; /* the open has failed */
     sdb_sql_on_progress(sql, db->progress ? shim_progress : NULL, db);
-    sdb_sql_on_access(sql, db->authorize ? authorize : NULL, db);
+    sdb_sql_on_sqlite_access(sql, db->authorize ? authorize : NULL, db);
     shim_hook(db, sql);
 }
 
