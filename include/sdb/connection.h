@@ -69,6 +69,9 @@ SDB_API SDB_MUST_USE sdb_status sdb_sql_describe(sdb_sql *sql, const char *datab
 SDB_API sdb_origin sdb_stmt_sqlite_origin(const sdb_stmt *stmt, unsigned column);
 SDB_API const char *sdb_stmt_sqlite_declared(const sdb_stmt *stmt, unsigned column);
 
+/* Nonzero if the statement is PRAGMA application_id = N. Then *out_id is N. */
+SDB_API int sdb_stmt_sets_application_id(const sdb_stmt *stmt, int32_t *out_id);
+
 /*
  * Makes "main" or an attached database refer to another handle. The connection keeps its settings,
  * functions, statements and other databases. The old handle is closed as by DETACH, and the new one

@@ -82,12 +82,13 @@ typedef struct sdb_sql_options {
      * may only read it, whatever others do with its handle. Default: as the handle was opened.
      */
     int (*reads_only)(void *context, const sdb_db *db);
+    int asks_about_main; /* nonzero: `reads_only` is asked about the main database too */
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
     sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr, 0,  \
-                    nullptr}
+                    nullptr, 0}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif

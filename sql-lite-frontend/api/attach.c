@@ -115,10 +115,11 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     struct database *d = &sql->databases[place];
     const sdb_sql_options *o = &sql->options;
     const uint32_t mark = sdb__keyspaces_mark(d->db);
+    const bool asks = place == DATABASE_MAIN ? o->asks_about_main != 0 : place != DATABASE_TEMP;
     bool is_first;
 
-    d->is_readonly = sdb__db_is_readonly(d->db) || (place >= DATABASE_ATTACHED && o->reads_only &&
-                                                    o->reads_only(o->context, d->db));
+    d->is_readonly = sdb__db_is_readonly(d->db) ||
+                     (asks && o->reads_only && o->reads_only(o->context, d->db));
     d->is_counted = !d->is_readonly;
     is_first = d->is_counted && sdb__db_count_sql(d->db, 1) == 0 && !sdb__db_has_prepared(d->db);
     sql->attached++;

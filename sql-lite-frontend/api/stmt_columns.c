@@ -147,3 +147,16 @@ const char *sdb_stmt_database(const sdb_stmt *stmt)
     if (s->definition->schema) return s->definition->schema;
     return s->kind == STATEMENT_ANALYZE ? NULL : schema->names[database_of(schema, s)];
 }
+
+int sdb_stmt_sets_application_id(const sdb_stmt *stmt, int32_t *out_id)
+{
+    const struct statement *s = stmt->parse.statement;
+    struct value id;
+
+    if (!stmt->is_planned || s->kind != STATEMENT_PRAGMA || !s->expr ||
+        sdb__name_compare(s->name, "application_id") != 0 || !sdb__expr_is_literal(s->expr))
+        return 0;
+    id = sdb__expr_literal(s->expr);
+    *out_id = (int32_t)sdb__value_integer(&id);
+    return 1;
+}

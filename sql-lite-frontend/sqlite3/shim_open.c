@@ -277,9 +277,12 @@ static struct attached *attached_as(const sqlite3 *db, const sdb_db *handle)
     return a;
 }
 
-static int reads_only(void *db, const sdb_db *handle)
+static int reads_only(void *context, const sdb_db *handle)
 {
-    return attached_as(db, handle)->readonly;
+    const sqlite3 *db = context;
+    const struct attached *a = attached_as(db, handle);
+
+    return a ? a->readonly : db->readonly;
 }
 
 static void detach(void *context, sdb_db *of)
@@ -346,7 +349,7 @@ int sqlite3_db_readonly(sqlite3 *db, const char *schema)
     if (!db || !db->sql) return -1;
     shim_lock(db);
     number = find_schema(db, schema, &a);
-    if (number >= 0) answer = db->readonly || (a ? a->readonly : !number && db->database->readonly);
+    if (number >= 0) answer = a ? a->readonly : !number && (db->readonly || db->database->readonly);
     shim_unlock(db);
     return answer;
 }
@@ -380,6 +383,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     options.attach = attach;
     options.detach = detach;
     options.reads_only = reads_only;
+    options.asks_about_main = true;
     options.busy_timeout = busy_timeout;
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);
@@ -565,14 +569,17 @@ static sdb_status open_image(const char *path, bool readonly, sdb_db **out)
 int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly)
 {
     const bool is_main = shim_database_named(db, schema) == db->database;
+    const bool was_readonly = db->readonly;
     struct database *d = new_database();
     int code;
 
     if (!d) return shim_note(db, SDB_NOMEM);
     d->readonly = readonly;
+    if (is_main) db->readonly = false;
     code = shim_note_open(db, open_image(temporary, readonly, &d->db));
     if (code == SQLITE_OK) code = is_main ? replace_main(db, d) : replace_attached(db, schema, d);
     if (code != SQLITE_OK) {
+        db->readonly = was_readonly;
         free_database(d);
         return code;
     }
@@ -580,7 +587,6 @@ int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly
     if (!is_main) return SQLITE_OK;
     free(db->filename);
     db->filename = NULL;
-    db->readonly = false;
     return SQLITE_OK;
 }
 

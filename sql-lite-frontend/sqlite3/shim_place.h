@@ -27,6 +27,10 @@ int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *pa
                           struct database *d);
 /* Would a connection that opens this place get a copy, if the file is SQLite's? */
 bool shim_reads_copy(const struct place *place, const char *path);
+/* Fails a PRAGMA that would mark a file as a GeoPackage or the like. */
+int shim_check_application_id(sqlite3_stmt *stmt);
+/* Sets the error for a write to the copy of the SQLite file at `path`. */
+void shim_explain_copy(sqlite3 *db, const char *path);
 /* A number that changes when the SQLite file or its log does. Never 0. */
 uint64_t shim_file_stamp(const char *path);
 

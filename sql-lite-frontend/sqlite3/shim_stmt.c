@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 
 /* ---- preparing ---------------------------------------------------------------------------- */
 
@@ -234,6 +234,7 @@ static int start(sqlite3_stmt *s, bool *out_done)
         if (code != SQLITE_OK || s->ignored) return code;
     }
     if (s->db->database->copy_stamp && shim_refresh_copy(s->db) != SQLITE_OK) return s->db->code;
+    if (shim_check_application_id(s) != SQLITE_OK) return s->db->code;
     return shim_txn_before(s, out_done);
 }
 
@@ -306,9 +307,7 @@ static void explain_readonly(const sqlite3_stmt *s)
     const char *schema = sdb_stmt_database(s->stmt);
     const struct database *d = schema ? shim_database_named(s->db, schema) : NULL;
 
-    if (d && d->copy_stamp && !s->db->readonly)
-        (void)shim_failf(s->db, s->code, "%s: it is in SQLite's format; run 'sdb convert %s'",
-                         sqlite3_errstr(SQLITE_READONLY), d->name);
+    if (d && d->copy_stamp && !s->db->readonly) shim_explain_copy(s->db, d->name);
 }
 
 /* Returns what sqlite3_step returns for a statement that has failed with `code`. */
