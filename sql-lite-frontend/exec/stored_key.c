@@ -9,7 +9,8 @@
  * Invariants: I1 labels rise in the order of the key, also in a descending part. I2 no label ends
  *   with the digit 0, so there is room before each. I3 a stored label never changes.
  * Costs: about log2(n) seeks and comparisons. Sorted input needs one digit, and random input two or
- *   three. At worst, texts converge on one point from both sides, and add a digit for every 20.
+ *   three. At worst, texts converge on one point from both sides. They then add a digit for every
+ *   20, and a search among them is linear.
  */
 #include "sql-lite-frontend/exec/stored_key.h"
 

@@ -261,7 +261,8 @@ static int lock_for_use(sqlite3 *db, struct hold *hold, sdb_use use)
     struct wait wait = {{0, 0}, 0};
 
     if (use == SDB_USE_NONE) return SQLITE_OK;
-    if (use == SDB_USE_WRITE && !db->readonly) return take_writer(db, hold);
+    if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly))
+        return take_writer(db, hold);
     return await_admission(db, locking_connection(db), hold->database->db, SDB_USE_READ, &wait);
 }
 
@@ -352,8 +353,6 @@ static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *
 {
     int code = SQLITE_OK;
 
-    if (writes && db->readonly)
-        return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
     set_owner_timeout(db);
     for (struct hold *hold = db->holds; hold; hold = hold->next) {
         if (writes) hold->took = false;
@@ -361,7 +360,7 @@ static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *
         if (stmt)
             code = lock_for_use(db, hold, sdb_stmt_use(stmt, hold->database->db));
         else if (writes && (!schema || is_called(db, hold, schema)))
-            code = take_writer(db, hold);
+            code = lock_for_use(db, hold, SDB_USE_WRITE);
     }
     return code == SQLITE_OK ? begin_pending(db) : code;
 }
@@ -389,6 +388,5 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
-    return lock_and_begin(db, stmt->stmt, writes && (!db->readonly || stmt->kind == KIND_OTHER),
-                          NULL);
+    return lock_and_begin(db, stmt->stmt, writes, NULL);
 }
