@@ -36,7 +36,8 @@ static bool can_append(const struct changer *c)
 
     if (!table_has_engine(table) || !sdb__engine_find(table->spec->name)->append || c->triggers ||
         table->checks || w->references || w->generated_count || w->eval.run->sql->hooks.row ||
-        w->eval.run->quota || c->target_count != table->column_count)
+        w->eval.run->sql->hooks.before_row || w->eval.run->quota ||
+        c->target_count != table->column_count)
         return false;
     for (int column = 0; column < (int)table->column_count; column++) {
         unsigned i = 0;
@@ -69,7 +70,8 @@ static bool has_huge_number(const struct vector *v, unsigned count)
 /* Whether the values of a vector are already as the column stores them. */
 static bool conforms(const struct vector *v, unsigned count, const struct column *column)
 {
-    const enum strict_type strict = column->strict.type;
+    const enum strict_type strict =
+        column->strict.type == STRICT_JSON ? STRICT_TEXT : column->strict.type;
 
     if (v->nulls && column->not_null) return false;
     switch (v->type) {

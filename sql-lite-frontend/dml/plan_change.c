@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/types/typing.h"
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
@@ -46,6 +47,17 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
     return targets;
 }
 
+static void type_assignments(struct parse *p, const struct table *table, const int *targets,
+                             const struct items *values)
+{
+    for (struct item *i = values->first; i && targets; i = i->next, targets++) {
+        const struct column *column = *targets >= 0 ? &table->columns[*targets] : NULL;
+
+        if (column && table->strict) sdb__type_assigned_literal(p, i->expr, column->strict);
+        if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
+    }
+}
+
 static void mark_assigned(const struct changer *c)
 {
     for (unsigned i = 0; c->writer->assigned && i < c->target_count; i++)
@@ -62,7 +74,7 @@ static bool needs_old_value(const struct changer *c, const struct change *change
     if (table->computes_hidden && table->columns[column].is_hidden) return false;
     if (table_has_engine(table))
         return c->kind != STATEMENT_DELETE || change->returning.count || table->triggers ||
-               table->references;
+               table->references || c->writer->eval.run->sql->hooks.before_row;
     return c->kind == STATEMENT_UPDATE ? !c->writer->assigned[column] : change->returning.count;
 }
 
@@ -201,6 +213,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
+    type_assignments(r->p, c->writer->table, c->targets, &core->result);
     mark_assigned(c);
     add_old_row(r, core, copy, c, change);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
@@ -352,6 +365,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         (void)sdb__expr_walk(u->where, pin_subquery, c);
         to->upsert = u;
         to->targets = find_targets(planner, r, there, &u->sets, false);
+        type_assignments(r->p, table, to->targets, &u->sets);
         planner->next_source = r->next_source;
         to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
         if (!to->targets || !to->codes ||
@@ -416,6 +430,10 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);
     if (r->p->status != SDB_OK) return false;
+    for (const struct rows *row = select->values; row; row = row->next)
+        type_assignments(r->p, source->table, c->targets, &row->items);
+    for (const struct select *arm = select; arm; arm = arm->before)
+        type_assignments(r->p, source->table, c->targets, &arm->result);
     is_listed = select->values && !select->before;
     c->is_direct = (is_listed && !select->values->next) ||
                    ((is_listed || (!source->table->triggers && !c->outer)) &&
@@ -645,6 +663,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         c->is_direct = false; /* rows that go with others may be among those that are read */
     c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
                 !c->returning && !c->triggers && !c->writer->references &&
+                !planner->run->sql->hooks.before_row &&
                 sdb__method_can_clear(planner->run->sql, c->writer->table);
     return c;
 }

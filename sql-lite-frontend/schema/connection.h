@@ -42,6 +42,8 @@ struct hooks {
     void (*rollback)(void *context);
     void (*omission)(void *context, const char *message);
     void *row_context, *commit_context, *rollback_context, *omission_context;
+    sdb_row_update_fn before_row;
+    void *before_row_context;
 };
 
 /* Statements that were freed, and may be asked for again (plan_cache.c). */
@@ -88,6 +90,7 @@ struct sdb_sql {
     unsigned temporaries;      /* definitions since the temporary database was made */
     unsigned attached;         /* raised when a database comes or goes: then it is read anew */
     bool serializable;         /* BEGIN has said so of the transaction */
+    bool is_explicit;          /* it is not the transaction of a single statement */
     bool txn_by_savepoint;     /* no: SAVEPOINT did, and releasing it commits */
     struct mark *marks;        /* the last first */
     struct loose *loose;

@@ -61,6 +61,7 @@ struct part {
     uint8_t collation;
     bool descending;
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
+    bool is_typed_text; /* an expression that has text affinity once it is typed */
 };
 
 static inline bool part_has_collation(const struct part *part, uint8_t collation, const char *name)
@@ -392,5 +393,8 @@ static inline void sdb__text_table(struct sql_text *t, const struct table *table
 {
     sdb__text_place(t, table->schema, table->name);
 }
+
+/* The type of an unresolved index expression, as far as it decides the order of the keys. */
+struct strict sdb__key_type(const struct table *table, const struct expr *x);
 
 #endif

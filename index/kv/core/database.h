@@ -185,8 +185,9 @@ struct sdb_db {
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
     struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;
-    bool owns_io, is_memory, readonly;
+    bool owns_io, is_memory, readonly, is_snapshot_base; /* the last: named.c */
     struct sdb_db *parent; /* of a named snapshot: what it was opened from, with io and file */
+    struct range_lock *name_lock; /* likewise, of a shared file: keeps it from being dropped */
     struct io_file *file;
     struct pager *pager;
     struct btree catalog;
@@ -615,8 +616,7 @@ SDB_MUST_USE sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struc
 /*
  * For a write set that may leave very many versions, in place of sdb__snapshot_apply and before the
  * commit is logged: whether it must leave them. `merged`: what its merges come to, or NULL.
- * SDB_LIMIT: they would be too many. Until publish (which a failure has called) no snapshot opens,
- * unless it leaves them.
+ * Until publish (which a failure has called) no snapshot opens, unless it leaves them.
  */
 SDB_MUST_USE sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *writes,
                                             const struct write_set *merged, bool *out_keep);

@@ -82,16 +82,32 @@ sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator
     return sdb__io_resolve(io, allocator, given, IO_RESOLVE_FOLDER, out_folder);
 }
 
-sdb_status sdb__log_folders_exist(struct io *io, const char *path)
+sdb_status sdb__log_folders_each(struct io *io, const char *path, io_name_fn fn, void *context)
 {
     char folder[LOG_PATH_MAX];
 
     for (unsigned i = 0; i < count_log_names(io); i++) {
         const sdb_status status = probe_log_name(io, path, i, folder);
 
-        if (status != SDB_NOTFOUND && status != SDB_INVALID) return status;
+        if (status == SDB_NOTFOUND || status == SDB_INVALID) continue;
+        TRY(status == SDB_OK ? fn(context, folder) : status);
     }
-    return SDB_NOTFOUND;
+    return SDB_OK;
+}
+
+static sdb_status note_log_folder(void *found, const char *folder)
+{
+    (void)folder;
+    *(bool *)found = true;
+    return SDB_OK;
+}
+
+sdb_status sdb__log_folders_exist(struct io *io, const char *path)
+{
+    bool found = false;
+
+    TRY(sdb__log_folders_each(io, path, note_log_folder, &found));
+    return found ? SDB_OK : SDB_NOTFOUND;
 }
 
 sdb_status sdb__log_folders_remove(struct io *io, const char *path, unsigned flags)

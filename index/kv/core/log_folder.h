@@ -30,6 +30,10 @@ SDB_MUST_USE sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_a
 SDB_MUST_USE sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator,
                                                 const char *given, char **out_folder);
 
+/* Calls `fn` with each log folder beside the resolved `path`, until it returns other than OK. */
+SDB_MUST_USE sdb_status sdb__log_folders_each(struct io *io, const char *path, io_name_fn fn,
+                                              void *context);
+
 /* SDB_OK if any log folder is beside the resolved `path`; otherwise SDB_NOTFOUND. */
 SDB_MUST_USE sdb_status sdb__log_folders_exist(struct io *io, const char *path);
 

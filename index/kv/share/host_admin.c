@@ -23,9 +23,11 @@ static const struct {
     [ADMIN_EXPIRE] = {false, sizeof(uint64_t)},
     [ADMIN_SNAPSHOT_NEXT] = {true, sizeof(sdb_snapshot_info)},
     [ADMIN_PREPARED_NEXT] = {true, sizeof(sdb_prepared_info)},
+    [ADMIN_LOG_STATE] = {true, sizeof(struct log_state)},
     [ADMIN_KEYSPACE_STAT] = {true, sizeof(sdb_keyspace_stats)},
     [ADMIN_LEVEL] = {true, sizeof(sdb_level)},
     [ADMIN_TRAIN] = {false, sizeof(sdb_train_result)},
+    [ADMIN_SURVEY] = {true, sizeof(struct page_survey)},
 };
 
 size_t sdb__admin_result_size(enum admin_op op)
@@ -76,6 +78,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SNAPSHOT_DROP: return sdb_snapshot_drop(db, call->name);
     case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
     case ADMIN_PREPARED_NEXT: return sdb_prepared_next(db, call->name, &result->prepared);
+    case ADMIN_LOG_STATE: return sdb__log_state(db, &result->log);
     default: return make_keyspace(db, call);
     }
 }
@@ -94,6 +97,9 @@ static sdb_status run_on_keyspace(struct request *r, const struct admin *call, u
         return call->a ? sdb__keyspace_brief(keyspace, &result->keyspace)
                        : sdb_keyspace_stat(keyspace, &result->keyspace);
     case ADMIN_LEVEL: return sdb_keyspace_level(keyspace, (unsigned)call->a, &result->level);
+    case ADMIN_SURVEY:
+        return sdb__keyspace_survey(keyspace, call->a, call->name ? call->name : "",
+                                    (unsigned)call->b, &result->page);
     case ADMIN_COMPACT: return sdb_compact(keyspace, (unsigned)call->a, stops, r);
     default:
         return sdb_keyspace_train(keyspace, (size_t)call->a, (unsigned)call->b, stops, r,
