@@ -44,6 +44,7 @@ static sdb_cursor *take_cursor(sdb_txn *txn, sdb_keyspace *keyspace)
         txn->spare = NULL;
         sdb__scan_reset(&c->scan, keyspace, &txn->snapshot);
         c->bounds.has_lower = c->bounds.has_upper = c->on_scan = c->omits_large = false;
+        c->scan.omits_large = false;
         c->where = AT_START;
         c->direction = 0;
         c->before = NULL;
@@ -98,7 +99,7 @@ sdb_status sdb_cursor_open(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range
 
 void sdb__cursor_omit_large(sdb_cursor *c)
 {
-    c->omits_large = true;
+    c->omits_large = c->scan.omits_large = true;
 }
 
 void sdb__cursor_free(sdb_cursor *c)

@@ -283,19 +283,28 @@ static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
 sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
                          size_t size, sdb_slice *out_part, struct large_value *out_value)
 {
-    const size_t lead = offset % IO_BLOCK; /* direct I/O needs aligned offsets */
-    uint64_t place = 0;
-    struct reading r;
     struct kv_op op;
 
     *out_value = (struct large_value){0};
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
-    if (txn->db->guest ||
-        sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
+    if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
         return sdb__txn_get(txn, keyspace, key, out_part, NULL);
     reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
+    return txn->db->guest
+               ? sdb__guest_read_part(txn, keyspace, key, offset, size, out_part, out_value)
+               : sdb__read_part(txn, keyspace, key, offset, size, out_part, out_value);
+}
+
+sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
+                          size_t size, sdb_slice *out_part, struct large_value *out_value)
+{
+    const size_t lead = offset % IO_BLOCK; /* direct I/O needs aligned offsets */
+    uint64_t place = 0;
+    struct reading r;
+
+    *out_value = (struct large_value){0};
     for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
         TRY(locate(txn, keyspace, bytes_of(key), &r));
         if (!r.is_extent) {

@@ -84,4 +84,13 @@ void sdb__cursor_free(struct sdb_cursor *cursor);
  */
 void sdb__cursors_unsettle(sdb_txn *txn);
 
+/* sdb__get_part of a committed value, in the owner and in a guest. */
+struct large_value;
+SDB_MUST_USE sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                       uint64_t offset, size_t size, sdb_slice *out_part,
+                                       struct large_value *out_value);
+SDB_MUST_USE sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                             uint64_t offset, size_t size, sdb_slice *out_part,
+                                             struct large_value *out_value);
+
 #endif

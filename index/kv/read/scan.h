@@ -36,6 +36,7 @@ struct scan {
     const _Atomic uint64_t *frozen_at; /* SCAN_TOP: lsm_table */
     struct lsm_scan *lsm; /* the trees of an LSM keyspace that is scanned whole, from a seek on */
     struct remote_scan *remote; /* in a guest, from a seek on: takes the place of all trees */
+    bool omits_large; /* the owner sends empty values for large ones */
     struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
     struct btree_ahead ahead;

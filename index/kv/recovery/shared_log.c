@@ -39,6 +39,11 @@ static uint64_t find_stream(sdb_db *db, uint64_t first, uint64_t end)
     return (uint64_t)(lock.l_start - STREAM_BYTES);
 }
 
+bool sdb__streams_exist(sdb_db *db)
+{
+    return db->inode && find_stream(db, 0, STREAM_LSN_MAX) < STREAM_LSN_MAX;
+}
+
 uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn)
 {
     for (uint64_t start; db->inode && (start = find_stream(db, lsn - 1, lsn)) < lsn;) lsn = start;
@@ -112,7 +117,7 @@ void sdb__streams_tidy(sdb_db *db)
 
     if (!db->inode) return;
     /* While there is a stream, an owner may be about to use the folder. */
-    ASIDE(visit_segments(&v) == SDB_OK && find_stream(db, 0, STREAM_LSN_MAX) == STREAM_LSN_MAX
+    ASIDE(visit_segments(&v) == SDB_OK && !sdb__streams_exist(db)
               ? sdb__io_folder_remove(db->io, v.retained) : SDB_OK);
 }
 

@@ -19,6 +19,8 @@ uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn);
  * the streams get SDB_NOTFOUND.
  */
 void sdb__streams_retain(sdb_db *db, const char *folder, uint64_t log_id); /* folder NULL: any */
+/* Whether any process has a change stream on this very file. */
+bool sdb__streams_exist(sdb_db *db);
 /* Removes the retained segments that no stream keeps. */
 void sdb__streams_tidy(sdb_db *db);
 /* Opens the segment that has `lsn`: one of log `log_id`, or a retained one. SDB_NOTFOUND. */

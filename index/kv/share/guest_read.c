@@ -7,6 +7,7 @@
  * whole batch has gone by without the cursor asking for one.
  */
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/read.h"
 #include "index/kv/share/share_guest.h"
@@ -54,6 +55,29 @@ sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
         status = sdb__buffer_append(keyspace->db->allocator, value, found.data, found.size);
     }
     if (status == SDB_OK && out_expiry) *out_expiry = expiry;
+    return sdb__call_end(&call, status);
+}
+
+sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                uint64_t offset, size_t size, sdb_slice *out_part,
+                                struct large_value *out_value)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(keyspace->db, txn, REQUEST_PART, &call));
+    sdb__wire_put(call.out, keyspace->tree.id);
+    sdb__wire_put_bytes(call.out, bytes_of(key));
+    sdb__wire_put(call.out, offset);
+    sdb__wire_put(call.out, size);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) {
+        out_value->size = sdb__wire_get(&call.in, UINT64_MAX);
+        out_value->checksum = sdb__wire_get(&call.in, UINT64_MAX);
+        status = sdb__buffer_set(txn->db->allocator, &txn->value,
+                                 sdb__wire_get_bytes(&call.in, SDB_VALUE_MAX));
+        *out_part = slice_of(view(&txn->value));
+    }
     return sdb__call_end(&call, status);
 }
 
@@ -131,6 +155,7 @@ static sdb_status fetch(struct scan *scan, enum seek how, const struct bytes *ke
     sdb__wire_put(call.out, scan->keyspace->tree.id);
     sdb__wire_put(call.out, how);
     sdb__wire_put(call.out, (key ? SCAN_HAS_KEY : 0u) | (has_limit ? SCAN_HAS_LIMIT : 0u) |
+                                (scan->omits_large ? SCAN_OMITS_LARGE : 0u) |
                                 (remote->wants_values ? SCAN_WITH_VALUES : 0u));
     sdb__wire_put(call.out, remote->batch_size);
     wire_put_bound(call.out, key ? *key : none);

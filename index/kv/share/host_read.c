@@ -149,6 +149,26 @@ sdb_status sdb__serve_get(struct request *r)
     return status;
 }
 
+sdb_status sdb__serve_part(struct request *r)
+{
+    struct large_value value;
+    sdb_keyspace *keyspace;
+    uint64_t offset, size;
+    sdb_slice key, part;
+
+    TRY(sdb__request_keyspace(r, &keyspace));
+    key = slice_of(sdb__wire_get_bytes(&r->in, SDB_KEY_MAX));
+    offset = sdb__wire_get(&r->in, SDB_VALUE_MAX);
+    size = sdb__wire_get(&r->in, SDB_VALUE_MAX);
+    TRY(sdb__wire_finish(&r->in));
+    TRY(sdb__txn_may_read(r->served->txn, keyspace));
+    TRY(sdb__read_part(r->served->txn, keyspace, key, offset, (size_t)size, &part, &value));
+    sdb__wire_put(r->out, value.size);
+    sdb__wire_put(r->out, value.checksum);
+    sdb__wire_put_bytes(r->out, bytes_of(part));
+    return SDB_OK;
+}
+
 /*
  * A scan request is: keyspace, enum seek, SCAN_ flags, the most entries, key, limit. The reply is
  * the entries, each a key and, if asked for, a value; and a last byte that is 1 if no more follow.
@@ -181,7 +201,8 @@ static sdb_status list_entries(struct request *r, const struct scan_request *s, 
 
         if (is_past_limit(s, key)) return SDB_END;
         if ((s->flags & SCAN_WITH_VALUES) && !has_value)
-            status = sdb__scan_value(scan, &r->served->value, &value);
+            status = sdb__scan_value(scan, s->flags & SCAN_OMITS_LARGE ? NULL : &r->served->value,
+                                     &value);
         if (status != SDB_OK) break;
         sdb__wire_put_bytes(r->out, key);
         if (s->flags & SCAN_WITH_VALUES) sdb__wire_put_bytes(r->out, value);
@@ -203,7 +224,8 @@ sdb_status sdb__serve_scan(struct request *r)
 
     TRY(sdb__request_keyspace(r, &keyspace));
     s.how = (enum seek)sdb__wire_get(&r->in, SEEK_BEFORE);
-    s.flags = (unsigned)sdb__wire_get(&r->in, SCAN_HAS_KEY | SCAN_HAS_LIMIT | SCAN_WITH_VALUES);
+    s.flags = (unsigned)sdb__wire_get(&r->in, SCAN_HAS_KEY | SCAN_HAS_LIMIT | SCAN_WITH_VALUES |
+                                                  SCAN_OMITS_LARGE);
     s.max_entries = (unsigned)sdb__wire_get(&r->in, SCAN_ENTRIES_MAX);
     s.key = sdb__wire_get_bytes(&r->in, BOUND_MAX);
     s.limit = sdb__wire_get_bytes(&r->in, BOUND_MAX);

@@ -213,6 +213,7 @@ static const struct {
     [REQUEST_BEGIN] = {sdb__serve_begin, 0},
     [REQUEST_END] = {sdb__serve_end, NEEDS_TXN},
     [REQUEST_GET] = {sdb__serve_get, 0},
+    [REQUEST_PART] = {sdb__serve_part, NEEDS_TXN},
     [REQUEST_SCAN] = {sdb__serve_scan, NEEDS_TXN},
     [REQUEST_COUNT] = {sdb__serve_count, 0},
     [REQUEST_WRITE] = {sdb__serve_write, NEEDS_TXN | NEEDS_WRITER},
@@ -303,7 +304,8 @@ static void finish_reply(const struct request *r, unsigned op, sdb_status status
     if (status == SDB_OK) return;
     out->buffer.size = REPLY_HEAD;
     out->status = SDB_OK;
-    if (status == SDB_END || (status == SDB_NOTFOUND && op == REQUEST_GET)) return;
+    if (status == SDB_END || (status == SDB_NOTFOUND && (op == REQUEST_GET || op == REQUEST_PART)))
+        return;
     put_u16(head + REPLY_ERRNO, (uint16_t)sdb_errno());
     sdb__wire_raw(out, sdb_errmsg(), strlen(sdb_errmsg()));
     out->status = SDB_OK; /* the status matters more than its message */

@@ -184,6 +184,7 @@ sdb_status sdb__serve_catalog(struct request *r);
 sdb_status sdb__serve_begin(struct request *r);
 sdb_status sdb__serve_end(struct request *r);
 sdb_status sdb__serve_get(struct request *r);
+sdb_status sdb__serve_part(struct request *r);
 sdb_status sdb__serve_scan(struct request *r);
 sdb_status sdb__serve_count(struct request *r);
 sdb_status sdb__serve_write(struct request *r);

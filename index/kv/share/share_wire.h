@@ -25,6 +25,7 @@ enum request_op {
     REQUEST_BEGIN,   /* flags, wanted commit + 1 or 0, time -> id, commit, time */
     REQUEST_END,     /* commits */
     REQUEST_GET,     /* keyspace, key, wants value -> expiry, value */
+    REQUEST_PART,    /* keyspace, key, offset, size -> size of all, its checksum, bytes */
     REQUEST_SCAN,    /* see host_read.c */
     REQUEST_COUNT,   /* keyspace, lower, has upper, upper -> count */
     REQUEST_WRITE,   /* log operations, up to the end */
@@ -52,7 +53,7 @@ enum {
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
     COMMIT_FLAGS = 127
 };
-enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4 };
+enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4, SCAN_OMITS_LARGE = 8 };
 
 enum {
     REQUEST_TXN = 1, /* offset of the transaction id */

@@ -135,6 +135,21 @@ class ReadOnly(InFolder):
         self.assertEqual((os.listdir(), Path("a.db").read_bytes()), (["a.db"], before))
 
 
+class LargeRows(InFolder):
+    def test_second_process_does_not_read_whole_blobs(self):
+        first = Child("CREATE TABLE t(a, b); INSERT INTO t VALUES('x', zeroblob(3000000))")
+        self.addCleanup(first.crash)
+        db = self.connect()
+        counters = [Path(f"/proc/{pid}/io") for pid in (first.process.pid, "self")]
+        if not counters[0].exists():
+            self.skipTest("the kernel does not count reads")
+        before = sum(int(path.read_text().split()[1]) for path in counters)
+        self.assertEqual(db.execute("SELECT a, length(b) FROM t").fetchall(), [("x", 3000000)])
+        with db.blobopen("t", "b", 1, readonly=True) as blob:
+            self.assertEqual(blob[-3:], bytes(3))
+        self.assertLess(sum(int(path.read_text().split()[1]) for path in counters) - before, 500000)
+
+
 @mock.patch.dict(os.environ, SDB_SQLITE_CONVERT="1")
 class Conversion(InFolder):
     def assert_refused(self, call, argument):
