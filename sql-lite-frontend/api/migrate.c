@@ -22,8 +22,7 @@
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
-    const char *name; /* REINDEX name: an index, a table or a collation */
-    const char *schema; /* its qualifier, or NULL */
+    const struct statement *statement; /* the REINDEX */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
 };
@@ -49,19 +48,24 @@ static const char *part_collation(const struct table *table, const struct part *
     return part->column >= 0 ? column_collation(&table->columns[part->column]) : "BINARY";
 }
 
-/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
-static bool is_selected(const struct migration *m, const struct index *index)
+bool sdb__reindex_selects(const struct sdb_sql *sql, const struct statement *s,
+                          const struct index *index)
 {
     const struct table *table = index->table;
 
-    if (!m->is_explicit) return false;
-    if (!m->name)
-        return table->database == DATABASE_MAIN || !m->sql->databases[table->database].is_readonly;
-    if (m->schema && sdb__name_compare(m->schema, table->schema) != 0) return false;
+    if (!s->name)
+        return table->database == DATABASE_MAIN || !sql->databases[table->database].is_readonly;
+    if (s->schema && sdb__name_compare(s->schema, table->schema) != 0) return false;
     for (unsigned i = 0; i < index->count; i++)
-        if (sdb__name_compare(m->name, part_collation(table, &index->parts[i])) == 0) return true;
-    return sdb__name_compare(m->name, index->name) == 0 ||
-           sdb__name_compare(m->name, table->name) == 0;
+        if (sdb__name_compare(s->name, part_collation(table, &index->parts[i])) == 0) return true;
+    return sdb__name_compare(s->name, index->name) == 0 ||
+           sdb__name_compare(s->name, table->name) == 0;
+}
+
+static bool is_selected(const struct migration *m, const struct index *index)
+{
+    return m->is_explicit && sdb__reindex_selects(m->sql, m->statement, index) &&
+           !sdb__ask_has_ignored(m->statement, index->table->database, index->id);
 }
 
 static bool needs_migration(const struct migration *m, const struct table *table)
@@ -137,9 +141,9 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
     for (const struct index *i = table->indexes; i; i = i->next)
         if (i->state != INDEX_READY)
             TRY(sdb__schema_mark(d->db, txn, schema, m->database, i->id,
-                                 i->state == INDEX_DUPLICATES));
-    return table->is_stale ? sdb__schema_mark(d->db, txn, schema, m->database, table->id, false)
-                           : SDB_OK;
+                                 (enum index_state)i->state));
+    if (!table->is_stale) return SDB_OK;
+    return sdb__schema_mark(d->db, txn, schema, m->database, table->id, INDEX_READY);
 }
 
 /* Migrates the table in sql->txns, unless another connection has done so or dropped it. */
@@ -280,7 +284,7 @@ sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
 
 sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
 {
-    struct migration m = {.sql = sql, .is_explicit = true, .name = s->name, .schema = s->schema};
+    struct migration m = {.sql = sql, .is_explicit = true, .statement = s};
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
     TRY(migrate_all(&m));

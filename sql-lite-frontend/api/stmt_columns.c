@@ -32,9 +32,8 @@ sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column)
     return (sdb_result_type){sdb__strict_base_name(type), type.precision, type.places};
 }
 
-sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
+static sdb_origin origin_of_fact(const struct fact *fact)
 {
-    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
     const struct column *of;
 
     if (!fact || !fact->of) return (sdb_origin){0};
@@ -43,6 +42,30 @@ sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
     of = &fact->of->columns[fact->of_column];
     return (sdb_origin){fact->of->schema, fact->of->name, of->name,
                         column_collation(of)};
+}
+
+sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
+{
+    return origin_of_fact(column < stmt->column_count ? &stmt->columns[column] : NULL);
+}
+
+static const struct fact *traced_fact(const sdb_stmt *stmt, unsigned column)
+{
+    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
+
+    return fact && fact->origin ? fact->origin : fact;
+}
+
+sdb_origin sdb_stmt_sqlite_origin(const sdb_stmt *stmt, unsigned column)
+{
+    return origin_of_fact(traced_fact(stmt, column));
+}
+
+const char *sdb_stmt_sqlite_declared(const sdb_stmt *stmt, unsigned column)
+{
+    const struct fact *fact = traced_fact(stmt, column);
+
+    return fact && fact->type && *fact->type ? sdb__type_reported(fact->type) : NULL;
 }
 
 static const struct value *value_at(const sdb_stmt *s, unsigned column)
@@ -133,4 +156,17 @@ const char *sdb_stmt_database(const sdb_stmt *stmt)
         return s->kind == STATEMENT_PRAGMA && s->schema ? s->schema : "main";
     if (s->definition->schema) return s->definition->schema;
     return s->kind == STATEMENT_ANALYZE ? NULL : schema->names[database_of(schema, s)];
+}
+
+int sdb_stmt_sets_application_id(const sdb_stmt *stmt, int32_t *out_id)
+{
+    const struct statement *s = stmt->parse.statement;
+    struct value id;
+
+    if (!stmt->is_planned || s->kind != STATEMENT_PRAGMA || !s->expr ||
+        sdb__name_compare(s->name, "application_id") != 0 || !sdb__expr_is_literal(s->expr))
+        return 0;
+    id = sdb__expr_literal(s->expr);
+    *out_id = (int32_t)sdb__value_integer(&id);
+    return 1;
 }

@@ -15,6 +15,7 @@
 struct guard {
     sdb_access_fn fn;
     void *context;
+    bool is_sqlite; /* set by sdb_sql_on_sqlite_access */
 };
 
 /* A keyspace that may belong to nobody once the transaction has ended: it was made or dropped. */
@@ -108,6 +109,7 @@ struct sdb_sql {
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
     bool is_migrating;         /* STATEMENT_WIDEN recomputes generated columns (migrate.c) */
+    bool is_converting;        /* user-defined collations are only placeholders (files/convert) */
     bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
     const struct trigger *judged;
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */

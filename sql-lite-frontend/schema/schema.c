@@ -91,10 +91,11 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
     sdb_status status;
 
     TRY(sdb__semantics_stored(db, txn, entry, &needed));
-    is_marked = state == INDEX_DUPLICATES || (state == INDEX_READY && needed);
+    is_marked = state == INDEX_DUPLICATES || (state == INDEX_READY) == (needed != 0);
     for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
     values[FIELD_SEMANTICS] = value_int(needed ? needed : SEMANTICS_FUNCTIONS);
+    if (state == INDEX_STALE) values[FIELD_SEMANTICS] = value_int(-1);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
@@ -226,12 +227,12 @@ sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 }
 
 sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
-                            uint32_t id, bool has_duplicates)
+                            uint32_t id, enum index_state state)
 {
     const struct made *made = schema->made[database].items;
 
     while (made->entry.id != id) made++;
-    return write_entry(db, txn, &made->entry, has_duplicates ? INDEX_DUPLICATES : INDEX_READY);
+    return write_entry(db, txn, &made->entry, state == INDEX_FILLING ? INDEX_READY : state);
 }
 
 /* Says of which entry a mistake is. */

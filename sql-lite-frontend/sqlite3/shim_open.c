@@ -111,7 +111,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     d->for_readers = !place->memory && place->readonly && stat(path, &about) == 0 &&
                      about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
-    if (!place->memory) options.flags |= SDB_OPEN_SHARED;
+    if (!place->memory) options.flags |= SDB_OPEN_SHARED | SDB_OPEN_SQLITE_NAMES;
     code = shim_open_sqlite_file(db, place, path, d);
     if (code == SQLITE_OK && !d->db)
         code = shim_note_open(db, open_handle(place, path, &options, &d->db));
@@ -155,7 +155,7 @@ bool shim_has_moved(const struct database *d)
 /* As in SQLite, the connections of a deleted or replaced file can still read it. */
 static int release_path(sqlite3 *db, struct database *d)
 {
-    /* A guest has no log of its own. The open fails if the owner's is in the way. */
+    /* A guest has no log of its own. */
     const int code = sdb_share_is_guest(d->db) ? SQLITE_OK
                                                : shim_note_open(db, sdb_release_path(d->db));
 
@@ -312,9 +312,12 @@ static struct attached *attached_as(const sqlite3 *db, const sdb_db *handle)
     return a;
 }
 
-static int reads_only(void *db, const sdb_db *handle)
+static int reads_only(void *context, const sdb_db *handle)
 {
-    return attached_as(db, handle)->readonly;
+    const sqlite3 *db = context;
+    const struct attached *a = attached_as(db, handle);
+
+    return a ? a->readonly : db->readonly;
 }
 
 static void detach(void *context, sdb_db *of)
@@ -381,7 +384,7 @@ int sqlite3_db_readonly(sqlite3 *db, const char *schema)
     if (!db || !db->sql) return -1;
     shim_lock(db);
     number = find_schema(db, schema, &a);
-    if (number >= 0) answer = db->readonly || (a ? a->readonly : !number && db->database->readonly);
+    if (number >= 0) answer = a ? a->readonly : !number && (db->readonly || db->database->readonly);
     shim_unlock(db);
     return answer;
 }
@@ -415,6 +418,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     options.attach = attach;
     options.detach = detach;
     options.reads_only = reads_only;
+    options.asks_about_main = true;
     options.busy_timeout = busy_timeout;
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);
@@ -587,14 +591,17 @@ static int replace_attached(sqlite3 *db, const char *schema, struct database *d)
 int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly)
 {
     const bool is_main = shim_database_named(db, schema) == db->database;
+    const bool was_readonly = db->readonly;
     struct database *d = new_database();
     int code;
 
     if (!d) return shim_note(db, SDB_NOMEM);
     d->readonly = readonly;
+    if (is_main) db->readonly = false;
     code = shim_note_open(db, open_image(temporary, readonly, &d->db));
     if (code == SQLITE_OK) code = is_main ? replace_main(db, d) : replace_attached(db, schema, d);
     if (code != SQLITE_OK) {
+        db->readonly = was_readonly;
         free_database(d);
         return code;
     }
@@ -602,7 +609,6 @@ int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly
     if (!is_main) return SQLITE_OK;
     free(db->filename);
     db->filename = NULL;
-    db->readonly = false;
     return SQLITE_OK;
 }
 

@@ -11,6 +11,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/core/range_lock.h"
 #include "wal/wal_internal.h"
 
@@ -36,6 +37,11 @@ static uint64_t find_stream(sdb_db *db, uint64_t first, uint64_t end)
         lock.l_type == F_UNLCK || lock.l_start < STREAM_BYTES)
         return end;
     return (uint64_t)(lock.l_start - STREAM_BYTES);
+}
+
+bool sdb__streams_exist(sdb_db *db)
+{
+    return db->inode && find_stream(db, 0, STREAM_LSN_MAX) < STREAM_LSN_MAX;
 }
 
 uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn)
@@ -84,6 +90,17 @@ static sdb_status visit_segments(struct segment_visit *v)
     return status;
 }
 
+static sdb_status visit_log_folder(void *context, const char *folder)
+{
+    struct segment_visit *v = context;
+    sdb_status status;
+
+    v->folder = folder;
+    status = visit_segments(v);
+    v->folder = NULL;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
 static bool is_kept_by_stream(const struct segment_visit *v)
 {
     return find_stream(v->db, v->segment.first_lsn, v->segment.end_lsn) < v->segment.end_lsn;
@@ -100,7 +117,7 @@ void sdb__streams_tidy(sdb_db *db)
 
     if (!db->inode) return;
     /* While there is a stream, an owner may be about to use the folder. */
-    ASIDE(visit_segments(&v) == SDB_OK && find_stream(db, 0, STREAM_LSN_MAX) == STREAM_LSN_MAX
+    ASIDE(visit_segments(&v) == SDB_OK && !sdb__streams_exist(db)
               ? sdb__io_folder_remove(db->io, v.retained) : SDB_OK);
 }
 
@@ -123,7 +140,9 @@ void sdb__streams_retain(sdb_db *db, const char *folder, uint64_t log_id)
                               .visit = retain_if_kept};
 
     if (!db->inode || db->recovers_in_memory) return;
-    if (find_stream(db, 0, db->lsn) < db->lsn) ASIDE(visit_segments(&v));
+    if (find_stream(db, 0, db->lsn) < db->lsn)
+        ASIDE(folder ? visit_segments(&v)
+                     : sdb__log_folders_each(db->io, db->real_path, visit_log_folder, &v));
     sdb__streams_tidy(db);
 }
 
@@ -135,11 +154,9 @@ static sdb_status stop_at_lsn(struct segment_visit *v)
 /* Segments only move from the log to the retained ones, so this order misses none. */
 sdb_status sdb__streams_locate(sdb_db *db, uint64_t log_id, uint64_t lsn, struct wal_located *out)
 {
-    struct segment_visit v = {.db = db, .folder = db->wal_folder, .log_id = log_id, .lsn = lsn,
-                              .visit = stop_at_lsn};
-    sdb_status status = visit_segments(&v);
+    struct segment_visit v = {.db = db, .log_id = log_id, .lsn = lsn, .visit = stop_at_lsn};
+    sdb_status status = sdb__log_folders_each(db->io, db->real_path, visit_log_folder, &v);
 
-    v.folder = NULL;
     if (status == SDB_OK || status == SDB_NOTFOUND) status = visit_segments(&v);
     if (status != SDB_END) return status == SDB_OK ? SDB_NOTFOUND : status;
     *out = v.segment;
