@@ -21,6 +21,7 @@
  *   stale records are told apart by page address; here by the seed of their checksum.
  * Not here: when a segment is needed (wal_append.c) or no longer is (wal_group.c).
  */
+#include "engine/io/write_lease.h"
 #include "wal/wal_internal.h"
 
 #include <string.h>
@@ -280,6 +281,25 @@ static sdb_status gather(void *context, const char *name)
     return SDB_OK;
 }
 
+/* Its lock then means nothing. A segment that is just being created has no id yet. */
+static bool may_be_of_deposed_owner(struct io *io, const char *path)
+{
+    enum { ID_AT = 16, ID_SIZE = 16 }; /* in the header (wal.h) */
+    const struct write_lease *lease = sdb__write_lease_of(io, path);
+    const uint8_t none[ID_SIZE] = {0};
+    uint8_t id[ID_SIZE] = {0};
+    struct io_op op = {.kind = IO_READ, .memory = id, .offset = ID_AT, .size = sizeof id};
+    struct io_queue *queue = NULL;
+    bool is_read;
+
+    if (!lease->follows_revoked || sdb__io_open(io, path, 0, &op.file) != SDB_OK) return false;
+    is_read = sdb__io_queue_new(io, 1, &queue) == SDB_OK && sdb__io_run(queue, &op, 1) == SDB_OK;
+    sdb__io_queue_free(queue);
+    sdb__io_close(op.file);
+    return is_read &&
+           (memcmp(id, lease->database_id, ID_SIZE) == 0 || memcmp(id, none, ID_SIZE) == 0);
+}
+
 struct folder {
     struct io *io;
     const char *path;
@@ -296,6 +316,7 @@ static sdb_status judge_unused(void *context, const char *name)
 
     if (!sdb__wal_format_number(name, &number)) return SDB_OK;
     TRY(sdb__wal_segment_path(folder->path, number, path));
+    if (may_be_of_deposed_owner(folder->io, path)) return SDB_OK;
     status = open_locked(folder->io, path, 0, &file);
     if (status == SDB_OK) sdb__io_close(file);
     return status == SDB_READONLY || status == SDB_NOTFOUND ? SDB_OK : status;

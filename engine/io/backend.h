@@ -14,6 +14,7 @@
 
 #include "engine/io/descriptor.h"
 #include "engine/io/io.h"
+#include "engine/io/write_lease.h"
 
 #include <stdatomic.h>
 
@@ -69,6 +70,7 @@ struct io {
     struct io_anchor *anchors;          /* posix_paths.c */
     const struct io_file *access_model; /* posix_access.c */
     bool skips_locks;
+    struct write_lease lease;
 };
 
 struct io_file {

@@ -120,6 +120,7 @@ sdb_status sdb__io_resolve(struct io *io, const sdb_allocator *allocator, const 
 
 sdb_status sdb__io_open(struct io *io, const char *path, unsigned flags, struct io_file **out_file)
 {
+    const struct write_lease *lease = flags & IO_OPEN_WRITE ? sdb__write_lease_of(io, path) : NULL;
     struct io_file *file = NULL;
     sdb_status status;
     char *copy;
@@ -127,7 +128,11 @@ sdb_status sdb__io_open(struct io *io, const char *path, unsigned flags, struct 
     TRY(check_path(path));
     copy = sdb__mem_strdup(io->allocator, path);
     if (!copy) return SDB_NOMEM;
-    status = io->backend->open(io, path, flags, &file);
+    status = lease ? sdb__write_lease_begin(lease, path) : SDB_OK;
+    if (status == SDB_OK) {
+        status = io->backend->open(io, path, flags, &file);
+        if (lease) sdb__write_lease_leave(lease);
+    }
     if (status != SDB_OK) {
         sdb__mem_free(io->allocator, copy);
         return status;
@@ -161,6 +166,9 @@ sdb_status sdb__io_size(struct io_file *file, uint64_t *out_bytes)
 
 sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
 {
+    const struct write_lease *lease = sdb__write_lease_of(file->io, file->path);
+    sdb_status status;
+
     if (!(file->flags & IO_OPEN_WRITE))
         return FAIL(SDB_READONLY, "cannot resize %s: it is open read-only",
                     file->path);
@@ -168,7 +176,11 @@ sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
         return FAIL(SDB_FULL, "cannot resize %s to %llu bytes: that exceeds the maximum file size",
                     file->path, (unsigned long long)bytes);
     if (sdb__overlay_truncate(file, bytes)) return SDB_OK;
-    return file->io->backend->truncate(file, bytes);
+    TRY(sdb__write_lease_begin(lease, file->path));
+    status = file->io->backend->truncate(file, bytes);
+    if (status == SDB_OK && file == lease->file) atomic_store(&lease->state->limit, bytes);
+    sdb__write_lease_leave(lease);
+    return status;
 }
 
 sdb_status sdb__io_lock(struct io_file *file, enum io_lock lock, int64_t *out_holder)
@@ -194,29 +206,44 @@ const char *sdb__io_path(const struct io_file *file)
     return file->path;
 }
 
+static sdb_status change_name(struct io *io, const char *path,
+                              sdb_status (*change)(struct io *io, const char *path))
+{
+    const struct write_lease *lease = sdb__write_lease_of(io, path);
+    sdb_status status;
+
+    TRY(check_path(path));
+    TRY(sdb__write_lease_begin(lease, path));
+    status = change(io, path);
+    sdb__write_lease_leave(lease);
+    return status;
+}
+
 sdb_status sdb__io_remove(struct io *io, const char *path)
 {
-    TRY(check_path(path));
-    return io->backend->remove(io, path);
+    return change_name(io, path, io->backend->remove);
 }
 
 sdb_status sdb__io_rename(struct io *io, const char *from, const char *to)
 {
+    sdb_status status;
+
     TRY(check_path(from));
     TRY(check_path(to));
-    return io->backend->rename(io, from, to);
+    TRY(sdb__write_lease_begin(&io->lease, from));
+    status = io->backend->rename(io, from, to);
+    sdb__write_lease_leave(&io->lease);
+    return status;
 }
 
 sdb_status sdb__io_folder_make(struct io *io, const char *path)
 {
-    TRY(check_path(path));
-    return io->backend->folder_make(io, path);
+    return change_name(io, path, io->backend->folder_make);
 }
 
 sdb_status sdb__io_folder_remove(struct io *io, const char *path)
 {
-    TRY(check_path(path));
-    return io->backend->folder_remove(io, path);
+    return change_name(io, path, io->backend->folder_remove);
 }
 
 sdb_status sdb__io_folder_list(struct io *io, const char *path, io_name_fn fn, void *context)
@@ -278,6 +305,10 @@ bool sdb__io_judge(struct io_op *op)
     op->done = 0;
     if (op->kind != IO_READ && op->kind != IO_SYNC && !(op->file->flags & IO_OPEN_WRITE)) {
         sdb__io_end(op, EBADF);
+        return false;
+    }
+    if (op->kind != IO_READ && op->file->io->lease.state && !sdb__write_lease_admits(op)) {
+        sdb__io_end(op, ESTALE);
         return false;
     }
     if (op->kind == IO_SYNC) return true;
@@ -457,6 +488,8 @@ static const char *advice(const struct io_op *op)
     if (op->status == SDB_INVALID && (op->kind == IO_READ || op->kind == IO_WRITE))
         return "direct I/O requires whole blocks of 512 bytes";
     if (op->status == SDB_INVALID) return "the file system does not support this operation";
+    if (op->error == ESTALE && lease_is_revoked(&op->file->io->lease))
+        return "another process took over while this one was stopped";
     if (op->error == EBADF) return "the file is open read-only";
     if (op->kind == IO_SYNC) return "the disk may be failing: close the database and open it again";
     return "check the disk and the kernel's log";

@@ -332,6 +332,8 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
         return status;
     (void)pthread_mutex_lock(&p->map_lock);
     atomic_store_explicit(&p->cutting, false, memory_order_release);
+    if (p->options.floor)
+        sdb__space_set_floor(&p->map.space, p->options.floor(p->options.packing_context));
     sdb__kept_settle(p);
     sdb__map_end(&p->map, true, p->pins > 0 && !MUTANT(pin_ignored));
     (void)pthread_mutex_unlock(&p->map_lock);

@@ -103,6 +103,8 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
     }
     if (status == SDB_OK) {
         status = sdb__kept_load(p, queue, newest);
+        if (options->floor)
+            sdb__space_set_floor(&p->map.space, options->floor(options->packing_context));
         sdb__pool_measure_locked(p);
     }
     sdb__io_queue_free(queue);
@@ -243,6 +245,7 @@ static sdb_status shrink_some(struct pager *p, uint64_t spare_bytes, bool *out_d
     (void)pthread_mutex_lock(&p->map_lock); /* so that nobody takes blocks beyond the new end */
     sdb__space_shrink(&p->map.space);
     wanted = p->map.space.end * SPACE_BLOCK;
+    if (p->map.space.floor > p->map.space.end) wanted = p->map.space.floor * SPACE_BLOCK;
     status = sdb__io_size(p->options.file, &bytes);
     *out_done = status != SDB_OK || bytes <= wanted + SHRINK_PIECE;
     if (status == SDB_OK && bytes + SPACE_BLOCK > wanted &&

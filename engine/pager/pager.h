@@ -79,6 +79,12 @@ struct pager_options {
      */
     struct packing (*packing)(void *context, const uint8_t *data, uint32_t page_size);
     void *packing_context;
+    /*
+     * Returns how many bytes at the start of the file other processes still use; no free block
+     * there is written. It is called with packing_context after a superblock was read or written,
+     * and before blocks become free. May be NULL.
+     */
+    uint64_t (*floor)(void *context);
     struct dictionaries *dictionaries; /* those that pages name; borrowed; may be NULL */
     const struct pack_dense *dense;    /* how pages stand that are packed; may be NULL */
 };

@@ -157,6 +157,7 @@ static uint64_t round_up(uint64_t block, uint64_t step) { return (block + step -
 static uint64_t find_run(const struct space *space, uint64_t from, uint64_t limit, uint64_t count,
                          uint64_t step)
 {
+    if (from < space->floor) from = space->floor;
     while ((from = round_up(find(space, from, limit, NOT_USED), step)) < limit) {
         uint64_t most = from + count < space->end ? from + count : space->end;
         uint64_t stop = find(space, from, most, USED);
@@ -186,7 +187,7 @@ sdb_status sdb__space_take(struct space *space, uint64_t count, uint64_t *out_fi
         }
     }
     if (first == space->end) {
-        first = round_up(first, step);
+        first = round_up(first < space->floor ? space->floor : first, step);
         TRY(sdb__space_reach(space, first + count));
         /* What is left out may make a free run at the old end longer. */
         if (first > space->end) hope(space);
@@ -343,7 +344,7 @@ sdb_status sdb__space_take_idle(struct space *space, uint64_t from, uint64_t cou
     uint64_t units = sdb__space_units(space), unit = from, run = 0;
 
     for (; unit < from + count && unit < units && run < most; unit++) {
-        if (space->idle[unit] == SPACE_IDLE)
+        if (space->idle[unit] == SPACE_IDLE && unit * SPACE_UNIT >= space->floor)
             run++;
         else if (run >= least)
             break;
@@ -372,6 +373,12 @@ void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count)
 }
 
 /* -------------------------------------------------------------------------------------------- */
+
+void sdb__space_set_floor(struct space *space, uint64_t bytes)
+{
+    space->floor = round_up(bytes, SPACE_BLOCK) / SPACE_BLOCK;
+    hope(space);
+}
 
 void sdb__space_rewind(struct space *space)
 {

@@ -42,6 +42,7 @@ struct space {
     uint64_t used;        /* blocks below end that are owned or held */
     uint64_t owned;
     uint64_t cursor;      /* next-fit: where the next search begins */
+    uint64_t floor;       /* blocks below it are not given out; it may lie beyond `end` */
     bool append;          /* gaps are left alone, runs are taken at the end */
     /* no free run below `end` is as long as this; 0: not known. [1]: none that begins aligned */
     uint64_t hopeless[2];
@@ -113,6 +114,9 @@ SDB_MUST_USE sdb_status sdb__space_take_idle(struct space *space, uint64_t from,
                                              uint64_t *out_count);
 /* Gives a run of blocks back of which a hole has been made. */
 void sdb__space_give_hole(struct space *space, uint64_t first, uint64_t count);
+
+/* Sets the floor, which is given in bytes. */
+void sdb__space_set_floor(struct space *space, uint64_t bytes);
 
 /* The next search begins at the first block. */
 void sdb__space_rewind(struct space *space);

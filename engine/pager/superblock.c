@@ -16,6 +16,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/io/backend.h"
 #include "engine/pager/space.h"
 
 static const char magic[8] = {'s', 'd', 'b', ' ', 'f', 'i', 'l', 'e'};
@@ -202,7 +203,11 @@ sdb_status sdb__superblock_write(struct io_queue *queue, struct io_file *file, u
                                  const struct superblock *superblock)
 {
     _Alignas(IO_BLOCK) uint8_t bytes[SUPERBLOCK_SIZE]; /* as direct I/O wants it */
+    sdb_status status;
 
     sdb__superblock_encode(superblock, bytes);
-    return sdb__io_write(queue, file, bytes, sizeof bytes, (uint64_t)slot * SUPERBLOCK_SIZE);
+    TRY(sdb__write_lease_begin(&file->io->lease, file->path));
+    status = sdb__io_write(queue, file, bytes, sizeof bytes, (uint64_t)slot * SUPERBLOCK_SIZE);
+    sdb__write_lease_leave(&file->io->lease);
+    return status;
 }

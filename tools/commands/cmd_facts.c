@@ -105,12 +105,13 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
 static sdb_status check_path(const struct tool *tool, struct check *check, sdb_check_result *result)
 {
     sdb_options options = tool->options;
-    sdb_status status = sdb_check_file(tool->path, &options, print_problem, progress_report, check,
-                                       result);
+    sdb_status status;
     sdb_db *db;
 
+    options.flags |= SDB_OPEN_SHARED;
+    status = sdb_check_file(tool->path, &options, print_problem, progress_report, check, result);
     if (status != SDB_BUSY) return status;
-    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_SHARED;
+    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
     status = sdb_open(tool->path, &options, &db);
     if (status != SDB_OK) return status;
     status = sdb_check(db, print_problem, progress_report, check, result);

@@ -7,6 +7,7 @@
  *
  * Each process loads its library itself and runs one prepared statement in autocommit, on a random
  * row of a table of 100,000. The libraries take turns, and each figure is the median of the rounds.
+ * A request is 10 such point reads and 1 update, with synchronous = NORMAL.
  * One process is also compared with a handle that does not share the file, through sdb's own API.
  */
 #include <dlfcn.h>
@@ -23,7 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { ROWS = 100000, ROUNDS = 5, ROUND_MS = 300, PROCESSES_MAX = 4 };
+enum { ROWS = 100000, ROUNDS = 5, ROUND_MS = 300, REQUEST_READS = 10 };
 enum { SQLITE_ROW = 100, SQLITE_DONE = 101 };
 
 enum interface { SQLITE_API, NATIVE_SHARED, NATIVE_EXCLUSIVE };
@@ -40,6 +41,7 @@ struct workload {
     unsigned processes;
     bool writes, syncs;
     bool has_idle_owner; /* another process has opened the file first */
+    bool has_requests;
 };
 
 static struct board {
@@ -190,22 +192,37 @@ static void disconnect_and_exit(void)
     _exit(0);
 }
 
+static void execute_on_random_row(void *stmt, bool writes, uint64_t *random)
+{
+    const long long id = (long long)((*random = *random * 6364136223846793005u + 1) >> 33) % ROWS;
+
+    c.stmt = stmt;
+    require(execute(id, writes) == (writes ? 0 : 2 * id), "the check of a row");
+}
+
 static void work(const struct workload *w, bool is_idle)
 {
+    static const char select[] = "SELECT twice FROM t WHERE id = ?";
     uint64_t random = (uint64_t)getpid();
+    void *stmt, *request_read;
     long count = 0;
 
-    run(w->syncs ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = OFF");
+    run(w->syncs          ? "PRAGMA synchronous = FULL"
+        : w->has_requests ? "PRAGMA synchronous = NORMAL" : "PRAGMA synchronous = OFF");
     run("SELECT sum(n) FROM t");
-    prepare(w->writes ? "UPDATE t SET n = n + 1 WHERE id = ?" : "SELECT twice FROM t WHERE id = ?");
+    if (w->has_requests) prepare(select);
+    request_read = c.stmt;
+    prepare(w->writes ? "UPDATE t SET n = n + 1 WHERE id = ?" : select);
+    stmt = c.stmt;
     board->ready++;
     while (is_idle ? !board->stops : !board->runs) (void)usleep(is_idle ? 20000 : 200);
     for (; !board->stops; count++) {
-        const long long id = (long long)((random = random * 6364136223846793005u + 1) >> 33) % ROWS;
-
-        require(execute(id, w->writes) == (w->writes ? 0 : 2 * id), "the check of a row");
+        for (int i = 0; w->has_requests && i < REQUEST_READS; i++)
+            execute_on_random_row(request_read, false, &random);
+        execute_on_random_row(stmt, w->writes, &random);
     }
     board->count += count;
+    if (w->has_requests) (void)((int (*)(void *))find("sqlite3_finalize"))(request_read);
 }
 
 /* ---- the parent --------------------------------------------------------------------------- */
@@ -251,7 +268,7 @@ static void verify(const struct engine *engine)
     reap();
 }
 
-/* Statements a second, of all processes together. */
+/* Statements or requests a second, of all processes together. */
 static double measure(struct engine *engine, const struct workload *w)
 {
     double seconds;
@@ -308,13 +325,18 @@ static bool can_load(const char *library)
 int main(int argc, char **argv)
 {
     static const struct workload workloads[] = {
-        {"1 process, point reads", 1, false, false, false},
-        {"1 process, commits without sync", 1, true, false, false},
-        {"1 process, durable commits", 1, true, true, false},
-        {"4 processes, durable commits", PROCESSES_MAX, true, true, false},
-        {"4 processes, commits without sync", PROCESSES_MAX, true, false, false},
-        {"1 guest, point reads", 1, false, false, true},
-        {"4 processes, point reads", PROCESSES_MAX, false, false, false},
+        {"1 process, point reads", 1, false, false, false, false},
+        {"1 process, commits without sync", 1, true, false, false, false},
+        {"1 process, durable commits", 1, true, true, false, false},
+        {"4 processes, durable commits", 4, true, true, false, false},
+        {"4 processes, commits without sync", 4, true, false, false, false},
+        {"1 guest, point reads", 1, false, false, true, false},
+        {"4 processes, point reads", 4, false, false, false, false},
+        {"1 process, requests", 1, true, false, false, true},
+        {"2 processes, requests", 2, true, false, false, true},
+        {"4 processes, requests", 4, true, false, false, true},
+        {"8 processes, requests", 8, true, false, false, true},
+        {"32 processes, requests", 32, true, false, false, true},
     };
     static struct engine sdb, sqlite, shared, exclusive, earlier;
     struct engine *const engines[] = {&sdb, &sqlite, &shared, &exclusive, &earlier};
@@ -336,8 +358,8 @@ int main(int argc, char **argv)
          "|---|--:|---|--:|--:|");
     for (size_t i = 0; i < sizeof workloads / sizeof *workloads && sqlite.library; i++)
         compare(&sdb, &sqlite, "SQLite", &workloads[i]);
-    for (size_t i = 0; i < 2; i++) {
-        compare(&shared, &exclusive, "sdb, not shared", &workloads[i]);
+    for (size_t i = 0; i < 4; i++) {
+        if (i < 2) compare(&shared, &exclusive, "sdb, not shared", &workloads[i]);
         if (earlier.library) compare(&sdb, &earlier, "earlier sdb", &workloads[i]);
     }
     for (int i = 0; i < 5; i++)

@@ -143,8 +143,8 @@ struct keyspace_cut {
  */
 struct snapshot {
     struct snapshot *before, *after; /* older, newer */
-    uint64_t commit;
-    uint64_t now_ms;
+    uint64_t commit, now_ms;
+    bool is_remote; /* a guest reads it through the owner */
 };
 
 /* The expiry of what is no value, but hides older ones (lsm.h). */

@@ -68,7 +68,7 @@ static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
 static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
 {
     *out_keyspace = name ? find_by_name(db, name) : NULL;
-    if (!db->guest || !name ||
+    if (!db_is_guest(db) || !name ||
         (*out_keyspace && db->transaction_count && strncmp(name, "sql/", 4) == 0))
         return SDB_OK;
     TRY(sdb__guest_refresh(db));
@@ -124,7 +124,7 @@ static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t 
     uint8_t options[PACKING_SIZE];
     uint32_t id;
 
-    if (db->guest)
+    if (db_is_guest(db))
         return GUEST_ADMIN(db, ADMIN_MAKE, .name = name, .a = packing, .b = ttl_ms,
                            .durability = durability);
     put_u32(options, packing);
@@ -243,7 +243,7 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     leaked = atomic_load(&keyspace->db->leaked);
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         TRY(GUEST_ADMIN(keyspace->db, ADMIN_DROP, .keyspace = keyspace, .durability = durability));
     else
         TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
@@ -254,7 +254,7 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
         attachment->dropped(attachment);
         sdb__maintenance_unlock(&keyspace->db->maintenance);
     }
-    if (keyspace->db->guest) return SDB_OK;
+    if (db_is_guest(keyspace->db)) return SDB_OK;
     TRY(sdb__keyspace_free_dropped(keyspace));
     /* The drop has committed. If this fails, the next vacuum or backup tries again. */
     if (atomic_load(&keyspace->db->leaked) > leaked) ASIDE(sdb__leaked_reclaim(keyspace->db));

@@ -16,7 +16,7 @@ sdb_status sdb__keyspace_brief(sdb_keyspace *keyspace, sdb_keyspace_stats *out_s
 {
     *out_stats = (sdb_keyspace_stats){.size = sizeof *out_stats};
     TRY(sdb__db_alive(keyspace->db));
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace, .a = 1,
                            .result = out_stats);
     out_stats->compression = (sdb_compression)(keyspace->packing & 0xff);

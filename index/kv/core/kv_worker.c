@@ -51,6 +51,18 @@ static bool admit_thread(const struct job *job)
     return false;
 }
 
+static _Thread_local bool is_engine_thread;
+
+void sdb__worker_mark_engine_thread(void)
+{
+    is_engine_thread = true;
+}
+
+bool sdb__worker_is_engine_thread(void)
+{
+    return is_engine_thread;
+}
+
 void sdb__worker_init(struct worker *w)
 {
     *w = (struct worker){0};
@@ -97,6 +109,7 @@ static void *worker_main(void *context)
     unsigned idle_rounds = 0;
 
     sdb__thread_introduce(w->job.name, w->job.gives_way);
+    sdb__worker_mark_engine_thread();
     (void)pthread_mutex_lock(&w->lock);
     w->repeat_ms = 0;
     while (idle_rounds < IDLE_ROUNDS || w->repeat_ms || w->woken ||

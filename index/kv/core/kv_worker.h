@@ -83,4 +83,8 @@ void sdb__worker_repeat(struct worker *worker, uint64_t delay_ms);
  */
 SDB_MUST_USE sdb_status sdb__worker_wait(struct worker *worker, char out_why[WORKER_WHY]);
 
+/* Marks a thread that works for an engine in the background, and not within a user's call. */
+void sdb__worker_mark_engine_thread(void);
+bool sdb__worker_is_engine_thread(void);
+
 #endif

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 sdb_status sdb__db_alive(sdb_db *db)
 {
@@ -28,6 +29,7 @@ sdb_status sdb__db_alive(sdb_db *db)
 sdb_status sdb__db_kill(sdb_db *db, sdb_status status)
 {
     if (status != SDB_CORRUPT && status != SDB_FULL && status != SDB_NOMEM) status = SDB_IO;
+    if (sdb__share_is_deposed(db)) return status; /* its engine has ended; it goes on as a guest */
     (void)pthread_mutex_lock(&db->dead_lock);
     if (atomic_load(&db->dead) == SDB_OK) {
         (void)snprintf(db->dead_text, sizeof db->dead_text, "%s", sdb_errmsg());

@@ -88,7 +88,7 @@ sdb_status sdb_keyspace_set_engine(sdb_keyspace *keyspace, sdb_engine engine)
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: keyspace is NULL");
     if (engine < SDB_ENGINE_BTREE || engine > SDB_ENGINE_LSM_TIERED)
         return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: unknown engine %d", (int)engine);
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_SET_ENGINE, .keyspace = keyspace, .a = engine);
     if (!keyspace->lsm != (engine == SDB_ENGINE_BTREE))
         return FAIL(SDB_INVALID,
@@ -147,7 +147,7 @@ sdb_status sdb_keyspace_stat(sdb_keyspace *keyspace, sdb_keyspace_stats *out_sta
         return FAIL(SDB_INVALID, "sdb_keyspace_stat: set out_stats->size to "
                     "sizeof(sdb_keyspace_stats) first");
     TRY(sdb__db_alive(keyspace->db));
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace,
                            .result = out_stats);
     s.compression = (sdb_compression)(keyspace->packing & 0xff);

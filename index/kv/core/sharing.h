@@ -12,10 +12,18 @@
 
 /* ---- opening and closing ------------------------------------------------------------------ */
 
-/* Called with db->file open and not yet locked. Sets db->guest, or lets the open continue. */
+/* Called with db->file open. Sets db->guest, or locks the file and lets the open continue. */
 SDB_MUST_USE sdb_status sdb__share_join(sdb_db *db);
-/* The owner's engine is open: guests may come in. */
+/* Locks the file for a handle that does not share it (open.c). */
+SDB_MUST_USE sdb_status sdb__db_lock_file(sdb_db *db);
+/* The steps of opening an engine: the checkpoint is loaded; the log is replayed; it is open. */
+void sdb__share_loaded(sdb_db *db);
+void sdb__share_recovered(sdb_db *db);
 void sdb__share_ready(sdb_db *db);
+/* True if a writer has changed the file while this reader opened it: it must start again. */
+bool sdb__share_was_overtaken(const sdb_db *db);
+/* Closes the snapshots that an engine keeps for other processes, before it is freed. */
+void sdb__share_stop(sdb_db *db);
 /* sdb__db_check_unused for any handle. An owner also lets its guests finish, and dismisses them. */
 SDB_MUST_USE sdb_status sdb__share_close(sdb_db *db);
 /* Ends a guest's session, and closes the engine if it had taken over. */
@@ -23,16 +31,81 @@ SDB_MUST_USE sdb_status sdb__guest_close(struct guest *guest);
 /* Frees what sharing needed, for any handle. Called just before db->file is closed. */
 void sdb__share_done(sdb_db *db);
 
+/* ---- a handle with an engine may become a guest (host_tenure.c) --------------------------- */
+
+bool sdb__share_notice(sdb_db *db);
+/* For the start of a call, with no lock held. A handle whose engine is outdated becomes a guest. */
+static inline bool db_is_guest(sdb_db *db)
+{
+    return db->host ? sdb__share_notice(db) : db->guest != NULL;
+}
+/* A snapshot from before that keeps reading the old engine, which lacks later keyspaces. */
+static inline bool reads_as_guest(const sdb_keyspace *keyspace, const struct snapshot *snapshot)
+{
+    return keyspace->db->guest && (!snapshot || snapshot->is_remote || !keyspace->tree.pager);
+}
+/*
+ * Keeps an owner from being deposed until sdb__share_release; in an engine's own threads it only
+ * tests. False if the handle is a guest or was deposed, and then there is nothing to release.
+ */
+bool sdb__share_hold(sdb_db *db);
+/* The same for a caller that may have locks: a deposed owner does not become a guest yet. */
+bool sdb__share_hold_quietly(sdb_db *db);
+void sdb__share_release(sdb_db *db);
+bool sdb__share_is_deposed(const sdb_db *db);
+SDB_MUST_USE sdb_status sdb__share_fail_deposed(const sdb_db *db); /* SDB_BUSY */
+/* Where write sets and sorts spill. */
+struct pager *sdb__share_spill_pager(const sdb_db *db);
+
+/* ---- reading the file beside an owner ----------------------------------------------------- */
+
+/*
+ * Keeps every owner from overwriting a checkpoint that is read afterwards, until `file` is closed.
+ * False if a handle that does not share has the file.
+ */
+bool sdb__hold_take(struct io_file *file);
+bool sdb__hold_meets_owner(struct io_file *file); /* a deposed one counts too */
+/* Limits the hold to the file's present size, once the superblock has been read. */
+void sdb__hold_narrow(struct io_file *file);
+/* pager_options.floor; the context is the handle. */
+uint64_t sdb__share_floor(void *context);
+
+/* ---- guests' snapshots outlast the owner (host_snapshots.c, host_undo.c) ------------------ */
+
+/* The lowest commit from `from` on of which a guest has a snapshot, or UINT64_MAX. */
+uint64_t sdb__share_next_snapshot(const sdb_db *db, uint64_t from);
+/* Opens those of `commit` again. No later commit has left versions yet. */
+void sdb__share_adopt_snapshots(sdb_db *db, uint64_t commit);
+/* At the cut of a checkpoint. If it is true, the second must follow, without commit_lock. */
+bool sdb__share_cut(sdb_db *db, struct snapshot *out_cut);
+void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut);
+bool sdb__share_wants_checkpoint(const sdb_db *db, uint64_t log_bytes);
+/*
+ * Opens a snapshot whose commit and time are set (snapshot.c). Unless the caller knows that its
+ * versions are there, this fails if no other one of that commit is open.
+ */
+bool sdb__snapshot_open_at(sdb_db *db, struct snapshot *snapshot, bool has_versions);
+
 /* ---- the owner ---------------------------------------------------------------------------- */
 
+/*
+ * The steps of every commit: two under commit_lock, and one before it is acknowledged. `is_txn`:
+ * `w` is the write set of a transaction, and sdb__host_committed will count it.
+ */
+SDB_MUST_USE sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w,
+                                             sdb_durability durability, bool is_txn);
+SDB_MUST_USE sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn);
+void sdb__host_finished(sdb_db *db, uint64_t lsn);
+/* Keeps later owners from using this version of the schema again. */
+void sdb__host_note_schema(struct host *host, uint64_t version);
 /* A handle's transaction has become visible. `session` is NULL for the owner's own handle. */
 void sdb__host_committed(struct host *host, struct session *session);
-/* True while a guest that may write is connected. */
+/* True while a guest that may write is connected, or may still come to resume a transaction. */
 bool sdb__host_has_writers(struct host *host);
 /* Ends a transaction's fence, after its commit. */
 void sdb__host_unfence(sdb_txn *txn);
 /*
- * Keeps a read-only handle from becoming a guest until db_leave. False if it is a guest already,
+ * Keeps the handle's own engine readable until db_leave. False if it is a guest already,
  * and then there is nothing to leave.
  */
 bool sdb__share_stay_local(sdb_db *db);
@@ -51,6 +124,8 @@ void sdb__share_swap(sdb_keyspace *keyspace, unsigned which, uint64_t epoch, uin
                      uint64_t b);
 /* True once another handle may have changed the database. */
 bool sdb__share_has_others(sdb_db *db);
+/* Nonzero once a connection has used exclusive locking mode. NULL if that cannot be known. */
+_Atomic uint32_t *sdb__share_exclusion_hint(const sdb_db *db);
 /* Changes whenever the counters may have started from 0 again. Never 0. */
 uint64_t sdb__share_epoch(const sdb_db *db);
 /* Makes every open transaction of a guest fail as retryable. */

@@ -29,6 +29,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 enum { SPINS = 64, YIELDS = 4096, PAUSE_NS = 50000 };
 
@@ -64,6 +65,26 @@ void sdb__snapshot_copy(sdb_db *db, struct snapshot *from, struct snapshot *to)
     from->after = to;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     sdb__versions_prune(&db->versions, limit);
+}
+
+bool sdb__snapshot_open_at(sdb_db *db, struct snapshot *snapshot, bool has_versions)
+{
+    struct snapshot *before;
+
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    for (before = db->newest; before && before->commit > snapshot->commit;) before = before->before;
+    has_versions = has_versions || (before && before->commit == snapshot->commit);
+    if (has_versions) {
+        struct snapshot **link = before ? &before->after : &db->oldest;
+
+        atomic_fetch_add(&db->snapshot_count, 1);
+        snapshot->before = before;
+        snapshot->after = *link;
+        *(*link ? &(*link)->before : &db->newest) = snapshot;
+        *link = snapshot;
+    }
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    return has_versions;
 }
 
 void sdb__snapshot_open(sdb_db *db, struct snapshot *snapshot)

@@ -11,9 +11,10 @@ struct remote_txn {
     uint32_t id;       /* 0: it has ended there */
     uint32_t step;     /* the keyspace whose maintenance step it is, or 0 */
     uint64_t epoch;    /* of the session that `id` belongs to */
+    struct ticket *ticket; /* of that session; NULL: no owner knows the transaction */
     uint64_t foreign;  /* sdb_share_version when it began */
     uint64_t failures; /* calls of sdb__guest_fail_all by then */
-    bool has_claims;
+    bool has_claims, has_fence;
     bool has_prepared, is_replicated; /* the database, when it began */
 };
 

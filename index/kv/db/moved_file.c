@@ -12,6 +12,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 sdb_status sdb__db_set_path(sdb_db *db, const char *path, const char *name)
 {
@@ -52,7 +53,7 @@ sdb_status sdb_release_path(sdb_db *db)
     if (!db) return FAIL(SDB_INVALID, "sdb_release_path: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly || db->is_memory) return SDB_OK;
-    if (db->guest || db->archive)
+    if (db->archive || !sdb__share_hold(db))
         return FAIL(SDB_BUSY, "%s was deleted or replaced while it was open; close it first",
                     db->path);
     sdb__workers_stop(db);

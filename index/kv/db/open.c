@@ -125,6 +125,7 @@ void sdb__db_free(sdb_db *db)
 
     sdb__fork_watch_remove(&db->fork_watch);
     sdb__workers_stop(db);
+    sdb__share_stop(db);
     sdb__replication_free(db);
     sdb__maintenance_done(&db->maintenance);
     sdb_workers_free(db->mergers);
@@ -173,7 +174,7 @@ struct pager_options sdb__db_pager_options(sdb_db *db)
                                   .cache_policy = db->options.cache_policy,
                                   .readonly = db->readonly, .verify = sdb__node_verify,
                                   .packing = sdb__packing_of_page, .packing_context = db,
-                                  .dictionaries = &db->dictionaries,
+                                  .dictionaries = &db->dictionaries, .floor = sdb__share_floor,
                                   .dense = &sdb__node_dense};
 }
 
@@ -277,6 +278,7 @@ static sdb_status open_database(sdb_db *db)
         return SDB_NOMEM;
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
+    if (!db->readonly || !log_id) sdb__share_loaded(db);
     if (db->readonly) return log_id ? SDB_END : SDB_OK;
     if (log_id) return sdb__recover(db, log_id);
     sdb__streams_retain(db, db->old_log.folder, db->history);
@@ -301,7 +303,7 @@ static sdb_status run_in_memory(sdb_db *db, sdb_status (*step)(sdb_db *db))
     return status;
 }
 
-static sdb_status lock_file(sdb_db *db)
+sdb_status sdb__db_lock_file(sdb_db *db)
 {
     int64_t holder = 0;
     sdb_status status = sdb__io_lock(db->file,
@@ -347,9 +349,9 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     if ((flags & SDB_OPEN_READONLY_FALLBACK) && !db->readonly &&
         sdb__io_is_write_protected(db->io, db->wal_folder))
         return FAIL(SDB_READONLY, "%s: its directory is write-protected", db->path);
-    if ((flags & SDB_OPEN_SHARED) && !(flags & SDB_OPEN_NO_LOCKS)) TRY(sdb__share_join(db));
+    TRY((flags & SDB_OPEN_SHARED) && !(flags & SDB_OPEN_NO_LOCKS) ? sdb__share_join(db)
+                                                                  : sdb__db_lock_file(db));
     if (db->guest) return SDB_OK;
-    TRY(lock_file(db));
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
     if (bytes == 0 || birth == BIRTH_CUT) return open_empty(db);
@@ -374,6 +376,8 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     }
     db->versions.pager = db->pager;
     atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
+    if (sdb__share_was_overtaken(db)) status = SDB_END;
+    if (status == SDB_OK) sdb__share_recovered(db);
     if (status == SDB_OK) status = sdb__replication_protect(db);
     if (status == SDB_OK) status = sdb__prepared_load(db);
     if (status == SDB_OK) status = sdb__workers_start(db);
@@ -500,7 +504,7 @@ static sdb_status close_cleanly(sdb_db *db)
 
     TRY(sdb__db_alive(db));
     if (db->guest) return sdb__guest_close(db->guest);
-    if (!db_is_writable(db) || db->is_memory) return SDB_OK;
+    if (!db_is_writable(db) || db->is_memory || sdb__share_is_deposed(db)) return SDB_OK;
     archived = archive_log(db);
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
     (void)pthread_mutex_lock(&db->commit_lock);
@@ -567,7 +571,7 @@ sdb_status sdb_checkpoint(sdb_db *db)
     TRY(sdb__db_alive(db));
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_CHECKPOINT);
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_CHECKPOINT);
     return sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
 }
 
@@ -667,7 +671,7 @@ unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
     const unsigned before = atomic_fetch_add(&db->sql_connections, (unsigned)change);
 
-    return before + (db->guest || db_is_replicated(db) ||
+    return before + (db_is_guest(db) || db_is_replicated(db) ||
                      (db->host && sdb__host_has_writers(db->host)));
 }
 

@@ -142,7 +142,7 @@ sdb_status sdb_explain(sdb_keyspace *keyspace, sdb_slice key, sdb_step_fn fn, vo
     if (!keyspace || !fn) return FAIL(SDB_INVALID, "sdb_explain: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
-    if (keyspace->db->guest) return sdb__guest_refuse(keyspace->db, "explain a read");
+    if (db_is_guest(keyspace->db)) return sdb__guest_refuse(keyspace->db, "explain a read");
     e.now_ms = sdb__db_now_ms(keyspace->db);
     sdb__snapshot_open(keyspace->db, &snapshot);
     status = sdb__keyspace_alive(keyspace);
@@ -165,7 +165,7 @@ sdb_status sdb_keyspace_level(sdb_keyspace *keyspace, unsigned level, sdb_level 
         return FAIL(SDB_INVALID, "sdb_keyspace_level: an argument is NULL");
     TRY(sdb__keyspace_alive(keyspace));
     TRY(sdb__db_alive(keyspace->db));
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_LEVEL, .keyspace = keyspace, .a = level,
                            .result = out_level);
     if (!keyspace->lsm) return SDB_END;

@@ -31,6 +31,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm_build.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
@@ -66,6 +67,7 @@ static void end(sdb_load *load, bool committed)
         load->keyspace->lsm->loads--;
         (void)pthread_mutex_unlock(&db->commit_lock);
         sdb__lsm_build_done(&load->build);
+        sdb__share_release(db);
     }
     sdb__writes_done(&load->writes);
     sdb__buffer_done(db->allocator, &load->first);
@@ -84,18 +86,20 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
     if (!keyspace || !out_load) return FAIL(SDB_INVALID, "sdb_load_begin: an argument is NULL");
     db = keyspace->db;
     TRY(sdb__txn_may_change(NULL, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
-    if (!keyspace->lsm && !db->guest)
+    if (!keyspace->lsm && !db_is_guest(db))
         return FAIL(
             SDB_INVALID,
             "keyspace \"%s\" is a B+tree; bulk loads need an LSM keyspace: use transactions",
             keyspace->name);
     load = sdb__mem_zalloc(db->allocator, 1, sizeof *load);
     if (!load) return SDB_NOMEM;
+    (void)sdb__share_hold(db); /* or else it is a guest now */
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_alive(keyspace);
     if (status == SDB_OK && !db->guest) keyspace->lsm->loads++;
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (status != SDB_OK) {
+        if (!db->guest) sdb__share_release(db);
         sdb__mem_free(db->allocator, load);
         return status;
     }

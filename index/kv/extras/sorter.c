@@ -15,6 +15,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/writeset/placed.h"
 #include "index/kv/writeset/spill.h"
 
@@ -45,7 +46,8 @@ sdb_status sdb__sorter_new(sdb_db *db, uint64_t memory_bytes, uint64_t file_byte
     if (!s) return SDB_NOMEM;
     s->memory_bytes = memory_bytes;
     s->file_bytes = file_bytes;
-    status = sdb__spill_new(db->allocator, db->pager, &db->spilled_bytes, &s->spill);
+    status = sdb__spill_new(db->allocator, sdb__share_spill_pager(db), &db->spilled_bytes,
+                            &s->spill);
     if (status != SDB_OK) {
         sdb__mem_free(db->allocator, s);
         return status;

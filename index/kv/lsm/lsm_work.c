@@ -146,7 +146,7 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     db = keyspace->db;
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_COMPACT, .keyspace = keyspace, .a = flags);
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_COMPACT, .keyspace = keyspace, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
     if (!keyspace->lsm) return SDB_OK;

@@ -295,7 +295,7 @@ sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
     } else if (request->phase == PHASE_COMMIT) { /* the changes are new to every connection */
         sdb__db_count_sql_commit(db);
         if (db->host) {
-            atomic_fetch_add(&db->host->commits, 1);
+            atomic_fetch_add(db->host->commits, 1);
             atomic_fetch_add(&db->host->guest_commits, 1);
         }
     }
@@ -305,13 +305,16 @@ sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
 static sdb_status run_phase(sdb_txn *txn, struct phase_request *request)
 {
     struct commit_with with = {.context = request, .is_phase = true};
+    sdb_status status;
 
-    if (txn->db->guest) {
+    if (!sdb__share_hold(txn->db)) {
         TRY(check_id(request->id));
         return commit_txn(txn, &with);
     }
-    TRY(sdb__phase_begin(txn, request));
-    return sdb__phase_end(txn, request, &with, SDB_OK);
+    status = sdb__phase_begin(txn, request);
+    if (status == SDB_OK) status = sdb__phase_end(txn, request, &with, SDB_OK);
+    sdb__share_release(txn->db);
+    return status;
 }
 
 sdb_status sdb__phase_prepare(sdb_txn *txn, struct phase_request request,

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/pager/fetch.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 
@@ -162,7 +163,7 @@ static void go_on(struct sdb_get_queue *q, struct get *get)
     struct bytes key = {get->key.data, get->key.size};
     sdb_status status = SDB_OK;
 
-    for (; get->here < HERE_MOST && !q->db->guest; get->here++) {
+    for (; get->here < HERE_MOST && !db_is_guest(q->db); get->here++) {
         enum btree_step step;
 
         if (get->missing != PAGE_NONE) {

@@ -45,7 +45,7 @@ sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint
     if (!keyspace || !out_count)
         return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
-    if (keyspace->db->guest) return sdb__guest_count(keyspace, range, out_count);
+    if (db_is_guest(keyspace->db)) return sdb__guest_count(keyspace, range, out_count);
     status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
     upper = view(&bounds.upper);
     e.lower = view(&bounds.lower);

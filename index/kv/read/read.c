@@ -159,7 +159,8 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
     struct snapshot own;
     sdb_status status;
 
-    if (r.db->guest) return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
+    if (reads_as_guest(keyspace, snapshot))
+        return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
     status = lsm ? search(lsm, &r) : sdb__btree_get(&keyspace->tree, key, take_value, &r);
     if (status == SDB_OK && lsm && !r.found && atomic_load(&lsm->has_large))
         return sdb__read_entry(lsm->large, key, snapshot, now_ms, value, out_expiry);
@@ -435,7 +436,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
         return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return sdb__guest_get_copy(keyspace, bytes_of(key), buffer, capacity, out_size);
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);

@@ -599,16 +599,23 @@ sdb_status sdb__scan_prev(struct scan *scan)
     return complete(scan, true, sdb__scan_resume(scan, true));
 }
 
+static bool seeks_as_guest(struct scan *scan)
+{
+    if (reads_as_guest(scan->keyspace, scan->snapshot)) return true;
+    if (scan->remote) sdb__guest_scan_done(scan);
+    return false;
+}
+
 sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
 {
-    if (scan->keyspace->db->guest)
+    if (seeks_as_guest(scan))
         return sdb__guest_seek(scan, behind ? SEEK_AFTER : SEEK_AT_OR_AFTER, &key);
     return complete(scan, false, seek_forward(scan, key, behind));
 }
 
 sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
 {
-    if (scan->keyspace->db->guest) return sdb__guest_seek(scan, SEEK_BEFORE, key);
+    if (seeks_as_guest(scan)) return sdb__guest_seek(scan, SEEK_BEFORE, key);
     return complete(scan, true, seek_backward(scan, key));
 }
 

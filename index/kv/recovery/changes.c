@@ -89,6 +89,7 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
+    (void)db_is_guest(db); /* a deposed owner becomes one before it locks anything */
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->db = db;
@@ -404,7 +405,7 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
     atomic_store(&c->place, c->resume);
     if (c->lock && c->resume - c->published >= PUBLISH_EVERY_BYTES) TRY(publish_place(c));
     for (;;) {
-        const bool is_guest = c->db->guest;
+        const bool is_guest = db_is_guest(c->db);
         struct wal *wal = is_guest ? NULL : atomic_load(&c->db->wal);
         uint64_t durable = wal ? sdb__wal_durable(wal) : 0;
         uint64_t waited_ms;

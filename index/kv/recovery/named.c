@@ -77,7 +77,7 @@ static sdb_status change(sdb_db *db, const char *name, enum checkpoint_kind kind
                     db->path);
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (kind == CHECKPOINT_KEEP) TRY(judge_name(name));
-    if (db->guest)
+    if (db_is_guest(db))
         return GUEST_ADMIN(db, kind == CHECKPOINT_KEEP ? ADMIN_SNAPSHOT_MAKE : ADMIN_SNAPSHOT_DROP,
                            .name = name);
     if (kind == CHECKPOINT_LET_GO) return drop_snapshot(db, name);
@@ -104,7 +104,7 @@ sdb_status sdb_snapshot_next(sdb_db *db, const char *after, sdb_snapshot_info *o
         return FAIL(SDB_INVALID, "sdb_snapshot_next: set out_info->size to "
                     "sizeof(sdb_snapshot_info) first");
     TRY(sdb__db_alive(db));
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_SNAPSHOT_NEXT, .name = after, .result = out_info);
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_SNAPSHOT_NEXT, .name = after, .result = out_info);
     if (!sdb__pager_kept_next(db->pager, after, &kept)) return SDB_END;
     info.size = out_info->size;
     memcpy(info.name, kept.name, sizeof info.name);

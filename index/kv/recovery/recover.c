@@ -28,6 +28,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/recovery/shared_log.h"
@@ -322,6 +323,25 @@ sdb_status sdb__recover_archive(sdb_db *db)
     return status == SDB_CORRUPT ? SDB_OK : status;
 }
 
+/* Pauses at each commit of which another process has a snapshot, and opens that again. */
+static sdb_status replay_for_guests(sdb_db *db, struct replay *what)
+{
+    const uint64_t from_lsn = what->from_lsn, last = what->until_commit;
+    sdb_status status;
+
+    do {
+        const uint64_t next = sdb__share_next_snapshot(db, db->last_commit + 1);
+
+        what->until_commit = next < last ? next : last;
+        what->reached = false;
+        status = sdb__replay(db, what);
+        if (status == SDB_OK && db->last_commit == next) sdb__share_adopt_snapshots(db, next);
+        what->from_lsn = what->end_lsn;
+    } while (status == SDB_OK && what->reached && what->until_commit < last);
+    what->from_lsn = from_lsn;
+    return status;
+}
+
 sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
 {
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
@@ -334,7 +354,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
 
     memcpy(what.identity.database_id, superblock->database_id, sizeof what.identity.database_id);
     if (db->log_until) what.until_commit = *db->log_until;
-    status = sdb__replay(db, &what);
+    status = replay_for_guests(db, &what);
     /* A damaged superblock may be a newer one, in which the log was no longer optional. */
     if (status == SDB_NOTFOUND && superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&
         what.end_lsn == what.from_lsn && !what.failed) {

@@ -116,7 +116,7 @@ static sdb_status apply_in_order(sdb_db *db, const struct recover_batch *batch)
         sdb_status status;
 
         db->commit_ms = get_u64(at + 16);
-        status = sdb__apply(db, at + BODY_MARK, size, get_u64(at), false, NULL);
+        status = sdb__apply(db, at + BODY_MARK, size, get_u64(at), db->oldest != NULL, NULL);
         if (status == SDB_CORRUPT) (void)do_without(db, get_u64(at));
         TRY(status);
         at += BODY_MARK + size;
@@ -135,6 +135,7 @@ static bool is_replaced_by(const struct placed *next)
 static sdb_status apply_by_key(sdb_db *db, const struct recover_batch *batch,
                                sdb_status (*step)(void *context), void *context)
 {
+    const bool keep = db->oldest != NULL && !MUTANT(replay_leaves_no_versions);
     struct btree_run run = {0};
     sdb_status status = SDB_OK;
     bool broken = false;
@@ -151,9 +152,10 @@ static sdb_status apply_by_key(sdb_db *db, const struct recover_batch *batch,
         }
         db->commit_ms = MUTANT(merge_replayed_with_the_clock) ? sdb__db_now_ms(db)
                                                               : batch->times[p->rank];
-        if (!replaced)
-            status = sdb__apply_run(db, p->at, p->size, batch->first_commit + p->rank, false, NULL,
-                                    &run);
+        if (!replaced) /* versions need rising commits, and no snapshot lies inside a batch */
+            status = sdb__apply_run(db, p->at, p->size,
+                                    batch->first_commit + (keep ? batch->commits - 1 : p->rank),
+                                    keep, NULL, &run);
         /* those before it on the same key, which it has replaced, would have failed, too */
         while (status == SDB_CORRUPT && p > batch->placed && sdb__placed_same_key(p - 1, p)) p--;
         if (status == SDB_CORRUPT && do_without(db, batch->first_commit + p->rank)) {
@@ -173,6 +175,9 @@ static sdb_status apply_by_key(sdb_db *db, const struct recover_batch *batch,
 sdb_status sdb__recover_batch_apply(sdb_db *db, const struct recover_batch *batch,
                                     sdb_status (*step)(void *context), void *context)
 {
+    /* A merge reads a large value through a snapshot, which must not find the versions. */
+    if (db->oldest && batch->commits && !MUTANT(replayed_merge_reads_old_version))
+        db->visible = batch->first_commit + batch->commits - 1;
     if (batch->in_order)
         TRY(apply_in_order(db, batch));
     else

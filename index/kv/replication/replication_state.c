@@ -161,7 +161,7 @@ static sdb_status check_handle(sdb_db *db)
 {
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->guest)
+    if (!sdb__share_hold(db)) /* for good: no other process could take its place */
         return FAIL(SDB_BUSY, "%s is in use by another process, which must close it first",
                     db->path);
     return SDB_OK;

@@ -8,8 +8,6 @@
 #include "engine/base/status.h"
 #include "index/kv/share/share_guest.h"
 
-enum { VIEW_TRIES_MAX = 20 };
-
 /* ---- the catalog -------------------------------------------------------------------------- */
 
 static void mark_dropped(sdb_keyspace *keyspace, uint64_t commit)
@@ -70,9 +68,10 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
         if (dropped) mark_dropped(keyspace, dropped);
     }
     TRY(sdb__wire_finish(in));
-    /* One that is missing was dropped before any snapshot that is still open. */
+    /* One that is missing was dropped before the owner's snapshots, but after an old engine's. */
     for (size_t i = 0; is_full && i < db->keyspace_count; i++)
-        if (db->keyspaces[i]->version != listing) mark_dropped(db->keyspaces[i], 1);
+        if (db->keyspaces[i]->version != listing)
+            mark_dropped(db->keyspaces[i], sdb__snapshot_visible(db));
     atomic_store(&db->guest->catalog_version, version);
     return SDB_OK;
 }
@@ -165,35 +164,7 @@ sdb_status sdb__guest_admin(sdb_db *db, const struct admin *admin)
 
 /* ---- reading a checkpoint from the file --------------------------------------------------- */
 
-/* Work on a read-only handle of the checkpoint that the owner keeps pinned. */
-struct view_job {
-    sdb_db *db;
-    sdb_status (*run)(struct view_job *job, sdb_db *view);
-    uint64_t epoch; /* of the pin */
-    sdb_db *engine; /* that holds the pin, if it is in this process */
-    const char *path;
-    sdb_problem_fn report;
-    sdb_progress_fn progress;
-    void *context;
-    sdb_check_result *result;
-    bool has_reported;
-};
-
-static sdb_status pin(struct view_job *job, enum pin_op op)
-{
-    struct call call;
-    sdb_status status;
-
-    TRY(sdb__call_begin(job->db, NULL, REQUEST_PIN, &call));
-    sdb__wire_put(call.out, op);
-    call.epoch = op == PIN_TAKE ? 0 : job->epoch;
-    status = sdb__call_run(&call);
-    job->epoch = call.epoch;
-    if (op == PIN_TAKE) job->engine = call.engine;
-    return sdb__call_end(&call, status);
-}
-
-/* Opens the newest checkpoint without a lock, and ignores the log. */
+/* Opens the newest checkpoint under a hold, which every owner respects, and ignores the log. */
 static sdb_status open_view(sdb_db *db, sdb_db *view)
 {
     struct pager_options options;
@@ -205,88 +176,65 @@ static sdb_status open_view(sdb_db *db, sdb_db *view)
     if (!sdb__io_is_same_file(db->file, view->real_path))
         return FAIL(SDB_IO, "%s was replaced while it was open", db->path);
     options = sdb__db_pager_options(view);
+    if (!sdb__hold_take(view->file))
+        return FAIL(SDB_BUSY, "%s was opened by a handle that does not share it", db->path);
     TRY(sdb__pager_open(&options, &view->pager));
+    sdb__hold_narrow(view->file);
     view->versions.pager = view->pager;
     return sdb__db_load(view);
 }
 
-static sdb_status run_on_view(struct view_job *job)
-{
-    sdb_options options = job->db->options;
-    sdb_db *view = NULL;
-    sdb_status status;
+/* A handle that reads the file itself, for a backup or a check. */
+struct file_view {
+    sdb_db *db;
+    struct ticket *ticket; /* not NULL: `db` is its engine */
+};
 
+/* The view must be ended in any case. */
+static sdb_status begin_view(sdb_db *db, struct file_view *view)
+{
+    sdb_options options = db->options;
+    struct call call;
+
+    *view = (struct file_view){0};
+    TRY(sdb__call_begin(db, NULL, REQUEST_FLUSH, &call));
+    call.takes_ticket = true;
+    TRY(sdb__call_end(&call, sdb__call_run(&call)));
     /* An engine that only reads cannot make a checkpoint of a log that it has replayed. */
-    if (job->engine) return job->run(job, job->engine);
+    if (call.engine && (call.ticket->is_reader || db_is_deferred(call.engine))) {
+        *view = (struct file_view){call.engine, call.ticket};
+        return SDB_OK;
+    }
+    sdb__ticket_drop(db->guest, call.ticket);
     options.flags = SDB_OPEN_READONLY | (options.flags & SDB_OPEN_NO_THREADS);
     options.archive_folder = NULL;
-    status = sdb__db_new(job->db->path, &options, &view);
-    if (status == SDB_OK) status = open_view(job->db, view);
-    if (status == SDB_OK) status = job->run(job, view);
-    if (view) sdb__db_free(view);
-    return status;
+    TRY(sdb__db_new(db->path, &options, &view->db));
+    return open_view(db, view->db);
 }
 
-/*
- * If the owner goes meanwhile, the next one may overwrite the checkpoint. Everything that is read
- * has a checksum, so a success counts, and after a failure the work starts again.
- */
-static sdb_status run_pinned(struct view_job *job)
+static void end_view(sdb_db *db, const struct file_view *view)
 {
-    for (unsigned tries = 1;; tries++) {
-        sdb_status status, released;
-
-        TRY(pin(job, PIN_TAKE));
-        status = run_on_view(job);
-        ASIDE(released = pin(job, PIN_RELEASE));
-        if (released == SDB_OK || status != SDB_CORRUPT || job->has_reported) return status;
-        if (tries == VIEW_TRIES_MAX)
-            return FAIL(SDB_BUSY, "the owner of %s changed %d times before the file could be read",
-                        job->db->path, VIEW_TRIES_MAX);
-    }
-}
-
-static sdb_status run_backup(struct view_job *job, sdb_db *view)
-{
-    return sdb_backup(view, job->path, job->progress, job->context);
+    if (view->ticket) sdb__ticket_drop(db->guest, view->ticket);
+    else if (view->db) sdb__db_free(view->db);
 }
 
 sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
 {
-    struct view_job job = {.db = db, .run = run_backup, .path = path, .progress = progress,
-                           .context = context};
+    struct file_view view;
+    sdb_status status = begin_view(db, &view);
 
-    return run_pinned(&job);
-}
-
-static void report_if_pinned(void *context, const char *problem)
-{
-    struct view_job *job = context;
-    sdb_status status;
-
-    ASIDE(status = pin(job, PIN_TEST));
-    if (status != SDB_OK) return;
-    job->has_reported = true;
-    if (job->report) job->report(job->context, problem);
-}
-
-static int tell_progress(void *context, uint64_t done, uint64_t total)
-{
-    const struct view_job *job = context;
-
-    return job->progress && job->progress(job->context, done, total);
-}
-
-static sdb_status run_check(struct view_job *job, sdb_db *view)
-{
-    return sdb_check(view, report_if_pinned, tell_progress, job, job->result);
+    if (status == SDB_OK) status = sdb_backup(view.db, path, progress, context);
+    end_view(db, &view);
+    return status;
 }
 
 sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress,
                             void *context, sdb_check_result *out_result)
 {
-    struct view_job job = {.db = db, .run = run_check, .report = report, .progress = progress,
-                           .context = context, .result = out_result};
+    struct file_view view;
+    sdb_status status = begin_view(db, &view);
 
-    return run_pinned(&job);
+    if (status == SDB_OK) status = sdb_check(view.db, report, progress, context, out_result);
+    end_view(db, &view);
+    return status;
 }

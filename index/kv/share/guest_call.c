@@ -2,8 +2,8 @@
 /*
  * guest_call.c: one request to the owner, and what becomes of it when the owner has gone.
  *
- * A call outside a transaction is repeated with the next owner. One in a transaction fails as
- * retryable, unless the transaction only reads and its snapshot can be opened again.
+ * A call outside a transaction is repeated with the next owner. So is one in a transaction, after
+ * that has been resumed there; if it cannot be, the call fails as retryable.
  */
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -114,10 +114,15 @@ static enum channel_result serve_here(struct call *call, struct session *session
 {
     const struct buffer *request = &call->out->buffer;
     struct wire_out *reply = &call->lane->reply;
+    const struct write_lease *lease = &session->host->db->io->lease;
     struct guest *guest = call->guest;
-    const bool is_served = sdb__host_serve(session, &call->caller,
-                                           (struct bytes){request->data, request->size}, reply);
+    bool is_served = sdb__write_lease_enter(lease); /* so that its outcome is never in doubt */
 
+    if (is_served) {
+        is_served = sdb__host_serve(session, &call->caller,
+                                    (struct bytes){request->data, request->size}, reply);
+        sdb__write_lease_leave(lease);
+    }
     (void)pthread_mutex_lock(&guest->mutex);
     if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
         (void)pthread_cond_broadcast(&guest->changed);
@@ -143,6 +148,7 @@ static enum channel_result exchange(struct call *call)
     lane->owes_reply = call->is_posted;
     lane->channel.is_slow = call->is_slow && !call->with;
     if (result == CHANNEL_OK && !call->is_posted) result = receive_reply(lane);
+    if (call->is_posted && lane->channel.has_lost_peer) return CHANNEL_CLOSED;
     if (result == CHANNEL_OK && call->with && reply->size == REPLY_HEAD &&
         reply->data[REPLY_FLAGS] == REPLY_PREPARED) {
         const uint8_t decision = prepare(&call->caller, true) == SDB_OK;
@@ -153,12 +159,6 @@ static enum channel_result exchange(struct call *call)
     if (result != CHANNEL_OK && call->is_commit)
         call->is_in_doubt = !sdb__channel_withdraw(&lane->channel);
     return result;
-}
-
-/* Spreads the epochs, so that the low 32 bits of a version differ between them too. */
-static uint64_t version_of(uint64_t epoch, uint64_t foreign_commits)
-{
-    return epoch * 1000003 + foreign_commits;
 }
 
 static sdb_status read_reply(struct call *call)
@@ -175,7 +175,7 @@ static sdb_status read_reply(struct call *call)
     call->has_reply = true;
     call->flags = head[REPLY_FLAGS];
     call->catalog_version = get_u64(head + REPLY_CATALOG);
-    call->foreign = version_of(call->epoch, get_u64(head + REPLY_FOREIGN));
+    call->foreign = get_u64(head + REPLY_FOREIGN);
     visible = get_u64(head + REPLY_VISIBLE);
     if (visible > sdb__snapshot_visible(db)) {
         atomic_store_explicit(&db->visible, visible, memory_order_release);
@@ -189,6 +189,26 @@ static sdb_status read_reply(struct call *call)
     return sdb__status_system(get_u16(head + REPLY_ERRNO), status);
 }
 
+/* False if the call's session has ended. Sets *out_local if it is in this process. */
+static bool find_session_of(struct call *call, struct session **out_local)
+{
+    struct guest *guest = call->guest;
+    struct ticket *ticket = call->txn ? call->txn->remote.ticket : NULL;
+
+    (void)pthread_mutex_lock(&guest->mutex);
+    if (!ticket || !ticket->is_reader)
+        ticket = is_current(guest, call->epoch) ? guest->link.ticket : NULL;
+    if (ticket) {
+        *out_local = ticket->local;
+        if (ticket->local) guest->local_calls++;
+        else call->lane->link = guest->link;
+        ticket->uses += call->takes_ticket;
+        if (call->takes_ticket) call->ticket = ticket;
+    }
+    (void)pthread_mutex_unlock(&guest->mutex);
+    return ticket != NULL;
+}
+
 /* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
 static sdb_status attempt(struct call *call)
 {
@@ -198,14 +218,8 @@ static sdb_status attempt(struct call *call)
     struct session *local = NULL;
     bool is_live = lane->epoch == call->epoch && is_current(guest, call->epoch);
 
-    if (!is_live) {
-        (void)pthread_mutex_lock(&guest->mutex);
-        is_live = is_current(guest, call->epoch);
-        local = is_live ? guest->link.local : NULL;
-        guest->local_calls += local != NULL;
-        if (is_live && !local) lane->link = guest->link;
-        (void)pthread_mutex_unlock(&guest->mutex);
-    }
+    if (!is_live || call->takes_ticket) is_live = find_session_of(call, &local);
+    if (is_live && !local) is_live = !sdb__board_is_deposed(&guest->member, &lane->link.address);
     if (is_live && !local && lane->epoch != call->epoch) {
         const sdb_status status = sdb__lane_connect(lane);
 
@@ -218,6 +232,8 @@ static sdb_status attempt(struct call *call)
     if (result == CHANNEL_OK) return call->is_posted ? SDB_OK : read_reply(call);
     /* After a reply that was not read, the guest cannot know what the session holds. */
     sdb__guest_disconnect(guest, call->epoch);
+    if (result == CHANNEL_TIMEOUT && sdb__guest_has_given_up(guest, &lane->link.address))
+        result = CHANNEL_CLOSED;
     if (result == CHANNEL_TIMEOUT) return sdb__guest_fail_timeout(guest, lane->link.pid);
     call->is_lost = result == CHANNEL_CLOSED;
     return call->is_lost ? SDB_CONFLICT : SDB_NOMEM;
@@ -227,9 +243,10 @@ static sdb_status attempt(struct call *call)
 
 sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op, struct call *call)
 {
-    *call = (struct call){.caller = {never_goes, prepare}, .guest = db->guest, .txn = txn,
-                          .epoch = txn ? txn->remote.epoch : 0};
+    *call = (struct call){.caller = {never_goes, prepare}, .guest = db->guest, .txn = txn};
     TRY(sdb__db_alive(db));
+    if (txn && !txn->remote.ticket) TRY(sdb__guest_resume(txn)); /* it began in its own engine */
+    call->epoch = txn ? txn->remote.epoch : 0;
     TRY(sdb__lane_take(call->guest, &call->lane));
     call->out = &call->lane->request;
     sdb__wire_start(call->out, REQUEST_HEAD);
@@ -253,10 +270,14 @@ sdb_status sdb__call_run(struct call *call)
         call->is_lost = false;
         call->was_repeated = i > 0;
         status = attempt(call);
+        if (status != SDB_OK) {
+            sdb__ticket_drop(guest, call->ticket);
+            call->ticket = NULL;
+        }
         if (!call->is_lost) return status;
         if (!is_bound) continue;
         if (call->is_posted) return SDB_OK;
-        if (!txn || txn->flags != SDB_TXN_READ) return sdb__guest_fail_lost(guest);
+        if (!txn || call->is_commit || call->is_final) return sdb__guest_fail_lost(guest);
         TRY(sdb__guest_resume(txn));
         call->epoch = txn->remote.epoch;
     }

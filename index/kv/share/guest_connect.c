@@ -17,7 +17,14 @@
 #include "engine/io/backend.h"
 #include "index/kv/share/share_guest.h"
 
-enum { PAUSE_FIRST_NS = 100000, PAUSE_MAX_NS = 5000000, RECONNECT_MS = 20 };
+enum { PAUSE_FIRST_NS = 100000, PAUSE_MAX_NS = 5000000 };
+
+static unsigned patience_ms = 450; /* after one CHANNEL_SLICE_MS */
+
+void sdb__guest_set_patience(unsigned ms)
+{
+    patience_ms = ms;
+}
 
 sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest)
 {
@@ -25,7 +32,12 @@ sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest)
 
     if (!guest) return SDB_NOMEM;
     guest->db = db;
-    guest->fd = posix_fd(db->file);
+    guest->member.db = db;
+    guest->member.fd = posix_fd(db->file);
+    guest->member.id = sdb__file_lock_token();
+    if (!db->readonly) /* if locks fail, so does the open */
+        (void)sdb__file_lock_set(guest->member.fd, F_RDLCK, LOCKS_ALIVE, guest->member.id);
+    guest->nonce = guest->member.id << 10;
     guest->catalog_version = UINT64_MAX;
     (void)pthread_mutex_init(&guest->connect_mutex, NULL);
     (void)pthread_mutex_init(&guest->mutex, NULL);
@@ -35,26 +47,73 @@ sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest)
     return SDB_OK;
 }
 
-static void end_local_session(struct guest *guest)
+static sdb_status new_ticket(struct guest *guest, struct ticket **out)
 {
-    struct session *session;
+    struct ticket *ticket = sdb__mem_zalloc(guest->db->allocator, 1, sizeof *ticket);
+
+    if (!ticket) return SDB_NOMEM;
+    ticket->id = sdb__file_lock_token();
+    ticket->uses = 1;
+    /* Without the lock, its transactions end with the owner. */
+    (void)sdb__file_lock_set(guest->member.fd, F_RDLCK, LOCKS_ALIVE, ticket->id);
+    *out = ticket;
+    return SDB_OK;
+}
+
+void sdb__ticket_drop(struct guest *guest, struct ticket *ticket)
+{
+    if (!ticket || --ticket->uses) return;
+    (void)sdb__file_lock_set(guest->member.fd, F_UNLCK, LOCKS_ALIVE, ticket->id);
+    if (ticket->local) sdb__session_end(ticket->local);
+    ASIDE(sdb_close(ticket->engine));
+    sdb__mem_free(guest->db->allocator, ticket);
+}
+
+/* Lets go of a session that is disconnected, and of its engine if that is of no more use. */
+static void leave_session(struct guest *guest)
+{
+    struct ticket *ticket;
 
     (void)pthread_mutex_lock(&guest->mutex);
     while (guest->local_calls) (void)pthread_cond_wait(&guest->changed, &guest->mutex);
-    session = guest->link.local;
-    guest->link.local = NULL;
+    ticket = guest->link.ticket;
+    guest->link.ticket = NULL;
     (void)pthread_mutex_unlock(&guest->mutex);
-    if (session) sdb__session_end(session);
+    if (!ticket) return;
+    if (ticket->local && !ticket->is_reader) {
+        sdb__session_end(ticket->local);
+        ticket->local = NULL;
+    }
+    if (guest->hosted && (ticket->is_reader || host_is_deposed(guest->hosted->host))) {
+        ticket->engine = guest->hosted;
+        guest->hosted = NULL;
+    }
+    sdb__ticket_drop(guest, ticket);
+}
+
+void sdb__guest_forget_session(struct guest *guest)
+{
+    if (guest->is_connected || pthread_mutex_trylock(&guest->connect_mutex) != 0) return;
+    if (!guest->is_connected && !guest->hosted) leave_session(guest);
+    (void)pthread_mutex_unlock(&guest->connect_mutex);
 }
 
 sdb_status sdb__guest_close(struct guest *guest)
 {
-    sdb_db *hosted = guest->hosted;
+    sdb_db *hosted;
 
+    if (!guest->db->readonly) sdb__write_lock_release(guest->member.board, guest->member.id);
     sdb__guest_disconnect(guest, atomic_load(&guest->epoch));
-    end_local_session(guest);
+    leave_session(guest);
+    hosted = guest->hosted;
     guest->hosted = NULL;
     return sdb_close(hosted);
+}
+
+static void free_slot(const struct guest *guest)
+{
+    if (guest->slot)
+        (void)sdb__file_lock_set(guest->member.fd, F_UNLCK, LOCKS_SLOTS, guest->slot - 1);
 }
 
 void sdb__guest_free(struct guest *guest)
@@ -68,7 +127,9 @@ void sdb__guest_free(struct guest *guest)
         guest->lanes = lane->next;
         sdb__lane_free(lane);
     }
-    if (guest->slot) sdb__rendezvous_free_slot(guest->fd, guest->slot - 1);
+    free_slot(guest);
+    sdb__board_leave(&guest->member, guest->db->real_path);
+    sdb__pager_close(guest->spill_pager);
     sdb__io_close(guest->scratch_file);
     if (guest->scratch_io) sdb__io_free(guest->scratch_io);
     (void)pthread_cond_destroy(&guest->changed);
@@ -91,43 +152,77 @@ static unsigned timeout_of(const struct guest *guest)
 sdb_status sdb__guest_fail_timeout(const struct guest *guest, pid_t pid)
 {
     (void)FAIL(SDB_BUSY, "timed out after %u ms: process %ld, which owns %s, does not respond; it "
-               "may be stopped", timeout_of(guest), (long)pid, guest->db->path);
+               "may be stopped inside a call", timeout_of(guest), (long)pid, guest->db->path);
     return sdb__status_system(ETIMEDOUT, SDB_BUSY);
 }
 
-bool sdb__share_knock(uint64_t token, const struct hello *hello, int watched, unsigned timeout_ms,
-                      pid_t *out_pid)
+bool sdb__guest_has_given_up(const struct guest *guest, const struct address *owner)
 {
-    const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
-    struct descriptor socket = {.fd = -1};
-    int events = 0;
-    uid_t uid;
-
-    for (uint64_t now_ns = sdb__clock_now_ns(); events <= 0 && now_ns < deadline_ns;
-         now_ns = sdb__clock_now_ns()) {
-        struct pollfd inputs[2];
-
-        if (socket.fd < 0 && sdb__rendezvous_connect(token, &socket, out_pid, &uid) == 0)
-            (void)sdb__rendezvous_send(socket.fd, hello, sizeof *hello, -1);
-        inputs[0] = (struct pollfd){socket.fd, POLLIN, 0};
-        inputs[1] = (struct pollfd){watched, POLLIN, 0};
-        events = poll(inputs, 2, socket.fd < 0 ? RECONNECT_MS : CHANNEL_SLICE_MS);
-    }
-    sdb__rendezvous_close(&socket);
-    return events > 0;
+    return owner->token == guest->member.silent_token ||
+           sdb__board_is_deposed(&guest->member, owner);
 }
 
-/* A slow owner's listener still answers; a stopped one's does not. */
+bool sdb__guest_sees_owner(const struct guest *guest, struct address *out)
+{
+    return sdb__board_find_owner(&guest->member, guest->member.fd, out) &&
+           out->token != guest->member.silent_token;
+}
+
+/* The length of a short wait, without the time for which this process may have been stopped. */
+static uint64_t time_awake(uint64_t begun_ns)
+{
+    const uint64_t ns = sdb__clock_now_ns() - begun_ns, max_ns = 2 * SDB_MS_NS * CHANNEL_SLICE_MS;
+
+    return ns < max_ns ? ns : max_ns;
+}
+
+/* In another namespace, the owner's abstract name is free for anyone, and its uid differs. */
+static int reach_owner(const struct guest *guest, struct link *link, struct descriptor *out)
+{
+    char name[SOCKET_NAME_MAX];
+    uid_t uid;
+    int error;
+
+    sdb__rendezvous_name(link->address.token, name);
+    error = sdb__rendezvous_connect(name, out, &link->pid, &uid);
+    if (!error && uid == link->address.uid) return 0;
+    if (error && error != ECONNREFUSED) return error;
+    sdb__rendezvous_close(out);
+    if (link->uses_socket_file)
+        return sdb__socket_file_connect(&guest->member, &link->address, out, &link->pid);
+    return ECONNREFUSED;
+}
+
+/*
+ * A slow owner's listener still answers; a stopped one's does not. False after the timeout, or when
+ * the guest has given up on it.
+ */
 static bool owner_responds(struct channel *channel)
 {
     const struct hello probe = {.version = PROTOCOL_VERSION, .kind = HELLO_PROBE};
-    const struct lane *lane = (struct lane *)channel;
-    const unsigned timeout_ms = timeout_of(lane->guest);
-    pid_t pid;
+    struct lane *lane = (struct lane *)channel;
+    struct guest *guest = lane->guest;
+    struct descriptor socket = {.fd = -1};
+    uint64_t waited_ns = 0;
+    int events = 0;
 
-    return sdb__share_knock(lane->link.address.token, &probe, channel->socket.fd,
-                            timeout_ms > 2 * CHANNEL_SLICE_MS ? timeout_ms - CHANNEL_SLICE_MS
-                                                              : CHANNEL_SLICE_MS, &pid);
+    while (events <= 0 && !sdb__guest_has_given_up(guest, &lane->link.address)) {
+        const uint64_t begun_ns = sdb__clock_now_ns();
+        struct pollfd inputs[2];
+
+        if (waited_ns >= patience_ms * SDB_MS_NS &&
+            (sdb__board_give_up_on(&guest->member, &lane->link.address) ||
+             waited_ns >= timeout_of(guest) * SDB_MS_NS))
+            break;
+        if (socket.fd < 0 && reach_owner(guest, &lane->link, &socket) == 0)
+            (void)sdb__rendezvous_send(socket.fd, &probe, sizeof probe, -1);
+        inputs[0] = (struct pollfd){socket.fd, POLLIN, 0};
+        inputs[1] = (struct pollfd){channel->socket.fd, POLLIN, 0};
+        events = poll(inputs, 2, CHANNEL_SLICE_MS);
+        waited_ns += time_awake(begun_ns);
+    }
+    sdb__rendezvous_close(&socket);
+    return events > 0;
 }
 
 /* ---- opening a channel -------------------------------------------------------------------- */
@@ -152,22 +247,44 @@ static sdb_status fail_refused(const struct lane *lane, uint32_t code)
                                           : "runs an incompatible version of sdb");
 }
 
-static sdb_status await_welcome(struct lane *lane, struct welcome *welcome)
+/* SDB_END: look for the owner again. */
+static sdb_status await_packet(struct lane *lane, void *data, size_t *size, struct descriptor *out)
 {
     struct pollfd input = {lane->channel.socket.fd, POLLIN, 0};
-    struct descriptor memory;
-    size_t size;
+    const size_t capacity = *size;
     int error;
 
     do {
         if (poll(&input, 1, CHANNEL_SLICE_MS) <= 0 && !owner_responds(&lane->channel))
-            return sdb__guest_fail_timeout(lane->guest, lane->link.pid);
-        size = sizeof *welcome - 1;
-        error = sdb__rendezvous_receive(input.fd, welcome, &size, &memory);
+            return sdb__guest_has_given_up(lane->guest, &lane->link.address)
+                       ? SDB_END : sdb__guest_fail_timeout(lane->guest, lane->link.pid);
+        *size = capacity;
+        error = sdb__rendezvous_receive(input.fd, data, size, out);
     } while (error == EAGAIN || error == EINTR);
-    if (error == ECONNRESET) return SDB_END;
-    if (!error && size < (welcome->code == WELCOME_OK ? offsetof(struct welcome, path)
-                                                      : sizeof welcome->code))
+    return !error ? SDB_OK : error == ECONNRESET ? SDB_END : fail_system(lane->guest, error);
+}
+
+static sdb_status await_board(struct lane *lane)
+{
+    struct descriptor board = {.fd = -1};
+    size_t size = 1;
+    char byte;
+    int error;
+
+    TRY(await_packet(lane, &byte, &size, &board));
+    error = sdb__board_adopt(&lane->guest->member, board.fd);
+    sdb__rendezvous_close(&board);
+    return error ? fail_system(lane->guest, error) : SDB_OK;
+}
+
+static sdb_status await_welcome(struct lane *lane, struct welcome *welcome)
+{
+    struct descriptor memory = {.fd = -1};
+    size_t size = sizeof *welcome - 1;
+    int error = 0;
+
+    TRY(await_packet(lane, welcome, &size, &memory));
+    if (size < (welcome->code == WELCOME_OK ? offsetof(struct welcome, path) : sizeof(uint32_t)))
         error = EPROTO;
     if (!error && welcome->code == WELCOME_OK) {
         welcome->path[size - offsetof(struct welcome, path)] = 0;
@@ -189,22 +306,20 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome 
     const struct guest *guest = lane->guest;
     struct link *link = &lane->link;
     const struct hello hello = {PROTOCOL_VERSION, kind, guest->slot,
-                                {link->secret[0], link->secret[1]}, 0, 0};
+                                {link->secret[0], link->secret[1]},
+                                kind == HELLO_OPEN ? link->ticket->id : 0, guest->member.id};
     struct address now;
-    uid_t uid;
-    int error = sdb__rendezvous_connect(link->address.token, &lane->channel.socket, &link->pid,
-                                        &uid);
+    int error = reach_owner(guest, link, &lane->channel.socket);
 
     welcome->code = WELCOME_AGAIN;
     if (error == ECONNREFUSED || error == EAGAIN) return SDB_NOTFOUND;
     if (error) return fail_system(guest, error);
-    if (!sdb__rendezvous_find_owner(guest->fd, &now) || now.token != link->address.token)
-        return SDB_END;
-    if (uid != now.uid) return SDB_NOTFOUND;
-    error = sdb__rendezvous_send(lane->channel.socket.fd, &hello, sizeof hello, guest->fd);
+    if (!sdb__guest_sees_owner(guest, &now) || now.token != link->address.token) return SDB_END;
+    error = sdb__rendezvous_send(lane->channel.socket.fd, &hello, sizeof hello, guest->member.fd);
     if (error == EPIPE || error == ECONNRESET) return SDB_END;
     if (error) return fail_system(guest, error);
     TRY(await_welcome(lane, welcome));
+    if (kind == HELLO_OPEN && guest->slot) TRY(await_board(lane));
     sdb__channel_watch(&lane->channel, owner_responds);
     return SDB_OK;
 }
@@ -236,8 +351,8 @@ static uint64_t start_epoch(struct guest *guest, const struct link *link)
     uint64_t epoch;
 
     (void)pthread_mutex_lock(&guest->mutex);
+    link->ticket->board_id = guest->member.board ? guest->member.board->id : 0;
     guest->link = *link;
-    guest->nonce = sdb__random_seed() >> 1;
     epoch = atomic_fetch_add(&guest->epoch, 1) + 1;
     atomic_store(&guest->is_connected, true);
     (void)pthread_mutex_unlock(&guest->mutex);
@@ -261,13 +376,16 @@ void sdb__guest_disconnect(struct guest *guest, uint64_t epoch)
 static sdb_status take_slot(struct guest *guest)
 {
     uint32_t slot = guest->slot;
-    const int error = sdb__rendezvous_take_slot(guest->fd, &slot);
+    int error = EAGAIN;
 
+    while (slot < SLOTS_MAX &&
+           (error = sdb__file_lock_set(guest->member.fd, F_WRLCK, LOCKS_SLOTS, slot)) == EAGAIN)
+        slot++;
     if (error == EAGAIN)
         return FAIL(SDB_BUSY, "%s already has the maximum of %d writing guests", guest->db->path,
                     SLOTS_MAX);
     if (error) return fail_system(guest, error);
-    if (guest->slot) sdb__rendezvous_free_slot(guest->fd, guest->slot - 1);
+    free_slot(guest);
     guest->slot = slot + 1;
     return SDB_OK;
 }
@@ -281,28 +399,37 @@ static void pause_longer(uint64_t *pause_ns)
 static sdb_status open_session(struct lane *lane, struct welcome *welcome)
 {
     struct guest *guest = lane->guest;
-    uint64_t pause_ns = PAUSE_FIRST_NS, heard_ns = sdb__clock_now_ns();
+    struct link *link = &lane->link;
+    uint64_t pause_ns = PAUSE_FIRST_NS, silent_ns = 0, token = 0;
 
     if (!guest->db->readonly && !guest->slot) TRY(take_slot(guest));
-    lane->link = (struct link){.local = NULL};
-    sdb__random_fill(lane->link.secret, sizeof lane->link.secret);
-    while (sdb__rendezvous_find_owner(guest->fd, &lane->link.address)) {
-        const sdb_status status = open_channel(lane, HELLO_OPEN, welcome);
+    sdb__random_fill(link->secret, sizeof link->secret);
+    for (;;) {
+        const uint64_t begun_ns = sdb__clock_now_ns();
+        sdb_status status;
 
+        sdb__board_find(&guest->member, guest->db->real_path);
+        if (!sdb__guest_sees_owner(guest, &link->address)) return SDB_END;
+        if (link->address.token != token) silent_ns = 0;
+        token = link->address.token;
+        /* An owner that is exiting refuses connections too, but only for a moment. */
+        link->uses_socket_file = silent_ns >= PAUSE_MAX_NS;
+        status = open_channel(lane, HELLO_OPEN, welcome);
         if (status != SDB_END && status != SDB_NOTFOUND) return status;
-        if (status == SDB_END) heard_ns = sdb__clock_now_ns();
-        if (sdb__clock_now_ns() - heard_ns > timeout_of(guest) * SDB_MS_NS) {
-            (void)FAIL(SDB_BUSY, "%s is open in a process that cannot be reached: it is stopped, "
-                       "or is on another machine or in another network or user namespace",
-                       guest->db->path);
-            return sdb__status_system(ETIMEDOUT, SDB_BUSY);
-        }
         if (welcome->code == WELCOME_SLOT_IN_USE && atomic_load(&guest->epoch) == 0)
             TRY(take_slot(guest));
         else
             pause_longer(&pause_ns);
+        /* Without a board, an answer may come from a deposed owner, which never lets anyone in. */
+        silent_ns = status == SDB_END && guest->member.board ? 0 : silent_ns + time_awake(begun_ns);
+        if (silent_ns < (CHANNEL_SLICE_MS + patience_ms) * SDB_MS_NS ||
+            sdb__board_give_up_on(&guest->member, &link->address) ||
+            silent_ns < timeout_of(guest) * SDB_MS_NS)
+            continue;
+        (void)FAIL(SDB_BUSY, "%s is open in a process that cannot be reached: it is stopped inside "
+                   "a call, or does not share this machine and directory", guest->db->path);
+        return sdb__status_system(ETIMEDOUT, SDB_BUSY);
     }
-    return SDB_END;
 }
 
 static sdb_status note_owner(struct guest *guest, const struct welcome *welcome)
@@ -326,9 +453,13 @@ sdb_status sdb__guest_find_owner(struct guest *guest, struct welcome *welcome)
     sdb_status status;
 
     TRY(sdb__lane_take(guest, &lane));
-    status = open_session(lane, welcome);
+    lane->link = (struct link){0};
+    status = new_ticket(guest, &lane->link.ticket);
+    if (status == SDB_OK) status = open_session(lane, welcome);
+    (void)sdb__file_lock_set(guest->member.fd, F_UNLCK, LOCKS_WANTS_SOCKET, 0);
     if (status == SDB_OK) status = note_owner(guest, welcome);
     if (status == SDB_OK) lane->epoch = start_epoch(guest, &lane->link);
+    else sdb__ticket_drop(guest, lane->link.ticket);
     sdb__lane_put(lane);
     return status;
 }
@@ -345,16 +476,8 @@ static sdb_status open_engine(struct guest *guest)
 {
     const sdb_db *db = guest->db;
     const char *path = leads_to_file(db, guest->owner_path) ? guest->owner_path : db->real_path;
-    sdb_options options = db->options;
 
-    options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE;
-    options.flags |= SDB_OPEN_SHARED | OPEN_FOR_GUEST | SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK;
-    options.progress = NULL;
-    if (leads_to_file(db, path)) TRY(sdb_open(path, &options, &guest->hosted));
-    if (guest->hosted && guest->hosted->device == db->device && guest->hosted->inode == db->inode)
-        return SDB_OK;
-    ASIDE(sdb_close(guest->hosted));
-    guest->hosted = NULL;
+    if (leads_to_file(db, path)) return sdb__guest_open_engine(guest, path);
     return FAIL(SDB_IO, "%s was renamed or deleted, and the process that owned it has gone: close "
                 "the database and open it again", db->path);
 }
@@ -363,11 +486,22 @@ static sdb_status join_engine(struct guest *guest)
 {
     struct host *host = guest->hosted->host;
     struct link link = {.pid = getpid()};
+    struct session *session;
 
+    TRY(new_ticket(guest, &link.ticket));
     (void)pthread_mutex_lock(&host->mutex);
-    link.local = sdb__session_new(host, !guest->db->readonly);
+    session = sdb__session_new(host, !guest->db->readonly);
+    if (session)
+        sdb__session_identify(session, &(struct hello){.slot = guest->slot,
+                                                       .ticket = link.ticket->id,
+                                                       .member = guest->member.id});
     (void)pthread_mutex_unlock(&host->mutex);
-    if (!link.local) return SDB_NOMEM;
+    if (!session) {
+        sdb__ticket_drop(guest, link.ticket);
+        return SDB_NOMEM;
+    }
+    link.ticket->local = session;
+    link.ticket->is_reader = guest->db->readonly;
     (void)start_epoch(guest, &link);
     return SDB_OK;
 }
@@ -378,9 +512,7 @@ static sdb_status reconnect(struct guest *guest)
     uint64_t pause_ns = PAUSE_FIRST_NS;
     struct welcome welcome;
 
-    end_local_session(guest);
-    if (guest->hosted && atomic_load(&guest->hosted->host->state) == HOST_CLOSED)
-        ASIDE(sdb__guest_close(guest)); /* it was only reading, and has yielded */
+    leave_session(guest);
     while (!guest->hosted) {
         sdb_status status = sdb__guest_find_owner(guest, &welcome);
 

@@ -46,7 +46,7 @@ sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
     uint64_t expiry;
     sdb_status status;
 
-    if (key.size > SDB_KEY_MAX) return SDB_NOTFOUND;
+    if (key.size > SDB_KEY_MAX || (snapshot && !snapshot->is_remote)) return SDB_NOTFOUND;
     TRY(sdb__call_begin(keyspace->db, txn_of_snapshot(snapshot), REQUEST_GET, &call));
     status = get(&call, keyspace, key, value != NULL, &expiry, &found);
     if (status == SDB_OK && value) {
@@ -160,6 +160,7 @@ static sdb_status take_entry(struct scan *scan)
 
 sdb_status sdb__guest_seek(struct scan *scan, enum seek how, const struct bytes *key)
 {
+    if (!scan->snapshot->is_remote) return SDB_END; /* the keyspace is newer than its engine */
     if (!scan->remote) {
         scan->remote = sdb__mem_zalloc(scan->keyspace->db->allocator, 1, sizeof *scan->remote);
         if (!scan->remote) return SDB_NOMEM;

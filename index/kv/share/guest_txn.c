@@ -13,12 +13,12 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_guest.h"
 
-enum { BATCH_TRIES_MAX = 1000 };
+enum { COMMIT_TRIES_MAX = 1000 };
 
 /* ---- beginning and ending ----------------------------------------------------------------- */
 
-/* Opens a transaction in the owner. *snapshot is the one that is wanted if `resumes`. */
-static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, bool resumes,
+/* Opens a transaction in the owner. *snapshot is the one that is wanted if `resume` has flags. */
+static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, unsigned resume,
                               struct remote_txn *remote, struct snapshot *snapshot)
 {
     struct call call;
@@ -26,10 +26,19 @@ static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, bool re
 
     TRY(sdb__call_begin(db, like, REQUEST_BEGIN, &call));
     sdb__wire_put(call.out, flags & SDB_TXN_BATCH ? SDB_TXN_BATCH : flags & SDB_TXN_WRITE);
-    sdb__wire_put(call.out, resumes ? snapshot->commit + 1 : 0);
-    sdb__wire_put(call.out, resumes ? snapshot->now_ms : 0);
+    sdb__wire_put(call.out, resume);
+    sdb__wire_put(call.out, resume ? snapshot->commit : 0);
+    sdb__wire_put(call.out, resume ? snapshot->now_ms : 0);
+    if (resume) {
+        const struct board *board = db->guest->member.board;
+
+        sdb__wire_put(call.out, remote->ticket ? remote->ticket->board_id : board ? board->id : 0);
+    }
+    call.takes_ticket = true;
     status = sdb__call_run(&call);
     if (status == SDB_OK) {
+        sdb__ticket_drop(db->guest, remote->ticket);
+        remote->ticket = call.ticket;
         remote->id = (uint32_t)sdb__wire_get(&call.in, TXNS_MAX);
         remote->epoch = call.epoch;
         remote->foreign = call.foreign;
@@ -57,29 +66,18 @@ static void reset_models(sdb_db *db, uint64_t epoch)
     if (locks) sdb__maintenance_unlock(m);
 }
 
-/* True if the guest wants the write lock, and had it from an earlier owner. */
-static bool has_lost_lock(const sdb_txn *txn)
-{
-    const uint64_t lock_epoch = atomic_load(&txn->db->guest->lock_epoch);
-
-    return lock_epoch && lock_epoch < txn->remote.epoch && (txn->flags & SDB_TXN_WRITE) &&
-           !maintenance_in_step(&txn->db->maintenance);
-}
-
 sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
 {
     sdb_db *db = txn->db;
     struct snapshot snapshot = {0};
 
     txn->remote = (struct remote_txn){.failures = atomic_load(&db->guest->failures)};
+    if (db->guest->spill_pager) txn->writes.pager = db->guest->spill_pager;
+    if (like && !like->snapshot.is_remote) return SDB_OK;
     if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
-    for (;;) {
-        TRY(open_remote(db, txn->flags, like, false, &txn->remote, &snapshot));
-        if (!has_lost_lock(txn)) break;
-        sdb__guest_end(txn, false);
-        TRY(sdb__guest_lock(db, atomic_load(&db->guest->lock_timeout_ms)));
-    }
+    TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
     (void)pthread_mutex_lock(&db->snapshot_lock);
+    txn->snapshot.is_remote = true;
     txn->snapshot.commit = snapshot.commit;
     txn->snapshot.now_ms = snapshot.now_ms;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
@@ -91,10 +89,15 @@ sdb_status sdb__guest_resume(sdb_txn *txn)
 {
     const struct guest *guest = txn->db->guest;
     struct snapshot snapshot = {.commit = txn->snapshot.commit, .now_ms = txn->snapshot.now_ms};
+    unsigned resume = RESUME_WANTED;
     sdb_status status = SDB_CONFLICT;
 
-    if (txn->remote.failures == atomic_load(&guest->failures))
-        status = open_remote(txn->db, SDB_TXN_READ, NULL, true, &txn->remote, &snapshot);
+    if (!txn->snapshot.is_remote) resume |= RESUME_READS_ITSELF | RESUME_EXCLUSIVE;
+    if (txn->remote.has_claims || txn->remote.has_fence) resume |= RESUME_EXCLUSIVE;
+    /* A maintenance step relies on what only its owner knew of other steps. */
+    if (txn->remote.failures == atomic_load(&guest->failures) && !txn->remote.step &&
+        (txn->snapshot.is_remote || !maintenance_in_step(&txn->db->maintenance)))
+        status = open_remote(txn->db, txn->flags, NULL, resume, &txn->remote, &snapshot);
     return status == SDB_CONFLICT ? sdb__guest_fail_lost(guest) : status;
 }
 
@@ -106,6 +109,7 @@ static void end_remote(sdb_txn *txn, bool commits)
     if (status == SDB_OK) {
         sdb__wire_put(call.out, commits);
         call.is_posted = !txn->remote.has_claims; /* others must not meet them after we return */
+        call.is_final = true;
         status = sdb__call_end(&call, sdb__call_run(&call));
     }
     /* If the owner could not be told, only the end of the session frees the snapshot. */
@@ -116,25 +120,12 @@ void sdb__guest_end(sdb_txn *txn, bool commits)
 {
     const bool was_aside = sdb__status_aside(true);
 
-    end_remote(txn, commits);
+    if (txn->remote.id) end_remote(txn, commits);
+    sdb__ticket_drop(txn->db->guest, txn->remote.ticket);
+    txn->remote.ticket = NULL;
+    sdb__guest_forget_session(txn->db->guest);
     txn->remote.id = 0;
     (void)sdb__status_aside(was_aside);
-}
-
-sdb_status sdb__guest_lock(sdb_db *db, unsigned timeout_ms)
-{
-    struct guest *guest = db->guest;
-    struct call call;
-
-    if (atomic_load(&guest->is_connected) &&
-        atomic_load(&guest->lock_epoch) == atomic_load(&guest->epoch))
-        return SDB_OK;
-    TRY(sdb__call_begin(db, NULL, REQUEST_LOCK, &call));
-    sdb__wire_put(call.out, timeout_ms);
-    TRY(sdb__call_end(&call, sdb__call_run(&call)));
-    atomic_store(&guest->lock_timeout_ms, timeout_ms);
-    atomic_store(&guest->lock_epoch, call.epoch);
-    return SDB_OK;
 }
 
 /* ---- committing --------------------------------------------------------------------------- */
@@ -147,6 +138,7 @@ struct commit {
     unsigned receipt;
     uint64_t nonce;
     unsigned tries;
+    bool can_repeat; /* the session has ended, and nothing was committed */
     struct write_walk walk;
     uint8_t *piece; /* of the write set, that has not been sent */
     size_t piece_size;
@@ -192,10 +184,14 @@ static sdb_status send_pieces(struct commit *c)
 
     while (more == SDB_OK) {
         struct call call;
+        sdb_status status;
 
         TRY(sdb__call_begin(c->txn->db, c->txn, REQUEST_WRITE, &call));
         more = put_piece(c, call.out);
-        TRY(sdb__call_end(&call, more < SDB_OK ? more : sdb__call_run(&call)));
+        call.is_final = true;
+        status = sdb__call_end(&call, more < SDB_OK ? more : sdb__call_run(&call));
+        c->can_repeat = call.is_lost;
+        TRY(status);
     }
     return SDB_OK;
 }
@@ -222,6 +218,7 @@ static void put_commit(struct wire_out *out, const struct commit *c)
 
     sdb__wire_put(out, (c->with && c->with->fn ? COMMIT_PREPARES : 0u) |
                            (phase ? COMMIT_IS_PHASE : 0u) |
+                           (commit_ends_turns(c->txn->db) ? 0u : COMMIT_KEEPS_LOCK) |
                            (reads->active ? COMMIT_TRACKS_RANGES : 0u) |
                            (reads->sees ? COMMIT_TRACKS_KEYS : 0u) |
                            (reads->everything ? COMMIT_READ_ALL : 0u) |
@@ -266,7 +263,7 @@ static sdb_status find_receipt(const struct commit *c)
 }
 
 /* Works out what became of a commit, from its call. */
-static sdb_status conclude(const struct commit *c, const struct call *call, sdb_status status)
+static sdb_status conclude(struct commit *c, const struct call *call, sdb_status status)
 {
     struct guest *guest = call->guest;
     bool is_done = call->flags & REPLY_COMMITTED;
@@ -279,9 +276,10 @@ static sdb_status conclude(const struct commit *c, const struct call *call, sdb_
     }
     is_done = is_done || status == SDB_OK;
     if (c->with) c->with->is_done = is_done;
-    if (is_done && c->writes && (c->txn->has_snapshot || (c->with && c->with->is_phase)) &&
-        !c->txn->remote.step && !(call->flags & REPLY_LOCKED))
-        atomic_store(&guest->lock_epoch, 0);
+    c->can_repeat = call->is_lost && status == SDB_CONFLICT && !call->has_prepared;
+    if (is_done && !call->has_reply && c->writes && c->txn->has_snapshot && !c->txn->remote.step &&
+        commit_ends_turns(guest->db))
+        sdb__write_lock_release(guest->member.board, guest->member.id);
     if (!is_done && call->has_prepared && call->prepared == SDB_OK)
         return sdb__status_add(SDB_IO, "the transaction may have been committed only in its other "
                                "databases");
@@ -311,13 +309,17 @@ static sdb_status commit_txn(struct commit *c)
     struct guest *guest = c->txn->db->guest;
     sdb_status status;
 
-    c->walk = (struct write_walk){.w = c->writes};
-    c->piece_size = 0;
-    take_receipt(guest, c);
-    status = send_commit(c);
-    free_receipt(guest, c);
-    if (c->writes) sdb__writes_walk_done(&c->walk);
-    if (c->txn->remote.id) sdb__guest_end(c->txn, false);
+    do {
+        c->walk = (struct write_walk){.w = c->writes};
+        c->piece_size = 0;
+        c->can_repeat = false;
+        take_receipt(guest, c);
+        status = send_commit(c);
+        free_receipt(guest, c);
+        if (c->writes) sdb__writes_walk_done(&c->walk);
+    } while (c->can_repeat && c->txn->has_snapshot && ++c->tries < COMMIT_TRIES_MAX &&
+             (status = sdb__guest_resume(c->txn)) == SDB_OK);
+    sdb__guest_end(c->txn, false);
     return status;
 }
 
@@ -329,12 +331,12 @@ static sdb_status commit_batch(sdb_db *db, struct commit *c)
 
     c->txn = &batch;
     do {
-        status = open_remote(db, SDB_TXN_BATCH, NULL, false, &batch.remote, &batch.snapshot);
+        status = open_remote(db, SDB_TXN_BATCH, NULL, 0, &batch.remote, &batch.snapshot);
         if (status == SDB_OK)
             status = commit_txn(c);
-        else if (batch.remote.id)
+        else
             sdb__guest_end(&batch, false);
-    } while (status == SDB_CONFLICT && !(c->with && c->with->fn) && ++c->tries < BATCH_TRIES_MAX);
+    } while (status == SDB_CONFLICT && !(c->with && c->with->fn) && ++c->tries < COMMIT_TRIES_MAX);
     c->txn = NULL;
     return status;
 }
@@ -385,8 +387,7 @@ int64_t sdb__guest_number(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 {
     int64_t next = highest;
 
-    if (txn->remote.id && (atomic_load(&txn->db->guest->lock_epoch) != txn->remote.epoch ||
-                           txn->remote.has_prepared))
+    if (txn->remote.id && (!sdb__share_holds_lock(txn->db) || txn->remote.has_prepared))
         ASIDE(ask_number(txn, keyspace, highest, &next));
     return next > highest ? next : highest + 1;
 }

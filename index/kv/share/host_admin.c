@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * host_admin.c: the calls that the owner runs as a whole for a guest, and checkpoints kept for one.
+ * host_admin.c: the calls that the owner runs as a whole for a guest.
  *
  * None of them names a file, so a guest cannot make the owner use its rights on another one.
  */
@@ -9,8 +9,6 @@
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/share/share_host.h"
-
-enum { PINS_MAX = 64 };
 
 static const struct {
     bool only_reads;
@@ -135,31 +133,9 @@ sdb_status sdb__serve_admin(struct request *r)
     return status;
 }
 
-/* While a pin is held, no block of this checkpoint or a later one is reused. */
-sdb_status sdb__serve_pin(struct request *r)
+/* For a backup or a check, so a guest that only reads may ask for it. */
+sdb_status sdb__serve_flush(struct request *r)
 {
-    const enum pin_op op = (enum pin_op)sdb__wire_get(&r->in, PIN_RELEASE);
-    struct session *session = r->session;
-    struct superblock pinned;
-    sdb_db *db = r->db;
-    bool is_valid;
-
     TRY(sdb__wire_finish(&r->in));
-    if (op == PIN_TAKE && !db->readonly) TRY(sdb__db_checkpoint(db, false));
-    (void)pthread_mutex_lock(&session->host->mutex);
-    is_valid = op == PIN_TAKE ? session->pins < PINS_MAX : session->pins > 0;
-    if (is_valid && op == PIN_TAKE) {
-        session->pins++;
-        sdb__pager_pin(db->pager, &pinned);
-        sdb__pager_use_kept(db->pager);
-    } else if (is_valid && op == PIN_RELEASE) {
-        session->pins--;
-        sdb__pager_unuse_kept(db->pager);
-        sdb__pager_unpin(db->pager);
-    }
-    (void)pthread_mutex_unlock(&session->host->mutex);
-    if (is_valid) return SDB_OK;
-    return op == PIN_TAKE ? FAIL(SDB_LIMIT, "a guest can run at most %d backups and checks at once",
-                                 PINS_MAX)
-                          : sdb__wire_fail();
+    return sdb__db_checkpoint(r->db, false);
 }

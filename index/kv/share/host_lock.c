@@ -1,142 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * host_lock.c: what the owner arbitrates besides commits: the write lock, fences and counters.
- *
- * Without waiters, the write lock costs one atomic operation to take and one to release. A waiter
- * counts itself and then tries the lock, and the holder releases it and then looks for waiters, so
- * one of them sees the other.
- */
-#include "engine/base/clock.h"
+/* host_lock.c: what the owner arbitrates besides conflicts: counts, fences and counters. */
 #include "engine/base/status.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
 
-/* ---- the write lock ----------------------------------------------------------------------- */
-
-struct lock_waiter {
-    struct lock_waiter *next;
-    pthread_cond_t cond;
-};
-
-static bool try_lock(struct session *session)
-{
-    struct session *holder = NULL;
-
-    return atomic_compare_exchange_strong(&session->host->writer, &holder, session) ||
-           holder == session;
-}
-
-static sdb_status fail_locked(const struct host *host)
-{
-    return FAIL(SDB_BUSY, "another handle holds the write lock of %s", host->db->path);
-}
-
-/* Under host->mutex, with `waiter` in the queue. */
-static sdb_status await_turn(struct session *session, const struct request *r,
-                             struct lock_waiter *waiter, uint64_t deadline_ns)
-{
-    struct host *host = session->host;
-
-    for (;;) {
-        const int state = atomic_load(&host->state);
-        uint64_t now_ns, until_ns;
-
-        /* A closing owner lets open transactions finish, and no new ones start. */
-        if (r && state != HOST_READY && !(state == HOST_DRAINING && session->open_txns))
-            return SDB_END;
-        if (host->waiters == waiter && try_lock(session)) return SDB_OK;
-        now_ns = sdb__clock_now_ns();
-        if (now_ns >= deadline_ns) return fail_locked(host);
-        until_ns = now_ns + CHANNEL_SLICE_MS * SDB_MS_NS;
-        if (!sdb__cond_wait_until(&waiter->cond, &host->mutex,
-                                  r && until_ns < deadline_ns ? until_ns : deadline_ns) &&
-            r && r->caller->has_gone(r->caller))
-            return SDB_END;
-    }
-}
-
-sdb_status sdb__host_lock(struct session *session, const struct request *r, unsigned timeout_ms)
-{
-    struct host *host = session->host;
-    struct lock_waiter waiter, **link = &host->waiters;
-    sdb_status status;
-
-    if (atomic_load(&host->waiter_count) ? atomic_load(&host->writer) == session
-                                         : try_lock(session))
-        return SDB_OK;
-    if (timeout_ms == 0) return fail_locked(host);
-    if (!sdb__cond_init(&waiter.cond)) return SDB_NOMEM;
-    waiter.next = NULL;
-    (void)pthread_mutex_lock(&host->mutex);
-    while (*link) link = &(*link)->next;
-    *link = &waiter;
-    atomic_fetch_add(&host->waiter_count, 1);
-    status = await_turn(session, r, &waiter, sdb__clock_now_ns() + timeout_ms * SDB_MS_NS);
-    for (link = &host->waiters; *link != &waiter;) link = &(*link)->next;
-    *link = waiter.next;
-    atomic_fetch_sub(&host->waiter_count, 1);
-    if (status != SDB_OK && host->waiters) (void)pthread_cond_signal(&host->waiters->cond);
-    (void)pthread_mutex_unlock(&host->mutex);
-    (void)pthread_cond_destroy(&waiter.cond);
-    return status;
-}
-
-void sdb__host_unlock(struct session *session)
-{
-    struct host *host = session->host;
-    struct session *holder = session;
-
-    if (atomic_load_explicit(&host->writer, memory_order_relaxed) != session ||
-        !atomic_compare_exchange_strong(&host->writer, &holder, NULL) ||
-        atomic_load(&host->waiter_count) == 0)
-        return;
-    (void)pthread_mutex_lock(&host->mutex);
-    if (host->waiters) (void)pthread_cond_signal(&host->waiters->cond);
-    (void)pthread_mutex_unlock(&host->mutex);
-}
-
-void sdb__host_wake_waiters(struct host *host)
-{
-    for (struct lock_waiter *waiter = host->waiters; waiter; waiter = waiter->next)
-        (void)pthread_cond_signal(&waiter->cond);
-}
-
 void sdb__host_committed(struct host *host, struct session *session)
 {
     if (session) {
         (void)pthread_mutex_lock(&host->mutex);
-        session->commits++;
-        atomic_fetch_add(&host->commits, 1);
+        atomic_fetch_add(session->commits, 1);
+        atomic_fetch_add(host->commits, 1);
         (void)pthread_mutex_unlock(&host->mutex);
         atomic_fetch_add(&host->guest_commits, 1);
         atomic_fetch_add(&host->db->sql_commits, 1); /* for PRAGMA data_version */
     } else {
-        atomic_fetch_add_explicit(&host->commits, 1, memory_order_release);
+        atomic_fetch_add_explicit(host->commits, 1, memory_order_release);
     }
-    sdb__host_unlock(session ? session : &host->local);
-}
-
-sdb_status sdb__serve_lock(struct request *r)
-{
-    const unsigned timeout_ms = (unsigned)sdb__wire_get(&r->in, UINT_MAX);
-    struct host *host = r->session->host;
-    sdb_status status;
-
-    TRY(sdb__wire_finish(&r->in));
-    status = sdb__host_lock(r->session, r, timeout_ms);
-    r->is_deferred = status == SDB_END;
-    (void)pthread_mutex_lock(&host->mutex);
-    r->foreign = sdb__session_foreign(r->session);
-    (void)pthread_mutex_unlock(&host->mutex);
-    return status;
-}
-
-sdb_status sdb__serve_unlock(struct request *r)
-{
-    TRY(sdb__wire_finish(&r->in));
-    sdb__host_unlock(r->session);
-    return SDB_OK;
+    if (!host->board || host_is_deposed(host)) return;
+    atomic_store_explicit(&host->board->last_counted, sdb__snapshot_visible(host->db),
+                          memory_order_release);
+    if (session ? !session->keeps_lock : host->standby && commit_ends_turns(host->db))
+        sdb__write_lock_release(host->board, session ? session->member : host->member->id);
 }
 
 /* ---- fences ------------------------------------------------------------------------------- */
@@ -195,22 +80,56 @@ sdb_status sdb__serve_fence(struct request *r)
 
 /* ---- counters ----------------------------------------------------------------------------- */
 
+static uint64_t raise_counter(_Atomic uint64_t *counter, uint64_t floor)
+{
+    uint64_t before = atomic_load(counter);
+
+    while (before < floor && !atomic_compare_exchange_weak(counter, &before, floor)) continue;
+    return before;
+}
+
+void sdb__host_note_schema(struct host *host, uint64_t version)
+{
+    if (host->board) (void)raise_counter(&host->board->schema, version);
+}
+
+/* The copy that the next owner starts from, because open transactions may use the numbers. */
+static _Atomic uint64_t *board_counter(const sdb_keyspace *keyspace, unsigned which)
+{
+    const struct host *host = keyspace->db->host;
+    struct board *board = host ? host->board : NULL;
+
+    if (!board || board->lacks_counters) return NULL;
+    for (unsigned i = 0; i < BOARD_MODELS; i++) {
+        uint64_t id = board->models[i].keyspace;
+
+        if (!id &&
+            atomic_compare_exchange_strong(&board->models[i].keyspace, &id, keyspace->tree.id))
+            id = keyspace->tree.id;
+        if (id == keyspace->tree.id) return &board->models[i].counters[which];
+    }
+    board->lacks_counters = true;
+    return NULL;
+}
+
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,
                                uint64_t a, uint64_t b)
 {
-    _Atomic uint64_t *counter = &keyspace->counters[which];
+    _Atomic uint64_t *counter = &keyspace->counters[which], *copy;
     uint64_t before = a;
 
     /* A follower does not see the leader's counters, so any number may be in use. */
     if (op == COUNTER_ADD && !a && atomic_load(&keyspace->db->is_follower))
         return UINT64_C(1) << 60;
-    if (op == COUNTER_ADD) return a ? atomic_fetch_add(counter, a) : atomic_load(counter);
-    if (op == COUNTER_SWAP) {
-        (void)atomic_compare_exchange_strong(counter, &before, b);
-        return before;
-    }
-    before = atomic_load(counter);
-    while (before < a && !atomic_compare_exchange_weak(counter, &before, a)) continue;
+    copy = a || *counter ? board_counter(keyspace, which) : NULL;
+    /* A deposed owner's open transaction goes on taking numbers until the handle notices. */
+    if (copy && keyspace->db->host->board->has_deposed) (void)raise_counter(counter, *copy);
+    if (op == COUNTER_ADD && !a) return atomic_load(counter);
+    if (op != COUNTER_SWAP)
+        before = op == COUNTER_ADD ? atomic_fetch_add(counter, a) : raise_counter(counter, a);
+    else if (atomic_compare_exchange_strong(counter, &before, b) && copy)
+        (void)atomic_compare_exchange_strong(copy, &a, b);
+    if (copy) (void)raise_counter(copy, *counter);
     return before;
 }
 

@@ -90,6 +90,7 @@ static enum welcome_code find_session(struct peer *peer, struct session **out_se
         s = sdb__session_new(host, hello->slot != 0);
         if (!s) return WELCOME_EXHAUSTED;
         s->slot = (uint32_t)hello->slot;
+        sdb__session_identify(s, hello);
         memcpy(s->secret, hello->secret, sizeof s->secret);
     }
     s->peers++;
@@ -112,6 +113,8 @@ static bool send_welcome(struct peer *peer)
         error = sdb__rendezvous_send(peer->channel.socket.fd, &welcome,
                                      offsetof(struct welcome, path) + strlen(welcome.path),
                                      memory.fd);
+    if (!error && peer->hello.kind == HELLO_OPEN && peer->hello.slot)
+        error = sdb__rendezvous_send(peer->channel.socket.fd, "", 1, peer->host->member->file.fd);
     sdb__rendezvous_close(&memory);
     return !error;
 }
@@ -145,6 +148,7 @@ static void *run_peer(void *context)
     bool is_last;
 
     sdb__thread_introduce("sdb-guest", false);
+    sdb__worker_mark_engine_thread();
     (void)pthread_mutex_lock(&host->mutex);
     code = find_session(peer, &session);
     (void)pthread_mutex_unlock(&host->mutex);

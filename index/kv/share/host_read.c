@@ -64,36 +64,57 @@ sdb_status sdb__serve_catalog(struct request *r)
 
 /* ---- transactions ------------------------------------------------------------------------- */
 
-/* A reader whose owner has gone can go on here, if this is the very state that it was reading. */
-static sdb_status resume(sdb_txn *txn, uint64_t commit, uint64_t now_ms)
+/* A snapshot that a checkpoint has passed before it was published would miss the undo file. */
+static sdb_status begin_published(struct request *r, unsigned flags,
+                                  const struct resumption *wanted, sdb_txn **out_txn,
+                                  struct published_snapshot **out_entry)
 {
-    if (txn->snapshot.commit != commit || txn->snapshot.now_ms || now_ms)
-        return FAIL(SDB_CONFLICT, "the snapshot is no longer available");
-    return SDB_OK;
+    struct host *host = r->session->host;
+
+    for (;;) {
+        sdb_txn *txn;
+
+        TRY(r->served ? sdb__txn_twin(r->served->txn, &txn) : sdb_txn_begin(r->db, flags, &txn));
+        if (wanted->flags && (!txn->has_snapshot || !sdb__host_resume(host, wanted, txn))) {
+            sdb_txn_abort(txn);
+            return FAIL(SDB_CONFLICT, "the snapshot is no longer available");
+        }
+        *out_txn = txn;
+        *out_entry = txn->has_snapshot ? sdb__host_publish(r->session, &txn->snapshot) : NULL;
+        if (!*out_entry || r->served || wanted->flags || txn->snapshot.commit >= host->cut_commit)
+            return SDB_OK;
+        sdb__host_unpublish(host, *out_entry, r->session->ticket);
+        sdb_txn_abort(txn);
+    }
 }
 
 sdb_status sdb__serve_begin(struct request *r)
 {
     const unsigned flags = (unsigned)sdb__wire_get(&r->in, SDB_TXN_BATCH);
-    const uint64_t wanted = sdb__wire_get(&r->in, UINT64_MAX);
-    const uint64_t now_ms = sdb__wire_get(&r->in, UINT64_MAX);
+    struct resumption wanted = {.flags = (unsigned)sdb__wire_get(&r->in, RESUME_FLAGS)};
+    struct published_snapshot *entry = NULL;
     sdb_status status;
-    sdb_txn *txn;
+    sdb_txn *txn = NULL;
 
+    wanted.commit = sdb__wire_get(&r->in, UINT64_MAX);
+    wanted.now_ms = sdb__wire_get(&r->in, UINT64_MAX);
+    if (wanted.flags) wanted.board_id = sdb__wire_get(&r->in, UINT64_MAX);
     TRY(sdb__wire_finish(&r->in));
     if (flags != SDB_TXN_READ && !r->session->may_write)
         return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
-    TRY(r->served ? sdb__txn_twin(r->served->txn, &txn) : sdb_txn_begin(r->db, flags, &txn));
+    TRY(begin_published(r, flags, &wanted, &txn, &entry));
     status = txn->has_snapshot ? flush_commit(r->session->host, txn->snapshot.commit) : SDB_OK;
-    if (status == SDB_OK && wanted) status = resume(txn, wanted - 1, now_ms);
     if (status == SDB_OK) /* so that the reply cannot fail once the transaction has an id */
         status = sdb__buffer_reserve(r->out->allocator, &r->out->buffer,
                                      REPLY_HEAD + 4 * VARINT_MAX);
-    if (status == SDB_OK) status = sdb__request_adopt(r, txn);
+    if (status == SDB_OK) status = sdb__request_adopt(r, txn, entry);
     if (status != SDB_OK) {
+        sdb__host_unpublish(r->session->host, entry, r->session->ticket);
         sdb_txn_abort(txn);
         return status;
     }
+    r->served->is_exclusive = (wanted.flags & RESUME_EXCLUSIVE) && txn->flags != SDB_TXN_READ;
+    if (r->served->is_exclusive) sdb__host_fence(txn);
     if (atomic_load(&r->db->prepared.count)) r->flags |= REPLY_HAS_PREPARED;
     if (atomic_load(&r->db->replication)) r->flags |= REPLY_IS_REPLICATED;
     sdb__wire_put(r->out, r->served->id);

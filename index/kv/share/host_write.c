@@ -151,6 +151,7 @@ sdb_status sdb__serve_receipt(struct request *r)
 
 struct guest_commit {
     struct request *r;
+    sdb_txn *txn;
     unsigned flags;
     sdb_keyspace *step; /* in which it is a maintenance step, or NULL */
     uint64_t receipt, nonce;
@@ -161,6 +162,7 @@ static sdb_status confirm(void *context)
 {
     const struct guest_commit *c = context;
 
+    if (c->r->served->is_exclusive) TRY(sdb__host_confirm_exclusive(c->txn));
     return c->r->caller->confirm(c->r->caller, c->flags & COMMIT_PREPARES);
 }
 
@@ -172,6 +174,7 @@ static sdb_status take_commit(struct guest_commit *c)
     uint64_t step;
 
     c->flags = (unsigned)sdb__wire_get(&r->in, COMMIT_FLAGS);
+    r->session->keeps_lock = c->flags & COMMIT_KEEPS_LOCK;
     txn->durability = (sdb_durability)sdb__wire_get(&r->in, SDB_DURABILITY_NONE);
     c->receipt = sdb__wire_get(&r->in, RECEIPTS_MAX - 1);
     c->nonce = sdb__wire_get(&r->in, UINT64_MAX);
@@ -222,7 +225,7 @@ static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, struct commi
 
 sdb_status sdb__serve_commit(struct request *r)
 {
-    struct guest_commit c = {.r = r};
+    struct guest_commit c = {.r = r, .txn = r->served->txn};
     struct commit_with with = {.fn = confirm, .context = &c};
     sdb_txn *txn = r->served->txn;
     sdb_status status = take_commit(&c);

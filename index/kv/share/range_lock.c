@@ -44,7 +44,7 @@ void sdb__range_lock_free(struct range_lock *lock)
 {
     if (!lock) return;
     sdb__descriptor_close(&lock->file);
-    if (!lock->db->guest) sdb__rendezvous_show_pid(posix_fd(lock->db->file));
+    if (!lock->db->guest) sdb__file_lock_show_pid(posix_fd(lock->db->file), F_WRLCK);
     sdb__mem_free(lock->db->allocator, lock);
 }
 

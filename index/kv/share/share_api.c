@@ -9,7 +9,7 @@
 
 int sdb_share_is_guest(const sdb_db *db)
 {
-    return db && db->guest;
+    return db && db_is_guest((sdb_db *)db);
 }
 
 void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms)
@@ -18,47 +18,40 @@ void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms)
         atomic_store_explicit(&db->owner_timeout_ms, timeout_ms, memory_order_relaxed);
 }
 
-sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
+/* NULL unless the handle has a board that it may change. */
+static struct member *writing_member(const sdb_db *db)
 {
-    if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
-    TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->guest) return sdb__guest_lock(db, timeout_ms);
-    return db->host ? sdb__host_lock(&db->host->local, NULL, timeout_ms) : SDB_OK;
+    struct guest *guest = db->host ? db->host->standby : db->guest;
+
+    return guest && guest->member.board && !(db->options.flags & SDB_OPEN_READONLY)
+               ? &guest->member : NULL;
 }
 
-static sdb_status unlock_remote(sdb_db *db, uint64_t epoch)
+sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
 {
-    struct call call;
+    const struct member *member;
 
-    TRY(sdb__call_begin(db, NULL, REQUEST_UNLOCK, &call));
-    call.epoch = epoch;
-    return sdb__call_end(&call, sdb__call_run(&call));
+    if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
+    TRY(sdb__db_alive(db));
+    if (db->readonly || (db->options.flags & SDB_OPEN_READONLY))
+        return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    member = writing_member(db);
+    return member ? sdb__write_lock_take(member, timeout_ms) : SDB_OK;
 }
 
 void sdb_share_unlock(sdb_db *db)
 {
-    sdb_status status = SDB_OK;
-    uint64_t epoch;
+    const struct member *member = db && !db->inherited ? writing_member(db) : NULL;
 
-    if (!db || db->inherited) return;
-    if (!db->guest) {
-        if (db->host) sdb__host_unlock(&db->host->local);
-        return;
-    }
-    epoch = atomic_exchange(&db->guest->lock_epoch, 0);
-    if (epoch) ASIDE(status = unlock_remote(db, epoch));
-    if (status != SDB_OK) sdb__guest_disconnect(db->guest, epoch); /* which releases it too */
+    if (member) sdb__write_lock_release(member->board, member->id);
 }
 
 sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
 {
-    struct guest *guest;
     struct call call;
 
     if (!db || !out_version) return FAIL(SDB_INVALID, "sdb_share_version: an argument is NULL");
-    guest = db->guest;
-    if (!guest) {
+    if (!db_is_guest(db)) {
         *out_version = db->host ? atomic_load(&db->host->guest_commits) : 0;
         return SDB_OK;
     }
@@ -70,8 +63,16 @@ sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
 
 bool sdb__share_holds_lock(sdb_db *db)
 {
-    if (db->guest) return atomic_load(&db->guest->lock_epoch) != 0;
-    return db->host && atomic_load(&db->host->writer) == &db->host->local;
+    const struct member *member = writing_member(db);
+
+    return member && member->board->lock.holder == member->id;
+}
+
+_Atomic uint32_t *sdb__share_exclusion_hint(const sdb_db *db)
+{
+    const struct member *member = writing_member(db);
+
+    return member ? &member->board->has_exclusions : NULL;
 }
 
 /* ---- for SQL ------------------------------------------------------------------------------ */
@@ -95,7 +96,7 @@ uint64_t sdb__share_epoch(const sdb_db *db)
 
 bool sdb__share_has_others(sdb_db *db)
 {
-    return db->guest || (db->host && atomic_load(&db->host->has_had_guests));
+    return db->guest || (db->host && (db->host->has_had_guests || host_is_deposed(db->host)));
 }
 
 struct counting {
@@ -167,6 +168,7 @@ sdb_status sdb__share_fence(sdb_txn *txn)
 {
     bool is_fenced;
 
+    txn->remote.has_fence = txn->db->guest != NULL;
     if (txn->db->guest) return ask_fence(txn, true, &is_fenced);
     if (txn->db->host) sdb__host_fence(txn);
     txn->fenced_after = txn->snapshot.commit + 1;

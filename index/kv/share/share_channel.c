@@ -57,6 +57,7 @@ static int map(struct channel *channel, int memory, unsigned side)
     if (error) return error;
     channel->mailbox = mailbox;
     channel->side = side;
+    channel->has_lost_peer = false;
     channel->sent = channel->received = channel->misses = channel->skipped = 0;
     return fcntl(channel->socket.fd, F_SETFL, 0) == 0 ? 0 : errno; /* waits block from now on */
 }
@@ -92,6 +93,7 @@ int sdb__channel_attach(struct channel *channel, int memory)
 
 void sdb__channel_close(struct channel *channel)
 {
+    if (channel->mailbox) channel->mailbox->sides[channel->side].is_asleep = 1; /* for put_frame */
     if (channel->mailbox) (void)munmap(channel->mailbox, sizeof(struct mailbox));
     channel->mailbox = NULL;
     /* A child that is between vfork() and exec() has a copy of the descriptor. */
@@ -192,7 +194,8 @@ static enum channel_result await_frame(struct channel *channel)
 
 /* ---- messages ----------------------------------------------------------------------------- */
 
-static void put_frame(struct channel *channel, const uint8_t *data, size_t size, bool has_more)
+/* False if the peer is seen to have gone. */
+static bool put_frame(struct channel *channel, const uint8_t *data, size_t size, bool has_more)
 {
     struct side *own = &channel->mailbox->sides[channel->side], *peer = peer_of(channel);
 
@@ -201,8 +204,8 @@ static void put_frame(struct channel *channel, const uint8_t *data, size_t size,
     atomic_store_explicit(&own->has_more, has_more, memory_order_relaxed);
     atomic_store_explicit(&own->cpu, sched_getcpu(), memory_order_relaxed);
     atomic_store(&own->sent, ++channel->sent);
-    if (atomic_load(&peer->is_asleep) && atomic_exchange(&peer->is_asleep, 0))
-        (void)send(channel->socket.fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    return !atomic_load(&peer->is_asleep) || !atomic_exchange(&peer->is_asleep, 0) ||
+           send(channel->socket.fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) >= 0 || errno != EPIPE;
 }
 
 enum channel_result sdb__channel_send(struct channel *channel, const uint8_t *data, size_t size)
@@ -210,11 +213,11 @@ enum channel_result sdb__channel_send(struct channel *channel, const uint8_t *da
     for (; size > FRAME_BYTES; data += FRAME_BYTES, size -= FRAME_BYTES) {
         enum channel_result result;
 
-        put_frame(channel, data, FRAME_BYTES, true);
+        (void)put_frame(channel, data, FRAME_BYTES, true);
         result = await_frame(channel); /* an empty frame asks for the next */
         if (result != CHANNEL_OK) return result;
     }
-    put_frame(channel, data, size, false);
+    if (!put_frame(channel, data, size, false)) channel->has_lost_peer = true;
     return CHANNEL_OK;
 }
 
@@ -238,7 +241,7 @@ enum channel_result sdb__channel_receive(struct channel *channel, const sdb_allo
         if (!atomic_load_explicit(&peer->has_more, memory_order_relaxed))
             return status == SDB_OK ? CHANNEL_OK : CHANNEL_NOMEM;
         if (size < FRAME_BYTES) return CHANNEL_CLOSED;
-        put_frame(channel, NULL, 0, false);
+        (void)put_frame(channel, NULL, 0, false);
     }
 }
 

@@ -14,7 +14,7 @@
 #include "engine/base/mem.h"
 #include "index/kv/share/rendezvous.h"
 
-enum { CHANNEL_SLICE_MS = 200 };
+enum { CHANNEL_SLICE_MS = 50 };
 
 enum channel_result {
     CHANNEL_OK,
@@ -31,6 +31,7 @@ struct channel {
     unsigned side;
     uint32_t sent, received;       /* frames */
     unsigned misses, skipped;      /* spins that failed in a row, and waits without one since */
+    bool has_lost_peer;            /* a wake-up could not be delivered */
     bool is_slow;                  /* the next frame will take long: do not spin for it */
     /* If not NULL, it is asked after each CHANNEL_SLICE_MS without a frame. */
     bool (*keep_waiting)(struct channel *channel);

@@ -25,6 +25,7 @@ sdb_status sdb__exclusion_take(sdb_db *db, bool writes, struct exclusion **exclu
         if (!held) return SDB_NOMEM;
         db->turns.exclusions++;
     }
+    if (sdb__share_exclusion_hint(db)) *sdb__share_exclusion_hint(db) = true;
     status = sdb__range_lock(db, &held->lock, writes ? F_WRLCK : F_RDLCK, EXCLUSION_BYTE, 1);
     if (status == SDB_OK) {
         held->writes = writes;

@@ -2,9 +2,9 @@
 /*
  * share_guest.h: the guest's side of a shared database.
  *
- * A guest has one session with the owner at a time. Each new session starts an epoch, and what was
- * held in an earlier one is gone. A lane is what one call needs: its buffers and a channel. Threads
- * take lanes from a pool, so a guest has as many channels as it has had concurrent calls.
+ * A guest has one session with the owner at a time. Each new session starts an epoch, in which open
+ * transactions are resumed. A lane is what one call needs: its buffers and a channel. Threads take
+ * lanes from a pool, so a guest has as many channels as it has had concurrent calls.
  *
  * Lock order: catalog_mutex, connect_mutex, mutex.
  */
@@ -14,12 +14,25 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
 
+/*
+ * What is left of a session while calls or transactions refer to it. Owners keep its snapshots for
+ * as long as its id is locked (LOCKS_ALIVE).
+ */
+struct ticket {
+    uint64_t id, board_id;
+    _Atomic unsigned uses;
+    struct session *local; /* not NULL: the session is in this process */
+    sdb_db *engine;        /* outdated, and closed with the ticket; or NULL */
+    bool is_reader;        /* its engine only reads, and so serves its transactions to their end */
+};
+
 /* Where a session is. */
 struct link {
     struct address address;
     pid_t pid;
     uint64_t secret[2];
-    struct session *local; /* not NULL: in this process */
+    struct ticket *ticket;
+    bool uses_socket_file;
 };
 
 struct lane {
@@ -34,10 +47,11 @@ struct lane {
 
 struct guest {
     sdb_db *db;
-    int fd;        /* of the database file */
+    struct member member;
     uint32_t slot; /* + 1; 0: none */
     struct io *scratch_io; /* the backend and file of db->pager, which only holds spilled data */
     struct io_file *scratch_file;
+    struct pager *spill_pager; /* takes its place if the handle has had an engine */
 
     pthread_mutex_t connect_mutex;
     sdb_db *hosted;   /* the engine that this guest has opened by taking over, or NULL */
@@ -54,8 +68,6 @@ struct guest {
     uint64_t nonce;
 
     _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
-    _Atomic uint64_t lock_epoch; /* in which it took the write lock; 0: it does not want it */
-    _Atomic unsigned lock_timeout_ms;
     _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
 
     pthread_mutex_t catalog_mutex;
@@ -77,18 +89,26 @@ struct call {
     bool is_slow;             /* it will wait for the disk or a lock */
     bool is_posted;           /* the reply does not matter */
     bool is_commit;
+    bool is_final;            /* like a commit, it does not resume its transaction */
+    bool takes_ticket;
     struct commit_with *with; /* of a commit that prepares */
 
     struct wire_in in; /* the results */
     unsigned flags;    /* of the reply */
     uint64_t catalog_version, foreign;
     sdb_db *engine; /* that has served it, if that is in this process */
+    struct ticket *ticket; /* with takes_ticket, after SDB_OK: the caller must drop it */
     bool has_reply, was_repeated;
     bool is_lost;      /* the session ended before there was a reply */
     bool is_in_doubt;  /* and the commit may have been made */
     bool has_prepared; /* with->fn was called, */
     sdb_status prepared; /* and returned this */
 };
+
+/* ---- share_open.c ---- */
+SDB_MUST_USE sdb_status sdb__guest_open_scratch(struct guest *guest, struct pager **out_pager);
+/* Sets guest->hosted. SDB_EXISTS if another process was first, or the file was replaced. */
+SDB_MUST_USE sdb_status sdb__guest_open_engine(struct guest *guest, const char *path);
 
 /* ---- guest_connect.c ---- */
 SDB_MUST_USE sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest);
@@ -99,16 +119,19 @@ SDB_MUST_USE sdb_status sdb__guest_find_owner(struct guest *guest, struct welcom
 SDB_MUST_USE sdb_status sdb__guest_connect(struct guest *guest);
 /* Ends the session of this epoch, if it is the current one. */
 void sdb__guest_disconnect(struct guest *guest, uint64_t epoch);
+/* Drops the ticket of a session that has ended, so that no owner keeps its snapshots for long. */
+void sdb__guest_forget_session(struct guest *guest);
 /* Gives a lane a channel to the session at lane->link. SDB_END if that has ended. */
 SDB_MUST_USE sdb_status sdb__lane_connect(struct lane *lane);
 /* Returns SDB_BUSY with the message for an owner that does not respond. */
 SDB_MUST_USE sdb_status sdb__guest_fail_timeout(const struct guest *guest, pid_t pid);
-/*
- * Sends a hello without a session to the process with this token, and waits for the answer or for
- * input on `watched`, which may be -1. False after `timeout_ms`.
- */
-bool sdb__share_knock(uint64_t token, const struct hello *hello, int watched, unsigned timeout_ms,
-                      pid_t *out_pid);
+/* False if there is no owner, or if the guest has given up on it. */
+bool sdb__guest_sees_owner(const struct guest *guest, struct address *out);
+/* Whether the owner was deposed, or this guest ignores it. */
+bool sdb__guest_has_given_up(const struct guest *guest, const struct address *owner);
+void sdb__ticket_drop(struct guest *guest, struct ticket *ticket); /* NULL is allowed */
+/* For tests: how long this process waits for a silent owner, in place of half a second. */
+void sdb__guest_set_patience(unsigned ms);
 
 /* ---- guest_call.c ---- */
 SDB_MUST_USE sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane);
@@ -125,9 +148,8 @@ sdb_status sdb__call_end(struct call *call, sdb_status status);
 SDB_MUST_USE sdb_status sdb__guest_fail_lost(const struct guest *guest);
 
 /* ---- guest_txn.c ---- */
-/* Opens a reader's snapshot again in the current session, if it is still the newest state. */
+/* Opens the transaction again in the current session. */
 SDB_MUST_USE sdb_status sdb__guest_resume(sdb_txn *txn);
-SDB_MUST_USE sdb_status sdb__guest_lock(sdb_db *db, unsigned timeout_ms);
 
 /* ---- guest_admin.c ---- */
 /* Reads the catalog's changes unless the guest has this version. */

@@ -17,8 +17,8 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_state.h"
 
-/* A closing owner waits this long for guests, or for readers that have stopped asking. */
-enum { DRAIN_MS = 5000, DRAIN_IDLE_MS = 1000, DRAIN_POLL_MS = 50 };
+/* A closing owner waits this long for snapshots that would end with it, and then for the rest. */
+enum { LINGER_MS = 5000, DRAIN_MS = 50, DRAIN_POLL_MS = 5 };
 
 sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
 {
@@ -30,8 +30,12 @@ sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
         return SDB_NOMEM;
     }
     (void)pthread_mutex_init(&host->mutex, NULL);
+    (void)pthread_mutex_init(&host->retire_mutex, NULL);
+    (void)pthread_mutex_init(&host->orphan_mutex, NULL);
     host->db = db;
-    host->fd = -1;
+    host->fd = host->socket.fd = -1;
+    host->catalog_base = host->own_commits = sdb__random_seed() >> 2;
+    host->commits = &host->own_commits;
     host->local.host = host;
     *out_host = host;
     return SDB_OK;
@@ -41,6 +45,8 @@ void sdb__host_free(struct host *host)
 {
     (void)pthread_cond_destroy(&host->changed);
     (void)pthread_mutex_destroy(&host->mutex);
+    (void)pthread_mutex_destroy(&host->retire_mutex);
+    (void)pthread_mutex_destroy(&host->orphan_mutex);
     sdb__mem_free(host->db->allocator, host);
 }
 
@@ -48,7 +54,6 @@ static void set_state_locked(struct host *host, enum host_state state)
 {
     atomic_store(&host->state, state);
     (void)pthread_cond_broadcast(&host->changed);
-    sdb__host_wake_waiters(host);
 }
 
 void sdb__host_set_state(struct host *host, enum host_state state)
@@ -65,14 +70,23 @@ struct session *sdb__session_new(struct host *host, bool may_write)
     struct session *session = sdb__mem_zalloc(host->db->allocator, 1, sizeof *session);
 
     if (!session) return NULL;
-    if (!host->has_had_guests) host->catalog_base = sdb__random_seed() >> 2;
     host->has_had_guests = true;
     session->host = host;
+    session->commits = &session->own_commits;
     session->may_write = may_write;
     session->role_epoch = atomic_load(&host->db->role_epoch);
     session->next = host->sessions;
     host->sessions = session;
     return session;
+}
+
+void sdb__session_identify(struct session *session, const struct hello *hello)
+{
+    struct board *board = session->host->board;
+
+    session->ticket = hello->ticket;
+    session->member = hello->member;
+    if (board && hello->slot < BOARD_SLOTS) session->commits = &board->slot_commits[hello->slot];
 }
 
 void sdb__session_end(struct session *session)
@@ -90,16 +104,16 @@ void sdb__session_end(struct session *session)
         struct served_txn *served = session->txns[i];
 
         if (served->has_scan) sdb__scan_done(&served->scan);
+        if (served->txn && db->replication)
+            sdb__host_unpublish(host, served->published, session->ticket);
+        else if (served->txn && served->published) /* the guest may resume it, here or elsewhere */
+            sdb__host_add_orphan(host, served->published, served->commit);
         sdb_txn_abort(served->txn);
         sdb__buffer_done(db->allocator, &served->value);
         sdb__mem_free(db->allocator, served);
     }
-    for (unsigned i = 0; i < session->pins; i++) {
-        sdb__pager_unuse_kept(db->pager);
-        sdb__pager_unpin(db->pager);
-    }
+    sdb__host_drop_orphans(host, false);
     if (atomic_load(&host->state) == HOST_READY) sdb__attached_recover(db);
-    sdb__host_unlock(session);
     (void)pthread_mutex_lock(&host->mutex);
     while (*link != session) link = &(*link)->next;
     *link = session->next;
@@ -112,22 +126,21 @@ void sdb__session_end(struct session *session)
 
 uint64_t sdb__session_foreign(const struct session *session)
 {
-    return atomic_load(&session->host->commits) - session->commits;
+    return atomic_load(session->host->commits) - atomic_load(session->commits);
 }
 
 bool sdb__host_has_writers(struct host *host)
 {
     const struct session *session;
+    struct address deposed;
 
+    if (host->orphans ||
+        (host->board && host->board->has_deposed && sdb__seat_find(host->fd, 0, &deposed)))
+        return true;
     (void)pthread_mutex_lock(&host->mutex);
     for (session = host->sessions; session && !session->may_write;) session = session->next;
     (void)pthread_mutex_unlock(&host->mutex);
     return session != NULL;
-}
-
-static bool holds_something(const struct session *session)
-{
-    return session->open_txns || session->pins || atomic_load(&session->host->writer) == session;
 }
 
 static sdb_status add_entry(struct session *session)
@@ -148,7 +161,7 @@ static sdb_status add_entry(struct session *session)
     return SDB_OK;
 }
 
-sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn)
+sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn, struct published_snapshot *published)
 {
     struct session *session = r->session;
     sdb_status status;
@@ -161,9 +174,9 @@ sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn)
         session->free_txns = r->served->next_free;
         r->served->txn = txn;
         r->served->is_busy = true;
-        r->served->writes = txn->flags != SDB_TXN_READ;
+        r->served->published = published;
+        r->served->commit = txn->has_snapshot ? txn->snapshot.commit : UINT64_MAX;
         session->open_txns++;
-        session->writing_txns += r->served->writes;
         txn->session = session;
     }
     (void)pthread_mutex_unlock(&session->host->mutex);
@@ -222,9 +235,7 @@ static const struct {
     [REQUEST_NUMBER] = {sdb__serve_number, NEEDS_TXN | NEEDS_WRITER},
     [REQUEST_COUNTER] = {sdb__serve_counter, 0},
     [REQUEST_FENCE] = {sdb__serve_fence, NEEDS_TXN | NEEDS_WRITER},
-    [REQUEST_LOCK] = {sdb__serve_lock, NEEDS_WRITER},
-    [REQUEST_UNLOCK] = {sdb__serve_unlock, 0},
-    [REQUEST_PIN] = {sdb__serve_pin, 0},
+    [REQUEST_FLUSH] = {sdb__serve_flush, 0},
     [REQUEST_ADMIN] = {sdb__serve_admin, 0},
 };
 
@@ -237,9 +248,10 @@ static bool enter(struct request *r, uint32_t txn_id)
 
     /* The guest connects again, and then drops the ids and caches of its last epoch. */
     if (session->role_epoch != atomic_load(&host->db->role_epoch)) return false;
+    if (!(host->is_reader && txn_id) && sdb__host_is_outdated(host)) return false;
     (void)pthread_mutex_lock(&host->mutex);
     while ((state = atomic_load(&host->state)) != HOST_READY && state != HOST_CLOSED &&
-           !(state == HOST_DRAINING && holds_something(session)))
+           !(state == HOST_DRAINING && session->open_txns))
         (void)pthread_cond_wait(&host->changed, &host->mutex);
     if (state != HOST_CLOSED) {
         struct served_txn *served =
@@ -249,7 +261,6 @@ static bool enter(struct request *r, uint32_t txn_id)
         if (r->served) r->served->is_busy = true;
         r->foreign = sdb__session_foreign(session);
         host->running++;
-        host->served++;
     }
     (void)pthread_mutex_unlock(&host->mutex);
     return state != HOST_CLOSED;
@@ -265,8 +276,9 @@ static void leave(struct request *r)
     (void)pthread_mutex_lock(&host->mutex);
     if (served) served->is_busy = false;
     if (served && !served->txn) {
+        sdb__host_unpublish(host, served->published, session->ticket);
         session->open_txns--;
-        session->writing_txns -= served->writes;
+        served->commit = UINT64_MAX;
         served->next_free = session->free_txns;
         session->free_txns = served;
     }
@@ -295,8 +307,7 @@ static void finish_reply(const struct request *r, unsigned op, sdb_status status
 
     if (out->buffer.size < REPLY_HEAD) return; /* out->status says so */
     head[REPLY_STATUS] = (uint8_t)(status + STATUS_BIAS);
-    head[REPLY_FLAGS] =
-        (uint8_t)(r->flags | (atomic_load(&host->writer) == r->session ? REPLY_LOCKED : 0));
+    head[REPLY_FLAGS] = (uint8_t)r->flags;
     put_u64(head + REPLY_CATALOG, host->catalog_base + atomic_load(&r->db->catalog_version));
     put_u64(head + REPLY_FOREIGN, r->foreign);
     put_u64(head + REPLY_VISIBLE, sdb__snapshot_visible(r->db));
@@ -327,6 +338,7 @@ bool sdb__host_serve(struct session *session, struct caller *caller, struct byte
         sdb__wire_start(reply, REPLY_HEAD);
         finish_reply(&r, op, dispatch(&r, op, txn_id));
         leave(&r);
+        if (host_is_deposed(session->host)) return false;
         if (!r.is_deferred) return true;
         if (caller->has_gone(caller)) return false;
     }
@@ -334,40 +346,50 @@ bool sdb__host_serve(struct session *session, struct caller *caller, struct byte
 
 /* ---- closing ------------------------------------------------------------------------------ */
 
-struct holdings {
-    uint64_t txns;
-    bool has_any, has_more_than_reads;
-};
-
-static struct holdings count_holdings(const struct host *host)
+static uint64_t count_guest_txns(const struct host *host)
 {
-    struct holdings h = {.has_any = host->running, .has_more_than_reads = host->running};
+    uint64_t count = 0;
 
-    for (const struct session *s = host->sessions; s; s = s->next) {
-        h.txns += s->open_txns;
-        h.has_any |= holds_something(s);
-        h.has_more_than_reads |= s->writing_txns || s->pins || atomic_load(&host->writer) == s;
-    }
-    return h;
+    for (const struct session *s = host->sessions; s; s = s->next) count += s->open_txns;
+    return count;
 }
 
-/* Lets guests finish what they have begun. Under host->mutex. */
+/* The commit of the oldest snapshot of a guest, or UINT64_MAX. */
+static uint64_t oldest_served(struct host *host)
+{
+    uint64_t oldest = UINT64_MAX;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    for (const struct session *s = host->sessions; s; s = s->next)
+        for (size_t i = 0; s->peers && i < s->txn_count; i++)
+            if (s->txns[i]->commit < oldest) oldest = s->txns[i]->commit;
+    (void)pthread_mutex_unlock(&host->mutex);
+    return oldest;
+}
+
+/* Goes on serving everyone while a transaction from before could not be handed on. */
+static void linger(struct host *host)
+{
+    const uint64_t newest = sdb__snapshot_visible(host->db);
+
+    for (unsigned ms = 0; ms < LINGER_MS && !MUTANT(owner_does_not_drain); ms += DRAIN_POLL_MS) {
+        const uint64_t oldest = oldest_served(host);
+
+        if (oldest > newest || (!host->db->replication && sdb__host_can_undo(host->db, oldest)))
+            return;
+        sdb__clock_sleep_ns(DRAIN_POLL_MS * SDB_MS_NS);
+    }
+}
+
+/* Lets short transactions finish, while new ones wait. Under host->mutex. */
 static void drain(struct host *host)
 {
-    const uint64_t begun_ns = sdb__clock_now_ns();
-    uint64_t now_ns = begun_ns, active_ns = begun_ns, served = host->served;
+    const uint64_t deadline_ns = sdb__clock_now_ns() + DRAIN_MS * SDB_MS_NS;
 
     set_state_locked(host, HOST_DRAINING);
-    while (now_ns - begun_ns < DRAIN_MS * SDB_MS_NS && !MUTANT(owner_does_not_drain)) {
-        const struct holdings h = count_holdings(host);
-
-        if (h.has_more_than_reads || served != host->served) active_ns = now_ns;
-        if (!h.has_any || now_ns - active_ns >= DRAIN_IDLE_MS * SDB_MS_NS) break;
-        served = host->served;
-        (void)sdb__cond_wait_until(&host->changed, &host->mutex,
-                                   now_ns + DRAIN_POLL_MS * SDB_MS_NS);
-        now_ns = sdb__clock_now_ns();
-    }
+    while (count_guest_txns(host) && !MUTANT(owner_does_not_drain) &&
+           sdb__cond_wait_until(&host->changed, &host->mutex, deadline_ns))
+        continue;
 }
 
 /* Stops serving, and returns when no request is running. Under host->mutex. */
@@ -383,18 +405,21 @@ sdb_status sdb__share_close(sdb_db *db)
     uint64_t guest_txns;
     sdb_status status;
 
-    if (!host || atomic_load(&host->state) == HOST_CLOSED) return sdb__db_check_unused(db, 0);
-    sdb__host_unlock(&host->local);
-    (void)pthread_mutex_lock(&host->mutex);
-    if (atomic_load(&host->state) != HOST_CLOSED) { /* a reader may have yielded just now */
-        if (host->sessions) drain(host);
-        pause_requests(host);
+    if (!host) return sdb__db_check_unused(db, 0);
+    if (!sdb__share_hold(db)) {
+        sdb__host_shut(host);
+        return sdb__db_check_unused(db, 0);
     }
-    guest_txns = count_holdings(host).txns;
+    if (host->standby) sdb__write_lock_release(host->board, host->member->id);
+    linger(host);
+    (void)pthread_mutex_lock(&host->mutex);
+    drain(host);
+    pause_requests(host);
+    guest_txns = count_guest_txns(host);
     (void)pthread_mutex_unlock(&host->mutex);
     status = sdb__db_check_unused(db, guest_txns);
-    if (atomic_load(&host->state) == HOST_CLOSED) return status;
     sdb__host_set_state(host, status == SDB_OK ? HOST_CLOSED : HOST_READY);
-    if (status == SDB_OK) sdb__host_dismiss(host);
+    if (status == SDB_OK) sdb__host_dismiss(host); /* and it stays the owner to the end */
+    else sdb__share_release(db);
     return status;
 }

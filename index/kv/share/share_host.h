@@ -7,7 +7,8 @@
  * with the thread that serves it. A guest whose own process has taken over has a session without
  * peers, and calls sdb__host_serve directly.
  *
- * Lock order: the listener's locks, commit_lock, host->mutex, snapshot_lock.
+ * Lock order: retire_mutex, the listener's locks, commit_lock, host->mutex, orphan_mutex,
+ * snapshot_lock.
  */
 #ifndef SDB_INDEX_KV_SHARE_SHARE_HOST_H
 #define SDB_INDEX_KV_SHARE_SHARE_HOST_H
@@ -15,14 +16,15 @@
 #include <sdb/prepared.h>
 #include <sdb/snapshot.h>
 
+#include "engine/io/backend.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/keyspace_survey.h"
 #include "index/kv/read/scan.h"
+#include "index/kv/share/share_board.h"
 #include "index/kv/share/share_channel.h"
 #include "index/kv/share/share_wire.h"
 
-/* An open flag: the engine is opened for a guest of this process, and must not become a guest. */
-enum { OPEN_FOR_GUEST = 1 << 30 };
+enum { READER_LEASE_NS = 1000000 }; /* see host_tenure.c */
 
 enum host_state {
     HOST_STARTING, /* the engine is being opened */
@@ -37,7 +39,10 @@ struct served_txn {
     sdb_txn *txn; /* NULL: the entry is free */
     uint32_t id;
     bool is_busy; /* a request is using it */
-    bool writes, has_scan;
+    bool has_scan;
+    bool is_exclusive; /* RESUME_EXCLUSIVE */
+    uint64_t commit;   /* of its snapshot; UINT64_MAX for a batch */
+    struct published_snapshot *published; /* or NULL */
     struct served_txn *next_free;
     struct scan scan;
     struct buffer value;
@@ -53,8 +58,10 @@ struct session {
     unsigned peers;
     struct served_txn **txns, *free_txns;
     size_t txn_count, txn_capacity;
-    unsigned open_txns, writing_txns, pins, fences;
-    uint64_t commits;
+    unsigned open_txns, fences;
+    uint64_t ticket, member;  /* as in struct hello */
+    _Atomic bool keeps_lock;  /* its commit does not release the write lock */
+    _Atomic uint64_t *commits, own_commits; /* its part of the host's */
     uint64_t role_epoch; /* the database's; the session ends when that changes */
 };
 
@@ -81,15 +88,34 @@ struct peer {
     uint64_t prepared_ns;
 };
 
-struct lock_waiter;
-
 struct host {
     struct host *next; /* in the listener's list */
     sdb_db *db;
-    int fd; /* of the database file; -1: the host is not published */
-    uint64_t device, inode;
-    _Atomic bool is_owner; /* it has won the election. False for a reader */
-    struct guest *standby; /* what a reader becomes when it yields */
+    int fd;                /* of the database file */
+    struct guest *standby; /* what the handle becomes; NULL if a guest has opened the engine */
+    struct member *member; /* of the one guest or the other */
+    struct board *board;   /* NULL unless it has been the owner */
+    struct address address;
+    _Atomic bool has_place; /* a seat, or a reader's hold */
+    pthread_mutex_t retire_mutex;
+
+    bool is_listed;           /* these four are the listener's */
+    int watch;                /* of inotify; 0: none */
+    struct descriptor socket; /* socket_file.c */
+    uint64_t socket_inode;
+
+    bool is_reader;
+    _Atomic bool has_seen_writer;
+    _Atomic uint64_t current_until_ns;
+    uint64_t file_stamp;
+    uint64_t ignored_token, ignored_finished; /* of an owner that did not respond, or 0 */
+
+    pthread_mutex_t orphan_mutex;
+    struct orphan *_Atomic orphans;
+    _Atomic uint64_t next_sweep_ns;
+    _Atomic uint64_t cut_commit, undo_bytes; /* of the last checkpoint */
+    bool ends_all_claims; /* the next commit counts as a claim on everything; under commit_lock */
+
     uint64_t catalog_base; /* random, so that no other host's catalog version is taken for ours */
 
     pthread_mutex_t mutex;
@@ -100,18 +126,31 @@ struct host {
     struct peer *peers;
     unsigned peer_count;
     unsigned running;     /* requests */
-    uint64_t served;      /* requests in total */
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
     _Atomic bool has_had_guests;
-    _Atomic uint64_t commits; /* of transactions; a guest's are counted under the mutex */
+    /* Of transactions, on the board if there is one. A guest's are counted under the mutex. */
+    _Atomic uint64_t *commits, own_commits;
     _Atomic uint64_t guest_commits;
     _Atomic uint64_t flushed; /* a commit that would survive the death of this process */
-
-    struct session *_Atomic writer; /* holds the write lock */
-    _Atomic unsigned waiter_count;
-    struct lock_waiter *waiters;
 };
+
+/* The board for reading, which a reader may have too. */
+static inline struct board *host_board(const struct host *host)
+{
+    return host->member ? host->member->board : NULL;
+}
+
+static inline bool host_is_deposed(const struct host *host)
+{
+    return lease_is_revoked(&host->db->io->lease);
+}
+
+/* Whether a commit releases the write lock: not while a thread has a turn (turns.h). */
+static inline bool commit_ends_turns(const sdb_db *db)
+{
+    return atomic_load(&db->turns.count) == 0;
+}
 
 /* A request while it is served. */
 struct request {
@@ -132,18 +171,22 @@ void sdb__host_free(struct host *host);
 void sdb__host_set_state(struct host *host, enum host_state state);
 /* Under host->mutex. NULL: out of memory. */
 struct session *sdb__session_new(struct host *host, bool may_write);
+/* Sets what outlasts the session: its ids, and the count of its commits. */
+void sdb__session_identify(struct session *session, const struct hello *hello);
 /* Ends all that the session holds, and frees it. No request of it is running. */
 void sdb__session_end(struct session *session);
 /*
  * Runs one request and writes its reply. False if the host has closed, or the caller has gone: then
- * nothing was done, and there is no reply. The same holds if reply->status is SDB_NOMEM.
+ * nothing was done, and there is no reply. The same holds if reply->status is SDB_NOMEM. Also false
+ * if the owner was deposed meanwhile; then only the next owner knows what was done.
  */
 bool sdb__host_serve(struct session *session, struct caller *caller, struct bytes message,
                      struct wire_out *reply);
 /* Under host->mutex. */
 uint64_t sdb__session_foreign(const struct session *session);
 /* Gives a transaction an entry in the request's session, and makes it the request's. */
-SDB_MUST_USE sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn);
+SDB_MUST_USE sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn,
+                                           struct published_snapshot *published);
 /* Reads a keyspace id. SDB_NOTFOUND if there is no such keyspace; it may be a dropped one. */
 SDB_MUST_USE sdb_status sdb__request_keyspace(struct request *r, sdb_keyspace **out_keyspace);
 SDB_MUST_USE sdb_status sdb__request_find(const struct request *r, uint64_t id,
@@ -152,12 +195,6 @@ SDB_MUST_USE sdb_status sdb__request_find(const struct request *r, uint64_t id,
 bool sdb__request_is_abandoned(const struct request *r);
 
 /* ---- host_lock.c ---- */
-/* SDB_END if `r`, which may be NULL, has to wait for the host's state instead. */
-SDB_MUST_USE sdb_status sdb__host_lock(struct session *session, const struct request *r,
-                                       unsigned timeout_ms);
-void sdb__host_unlock(struct session *session);
-/* Under host->mutex. */
-void sdb__host_wake_waiters(struct host *host);
 void sdb__host_fence(sdb_txn *txn);
 bool sdb__host_is_fenced(sdb_txn *txn);
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,
@@ -175,9 +212,42 @@ void sdb__peer_refuse(struct peer *peer, enum welcome_code code);
 int sdb__listener_add(struct host *host, uint64_t *out_token);
 void sdb__listener_remove(struct host *host);
 
-/* ---- share_open.c ---- */
-/* A reader unlocks the file, unless it is in use. */
-void sdb__host_yield(struct host *host);
+/* ---- socket_file.c ---- */
+/* True if it has created host->socket. */
+bool sdb__socket_file_listen(struct host *host);
+void sdb__socket_file_close(struct host *host);
+/* Returns 0 or an errno. After a failure the owner is asked to create the socket. */
+int sdb__socket_file_connect(const struct member *member, const struct address *owner,
+                             struct descriptor *out, pid_t *out_pid);
+
+/* ---- host_tenure.c ---- */
+uint64_t sdb__host_file_stamp(const struct host *host);
+bool sdb__host_is_outdated(struct host *host);
+/* Ends all sessions that have peers, and closes the orphans. */
+void sdb__host_shut(struct host *host);
+/* Gives up the seat or the hold. The engine must not use the file any more. */
+void sdb__host_vacate(struct host *host);
+
+/* ---- host_snapshots.c, host_undo.c ---- */
+struct resumption {
+    unsigned flags; /* RESUME_ */
+    uint64_t commit, now_ms, board_id;
+};
+/* NULL if the board has no room. */
+struct published_snapshot *sdb__host_publish(struct session *session,
+                                             const struct snapshot *snapshot);
+void sdb__host_unpublish(const struct host *host, struct published_snapshot *entry,
+                         uint64_t ticket);
+void sdb__host_add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit);
+/* Closes those whose ticket has gone, or all. */
+void sdb__host_drop_orphans(struct host *host, bool all);
+/* Gives a new transaction the snapshot that is wanted, if it can. */
+bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_txn *txn);
+/* Under commit_lock, just before a transaction with RESUME_EXCLUSIVE is logged. */
+SDB_MUST_USE sdb_status sdb__host_confirm_exclusive(sdb_txn *txn);
+/* Whether an undo file can describe an open snapshot of this commit. Takes commit_lock. */
+bool sdb__host_can_undo(sdb_db *db, uint64_t commit);
+void sdb__host_read_undo(struct host *host);
 
 /* ---- the requests, in host_read.c, host_write.c and host_admin.c ---- */
 sdb_status sdb__serve_catalog(struct request *r);
@@ -193,9 +263,7 @@ sdb_status sdb__serve_claim(struct request *r);
 sdb_status sdb__serve_number(struct request *r);
 sdb_status sdb__serve_counter(struct request *r);
 sdb_status sdb__serve_fence(struct request *r);
-sdb_status sdb__serve_lock(struct request *r);
-sdb_status sdb__serve_unlock(struct request *r);
-sdb_status sdb__serve_pin(struct request *r);
+sdb_status sdb__serve_flush(struct request *r);
 sdb_status sdb__serve_admin(struct request *r);
 
 union admin_result {

@@ -2,24 +2,33 @@
 /*
  * share_listener.c: the one thread that accepts guests for all shared databases of a process.
  *
- * It runs while the process has a host, and blocks without a timeout. Any local process can
+ * It runs while the process owns a database, and sleeps while nothing comes. Any local process can
  * connect, so a connection costs only a slot in a small table until it has proved its rights with
  * a descriptor of the database file. When the table is full, the oldest connection is dropped.
+ *
+ * A process that cannot reach the abstract socket asks for a socket file (socket_file.c), and wakes
+ * the listener through inotify. Closing an inotify descriptor takes milliseconds, so it is created
+ * only after TICK_MS. If it cannot be had, the listener looks that often.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/epoll.h>
+#include <sys/inotify.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "index/kv/share/share_host.h"
 
-enum { PENDING_MAX = 64, STACK_BYTES = 64 * 1024, EXHAUSTED_PAUSE_MS = 10 };
+enum { PENDING_MAX = 64, STACK_BYTES = 64 * 1024, EXHAUSTED_PAUSE_MS = 10, TICK_MS = 100 };
 
 struct listener {
     struct descriptor socket;
+    struct descriptor notify, socket_files; /* inotify and epoll; under hosts_mutex */
+    _Atomic uint64_t next_tick_ns;          /* 0: every host is watched */
     uint64_t token;
     pthread_t thread;
     _Atomic bool stops;
@@ -48,44 +57,34 @@ __attribute__((constructor(101))) static void watch_forks(void)
 
 /* ---- answering a hello -------------------------------------------------------------------- */
 
-/* True if the descriptor gives the access that the guest asks for. Sets the file's identity. */
-static bool proves_rights(int fd, struct hello *hello)
+/* True if the descriptor gives the access that the guest asks for. Describes its file. */
+static bool proves_rights(int fd, const struct hello *hello, struct stat *out_file)
 {
     const int flags = fd >= 0 ? fcntl(fd, F_GETFL) : -1;
     const int mode = flags & (O_ACCMODE | O_PATH);
-    struct stat about;
 
-    if (flags < 0 || fstat(fd, &about) != 0) return false;
-    hello->device = about.st_dev;
-    hello->inode = about.st_ino;
+    if (flags < 0 || fstat(fd, out_file) != 0) return false;
     return mode == O_RDWR || (mode == O_RDONLY && (!hello->slot || MUTANT(guest_rights_unchecked)));
-}
-
-static bool is_about(const struct host *host, const struct hello *hello)
-{
-    return host->device == hello->device && host->inode == hello->inode;
 }
 
 /* True if a host has taken the peer over. */
 static bool answer(struct peer *peer, struct descriptor *proof)
 {
     const struct hello hello = peer->hello;
+    struct stat file = {0};
     const bool is_guest = hello.kind == HELLO_OPEN || hello.kind == HELLO_JOIN;
-    const bool has_proof = proof->fd >= 0, has_rights = proves_rights(proof->fd, &peer->hello);
+    const bool has_rights = proves_rights(proof->fd, &hello, &file);
     enum welcome_code code = is_guest ? WELCOME_AGAIN : WELCOME_OK;
-    const struct hello file = peer->hello;
 
     sdb__rendezvous_close(proof);
-    if (hello.kind > HELLO_YIELD || hello.version != PROTOCOL_VERSION) code = WELCOME_VERSION;
+    if (hello.kind > HELLO_PROBE || hello.version != PROTOCOL_VERSION) code = WELCOME_VERSION;
     else if (is_guest && (!has_rights || hello.slot > SLOTS_MAX)) code = WELCOME_DENIED;
     (void)pthread_mutex_lock(&hosts_mutex);
     for (struct host *host = hosts; host; host = host->next) {
-        if (!is_about(host, &file)) continue;
-        if (!atomic_load(&host->is_owner)) {
-            if (hello.kind == HELLO_YIELD) sdb__host_yield(host);
+        if (host->db->device != file.st_dev || host->db->inode != file.st_ino || !host->has_place)
             continue;
-        }
-        if (has_proof) sdb__rendezvous_show_pid(host->fd);
+        if (host_is_deposed(host)) continue;
+        sdb__file_lock_show_pid(host->fd, F_WRLCK);
         if (code == WELCOME_AGAIN) code = sdb__host_admit(host, peer);
     }
     (void)pthread_mutex_unlock(&hosts_mutex);
@@ -121,10 +120,10 @@ static void remove_pending(struct listener *l, unsigned at)
     for (l->pending_count--; at < l->pending_count; at++) l->pending[at] = l->pending[at + 1];
 }
 
-static void accept_peer(struct listener *l)
+static void accept_peer(struct listener *l, int socket)
 {
     struct peer *peer = sdb__mem_zalloc(&sdb__mem_default, 1, sizeof *peer);
-    const int error = peer ? sdb__rendezvous_accept(l->socket.fd, &peer->channel.socket) : ENOMEM;
+    const int error = peer ? sdb__rendezvous_accept(socket, &peer->channel.socket) : ENOMEM;
 
     if (error) {
         sdb__mem_free(&sdb__mem_default, peer);
@@ -132,7 +131,6 @@ static void accept_peer(struct listener *l)
             sdb__clock_sleep_ns(EXHAUSTED_PAUSE_MS * SDB_MS_NS);
         return;
     }
-    if (take_hello(peer)) return;
     if (l->pending_count == PENDING_MAX) {
         drop_peer(l->pending[0]);
         remove_pending(l, 0);
@@ -140,24 +138,76 @@ static void accept_peer(struct listener *l)
     l->pending[l->pending_count++] = peer;
 }
 
+static void create_descriptor(struct descriptor *out, int (*create)(int flags), int flags)
+{
+    int fd;
+
+    if (out->fd >= 0) return;
+    sdb__fork_block();
+    fd = sdb__fd_raise(create(flags));
+    if (fd >= 0) sdb__descriptor_adopt(out, fd);
+    sdb__fork_unblock();
+}
+
+/* Under hosts_mutex. False if the host has to be polled. */
+static bool watch_host(const struct listener *l, struct host *host)
+{
+    if (host->watch <= 0)
+        host->watch = inotify_add_watch(l->notify.fd, host->db->real_path, IN_OPEN);
+    return host->watch > 0 || errno == ENOENT;
+}
+
+/* Creates the socket files that are wanted, and accepts their guests. */
+static void tend_socket_files(struct listener *l)
+{
+    char events[1024];
+    bool are_watched = true;
+
+    (void)pthread_mutex_lock(&hosts_mutex);
+    create_descriptor(&l->notify, inotify_init1, IN_CLOEXEC | IN_NONBLOCK);
+    (void)!read(l->notify.fd, events, sizeof events);
+    for (struct host *host = hosts; host; host = host->next) {
+        are_watched &= watch_host(l, host);
+        if (host->has_place && !host_is_deposed(host) &&
+            sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_WANTS_SOCKET, 0)) {
+            create_descriptor(&l->socket_files, epoll_create1, EPOLL_CLOEXEC);
+            if (l->socket_files.fd >= 0 && sdb__socket_file_listen(host) &&
+                epoll_ctl(l->socket_files.fd, EPOLL_CTL_ADD, host->socket.fd,
+                          &(struct epoll_event){.events = EPOLLIN}) != 0)
+                sdb__socket_file_close(host);
+        }
+        if (host->socket.fd >= 0) accept_peer(l, host->socket.fd);
+    }
+    l->next_tick_ns = are_watched ? 0 : sdb__clock_now_ns() + TICK_MS * SDB_MS_NS;
+    (void)pthread_mutex_unlock(&hosts_mutex);
+}
+
 static void *run_listener(void *context)
 {
+    enum { ABSTRACT, NOTIFY, FILES, PEERS };
     struct listener *l = context;
-    struct pollfd sockets[1 + PENDING_MAX];
+    struct pollfd inputs[PEERS + PENDING_MAX];
 
     sdb__thread_introduce("sdb-listener", false);
     while (!atomic_load(&l->stops)) {
-        sockets[0] = (struct pollfd){l->socket.fd, POLLIN, 0};
+        inputs[ABSTRACT] = (struct pollfd){l->socket.fd, POLLIN, 0};
+        inputs[NOTIFY] = (struct pollfd){l->notify.fd, POLLIN, 0};
+        inputs[FILES] = (struct pollfd){l->socket_files.fd, POLLIN, 0};
         for (unsigned i = 0; i < l->pending_count; i++)
-            sockets[1 + i] = (struct pollfd){l->pending[i]->channel.socket.fd, POLLIN, 0};
-        if (poll(sockets, 1 + l->pending_count, -1) < 0) {
+            inputs[PEERS + i] = (struct pollfd){l->pending[i]->channel.socket.fd, POLLIN, 0};
+        if (poll(inputs, PEERS + l->pending_count, l->next_tick_ns ? TICK_MS : -1) < 0) {
             sdb__clock_sleep_ns(EXHAUSTED_PAUSE_MS * SDB_MS_NS);
             continue;
         }
-        if (sockets[0].revents & POLLNVAL) break; /* the program has closed our descriptor */
+        if ((inputs[ABSTRACT].revents | inputs[NOTIFY].revents | inputs[FILES].revents) & POLLNVAL)
+            break; /* the program has closed our descriptors */
         for (unsigned i = l->pending_count; i-- > 0;)
-            if (sockets[1 + i].revents && take_hello(l->pending[i])) remove_pending(l, i);
-        if (sockets[0].revents && !atomic_load(&l->stops)) accept_peer(l);
+            if (inputs[PEERS + i].revents && take_hello(l->pending[i])) remove_pending(l, i);
+        if (atomic_load(&l->stops)) break;
+        if (inputs[ABSTRACT].revents) accept_peer(l, l->socket.fd);
+        if (inputs[NOTIFY].revents || inputs[FILES].revents ||
+            (l->next_tick_ns && sdb__clock_now_ns() >= l->next_tick_ns))
+            tend_socket_files(l);
     }
     while (l->pending_count) drop_peer(l->pending[--l->pending_count]);
     return NULL;
@@ -166,11 +216,15 @@ static void *run_listener(void *context)
 static int start(void)
 {
     struct listener *l = sdb__mem_zalloc(&sdb__mem_default, 1, sizeof *l);
+    char name[SOCKET_NAME_MAX];
     int error;
 
     if (!l) return ENOMEM;
-    l->token = sdb__rendezvous_token();
-    error = sdb__rendezvous_listen(l->token, &l->socket);
+    l->token = sdb__file_lock_token();
+    l->notify.fd = l->socket_files.fd = -1;
+    l->next_tick_ns = sdb__clock_now_ns() + TICK_MS * SDB_MS_NS;
+    sdb__rendezvous_name(l->token, name);
+    error = sdb__rendezvous_listen(name, &l->socket);
     if (!error && !sdb__thread_start_small(&l->thread, STACK_BYTES, run_listener, l))
         error = EAGAIN;
     if (!error) {
@@ -188,6 +242,8 @@ static void stop(void)
     (void)shutdown(running->socket.fd, SHUT_RDWR);
     (void)pthread_join(running->thread, NULL);
     sdb__rendezvous_close(&running->socket);
+    sdb__rendezvous_close(&running->notify);
+    sdb__rendezvous_close(&running->socket_files);
     sdb__mem_free(&sdb__mem_default, running);
     running = NULL;
 }
@@ -203,6 +259,8 @@ int sdb__listener_add(struct host *host, uint64_t *out_token)
         (void)pthread_mutex_lock(&hosts_mutex);
         host->next = hosts;
         hosts = host;
+        host->is_listed = true;
+        if (running->notify.fd >= 0) (void)watch_host(running, host);
         (void)pthread_mutex_unlock(&hosts_mutex);
     }
     (void)pthread_mutex_unlock(&life_mutex);
@@ -213,10 +271,15 @@ void sdb__listener_remove(struct host *host)
 {
     struct host **link = &hosts;
 
+    if (!host->is_listed) return;
+    host->is_listed = false;
     (void)pthread_mutex_lock(&life_mutex);
     (void)pthread_mutex_lock(&hosts_mutex);
     while (*link != host) link = &(*link)->next;
     *link = host->next;
+    sdb__socket_file_close(host);
+    for (link = &hosts; *link && (*link)->watch != host->watch;) link = &(*link)->next;
+    if (host->watch > 0 && !*link) (void)inotify_rm_watch(running->notify.fd, host->watch);
     (void)pthread_mutex_unlock(&hosts_mutex);
     if (!hosts) stop();
     (void)pthread_mutex_unlock(&life_mutex);

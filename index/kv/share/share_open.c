@@ -2,10 +2,11 @@
 /*
  * share_open.c: whether a handle becomes the owner, a guest or a reader.
  *
- * A reader is a read-only handle that found no owner. It opens the file under the engine's shared
- * lock, and has no guests. When a writer asks, it yields as soon as it has no open transaction: it
- * unlocks the file and becomes a guest. A reader publishes itself and then looks for an owner, and
- * an owner does the opposite, so at least one of them sees the other.
+ * A candidate takes the lowest free seat, and then looks at the others. It is the owner if they are
+ * all deposed. Of two candidates, at least one sees the other and gives up.
+ *
+ * A reader is a read-only handle that found no owner. It opens the file itself, under a hold, and
+ * has no guests. It takes the hold and then looks for an owner, and an owner does the opposite.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,11 @@
 #include "index/kv/share/share_guest.h"
 
 enum { SCRATCH_CACHE_BYTES = 1024 * 1024, PAUSE_NS = 500000, ELECTIONS_MAX = 200 };
+
+/* Set while a guest that takes over opens its engine. */
+static _Thread_local struct guest *opening_guest;
+/* The owner that a reader has given up on, while its open starts again to replay the log. */
+static _Thread_local uint64_t silent_owner;
 
 /* ---- becoming a guest --------------------------------------------------------------------- */
 
@@ -60,41 +66,40 @@ static sdb_status open_scratch_file(struct guest *guest)
                         &guest->scratch_file);
 }
 
-/* Large write sets and sorts go to the free space of db->pager, as they do in the owner. */
-static sdb_status open_scratch(struct guest *guest, uint32_t page_size)
+/* Large write sets and sorts go to the free space of a pager, as they do in the owner. */
+sdb_status sdb__guest_open_scratch(struct guest *guest, struct pager **out_pager)
 {
+    const uint32_t page_size = guest->db->options.page_size;
     const struct superblock first = {.page_size = page_size};
     struct pager_options options = {.cache_bytes = SCRATCH_CACHE_BYTES};
     sdb_db *db = guest->db;
 
     if (page_size < PAGE_SIZE_LEAST || page_size > PAGE_SIZE_MOST || (page_size & (page_size - 1)))
         return sdb__wire_fail();
-    db->options.page_size = page_size;
     TRY(open_scratch_file(guest));
     options.io = guest->scratch_io;
     options.file = guest->scratch_file;
     options.allocator = db->allocator;
-    return sdb__pager_create(&options, &first, &db->pager);
+    return sdb__pager_create(&options, &first, out_pager);
 }
 
-/* SDB_END if the owner has gone meanwhile. */
-static sdb_status become_guest(sdb_db *db)
+struct pager *sdb__share_spill_pager(const sdb_db *db)
+{
+    return db->guest && db->guest->spill_pager ? db->guest->spill_pager : db->pager;
+}
+
+/* SDB_END if there is no owner. */
+static sdb_status become_guest(sdb_db *db, struct guest *guest)
 {
     struct welcome welcome;
-    struct guest *guest;
-    sdb_status status;
 
-    if (db->options.flags & OPEN_FOR_GUEST) return SDB_EXISTS;
-    TRY(sdb__guest_new(db, &guest));
-    status = sdb__guest_find_owner(guest, &welcome);
-    if (status != SDB_OK) {
-        sdb__guest_free(guest);
-        return status;
-    }
+    if (guest->db != db) return SDB_EXISTS;
+    TRY(sdb__guest_find_owner(guest, &welcome));
     db->guest = guest;
     if (db->options.flags & SDB_OPEN_MUST_MAKE)
         return FAIL(SDB_EXISTS, "%s already exists", db->path);
-    TRY(open_scratch(guest, welcome.page_size));
+    db->options.page_size = welcome.page_size;
+    TRY(sdb__guest_open_scratch(guest, &db->pager));
     return sdb__guest_refresh(db);
 }
 
@@ -104,138 +109,175 @@ static void drop_host(sdb_db *db)
 {
     struct host *host = db->host;
 
-    sdb__host_set_state(host, HOST_CLOSED);
-    sdb__host_dismiss(host);
-    if (host->fd >= 0) { /* the lock goes first, so that it never names a socket that is gone */
-        sdb__rendezvous_release(host->fd);
-        sdb__listener_remove(host);
-    }
-    if (host->standby) sdb__guest_free(host->standby);
+    sdb__host_shut(host);
+    sdb__host_vacate(host); /* first, so that a seat never names a socket that is gone */
+    sdb__listener_remove(host);
+    db->io->lease = (struct write_lease){0};
     sdb__host_free(host);
     db->host = NULL;
 }
 
-/* Asks readers to unlock the file until they all have. */
-static sdb_status evict_readers(const struct host *host)
+/* These two return 0, EAGAIN if another handle is in the way, or why the file cannot be shared. */
+static int become_owner(struct host *host)
 {
-    const struct hello hello = {.version = PROTOCOL_VERSION, .kind = HELLO_YIELD,
-                                .device = host->device, .inode = host->inode};
-    const uint64_t deadline_ns = sdb__clock_now_ns() + SDB_SHARE_TIMEOUT_MS * SDB_MS_NS;
-    uint64_t token, asked = UINT64_MAX;
-    pid_t pid = 0;
-
-    while (sdb__rendezvous_find_reader(host->fd, &token)) {
-        if (sdb__clock_now_ns() > deadline_ns)
-            return FAIL(SDB_BUSY, "process %ld opened %s read-only before any writer, and is "
-                        "stopped or still has a transaction open", (long)pid, host->db->path);
-        if (token == asked) sdb__clock_sleep_ns(PAUSE_NS);
-        asked = token;
-        (void)sdb__share_knock(token, &hello, -1, CHANNEL_SLICE_MS, &pid);
-    }
-    return SDB_OK;
-}
-
-/* Returns 0, EAGAIN if there is an owner, or the reason why the file cannot be shared. */
-static int publish(struct host *host, int fd)
-{
-    struct address owner;
-    uint64_t token;
-    int error = sdb__listener_add(host, &token);
+    const uint32_t tag = (uint32_t)host->catalog_base | 1;
+    struct address *own = &host->address, other;
+    sdb_db *db = host->db;
+    struct stat about;
+    int error = sdb__listener_add(host, &own->token);
 
     if (error) return error == EAGAIN ? ENOMEM : error;
-    host->fd = fd;
-    if (!host->db->readonly) return sdb__rendezvous_claim(fd, token);
-    error = sdb__rendezvous_add_reader(fd, token);
-    return !error && sdb__rendezvous_find_owner(fd, &owner) ? EAGAIN : error;
+    while ((error = sdb__seat_take(host->fd, own->seat, own->token)) == EAGAIN)
+        if (sdb__board_find_owner(host->member, host->fd, &other) || ++own->seat == SEATS_MAX)
+            return EAGAIN;
+    if (error) return error;
+    sdb__board_find(host->member, db->real_path);
+    if (sdb__board_find_owner(host->member, host->fd, &other)) return EAGAIN;
+    if (fstat(host->fd, &about) != 0) return errno;
+    host->has_had_guests = host_board(host) != NULL; /* those of an earlier owner */
+    error = host_board(host) ? 0 : sdb__board_create(host->member, db->real_path);
+    if (error) return error;
+    host->board = host_board(host);
+    /* One section stays open while the engine is being opened. The token is set last. */
+    host->board->seats[own->seat].lease.gate = (uint64_t)tag << LEASE_TAG_SHIFT | 1;
+    host->board->seats[own->seat].token = own->token;
+    host->commits = &host->board->commits;
+    db->io->lease = (struct write_lease){&host->board->seats[own->seat].lease, tag, db->file,
+                                         host->board->has_deposed, {0}};
+    db->io->lease.state->limit = (uint64_t)about.st_size;
+    if (sdb__hold_longest(host->fd)) sdb__clock_sleep_ns(2 * (uint64_t)READER_LEASE_NS);
+    return 0;
+}
+
+static int become_reader(struct host *host)
+{
+    struct address owner;
+
+    if (!sdb__hold_take(host->db->file)) return errno == EACCES ? EAGAIN : errno;
+    host->file_stamp = sdb__host_file_stamp(host);
+    if (sdb__board_find_owner(host->member, host->fd, &owner)) {
+        if (!host_board(host)) host->member->silent_token = 0;
+        if (owner.token != host->member->silent_token) return EAGAIN;
+        host->ignored_token = silent_owner = owner.token;
+        host->ignored_finished = host_board(host)->last_finished;
+    }
+    host->has_had_guests = host_board(host) != NULL;
+    host->is_reader = true;
+    return 0;
 }
 
 /*
  * SDB_END if another handle was first. Where there are no sockets, threads or locks to be had, the
  * handle opens the file as one that does not share it, and later openers are told so.
  */
-static sdb_status become_host(sdb_db *db, int fd)
+static sdb_status become_host(sdb_db *db, struct guest *guest)
 {
-    const bool is_hidden = db->options.flags & OPEN_FOR_GUEST;
+    const int fd = posix_fd(db->file);
+    const short lock_type = db->readonly ? F_RDLCK : F_WRLCK;
     int error;
 
     TRY(sdb__host_new(db, &db->host));
-    db->host->device = db->device;
-    db->host->inode = db->inode;
-    if (db->readonly && !is_hidden) TRY(sdb__guest_new(db, &db->host->standby));
-    error = publish(db->host, fd);
-    if (error == EAGAIN) {
-        drop_host(db);
-        return SDB_END;
+    db->host->fd = fd;
+    db->host->member = &guest->member;
+    db->host->standby = guest->db == db ? guest : NULL;
+    error = db->readonly ? become_reader(db->host) : become_owner(db->host);
+    if (!error) {
+        sdb__file_lock_show_pid(fd, lock_type);
+        db->host->has_place = true;
+        return SDB_OK;
     }
-    if (error || db->readonly) return SDB_OK;
-    atomic_store(&db->host->is_owner, true);
-    return evict_readers(db->host);
+    sdb__file_lock_vacate(fd);
+    if (error != EAGAIN) return sdb__db_lock_file(db);
+    drop_host(db);
+    if (sdb__file_lock_is_foreign(fd, lock_type)) TRY(sdb__db_lock_file(db)); /* names the holder */
+    sdb__file_lock_vacate(fd);
+    return SDB_END;
+}
+
+static sdb_status find_role(sdb_db *db, struct guest *guest)
+{
+    struct address owner;
+
+    for (unsigned lost = 0; lost < ELECTIONS_MAX; lost++) {
+        sdb_status status = SDB_END;
+
+        sdb__board_find(&guest->member, db->real_path);
+        if (sdb__guest_sees_owner(guest, &owner)) status = become_guest(db, guest);
+        if (status == SDB_END) status = become_host(db, guest);
+        if (status != SDB_END) return status;
+        if (sdb__guest_sees_owner(guest, &owner)) lost = 0;
+        else sdb__clock_sleep_ns(PAUSE_NS + sdb__random_seed() % PAUSE_NS);
+    }
+    return FAIL(SDB_BUSY, "%s is locked by another program, or by %d stopped processes", db->path,
+                SEATS_MAX);
 }
 
 sdb_status sdb__share_join(sdb_db *db)
 {
-    struct address owner;
+    struct guest *guest = opening_guest;
     struct stat about;
-    int fd;
+    sdb_status status;
 
-    if (!sdb__io_is_native(db->io)) return SDB_OK;
-    fd = posix_fd(db->file);
-    if (fstat(fd, &about) != 0) return sdb__posix_fail("examine", db->path, errno);
+    if (!sdb__io_is_native(db->io)) return sdb__db_lock_file(db);
+    if (fstat(posix_fd(db->file), &about) != 0) return sdb__posix_fail("examine", db->path, errno);
     db->device = about.st_dev;
     db->inode = about.st_ino;
-    for (unsigned lost = 0; lost < ELECTIONS_MAX;) {
-        sdb_status status = sdb__rendezvous_find_owner(fd, &owner) ? become_guest(db) : SDB_END;
+    if (guest)
+        return guest->db->device == db->device && guest->db->inode == db->inode
+                   ? find_role(db, guest) : SDB_EXISTS;
+    TRY(sdb__guest_new(db, &guest));
+    if (db->readonly) guest->member.silent_token = silent_owner;
+    silent_owner = 0;
+    status = find_role(db, guest);
+    if (!db->guest && !db->host) sdb__guest_free(guest);
+    return status;
+}
 
-        if (status == SDB_END) status = become_host(db, fd);
-        if (status != SDB_END) return status;
-        if (sdb__rendezvous_find_owner(fd, &owner)) continue;
-        lost++;
-        sdb__clock_sleep_ns(PAUSE_NS);
-    }
-    return FAIL(SDB_BUSY, "%s is locked by another program", db->path);
+sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
+{
+    sdb_options options = guest->db->options;
+    sdb_status status;
+
+    options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE;
+    options.flags |= SDB_OPEN_SHARED | SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK;
+    options.progress = NULL;
+    opening_guest = guest;
+    status = sdb_open(path, &options, &guest->hosted);
+    opening_guest = NULL;
+    return status;
+}
+
+bool sdb__share_was_overtaken(const sdb_db *db)
+{
+    return db->host && db->host->is_reader &&
+           sdb__host_file_stamp(db->host) != db->host->file_stamp;
 }
 
 void sdb__share_ready(sdb_db *db)
 {
-    if (db->host) sdb__host_set_state(db->host, HOST_READY);
+    struct host *host = db->host;
+
+    if (!host) return;
+    if (host->is_reader) {
+        sdb__hold_narrow(db->file);
+        host->member->silent_token = silent_owner = 0; /* next time it is asked again */
+    }
+    /* No other process could go on with these, so their section stays open. */
+    if (host->board && !db->shipper && !db->recovers_in_memory && sdb__board_is_coherent(host->fd))
+        sdb__write_lease_leave(&db->io->lease);
+    sdb__host_set_state(host, HOST_READY);
+}
+
+void sdb__share_stop(sdb_db *db)
+{
+    if (db->host) sdb__host_shut(db->host);
 }
 
 void sdb__share_done(sdb_db *db)
 {
-    if (db->host) drop_host(db); /* first: a reader may become a guest until then */
-    if (db->guest) sdb__guest_free(db->guest);
+    struct guest *guest = db->host ? db->host->standby : db->guest;
+
+    if (db->host) drop_host(db);
+    if (guest) sdb__guest_free(guest);
     db->guest = NULL;
-}
-
-/* ---- a reader yields ---------------------------------------------------------------------- */
-
-void sdb__host_yield(struct host *host)
-{
-    sdb_db *db = host->db;
-    bool is_idle;
-
-    (void)pthread_mutex_lock(&host->mutex);
-    is_idle = atomic_load(&host->state) == HOST_READY && db->readonly && !host->running;
-    for (const struct session *s = host->sessions; s; s = s->next) is_idle &= !s->pins;
-    (void)pthread_mutex_lock(&db->snapshot_lock);
-    is_idle = is_idle && !db->transaction_count && !db->opened;
-    if (is_idle) {
-        atomic_store(&host->state, HOST_CLOSED);
-        db->guest = host->standby;
-        host->standby = NULL;
-        sdb__rendezvous_release(posix_fd(db->file));
-    }
-    (void)pthread_mutex_unlock(&db->snapshot_lock);
-    (void)pthread_mutex_unlock(&host->mutex);
-}
-
-bool sdb__share_stay_local(sdb_db *db)
-{
-    bool is_local;
-
-    (void)pthread_mutex_lock(&db->snapshot_lock);
-    is_local = !db->guest;
-    if (is_local) db_enter(db);
-    (void)pthread_mutex_unlock(&db->snapshot_lock);
-    return is_local;
 }

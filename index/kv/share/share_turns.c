@@ -13,9 +13,11 @@ enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 
 sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
 {
+    const _Atomic uint32_t *hint = db->inherited ? NULL : sdb__share_exclusion_hint(db);
     struct flock lock;
 
     if (!db->inode) return SDB_OK;
+    if (hint && !*hint && !writes) return SDB_OK; /* only a reader's exclusion leaves no hint */
     if (db->turns.was_clear && !db->turns.exclusions && !db->readonly && !sdb__share_has_others(db))
         return SDB_OK;
     TRY(sdb__range_lock_find(db, EXCLUSION_BYTE, 1, &lock));

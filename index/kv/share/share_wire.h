@@ -16,13 +16,13 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 2 };
+enum { PROTOCOL_VERSION = 3 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
     REQUEST_PING,
     REQUEST_CATALOG, /* known version -> version, is_full, {id, dropped, ttl, name}... */
-    REQUEST_BEGIN,   /* flags, wanted commit + 1 or 0, time -> id, commit, time */
+    REQUEST_BEGIN,   /* flags, RESUME_ flags, commit, time, [board] -> id, commit, time */
     REQUEST_END,     /* commits */
     REQUEST_GET,     /* keyspace, key, wants value -> expiry, value */
     REQUEST_SCAN,    /* see host_read.c */
@@ -34,14 +34,17 @@ enum request_op {
     REQUEST_NUMBER,  /* keyspace, highest -> rowid */
     REQUEST_COUNTER, /* keyspace, which, enum counter_op, a, b -> value before */
     REQUEST_FENCE,   /* sets -> is fenced */
-    REQUEST_LOCK,    /* timeout */
-    REQUEST_UNLOCK,
-    REQUEST_PIN,     /* enum pin_op */
+    REQUEST_FLUSH,   /* puts all commits into a checkpoint */
     REQUEST_ADMIN,   /* enum admin_op, keyspace, has name, name, a, b, durability -> result */
     REQUEST_OPS
 };
 
-enum pin_op { PIN_TAKE, PIN_TEST, PIN_RELEASE };
+enum {
+    RESUME_WANTED = 1,       /* the transaction began with an earlier owner */
+    RESUME_READS_ITSELF = 2, /* which was the guest, and it still reads its own engine */
+    RESUME_EXCLUSIVE = 4,    /* it may have had a claim or a fence */
+    RESUME_FLAGS = 7
+};
 enum {
     COMMIT_PREPARES = 1, /* send REPLY_PREPARED before the commit is logged */
     COMMIT_TRACKS_RANGES = 2,
@@ -50,7 +53,8 @@ enum {
     COMMIT_HAS_GUARDS = 16,
     COMMIT_GUARDS_ALL = 32,
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
-    COMMIT_FLAGS = 127
+    COMMIT_KEEPS_LOCK = 128,
+    COMMIT_FLAGS = 255
 };
 enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4 };
 
@@ -69,7 +73,6 @@ enum {
 };
 enum {
     REPLY_COMMITTED = 1, /* whatever the status says */
-    REPLY_LOCKED = 2,    /* the guest holds the write lock */
     REPLY_PREPARED = 4,  /* an interim reply: the guest answers with one byte, 1 to commit */
     REPLY_HAS_PREPARED = 8, /* these two describe the database, in reply to REQUEST_BEGIN */
     REPLY_IS_REPLICATED = 16

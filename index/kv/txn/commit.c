@@ -532,6 +532,7 @@ static inline sdb_status conclude(sdb_db *db, uint64_t lsn, sdb_durability durab
 {
     atomic_fetch_add_explicit(&db->commits, 1, memory_order_relaxed);
     TRY(settle(db, lsn, durability));
+    if (db->host) sdb__host_finished(db, lsn);
     sdb__reaper_need(db);
     sdb__lsm_tend(db);
     return sdb__db_maybe_checkpoint(db);
@@ -567,7 +568,10 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
         status = sdb__ready_versions(db, w, merged ? &merged->puts : NULL, &keep);
     if (status == SDB_OK) {
         status = with && with->fn ? with->fn(with->context) : SDB_OK;
+        if (status == SDB_OK && db->host)
+            status = sdb__host_before_log(db, w, durability, with && with->tells_host);
         if (status == SDB_OK) status = append(db, w, db->last_commit + 1, &lsn);
+        if (status == SDB_OK && db->host) status = sdb__host_after_log(db, lsn);
         if (status == SDB_OK || MUTANT(applied_though_not_logged))
             status = change(db, w, db->last_commit + 1, keys, &prepared, merged, keep);
         else if (needs_ready(db, w))
@@ -588,6 +592,20 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     return conclude(db, lsn, durability);
 }
 
+static sdb_status commit_as_owner(sdb_db *db, struct write_set *w, const struct read_set *reads,
+                                  struct snapshot *snapshot, sdb_durability durability,
+                                  struct commit_with *with)
+{
+    if (!db_is_replicated(db)) {
+        const sdb_status status = commit_here(db, w, reads, snapshot, durability, with);
+
+        if (status != SDB_CONFLICT) return status;
+        if (snapshot || !db_is_replicated(db))
+            return sdb__attached_after_conflict(db, snapshot ? NULL : w, durability, with);
+    }
+    return sdb__replication_commit(db, w, reads, snapshot, durability, with);
+}
+
 sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
                             struct snapshot *snapshot, sdb_durability durability,
                             struct commit_with *with)
@@ -595,15 +613,12 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     sdb_status status;
 
     status = db->shipper ? db->shipper->admit(db->shipper, db) : SDB_OK;
-    if (status == SDB_OK && !db->guest) {
-        if (!db_is_replicated(db)) {
-            status = commit_here(db, w, reads, snapshot, durability, with);
-            if (status != SDB_CONFLICT) return status;
-            if (snapshot || !db_is_replicated(db))
-                return sdb__attached_after_conflict(db, snapshot ? NULL : w, durability, with);
-        }
-        return sdb__replication_commit(db, w, reads, snapshot, durability, with);
+    if (status == SDB_OK && (db->host ? sdb__share_hold(db) : !db->guest)) {
+        status = commit_as_owner(db, w, reads, snapshot, durability, with);
+        if (db->host) sdb__share_release(db);
+        return status;
     }
+    if (status == SDB_OK && !db->guest) status = sdb__share_fail_deposed(db);
     if (status == SDB_OK) status = sdb__guest_commit(db, w, snapshot, durability, with);
     if (snapshot) sdb__snapshot_close(db, snapshot);
     return status;

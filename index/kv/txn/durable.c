@@ -22,9 +22,9 @@ struct wish {
 static sdb_status fulfil(const struct wish *wish)
 {
     TRY(sdb__db_alive(wish->db));
-    if (wish->db->guest) return GUEST_ADMIN(wish->db, ADMIN_SYNC);
+    if (db_is_guest(wish->db)) return GUEST_ADMIN(wish->db, ADMIN_SYNC);
     if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
-        return sdb__db_kill(wish->db, SDB_IO);
+        return db_is_guest(wish->db) ? fulfil(wish) : sdb__db_kill(wish->db, SDB_IO);
     return SDB_OK;
 }
 

@@ -162,7 +162,7 @@ sdb_status sdb__keyspace_change(sdb_keyspace *keyspace, enum op_code code, uint6
 sdb_status sdb_keyspace_set_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
 {
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_set_ttl: keyspace is NULL");
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_SET_TTL, .keyspace = keyspace, .a = ttl_ms);
     return sdb__keyspace_change(keyspace, OP_TTL, ttl_ms);
 }

@@ -37,7 +37,7 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 {
     int64_t last, next = highest + 1;
 
-    if (txn->db->guest) return sdb__guest_number(txn, keyspace, highest);
+    if (db_is_guest(txn->db)) return sdb__guest_number(txn, keyspace, highest);
     if (!txn->numbers) atomic_fetch_add(&txn->db->numbering, 1);
     txn->numbers = true;
     if (is_alone(txn) || MUTANT(numbers_taken_twice)) {
@@ -56,7 +56,7 @@ uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
     uint64_t last = atomic_load(&db->sql_schema), next;
     sdb_status status;
 
-    if (db->guest) {
+    if (db_is_guest(db)) {
         ASIDE(status = GUEST_ADMIN(db, ADMIN_NEXT_SCHEMA, .a = after, .result = &next));
         if (status == SDB_OK) return next;
         sdb__guest_fail_all(db);
@@ -64,5 +64,6 @@ uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
     do
         next = (last > after ? last : after) + 1;
     while (!atomic_compare_exchange_weak(&db->sql_schema, &last, next));
+    if (db->host) sdb__host_note_schema(db->host, next);
     return next;
 }

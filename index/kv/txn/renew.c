@@ -23,10 +23,10 @@ sdb_status sdb__txn_renew(sdb_txn *txn)
     if ((sdb__txn_has_read(txn) && !MUTANT(snapshot_renewed_after_read)) || txn->writes.count ||
         txn->cursors || txn->hooks)
         return SDB_END;
-    if (txn->remote.id) sdb__guest_end(txn, false);
+    if (txn->remote.ticket) sdb__guest_end(txn, false);
     sdb__gaps_clear(&txn->snapshot_gaps);
     sdb__gaps_clear(&txn->writes.gaps);
     sdb__snapshot_close(db, &txn->snapshot);
     sdb__snapshot_open(db, &txn->snapshot);
-    return db->guest ? sdb__guest_begin(txn, NULL) : SDB_OK;
+    return db_is_guest(db) ? sdb__guest_begin(txn, NULL) : SDB_OK;
 }

@@ -113,7 +113,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     bool kept = false;
     uint64_t limit = 0;
 
-    if (txn->remote.id) sdb__guest_end(txn, false);
+    if (txn->remote.ticket) sdb__guest_end(txn, false);
     if (txn->has_fence) sdb__host_unfence(txn);
     txn->session = NULL;
     if (txn->has_turn) sdb__turn_end(db, &txn->has_turn);
@@ -155,6 +155,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     TRY(sdb__db_alive(db));
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    if (db->host) (void)sdb__share_notice(db);
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
         db_leave(db);
@@ -188,7 +189,7 @@ sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
 {
     if (txn->flags != SDB_TXN_READ) return SDB_END;
     TRY(begin(txn->db, SDB_TXN_READ, txn, out));
-    if (!txn->db->guest && !MUTANT(twin_sees_later))
+    if (!txn->snapshot.is_remote && !MUTANT(twin_sees_later))
         sdb__snapshot_copy(txn->db, &txn->snapshot, &(*out)->snapshot);
     return SDB_OK;
 }
@@ -248,10 +249,10 @@ static sdb_status commit_reads(sdb_txn *txn, struct commit_with *with)
     sdb_status status;
 
     if (!with) {
-        if (txn->remote.id) sdb__guest_end(txn, true);
+        if (txn->remote.ticket) sdb__guest_end(txn, true);
         return sdb__db_alive(db);
     }
-    if (db->guest) return sdb__guest_commit(db, NULL, &txn->snapshot, txn->durability, with);
+    if (db_is_guest(db)) return sdb__guest_commit(db, NULL, &txn->snapshot, txn->durability, with);
     status = sdb__commit_reads(db, &txn->reads, &txn->snapshot, with);
     with->is_done = status == SDB_OK;
     return status;
@@ -577,7 +578,8 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
 sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice value)
 {
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_put: keyspace is NULL");
-    if (!txn && keyspace->db->guest) TRY(sdb__guest_refresh(keyspace->db)); /* its time to live */
+    if (!txn && db_is_guest(keyspace->db))
+        TRY(sdb__guest_refresh(keyspace->db)); /* its time to live */
     return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
 }
 

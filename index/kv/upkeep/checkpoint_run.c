@@ -117,7 +117,8 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
                                  bool *out_log_was_optional)
 {
     struct superblock state;
-    bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed;
+    bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed, has_readers;
+    struct snapshot cut;
     struct wal *wal;
     sdb_status status;
 
@@ -142,8 +143,11 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     state.log_id = last ? 0 : db->log_id;
     state.history = wal && state.lsn > db->log_first ? db->log_id : db->history;
     state.catalog_root = db->catalog.root;
+    has_readers = sdb__share_cut(db, &cut);
     (void)pthread_mutex_unlock(&db->commit_lock);
-    if (wal && sdb__wal_sync(wal, state.lsn) != SDB_OK) return sdb__db_kill(db, SDB_IO);
+    if (wal) status = sdb__wal_sync(wal, state.lsn);
+    if (has_readers) sdb__share_save_snapshots(db, &cut);
+    if (status != SDB_OK) return sdb__db_kill(db, SDB_IO);
     status = write_cut(db, kind, name, &state);
     if (status == SDB_OK) {
         status = sdb__pager_checkpoint_finish(db->pager, &state, last);
@@ -169,13 +173,12 @@ sdb_status sdb__db_checkpoint(sdb_db *db, bool last)
     return sdb__db_checkpoint_kind(db, last ? CHECKPOINT_LAST : CHECKPOINT_PLAIN, NULL);
 }
 
-sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const char *name)
+static sdb_status checkpoint_as_owner(sdb_db *db, enum checkpoint_kind kind, const char *name)
 {
     uint64_t begun = sdb__clock_now_ns();
     bool log_was_optional = false;
     sdb_status status;
 
-    if (db->readonly) return SDB_OK;
     if (db_is_deferred(db)) { /* the overlay has a checkpoint that a backup or a check can read */
         if (kind == CHECKPOINT_PLAIN) return SDB_OK;
         TRY(sdb__recover_store(db));
@@ -196,11 +199,23 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     return name || kind == CHECKPOINT_PLAIN ? SDB_OK : status;
 }
 
+sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const char *name)
+{
+    sdb_status status;
+
+    if (db->readonly) return SDB_OK;
+    if (!sdb__share_hold_quietly(db)) return sdb__share_fail_deposed(db);
+    status = checkpoint_as_owner(db, kind, name);
+    sdb__share_release(db);
+    return status;
+}
+
 sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
 {
     bool has;
 
-    if (db->guest) return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
+    if (db_is_guest(db))
+        return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
     atomic_fetch_or(&db->sql_features, feature);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     has = sdb__pager_superblock(db->pager)->features & feature;
@@ -235,6 +250,7 @@ static bool is_due(sdb_db *db)
         atomic_store_explicit(&db->log_full, true, memory_order_relaxed);
     if (bytes >= db->options.checkpoint_bytes || bytes >= db->options.log_limit_bytes / 2)
         return true;
+    if (db->host && sdb__share_wants_checkpoint(db, bytes)) return true;
     return sdb__pager_wants_checkpoint(db->pager);
 }
 

@@ -332,7 +332,7 @@ sdb_status sdb__keyspace_free_dropped(sdb_keyspace *keyspace)
 
 sdb_status sdb__db_tidy(sdb_db *db)
 {
-    return db->guest ? GUEST_ADMIN(db, ADMIN_TIDY) : sdb__keyspaces_tidy(db);
+    return db_is_guest(db) ? GUEST_ADMIN(db, ADMIN_TIDY) : sdb__keyspaces_tidy(db);
 }
 
 sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace)

@@ -333,7 +333,7 @@ sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t *out_removed)
     if (db_is_follower(db)) return sdb__replication_refuse(db);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (out_removed) *out_removed = 0;
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_EXPIRE, .a = limit, .result = out_removed);
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_EXPIRE, .a = limit, .result = out_removed);
     if (limit == 0) limit = UINT64_MAX;
     (void)pthread_mutex_lock(&db->reap_lock);
     while (status == SDB_OK && removed < limit &&

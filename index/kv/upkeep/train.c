@@ -238,7 +238,7 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
-    if (keyspace->db->guest) return SDB_OK; /* the owner checks the rest */
+    if (db_is_guest(keyspace->db)) return SDB_OK; /* the owner checks the rest */
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
     if ((keyspace->packing & 0xff) != PACK_ZSTD)
@@ -261,7 +261,7 @@ sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, u
     size_t size;
 
     TRY(judge(keyspace, dictionary_bytes, out_result));
-    if (keyspace->db->guest)
+    if (db_is_guest(keyspace->db))
         return GUEST_ADMIN(keyspace->db, ADMIN_TRAIN, .keyspace = keyspace, .a = dictionary_bytes,
                            .b = flags, .result = out_result);
     if (atomic_exchange(&keyspace->db->training, true))

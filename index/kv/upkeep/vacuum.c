@@ -209,7 +209,7 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_VACUUM, .a = flags);
+    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_VACUUM, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     TRY(sdb__leaked_reclaim(db));
     TRY(sdb__db_checkpoint(db, false));

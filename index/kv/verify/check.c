@@ -140,9 +140,13 @@ static sdb_status check_opened(struct verify what, const char *given_path,
     char *folder;
     sdb_status status;
 
-    TRY(lock_shared(what.file));
+    what.shares = what.shares && sdb__io_is_native(what.io) && sdb__hold_take(what.file);
+    if (what.shares && sdb__hold_meets_owner(what.file))
+        return FAIL(SDB_BUSY, "%s is open for writing: check it through a handle", given_path);
+    if (!what.shares) TRY(lock_shared(what.file));
     TRY(judge_birth(what.io, what.allocator, sdb__io_path(what.file), what.file));
     TRY(sdb__verify_look(what.io, what.file, &slots));
+    if (what.shares) sdb__hold_narrow(what.file);
     /* Without a readable superblock the check reports that, and there is no log to look for. */
     if (sdb__io_is_native(what.io) && sdb__superblock_look(what.io, what.file, &pair) == SDB_OK)
         newest = pair.slot[pair.newest];
@@ -192,6 +196,7 @@ sdb_status sdb_check_file(const char *path, const sdb_options *options, sdb_prob
     TRY(sdb__io_new_for_path(path, IO_ACCESS_READ, filled.backend, filled.allocator, &what.io));
     what.allocator = filled.allocator;
     what.alone = filled.flags & SDB_OPEN_NO_THREADS;
+    what.shares = filled.flags & SDB_OPEN_SHARED;
     status = sdb__check_path(what, path, out_result);
     sdb__io_free(what.io);
     return status;

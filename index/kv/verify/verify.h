@@ -37,6 +37,7 @@ struct verify {
     sdb_progress_fn progress;        /* may be NULL */
     void *context;
     bool alone;                      /* on the caller's thread only */
+    bool shares;                     /* a writer that shares the file may come meanwhile */
 };
 
 /*

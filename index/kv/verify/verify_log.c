@@ -84,6 +84,16 @@ static sdb_status judge_part(void *context, const struct wal_part *part)
     return SDB_CORRUPT;
 }
 
+/* True if a writer has come during the check. It replays the log, and then removes it. */
+static bool was_recovered(const struct verify_run *run)
+{
+    struct superblock_pair pair;
+
+    return run->what->shares &&
+           sdb__superblock_look(run->what->io, run->what->file, &pair) == SDB_OK &&
+           pair.slot[pair.newest].log_id != run->superblock.log_id;
+}
+
 sdb_status sdb__verify_log(struct verify_run *run)
 {
     const struct superblock *superblock = &run->superblock;
@@ -100,6 +110,7 @@ sdb_status sdb__verify_log(struct verify_run *run)
                                    PART_BYTES, judge_part, NULL, &r, &replay);
     sdb__body_done(&r.body);
     run->result.log_records = status == SDB_OK ? replay.records : r.bodies;
+    if ((status == SDB_NOTFOUND || status == SDB_CORRUPT) && was_recovered(run)) return SDB_OK;
     if (status == SDB_NOTFOUND && !superblock->log_is_optional)
         sdb__verify_problem(
             run,

@@ -30,6 +30,29 @@ exec 3>&- 4<&-
 wait
 is "$(echo app.sdb*)" app.sdb "sharing leaves no file behind"
 
+# refuses FIRST SECOND WHAT: while one program has the file open, the other cannot use it.
+refuses()
+{
+    "$1" old.sdb <input >output &
+    exec 3>input 4<output
+    echo "CREATE TABLE IF NOT EXISTS t(a); INSERT INTO t VALUES (1); SELECT 'ready';" >&3
+    read -r _ <&4
+    run "$2" old.sdb "INSERT INTO t VALUES (100)"
+    like "$status $err" "[12] *is open in*" "$3 cannot write"
+    run "$2" stat old.sdb
+    like "$status $err" "[12] *is open in*" "$3 cannot read"
+    exec 3>&- 4<&-
+    wait
+}
+
+# SDB_EARLIER names the sdb command of a release with another protocol.
+if [ -n "${SDB_EARLIER:-}" ]; then
+    refuses "$SDB_EARLIER" "$sdb" "beside an earlier release, this one"
+    refuses "$sdb" "$SDB_EARLIER" "beside this release, an earlier one"
+    run "$sdb" old.sdb "SELECT sum(a) FROM t; PRAGMA integrity_check"
+    like "$out" "2?ok" "the file is sound"
+fi
+
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
 if python3 -c 'import _sqlite3' 2>/dev/null; then
@@ -38,10 +61,17 @@ if python3 -c 'import _sqlite3' 2>/dev/null; then
     like "$out" "*write beside a writer: database is locked*" "a writer times out"
     like "$out" "*write after a wait: ?(2,)?*" "a writer waits, and sees what it waited for"
     like "$out" "*write after a stale read: database is locked*" "a stale snapshot cannot write"
-    like "$out" "*commit without the owner: database is locked*" "a transaction fails as retryable"
-    like "$out" "*after the takeover: ?(10,)?" "the connection goes on"
+    like "$out" "*commit without the owner: ??
+*" "a transaction outlasts the owner"
+    like "$out" "*after the takeover: ?(110,)?" "the connection goes on"
     [ "${SDB_TEST_FULL:-}" != 1 ] ||
-        like "$out" "*stopped owner: database is locked*process PID,*" "a stopped owner is named"
+        like "$out" "*stopped owner: ?(3,)?*" "a stopped owner is deposed"
+    if unshare -Urnpf true 2>/dev/null; then
+        run python3 "$top/tests/index/share/namespaces.py" volume.db
+        is "$out$err" "90 rows; socket: False, True; left: volume.db" "containers share a volume"
+    else
+        skip "namespaces are not available"
+    fi
 else
     skip "there is no Python with sqlite3"
 fi

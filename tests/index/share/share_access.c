@@ -16,11 +16,13 @@ static uint32_t greet(uint32_t version, uint64_t slot, int proof)
     struct welcome welcome;
     struct address owner;
     size_t size = sizeof welcome;
+    char name[SOCKET_NAME_MAX];
     pid_t pid;
     uid_t uid;
 
-    ck_assert(sdb__rendezvous_find_owner(file, &owner));
-    ck_assert_int_eq(sdb__rendezvous_connect(owner.token, &socket, &pid, &uid), 0);
+    ck_assert(sdb__seat_find(file, 0, &owner));
+    sdb__rendezvous_name(owner.token, name);
+    ck_assert_int_eq(sdb__rendezvous_connect(name, &socket, &pid, &uid), 0);
     ck_assert(pid == getpid() && uid == owner.uid);
     ck_assert_int_eq(sdb__rendezvous_send(socket.fd, &hello, sizeof hello, proof), 0);
     ck_assert_int_eq(poll(&(struct pollfd){socket.fd, POLLIN, 0}, 1, -1), 1);
@@ -59,6 +61,7 @@ START_TEST(owner_refuses_writes_of_a_guest_that_only_reads)
 {
     sdb_db *owner = share_open(0), *guest;
     sdb_keyspace *keyspace;
+    sdb_txn *txn;
 
     kv_put_text(kv_keyspace(owner, "k"), "k", "v");
     guest = share_open(SDB_OPEN_READONLY);
@@ -70,6 +73,9 @@ START_TEST(owner_refuses_writes_of_a_guest_that_only_reads)
     IS(sdb_keyspace_open(guest, "new", 0, &keyspace), SDB_READONLY);
     IS(sdb_vacuum(guest, 0, NULL, NULL), SDB_READONLY);
     IS(sdb_share_lock(guest, 0), SDB_READONLY);
+    txn = kv_begin(guest, SDB_TXN_READ);
+    IS(sdb__share_fence(txn), SDB_READONLY);
+    sdb_txn_abort(txn);
     guest->readonly = true;
     kv_expect(keyspace, "k", "v");
     OK(sdb_close(guest));

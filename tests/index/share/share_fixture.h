@@ -25,6 +25,7 @@ int64_t share_number(sdb_sql *sql, const char *text);
 
 TCase *share_sql_case(void);
 TCase *share_process_case(void);
+TCase *share_takeover_case(void);
 TCase *share_transfer_case(void);
 TCase *share_access_case(void);
 

@@ -18,6 +18,7 @@ static struct {
     sdb_db *db;
     enum moment moment;
     int signal;
+    bool is_in_call;         /* it cannot be deposed */
     _Atomic uint64_t commit; /* that is held up */
 } trap;
 
@@ -64,6 +65,7 @@ static pid_t start_owner(enum moment moment, int signal)
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         trap.db = open_with_operator();
         kv_put_text(kv_keyspace(trap.db, "k"), "k", "0");
+        if (trap.is_in_call && !sdb__share_hold(trap.db)) _exit(1);
         trap.moment = moment;
         trap.signal = signal;
         if (write(ready[1], &byte, 1) != 1) _exit(1);
@@ -92,28 +94,55 @@ static sdb_status append_in_txn(sdb_db *db, sdb_keyspace *keyspace)
     return sdb_txn_commit(txn);
 }
 
-/* _i: the moment, and whether it is a batch, which is sent again by itself. */
-START_TEST(commit_in_flight_is_made_once_or_not_at_all)
+/* _i: the moment, and whether it is a batch. */
+START_TEST(commit_in_flight_is_made_once)
 {
     const enum moment moment = _i % 2 ? AFTER_LOG : BEFORE_LOG;
-    const bool is_batch = _i / 2, is_made = is_batch || moment == AFTER_LOG;
+    const bool is_batch = _i / 2;
     const pid_t owner = start_owner(moment, SIGKILL);
     sdb_db *db = open_with_operator();
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
 
     kv_put_text(keyspace, "earlier", "receipt");
     IS(is_batch ? sdb_merge(NULL, keyspace, APPEND, TEXT("k"), TEXT("1"))
-                : append_in_txn(db, keyspace), is_made ? SDB_OK : SDB_CONFLICT);
-    kv_expect(keyspace, "k", is_made ? "01" : "0");
+                : append_in_txn(db, keyspace), SDB_OK);
+    kv_expect(keyspace, "k", "01");
     end_owner(owner);
     OK(sdb_close(db));
 }
 END_TEST
 
+/* The thread that serves the guest stops in the middle of its commit, and later goes on. */
+START_TEST(commit_of_a_deposed_owner_is_made_once)
+{
+    const pid_t owner = start_owner(_i ? AFTER_LOG : BEFORE_LOG, SIGSTOP);
+    sdb_db *db = open_with_operator();
+
+    OK(append_in_txn(db, kv_keyspace(db, "k")));
+    ck_assert_int_eq(kill(owner, SIGCONT), 0);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    db = open_with_operator();
+    kv_expect(kv_keyspace(db, "k"), "k", "01");
+    end_owner(owner);
+    OK(sdb_close(db));
+}
+END_TEST
+
+static pid_t start_owner_in_a_call(enum moment moment)
+{
+    pid_t pid;
+
+    trap.is_in_call = true;
+    pid = start_owner(moment, SIGSTOP);
+    trap.is_in_call = false;
+    return pid;
+}
+
 /* A commit that was withdrawn is not made when the owner continues. */
 START_TEST(stopped_owner_gives_a_timeout_with_its_pid)
 {
-    const pid_t owner = start_owner(_i ? AFTER_LOG : BEFORE_LOG, SIGSTOP);
+    const pid_t owner = start_owner_in_a_call(_i ? AFTER_LOG : BEFORE_LOG);
     sdb_db *db = open_with_operator();
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
     char pid[32];
@@ -132,22 +161,21 @@ START_TEST(stopped_owner_gives_a_timeout_with_its_pid)
 }
 END_TEST
 
-START_TEST(open_transactions_fail_but_a_current_reader_goes_on)
+START_TEST(open_transactions_go_on)
 {
     const pid_t owner = start_owner(NEVER, 0);
     sdb_db *db = share_open(0);
     sdb_keyspace *keyspace = kv_keyspace(db, "k");
     sdb_txn *old = kv_begin(db, SDB_TXN_READ), *current, *writer;
-    sdb_slice value;
 
     kv_put_text(keyspace, "k", "1");
     current = kv_begin(db, SDB_TXN_READ);
     writer = kv_begin(db, SDB_TXN_WRITE);
     OK(sdb_put(writer, keyspace, TEXT("k"), TEXT("2")));
     end_owner(owner);
-    SAYS(sdb_txn_commit(writer), SDB_CONFLICT, "retry");
+    OK(sdb_txn_commit(writer));
     kv_expect_in(current, keyspace, "k", "1");
-    IS(sdb_get(old, keyspace, TEXT("k"), &value), SDB_CONFLICT);
+    kv_expect_in(old, keyspace, "k", "0");
     sdb_txn_abort(old);
     sdb_txn_abort(current);
     OK(sdb_close(db));
@@ -162,9 +190,9 @@ START_TEST(sql_rolls_back_and_goes_on_without_the_owner)
 
     share_run(sql, "CREATE TABLE t(a); BEGIN; CREATE TABLE lost(a); INSERT INTO lost VALUES (1)");
     end_owner(owner);
-    share_run(other, "CREATE TABLE u(b); INSERT INTO u VALUES (2)"); /* the same schema version */
-    IS(sdb_sql_exec(sql, "SELECT * FROM t", NULL, NULL), SDB_CONFLICT);
-    share_run(sql, "ROLLBACK");
+    share_run(other, "CREATE TABLE u(b); INSERT INTO u VALUES (2)");
+    IS(sdb_sql_exec(sql, "SELECT * FROM t; COMMIT", NULL, NULL), SDB_CONFLICT);
+    if (sdb_sql_txn(sql)) share_run(sql, "ROLLBACK");
     ck_assert_int_eq(share_number(sql, "SELECT b FROM u"), 2);
     ck_assert_int_eq(share_number(sql, "SELECT count(*) FROM sqlite_schema"), 2);
     sdb_sql_close(sql);
@@ -210,10 +238,11 @@ TCase *share_process_case(void)
 {
     TCase *tcase = share_case("processes");
 
-    tcase_add_loop_test(tcase, commit_in_flight_is_made_once_or_not_at_all, 0, 4);
+    tcase_add_loop_test(tcase, commit_in_flight_is_made_once, 0, 4);
+    tcase_add_loop_test(tcase, commit_of_a_deposed_owner_is_made_once, 0, 2);
     tcase_add_loop_test(tcase, stopped_owner_gives_a_timeout_with_its_pid, 0,
                         (int)suite_count(1, 2));
-    tcase_add_test(tcase, open_transactions_fail_but_a_current_reader_goes_on);
+    tcase_add_test(tcase, open_transactions_go_on);
     tcase_add_test(tcase, sql_rolls_back_and_goes_on_without_the_owner);
     tcase_add_test(tcase, forked_child_is_a_guest_and_holds_nothing_of_its_parent);
     return tcase;

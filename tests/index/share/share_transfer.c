@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * share_transfer.c: four processes move money while random ones, the owner included, are killed.
+ * share_transfer.c: four processes move money while random ones are killed or stopped.
  *
  * Each transfer has a ticket, whose state is kept in memory that survives its process. In the end
  * the ledger must hold every acknowledged ticket once, and no ticket whose transfer was refused.
+ * Each process also keeps a reader open for a while, whose snapshot must never change or fail.
  */
 #include <fcntl.h>
 #include <signal.h>
@@ -13,10 +14,11 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
-#include "index/kv/share/rendezvous.h"
+#include "index/kv/share/share_guest.h"
 #include "tests/index/share/share_fixture.h"
 
 enum { WORKERS = 4, ACCOUNTS = 8, TICKETS_MAX = 4000000, TRANSFERS_PER_KILL = 12 };
+enum { STOP_MS = 400, PATIENCE_MS = 1 }; /* so an owner that is only slow may be deposed too */
 enum ticket_state { IN_FLIGHT, ACKNOWLEDGED, REFUSED };
 
 static struct tickets {
@@ -63,40 +65,94 @@ static void transfer(sdb_db *db, sdb_sql *sql, uint64_t *random)
                 "a query");
 }
 
+static int add_to_digest(void *digest, sdb_stmt *stmt)
+{
+    *(uint64_t *)digest = *(uint64_t *)digest * 1000003 + (uint64_t)sdb_stmt_int(stmt, 0);
+    return 0;
+}
+
+static uint64_t digest_of(sdb_sql *reader)
+{
+    uint64_t digest = 0;
+
+    quit_unless(sdb_sql_exec(reader, "SELECT balance FROM account; SELECT max(rowid) FROM ledger",
+                             add_to_digest, &digest) == SDB_OK, "a long read");
+    return digest;
+}
+
+static void transfer_beside_reader(sdb_db *db, sdb_sql *sql, sdb_db *read_db, uint64_t *random)
+{
+    uint64_t digest;
+    sdb_sql *reader;
+
+    quit_unless(sdb_sql_open(read_db, NULL, &reader) == SDB_OK &&
+                    sdb_sql_exec(reader, "BEGIN", NULL, NULL) == SDB_OK, "beginning to read");
+    digest = digest_of(reader);
+    while (random_below(random, 16)) transfer(db, sql, random);
+    if (!random_below(random, 4)) { /* a deposal at its very start makes it busy */
+        const sdb_status status = sdb_checkpoint(db);
+
+        quit_unless(status == SDB_OK || status == SDB_BUSY, "a checkpoint");
+    }
+    if (!random_below(random, 4)) sdb__clock_sleep_ns(random_below(random, 200 * SDB_MS_NS));
+    quit_unless(digest_of(reader) == digest, "a snapshot has changed");
+    sdb_sql_close(reader);
+}
+
 static pid_t start_worker(uint64_t random)
 {
     sdb_options options = share_options(0);
+    const sdb_options readonly = share_options(SDB_OPEN_READONLY);
     const pid_t pid = fork();
 
     ck_assert_int_ge(pid, 0);
     if (pid) return pid;
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     options.durability = random_below(&random, 2) ? SDB_DURABILITY_FULL : SDB_DURABILITY_NONE;
+    sdb__guest_set_patience(PATIENCE_MS);
     for (;;) {
+        sdb_db *db, *read_db = NULL;
         sdb_sql *sql;
-        sdb_db *db;
 
+        if (!random_below(&random, 3))
+            quit_unless(sdb_open(share_path, &readonly, &read_db) == SDB_OK, "opening to read");
         quit_unless(sdb_open(share_path, &options, &db) == SDB_OK, "opening");
         quit_unless(sdb_sql_open(db, NULL, &sql) == SDB_OK, "connecting");
-        while (random_below(&random, 50)) transfer(db, sql, &random);
+        while (random_below(&random, 4))
+            transfer_beside_reader(db, sql, read_db ? read_db : db, &random);
         sdb_sql_close(sql);
-        quit_unless(sdb_close(db) == SDB_OK, "closing");
+        quit_unless(sdb_close(db) == SDB_OK && sdb_close(read_db) == SDB_OK, "closing");
     }
 }
 
-static pid_t find_owner(void)
+/* The process in the highest seat, which is usually the owner. Counts the others. */
+static pid_t find_owner(unsigned *deposed)
 {
     const int fd = open(share_path, O_RDONLY | O_CLOEXEC);
     struct descriptor socket = {.fd = -1};
+    char name[SOCKET_NAME_MAX];
     struct address owner;
     pid_t pid = 0;
     uid_t uid;
 
-    if (sdb__rendezvous_find_owner(fd, &owner))
-        (void)sdb__rendezvous_connect(owner.token, &socket, &pid, &uid);
-    sdb__rendezvous_close(&socket);
+    for (unsigned seat = 0; sdb__seat_find(fd, seat, &owner); seat = owner.seat + 1) {
+        *deposed += seat > 0;
+        sdb__rendezvous_name(owner.token, name);
+        (void)sdb__rendezvous_connect(name, &socket, &pid, &uid);
+        sdb__rendezvous_close(&socket);
+    }
     (void)close(fd);
     return pid;
+}
+
+/* Until the others have gone on without it. They cannot if it is inside a call. */
+static void stop_worker(pid_t pid)
+{
+    const uint32_t goal = tickets->acknowledged + TRANSFERS_PER_KILL;
+
+    ck_assert_int_eq(kill(pid, SIGSTOP), 0);
+    for (unsigned ms = 0; ms < STOP_MS && tickets->acknowledged < goal; ms += 10)
+        sdb__clock_sleep_ns(10 * SDB_MS_NS);
 }
 
 static void kill_worker(pid_t pid)
@@ -155,8 +211,8 @@ static void create_accounts(void)
 START_TEST(no_transfer_is_lost_or_doubled)
 {
     uint64_t random = suite_seed("no_transfer_is_lost_or_doubled", sdb__random_seed());
-    const unsigned kills = suite_counts(12, 24, 200);
-    unsigned owners = 0;
+    const unsigned signals = suite_counts(18, 36, 500);
+    unsigned owners = 0, stops = 0, deposed = 0;
     pid_t workers[WORKERS];
 
     tickets = mmap(NULL, sizeof *tickets, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1,
@@ -164,7 +220,7 @@ START_TEST(no_transfer_is_lost_or_doubled)
     ck_assert_ptr_ne(tickets, MAP_FAILED);
     create_accounts();
     for (int i = 0; i < WORKERS; i++) workers[i] = start_worker(random_next(&random));
-    for (unsigned n = 0; n < kills; n++) {
+    for (unsigned n = 0; n < signals; n++) {
         /* Some kills come during the takeover after the last one. */
         const uint32_t goal = tickets->acknowledged + (n % 4 == 3 ? 0 : TRANSFERS_PER_KILL);
         uint64_t victim = random_below(&random, WORKERS);
@@ -174,16 +230,24 @@ START_TEST(no_transfer_is_lost_or_doubled)
             sdb__clock_sleep_ns(random_below(&random, 3 * SDB_MS_NS));
             ck_assert_msg(waitpid(-1, NULL, WNOHANG) == 0, "a worker has failed");
         } while (tickets->acknowledged < goal);
-        owner = find_owner();
+        owner = find_owner(&(unsigned){0});
         for (uint64_t i = 0; i < WORKERS && n % 3; i++)
             if (workers[i] == owner) victim = i;
         owners += workers[victim] == owner;
+        if (random_below(&random, 5) < 2) {
+            stops++;
+            stop_worker(workers[victim]);
+            (void)find_owner(&deposed);
+            ck_assert_int_eq(kill(workers[victim], SIGCONT), 0);
+            continue;
+        }
         kill_worker(workers[victim]);
         workers[victim] = start_worker(random_next(&random));
     }
     for (int i = 0; i < WORKERS; i++) kill_worker(workers[i]);
     check_ledger();
-    printf("%u kills, %u of the owner; %u transfers acknowledged, %u refused\n", kills, owners,
+    printf("%u kills and %u stops, %u of the owner; %u deposed owners seen; %u transfers "
+           "acknowledged, %u refused\n", signals - stops, stops, owners, deposed,
            (unsigned)tickets->acknowledged, (unsigned)tickets->refused);
     (void)fflush(stdout);
     ck_assert_uint_gt(owners, 0);

@@ -332,21 +332,23 @@ static void *close_db(void *db)
     return NULL;
 }
 
+/* No undo file could describe its snapshot, because an LSM keyspace has changed. */
 START_TEST(closing_owner_lets_a_transaction_finish)
 {
     sdb_db *owner = share_open(0), *guest = share_open(0);
-    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
+    sdb_keyspace *keyspace = kv_make(guest, "k", SDB_ENGINE_LSM);
     sdb_txn *txn = kv_begin(owner, SDB_TXN_READ);
     pthread_t closer;
 
     SAYS(sdb_close(owner), SDB_BUSY, "1 transactions are still open");
     sdb_txn_abort(txn);
     txn = kv_begin(guest, SDB_TXN_WRITE);
+    kv_put_text(keyspace, "later", "v");
     ck_assert_int_eq(pthread_create(&closer, NULL, close_db, owner), 0);
-    sdb__clock_sleep_ns(30 * SDB_MS_NS);
+    sdb__clock_sleep_ns(100 * SDB_MS_NS);
     OK(sdb_put(txn, keyspace, TEXT("k"), TEXT("v")));
     OK(sdb_txn_commit(txn));
-    kv_expect(keyspace, "k", "v"); /* waits for the owner to go, and takes over */
+    kv_expect(keyspace, "k", "v");
     ck_assert_int_eq(pthread_join(closer, NULL), 0);
     OK(sdb_close(guest));
     ck_assert_int_ne(access(kv_in(&share_folder, "t.sdb-wal"), F_OK), 0);
@@ -487,6 +489,7 @@ int main(void)
 #ifndef __SANITIZE_THREAD__ /* which cannot follow a fork() of a process with threads */
     suite_add_tcase(suite, share_sql_case());
     suite_add_tcase(suite, share_process_case());
+    suite_add_tcase(suite, share_takeover_case());
     suite_add_tcase(suite, share_transfer_case());
 #endif
     return kv_main(suite);

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* write_lease.c: sections and revocation. See write_lease.h. */
+#include "engine/io/write_lease.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/io/backend.h"
+
+bool sdb__write_lease_enter(const struct write_lease *lease)
+{
+    uint64_t gate;
+
+    if (!lease->state) return true;
+    gate = atomic_load_explicit(&lease->state->gate, memory_order_relaxed);
+    while (gate >> LEASE_TAG_SHIFT == lease->tag)
+        if (atomic_compare_exchange_weak(&lease->state->gate, &gate, gate + 1)) return true;
+    return false;
+}
+
+void sdb__write_lease_leave(const struct write_lease *lease)
+{
+    if (lease->state) atomic_fetch_sub(&lease->state->gate, 1);
+}
+
+bool sdb__write_lease_revoke(struct lease_state *state)
+{
+    uint64_t gate = atomic_load(&state->gate);
+
+    return ((uint32_t)gate == 0 || MUTANT(lease_revoked_in_a_section)) &&
+           atomic_compare_exchange_strong(&state->gate, &gate, 0);
+}
+
+sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *path)
+{
+    if (sdb__write_lease_enter(lease)) return SDB_OK;
+    return sdb__status_system(
+        ESTALE, FAIL(SDB_IO, "%s: another process took over while this one was stopped", path));
+}
+
+bool sdb__write_lease_admits(const struct io_op *op)
+{
+    const struct write_lease *lease = &op->file->io->lease;
+
+    if (op->file == lease->file && op->kind != IO_SYNC) {
+        const uint64_t end = op->offset + op->size;
+        uint64_t limit = atomic_load(&lease->state->limit);
+
+        while (limit < end && !lease_is_revoked(lease) &&
+               !atomic_compare_exchange_weak(&lease->state->limit, &limit, end))
+            continue;
+    }
+    return !lease_is_revoked(lease) || MUTANT(revoked_lease_writes) ||
+           sdb__write_lease_of(op->file->io, op->file->path) != lease;
+}
+
+/* A handle still coordinates commits over several files after it has lost its lease. */
+const struct write_lease *sdb__write_lease_of(const struct io *io, const char *path)
+{
+    static const struct write_lease unlimited;
+    const char *name = io->lease.state ? strrchr(path, '/') : NULL;
+
+    return name && strncmp(name + 1, IO_DECISION_PREFIX, strlen(IO_DECISION_PREFIX)) == 0 &&
+                   strcmp(path, io->lease.file->path) != 0
+               ? &unlimited : &io->lease;
+}

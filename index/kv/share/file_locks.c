@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* file_locks.c: seats, holds and single bytes. See file_locks.h. */
+#include "index/kv/share/file_locks.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "engine/io/backend.h"
+#include "index/kv/core/sharing.h"
+
+#define SEAT_BYTES (2 * LOCK_NUMBERS)
+#define SEAT_MIDDLE (INT64_C(1) << 32) /* the uid extends the lock down from here, the token up */
+#define HOLD_BYTES (INT64_C(1) << 59)
+
+static int set_range(int fd, short type, int64_t start, int64_t size)
+{
+    struct flock lock = {.l_type = type, .l_start = start, .l_len = size};
+
+    if (fcntl(fd, F_OFD_SETLK, &lock) == 0) return 0;
+    return errno == EACCES ? EAGAIN : errno;
+}
+
+/* A failure counts as a lock on the whole file. */
+static bool find_range(int fd, short type, int64_t start, int64_t end, struct flock *out)
+{
+    *out = (struct flock){.l_type = type, .l_start = start, .l_len = end - start};
+    if (start >= end) return false;
+    if (fcntl(fd, F_OFD_GETLK, out) != 0) out->l_start = out->l_len = 0;
+    return out->l_type != F_UNLCK;
+}
+
+uint64_t sdb__file_lock_token(void)
+{
+    return 2 + sdb__random_seed() % (uint64_t)(LOCK_NUMBERS - 2);
+}
+
+int sdb__file_lock_set(int fd, short type, int64_t area, uint64_t number)
+{
+    return set_range(fd, type, area + (int64_t)(number % LOCK_NUMBERS), 1);
+}
+
+bool sdb__file_lock_conflicts(int fd, short type, int64_t area, uint64_t number)
+{
+    const int64_t byte = area + (int64_t)(number % LOCK_NUMBERS);
+    struct flock lock;
+
+    return find_range(fd, type, byte, byte + 1, &lock);
+}
+
+bool sdb__file_lock_is_foreign(int fd, short type)
+{
+    struct flock lock;
+
+    return find_range(fd, type, 0, LOCKS_HOLDS, &lock);
+}
+
+void sdb__file_lock_show_pid(int fd, short type)
+{
+    struct flock lock = {.l_type = type, .l_start = LOCKS_PID, .l_len = 1};
+
+    (void)fcntl(fd, F_SETLK, &lock);
+}
+
+void sdb__file_lock_vacate(int fd)
+{
+    (void)set_range(fd, F_UNLCK, 0, LOCKS_PID);
+}
+
+/* ---- seats -------------------------------------------------------------------------------- */
+
+static int64_t seat_start(unsigned seat)
+{
+    return LOCKS_SEATS + seat * SEAT_BYTES;
+}
+
+bool sdb__seat_find(int fd, unsigned first, struct address *out)
+{
+    unsigned end = SEATS_MAX;
+    struct flock lock;
+
+    /* The kernel reports any one of the locks in a range. */
+    while (find_range(fd, F_RDLCK, seat_start(first), seat_start(end), &lock) &&
+           lock.l_start >= seat_start(first)) {
+        end = (unsigned)((lock.l_start - LOCKS_SEATS) / SEAT_BYTES);
+        out->seat = end;
+        out->uid = (uid_t)(seat_start(end) + SEAT_MIDDLE - lock.l_start);
+        out->token = (uint64_t)lock.l_len - out->uid - 1;
+    }
+    return end < SEATS_MAX;
+}
+
+int sdb__seat_take(int fd, unsigned seat, uint64_t token)
+{
+    const int64_t uid = geteuid();
+
+    return set_range(fd, F_WRLCK, seat_start(seat) + SEAT_MIDDLE - uid, uid + (int64_t)token + 1);
+}
+
+/* ---- holds -------------------------------------------------------------------------------- */
+
+uint64_t sdb__hold_longest(int fd)
+{
+    int64_t end = LOCKS_HOLDS;
+    struct flock lock;
+
+    while (find_range(fd, F_WRLCK, end, LOCKS_HOLDS + HOLD_BYTES, &lock))
+        end = lock.l_len > 0 && lock.l_len < HOLD_BYTES ? lock.l_start + lock.l_len
+                                                        : LOCKS_HOLDS + HOLD_BYTES;
+    return (uint64_t)(end - LOCKS_HOLDS);
+}
+
+bool sdb__hold_take(struct io_file *file)
+{
+    return set_range(posix_fd(file), F_RDLCK, LOCKS_HOLDS, HOLD_BYTES) == 0;
+}
+
+bool sdb__hold_meets_owner(struct io_file *file)
+{
+    struct address owner;
+
+    return sdb__seat_find(posix_fd(file), 0, &owner);
+}
+
+void sdb__hold_narrow(struct io_file *file)
+{
+    struct stat about;
+
+    if (fstat(posix_fd(file), &about) == 0)
+        (void)set_range(posix_fd(file), F_UNLCK, LOCKS_HOLDS + about.st_size + 1, HOLD_BYTES);
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host_snapshots.c: the snapshots of guests, from one owner to the next.
+ *
+ * An owner publishes each snapshot on the board, with the ticket of the guest's session. The next
+ * owner opens them again as *orphans* while it replays the log, so the replay leaves the versions
+ * that they need. Those that are older than the checkpoint come from an undo file (host_undo.c).
+ * A guest resumes its transaction from a copy of the orphan, which lasts as long as the ticket.
+ */
+#include <assert.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/replicating.h"
+#include "index/kv/core/txn_state.h"
+#include "index/kv/share/share_host.h"
+
+struct orphan {
+    struct orphan *next;
+    struct published_snapshot *entry;
+    uint64_t ticket;
+    struct snapshot snapshot;
+};
+
+static unsigned published_end(const struct board *board)
+{
+    const unsigned end = board ? board->snapshot_end : 0;
+
+    return end < BOARD_SNAPSHOTS ? end : BOARD_SNAPSHOTS;
+}
+
+struct published_snapshot *sdb__host_publish(struct session *session,
+                                             const struct snapshot *snapshot)
+{
+    struct board *board = session->host->board;
+
+    for (uint32_t i = 0; board && session->ticket && i < BOARD_SNAPSHOTS; i++) {
+        struct published_snapshot *entry = &board->snapshots[i];
+        uint32_t end = board->snapshot_end;
+        uint64_t none = 0;
+
+        if (entry->ticket ||
+            !atomic_compare_exchange_strong(&entry->ticket, &none, session->ticket))
+            continue;
+        while (end <= i && !atomic_compare_exchange_weak(&board->snapshot_end, &end, i + 1))
+            continue;
+        atomic_store_explicit(&entry->now_ms, snapshot->now_ms, memory_order_relaxed);
+        entry->commit = snapshot->commit;
+        return entry;
+    }
+    return NULL;
+}
+
+void sdb__host_unpublish(const struct host *host, struct published_snapshot *entry, uint64_t ticket)
+{
+    if (entry && host->board && !host_is_deposed(host))
+        (void)atomic_compare_exchange_strong(&entry->ticket, &ticket, 0);
+}
+
+uint64_t sdb__share_next_snapshot(const sdb_db *db, uint64_t from)
+{
+    const struct board *board = db->host ? host_board(db->host) : NULL;
+    uint64_t next = UINT64_MAX;
+
+    for (unsigned i = 0; i < published_end(board); i++) {
+        const uint64_t commit = board->snapshots[i].commit;
+
+        if (board->snapshots[i].ticket && commit >= from && commit < next) next = commit;
+    }
+    return next;
+}
+
+/* ---- orphans ------------------------------------------------------------------------------ */
+
+void sdb__host_add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit)
+{
+    struct orphan *orphan = sdb__mem_alloc(host->db->allocator, sizeof *orphan);
+
+    if (!orphan) return; /* its transaction fails as retryable */
+    *orphan = (struct orphan){.entry = entry, .ticket = entry->ticket,
+                              .snapshot = {.commit = commit, .now_ms = entry->now_ms}};
+    (void)sdb__snapshot_open_at(host->db, &orphan->snapshot, true);
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    orphan->next = host->orphans;
+    host->orphans = orphan;
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+}
+
+void sdb__share_adopt_snapshots(sdb_db *db, uint64_t commit)
+{
+    struct board *board = host_board(db->host);
+
+    for (unsigned i = 0; i < published_end(board); i++)
+        if (board->snapshots[i].ticket && board->snapshots[i].commit == commit)
+            sdb__host_add_orphan(db->host, &board->snapshots[i], commit);
+}
+
+void sdb__host_drop_orphans(struct host *host, bool all)
+{
+    struct orphan *kept = NULL;
+
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    for (struct orphan *orphan = host->orphans, *next; orphan; orphan = next) {
+        next = orphan->next;
+        if (!all && sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, orphan->ticket)) {
+            orphan->next = kept;
+            kept = orphan;
+            continue;
+        }
+        if (!all) sdb__host_unpublish(host, orphan->entry, orphan->ticket);
+        sdb__snapshot_close(host->db, &orphan->snapshot);
+        sdb__mem_free(host->db->allocator, orphan);
+    }
+    host->orphans = kept;
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+}
+
+void sdb__share_loaded(sdb_db *db)
+{
+    struct host *host = db->host;
+    struct board *board = host ? host_board(host) : NULL;
+
+    if (!board) return;
+    for (unsigned i = 0; i < published_end(board); i++) {
+        const uint64_t ticket = board->snapshots[i].ticket;
+
+        if (ticket && !sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, ticket))
+            sdb__host_unpublish(host, &board->snapshots[i], ticket);
+    }
+    memcpy(db->io->lease.database_id, sdb__pager_superblock(db->pager)->database_id,
+           sizeof db->io->lease.database_id);
+    db->versions.pager = db->pager;
+    sdb__host_read_undo(host);
+    sdb__share_adopt_snapshots(db, db->last_commit);
+}
+
+/* ---- resuming ----------------------------------------------------------------------------- */
+
+static bool copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn)
+{
+    struct orphan *orphan;
+
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    for (orphan = host->orphans; orphan; orphan = orphan->next)
+        if (orphan->snapshot.commit == wanted->commit && orphan->snapshot.now_ms == wanted->now_ms)
+            break;
+    if (orphan) sdb__snapshot_copy(host->db, &orphan->snapshot, &txn->snapshot);
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+    return orphan != NULL;
+}
+
+bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_txn *txn)
+{
+    const struct board *board = host->board;
+    const bool knows_past = board && board->id == wanted->board_id && !db_is_replicated(host->db);
+
+    assert(txn->has_snapshot);
+    if (txn->flags != SDB_TXN_READ && (!knows_past || board->lacks_counters)) return false;
+    if (copy_orphan(host, wanted, txn)) return true;
+    /* Otherwise the newest snapshot must show the same data. A writer was not expected. */
+    if (!(wanted->flags & RESUME_READS_ITSELF) &&
+        (wanted->now_ms || txn->snapshot.now_ms || txn->flags != SDB_TXN_READ))
+        return false;
+    return txn->snapshot.commit == wanted->commit || MUTANT(lost_snapshot_resumed) ||
+           (knows_past && board->last_write <= wanted->commit &&
+            wanted->commit < txn->snapshot.commit);
+}
+
+/* A claim or a fence did not hold between the owners, so it counts for the whole database. */
+sdb_status sdb__host_confirm_exclusive(sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+    struct board *board = db->host->board;
+
+    if (board->last_write > txn->snapshot.commit && !MUTANT(lost_claim_ignored))
+        return FAIL(SDB_CONFLICT, "%s has a new owner, and another transaction has committed since "
+                    "this one began: retry it", db->path);
+    db->host->ends_all_claims = true;
+    return SDB_OK;
+}

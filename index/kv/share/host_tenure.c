@@ -1,0 +1,277 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host_tenure.c: how long a handle's own engine is current, and what happens when it no longer is.
+ *
+ * An owner's engine is outdated when a guest has deposed it, and a reader's when a writer has come.
+ * The handle notices at its next call, and *retires* the engine: it stops its threads and becomes a
+ * guest. Open transactions go on reading the old engine, whose blocks stay untouched for as long as
+ * the handle has its seat or hold.
+ *
+ * A reader looks for writers once in READER_LEASE_NS, and a new owner waits longer than that.
+ */
+#include <errno.h>
+#include <stdalign.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/share/share_guest.h"
+
+enum { ORPHAN_SWEEP_MS = 100 };
+/* The next owner replays the log while the guests wait. */
+enum { TAKEOVER_LOG_BYTES = 32 * 1024 * 1024 };
+
+/* ---- noticing ----------------------------------------------------------------------------- */
+
+/* An owner writes a superblock before its first commit. */
+uint64_t sdb__host_file_stamp(const struct host *host)
+{
+    alignas(IO_BLOCK) uint8_t slots[SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE];
+    const ssize_t size = pread(host->fd, slots, sizeof slots, 0);
+
+    return sdb__digest(slots, size > 0 ? (size_t)size : 0, 0);
+}
+
+static bool reader_is_outdated(struct host *host)
+{
+    const uint64_t now_ns = sdb__clock_now_ns();
+    struct address owner;
+
+    if (host->ignored_token && host_board(host)->last_finished != host->ignored_finished)
+        return true;
+    if (now_ns < host->current_until_ns || MUTANT(reader_never_looks_for_writers)) return false;
+    if ((sdb__board_find_owner(host->member, host->fd, &owner) &&
+         owner.token != host->ignored_token) ||
+        sdb__host_file_stamp(host) != host->file_stamp)
+        return true;
+    host->current_until_ns = now_ns + READER_LEASE_NS;
+    return false;
+}
+
+bool sdb__host_is_outdated(struct host *host)
+{
+    if (!host->is_reader) return host_is_deposed(host);
+    if (!host->has_seen_writer && reader_is_outdated(host)) host->has_seen_writer = true;
+    return host->has_seen_writer;
+}
+
+void sdb__host_shut(struct host *host)
+{
+    sdb__host_set_state(host, HOST_CLOSED);
+    sdb__host_dismiss(host);
+    sdb__host_drop_orphans(host, true);
+}
+
+void sdb__host_vacate(struct host *host)
+{
+    if (!host->has_place) return;
+    if (host->board) host->board->seats[host->address.seat].token = 0;
+    sdb__file_lock_vacate(host->fd);
+    host->has_place = false;
+}
+
+static void retire(sdb_db *db)
+{
+    struct host *host = db->host;
+
+    (void)pthread_mutex_lock(&host->retire_mutex);
+    if (!db->guest) {
+        atomic_store(&db->closing, true); /* ends a compaction that a guest has asked for */
+        sdb__host_shut(host);
+        sdb__listener_remove(host);
+        sdb__workers_stop(db);
+        ASIDE(sdb__guest_open_scratch(host->standby, &host->standby->spill_pager));
+        db->guest = host->standby;
+    }
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    if (!db->transaction_count && !db->opened) sdb__host_vacate(host);
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    (void)pthread_mutex_unlock(&host->retire_mutex);
+}
+
+/* Retiring waits for the engine's threads, and they may be waiting for the step lock. */
+bool sdb__share_notice(sdb_db *db)
+{
+    struct host *host = db->host;
+
+    if (host->standby && host->has_place && !db->inherited && host->state != HOST_STARTING &&
+        sdb__host_is_outdated(host) && !sdb__worker_is_engine_thread() &&
+        !maintenance_in_step(&db->maintenance))
+        retire(db);
+    return db->guest != NULL;
+}
+
+bool sdb__share_is_deposed(const sdb_db *db)
+{
+    return db->host && host_is_deposed(db->host);
+}
+
+bool sdb__share_hold_quietly(sdb_db *db)
+{
+    if (!db->host || db->guest) return !db->guest;
+    return sdb__worker_is_engine_thread() ? !host_is_deposed(db->host)
+                                          : sdb__write_lease_enter(&db->io->lease);
+}
+
+bool sdb__share_hold(sdb_db *db)
+{
+    if (sdb__share_hold_quietly(db)) return true;
+    (void)db_is_guest(db);
+    return false;
+}
+
+void sdb__share_release(sdb_db *db)
+{
+    if (db->host && !sdb__worker_is_engine_thread()) sdb__write_lease_leave(&db->io->lease);
+}
+
+bool sdb__share_stay_local(sdb_db *db)
+{
+    bool is_local = !db_is_guest(db);
+
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    is_local = is_local && !db->guest;
+    if (is_local) db_enter(db);
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    return is_local;
+}
+
+sdb_status sdb__share_fail_deposed(const sdb_db *db)
+{
+    return FAIL(SDB_BUSY, "%s: another process took over during this call: repeat it", db->path);
+}
+
+/* ---- what the engine leaves to others ----------------------------------------------------- */
+
+uint64_t sdb__share_floor(void *context)
+{
+    const struct host *host = ((sdb_db *)context)->host;
+    struct address other;
+    struct stat about;
+    uint64_t floor;
+
+    if (!host || !host->board) return 0;
+    floor = MUTANT(held_blocks_reused) ? 0 : sdb__hold_longest(host->fd);
+    if (floor && fstat(host->fd, &about) == 0 && floor > (uint64_t)about.st_size)
+        floor = (uint64_t)about.st_size;
+    for (unsigned seat = 0; sdb__seat_find(host->fd, seat, &other); seat = other.seat + 1) {
+        const uint64_t limit = host->board->seats[other.seat].lease.limit;
+
+        if (limit > floor && sdb__board_is_deposed(host->member, &other) &&
+            !MUTANT(deposed_owners_blocks_reused))
+            floor = limit;
+    }
+    return floor;
+}
+
+bool sdb__share_wants_checkpoint(const sdb_db *db, uint64_t log_bytes)
+{
+    return log_bytes >= TAKEOVER_LOG_BYTES && db->host->has_had_guests &&
+           log_bytes >= db->host->undo_bytes && !atomic_load(&db->replication);
+}
+
+static void note_commit(_Atomic uint64_t *last, uint64_t commit)
+{
+    atomic_store_explicit(last, commit, memory_order_release);
+}
+
+/* Creating a keyspace and removing expired values are commits of their own. */
+static bool changes_data(const struct write_set *w)
+{
+    struct kv_op op;
+
+    return w->indexed || w->spill || !w->first ||
+           !sdb__op_read(w->first->data, w->first->data + w->first->used, &op) ||
+           (op.code != OP_MAKE && op.code != OP_REAP);
+}
+
+/* Any phase of a prepared transaction counts as if it did. */
+static bool ends_claim(const sdb_db *db, const struct write_set *w, bool is_txn)
+{
+    if (db->host->ends_all_claims) return true;
+    if (!is_txn) return db->prepared.is_active && changes_data(w);
+    return ((const sdb_txn *)((const char *)w - offsetof(sdb_txn, writes)))->claims != NULL;
+}
+
+sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w, sdb_durability durability,
+                                bool is_txn)
+{
+    const uint64_t commit = db->last_commit + 1;
+    struct host *host = db->host;
+    struct board *board = host->board;
+
+    if (!board) return SDB_OK;
+    if (host_is_deposed(host)) return sdb__share_fail_deposed(db);
+    note_commit(&board->logged, commit);
+    if (changes_data(w)) note_commit(&board->last_write, commit);
+    if (ends_claim(db, w, is_txn)) note_commit(&board->last_exclusive, commit);
+    if (is_txn) note_commit(&board->last_txn, commit);
+    atomic_store_explicit(&board->lock.holder_syncs,
+                          (durability ? durability : db->options.durability) == SDB_DURABILITY_FULL,
+                          memory_order_relaxed);
+    return SDB_OK;
+}
+
+/* Without a section, a commit is applied only when every successor is sure to find its record. */
+sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn)
+{
+    for (size_t i = 0; db->host->ends_all_claims && i < db->keyspace_count; i++)
+        db->keyspaces[i]->claim.ended = db->last_commit + 1;
+    db->host->ends_all_claims = false;
+    if (!db->host->board || !sdb__worker_is_engine_thread()) return SDB_OK;
+    if (sdb__wal_flush(atomic_load(&db->wal), lsn) != SDB_OK) return SDB_IO;
+    atomic_fetch_add(&db->io->lease.state->gate, 0); /* orders the record before the test */
+    return host_is_deposed(db->host) ? sdb__share_fail_deposed(db) : SDB_OK;
+}
+
+void sdb__host_finished(sdb_db *db, uint64_t lsn)
+{
+    struct host *host = db->host;
+
+    if (host->board) note_commit(&host->board->last_finished, lsn);
+    if (host->orphans && sdb__clock_now_ns() >= host->next_sweep_ns) {
+        host->next_sweep_ns = sdb__clock_now_ns() + ORPHAN_SWEEP_MS * SDB_MS_NS;
+        sdb__host_drop_orphans(host, false);
+    }
+}
+
+/* ---- what it takes from the owners before it ---------------------------------------------- */
+
+static void inherit_counters(sdb_db *db, const struct board *board)
+{
+    for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++) {
+        sdb_keyspace *keyspace = sdb__keyspace_by_id(db, (uint32_t)board->models[i].keyspace);
+
+        for (unsigned k = 0; keyspace && k < KEYSPACE_COUNTERS && !MUTANT(counters_forgotten); k++)
+            keyspace->counters[k] = board->models[i].counters[k];
+    }
+}
+
+void sdb__share_recovered(sdb_db *db)
+{
+    struct board *board = db->host ? db->host->board : NULL;
+    const uint64_t commit = db->last_commit;
+
+    if (!board) return;
+    if (board->logged < commit) /* a handle that does not use this board has committed */
+        board->last_write = board->last_exclusive = board->last_txn = commit;
+    if (board->last_txn > board->last_counted && board->last_counted < commit) board->commits++;
+    if (board->last_write > commit) board->last_write = commit; /* that one was never logged */
+    if (board->last_exclusive > commit) board->last_exclusive = commit;
+    board->logged = board->last_txn = board->last_counted = commit;
+    db->sql_schema = board->schema;
+    if (!sdb__host_has_writers(db->host)) { /* so no transaction has numbers of an earlier owner */
+        for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++)
+            memset(&board->models[i], 0, sizeof board->models[i]);
+        board->lacks_counters = false;
+        return;
+    }
+    inherit_counters(db, board);
+    db->last_user_commit = commit;
+    for (size_t i = 0; i < db->keyspace_count; i++) {
+        db->keyspaces[i]->last_user_commit = commit;
+        if (!MUTANT(ended_claim_forgotten)) db->keyspaces[i]->claim.ended = board->last_exclusive;
+    }
+}

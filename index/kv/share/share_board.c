@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* share_board.c: mapping the board, and the owners that it lists. See share_board.h. */
+#include "index/kv/share/share_board.h"
+
+#include <errno.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "engine/io/backend.h"
+#include "index/kv/share/rendezvous.h"
+#include "index/kv/share/share_wire.h"
+
+void sdb__sidecar_path(const char *path, unsigned which, char out[PATH_MAX])
+{
+    static const char suffixes[][6] = {"undo0", "undo1", "shm", "sock"};
+
+    if (snprintf(out, PATH_MAX, "%s-sdb%s", path, suffixes[which]) >= PATH_MAX) *out = 0;
+}
+
+static struct posix_name sidecar_name(const struct member *member, const char *path,
+                                      unsigned which, char room[PATH_MAX])
+{
+    sdb__sidecar_path(path, which, room);
+    return sdb__posix_name(member->db->io, room);
+}
+
+static void remove_sidecars(const struct member *member, const char *path)
+{
+    char room[PATH_MAX];
+
+    for (unsigned which = 0; which <= SIDECAR_SOCKET; which++) {
+        const struct posix_name name = sidecar_name(member, path, which, room);
+
+        (void)unlinkat(name.folder, name.path, 0);
+    }
+}
+
+static int map_board(struct member *member, int fd)
+{
+    struct board *board = member->board;
+    int copy, error = 0;
+
+    sdb__fork_block();
+    copy = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    board = copy < 0 ? MAP_FAILED
+                     : mmap(board, sizeof *board,
+                            member->db->readonly ? PROT_READ : PROT_READ | PROT_WRITE,
+                            board ? MAP_SHARED | MAP_FIXED : MAP_SHARED, fd, 0);
+    if (board == MAP_FAILED) {
+        error = errno;
+    } else if (member->board) {
+        (void)dup3(copy, member->file.fd, O_CLOEXEC);
+    } else {
+        sdb__descriptor_adopt(&member->file, copy);
+        member->board = board;
+        copy = -1;
+    }
+    if (copy >= 0) (void)close(copy);
+    sdb__fork_unblock();
+    return error;
+}
+
+int sdb__board_adopt(struct member *member, int fd)
+{
+    struct stat about;
+    uint64_t head[2]; /* the version and the id */
+    int error;
+
+    if (fstat(fd, &about) != 0 || about.st_size != sizeof(struct board) ||
+        pread(fd, head, sizeof head, 0) != sizeof head || head[0] != PROTOCOL_VERSION)
+        return EPROTO;
+    if (member->board && member->board->id == head[1]) return 0;
+    error = sdb__file_lock_set(member->fd, F_RDLCK, LOCKS_BOARDS, about.st_ino);
+    if (!error) error = map_board(member, fd);
+    (void)sdb__file_lock_set(member->fd, F_UNLCK, LOCKS_BOARDS,
+                             error ? about.st_ino : member->inode);
+    if (!error) member->inode = about.st_ino;
+    return error;
+}
+
+void sdb__board_find(struct member *member, const char *path)
+{
+    char room[PATH_MAX];
+    const struct posix_name name = sidecar_name(member, path, SIDECAR_BOARD, room);
+    const int access = member->db->readonly ? O_RDONLY : O_RDWR;
+    const int fd = sdb__fd_open(name.folder, name.path, access | O_NOFOLLOW | O_NONBLOCK, 0);
+    struct stat about;
+
+    if (fd < 0) return;
+    if (fstat(fd, &about) == 0 &&
+        sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_BOARDS, about.st_ino))
+        (void)sdb__board_adopt(member, fd);
+    (void)close(fd);
+}
+
+/* The space is reserved, because a store into a hole of a full disk would raise SIGBUS. */
+static int fill_board(struct member *member, int fd)
+{
+    const uint64_t head[2] = {PROTOCOL_VERSION, sdb__file_lock_token()};
+    int error = posix_fallocate(fd, 0, sizeof(struct board));
+
+    if (!error && pwrite(fd, head, sizeof head, 0) != sizeof head) error = ENOSPC;
+    if (!error) error = sdb__board_adopt(member, fd);
+    if (!error) member->board->commits = head[1];
+    return error;
+}
+
+int sdb__board_create(struct member *member, const char *path)
+{
+    char room[PATH_MAX];
+    const struct posix_name name = sidecar_name(member, path, SIDECAR_BOARD, room);
+    struct descriptor file;
+    int fd, error;
+
+    remove_sidecars(member, path);
+    if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) == 0) {
+        error = fill_board(member, file.fd);
+        sdb__descriptor_close(&file);
+        if (!error) return 0;
+        remove_sidecars(member, path);
+    }
+    fd = sdb__fd_raise(memfd_create("sdb-board", MFD_CLOEXEC));
+    if (fd < 0) return errno;
+    error = fill_board(member, fd);
+    (void)close(fd);
+    return error;
+}
+
+void sdb__board_leave(struct member *member, const char *path)
+{
+    char room[PATH_MAX];
+    struct posix_name name;
+    struct stat about;
+    bool is_last;
+
+    if (!member->board) return;
+    name = sidecar_name(member, path, SIDECAR_BOARD, room);
+    (void)sdb__file_lock_set(member->fd, F_UNLCK, LOCKS_BOARDS, member->inode);
+    /* The write lock keeps a newcomer from adopting a board that is about to lose its name. */
+    is_last = member->db->readonly
+                  ? !sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_BOARDS, member->inode)
+                  : sdb__file_lock_set(member->fd, F_WRLCK, LOCKS_BOARDS, member->inode) == 0;
+    if (is_last && fstatat(name.folder, name.path, &about, AT_SYMLINK_NOFOLLOW) == 0 &&
+        about.st_ino == member->inode)
+        remove_sidecars(member, path);
+    (void)sdb__file_lock_set(member->fd, F_UNLCK, LOCKS_BOARDS, member->inode);
+    (void)munmap(member->board, sizeof(struct board));
+    sdb__descriptor_close(&member->file);
+    member->board = NULL;
+}
+
+/* ---- owners ------------------------------------------------------------------------------- */
+
+/* NULL if the board does not know this owner. */
+static struct seat *seat_of(const struct member *member, const struct address *owner)
+{
+    struct board *board = member->board;
+
+    return board && board->seats[owner->seat].token == owner->token ? &board->seats[owner->seat]
+                                                                    : NULL;
+}
+
+bool sdb__board_is_deposed(const struct member *member, const struct address *owner)
+{
+    const struct seat *seat = seat_of(member, owner);
+
+    return seat && !seat->lease.gate;
+}
+
+bool sdb__board_find_owner(const struct member *member, int fd, struct address *out)
+{
+    for (unsigned first = 0; sdb__seat_find(fd, first, out); first = out->seat + 1)
+        if (!sdb__board_is_deposed(member, out)) return true;
+    return false;
+}
+
+bool sdb__board_give_up_on(struct member *member, const struct address *owner)
+{
+    struct seat *seat = seat_of(member, owner);
+
+    if (!seat || !sdb__board_is_coherent(member->fd)) return false;
+    if (member->db->readonly) {
+        member->silent_token = owner->token;
+        return true;
+    }
+    member->board->has_deposed = true;
+    return sdb__write_lease_revoke(&seat->lease);
+}
+
+bool sdb__board_is_coherent(int fd)
+{
+    static const uint32_t local_types[] = {
+        EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC, TMPFS_MAGIC,
+        OVERLAYFS_SUPER_MAGIC, 0x2fc12fc1 /* ZFS */, 0xca451a4e /* bcachefs */};
+    struct statfs about;
+
+    if (fstatfs(fd, &about) != 0) return false;
+    for (size_t i = 0; i < sizeof local_types / sizeof *local_types; i++)
+        if ((uint32_t)about.f_type == local_types[i]) return true;
+    return false;
+}

@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * write_lock.c: the advisory write lock of sdb/share.h, as a word on the board.
+ *
+ * Handing the lock over costs context switches that take longer than ten commits. So the running
+ * processes may take it again and again for one *quantum*, while the waiters sleep. Only the first
+ * waiter, the *head*, watches the lock. After the quantum it asks for it, and the next release
+ * reserves the lock for it. A holder that is about to wait for the disk hands over at once, so that
+ * the next commit shares its sync. The other waiters sleep in the kernel's FIFO queue.
+ *
+ * Only `holder` matters for exclusion. Any waiter may be stopped or killed, so the others make
+ * themselves heads when the queue does not move. Several heads are harmless.
+ */
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/share/share_board.h"
+
+enum { HOLDER_NONE, HOLDER_RESERVED };
+enum { QUANTUM_MS = 1, HEAD_POLL_MS = 10, QUEUE_POLL_MS = 100 };
+
+/* True if it was woken. */
+static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t ms, uint64_t deadline_ns)
+{
+    const uint64_t now_ns = sdb__clock_now_ns();
+    const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
+    const long pause[2] = {0, (long)(left_ns < ms * SDB_MS_NS ? left_ns : ms * SDB_MS_NS)};
+
+    return syscall(SYS_futex, word, FUTEX_WAIT, seen, pause, NULL, 0) == 0;
+}
+
+static bool wake_one(_Atomic uint32_t *word)
+{
+    return syscall(SYS_futex, word, FUTEX_WAKE, 1, NULL, NULL, 0) > 0;
+}
+
+/* Takes the lock if it is free or reserved, or if its holder has died. */
+static bool seize(const struct member *member)
+{
+    struct board *board = member->board;
+    uint64_t holder = board->lock.holder;
+
+    if (holder == member->id) return true;
+    if (holder > HOLDER_RESERVED &&
+        (sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, holder) ||
+         MUTANT(dead_holder_keeps_write_lock)))
+        return false;
+    return atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id);
+}
+
+/* False at the deadline. */
+static bool become_head(struct board *board, uint64_t deadline_ns)
+{
+    while (atomic_exchange(&board->lock.has_head, true)) {
+        const uint32_t turns = board->lock.turns;
+
+        if (sleep_on(&board->lock.has_head, true, QUEUE_POLL_MS, deadline_ns)) break;
+        if (sdb__clock_now_ns() >= deadline_ns) return false;
+        if (turns == board->lock.turns) break;
+    }
+    return true;
+}
+
+static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
+{
+    struct board *board = member->board;
+    uint32_t bell = board->lock.bell;
+    bool has_lock;
+
+    if (!board->lock.holder_syncs) (void)sleep_on(&board->lock.bell, bell, QUANTUM_MS, deadline_ns);
+    for (;;) {
+        bell = board->lock.bell;
+        board->lock.is_wanted = true;
+        board->lock.turns++;
+        has_lock = seize(member);
+        if (has_lock || sdb__clock_now_ns() >= deadline_ns) break;
+        (void)sleep_on(&board->lock.bell, bell, HEAD_POLL_MS, deadline_ns);
+    }
+    board->lock.is_wanted = false;
+    if (!wake_one(&board->lock.has_head)) {
+        board->lock.has_head = false;
+        (void)wake_one(&board->lock.has_head); /* one that has come in between */
+    }
+    return has_lock;
+}
+
+sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms)
+{
+    struct board *board = member->board;
+    uint64_t holder = HOLDER_NONE, deadline_ns;
+
+    if (atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id) ||
+        holder == member->id)
+        return SDB_OK;
+    deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
+    if (timeout_ms && become_head(board, deadline_ns) ? wait_as_head(member, deadline_ns)
+                                                      : seize(member))
+        return SDB_OK;
+    return FAIL(SDB_BUSY, "another handle holds the write lock of %s", member->db->path);
+}
+
+void sdb__write_lock_release(struct board *board, uint64_t id)
+{
+    if (!board || board->lock.holder != id ||
+        !atomic_compare_exchange_strong(&board->lock.holder, &id,
+                                        board->lock.is_wanted ? HOLDER_RESERVED : HOLDER_NONE) ||
+        !board->lock.is_wanted)
+        return;
+    board->lock.bell++;
+    (void)wake_one(&board->lock.bell);
+}
