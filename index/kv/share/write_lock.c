@@ -12,6 +12,7 @@
  * themselves heads when the queue does not move. Several heads are harmless.
  */
 #include <linux/futex.h>
+#include <sched.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -21,14 +22,15 @@
 #include "index/kv/share/share_board.h"
 
 enum { HOLDER_NONE, HOLDER_RESERVED };
-enum { QUANTUM_MS = 1, HEAD_POLL_MS = 10, QUEUE_POLL_MS = 100 };
+enum { QUANTUM_MAX_US = 4000, QUANTUM_STEP_US = 1000, STEP_COMMITS_MIN = 2 };
+enum { HEAD_POLL_US = 10000, QUEUE_POLL_US = 200000 };
 
 /* True if it was woken. */
-static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t ms, uint64_t deadline_ns)
+static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t us, uint64_t deadline_ns)
 {
     const uint64_t now_ns = sdb__clock_now_ns();
     const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-    const long pause[2] = {0, (long)(left_ns < ms * SDB_MS_NS ? left_ns : ms * SDB_MS_NS)};
+    const long pause[2] = {0, (long)(left_ns < us * 1000 ? left_ns : us * 1000)};
 
     return syscall(SYS_futex, word, FUTEX_WAIT, seen, pause, NULL, 0) == 0;
 }
@@ -58,27 +60,47 @@ static bool become_head(struct board *board, uint64_t deadline_ns)
     while (atomic_exchange(&board->lock.has_head, true)) {
         const uint32_t turns = board->lock.turns;
 
-        if (sleep_on(&board->lock.has_head, true, QUEUE_POLL_MS, deadline_ns)) break;
-        if (sdb__clock_now_ns() >= deadline_ns) return false;
+        if (sleep_on(&board->lock.has_head, true, QUEUE_POLL_US, deadline_ns)) break;
         if (turns == board->lock.turns) break;
+        if (sdb__clock_now_ns() >= deadline_ns) return false;
     }
     return true;
+}
+
+/*
+ * Collisions send processes to the queue at a rate that grows with the square of those that run,
+ * and each quantum lets one out. So it is shorter with more processors, and ends if commits stop.
+ */
+static void sleep_for_quantum(struct board *board, uint64_t deadline_ns)
+{
+    cpu_set_t cpus;
+    const int pairs = sched_getaffinity(0, sizeof cpus, &cpus) == 0 ? CPU_COUNT(&cpus) / 2 : 1;
+
+    for (int us = QUANTUM_MAX_US / (pairs > 1 ? pairs * pairs : 1);
+         us > 0 && !board->lock.holder_syncs; us -= QUANTUM_STEP_US) {
+        const uint64_t before = board->logged;
+
+        if (sleep_on(&board->lock.bell, board->lock.bell,
+                     (uint64_t)(us < QUANTUM_STEP_US ? us : QUANTUM_STEP_US), deadline_ns) ||
+            board->logged - before < STEP_COMMITS_MIN)
+            return;
+    }
 }
 
 static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
 {
     struct board *board = member->board;
-    uint32_t bell = board->lock.bell;
     bool has_lock;
 
-    if (!board->lock.holder_syncs) (void)sleep_on(&board->lock.bell, bell, QUANTUM_MS, deadline_ns);
+    sleep_for_quantum(board, deadline_ns);
     for (;;) {
-        bell = board->lock.bell;
+        const uint32_t bell = board->lock.bell;
+
         board->lock.is_wanted = true;
         board->lock.turns++;
         has_lock = seize(member);
         if (has_lock || sdb__clock_now_ns() >= deadline_ns) break;
-        (void)sleep_on(&board->lock.bell, bell, HEAD_POLL_MS, deadline_ns);
+        (void)sleep_on(&board->lock.bell, bell, HEAD_POLL_US, deadline_ns);
     }
     board->lock.is_wanted = false;
     if (!wake_one(&board->lock.has_head)) {
