@@ -32,7 +32,7 @@ sdb_status sdb__keyspace_survey(sdb_keyspace *keyspace, uint64_t tree, const cha
 
     TRY(sdb__db_alive(db));
     out->size = sizeof *out;
-    if (db->guest)
+    if (db_is_guest(db))
         return GUEST_ADMIN(db, ADMIN_SURVEY, .keyspace = keyspace, .name = parent, .a = tree,
                            .b = slot, .result = out);
     sdb__snapshot_open(db, &snapshot);

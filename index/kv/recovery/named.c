@@ -104,7 +104,8 @@ sdb_status sdb_snapshot_next(sdb_db *db, const char *after, sdb_snapshot_info *o
         return FAIL(SDB_INVALID, "sdb_snapshot_next: set out_info->size to "
                     "sizeof(sdb_snapshot_info) first");
     TRY(sdb__db_alive(db));
-    if (db_is_guest(db)) return GUEST_ADMIN(db, ADMIN_SNAPSHOT_NEXT, .name = after, .result = out_info);
+    if (db_is_guest(db))
+        return GUEST_ADMIN(db, ADMIN_SNAPSHOT_NEXT, .name = after, .result = out_info);
     if (!sdb__pager_kept_next(db->pager, after, &kept)) return SDB_END;
     info.size = out_info->size;
     memcpy(info.name, kept.name, sizeof info.name);

@@ -78,7 +78,8 @@ sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace)
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__txn_may_change(txn, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
     if (!txn->session) TRY(sdb__turn_begin(txn->db, &txn->has_turn));
-    if (db_is_guest(txn->db)) return sdb__guest_claim(txn, keyspace, CLAIM_TAKE, txn->writes.serial);
+    if (db_is_guest(txn->db))
+        return sdb__guest_claim(txn, keyspace, CLAIM_TAKE, txn->writes.serial);
     (void)pthread_mutex_lock(&txn->db->commit_lock);
     status = claim_locked(txn, keyspace);
     (void)pthread_mutex_unlock(&txn->db->commit_lock);
