@@ -31,8 +31,8 @@ sdb_status sdb__expat_load(const char *purpose)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     (void)pthread_once(&once, load_expat);
-    return *expat_problem.text ? FAIL(SDB_INVALID, "%s needs expat: %s", purpose, expat_problem.text)
-                               : SDB_OK;
+    if (!*expat_problem.text) return SDB_OK;
+    return FAIL(SDB_INVALID, "%s needs expat: %s", purpose, expat_problem.text);
 }
 
 #else

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/import.h: a streaming reader of CSV, JSON, GeoJSON and xlsx files, and loading them into tables.
+ * sdb/import.h: a streaming reader of CSV, JSON, GeoJSON and xlsx, and loading them into tables.
  *
  *     sdb_reader *reader;
  *     sdb_reader_row row;

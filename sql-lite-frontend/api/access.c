@@ -232,7 +232,7 @@ static bool ask_statement(const struct resolver *r, const struct statement *s)
     case STATEMENT_DETACH:
         return ask(r, s->kind == STATEMENT_ATTACH ? SDB_ATTACH : SDB_DETACH,
                    text_of(r, s->select->result.first->expr), NULL, NULL, 0);
-    case STATEMENT_COPY: return true;
+    case STATEMENT_COPY: return ask(r, SDB_ATTACH, s->copy->path, NULL, NULL, 0);
     default: return s->kind < STATEMENT_CREATE_TABLE || ask_definition(r, s);
     }
 }

@@ -49,6 +49,7 @@ static bool writes_database(const struct sdb_stmt *s, int place)
     case STATEMENT_RELEASE:
     case STATEMENT_ROLLBACK_TO: return false;
     case STATEMENT_REINDEX: return true;
+    case STATEMENT_COPY: return statement->copy->is_from && names_database(s, place);
     case STATEMENT_VACUUM:
         return !is_copy(s) && sdb__name_compare(statement->name ? statement->name : "main",
                                                 s->sql->databases[place].name) == 0;

@@ -23,6 +23,7 @@
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/language.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -475,6 +476,25 @@ static sdb_status run_attachment(struct sdb_stmt *s)
     return status;
 }
 
+/* COPY holds nothing itself, so the statements that it runs do not count as nested. */
+static sdb_status run_copy(struct sdb_stmt *s)
+{
+    sdb_status status;
+
+    if (sdb__session_is_called(s->sql) || s->sql->methods.depth)
+        return FAIL(SDB_BUSY, "cannot run COPY from within an SQL function");
+    EACH_FEATURE(feature) {
+        if (!(*feature)->copy) continue;
+        s->steps = false;
+        s->sql->running--;
+        status = (*feature)->copy(s);
+        s->sql->running++;
+        s->steps = true;
+        return status;
+    }
+    return FAIL(SDB_INVALID, "cannot run COPY%s", sdb__feature_hint("copy"));
+}
+
 /* Begins to run: SDB_OK: there may be rows. */
 static sdb_status begin(struct sdb_stmt *s)
 {
@@ -501,6 +521,7 @@ static sdb_status begin(struct sdb_stmt *s)
         statement = s->parse.statement;
     }
     if (s->is_ignored && s->is_planned) return SDB_OK;
+    if (statement->kind == STATEMENT_COPY) return run_copy(s);
     if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);

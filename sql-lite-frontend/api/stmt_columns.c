@@ -122,6 +122,7 @@ const char *sdb_stmt_database(const sdb_stmt *stmt)
     const struct schema *schema = stmt->planner.schema;
 
     if (!stmt->is_planned || stmt->entries) return NULL;
+    if (s->kind == STATEMENT_COPY) return s->copy->is_from ? s->copy->table->schema : NULL;
     if (stmt->changer) {
         const struct table *table = stmt->changer->writer->table;
 

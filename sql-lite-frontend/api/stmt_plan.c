@@ -118,8 +118,6 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
         s->parse.limits = NULL; /* the query that answers it is not the program's */
         pragma = sdb__session_pragma(s->sql, &s->parse, statement);
         if (pragma) plan_select(s, &r, pragma);
-    } else if (statement->kind == STATEMENT_COPY) {
-        sdb__parse_fail(&s->parse, SDB_INVALID, 0, "cannot run COPY; use sdb import or sdb export");
     } else if (is_attachment(s)) {
         statement->select->is_part = true;
         plan_select(s, &r, statement->select);

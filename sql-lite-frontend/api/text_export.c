@@ -219,6 +219,7 @@ static sdb_status describe_export(struct export_run *e)
         const char *declared = sdb_stmt_declared(e->stmt, i);
         struct export_column *column = &e->columns[i];
 
+        if (!declared) declared = sdb_stmt_result_type(e->stmt, i).name;
         column->is_boolean = declared && ascii_ncasecmp(declared, "BOOL", 4) == 0;
         column->is_json = declared && ascii_ncasecmp(declared, "JSON", 4) == 0;
         column->name = export_name(e, i);

@@ -14,6 +14,7 @@
 struct cells;
 struct planner;
 struct resolver;
+struct sdb_stmt;
 struct select;
 struct source;
 
@@ -42,6 +43,12 @@ struct sql_feature {
     bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
     /* For ATTACH of a file in another format. SDB_END: it is not in this feature's format. */
     sdb_status (*open_file)(const char *path, sdb_db **out_db);
+    /* Runs a COPY statement, and may run others for it. */
+    sdb_status (*copy)(struct sdb_stmt *stmt);
+    /* Writes the rows of COPY TO in `file_format`. `compression` may be NULL. */
+    sdb_status (*write_file)(struct sdb_stmt *query, const char *path, const char *compression,
+                             uint64_t *out_rows);
+    const char *file_format;
     const struct import_hooks *import; /* method/import_hooks.h */
 };
 

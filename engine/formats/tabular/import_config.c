@@ -176,7 +176,7 @@ static sdb_status set_choice(const struct setting *s)
         TRY(choose(s, formats, "csv, tsv, json, jsonl, geojson, xlsx or parquet", &value));
         o->format = (sdb_import_format)value;
         if (value == SDB_IMPORT_CSV) o->likely_separator = is_word(s->value, "tsv") ? '\t' : 0;
-    } else if (is_word(s->name, "decompress")) {
+    } else if (is_word(s->name, "decompress") || is_word(s->name, "compression")) {
         TRY(choose(s, codecs, "none, gzip or zstd", &value));
         o->codec = (sdb_import_codec)value;
     } else if (is_word(s->name, "encoding")) {

@@ -10,6 +10,7 @@
 
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/files/import/file_source.h"
+#include "sql-lite-frontend/method/instance.h"
 
 /* One of these, as registered by sdb_import_on_notice. */
 struct notified_method {
@@ -262,6 +263,28 @@ static void release_method(const struct method *method)
     const struct notified_method *own = (const struct notified_method *)method;
 
     sdb__mem_free(own->allocator, own->memory);
+}
+
+static void notify_connection(void *sql, sdb_import_notice kind, const char *text)
+{
+    const struct method *method = sdb__method_find(sql, "read_csv", false);
+    const struct notified_method *own = (const struct notified_method *)method;
+
+    if (sdb__file_is_function(sql, "read_csv") && !is_builtin_reader(method) && own->notice)
+        own->notice(own->context, kind, text);
+}
+
+static int poll_connection(void *sql, uint64_t done, uint64_t total)
+{
+    (void)done, (void)total;
+    return atomic_load(&((sdb_sql *)sql)->watch.interrupted);
+}
+
+void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options)
+{
+    options->notice = notify_connection;
+    options->progress = poll_connection;
+    options->context = sql;
 }
 
 sdb_status sdb_import_on_notice(sdb_sql *sql,

@@ -18,6 +18,9 @@ struct file_cursor {
 SDB_MUST_USE sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch *out);
 sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path);
 
+/* Gives the options the callback of sdb_import_on_notice, and the connection's interrupt. */
+void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options);
+
 /* The `open` of these methods. */
 sdb_status sdb__file_rows_open(struct instance *instance, bool is_new);
 extern const struct method sdb__method_read_csv, sdb__method_read_json, sdb__method_read_geojson,

@@ -80,7 +80,7 @@ bool sdb__file_is_function(const struct sdb_sql *sql, const char *name)
 }
 
 /* A program that opens attached databases itself, or allows none, has not agreed to file access. */
-static bool allows_files(const struct sdb_sql *sql)
+bool sdb__file_access_is_allowed(const struct sdb_sql *sql)
 {
     return !sql->options.attach && sql->limits[SDB_LIMIT_ATTACHED] > 0;
 }
@@ -103,7 +103,8 @@ bool sdb__file_make_call(struct resolver *r, struct source *source)
     const char *path = source->name, *function = function_for(path), *stem = strrchr(path, '/');
     struct expr *argument;
 
-    if (!function || source->schema || source->indexed_by || !allows_files(r->schema->sql) ||
+    if (!function || source->schema || source->indexed_by ||
+        !sdb__file_access_is_allowed(r->schema->sql) ||
         !sdb__file_is_function(r->schema->sql, function))
         return false;
     argument = sdb__parse_alloc(r->p, sizeof *argument);
@@ -183,7 +184,7 @@ static bool may_read(struct resolver *r, const struct source *source, const char
     if (is_stored && !MUTANT(import_view_reads_files))
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "unsafe use of %s(); stored views and "
                         "triggers cannot read files, but TEMP ones can", source->name);
-    else if (!allows_files(sql))
+    else if (!sdb__file_access_is_allowed(sql))
         sdb__parse_fail(r->p, SDB_DENIED, source->at, "%s() is disabled, because this connection "
                         "restricts access to other files", source->name);
     for (size_t i = 0; guard && r->p->status == SDB_OK && i < 2; i++)

@@ -19,4 +19,5 @@ static struct table *find_data_file(struct resolver *r, struct source *source)
 const struct sql_feature sdb__feature_import = {
     .methods = import_methods,
     .find_table = find_data_file,
+    .copy = sdb__copy_run,
 };

@@ -144,6 +144,36 @@ static sdb_status find_target(struct table_load *load)
     return status == SDB_END ? SDB_OK : status;
 }
 
+/* Narrows the target to the columns that COPY lists. */
+static sdb_status apply_copy(struct table_load *load)
+{
+    const struct copy *copy = load->copy;
+    struct target_column *columns =
+        sdb__arena_alloc(&load->arena, (copy->columns.count + 1) * sizeof *columns);
+    struct target listed = {columns, 0, true};
+    struct table *table = NULL;
+
+    if (!columns) return SDB_NOMEM;
+    TRY(sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table));
+    if (!table || !load->target.count) return FAIL(SDB_INVALID, "no such table: %s", load->table);
+    if (copy->table->schema && sdb__name_compare(copy->table->schema, table->schema) != 0)
+        return FAIL(SDB_INVALID, "COPY cannot load %s.%s while %s has a table of that name; use "
+                    "INSERT INTO ... SELECT * FROM 'file'", copy->table->schema, load->table,
+                    table->schema);
+    for (const struct item *i = copy->columns.first; i; i = i->next) {
+        const struct target_column *found =
+            sdb__target_find(load->target, i->name, strlen(i->name));
+
+        if (!found) return FAIL(SDB_INVALID, "table %s has no column %s", load->table, i->name);
+        if (sdb__target_find(listed, i->name, strlen(i->name)))
+            return FAIL(SDB_INVALID, "column %s is listed twice", i->name);
+        columns[listed.count++] = *found;
+    }
+    if (listed.count) load->target = listed;
+    load->target.is_positional = true;
+    return SDB_OK;
+}
+
 static sdb_status create_table(struct table_load *load)
 {
     struct sql_text text = new_text(load, "CREATE TABLE ");
@@ -169,6 +199,9 @@ static sdb_status match_columns(struct table_load *load)
     const char *unknown = NULL;
     unsigned known = 0;
 
+    if (load->copy && load->is_positional && load->count != load->target.count)
+        return IMPORT_FAIL(o, SDB_INVALID, "the file has %u column%s, but COPY expects %u",
+                           load->count, plural(load->count), load->target.count);
     if (load->is_positional && load->count != load->target.count)
         return IMPORT_FAIL(o, SDB_INVALID,
                            "the file has no header and %u column%s, but table %s has %u",
@@ -274,7 +307,8 @@ static sdb_status attempt(struct table_load *load)
         load->names[i] = sdb_reader_name(reader, i);
         load->types[i] = sdb_reader_type_name(sdb_reader_column_type(reader, i));
     }
-    load->is_positional = reader->layout.format == SDB_IMPORT_CSV && !reader->layout.has_header;
+    load->is_positional = reader->layout.format == SDB_IMPORT_CSV &&
+                          (!reader->layout.has_header || load->copy);
     TRY(prepare_table(load));
     return sdb__load_rows(load);
 }
@@ -351,10 +385,12 @@ static void add_parquet_call(const struct table_load *load, struct sql_text *tex
 
 static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt)
 {
+    load->is_positional = load->copy != NULL;
     TRY(make_room(load, sdb_stmt_columns(stmt)));
     for (unsigned i = 0; i < load->count; i++) {
         const char *name = sdb_stmt_name(stmt, i), *type = sdb_stmt_declared(stmt, i);
 
+        if (load->copy && i < load->target.count) name = load->target.columns[i].name;
         if (!type) type = "ANY";
         load->names[i] = sdb__string_keep(&load->arena, name, strlen(name));
         load->types[i] = sdb__string_keep(&load->arena, type, strlen(type));
@@ -399,6 +435,7 @@ static sdb_status check_engine(const struct table_load *load)
 static sdb_status load_file(struct table_load *load)
 {
     TRY(find_target(load));
+    if (load->copy) TRY(apply_copy(load));
     if (load->engine && load->target.count)
         IMPORT_WARN(&load->options, "table %s exists, so it keeps its engine",
                     EXCERPT(load->table, strlen(load->table)));
@@ -413,30 +450,38 @@ static sdb_status load_file(struct table_load *load)
     return sdb_sql_exec(load->sql, "RELEASE " LOAD_SAVEPOINT, NULL, NULL);
 }
 
-sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, const char *engine,
-                            const sdb_import_options *options, sdb_import_result *out_result)
+sdb_status sdb__load_table(struct table_load *load, const sdb_import_options *options,
+                           sdb_import_result *out_result)
 {
-    struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine};
+    sdb_sql *sql = load->sql;
     const bool owns_txn = !sdb_sql_txn(sql);
     sdb_import_result result;
     sdb_status status;
 
-    TRY(sdb__import_configure(options, path, &load.options));
-    if (!options || !options->allocator) load.options.allocator = sql->allocator;
-    load.arena.allocator = load.options.allocator;
-    TRY(check_engine(&load));
+    TRY(sdb__import_configure(options, load->path, &load->options));
+    if (!options || !options->allocator) load->options.allocator = sql->allocator;
+    load->arena.allocator = load->options.allocator;
+    TRY(check_engine(load));
     TRY(sdb_sql_exec(sql, "SAVEPOINT " LOAD_SAVEPOINT, NULL, NULL));
-    status = load_file(&load);
-    release_hooks(&load);
+    status = load_file(load);
+    release_hooks(load);
     if (status != SDB_OK && sdb_sql_txn(sql))
         ASIDE(sdb_sql_exec(sql, owns_txn ? "ROLLBACK" : "ROLLBACK TO " LOAD_SAVEPOINT "; RELEASE "
                                                         LOAD_SAVEPOINT, NULL, NULL));
-    result = (sdb_import_result){sizeof result, load.rows_inserted, 0, load.count,
-                                 !load.target.count};
-    if (load.reader)
-        result.skipped = sdb_reader_skipped(load.reader) + load.rows_read - load.rows_inserted;
+    result = (sdb_import_result){sizeof result, load->rows_inserted, 0, load->count,
+                                 !load->target.count};
+    if (load->reader)
+        result.skipped = sdb_reader_skipped(load->reader) + load->rows_read - load->rows_inserted;
     if (status == SDB_OK && out_result) sdb__mem_give(out_result, &result, sizeof result);
-    sdb_reader_close(load.reader);
-    sdb__arena_done(&load.arena);
+    sdb_reader_close(load->reader);
+    sdb__arena_done(&load->arena);
     return status;
+}
+
+sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, const char *engine,
+                            const sdb_import_options *options, sdb_import_result *out_result)
+{
+    struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine};
+
+    return sdb__load_table(&load, options, out_result);
 }

@@ -9,6 +9,7 @@
 struct table_load {
     sdb_sql *sql;
     const char *path, *table, *engine;
+    const struct copy *copy; /* COPY FROM, which needs a table and fills it by position */
     sdb_import_options options;
     struct arena arena;
     struct target target; /* the columns that an INSERT can set, if the table exists */
@@ -26,6 +27,9 @@ struct table_load {
 
 #define LOAD_SAVEPOINT "sdb_import_table"
 
+/* sdb_import_table, for a load whose members up to `copy` are set. */
+SDB_MUST_USE sdb_status sdb__load_table(struct table_load *load, const sdb_import_options *options,
+                                        sdb_import_result *out_result);
 /* Runs a statement, and frees its text. */
 SDB_MUST_USE sdb_status sdb__load_run(struct table_load *load, struct sql_text *text);
 /* Starts the text of INSERT INTO table(names) SELECT * FROM. */

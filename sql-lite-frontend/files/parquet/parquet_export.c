@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* parquet_export.c: writes each Arrow batch of a statement as a row group (sdb/parquet.h). */
+#include "sql-lite-frontend/files/parquet/parquet_export.h"
+
 #include <sdb/id.h>
-#include <sdb/parquet.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/ascii.h"
@@ -17,19 +18,22 @@ enum { WIDE_SIZE = 16 };         /* bytes of a decimal128 or a UUID */
 
 struct exporter {
     sdb_stmt *stmt;
-    sdb_parquet_write_fn write;
-    void *context;
     struct ArrowArrayStream stream;
     struct parquet_writer writer;
     struct arena arena;
     struct buffer values, wide; /* the raw values of one column, and their bytes if not Arrow's */
 };
 
+struct caller_output {
+    sdb_parquet_write_fn write;
+    void *context;
+};
+
 static sdb_status pass_bytes(void *context, const void *data, size_t size)
 {
-    const struct exporter *e = context;
+    const struct caller_output *out = context;
 
-    if (e->write(e->context, data, size) == 0) return SDB_OK;
+    if (out->write(out->context, data, size) == 0) return SDB_OK;
     return FAIL(SDB_CANCELLED, "the Parquet file could not be written");
 }
 
@@ -216,19 +220,19 @@ static sdb_status write_file(struct exporter *e)
     }
 }
 
-sdb_status sdb_parquet_export(sdb_stmt *stmt, const sdb_parquet_options *options,
-                              sdb_parquet_write_fn write, void *context, uint64_t *out_rows)
+sdb_status sdb__parquet_export(sdb_stmt *stmt, const sdb_parquet_options *options,
+                               sdb_status (*write)(void *context, const void *data, size_t size),
+                               void *context, uint64_t *out_rows)
 {
-    struct exporter e = {.stmt = stmt, .write = write, .context = context};
+    struct exporter e = {.stmt = stmt};
     uint64_t group_rows = 0;
     sdb_status status;
 
-    if (!stmt || !write) return FAIL(SDB_INVALID, "sdb_parquet_export: an argument is NULL");
     if (!sdb_stmt_columns(stmt))
         return FAIL(SDB_INVALID, "sdb_parquet_export: the statement has no result columns");
     e.arena.allocator = stmt->sql->allocator;
-    e.writer = (struct parquet_writer){.allocator = e.arena.allocator, .write = pass_bytes,
-                                       .context = &e};
+    e.writer = (struct parquet_writer){.allocator = e.arena.allocator, .write = write,
+                                       .context = context};
     TRY(apply_options(&e, options, &group_rows));
     TRY(sdb__arrow_open(stmt, group_rows, GROUP_MEMORY, &e.stream));
     status = write_file(&e);
@@ -239,4 +243,13 @@ sdb_status sdb_parquet_export(sdb_stmt *stmt, const sdb_parquet_options *options
     sdb__buffer_done(e.arena.allocator, &e.wide);
     sdb__arena_done(&e.arena);
     return status;
+}
+
+sdb_status sdb_parquet_export(sdb_stmt *stmt, const sdb_parquet_options *options,
+                              sdb_parquet_write_fn write, void *context, uint64_t *out_rows)
+{
+    struct caller_output out = {write, context};
+
+    if (!stmt || !write) return FAIL(SDB_INVALID, "sdb_parquet_export: an argument is NULL");
+    return sdb__parquet_export(stmt, options, pass_bytes, &out, out_rows);
 }
