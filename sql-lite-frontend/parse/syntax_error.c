@@ -83,7 +83,7 @@ static struct token unrecognized_text(const struct parse *p, struct token token)
 
     if (*token.text == '!' || sdb__phrase_match(token.text, p->end, "::"))
         token.size = 1;
-    else if (memchr("'\"`[", token.text[is_blob], 4))
+    else if (strchr("'\"`[", token.text[is_blob]))
         token.size = (uint32_t)(p->end - token.text);
     return token;
 }

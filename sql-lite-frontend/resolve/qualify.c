@@ -40,7 +40,7 @@ static struct items terms_over(struct parse *p, const struct select *outer, stru
 {
     struct items list = {0};
 
-    for (const struct item *i = terms.first; i && p->status == SDB_OK; i = i->next) {
+    for (const struct item *i = terms.first; i && positions && p->status == SDB_OK; i = i->next) {
         list = items_with(p, list, sdb__source_column(p, outer->from.first, *positions++));
         list.last->descending = i->descending;
         list.last->nulls_first = i->nulls_first;

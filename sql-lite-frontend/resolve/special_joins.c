@@ -114,6 +114,7 @@ static void rewrite_asof(struct resolver *r, struct select *core, struct source 
     struct asof_term bound;
 
     if (!select || !facts) return;
+    assert(select->where); /* an ASOF join is never NATURAL */
     select->from.first->number = numbers.to;
     (void)sdb__expr_walk_deep(select->where, renumber_column, &numbers);
     if (find_inequalities(select->where, numbers.to, &bound) != 1) {
@@ -125,6 +126,7 @@ static void rewrite_asof(struct resolver *r, struct select *core, struct source 
     select->order = items_of_one(p, sdb__expr_copy(p, bound.key));
     select->limit = sdb__parse_constant(p, value_int(1), right->at);
     if (p->status != SDB_OK) return;
+    assert(select->order.first);
     select->order.first->descending = bound.op == OP_LT || bound.op == OP_LE;
     select->is_asof = true;
     select->columns = memcpy(facts, right->columns, right->column_count * sizeof *facts);
