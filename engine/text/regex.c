@@ -16,6 +16,7 @@ struct regex {
     pcre2_match_context *limits;
     pcre2_code *code;
     pcre2_match_data *match;
+    uint32_t match_options;
     unsigned set_groups; /* of the last match, the whole match included */
 };
 
@@ -35,7 +36,9 @@ static uint32_t compile_options(unsigned flags)
     const uint32_t translated = PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS;
 
     return PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C |
-           (flags & REGEX_TRANSLATED ? translated : PCRE2_MATCH_INVALID_UTF) |
+           (flags & REGEX_TRANSLATED ? translated : 0) |
+           (flags & (REGEX_TRANSLATED | REGEX_VALID_SUBJECT) ? 0 : PCRE2_MATCH_INVALID_UTF) |
+           (flags & REGEX_STRICT_DOLLAR ? PCRE2_DOLLAR_ENDONLY : 0) |
            (flags & REGEX_NO_CAPTURE ? PCRE2_NO_AUTO_CAPTURE : 0) |
            (flags & REGEX_IGNORE_CASE ? PCRE2_CASELESS : 0) |
            (flags & REGEX_MULTILINE ? PCRE2_MULTILINE : 0) |
@@ -85,6 +88,7 @@ sdb_status sdb__regex_new(const sdb_allocator *a, sdb_slice pattern, unsigned fl
     r = sdb__mem_zalloc(a, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
     r->allocator = a;
+    r->match_options = flags & REGEX_VALID_SUBJECT ? PCRE2_NO_UTF_CHECK : 0;
     status = compile(r, pattern, flags);
     if (status == SDB_OK) *out_regex = r;
     else sdb__regex_free(r);
@@ -105,7 +109,8 @@ sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start
 {
     PCRE2_UCHAR reason[160];
     int result = pcre2_match(regex->code, subject.size ? subject.data : (const void *)"",
-                             subject.size, start, 0, regex->match, regex->limits);
+                             subject.size, start, regex->match_options, regex->match,
+                             regex->limits);
 
     regex->set_groups = result > 0 ? (unsigned)result : 0;
     *out_found = result > 0;

@@ -30,7 +30,9 @@ enum {
     REGEX_EXTENDED = 1 << 3,    /* x: white space and # comments are ignored */
     REGEX_WHOLE = 1 << 4,       /* the pattern must match the whole subject */
     REGEX_NO_CAPTURE = 1 << 5,  /* plain parentheses only group */
-    REGEX_TRANSLATED = 1 << 6   /* from regex_translate.h, for sdb__regex_test */
+    REGEX_TRANSLATED = 1 << 6,  /* from regex_translate.h, for sdb__regex_test */
+    REGEX_STRICT_DOLLAR = 1 << 7, /* $ does not match before a final line break */
+    REGEX_VALID_SUBJECT = 1 << 8  /* the caller validates the UTF-8, and starts at a character */
 };
 
 struct regex;

@@ -114,6 +114,27 @@ int32_t sdb__time_zone_offset(const struct time_zone *zone, int64_t unix_s, int6
     return next ? zone->transitions[next - 1].offset_s : zone->initial_s;
 }
 
+int64_t sdb__time_zone_to_utc(const struct time_zone *zone, int64_t local_s)
+{
+    int64_t from = local_s - TIME_ZONE_OFFSET_MAX_S, until, result = local_s;
+
+    for (; from <= local_s + TIME_ZONE_OFFSET_MAX_S; from = until) {
+        const int64_t instant = local_s - sdb__time_zone_offset(zone, from, &until);
+
+        if (instant >= from) result = instant;
+    }
+    return result;
+}
+
+int64_t sdb__time_zone_reaches(const struct time_zone *zone, int64_t local_s)
+{
+    for (int64_t from = local_s - TIME_ZONE_OFFSET_MAX_S, until;; from = until) {
+        const int64_t instant = local_s - sdb__time_zone_offset(zone, from, &until);
+
+        if (instant < until) return instant > from ? instant : from;
+    }
+}
+
 /* ---- the footer, whose final newline stops each of these readers -------------------------- */
 
 static bool accept_char(const char **at, char c)

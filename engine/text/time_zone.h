@@ -34,6 +34,13 @@ void sdb__time_zone_free(struct time_zone *zone);
  * before which the offset does not change, or INT64_MAX.
  */
 int32_t sdb__time_zone_offset(const struct time_zone *zone, int64_t unix_s, int64_t *out_until_s);
+/*
+ * Converts a local time. One that the clocks repeat is the later instant, and one that they skip
+ * has the offset from before the change, as in PostgreSQL.
+ */
+int64_t sdb__time_zone_to_utc(const struct time_zone *zone, int64_t local_s);
+/* The first instant at which the clocks show `local_s` or a later time. */
+int64_t sdb__time_zone_reaches(const struct time_zone *zone, int64_t local_s);
 
 struct civil_date {
     int year, month, day; /* months and days count from 1 */

@@ -25,6 +25,7 @@ const struct series_level *sdb__bucket_choose_rollup(const struct series_config 
     const struct series_level *best = NULL;
 
     if (all_wants(query) & SUMMARY_ENDS) return NULL; /* it lacks their exact times */
+    if (buckets->zone) return NULL; /* a local midnight can fall inside a rollup's bucket */
     for (unsigned i = 1; i < config->level_count; i++) {
         const struct series_level *level = &config->levels[i];
 

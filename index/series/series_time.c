@@ -6,6 +6,7 @@
 
 #include "engine/text/calendar.h"
 #include "engine/text/duration.h"
+#include "engine/text/time_zone.h"
 #include "engine/text/timestamp.h"
 
 enum time_parsed sdb__time_parse(const void *text, size_t size, int64_t *out_time)
@@ -23,19 +24,19 @@ enum time_parsed sdb__time_parse(const void *text, size_t size, int64_t *out_tim
 
 /* ---- formatting --------------------------------------------------------------------------- */
 
-struct civil_date {
+struct month_date {
     uint32_t year, month, day;
 };
 
 /* Counts in years that begin on 1 March, so that the leap day comes last. */
-static struct civil_date date_of(int64_t midnight)
+static struct month_date date_of(int64_t midnight)
 {
     const uint32_t days = (uint32_t)(midnight / TIME_DAY + 719468);
     const uint32_t century = (4 * days + 3) / 146097, of_century = days - century * 146097 / 4;
     const uint32_t year = (4 * of_century + 3) / 1461, of_year = of_century - year * 1461 / 4;
     const uint32_t month = (5 * of_year + 2) / 153;
 
-    return (struct civil_date){100 * century + year + (month >= 10), (month + 2) % 12 + 1,
+    return (struct month_date){100 * century + year + (month >= 10), (month + 2) % 12 + 1,
                                of_year - (153 * month + 2) / 5 + 1};
 }
 
@@ -50,7 +51,7 @@ size_t sdb__time_format(int64_t time, char to[TIME_TEXT_MAX])
     const int64_t midnight = time_floor_from(time, TIME_DAY, 0);
     const uint32_t seconds = (uint32_t)((time - midnight) / TIME_SECOND);
     const uint32_t fraction = (uint32_t)((time - midnight) % TIME_SECOND);
-    const struct civil_date date = date_of(midnight);
+    const struct month_date date = date_of(midnight);
 
     memcpy(to, pattern, sizeof pattern);
     put_digits(to, 4, date.year);
@@ -74,21 +75,40 @@ bool sdb__time_parse_duration(const void *text, size_t size, struct time_buckets
     if (!sdb__duration_parse(text, size, 0, &d) || d.months > TIME_MONTHS_MAX ||
         d.ms > TIME_WIDTH_MAX / MS_NS)
         return false;
-    *out = (struct time_buckets){(int64_t)(d.ms * MS_NS + d.ns), (int32_t)d.months, TIME_ORIGIN};
+    *out = (struct time_buckets){(int64_t)(d.ms * MS_NS + d.ns), (int32_t)d.months, TIME_ORIGIN,
+                                 NULL};
     return out->width <= TIME_WIDTH_MAX && (out->width == 0) != (out->months == 0);
 }
 
 static int64_t month_number(int64_t time)
 {
-    const struct civil_date date = date_of(time_floor_from(time, TIME_DAY, 0));
+    const struct month_date date = date_of(time_floor_from(time, TIME_DAY, 0));
 
     return (int64_t)date.year * 12 + date.month - 1;
+}
+
+static void local_bucket(struct time_buckets buckets, int64_t time, int64_t *out_first,
+                         int64_t *out_last)
+{
+    const struct time_zone *zone = buckets.zone;
+    const int64_t second = time_floor_from(time, TIME_SECOND, 0) / TIME_SECOND;
+    int64_t local = time + sdb__time_zone_offset(zone, second, NULL) * TIME_SECOND, first, last;
+
+    buckets.zone = NULL;
+    do { /* again if the clocks were set back across midnight: the new day has begun */
+        sdb__time_bucket(&buckets, local, &first, &last);
+        local = last + 1;
+        *out_first = sdb__time_zone_reaches(zone, first / TIME_SECOND) * TIME_SECOND;
+        *out_last = sdb__time_zone_reaches(zone, local / TIME_SECOND) * TIME_SECOND - 1;
+    } while (*out_last < time);
 }
 
 void sdb__time_bucket(const struct time_buckets *buckets, int64_t time, int64_t *out_first,
                       int64_t *out_last)
 {
-    if (buckets->width) {
+    if (buckets->zone) {
+        local_bucket(*buckets, time, out_first, out_last);
+    } else if (buckets->width) {
         *out_first = time_floor_from(time, buckets->width, buckets->origin);
         *out_last = *out_first + buckets->width - 1;
     } else if (buckets->months) {

@@ -66,6 +66,7 @@ struct time_buckets {
     int64_t width;  /* in nanoseconds, */
     int32_t months; /* or in calendar months */
     int64_t origin; /* the start of any one bucket; only its month counts if `months` is set */
+    const struct time_zone *zone; /* for local days or months, with a local origin; or NULL */
 };
 
 /*

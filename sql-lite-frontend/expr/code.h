@@ -71,12 +71,14 @@ struct run {
     bool drains;                  /* all rows of what is being asked will be read (op_read) */
     bool is_twin;                 /* it is one of those who help (twin.h) */
     struct run_cache *geo_cache;  /* of the ST_ functions; NULL: none yet */
+    struct run_cache *call_cache; /* patterns and time zones (call_cache.h), likewise */
 };
 
 static inline void run_free_caches(struct run *run)
 {
     if (run->geo_cache) run->geo_cache->free(run->geo_cache);
-    run->geo_cache = NULL;
+    if (run->call_cache) run->call_cache->free(run->call_cache);
+    run->geo_cache = run->call_cache = NULL;
 }
 
 /* May it have a text or blob of that size? SDB_LIMIT: no. */

@@ -69,12 +69,23 @@ struct function {
     finish_fn value;     /* the outcome so far; NULL: it does not take OVER */
     step_fn inverse;     /* takes back the row that came first; NULL: it cannot */
     void (*drop)(const struct call *call, void *state); /* finishes it if nobody has */
+    /* Adds the rows of another state, which is at most MERGE_STATE_MAX bytes. May be NULL. */
+    void (*merge)(void *state, const void *other);
+    bool compares_second; /* an aggregate whose collation is that of its second argument */
     steps_fn steps;      /* NULL: step by step */
     code_fn loop;        /* of a scalar one: looks at its arguments itself, as far as it has to */
     uint8_t returns;     /* enum strict_type, or RETURNS_... */
     /* May set the type of a call, replace its function or arguments, or fail. Can be NULL. */
     void (*bind)(struct parse *p, struct expr *call);
 };
+
+enum { MERGE_STATE_MAX = 48 };
+
+/* The argument of an aggregate call that gives it its collation. The call must have one. */
+static inline const struct expr *aggregate_compared_arg(const struct expr *x)
+{
+    return (x->function->compares_second ? x->list.first->next : x->list.first)->expr;
+}
 
 /* The outcome so far: more rows may come. */
 static inline finish_fn function_value(const struct function *f)
@@ -94,6 +105,17 @@ SDB_MUST_USE sdb_status sdb__grown_widen(const struct call *call, struct grown *
 /* Appends. SDB_LIMIT: there is no room, and it would be longer than a value may. */
 SDB_MUST_USE sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data,
                                        size_t size);
+
+/* A value in an aggregate's state. A new one reuses the memory if that is large enough. */
+struct kept_value {
+    struct value value;
+    struct grown bytes;
+};
+
+SDB_MUST_USE sdb_status sdb__kept_value_set(const struct call *call, struct kept_value *kept,
+                                            const struct value *v);
+/* Unix milliseconds, which stay the same while a statement runs. */
+int64_t sdb__run_now_ms(struct run *run);
 
 /*
  * The function of that name for so many arguments: the connection's own (NULL: it has none), or the
@@ -163,6 +185,11 @@ extern const struct function sdb__functions_percentile[];
 extern const struct function sdb__functions_id[];
 extern const struct function sdb__functions_traits[];
 extern const struct function sdb__functions_verify[];
+/* The lists of the functions from DuckDB and PostgreSQL (func/analytics), then NULL. */
+extern const struct function *const sdb__analytic_lists[];
+bool sdb__function_is_analytic(const struct function *function);
+/* strftime(time, format), which is in no list: the type of the first argument selects it. */
+extern const struct function sdb__function_typed_strftime;
 /* Each of those lists, then that of each feature, then NULL. */
 const struct function *sdb__function_list(size_t index);
 

@@ -15,7 +15,7 @@ SQL_FEATURES(DECLARE_FEATURE)
 
 const struct sql_feature *const sdb__sql_features[] = {SQL_FEATURES(LIST_FEATURE) NULL};
 
-static bool has_word(const char *words, const char *name)
+bool sdb__words_contain(const char *words, const char *name)
 {
     for (size_t size; (size = strcspn(words, " *")); words += size + strspn(words + size, " *"))
         if (ascii_ncasecmp(words, name, size) == 0 && (words[size] == '*' || !name[size]))
@@ -30,6 +30,6 @@ const char *sdb__feature_hint(const char *name)
     } missing[] = {MISSING_FEATURES(LIST_MISSING){NULL, ""}};
     const struct missing_feature *each = missing;
 
-    while (each->words && !has_word(each->words, name)) each++;
+    while (each->words && !sdb__words_contain(each->words, name)) each++;
     return each->hint;
 }

@@ -63,5 +63,7 @@ extern const struct sql_feature *const sdb__sql_features[];
  * a message that says so, beginning with "; ". Otherwise returns "".
  */
 const char *sdb__feature_hint(const char *name);
+/* Whether `name` is among space-separated words, in any case. A * ends a prefix. */
+bool sdb__words_contain(const char *words, const char *name);
 
 #endif

@@ -278,6 +278,17 @@ sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *
     return SDB_OK;
 }
 
+sdb_status sdb__kept_value_set(const struct call *call, struct kept_value *kept,
+                               const struct value *v)
+{
+    kept->value = *v;
+    if (!value_is_bytes(v)) return SDB_OK;
+    kept->bytes.size = 0;
+    TRY(sdb__grown_add(call, &kept->bytes, v->data, v->size));
+    kept->value.data = v->size ? kept->bytes.data : (const uint8_t *)"";
+    return SDB_OK;
+}
+
 static const struct function *const core_lists[] = {
     sdb__functions_core, sdb__functions_text, sdb__functions_encode, sdb__functions_format,
     sdb__functions_json, sdb__functions_json_text, sdb__functions_math, sdb__functions_decimal,
@@ -289,24 +300,9 @@ const struct function *sdb__function_list(size_t index)
     const size_t core_count = sizeof core_lists / sizeof *core_lists;
 
     if (index < core_count) return core_lists[index];
+    for (size_t i = 0; sdb__analytic_lists[i]; i++)
+        if (index-- == core_count) return sdb__analytic_lists[i];
     EACH_FEATURE(feature)
         if ((*feature)->functions && index-- == core_count) return (*feature)->functions;
-    return NULL;
-}
-
-const struct function *sdb__function_find(const struct own_function *own, const char *name,
-                                          unsigned count, bool *out_exists)
-{
-    const struct function *found, *list;
-
-    *out_exists = false;
-    found = sdb__function_own(own, name, count, false, out_exists);
-    if (found) return found;
-    for (size_t i = 0; (list = sdb__function_list(i)); i++)
-        for (const struct function *f = list; f->name; f++) {
-            if (sdb__name_compare(f->name, name) != 0) continue;
-            *out_exists = true;
-            if (count >= (unsigned)f->least && count <= (unsigned)f->most) return f;
-        }
     return NULL;
 }

@@ -199,8 +199,7 @@ static void set_unix(struct moment *m, double seconds)
     if (m->good) m->ms = (int64_t)(julian_ms + 0.5) - JULIAN_MS;
 }
 
-/* The same all the time that a statement runs. */
-static int64_t now_in(struct run *run)
+int64_t sdb__run_now_ms(struct run *run)
 {
     struct timespec now;
 
@@ -238,8 +237,8 @@ static bool read_moment(const struct call *call, const char *text, struct moment
 
     if (read_date(text, out)) return true;
     if (sdb__name_compare(text, "now") == 0 || is_subsec(text)) {
-        *out = (struct moment){
-            .ms = now_in(call->run), .good = true, .parts = is_subsec(text), .zone = ZONE_UTC};
+        *out = (struct moment){.ms = sdb__run_now_ms(call->run), .good = true,
+                               .parts = is_subsec(text), .zone = ZONE_UTC};
         return true;
     }
     if (sdb__numeral_read(text, strlen(text), &number) != NUMERAL_WHOLE) return false;

@@ -27,6 +27,15 @@ struct moving_aggregate {
 /* Each ends with one without a name. */
 extern const struct moving_aggregate sdb__moving_sums[];
 extern const struct moving_aggregate sdb__moving_percentiles[];
+/* For a function with `merge`. Rows must leave in the order in which they entered. */
+extern const struct moving_aggregate sdb__moving_merge;
+
+/* The first rank, from 0, at which `fraction` of `count` values have been seen. */
+static inline size_t quantile_discrete_rank(double fraction, size_t count)
+{
+    /* The factor moves a whole product below itself, even if it was rounded up as 0.07 * 100 is. */
+    return (size_t)(fraction * (double)count * (1 - 0x1p-50));
+}
 
 /* What sum() adds for a value that is not NULL: an integer or a real number (func_aggregate.c). */
 struct value sdb__sum_operand(const struct value *v);

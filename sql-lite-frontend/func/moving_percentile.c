@@ -7,6 +7,8 @@
  * priority is a hash of its slot with a random seed, so the depth is logarithmic for any input.
  * Cost: expected O(log n) for each row, and 24 bytes for each distinct number in the frame.
  */
+#include <math.h>
+
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/code.h"
 #include "sql-lite-frontend/func/moving_aggregates.h"
@@ -24,6 +26,7 @@ struct rank_tree {
     uint64_t seed, counted;
     double fraction; /* 0 to 1 */
     bool has_fraction;
+    uint8_t type; /* of all values of quantile_disc(); VALUE_NULL before the first */
 };
 
 static uint64_t priority(const struct rank_tree *t, uint32_t slot)
@@ -195,6 +198,40 @@ static sdb_status value_discrete(const struct call *call, void *state, struct va
     return SDB_OK;
 }
 
+/* The tree knows only the ascending order, which a fraction of -0.0 does not mean. */
+static sdb_status change_quantile(const struct call *call, void *state,
+                                  const struct value *const *args, unsigned count, int sign)
+{
+    if (signbit(fraction_of(args[1], 1))) return SDB_END;
+    return change_fraction(call, state, args, count, sign);
+}
+
+/* quantile_disc() returns an input, so all must have one type and fit a double exactly. */
+static sdb_status change_exact(const struct call *call, void *state,
+                               const struct value *const *args, unsigned count, int sign)
+{
+    struct rank_tree *t = state;
+    const struct value *x = args[0];
+
+    if (t->type == VALUE_NULL) t->type = x->type;
+    if ((x->type != VALUE_NULL && x->type != t->type) ||
+        (x->type == VALUE_INT && fabs((double)x->i) >= 0x1p53))
+        return SDB_END;
+    return change_quantile(call, state, args, count, sign);
+}
+
+static sdb_status value_exact(const struct call *call, void *state, struct value *out)
+{
+    const struct rank_tree *t = state;
+    double x;
+
+    (void)call;
+    if (!t->root) return SDB_OK;
+    x = select_rank(t, (uint32_t)quantile_discrete_rank(t->fraction, t->nodes[t->root].size));
+    *out = t->type == VALUE_INT ? value_int((int64_t)x) : value_real(x);
+    return SDB_OK;
+}
+
 static void tree_done(const struct call *call, void *state)
 {
     struct rank_tree *t = state;
@@ -211,5 +248,8 @@ const struct moving_aggregate sdb__moving_percentiles[] = {
     PERCENTILE("percentile", change_percent, value_continuous),
     PERCENTILE("percentile_cont", change_fraction, value_continuous),
     PERCENTILE("percentile_disc", change_fraction, value_discrete),
+    PERCENTILE("quantile", change_exact, value_exact),
+    PERCENTILE("quantile_cont", change_quantile, value_continuous),
+    PERCENTILE("quantile_disc", change_exact, value_exact),
     {.name = NULL},
 };

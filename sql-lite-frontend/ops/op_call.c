@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/resolve/unknown_function.h"
 
 /* The hidden column of an argument. */
 struct argument {
@@ -256,10 +257,9 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
+    if (!f && sdb__name_compare(source->name, "range") == 0) f = &sdb__range_function.base;
     if (!f || source->schema) {
-        sdb__parse_fail(r->p, SDB_INVALID, source->at,
-                        "no such table: %s; no table-valued function has this name%s",
-                        source->name, sdb__feature_hint(source->name));
+        sdb__fail_unknown_table_function(r->p, source);
         return;
     }
     if (source->args.count > f->most) miscounted(r->p, source);
@@ -396,6 +396,7 @@ void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr
         }
         if (given) source->args = sdb__parse_add(p, source->args, given, nameless);
     }
+    sdb__check_integer_series(p, source);
     if (arguments && !f->list && source->args.count == 1) bound_series(p, source, on, where);
     /*
      * A list without its argument is empty. If the query reads that hidden column, it may expect a

@@ -28,9 +28,16 @@ struct planned_function {
                        const struct scope *scope);
 };
 
+extern const struct planned_function sdb__range_function; /* op_range.c */
+
 /* One that the connection has of its own; NULL: there is none, or p has failed (func_rows.c). */
 struct resolver;
 const struct row_function *sdb__own_source(struct resolver *r, const struct source *source);
+
+/* Gives range() and generate_series() their column type, and leaves other functions unchanged. */
+void sdb__resolve_range(struct resolver *r, struct source *source, struct select *core);
+/* Refuses times among the resolved arguments of a generate_series() of integers. */
+void sdb__check_integer_series(struct parse *p, const struct source *source);
 
 /* Calls source->function with its arguments, which `scope` has. */
 struct op *sdb__op_call(struct planner *planner, const struct source *source,

@@ -4,7 +4,7 @@
  *
  * Both ends of each piece of a frame only move forward, so each row enters and leaves a piece once.
  * What happens then depends on the aggregate:
- * - Counts, sums and percentiles add and remove the row (func/moving_aggregates.h).
+ * - Counts, sums, statistics and percentiles add and remove the row (func/moving_aggregates.h).
  * - min, max, first and last select one row. Each piece keeps a monotonic queue: the rows that no
  *   later row beats. Its head is the piece's best row, and the ordinary aggregate gets the heads.
  * - Any other aggregate, such as group_concat, gets every row that passes its FILTER, from a queue
@@ -30,6 +30,10 @@ struct selection {
 
 static const struct selection selections[] = {{"max", 0, 1, false, true},
                                               {"min", 0, -1, false, true},
+                                              {"arg_max", 1, 1, false, true},
+                                              {"arg_min", 1, -1, false, true},
+                                              {"max_by", 1, 1, false, true},
+                                              {"min_by", 1, -1, false, true},
                                               {"first", 1, -1, false, false},
                                               {"last", 1, 1, true, false}};
 
@@ -236,7 +240,8 @@ sdb_status sdb__slider_new(struct grid *grid, const struct windowed *call, struc
 {
     const struct windowing *window = &grid->by->windows[call->window];
     const struct function *f = call->function;
-    const struct moving_aggregate *moving = find_moving(f->name);
+    const struct moving_aggregate *moving =
+        f->merge && !window->exclude ? &sdb__moving_merge : find_moving(f->name);
     const size_t state_size = moving ? moving->state : f->state;
     struct slider *s;
 
@@ -251,7 +256,8 @@ sdb_status sdb__slider_new(struct grid *grid, const struct windowed *call, struc
                          .arena.allocator = grid->run->allocator,
                          .state_size = state_size, .state = s + 1};
     for (size_t i = 0; i < sizeof selections / sizeof *selections; i++)
-        if (strcmp(selections[i].name, f->name) == 0) s->selection = &selections[i];
+        if (strcmp(selections[i].name, f->name) == 0 && selections[i].key < call->arg_count)
+            s->selection = &selections[i];
     s->skips_null = s->selection || strcmp(f->name, "group_concat") == 0 ||
                     strcmp(f->name, "string_agg") == 0;
     *out = s;

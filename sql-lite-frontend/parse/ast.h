@@ -155,6 +155,7 @@ struct source {
     struct expr *among;         /* the different values behind this IN (plan_among.c), */
     double among_rows;          /* of which there are about so many */
     bool is_call;               /* a function that gives rows, with its arguments */
+    bool has_resolved_args;     /* early, because its column type depends on them */
     struct items args;
     bool lateral;               /* a select that sees the rows of those before it */
     uint8_t join;               /* enum join_kind */

@@ -247,7 +247,7 @@ static bool compile_calls(struct groups *g)
             strcmp(x->function->name, "max") != 0 && !order_call(g, x, a))
             return false;
         if (x->list.first)
-            a->collation = (uint8_t)sdb__expr_collation(x->list.first->expr, &written);
+            a->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &written);
         if (x->filter && sdb__compile(planner, x->filter, g->scope, &a->filter) != SDB_OK)
             return false;
     }

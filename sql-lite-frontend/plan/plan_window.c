@@ -227,7 +227,7 @@ static void add_call(struct building *b, const struct expr *x, unsigned window)
                            .filter = -1};
     for (const struct item *i = x->list.first; i; i = i->next) (void)keep(b, i->expr);
     if (x->list.first)
-        c->collation = (uint8_t)sdb__expr_collation(x->list.first->expr, &written);
+        c->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &written);
     if (x->filter) c->filter = (int)keep(b, x->filter);
 }
 

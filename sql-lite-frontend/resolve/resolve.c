@@ -352,7 +352,7 @@ void sdb__resolve_source_terms(struct resolver *r, struct source *s, struct sele
 {
     if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
     core->resolving_args = true;
-    sdb__resolve_items(r, &s->args, core);
+    if (!s->has_resolved_args) sdb__resolve_items(r, &s->args, core);
     core->resolving_args = false;
     if (s->table) sdb__resolve_table_args(r, s);
 }

@@ -10,9 +10,11 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/resolve/unknown_function.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/types/typed_expr.h"
 
 static void resolve_window(struct resolver *r, struct expr *x, struct select *core)
 {
@@ -121,10 +123,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
                         "drops; put the LIMIT in a subquery", x->name);
     if (!x->function) {
         if (!x->window && count <= ARGS_MOST && (x->function = sdb__watch_any(r)) != NULL) return;
-        sdb__parse_fail(r->p, SDB_INVALID, x->at,
-                        exists ? "wrong number of arguments to function %s()%s"
-                               : "no such function: %s%s",
-                        x->name, exists ? "" : sdb__feature_hint(x->name));
+        sdb__fail_unknown_function(r, x, exists);
         return;
     }
     if (sdb__name_compare(x->name, "raise") == 0 && !r->row)
@@ -150,7 +149,8 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
                         x->filter     ? "FILTER may not be used with non-aggregate %s()"
                         : x->distinct ? "DISTINCT may not be used with non-aggregate %s()"
                                       : "wrong number of arguments to function %s()", x->name);
-    if (!x->function->scalar && x->distinct && count != 1)
+    if (!x->function->scalar && x->distinct && count != 1 &&
+        !sdb__function_is_analytic(x->function) && !sdb__expr_calls(x, " string_agg "))
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
                         "DISTINCT aggregates must have exactly one argument");
 }

@@ -11,6 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -193,7 +194,7 @@ static bool resolve_by_feature(struct resolver *r, struct source *source)
     return table || r->p->status != SDB_OK;
 }
 
-static void resolve_call(struct resolver *r, struct source *source)
+static void resolve_call(struct resolver *r, struct source *source, struct select *core)
 {
     struct table *table = sdb__resolve_virtual(r, source);
     const bool is_eponymous = table && !table->text;
@@ -203,6 +204,7 @@ static void resolve_call(struct resolver *r, struct source *source)
     if (!table || (is_eponymous && has_own_function(r, source))) {
         sdb__ask_call_source(r, source);
         sdb__resolve_call_source(r, source);
+        if (source->function) sdb__resolve_range(r, source, core);
     } else if (method && method->resolve_call) {
         table = r->p->status == SDB_OK ? method->resolve_call(r, source) : NULL;
         if (table) take_table(r, source, table);
@@ -236,7 +238,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         return;
     }
     if (source->is_call) {
-        resolve_call(r, source);
+        resolve_call(r, source, core);
         return;
     }
     if (source->inspection) {

@@ -45,6 +45,7 @@ static const struct {
     {"near \"", "; sdb does not support"},
     {"no such column: ", "; sdb does not support"},
     {"missing datatype for ", "; a STRICT table allows"},
+    {"no such function: ", "; did you mean"},
     {"no such module: ", "; sdb does not support"},
     {"no such table: ", "; a foreign key of"},
     {"no such table: ", "; no table-valued function"},
@@ -54,6 +55,7 @@ static const struct {
     {"unknown table option: ", "; use WITHOUT ROWID"},
     {"unrecognized token: ", "; sdb does not support"},
     {"unsafe use of ", "; stored SQL cannot"},
+    {"wrong number of arguments to function ", "; did you mean"},
     {"", "; a plan must number its arguments"},
 };
 
@@ -136,7 +138,9 @@ void shim_message(const char *message, char *to, size_t size)
     const char *text = shim_skip_location(message + context);
 
     for (size_t i = 0; i < COUNT(reworded_messages); i++)
-        if (strcmp(text, reworded_messages[i][0]) == 0) text = reworded_messages[i][1];
+        if (starts_with(text, reworded_messages[i][0]) &&
+            length_without_hint(text) == strlen(reworded_messages[i][0]))
+            text = reworded_messages[i][1];
     (void)sqlite3_snprintf((int)size, to, "%.*s%.*s", (int)context, message,
                            (int)length_without_hint(text), text);
 }

@@ -269,6 +269,8 @@ static bool is_compared_as_text(struct expr *time, const struct expr *other)
 
     if (other->kind != EXPR_COLUMN || strict_is_own(other->strict) || type.flags & TIME_OF_SERIES)
         return false;
+    /* A computed timestamp, as from generate_series(), is often joined with dates in text. */
+    if (type.type != STRICT_DATE && !(type.flags & TIME_PADDED)) return false;
     return other->strict.hint ? other->strict.hint == STRICT_DATE && type.type == STRICT_DATE
                               : time->kind == EXPR_COLUMN || time->kind == EXPR_SELECT;
 }

@@ -151,6 +151,27 @@ static void adapt_typed_arguments(struct parse *p, struct expr *x)
     }
 }
 
+/* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
+static void type_time_bucket(struct parse *p, struct expr *x)
+{
+    const struct strict time = sdb__expr_type(x->list.first->next->expr);
+    const bool by_interval = x->list.first->expr->strict.type == STRICT_INTERVAL;
+    struct expr *bucket;
+
+    if (!strict_is_datetime(time) && time.type != STRICT_TEXT) {
+        if (!strict_is_number(time)) x->strict.hint = STRICT_TIMESTAMP;
+        return;
+    }
+    x->strict = (struct strict){.type = STRICT_TIMESTAMP, .flags = TIME_OF_SERIES};
+    if (!sdb__expr_calls(x, " time_bucket ")) return; /* gap filling looks for the bare call */
+    if (time.type == STRICT_TIMESTAMPTZ ||
+        (time.type == STRICT_DATE && by_interval && x->list.count == 2)) {
+        bucket = sdb__expr_clone(p, x);
+        sdb__expr_coerce(p, &bucket, strict_of(time.type));
+        if (p->status == SDB_OK) *x = *bucket;
+    }
+}
+
 static void type_sqlite_call(const struct typing *t, struct expr *x)
 {
     const struct strict first = x->list.first->expr->strict;
@@ -165,7 +186,7 @@ static void type_sqlite_call(const struct typing *t, struct expr *x)
     else if (first.type == STRICT_JSON && sdb__expr_calls(x, " -> json "))
         x->strict = first;
     else if (sdb__expr_calls(x, " time_bucket time_bucket_gapfill "))
-        x->strict = (struct strict){.type = STRICT_TIMESTAMP, .flags = TIME_OF_SERIES};
+        type_time_bucket(t->p, x);
     else if (first.type == STRICT_DECIMAL)
         type_decimal_call(t, x);
     else if (strict_is_temporal(first))
@@ -180,8 +201,7 @@ static void type_declared_call(const struct typing *t, struct expr *x)
 {
     const struct function *f = x->function;
 
-    /* strftime() is also SQLite's, so its untyped arguments keep their meaning. */
-    for (struct item *i = x->list.first; i && strcmp(f->name, "strftime") != 0; i = i->next)
+    for (struct item *i = x->list.first; i; i = i->next)
         sdb__type_promote(t, i->expr, strict_of(STRICT_NONE));
     if (t->p->status != SDB_OK) return;
     if (f->returns == RETURNS_COMMON) {
@@ -194,6 +214,9 @@ static void type_declared_call(const struct typing *t, struct expr *x)
     else if (x->list.first)
         x->strict = sdb__expr_type(x->list.first->expr);
     if (f->bind) f->bind(t->p, x);
+    /* An affinity converts the other side of a comparison, as in left(zip, 2) = 75. */
+    if (f->scalar && (f->returns == STRICT_TEXT || f->returns == STRICT_INTEGER))
+        *x = *sdb__expr_plain_cast(t->p, sdb__expr_clone(t->p, x), sdb__strict_affinity(x->strict));
     /* With a type it counts as resolved, and is not bound again. */
     if (f->bind && !x->strict.type) x->strict.type = STRICT_ANY;
     sdb__expr_set_type(t->p, x, x->strict);
@@ -206,6 +229,8 @@ void sdb__type_call(const struct typing *t, struct expr *x)
     if (!x->function) return;
     if (x->window) type_range_frame(t->p, x->window);
     while (typed && !expr_is_typed(typed->expr)) typed = typed->next;
+    if (typed && typed == x->list.first && x->list.count == 2 && sdb__expr_calls(x, " strftime "))
+        x->function = &sdb__function_typed_strftime;
     if (typed) adapt_typed_arguments(t->p, x);
     if (t->p->status != SDB_OK) return;
     if (x->function->returns || x->function->bind)

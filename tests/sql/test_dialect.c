@@ -465,7 +465,7 @@ START_TEST(names_reach_as_far_as_in_sqlite)
     BALKS("CREATE VIEW hall.seats AS SELECT * FROM main.seat",
           "cannot reference objects in database main");
     DO("CREATE TEMP VIEW seats AS SELECT * FROM main.seat; CREATE VIEW own AS SELECT 1 IN main.n");
-    BALKS("SELECT left(who, 1) FROM seat", "no such function: left");
+    GIVES("SELECT left('ab', 1)", "a");
     GIVES("SELECT (SELECT no, who FROM seat) = (2, 'ANN'), (SELECT who FROM seat) = 'ANN'", "1|0");
 }
 END_TEST

@@ -24,6 +24,7 @@
 #include <unistd.h>
 #include <sdb/convert.h>
 
+#include "engine/text/spelling.h"
 #include "tools/common/escape.h"
 #include "tools/common/progress.h"
 
@@ -442,44 +443,15 @@ bool tool_parse_size(const char *text, uint64_t *out_bytes)
 
 /* ---- names that were meant ---------------------------------------------------------------- */
 
-#define NAME_MAX_SIZE 24
-
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
-/* Edits (insert, remove, replace, swap neighbours) between two short words. */
-static size_t edit_distance(const char *a, const char *b)
-{
-    size_t n = strlen(a), m = strlen(b);
-    size_t rows[NAME_MAX_SIZE + 1][NAME_MAX_SIZE + 1];
-
-    if (n > NAME_MAX_SIZE || m > NAME_MAX_SIZE) return NAME_MAX_SIZE;
-    for (size_t i = 0; i <= n; i++) {
-        for (size_t j = 0; j <= m; j++) {
-            if (!i || !j) {
-                rows[i][j] = i + j;
-                continue;
-            }
-            rows[i][j] = least(least(rows[i - 1][j], rows[i][j - 1]) + 1,
-                               rows[i - 1][j - 1] + (a[i - 1] != b[j - 1]));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                rows[i][j] = least(rows[i][j], rows[i - 2][j - 2] + 1);
-        }
-    }
-    return rows[n][m];
-}
-
 const char *tool_nearest(const char *word, const char *const *names)
 {
     const char *best = NULL;
     size_t size = strlen(word), best_distance = size > 4 ? 3 : 2;
 
     for (; *names; names++) {
-        size_t distance = edit_distance(word, *names);
+        size_t distance = spelling_distance(word, *names);
 
-        if (size > 2 && strncmp(word, *names, size) == 0) distance = least(distance, 1);
+        if (size > 2 && strncmp(word, *names, size) == 0) distance = fewer_edits(distance, 1);
         if (distance < best_distance) {
             best_distance = distance;
             best = *names;

@@ -14,6 +14,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/parse/parse.h"
 
@@ -51,6 +52,23 @@ static sdb_status call_placeholder(sdb_call *call)
     return FAIL(SDB_INVALID, "it needs the application's %s", (char *)sdb_call_context(call));
 }
 
+/* In an SQLite file, a name such as reverse() is the application's function, and not sdb's. */
+static sdb_status hide_analytic_functions(struct conversion *c)
+{
+    sdb_function function = {.size = sizeof function, .flags = SDB_FUNCTION_PURE,
+                             .args = SDB_ARGS_ANY, .each = call_placeholder};
+    char what[64];
+
+    for (size_t i = 0; sdb__analytic_lists[i]; i++)
+        for (const struct function *f = sdb__analytic_lists[i]; f->name; f++) {
+            (void)snprintf(what, sizeof what, "function %.50s", f->name);
+            function.name = f->name;
+            function.context = sdb__string_keep(&c->arena, what, strlen(what));
+            TRY(function.context ? sdb_sql_define(c->sql, &function) : SDB_NOMEM);
+        }
+    return SDB_OK;
+}
+
 /* Defines what the last error found missing. SDB_INVALID, with that error: it is something else. */
 static sdb_status define_placeholder(struct conversion *c)
 {
@@ -69,6 +87,8 @@ static sdb_status define_placeholder(struct conversion *c)
         (void)snprintf(name, sizeof name, "%s%.255s", kinds[i][1], missing);
         (void)snprintf(what, sizeof what, "%s%.255s", kinds[i][2], missing);
         if (strstr(name, "; this build")) *strstr(name, "; this build") = '\0';
+        if (strstr(name, "; did you mean")) *strstr(name, "; did you mean") = '\0';
+        if (strstr(what, "; did you mean")) *strstr(what, "; did you mean") = '\0';
         function.name = name;
         function.args = i ? 1 : SDB_ARGS_ANY;
         function.context = sdb__string_keep(&c->arena, what, strlen(what));
@@ -282,6 +302,7 @@ sdb_status sdb__convert_copy(struct conversion *c, sdb_db *db)
 
     c->db = db;
     TRY(sdb_sql_open(db, NULL, &c->sql));
+    TRY(hide_analytic_functions(c));
     if (c->options.progress) sdb_sql_on_progress(c->sql, poll_statement, c);
     status = copy_all(c);
     aside = sdb__status_aside(true);

@@ -15,18 +15,6 @@
 
 /* ---- first() and last() ------------------------------------------------------------------- */
 
-/* Copies a value, into the memory of the previous one if that is large enough. */
-static sdb_status replace_value(const struct call *call, struct kept_value *kept,
-                                const struct value *v)
-{
-    kept->value = *v;
-    if (!value_is_bytes(v)) return SDB_OK;
-    kept->bytes.size = 0;
-    TRY(sdb__grown_add(call, &kept->bytes, v->data, v->size));
-    kept->value.data = v->size ? kept->bytes.data : (const uint8_t *)"";
-    return SDB_OK;
-}
-
 static sdb_status edge_step(const struct call *call, struct edge_state *s,
                             const struct value *const *args, bool is_last)
 {
@@ -34,8 +22,8 @@ static sdb_status edge_step(const struct call *call, struct edge_state *s,
     if (s->time.value.type != VALUE_NULL &&
         (sdb__value_compare(args[1], &s->time.value, ORDERED_BYTES) >= 0) != is_last)
         return SDB_OK;
-    TRY(replace_value(call, &s->time, args[1]));
-    return replace_value(call, &s->value, args[0]);
+    TRY(sdb__kept_value_set(call, &s->time, args[1]));
+    return sdb__kept_value_set(call, &s->value, args[0]);
 }
 
 SERIES_STEP(sdb__series_first_step)
@@ -97,7 +85,7 @@ static sdb_status set_window(const struct call *call, struct counter_state *s,
         TRY(sdb__series_time_of(name, args[2], &s->window_start));
         return sdb__series_time_of(name, args[3], &s->window_end);
     }
-    TRY(sdb__series_buckets_of(name, args[2], NULL, &buckets));
+    TRY(sdb__series_buckets_of(call->run, name, args[2], NULL, &buckets));
     sdb__time_bucket(&buckets, time, &s->window_start, &s->window_end);
     s->window_end++;
     return SDB_OK;

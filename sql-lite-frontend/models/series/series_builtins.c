@@ -25,8 +25,7 @@ static const struct function series_functions[] = {
     COUNTER("rate", sdb__series_rate_finish),
     {.name = "series_compact", 0, 2, IMPURE, sdb__series_compact_table},
     {.name = "time_bucket", 2, 3, PURE, sdb__series_time_bucket},
-    {.name = "time_bucket_gapfill", 2, 2, PURE, sdb__series_time_bucket_gapfill},
-    {.name = "time_bucket_gapfill", 4, 4, PURE, sdb__series_time_bucket_gapfill},
+    {.name = "time_bucket_gapfill", 2, 5, PURE, sdb__series_time_bucket_gapfill},
     {.name = NULL}};
 
 static struct op *plan_gap_filling(struct planner *planner, const void *gapfill, struct op *groups,

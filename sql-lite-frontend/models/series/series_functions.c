@@ -4,7 +4,10 @@
 
 #include <math.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/datetime.h"
+#include "sql-lite-frontend/func/analytics/call_cache.h"
 
 static int shown_size(const struct value *v) { return (int)(v->size < 40 ? v->size : 40); }
 
@@ -31,18 +34,65 @@ sdb_status sdb__series_time_of(const char *function, const struct value *v, int6
                 function, shown_size(v), (const char *)v->data);
 }
 
-sdb_status sdb__series_buckets_of(const char *function, const struct value *width,
+/* Reads an INTERVAL of up to 20 years either way, as months or as nanoseconds. */
+static bool read_bucket_interval(const struct value *v, struct time_buckets *out)
+{
+    struct interval span;
+
+    if (v->type != VALUE_TEXT || !sdb__interval_parse(v->data, v->size, &span) ||
+        fabs(span.days * 86400e9) + fabs((double)span.micros * 1e3) > (double)TIME_WIDTH_MAX ||
+        span.months < 0 || span.months > TIME_MONTHS_MAX)
+        return false;
+    *out = (struct time_buckets){span.days * TIME_DAY + span.micros * 1000, span.months,
+                                 TIME_ORIGIN, NULL};
+    return !out->width || !out->months;
+}
+
+static bool read_bucket_width(const struct value *v, struct time_buckets *out)
+{
+    return (v->type == VALUE_TEXT && sdb__time_parse_duration(v->data, v->size, out)) ||
+           (read_bucket_interval(v, out) && (out->width > 0 || out->months));
+}
+
+static bool is_zone_argument(const struct value *v)
+{
+    return v->type == VALUE_TEXT && v->size && ascii_is_alpha(*v->data);
+}
+
+/* Days and months follow the local calendar. Other widths, even 24 hours, keep their length. */
+static sdb_status localize_buckets(struct run *run, const struct value *width,
+                                   const struct value *zone_name, struct time_buckets *buckets)
+{
+    const struct time_zone *zone;
+    struct interval span;
+
+    TRY(sdb__cached_zone(run, zone_name, &zone));
+    if (width->type != VALUE_TEXT || buckets->width % TIME_DAY ||
+        (sdb__interval_parse(width->data, width->size, &span) && span.micros))
+        buckets->origin = sdb__time_zone_to_utc(zone, TIME_ORIGIN / TIME_SECOND) * TIME_SECOND;
+    else
+        buckets->zone = zone;
+    return SDB_OK;
+}
+
+sdb_status sdb__series_buckets_of(struct run *run, const char *function, const struct value *width,
                                   const struct value *origin, struct time_buckets *out)
 {
+    struct time_buckets offset;
     int64_t first, last;
 
     *out = (struct time_buckets){.origin = TIME_ORIGIN};
     if (width->type == VALUE_INT && width->i > 0 && width->i <= TIME_WIDTH_MAX / TIME_SECOND)
         out->width = width->i * TIME_SECOND;
-    else if (width->type != VALUE_TEXT || !sdb__time_parse_duration(width->data, width->size, out))
+    else if (!read_bucket_width(width, out))
         return FAIL(SDB_INVALID, "%s() needs an interval of up to 20 years, such as '10s', '1h', "
                     "'7d' or '1 month'", function);
     if (!origin) return SDB_OK;
+    if (is_zone_argument(origin)) return localize_buckets(run, width, origin, out);
+    if (out->width && read_bucket_interval(origin, &offset) && !offset.months) {
+        out->origin += offset.width;
+        return SDB_OK;
+    }
     TRY(sdb__series_time_of(function, origin, &out->origin));
     sdb__time_bucket(out, out->origin, &first, &last);
     return first == out->origin ? SDB_OK
@@ -67,7 +117,7 @@ sdb_status sdb__series_time_like(struct arena *arena, int64_t time, const struct
     return SDB_OK;
 }
 
-/* time_bucket(interval, time[, origin]) */
+/* time_bucket(interval, time[, origin, offset or zone]) */
 SERIES_SCALAR(sdb__series_time_bucket)
 {
     const char *name = call->function->name;
@@ -75,18 +125,20 @@ SERIES_SCALAR(sdb__series_time_bucket)
     int64_t time, first, last;
 
     *out = value_null();
-    TRY(sdb__series_buckets_of(name, args[0], count == 3 ? args[2] : NULL, &buckets));
+    TRY(sdb__series_buckets_of(call->run, name, args[0], count == 3 ? args[2] : NULL, &buckets));
     if (args[1]->type == VALUE_NULL) return SDB_OK;
     TRY(sdb__series_time_of(name, args[1], &time));
     sdb__time_bucket(&buckets, time, &first, &last);
     return sdb__series_time_like(call->arena, first, args[1], out);
 }
 
-/* time_bucket_gapfill(interval, time[, start, end]). series_gapfill.c adds the missing buckets. */
+/* time_bucket_gapfill(interval, time[, zone][, start, end]). series_gapfill.c fills the gaps. */
 SERIES_SCALAR(sdb__series_time_bucket_gapfill)
 {
-    (void)count;
-    return sdb__series_time_bucket(call, args, 2, out);
+    if (count % 2 && !is_zone_argument(args[2]))
+        return FAIL(SDB_INVALID, "time_bucket_gapfill() with %u arguments needs a time zone as "
+                    "the third", count);
+    return sdb__series_time_bucket(call, args, 2 + count % 2, out);
 }
 
 SERIES_SCALAR(sdb__series_fill_misused)

@@ -24,10 +24,7 @@ SERIES_SCALAR(sdb__series_compact_table);
 
 /* series_aggregates.c */
 struct edge_state {
-    struct kept_value {
-        struct value value;
-        struct grown bytes;
-    } value, time;
+    struct kept_value value, time;
 };
 
 struct counter_state {

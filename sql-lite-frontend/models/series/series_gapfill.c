@@ -18,7 +18,7 @@ struct gapfill {
     struct select *core;
     unsigned key; /* the GROUP BY term */
     uint8_t *collations;
-    struct expr *width, *time;
+    struct expr *width, *time, *zone;
     struct gap_bound {
         struct expr *expr;
         uint8_t op; /* the time is OP_GT, OP_GE, OP_LT or OP_LE than it */
@@ -94,7 +94,8 @@ struct gapfill *sdb__series_find_gapfill(struct planner *planner, struct select 
         if (at == 0) g->width = sdb__expr_copy(p, i->expr);
         if (at == 1) g->time = i->expr;
         if (at != 1 && !sdb__series_is_constant(i->expr)) count = 0;
-        if (at >= 2 && count) add_bound(p, g, i->expr, at == 2 ? OP_GE : OP_LT);
+        if (at == 2 && call->list.count % 2) g->zone = sdb__expr_copy(p, i->expr);
+        else if (at >= 2 && count) add_bound(p, g, i->expr, i->next ? OP_GE : OP_LT);
     }
     if (count != 1 || core->rolled) {
         sdb__parse_fail(p, SDB_INVALID, call->at, "GROUP BY takes one time_bucket_gapfill(), "
@@ -120,7 +121,7 @@ struct gapfill_op {
     struct op op;
     struct op *child;
     const struct gapfill *plan;
-    struct code *width, *bounds[BOUNDS_MAX];
+    struct code *width, *zone, *bounds[BOUNDS_MAX];
     struct fill *fills; /* the last columns */
     unsigned fill_count;
     /* One run. */
@@ -154,11 +155,12 @@ static void gapfill_close(struct op *op)
 static sdb_status read_range(struct gapfill_op *g)
 {
     const char *name = "time_bucket_gapfill";
-    const struct value *v;
+    const struct value *v, *zone = NULL;
     int64_t time, end;
 
     TRY(sdb__code_value(g->width, &g->op.eval, &v));
-    TRY(sdb__series_buckets_of(name, v, NULL, &g->buckets));
+    if (g->zone) TRY(sdb__code_value(g->zone, &g->op.eval, &zone));
+    TRY(sdb__series_buckets_of(g->op.eval.run, name, v, zone, &g->buckets));
     g->first = g->last = INT64_MIN;
     g->like = value_null();
     for (unsigned i = 0; i < g->plan->bound_count; i++) {
@@ -444,6 +446,8 @@ struct op *sdb__series_gapfill(struct planner *planner, const struct gapfill *ga
         g->op.bindings[i].column = is_group ? groups->bindings[i].column : (int)(i - groups->width);
     }
     if (!g->keys || sdb__compile(planner, gapfill->width, &constants, &g->width) != SDB_OK)
+        return NULL;
+    if (gapfill->zone && sdb__compile(planner, gapfill->zone, &constants, &g->zone) != SDB_OK)
         return NULL;
     for (unsigned i = 0; i < gapfill->bound_count; i++)
         if (sdb__compile(planner, gapfill->bounds[i].expr, &constants, &g->bounds[i]) != SDB_OK)

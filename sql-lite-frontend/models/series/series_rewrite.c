@@ -81,7 +81,7 @@ static bool reads_only_tags(void *context, struct expr *x)
 
 static const struct expr *origin_of(const struct expr *bucket)
 {
-    return bucket->list.count == 3 ? bucket->list.last->expr : NULL;
+    return bucket->list.count % 2 ? bucket->list.first->next->next->expr : NULL;
 }
 
 static bool is_bucket(const struct rewrite *w, const struct expr *x)
@@ -113,7 +113,8 @@ static const struct combiner *combiner_of(const struct rewrite *w, const struct 
         if (!arg ? !c->of_time : !has_role(w, arg->expr, c->of_time ? ROLE_TIME : ROLE_METRIC))
             continue;
         if (!c->has_time ||
-            (arg && has_role(w, arg->next->expr, ROLE_TIME) && are_constant(arg->next->next)))
+            (arg && arg->next && has_role(w, arg->next->expr, ROLE_TIME) &&
+             are_constant(arg->next->next)))
             return c;
     }
     return NULL;

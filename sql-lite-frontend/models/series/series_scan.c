@@ -65,7 +65,7 @@ static sdb_status query_summaries(struct series_cursor *c, struct bucket_query *
     query->needs_only_last = wants[c->table->config.metric_count];
     query->first = time_later(query->first, sdb__series_cutoff(&c->view, c->view.config.levels));
     if (term->arg_count > 1)
-        TRY(sdb__series_buckets_of("time_bucket", term->args[1],
+        TRY(sdb__series_buckets_of(c->run, "time_bucket", term->args[1],
                                    term->arg_count > 2 ? term->args[2] : NULL, &query->buckets));
     if (query->first <= query->last)
         query->rollup = sdb__bucket_choose_rollup(&c->view.config, query);

@@ -122,8 +122,9 @@ SDB_MUST_USE sdb_status sdb__series_read_request(const struct series_table *t,
 /* Reads a timestamp, or a number of seconds since 1970. Errors begin with `function`. */
 SDB_MUST_USE sdb_status sdb__series_time_of(const char *function, const struct value *v,
                                             int64_t *out_time);
-/* Reads the width and the origin of time_bucket(). `origin` may be NULL. */
-SDB_MUST_USE sdb_status sdb__series_buckets_of(const char *function, const struct value *width,
+/* Reads the width of time_bucket(), and its origin, offset or zone. `origin` may be NULL. */
+SDB_MUST_USE sdb_status sdb__series_buckets_of(struct run *run, const char *function,
+                                               const struct value *width,
                                                const struct value *origin,
                                                struct time_buckets *out);
 SDB_MUST_USE sdb_status sdb__series_time_text(struct arena *arena, int64_t time, struct value *out);

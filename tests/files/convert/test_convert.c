@@ -224,11 +224,14 @@ START_TEST(unsupported_objects_are_refused_or_reported)
     static const char *const objects[][2] = {
         {"CREATE INDEX o ON t(a COLLATE sized)", "index \"o\": "},
         {"CREATE INDEX o ON t(mine(a))", "index \"o\": it needs the application's function mine"},
+        {"CREATE INDEX o ON t(md5(a))", "index \"o\": it needs the application's function md5"},
         {"CREATE TABLE o(a, b AS (mine(a))); INSERT INTO o VALUES(1)", "table \"o\": it needs"},
         {"CREATE VIRTUAL TABLE o USING fts4(a)", "table \"o\": sdb has no module fts4"}};
 
     lite = lite_open("a.db");
     ck_assert(!sqlite3_create_collation(lite, "sized", SQLITE_UTF8, NULL, compare_sizes));
+    ck_assert(!sqlite3_create_function(lite, "md5", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, NULL,
+                                       give_argument, NULL, NULL));
     ck_assert(!sqlite3_create_function(lite, "mine", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, NULL,
                                        give_argument, NULL, NULL));
     lite_run(lite, "CREATE TABLE t(a CHECK(mine(a)), b COLLATE sized DEFAULT (mine('x')));"
@@ -307,7 +310,7 @@ int main(void)
     tcase_add_test(cases, schema_and_settings_are_kept);
     tcase_add_loop_test(cases, full_text_indexes_are_equal, 0, (int)suite_count(6, 18));
     tcase_add_test(cases, rtrees_are_equal);
-    tcase_add_loop_test(cases, unsupported_objects_are_refused_or_reported, 0, 4);
+    tcase_add_loop_test(cases, unsupported_objects_are_refused_or_reported, 0, 5);
     tcase_add_test(cases, a_forged_definition_is_not_run);
     tcase_add_loop_test(cases, only_committed_changes_are_kept, 0, 2);
     tcase_add_loop_test(cases, a_live_writer_is_not_seen, 0, 2);

@@ -41,6 +41,8 @@ static const struct {
     {"SELECT x'zz'", "unrecognized token: \"x'zz'\""},
     {"SELECT 0x11111111111111111", "hex literal too big: 0x11111111111111111"},
     {"SELECT nope(1)", "no such function: nope"},
+    {"SELECT lenght(1)", "no such function: lenght"},
+    {"SELECT 'a' REGEXP 'a'", "no such function: REGEXP"},
     {"SELECT * FROM nope(1)", "no such table: nope"},
     {"SELECT abs(1, 2)", "wrong number of arguments to function abs()"},
     {"SELECT abs(*)", "wrong number of arguments to function abs()"},

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * function_lookup.c: finds a built-in function by name, in a hash table that is filled at the first
+ * use. With linear probing, functions of the same name are found in the order of their lists.
+ */
+#include <pthread.h>
+
+#include "engine/base/ascii.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/parse/token.h"
+
+enum { FUNCTION_SLOTS = 1024 };
+
+static const struct function *function_slots[FUNCTION_SLOTS];
+
+static size_t function_name_hash(const char *name)
+{
+    uint32_t hash = 0;
+
+    for (; *name; name++) hash = (hash ^ (uint8_t)ascii_to_lower(*name)) * UINT32_C(0x9e3779b1);
+    return hash >> 16;
+}
+
+static void fill_function_slots(void)
+{
+    const struct function *list;
+
+    for (size_t i = 0; (list = sdb__function_list(i)) != NULL; i++)
+        for (const struct function *f = list; f->name; f++) {
+            const size_t hash = function_name_hash(f->name);
+            size_t at = hash;
+
+            for (; function_slots[at % FUNCTION_SLOTS]; at++)
+                assert(at - hash < FUNCTION_SLOTS / 8); /* otherwise the table must be larger */
+            function_slots[at % FUNCTION_SLOTS] = f;
+        }
+}
+
+const struct function *sdb__function_find(const struct own_function *own, const char *name,
+                                          unsigned count, bool *out_exists)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const struct function *f;
+
+    *out_exists = false;
+    f = sdb__function_own(own, name, count, false, out_exists);
+    if (f) return f;
+    (void)pthread_once(&once, fill_function_slots);
+    for (size_t at = function_name_hash(name); (f = function_slots[at % FUNCTION_SLOTS]); at++) {
+        if (sdb__name_compare(f->name, name) != 0) continue;
+        *out_exists = true;
+        if (count >= (unsigned)f->least && count <= (unsigned)f->most) return f;
+    }
+    return NULL;
+}
+
+bool sdb__function_is_analytic(const struct function *function)
+{
+    for (size_t i = 0; sdb__analytic_lists[i]; i++)
+        for (const struct function *f = sdb__analytic_lists[i]; f->name; f++)
+            if (f == function) return true;
+    return false;
+}
