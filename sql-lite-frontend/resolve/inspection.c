@@ -66,8 +66,8 @@ static const char *distribution_of(const struct fact *fact)
 {
     if (fact->strict.type == STRICT_BOOLEAN) return "NULL, NULL, NULL, NULL, NULL";
     if (strict_is_datetime(fact->strict))
-        return "datetime(avg(unixepoch(v)), 'unixepoch'), NULL, quantile_disc(v, 0.25) || '', "
-               "quantile_disc(v, 0.5) || '', quantile_disc(v, 0.75) || ''";
+        return "avg(v) || '', NULL, quantile_cont(v, 0.25) || '', "
+               "quantile_cont(v, 0.5) || '', quantile_cont(v, 0.75) || ''";
     return "avg(n), stddev_samp(n), quantile_cont(n, 0.25), quantile_cont(n, 0.5), "
            "quantile_cont(n, 0.75)";
 }
