@@ -14,6 +14,7 @@
 struct cells;
 struct planner;
 struct resolver;
+struct sdb_stmt;
 struct select;
 struct source;
 
@@ -42,6 +43,12 @@ struct sql_feature {
     bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
     /* For ATTACH of a file in another format. SDB_END: it is not in this feature's format. */
     sdb_status (*open_file)(const char *path, sdb_db **out_db);
+    /* Runs a COPY statement, and may run others for it. */
+    sdb_status (*copy)(struct sdb_stmt *stmt);
+    /* Writes the rows of COPY TO in `file_format`. `compression` may be NULL. */
+    sdb_status (*write_file)(struct sdb_stmt *query, const char *path, const char *compression,
+                             uint64_t *out_rows);
+    const char *file_format;
     const struct import_hooks *import; /* method/import_hooks.h */
 };
 
@@ -63,5 +70,7 @@ extern const struct sql_feature *const sdb__sql_features[];
  * a message that says so, beginning with "; ". Otherwise returns "".
  */
 const char *sdb__feature_hint(const char *name);
+/* Whether `name` is among space-separated words, in any case. A * ends a prefix. */
+bool sdb__words_contain(const char *words, const char *name);
 
 #endif
