@@ -293,7 +293,7 @@ sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, ui
     if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
         return sdb__txn_get(txn, keyspace, key, out_part, NULL);
     reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
-    return txn->db->guest
+    return reads_as_guest(keyspace, &txn->snapshot)
                ? sdb__guest_read_part(txn, keyspace, key, offset, size, out_part, out_value)
                : sdb__read_part(txn, keyspace, key, offset, size, out_part, out_value);
 }

@@ -65,6 +65,7 @@ sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice 
     struct call call;
     sdb_status status;
 
+    if (!txn->snapshot.is_remote) return SDB_NOTFOUND;
     TRY(sdb__call_begin(keyspace->db, txn, REQUEST_PART, &call));
     sdb__wire_put(call.out, keyspace->tree.id);
     sdb__wire_put_bytes(call.out, bytes_of(key));
