@@ -255,12 +255,17 @@ void sdb__share_recovered(sdb_db *db)
     const uint64_t commit = db->last_commit;
 
     if (!board) return;
-    if (board->logged < commit) /* a handle that does not use this board has committed */
-        board->last_write = board->last_exclusive = board->last_txn = commit;
+    if (board->logged < commit) { /* a handle that does not use this board has committed */
+        board->last_write = commit;
+        board->last_exclusive = commit;
+        board->last_txn = commit;
+    }
     if (board->last_txn > board->last_counted && board->last_counted < commit) board->commits++;
     if (board->last_write > commit) board->last_write = commit; /* that one was never logged */
     if (board->last_exclusive > commit) board->last_exclusive = commit;
-    board->logged = board->last_txn = board->last_counted = commit;
+    board->logged = commit;
+    board->last_txn = commit;
+    board->last_counted = commit;
     db->sql_schema = board->schema;
     if (!sdb__host_has_writers(db->host)) { /* so no transaction has numbers of an earlier owner */
         for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++)

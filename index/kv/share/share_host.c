@@ -34,7 +34,8 @@ sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
     (void)pthread_mutex_init(&host->orphan_mutex, NULL);
     host->db = db;
     host->fd = host->socket.fd = -1;
-    host->catalog_base = host->own_commits = sdb__random_seed() >> 2;
+    host->catalog_base = sdb__random_seed() >> 2;
+    host->own_commits = host->catalog_base;
     host->commits = &host->own_commits;
     host->local.host = host;
     *out_host = host;

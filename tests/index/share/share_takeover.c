@@ -46,7 +46,7 @@ static void write_rows(sdb_db *db, unsigned generation)
     uint8_t value[ROW_BYTES];
 
     if (generation % 3 == 2) OK(sdb_del_range(txn, keyspace, &(sdb_range){0}));
-    for (uint8_t key = 0; key < ROWS; key++) {
+    for (uint8_t key = 0; key < (uint8_t)ROWS; key++) {
         const sdb_slice k = {&key, 1}, v = {value, make_row(key, generation, value)};
 
         MUST(v.size ? sdb_put(txn, keyspace, k, v) : sdb_del(txn, keyspace, k));
@@ -62,7 +62,7 @@ static void expect_rows(sdb_txn *txn, unsigned generation)
     sdb_slice k, v;
 
     OK(sdb_cursor_open(txn, kv_keyspace(txn->db, "k"), NULL, &cursor));
-    for (uint8_t key = 0; key < ROWS; key++) {
+    for (uint8_t key = 0; key < (uint8_t)ROWS; key++) {
         const size_t size = make_row(key, generation, value);
 
         if (size) MUST(sdb_cursor_next(cursor, &k, &v));
