@@ -411,6 +411,22 @@ void sdb__versions_prune(struct versions *v, uint64_t limit)
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
+/* Readers that queued for run_lock under the store's lock would never let a commit have that. */
+static void add_run_lock(struct versions *v)
+{
+    (void)pthread_rwlock_unlock(&v->lock);
+    (void)pthread_mutex_lock(&v->run_lock);
+    lock_to_read(v);
+}
+
+/* The store's lock goes first, so that a waiting commit gets it before the next reader of runs. */
+static sdb_status release_both_locks(struct versions *v, sdb_status status)
+{
+    (void)pthread_rwlock_unlock(&v->lock);
+    (void)pthread_mutex_unlock(&v->run_lock);
+    return status;
+}
+
 sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct bytes key,
                               uint64_t snapshot, version_fn fn, void *context)
 {
@@ -420,11 +436,12 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
     if (!may_have(v, keyspace, key, snapshot)) return fn(context, key, NULL);
     lock_to_read(v);
     if (needs_runs(v, snapshot)) {
+        add_run_lock(v);
         status = sdb__versions_read_spilled(v, keyspace, key, snapshot, fn, context);
-    } else {
-        node = sdb__version_tree_find(v->root, keyspace, key);
-        status = fn(context, key, node ? version_for_snapshot(node, snapshot) : NULL);
+        return release_both_locks(v, status);
     }
+    node = sdb__version_tree_find(v->root, keyspace, key);
+    status = fn(context, key, node ? version_for_snapshot(node, snapshot) : NULL);
     (void)pthread_rwlock_unlock(&v->lock);
     return status;
 }
@@ -432,14 +449,15 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
 sdb_status sdb__versions_walk(struct versions *v, struct version_walk *walk, version_fn fn,
                               void *context)
 {
-    const struct version_key *node = NULL;
+    const struct version_key *node;
     sdb_status status = SDB_OK;
 
     lock_to_read(v);
-    if (needs_runs(v, walk->snapshot))
-        status = sdb__versions_walk_spilled(v, walk, fn, context);
-    else
-        node = sdb__version_tree_first(v->root, walk);
+    if (needs_runs(v, walk->snapshot)) {
+        add_run_lock(v);
+        return release_both_locks(v, sdb__versions_walk_spilled(v, walk, fn, context));
+    }
+    node = sdb__version_tree_first(v->root, walk);
     while (status == SDB_OK && node &&
            version_is_before_end(walk, node->keyspace, version_key_bytes(node))) {
         status = fn(context, version_key_bytes(node), version_for_snapshot(node, walk->snapshot));

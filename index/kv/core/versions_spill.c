@@ -140,14 +140,12 @@ RARE sdb_status sdb__versions_build_run(sdb_db *db, struct version_run *first,
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
-/* Takes run_lock, also if it fails. */
 static sdb_status begin_spilled_read(struct versions *v, struct version_walk *walk,
                                      struct version_merge *m)
 {
     *m = (struct version_merge){.store = v, .first = v->runs, .user = RUN_READER, .walk = walk};
     while (m->first && m->first->max_commit <= walk->snapshot + MUTANT(needed_run_skipped))
         m->first = m->first->newer;
-    (void)pthread_mutex_lock(&v->run_lock);
     return start_version_merge(m);
 }
 
@@ -164,7 +162,6 @@ RARE sdb_status sdb__versions_walk_spilled(struct versions *v, struct version_wa
         if (version) status = fn(context, m.key, version);
         if (status == SDB_OK) status = pass_merged_key(&m);
     }
-    (void)pthread_mutex_unlock(&v->run_lock);
     return status;
 }
 
@@ -182,6 +179,5 @@ RARE sdb_status sdb__versions_read_spilled(struct versions *v, uint32_t keyspace
 
         status = fn(context, key, is_found ? merged_version_after(&m, walk.snapshot) : NULL);
     }
-    (void)pthread_mutex_unlock(&v->run_lock);
     return status;
 }

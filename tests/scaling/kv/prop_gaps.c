@@ -383,7 +383,7 @@ START_TEST(reads_match_the_model)
     options.cache_bytes = (uint64_t)8 * MIB;
     options.lsm_memory_bytes = (uint64_t)256 * KIB;
     if (w.variant & SPILLS) options.txn_memory_bytes = (uint64_t)48 * KIB;
-    if (w.variant & SPILLS) options.version_bytes = (uint64_t)128 * KIB;
+    if (w.variant & SPILLS) options.version_bytes = (uint64_t)suite_count(0, 128) * KIB;
     w.db = kv_open(io, &options);
     kv_clock_ms = NOW;
     sdb__db_set_clock(w.db, kv_tell_time);
