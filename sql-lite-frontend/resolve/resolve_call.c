@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/resolve/unknown_function.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/schema/semantics.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/types/typed_expr.h"
@@ -104,6 +105,16 @@ void sdb__resolve_direct_only(struct resolver *r, const struct own_function *fun
                         function->own.name);
 }
 
+static void check_stored_builtin(struct resolver *r, const struct expr *x)
+{
+    const char *caller = sdb__function_is_analytic(x->function)
+                             ? sdb__semantics_find_caller(r->schema, x->name) : NULL;
+
+    if (caller)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such function: %s; %s needs the one of the "
+                        "program that created it", x->name, caller);
+}
+
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
 {
     const struct own_function *defined = r->builtins_only ? NULL : r->schema->functions;
@@ -113,6 +124,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     x->function = sdb__function_find(defined, x->name, count, &exists);
     while (defined && &defined->function != x->function) defined = defined->next;
     if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
+    if (r->is_definition && !r->watch) check_stored_builtin(r, x);
     EACH_FEATURE(feature)
         if (x->function && (*feature)->bind_function)
             x->function = (*feature)->bind_function(r, x->function);

@@ -18,7 +18,7 @@
 
 enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
-    FIELD_SEMANTICS, FIELD_DUPLICATES, /* integers; most entries end before them */
+    FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, /* integers; most entries end before them */
     FIELDS
 };
 
@@ -78,8 +78,9 @@ static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace
 }
 
 static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entry,
-                              enum index_state state)
+                              enum index_state state, bool needs_program)
 {
+    const bool has_builtins = !needs_program && sdb__semantics_calls_new_name(entry);
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
     bool is_marked;
@@ -97,11 +98,13 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
     values[FIELD_SEMANTICS] = value_int(needed ? needed : SEMANTICS_FUNCTIONS);
     if (state == INDEX_STALE) values[FIELD_SEMANTICS] = value_int(-1);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
+    values[FIELD_BUILTINS] = value_int(1);
+    is_marked |= has_builtins;
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values,
-                             is_marked ? FIELDS : FIELD_SEMANTICS);
+                             has_builtins ? FIELDS : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS);
     if (status == SDB_OK)
         status = sdb_put(txn, keyspace, key_of(entry->id, &room),
                          (sdb_slice){record.data, record.size});
@@ -142,7 +145,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -185,6 +188,11 @@ static enum index_state state_of(const struct value fields[FIELDS], int semantic
     return sdb__value_integer(&fields[FIELD_DUPLICATES]) ? INDEX_DUPLICATES : INDEX_READY;
 }
 
+static bool calls_program(const struct entry *entry, const struct value fields[FIELDS])
+{
+    return !sdb__value_integer(&fields[FIELD_BUILTINS]) && sdb__semantics_calls_new_name(entry);
+}
+
 sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena, struct entry *out)
 {
     struct value fields[FIELDS];
@@ -194,7 +202,8 @@ sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena
 }
 
 /* The state of the stored entry with a number; READY if there is none. */
-static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index_state *out)
+static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index_state *out,
+                               bool *needs_program)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     struct value fields[FIELDS];
@@ -214,6 +223,7 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index
     status = keep_entry(&arena, fields, &entry);
     if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, &needed);
     if (status == SDB_OK) *out = state_of(fields, needed);
+    if (status == SDB_OK) *needs_program = calls_program(&entry, fields);
     sdb__arena_done(&arena);
     return status;
 }
@@ -221,9 +231,10 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index
 sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 {
     enum index_state state;
+    bool needs_program = false;
 
-    TRY(stored_state(db, txn, entry->id, &state));
-    return write_entry(db, txn, entry, state);
+    TRY(stored_state(db, txn, entry->id, &state, &needs_program));
+    return write_entry(db, txn, entry, state, needs_program);
 }
 
 sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
@@ -232,7 +243,8 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
     const struct made *made = schema->made[database].items;
 
     while (made->entry.id != id) made++;
-    return write_entry(db, txn, &made->entry, state == INDEX_FILLING ? INDEX_READY : state);
+    return write_entry(db, txn, &made->entry, state == INDEX_FILLING ? INDEX_READY : state,
+                       made->needs_program);
 }
 
 /* Says of which entry a mistake is. */
@@ -464,6 +476,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     made.semantics_needed = before ? before->semantics_needed
                                    : sdb__semantics_loaded(list, &made.entry);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
+    made.needs_program = (!before || before->needs_program) && calls_program(&made.entry, fields);
     schema->stale_entries += made.data_state == INDEX_STALE;
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));

@@ -17,6 +17,7 @@ struct made {
     struct name_node *names;             /* its nodes in schema->lookup */
     int semantics_needed;                /* sdb__semantics_loaded() of the entry */
     uint8_t data_state;                  /* enum index_state, also for a table */
+    bool needs_program;                  /* it calls a name that became built-in only later */
 };
 
 /* ---- schema.c ----------------------------------------------------------------------------- */
@@ -33,6 +34,8 @@ SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct
 SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
                                               int *out);
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
+/* Whether its stored expressions call a name that is built in, but was not in version 0.2.0. */
+bool sdb__semantics_calls_new_name(const struct entry *entry);
 
 /* ---- schema_lookup.c ---------------------------------------------------------------------- */
 

@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -119,6 +120,42 @@ static int highest_score(const char *kind, const char *text, token_score_fn scor
 int sdb__semantics_needed(const char *kind, const char *text)
 {
     return highest_score(kind, text, version_of, NULL);
+}
+
+/* ---- names that became built-in ----------------------------------------------------------- */
+
+static int is_call_of(const void *name, struct token token, struct token next)
+{
+    if (token.size > 2 && strchr("\"`[", *token.text))
+        token = (struct token){token.text + 1, token.size - 2};
+    return is_word(token, name) && is_word(next, "(");
+}
+
+static int is_call_of_new_name(const void *context, struct token token, struct token next)
+{
+    (void)context;
+    for (size_t i = 0; is_word(next, "(") && sdb__analytic_lists[i]; i++)
+        for (const struct function *f = sdb__analytic_lists[i]; f->name; f++)
+            if (is_call_of(f->name, token, next)) return 1;
+    return 0;
+}
+
+bool sdb__semantics_calls_new_name(const struct entry *entry)
+{
+    return highest_score(entry->kind, entry->text, is_call_of_new_name, NULL);
+}
+
+const char *sdb__semantics_find_caller(const struct schema *schema, const char *function)
+{
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            const struct made *made = &schema->made[database].items[i];
+
+            if (made->needs_program &&
+                highest_score(made->entry.kind, made->entry.text, is_call_of, function))
+                return made->entry.name;
+        }
+    return NULL;
 }
 
 /* ---- typed expressions -------------------------------------------------------------------- */

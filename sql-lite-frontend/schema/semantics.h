@@ -13,6 +13,8 @@
 #ifndef SDB_SQL_SEMANTICS_H
 #define SDB_SQL_SEMANTICS_H
 
+struct schema;
+
 enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES = 2 };
 
 /*
@@ -21,5 +23,11 @@ enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES = 2 };
  * false positive is possible. It costs one needless rebuild.
  */
 int sdb__semantics_needed(const char *kind, const char *text);
+
+/*
+ * The name of a table or index that stored the results of a program's `function` before there was
+ * a built-in one of that name, or NULL. The built-in one must not compute further results for it.
+ */
+const char *sdb__semantics_find_caller(const struct schema *schema, const char *function);
 
 #endif

@@ -292,6 +292,57 @@ START_TEST(parent_keys_and_local_times_keep_their_values)
 }
 END_TEST
 
+static sdb_status give_seven(sdb_call *call)
+{
+    sdb_call_give_int(call, 7);
+    return SDB_OK;
+}
+
+static void define_seven(const char *name)
+{
+    OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = name, .args = 1,
+                                           .flags = SDB_FUNCTION_PURE, .each = give_seven}));
+}
+
+/* Turns xd5 into md5 in the last schema entry, which is then what 0.2.0 would have written. */
+static void rename_stored_call(void)
+{
+    sdb_keyspace *schema;
+    sdb_slice key, value;
+    sdb_cursor *cursor;
+    sdb_txn *txn;
+    char record[256], id[4];
+
+    OK(sdb_keyspace_open(db, "sql/schema", 0, &schema));
+    OK(sdb_txn_begin(db, 0, &txn));
+    OK(sdb_cursor_open(txn, schema, NULL, &cursor));
+    OK(sdb_cursor_last(cursor, &key, &value));
+    memcpy(id, key.data, sizeof id);
+    memcpy(record, value.data, value.size);
+    sdb_cursor_close(cursor);
+    *(char *)memmem(record, value.size, "xd5", 3) = 'm';
+    OK(sdb_put(txn, schema, (sdb_slice){id, sizeof id}, (sdb_slice){record, value.size}));
+    OK(sdb_txn_commit(txn));
+}
+
+START_TEST(new_builtin_does_not_stand_in_for_a_stored_function)
+{
+    define_seven("xd5");
+    DO("CREATE TABLE fresh(a); CREATE INDEX reversed ON fresh(reverse(a));"
+       "CREATE TABLE hashed(a); CREATE INDEX hashes ON hashed(xd5(a))");
+    sdb_sql_close(sql);
+    rename_stored_call();
+    OK(sdb_close(db));
+    open_sql();
+    DO("INSERT INTO fresh VALUES ('x'); ALTER TABLE hashed RENAME a TO b");
+    ck_assert_int_eq(sdb_sql_exec(sql, "INSERT INTO hashed VALUES ('x')", NULL, NULL), SDB_INVALID);
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "hashes needs"));
+    define_seven("md5");
+    DO("INSERT INTO hashed VALUES ('x')");
+    GIVES("SELECT b FROM hashed INDEXED BY hashes WHERE md5(b) = 7", "x");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("migration");
@@ -311,6 +362,7 @@ int main(void)
     tcase_add_test(cases, full_disk_postpones_the_migration);
     tcase_add_test(cases, only_affected_definitions_exclude_earlier_releases);
     tcase_add_test(cases, every_spelling_of_a_changed_operation_is_found);
+    tcase_add_test(cases, new_builtin_does_not_stand_in_for_a_stored_function);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
