@@ -270,7 +270,7 @@ static sdb_status open_database(sdb_db *db)
     else if (!(db->old_log.folder = with_suffix(db, "-wal")))
         return SDB_NOMEM;
     if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) && !db->archive &&
-        !sdb__streams_exist(db) && sdb__share_next_snapshot(db, db->last_commit + 1) == UINT64_MAX)
+        !sdb__streams_exist(db) && !sdb__share_has_others(db))
         TRY(sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path,
                                           &db->old_log.folder));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));

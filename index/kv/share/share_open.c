@@ -238,7 +238,8 @@ sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
     sdb_options options = guest->db->options;
     sdb_status status;
 
-    options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE;
+    options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE |
+                     SDB_OPEN_SQLITE_NAMES;
     options.flags |= SDB_OPEN_SHARED | SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK;
     options.progress = NULL;
     opening_guest = guest;
