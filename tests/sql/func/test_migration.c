@@ -294,7 +294,7 @@ END_TEST
 
 static sdb_status give_seven(sdb_call *call)
 {
-    sdb_call_give_int(call, 7);
+    sdb_give_int(call, 7);
     return SDB_OK;
 }
 
