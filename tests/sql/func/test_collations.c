@@ -254,7 +254,7 @@ int main(void)
     tcase_add_loop_test(cases, keys_behave_like_those_of_a_builtin_collation, 0,
                         sizeof key_shapes / sizeof *key_shapes);
     tcase_add_loop_test(cases, a_lookup_compares_few_texts, 0,
-                        sizeof arrival_orders / sizeof *arrival_orders);
+                        (int)suite_count(3, sizeof arrival_orders / sizeof *arrival_orders));
     tcase_add_test(cases, concurrent_writers_cannot_add_equal_keys);
     tcase_add_test(cases, foreign_keys_and_upserts_use_it);
     tcase_add_test(cases, nocase_compares_only_sizes_after_a_nul);

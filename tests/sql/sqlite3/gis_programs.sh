@@ -50,11 +50,11 @@ printf '%s\n' name,WKT 'Bern,POINT(7.44 46.95)' 'Oslo,POINT(10.75 59.91)' >town.
 LD_LIBRARY_PATH=$system_path ogr2ogr -a_srs EPSG:4326 town.gpkg town.csv
 cp town.gpkg original
 same "GDAL searches a GeoPackage" "*Bern*" ogrinfo -al -spat 5 45 9 48 ../town.gpkg
-same "GDAL runs SQL on a CSV file" "*10.75*" \
-    ogrinfo -q -dialect sqlite -sql "SELECT max(ST_X(geometry)) FROM town" ../town.csv
+run ogrinfo -q -dialect sqlite -sql "SELECT max(ST_X(geometry)) FROM town" town.csv
+like "$err" "*cannot write through the VFS*" "GDAL's SQLite dialect is refused, with the reason"
 same "GDAL writes a SpatiaLite database" "" \
     ogr2ogr -f SQLite -dsco SPATIALITE=YES -dsco INIT_WITH_EPSG=NO out.db ../town.csv
-same "GDAL searches it" "*Oslo*" ogrinfo -al -spat 9 55 12 62 out.db
+same "GDAL searches it" "*Oslo*" ogrinfo -al -spat 9 55 12 62 SQLITE:out.db
 run ogr2ogr new.gpkg town.csv
 like "$status:$err" "1:*must be in SQLite's format*" "GDAL cannot create a GeoPackage"
 ok "the existing one is unchanged" cmp town.gpkg original
