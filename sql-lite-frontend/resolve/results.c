@@ -46,6 +46,14 @@ static bool hands_on(const struct select *core)
            !core->group.count && !core->windowed;
 }
 
+/* In a statement's own result, the rowid is named after the INTEGER PRIMARY KEY. */
+static void name_rowid(const struct resolver *r, struct fact *fact, const struct fact *from)
+{
+    if (r->at.queries == 1 && !r->views && is_number(from) && fact_is_rowid(from) &&
+        from->of_column >= 0)
+        fact->name = from->of->columns[from->of_column].name;
+}
+
 /* `from` is the column that `x` reads, or NULL. */
 static void trace_origin(struct fact *fact, const struct expr *x, const struct fact *from)
 {
@@ -76,6 +84,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         from = sdb__expr_fact(i->expr, core);
         trace_origin(fact, i->expr, from);
+        if (!i->name) name_rowid(r, fact, from);
         if (from) {
             fact->type = from->type;
             fact->of = from->of;

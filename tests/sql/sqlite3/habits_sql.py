@@ -66,6 +66,14 @@ class Authorizer(unittest.TestCase):
 
 
 class DeclaredTypes(unittest.TestCase):
+    def test_rowid_has_the_name_of_its_column(self):
+        db = connect(sqlite3.SQLITE_OK, "SELECT")
+        for query, names in [
+                ("SELECT t._rowid_, t.oid AS rowid, child.oid FROM t, child", "id rowid rowid"),
+                ("SELECT rowid FROM t UNION SELECT 5 ORDER BY rowid", "id"),
+                ("SELECT * FROM (SELECT rowid FROM t) WHERE rowid = 1", "rowid")]:
+            self.assertEqual([c[0] for c in db.execute(query).description], names.split())
+
     def test_result_columns(self):
         api, db, stmt = ctypes.CDLL("libsqlite3.so.0"), ctypes.c_void_p(), ctypes.c_void_p()
         api.sqlite3_column_decltype.restype = ctypes.c_char_p
