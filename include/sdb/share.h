@@ -3,8 +3,8 @@
  * sdb/share.h: a database that several processes have open (SDB_OPEN_SHARED).
  *
  * The first handle is the owner: it runs the storage engine and serves the others, its guests.
- * When the owner closes or dies, a guest takes over. docs/engine/processes.md describes what a
- * guest sees of that, and the few calls that it cannot make.
+ * When the owner closes, dies or is stopped, a guest takes over. docs/engine/processes.md describes
+ * what a guest sees of that, and the few calls that it cannot make.
  *
  * Transactions need nothing from this header. Every function also accepts a handle that is not
  * shared, and may be called from any thread.
@@ -25,16 +25,17 @@ extern "C" {
 SDB_API int sdb_share_is_guest(const sdb_db *db);
 
 /*
- * Sets how long a guest waits for an owner that does not respond at all, for example because it is
- * stopped; 0 selects the default. The call that waits then returns SDB_BUSY with sdb_errno()
+ * Sets how long a guest waits for an owner that does not respond at all and cannot be
+ * deposed; 0 selects the default. The call that waits then returns SDB_BUSY with sdb_errno()
  * ETIMEDOUT and a message that names the owner's pid. An owner that is merely slow is waited for.
  */
 SDB_API void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms);
 
 /*
  * Takes the database's advisory write lock for this handle, so that handles take turns instead of
- * conflicting. Waiters are served in FIFO order. The lock does not stop handles that never take it,
- * nor other threads that use the same handle. Taking it again does nothing.
+ * conflicting. Waiters are served in FIFO order, but running handles may pass the first one for a
+ * few milliseconds. The lock outlasts the owner. It does not stop handles that never take it, nor
+ * other threads that use the same handle. Taking it again does nothing.
  *
  * The handle's next commit of a SDB_TXN_WRITE transaction with changes releases the lock before it
  * waits for the disk, so that the next holder can share the sync.
@@ -50,8 +51,9 @@ SDB_API void sdb_share_unlock(sdb_db *db);
 SDB_API int sdb_share_has_lock(sdb_db *db);
 
 /*
- * Returns a number that changes when another handle commits a SDB_TXN_WRITE transaction, and when
- * the owner changes. A transaction that begins after this call sees the commits that it counted.
+ * Returns a number that changes when another handle commits a SDB_TXN_WRITE transaction, and
+ * perhaps when the owner changes. A transaction that begins after this call sees the commits it
+ * counted.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version);
 

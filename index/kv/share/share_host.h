@@ -92,11 +92,13 @@ struct host {
     struct host *next; /* in the listener's list */
     sdb_db *db;
     int fd;                /* of the database file */
+    _Atomic bool has_place; /* a seat, or a reader's hold */
+    bool is_reader;
+    _Atomic bool has_seen_writer;
     struct guest *standby; /* what the handle becomes; NULL if a guest has opened the engine */
     struct member *member; /* of the one guest or the other */
     struct board *board;   /* NULL unless it has been the owner */
     struct address address;
-    _Atomic bool has_place; /* a seat, or a reader's hold */
     pthread_mutex_t retire_mutex;
 
     bool is_listed;           /* these four are the listener's */
@@ -104,9 +106,7 @@ struct host {
     struct descriptor socket; /* socket_file.c */
     uint64_t socket_inode;
 
-    bool is_reader;
-    _Atomic bool has_seen_writer;
-    _Atomic uint64_t current_until_ns;
+    _Atomic uint64_t current_until_ns; /* these four are a reader's */
     uint64_t file_stamp;
     uint64_t ignored_token, ignored_finished; /* of an owner that did not respond, or 0 */
 
@@ -114,7 +114,6 @@ struct host {
     struct orphan *_Atomic orphans;
     _Atomic uint64_t next_sweep_ns;
     _Atomic uint64_t cut_commit, undo_bytes; /* of the last checkpoint */
-    bool ends_all_claims; /* the next commit counts as a claim on everything; under commit_lock */
 
     uint64_t catalog_base; /* random, so that no other host's catalog version is taken for ours */
 
@@ -129,6 +128,7 @@ struct host {
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
     _Atomic bool has_had_guests;
+    bool ends_all_claims; /* the next commit counts as a claim on everything; under commit_lock */
     /* Of transactions, on the board if there is one. A guest's are counted under the mutex. */
     _Atomic uint64_t *commits, own_commits;
     _Atomic uint64_t guest_commits;
