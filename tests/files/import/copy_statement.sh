@@ -41,6 +41,4 @@ COPY t TO 'o' (PARTITION_BY (id))|no option PARTITION_BY
 COPY t TO '/dev/full' (FORMAT parquet)|No space
 END
 is "$("$sdb" t.sdb 'SELECT count(*) FROM pair') $(cat one.csv*)" "5 v" "a failure changes nothing"
-run "$sdb" t.sdb '.limit attached 0' "COPY t TO 'one.csv'"
-like "$status:$err" "1:*COPY is disabled*" "a connection without access to files"
 done_testing

@@ -227,6 +227,7 @@ START_TEST(only_trusted_statements_read_files)
     BALKS(with_path("CREATE TABLE u AS SELECT * FROM read_csv(@)"), "not authorized");
     sdb_sql_on_access(sql, NULL, NULL);
     OK(sdb_sql_set_limit(sql, SDB_LIMIT_ATTACHED, 0));
+    BALKS("COPY (SELECT 1) TO '/dev/null'", "COPY is disabled");
     BALKS("SELECT * FROM mine", "is disabled");
     BALKS("SELECT * FROM 'any.csv'", "no such table");
 }
