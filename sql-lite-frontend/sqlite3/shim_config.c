@@ -173,19 +173,6 @@ int sqlite3_file_control(sqlite3 *db, const char *schema, int what, void *argume
 
 /* ---- SQLite's pager and WAL, which sdb replaces ------------------------------------------- */
 
-/* The hook is never called, as in SQLite without a WAL: sdb schedules its own checkpoints. */
-void *sqlite3_wal_hook(sqlite3 *db, int (*fn)(void *, sqlite3 *, const char *, int), void *context)
-{
-    void *before;
-
-    (void)fn;
-    shim_lock(db);
-    before = db->wal_context;
-    db->wal_context = context;
-    shim_unlock(db);
-    return before;
-}
-
 int sqlite3_wal_autocheckpoint(sqlite3 *db, int frames)
 {
     (void)frames;

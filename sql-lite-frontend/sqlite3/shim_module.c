@@ -218,3 +218,78 @@ int sqlite3_overload_function(sqlite3 *db, const char *name, int args)
     return sqlite3_create_function_v2(db, name, args, SQLITE_UTF8, copy, fail_outside_table, NULL,
                                       NULL, sqlite3_free);
 }
+
+/* ---- statements that must not use virtual tables -------------------------------------------- */
+
+/* An authorizer that lists the tables in use, each as its database or "", and its name. */
+static int list_used_table(void *list, int action, const char *table, const char *column,
+                           const char *schema, const char *within)
+{
+    (void)column;
+    (void)within;
+    if (action != SDB_READ && action != SDB_INSERT && action != SDB_UPDATE && action != SDB_DELETE)
+        return SDB_ALLOW;
+    if (!table || sqlite3_strnicmp(table, "sqlite_", 7) == 0) return SDB_ALLOW;
+    if (!schema) schema = "";
+    sqlite3_str_append(list, schema, (int)strlen(schema) + 1);
+    sqlite3_str_append(list, table, (int)strlen(table) + 1);
+    return SDB_ALLOW;
+}
+
+/* Without a database, it fails if a table of that name is virtual in any. */
+static int refuse_if_virtual(sqlite3 *db, const char *schema, const char *table)
+{
+    sqlite3_int64 is_ordinary;
+    const int code = shim_run_internal(
+        db, &is_ordinary, "SELECT type <> 'virtual' FROM pragma_table_list(%Q) "
+        "WHERE %Q COLLATE NOCASE IN ('', schema) ORDER BY 1", table, schema);
+
+    if (code != SQLITE_OK || is_ordinary) return code;
+    return shim_failf(db, SQLITE_ERROR, "no such table: %s", table);
+}
+
+/* Prepares the statement once only to learn its tables, including those of views and triggers. */
+static int refuse_virtual_tables(sqlite3 *db, const char *text, int size)
+{
+    int (*authorize)(void *, int, const char *, const char *, const char *, const char *) =
+        db->authorize;
+    void *context = db->authorize_context;
+    sqlite3_str *list = sqlite3_str_new(NULL);
+    sqlite3_stmt *trial;
+    int code;
+
+    db->authorize = list_used_table;
+    db->authorize_context = list;
+    shim_watch(db, db->sql);
+    code = sqlite3_prepare_v2(db, text, size, &trial, NULL);
+    (void)sqlite3_finalize(trial);
+    db->authorize = authorize;
+    db->authorize_context = context;
+    shim_watch(db, db->sql);
+    if (code == SQLITE_OK && sqlite3_str_errcode(list)) code = shim_note(db, SDB_NOMEM);
+    for (int at = 0; code == SQLITE_OK && at < sqlite3_str_length(list);) {
+        const char *schema = sqlite3_str_value(list) + at, *table = shim_behind(schema);
+
+        code = refuse_if_virtual(db, schema, table);
+        at += (int)(shim_behind(table) - schema);
+    }
+    sqlite3_free(sqlite3_str_finish(list));
+    return code;
+}
+
+int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
+                       const char **tail)
+{
+    enum { PREPARE_NO_VTAB = 4 }; /* the other flags are hints */
+    int code;
+
+    if (!(flags & PREPARE_NO_VTAB) || !out || shim_refuses(db))
+        return sqlite3_prepare_v2(db, text, size, out, tail);
+    *out = NULL;
+    if (tail) *tail = text;
+    shim_lock(db);
+    code = refuse_virtual_tables(db, text, size);
+    if (code == SQLITE_OK) code = sqlite3_prepare_v2(db, text, size, out, tail);
+    shim_unlock(db);
+    return code;
+}

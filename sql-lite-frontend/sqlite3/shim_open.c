@@ -535,6 +535,7 @@ static void release(sqlite3 *db)
         (void)db->trace(SQLITE_TRACE_CLOSE, db->trace_context, db, NULL);
     db->closing = false; /* a virtual table may still finalize a statement */
     leave(db);
+    free(db->wal_context);
     shim_free_modules(db);
     shim_unload_extensions(db);
     free(db->long_message);

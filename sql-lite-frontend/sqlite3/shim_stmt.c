@@ -130,25 +130,87 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
     return code;
 }
 
-int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
-                       const char **tail)
-{
-    (void)flags;
-    return prepare_as(db, false, text, size, out, tail);
-}
-
 int sqlite3_prepare_v2(sqlite3 *db, const char *text, int size, sqlite3_stmt **out,
                        const char **tail)
 {
-    return sqlite3_prepare_v3(db, text, size, 0, out, tail);
+    return prepare_as(db, false, text, size, out, tail);
 }
 
 int sqlite3_prepare(sqlite3 *db, const char *text, int size, sqlite3_stmt **out, const char **tail)
 {
-    const int code = sqlite3_prepare_v3(db, text, size, 0, out, tail);
+    const int code = sqlite3_prepare_v2(db, text, size, out, tail);
 
     if (code == SQLITE_OK && *out) (*out)->is_legacy = true;
     return code;
+}
+
+/* ---- the WAL hook, which follows a statement that has committed ---------------------------- */
+
+enum { WAL_DATABASES_MAX = 32, WAL_PAGE_BYTES = 4096 };
+
+/* What db->wal_context points to while there is a hook. */
+struct wal_hook {
+    int (*fn)(void *, sqlite3 *, const char *, int);
+    void *context;
+    /* By database: its last commit before the statement, and its log's pages if it has another. */
+    uint64_t commits[WAL_DATABASES_MAX];
+    int pages[WAL_DATABASES_MAX];
+};
+
+void *sqlite3_wal_hook(sqlite3 *db, int (*fn)(void *, sqlite3 *, const char *, int), void *context)
+{
+    struct wal_hook *old, *hook = fn ? shim_new(sizeof *hook) : NULL;
+    void *before;
+
+    if (hook) *hook = (struct wal_hook){.fn = fn, .context = context};
+    shim_lock(db);
+    if (fn && !hook) (void)shim_note(db, SDB_NOMEM);
+    old = db->wal_context;
+    db->wal_context = hook;
+    shim_unlock(db);
+    before = old ? old->context : NULL;
+    free(old);
+    return before;
+}
+
+/* Looks at the files whose write lock the connection holds, so that any commit is its own. */
+static void note_commits(const sqlite3 *db, bool is_after)
+{
+    struct wal_hook *hook = db->wal_context;
+    sdb_db *handle;
+
+    for (unsigned i = 0; hook && i < WAL_DATABASES_MAX && sdb_sql_database(db->sql, i, &handle);
+         i++) {
+        const struct hold *hold = db->holds;
+        sdb_stats stats = {.size = sizeof stats};
+
+        while (hold && hold->database->db != handle) hold = hold->next;
+        if (!hold || !hold->writes || !hold->database->file || sdb_stat(handle, &stats) != SDB_OK)
+            continue;
+        if (is_after && stats.commit_sequence != hook->commits[i])
+            hook->pages[i] = (int)(stats.log_bytes / WAL_PAGE_BYTES % INT32_MAX) + 1;
+        hook->commits[i] = stats.commit_sequence;
+    }
+}
+
+/* The hook may run statements, and replace itself. Its error does not undo the commit. */
+static void call_wal_hook(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+
+    for (unsigned i = 0; db->wal_context && i < WAL_DATABASES_MAX; i++) {
+        struct wal_hook *hook = db->wal_context;
+        const int pages = hook->pages[i];
+        const char *schema = pages ? sqlite3_db_name(db, (int)i) : NULL;
+
+        hook->pages[i] = 0;
+        if (schema && s->code == SQLITE_OK) s->code = hook->fn(hook->context, db, schema, pages);
+    }
+    shim_note_ok(db);
+    if (s->code == SQLITE_OK) return;
+    sdb_stmt_reset(s->stmt);
+    s->has_row = false;
+    (void)shim_fail(db, s->code, sqlite3_errstr(s->code));
 }
 
 /* ---- running ------------------------------------------------------------------------------ */
@@ -255,7 +317,7 @@ static int fail_interrupted(sqlite3_stmt *s)
 static int step(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
-    bool done = false;
+    bool done = false, watches_commit = false;
     sdb_status status;
 
     if (is_interrupted(s)) {
@@ -280,6 +342,9 @@ static int step(sqlite3_stmt *s)
         if (done) tell_time(s);
         if (done) return SQLITE_DONE;
         if (is_interrupted(s)) return fail_interrupted(s); /* while it waited to write */
+        watches_commit = db->wal_context && !db->steps &&
+                         (s->kind != KIND_OTHER || !sdb_sql_txn(db->sql));
+        if (watches_commit) note_commits(db, false);
     }
     db->steps++;
     status = step_asking(s);
@@ -293,10 +358,13 @@ static int step(sqlite3_stmt *s)
     if (db->attach_code != SQLITE_OK && s->code != SQLITE_OK) s->code = db->code = db->attach_code;
     db->attach_code = SQLITE_OK;
     if (!s->has_row) tell_time(s);
+    watches_commit = watches_commit && s->code == SQLITE_OK && !sdb_sql_txn(db->sql);
+    if (watches_commit) note_commits(db, true);
     /* of INSERT OR FAIL what it did before stays */
     shim_txn_after(db, (s->code & 0xff) == SQLITE_CONSTRAINT
                            ? sdb_sql_changes(db->sql) > 0
                            : s->code == SQLITE_OK && s->kind != KIND_ROLLBACK);
+    if (watches_commit) call_wal_hook(s);
     if (s->code != SQLITE_OK) return shim_code(db);
     return s->has_row ? SQLITE_ROW : SQLITE_DONE;
 }

@@ -139,17 +139,17 @@ static const void *keep_16(struct shim_text *to, const char *text, size_t size, 
 
 /* ---- statements --------------------------------------------------------------------------- */
 
-int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
-                         const void **tail)
+int sqlite3_prepare16_v3(sqlite3 *db, const void *text, int bytes, unsigned flags,
+                         sqlite3_stmt **out, const void **tail)
 {
     size_t size, most = bytes < 0 ? SIZE_MAX : (size_t)bytes / 2;
-    char *own = text ? to_8(text, count_units(text, most), SQLITE_UTF16, &size) : NULL;
+    char *own = db && text && out ? to_8(text, count_units(text, most), SQLITE_UTF16, &size) : NULL;
     const char *end = own;
     int code;
 
     if (!db || !text || !out) return SQLITE_MISUSE;
     if (!own) return shim_note(db, SDB_NOMEM);
-    code = sqlite3_prepare_v2(db, own, -1, out, &end);
+    code = sqlite3_prepare_v3(db, own, -1, flags, out, &end);
     if (tail) *tail = (const uint16_t *)text + to_16(own, (size_t)(end - own), NULL);
     free(own);
     return code;
@@ -164,12 +164,10 @@ int sqlite3_prepare16(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **o
     return code;
 }
 
-/* Its flags are hints, of which sqlite3_prepare_v3 needs none either. */
-int sqlite3_prepare16_v3(sqlite3 *db, const void *text, int bytes, unsigned flags,
-                         sqlite3_stmt **out, const void **tail)
+int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
+                         const void **tail)
 {
-    (void)flags;
-    return sqlite3_prepare16_v2(db, text, bytes, out, tail);
+    return sqlite3_prepare16_v3(db, text, bytes, 0, out, tail);
 }
 
 int sqlite3_complete16(const void *text)

@@ -444,6 +444,64 @@ START_TEST(printf_has_sqlites_forms)
 }
 END_TEST
 
+/* ---- the WAL hook and the flags of prepare ------------------------------------------------- */
+
+static int log_commit(void *log, sqlite3 *on, const char *schema, int pages)
+{
+    ck_assert_int_gt(pages, 0);
+    sqlite3_str_appendf(log, "%s ", schema);
+    OK(sqlite3_wal_checkpoint(on, schema));
+    return strcmp(schema, "main") == 0 ? SQLITE_OK : SQLITE_FULL;
+}
+
+START_TEST(the_wal_hook_follows_commits_to_files)
+{
+    sqlite3_str *log = sqlite3_str_new(NULL);
+
+    OK(sqlite3_close(db));
+    OK(sqlite3_open("a.db", &db));
+    ENDS("ATTACH 'b.db' AS b; PRAGMA journal_mode = wal", "0: not an error");
+    ck_assert_ptr_null(sqlite3_wal_hook(db, log_commit, log));
+    ENDS("CREATE TABLE t(a); CREATE TEMP TABLE u(a); SELECT * FROM t; BEGIN IMMEDIATE; COMMIT;"
+         "BEGIN; INSERT INTO t VALUES(1); ROLLBACK;"
+         "SAVEPOINT s; INSERT INTO t VALUES(1); INSERT INTO t VALUES(2); RELEASE s",
+         "0: not an error");
+    ENDS("CREATE TABLE b.v(a)", "13: database or disk is full");
+    ENDS("SELECT * FROM v", "0: not an error");
+    ck_assert_str_eq(sqlite3_str_value(log), "main main b ");
+    ck_assert_ptr_eq(sqlite3_wal_hook(db, log_commit, NULL), log);
+    sqlite3_free(sqlite3_str_finish(log));
+}
+END_TEST
+
+static int prepare_without_vtabs(const char *text)
+{
+    enum { NO_VTAB = 4 };
+    sqlite3_stmt *stmt;
+    const int code = sqlite3_prepare_v3(db, text, -1, NO_VTAB, &stmt, NULL);
+
+    EQ(stmt != NULL, code == SQLITE_OK);
+    OK(sqlite3_finalize(stmt));
+    return code;
+}
+
+START_TEST(a_statement_can_be_denied_virtual_tables)
+{
+    ENDS("CREATE TABLE t(a); CREATE VIRTUAL TABLE f USING fts5(a); CREATE TEMP TABLE u(a);"
+         "CREATE VIEW plain AS SELECT * FROM t; CREATE VIEW v AS SELECT * FROM f;"
+         "CREATE TRIGGER g AFTER DELETE ON t BEGIN DELETE FROM f; END; SELECT * FROM v",
+         "0: not an error");
+    OK(prepare_without_vtabs("WITH c AS (SELECT * FROM PLAIN) SELECT 1 FROM c, u, sqlite_schema"));
+    OK(prepare_without_vtabs("INSERT INTO MAIN.t SELECT count(*) FROM TEMP.u"));
+    OK(prepare_without_vtabs("CREATE TABLE w(a CHECK (a > 0), b AS (a) UNIQUE)"));
+    EQ(prepare_without_vtabs("SELECT count(*) FROM f"), SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "no such table: f");
+    EQ(prepare_without_vtabs("SELECT * FROM v"), SQLITE_ERROR);
+    EQ(prepare_without_vtabs("DELETE FROM t"), SQLITE_ERROR);
+    EQ(prepare_without_vtabs("SELECT * FROM json_each('[]')"), SQLITE_ERROR);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_contract");
@@ -467,6 +525,8 @@ int main(void)
     tcase_add_test(cases, transaction_state_and_deferred_keys_are_reported);
     tcase_add_test(cases, names_and_parameters_reach_sqlites_limits);
     tcase_add_test(cases, printf_has_sqlites_forms);
+    tcase_add_test(cases, the_wal_hook_follows_commits_to_files);
+    tcase_add_test(cases, a_statement_can_be_denied_virtual_tables);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
