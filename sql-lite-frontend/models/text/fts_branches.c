@@ -19,6 +19,7 @@
 struct match_branch {
     struct match_branch *next;
     struct items matches; /* its MATCH terms, all on the same table or index */
+    struct items filters; /* its other conditions on that table's row alone */
 };
 
 struct branch_rewrite {
@@ -71,11 +72,25 @@ static struct expr *matched_column(const struct branch_rewrite *b, const struct 
 
 static void find_branches(struct branch_rewrite *b, struct expr *x);
 
-static void find_branch_matches(struct branch_rewrite *b, struct expr *x, struct items *matches)
+static bool needs_only_row(void *context, struct expr *x)
 {
-    if (is_op(x, OP_AND)) {
-        find_branch_matches(b, x->left, matches);
-        find_branch_matches(b, x->right, matches);
+    const struct branch_rewrite *b = context;
+
+    if (x->kind != EXPR_COLUMN) return !matched_column(b, x);
+    return is_source_column(b, x) && !is_query_operand(b, x) && !is_hidden_named(b, x, "rank");
+}
+
+static void find_branch_matches(struct branch_rewrite *b, struct expr *x,
+                                struct match_branch *branch)
+{
+    struct items *matches = &branch->matches;
+
+    if (!sdb__expr_has_select(x) && sdb__expr_is_repeatable(x) &&
+        sdb__expr_walk(x, needs_only_row, b)) {
+        append_expr(b, &branch->filters, x);
+    } else if (is_op(x, OP_AND)) {
+        find_branch_matches(b, x->left, branch);
+        find_branch_matches(b, x->right, branch);
     } else if (is_op(x, OP_OR)) {
         find_branches(b, x);
     } else if (matched_column(b, x)) {
@@ -92,18 +107,17 @@ static void find_branch_matches(struct branch_rewrite *b, struct expr *x, struct
 
 static void find_branches(struct branch_rewrite *b, struct expr *x)
 {
-    struct match_branch **place = b->last, *branch;
-    struct items matches = {0};
+    struct match_branch **place = b->last, *branch, found = {0};
 
     if (is_op(x, OP_OR)) {
         find_branches(b, x->left);
         find_branches(b, x->right);
         return;
     }
-    find_branch_matches(b, x, &matches);
-    branch = matches.count ? sdb__parse_array(b->p, 1, sizeof *branch) : NULL;
+    find_branch_matches(b, x, &found);
+    branch = found.matches.count ? sdb__parse_array(b->p, 1, sizeof *branch) : NULL;
     if (!branch) return;
-    branch->matches = matches;
+    *branch = found;
     *place = branch; /* instead of the branches nested in it */
     b->last = &branch->next;
 }
@@ -181,6 +195,8 @@ static void add_branch_case(const struct branch_rewrite *b, const struct match_b
         value = internal_call(b, i->expr, FTS_DESCRIBE, deep_copy(b, i->expr->list.first->expr),
                               value);
     }
+    for (const struct item *i = branch->filters.first; i; i = i->next)
+        condition = conjunction(b->p, condition, deep_copy(b, i->expr));
     if (use->kind == EXPR_CALL)
         value = with_descriptor(b, use, value);
     else if (is_hidden_named(b, use, "rank"))

@@ -43,7 +43,7 @@ static void select_content(struct sql_text *text, const struct fts_table *table)
         sdb__text_name(text, config->language);
         sdb__text_add(text, " AS langid, ");
     }
-    sdb__text_add(text, "rowid FROM ");
+    sdb__text_add(text, config->fts3_version ? "docid AS rowid FROM " : "rowid FROM ");
     sdb__text_place(text, table->instance->schema, table->instance->name);
 }
 

@@ -39,6 +39,8 @@ same "SELECT rowid FROM f WHERE $either ORDER BY rank, rowid LIMIT 2"
 same "SELECT round(min(rank), 9), count(rank) FROM f WHERE a MATCH (SELECT 'x') OR rowid = 4" \
     "SELECT round(min(rank), 9), count(rank) FROM f WHERE a MATCH 'x'"
 same "SELECT $marked FROM f WHERE a MATCH 'x' AND b MATCH 'z' OR f MATCH 'm' ORDER BY rowid"
+same "SELECT round(rank, 9), $marked FROM f WHERE a MATCH 'x' AND rowid = 3 OR b MATCH 'z'
+    ORDER BY rowid"
 same "SELECT round(rank, 9) FROM f WHERE $either AND rank MATCH 'bm25(3)' ORDER BY 1" \
     "SELECT round(bm25(f, 3), 9) FROM f WHERE $either ORDER BY 1"
 same "SELECT word, round(rank, 9) FROM o JOIN f ON a MATCH word OR b MATCH word ORDER BY 1, 2" \
@@ -62,4 +64,6 @@ same "SELECT id, a FROM o LEFT JOIN f ON docid = id; SELECT a FROM f WHERE docid
 refused "SELECT * FROM f WHERE $either AND lid = 1" "the language column lid"
 refused "SELECT * FROM f WHERE f MATCH printf('%.101c', '(')" "maximum depth 100"
 refused "CREATE VIRTUAL TABLE g USING fts4(a, compress=hex, uncompress=hex)" "not supported"
+same "CREATE VIRTUAL TABLE g USING fts3(rowid); INSERT INTO g VALUES('a');
+    SELECT rowid, * FROM g_content"
 done_testing
