@@ -111,7 +111,7 @@ struct restore {
     struct tool *tool;
     const char *backup, *file;
     char *part;  /* the copy until it is verified: FILE.part-PID */
-    char *log;   /* FILE-wal */
+    char *log;   /* see name_log */
     char *aside; /* the old log while the copy takes the place of its database */
     char *marker; /* FILE-new: FILE is one that nobody finished making */
 };
@@ -130,6 +130,16 @@ static bool is_there(const char *path)
     struct stat facts;
 
     return lstat(path, &facts) == 0;
+}
+
+/* The drop-in library's log if there is one, or else PATH-wal. */
+static char *name_log(const char *path)
+{
+    char *name = name_with(path, "-sdblog");
+
+    if (!name || is_there(name)) return name;
+    free(name);
+    return name_with(path, "-wal");
 }
 
 static int fail_errno(const struct restore *job, const char *path, const char *what)
@@ -303,7 +313,7 @@ static int check_target(const struct restore *job, bool force)
 
 static int check_backup(const struct restore *job)
 {
-    char *log = name_with(job->backup, "-wal");
+    char *log = name_log(job->backup);
     int done = STATUS_DONE;
 
     if (!log) return tool_fail(job->tool, "out of memory");
@@ -340,7 +350,7 @@ int restore_file(struct tool *tool, const char *backup, const char *file, bool f
                                "then 'sdb restore'");
     (void)snprintf(ending, sizeof ending, ".part-%ld", (long)getpid());
     job.part = name_with(job.file, ending);
-    job.log = name_with(job.file, "-wal");
+    job.log = name_log(job.file);
     job.marker = name_with(job.file, "-new");
     (void)snprintf(ending, sizeof ending, "-wal.replaced-%ld", (long)getpid());
     job.aside = name_with(job.file, ending);

@@ -307,7 +307,7 @@ static sdb_status verify(struct restore *restore)
 
 static sdb_status expect_no_database(const struct restore *restore)
 {
-    static const char *const endings[] = {"", "-wal", "-new"};
+    static const char *const endings[] = {"", "-wal", "-sdblog", "-new"};
     struct file_path path;
     bool exists;
 
