@@ -17,6 +17,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -228,6 +230,9 @@ static sdb_status find_nocase_part(struct label_search *s)
     TRY(open_key_prefix(s));
     status = sdb_cursor_next(s->cursor, &key, NULL);
     if (status != SDB_END) return status;
+    if (s->site->may_store) /* release 0.2.0 would not find this key */
+        TRY(sdb__db_need_feature(s->site->run->sql->databases[s->site->table->database].db,
+                                 FEATURE_SQL_TYPES));
     s->key.size = s->part_at;
     return key_add(s->allocator, &s->key, s->part, s->value);
 }

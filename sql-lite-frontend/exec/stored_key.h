@@ -22,6 +22,7 @@ struct key_site {
     sdb_keyspace *keyspace;
     sdb_slice head;
     size_t start;
+    bool may_store; /* it is a writer's key, not the bound of a scan */
 };
 
 static inline bool key_needs_search(const struct part *part, const struct value *value)
@@ -44,8 +45,8 @@ static inline sdb_status stored_key_add(struct run *run, const struct table *tab
                                         const struct part *part, const struct value *value)
 {
     if (!key_needs_search(part, value)) return key_add(run->allocator, to, part, value);
-    return sdb__key_search(&(struct key_site){.run = run, .table = table, .keyspace = keyspace}, to,
-                           part, value);
+    return sdb__key_search(&(struct key_site){run, table, keyspace, .may_store = true}, to, part,
+                           value);
 }
 
 /*

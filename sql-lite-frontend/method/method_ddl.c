@@ -88,6 +88,8 @@ sdb_status sdb__method_create(struct sdb_stmt *stmt, const struct definition *d,
                     sdb__feature_hint(d->method->name));
     TRY(sdb__database_may_write(database));
     TRY(sdb__db_need_feature(database->db, FEATURE_SQL_METHODS));
+    /* Release 0.2.0 would take it for a bare definition, and copy it without its rows. */
+    if (method->upgrade_advice) TRY(sdb__db_need_feature(database->db, FEATURE_SQL_TYPES));
     TRY(sdb__ddl_put_entry(stmt, d, table));
     return sdb__method_open_new(stmt, d, method);
 }

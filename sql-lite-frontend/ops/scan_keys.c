@@ -138,7 +138,7 @@ static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const
                                      const struct value *value)
 {
     struct key_site site = {s->op.eval.run, s->table, s->table->keyspace,
-                            {s->head.data, s->head.size}, 0};
+                            {s->head.data, s->head.size}, 0, false};
 
     if (s->is_estimate) return SDB_END;
     s->has_searched_bounds = true;
