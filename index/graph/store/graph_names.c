@@ -182,6 +182,16 @@ static sdb_status adopt_name(const struct graph *graph, uint32_t number, sdb_sli
     return status;
 }
 
+/* A handle that has been alone stores names with other suffixes, so their keys do not conflict. */
+static sdb_status guard_names(sdb_txn *txn, sdb_keyspace *keyspace)
+{
+    struct short_key first, last;
+
+    key_init(&first, PREFIX_NAME);
+    key_init(&last, PREFIX_NAME + 1);
+    return sdb__model_guard(txn, keyspace, key_slice(&first), key_slice(&last));
+}
+
 struct new_name {
     const struct graph *graph;
     sdb_slice text;
@@ -215,6 +225,7 @@ static sdb_status store_new_name(struct model *model, sdb_txn *txn, void *contex
         TRY(status);
     }
     if (number > GRAPH_NAMES_MAX || look_up_name(name->graph, name->text)) return SDB_OK;
+    TRY(guard_names(txn, model->keyspace));
     name->number = number;
     key_add_number(&key, 0);
     return sdb_put(txn, model->keyspace, key_slice(&key), name->text);
@@ -277,13 +288,9 @@ sdb_status sdb__graph_names_store(struct graph *graph)
 {
     const uint32_t committed = graph->shared->names->committed;
     const bool is_shared = sdb__model_is_shared(graph->model);
-    struct short_key key, last;
+    struct short_key key;
 
-    if (committed < graph->highest_name && is_shared) {
-        key_init(&key, PREFIX_NAME);
-        key_init(&last, PREFIX_NAME + 1);
-        TRY(sdb__model_guard(graph->txn, graph->keyspace, key_slice(&key), key_slice(&last)));
-    }
+    if (committed < graph->highest_name && is_shared) TRY(guard_names(graph->txn, graph->keyspace));
     for (uint32_t name = committed + 1; name <= graph->highest_name; name++) {
         key_init(&key, PREFIX_NAME);
         key_add_number(&key, name);
