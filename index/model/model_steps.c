@@ -150,7 +150,7 @@ static bool wake_thread(struct model *model)
     struct maintenance *m = &db->maintenance;
     int expected = MAINTENANCE_NOT_STARTED;
 
-    if (!db->has_workers) return false;
+    if (!db->has_workers || db->guest) return false;
     if (atomic_compare_exchange_strong(&m->worker_state, &expected, MAINTENANCE_STARTED) &&
         !sdb__worker_start(&m->worker, &job, db)) {
         atomic_store(&m->worker_state, MAINTENANCE_NOT_STARTED);

@@ -32,6 +32,7 @@
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/recovery/shared_log.h"
+#include "index/kv/share/share_board.h"
 #include "index/kv/core/two_phase.h"
 #include "wal/wal_archive.h"
 
@@ -200,6 +201,7 @@ static sdb_status make_database(sdb_db *db)
 static sdb_status make_with_marker(sdb_db *db)
 {
     TRY(sdb__log_folders_remove(db->io, db->real_path, db->options.flags)); /* may be in use */
+    sdb__streams_tidy(db); /* the retained segments of a deleted file */
     TRY(sdb__birth_begin(db->io, db->allocator, db->real_path));
     TRY(sdb__io_truncate(db->file, 0));
     TRY(make_database(db));
@@ -270,7 +272,7 @@ static sdb_status open_database(sdb_db *db)
     else if (!(db->old_log.folder = with_suffix(db, "-wal")))
         return SDB_NOMEM;
     if (superblock->log_is_optional && !sdb__pager_is_lame(db->pager) && !db->archive &&
-        !sdb__streams_exist(db) && !sdb__share_has_others(db))
+        !sdb__streams_exist(db) && !sdb__board_needs_log(db))
         TRY(sdb__log_folder_ignore_hidden(db->io, db->allocator, db->real_path,
                                           &db->old_log.folder));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));

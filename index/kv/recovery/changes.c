@@ -31,6 +31,7 @@
 
 enum { NO_LOG_WAIT_MS = 10, PART_BYTES = 1024 * 1024 };
 enum { PUBLISH_EVERY_BYTES = 64 * 1024 };
+enum { OWNER_WAIT_MAX_MS = 250 }; /* nothing wakes a stream when its owner is deposed */
 
 /* ---- the log that streams want ------------------------------------------------------------ */
 
@@ -413,13 +414,16 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
         if (wal || is_guest) {
             sdb_status status = is_guest ? look_as_guest(c, look, out) : look(c, wal, out);
 
+            if (status == SDB_NOTFOUND && !is_guest && db_is_guest(c->db)) continue;
             if (status != SDB_END) return status;
         }
         TRY(sdb__db_alive(c->db));
         waited_ms = (sdb__clock_now_ns() - begun) / 1000000;
         if (waited_ms >= timeout_ms)
             return FAIL(SDB_TIMEOUT, "no commit became durable within %u ms", timeout_ms);
-        if (wal)
+        if (wal && c->db->host && timeout_ms - waited_ms > OWNER_WAIT_MAX_MS)
+            sdb__wal_stream_wait(wal, durable, OWNER_WAIT_MAX_MS);
+        else if (wal)
             sdb__wal_stream_wait(wal, durable, timeout_ms - waited_ms);
         else
             sdb__clock_sleep_ns((waited_ms < NO_LOG_WAIT_MS ? 1 : NO_LOG_WAIT_MS) * SDB_MS_NS);

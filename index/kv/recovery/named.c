@@ -178,7 +178,7 @@ static sdb_status new_snapshot_view(sdb_db *db, uint64_t cache_bytes, sdb_db **o
     return status;
 }
 
-/* SDB_END if `db` is a guest. It cannot become one while it has a view. */
+/* SDB_END if `db` is a guest. If it becomes one, the view keeps its engine readable. */
 static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
 {
     const uint64_t cache_bytes = db->options.cache_bytes / CACHE_SHARE;
@@ -229,6 +229,7 @@ sdb_status sdb_snapshot_open(sdb_db *db, const char *name, sdb_db **out_db)
     if (!db || !name || !out_db)
         return FAIL(SDB_INVALID, "sdb_snapshot_open: an argument is NULL");
     TRY(sdb__db_alive(db));
+    (void)db_is_guest(db); /* an outdated engine has an outdated list */
     status = lock_snapshot_name(db, name, F_RDLCK, &lock);
     if (status == SDB_READONLY && !db->guest) status = SDB_OK; /* the pager protects it */
     if (status == SDB_OK) status = open_named_view(db, name, out_db);

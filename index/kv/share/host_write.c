@@ -158,10 +158,22 @@ struct guest_commit {
     struct phase_request phase;
 };
 
+/* Its write lock may have passed to a handle that expects no other commit (write_lock.c). */
+static bool has_died_without_lock(const struct session *session)
+{
+    const struct host *host = session->host;
+
+    return session->slot && session->member && host->board &&
+           host->board->lock.holder != session->member &&
+           !sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, session->member);
+}
+
 static sdb_status confirm(void *context)
 {
     const struct guest_commit *c = context;
 
+    if (has_died_without_lock(c->r->session))
+        return FAIL(SDB_CANCELLED, "the process that sent the commit has ended");
     if (c->r->served->is_exclusive) TRY(sdb__host_confirm_exclusive(c->txn));
     return c->r->caller->confirm(c->r->caller, c->flags & COMMIT_PREPARES);
 }

@@ -12,8 +12,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/io/backend.h"
-#include "index/kv/share/rendezvous.h"
-#include "index/kv/share/share_wire.h"
+#include "index/kv/core/range_lock.h"
+#include "index/kv/share/share_host.h"
 
 void sdb__sidecar_path(const char *path, unsigned which, char out[PATH_MAX])
 {
@@ -152,6 +152,16 @@ void sdb__board_leave(struct member *member, const char *path)
     (void)munmap(member->board, sizeof(struct board));
     sdb__descriptor_close(&member->file);
     member->board = NULL;
+}
+
+bool sdb__board_needs_log(sdb_db *db)
+{
+    struct flock lock;
+
+    if (db->host) return host_board(db->host) && host_board(db->host)->logged > db->last_commit;
+    return sdb__io_is_native(db->io) &&
+           sdb__range_lock_find(db, LOCKS_BOARDS, LOCK_NUMBERS, &lock) == SDB_OK &&
+           lock.l_type != F_UNLCK && lock.l_start >= LOCKS_BOARDS;
 }
 
 /* ---- owners ------------------------------------------------------------------------------- */

@@ -83,6 +83,8 @@ int sdb__board_adopt(struct member *member, int fd);
 int sdb__board_create(struct member *member, const char *path);
 /* The last member removes the files. */
 void sdb__board_leave(struct member *member, const char *path);
+/* While `db` is opened: whether other handles may have seen commits after its checkpoint. */
+bool sdb__board_needs_log(sdb_db *db);
 
 bool sdb__board_is_deposed(const struct member *member, const struct address *owner);
 /* Finds the lowest seat that was not deposed, other than that of `fd`. */

@@ -40,6 +40,15 @@ static bool wake_one(_Atomic uint32_t *word)
     return syscall(SYS_futex, word, FUTEX_WAKE, 1, NULL, NULL, 0) > 0;
 }
 
+/* The owner may be making a commit that a dead holder had sent. It starts no further one. */
+static void await_running_commit(sdb_db *db)
+{
+    struct log_state state;
+
+    (void)db_is_guest(db);
+    ASIDE(sdb__log_state(db, &state)); /* which takes the owner's commit_lock */
+}
+
 /* Takes the lock if it is free or reserved, or if its holder has died. */
 static bool seize(const struct member *member)
 {
@@ -51,7 +60,9 @@ static bool seize(const struct member *member)
         (sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, holder) ||
          MUTANT(dead_holder_keeps_write_lock)))
         return false;
-    return atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id);
+    if (!atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id)) return false;
+    if (holder > HOLDER_RESERVED) await_running_commit(member->db);
+    return true;
 }
 
 /* False at the deadline. */

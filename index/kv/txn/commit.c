@@ -245,6 +245,12 @@ static sdb_status begin_log_locked(sdb_db *db)
 
     if (atomic_load_explicit(&db->wal, memory_order_relaxed)) return SDB_OK;
     TRY(may_commit(db));
+    /* A new log clears its folder, which may have the commits of a successor that crashed. */
+    if (sdb__io_is_native(db->io) && !sdb__io_is_same_file(db->file, db->real_path) &&
+        sdb__log_folders_exist(db->io, db->real_path) == SDB_OK)
+        return FAIL(db->options.flags & SDB_OPEN_SQLITE_NAMES ? SDB_READONLY : SDB_BUSY,
+                    "%s was renamed, deleted or replaced, and the log at its path belongs to "
+                    "another database", db->path);
     if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
     memcpy(options.identity.database_id, superblock->database_id,
            sizeof options.identity.database_id);

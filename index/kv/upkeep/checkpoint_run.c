@@ -406,5 +406,6 @@ void sdb__workers_stop(sdb_db *db)
     sdb__lsm_stop(db);
     sdb__worker_stop(&db->keeper);
     sdb__worker_stop(&db->checkpointer);
-    db->has_workers = false;
+    /* An outdated engine retires while other threads read this. It makes no more commits. */
+    if (db->has_workers && !sdb__share_is_deposed(db)) db->has_workers = false;
 }

@@ -350,6 +350,136 @@ START_TEST(board_may_be_stale_or_deleted)
 }
 END_TEST
 
+/* _i: whether a handle that does not share recovers the log, which ends the transaction. */
+START_TEST(new_label_outlasts_an_owner_whose_log_is_optional)
+{
+    const char *insert = "BEGIN; INSERT INTO g(kind, labels) VALUES ('node', '[\"New\"]')";
+    sdb_db *owner = share_open(SDB_OPEN_SQLITE_NAMES), *guest = share_open(SDB_OPEN_SQLITE_NAMES);
+    sdb_sql *sql = share_connect(guest);
+
+    share_run(sql, "CREATE VIRTUAL TABLE g USING graph");
+    OK(sdb_checkpoint(owner));
+    share_run(sql, insert);
+    end_ownership(owner, IS_DEPOSED);
+    if (_i) {
+        OK(sdb_open(share_path, NULL, &owner));
+        OK(sdb_close(owner));
+        IS(sdb_sql_exec(sql, "COMMIT", NULL, NULL), SDB_CONFLICT);
+        share_run(sql, insert);
+    }
+    share_run(sql, "COMMIT");
+    ck_assert_int_eq(share_number(sql, "SELECT labels ->> 0 IS 'New' FROM g"), 1);
+    ck_assert_int_eq(access(kv_in(&share_folder, "t.sdb-sdblog"), F_OK), 0);
+    sdb_sql_close(sql);
+    OK(sdb_close(guest));
+}
+END_TEST
+
+START_TEST(deleted_file_leaves_its_successors_log_alone)
+{
+    const unsigned flags = _i ? SDB_OPEN_SQLITE_NAMES : 0;
+    sdb_db *deleted, *db;
+
+    churn_rows(0, 0);
+    deleted = share_open(flags);
+    ck_assert_int_eq(unlink(share_path), 0);
+    db = share_open(flags);
+    write_rows(db, 1);
+    end_ownership(db, IS_DEPOSED); /* which leaves a log */
+    IS(sdb_put(NULL, kv_keyspace(deleted, "k"), TEXT("k"), TEXT("v")),
+       _i ? SDB_READONLY : SDB_BUSY);
+    OK(sdb_close(deleted));
+    db = share_open(flags);
+    expect_rows(kv_begin(db, SDB_TXN_READ), 1);
+    OK(sdb_close(db));
+}
+END_TEST
+
+/* _i: a deposed owner or a reader; and which call is its first. */
+START_TEST(outdated_handle_finds_new_keyspaces_and_snapshots)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_db *db, *next, *past = NULL;
+
+    churn_rows(0, 0);
+    db = share_open(_i % 2 ? SDB_OPEN_READONLY : 0);
+    if (_i % 2 == 0) depose(db);
+    next = share_open(0);
+    (void)kv_keyspace(next, "new");
+    OK(sdb_snapshot_make(next, "s"));
+    OK(_i / 2 ? sdb_snapshot_open(db, "s", &past) : sdb_keyspace_next(db, "k", name));
+    OK(sdb_close(past));
+    OK(sdb_close(db));
+    OK(sdb_close(next));
+}
+END_TEST
+
+static void *depose_and_write(void *owner)
+{
+    sdb__clock_sleep_ns(50 * SDB_MS_NS);
+    depose(owner);
+    churn_rows(1, 1);
+    return NULL;
+}
+
+START_TEST(waiting_stream_follows_the_next_owner)
+{
+    sdb_db *owner = share_open(0);
+    sdb_changes *changes;
+    sdb_committed commit;
+    pthread_t thread;
+
+    write_rows(owner, 0);
+    OK(sdb_sync(owner));
+    OK(sdb_changes_open(owner, 0, UINT64_MAX, &changes));
+    ck_assert_int_eq(pthread_create(&thread, NULL, depose_and_write, owner), 0);
+    OK(sdb_changes_next(changes, UINT_MAX, &commit));
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert_uint_eq(commit.count, ROWS);
+    sdb_changes_close(changes);
+    OK(sdb_close(owner));
+}
+END_TEST
+
+static void *take_write_lock(void *db)
+{
+    return sdb_share_lock(db, 0) == SDB_OK ? db : NULL;
+}
+
+START_TEST(killed_holder_commits_nothing_under_the_next_holder)
+{
+    const pid_t guest = fork();
+    pthread_t thread;
+    sdb_txn *txn;
+    sdb_db *db;
+
+    if (guest == 0) {
+        (void)raise(SIGSTOP);
+        db = share_open(0);
+        OK(sdb_txn_commit(begin_put(db, "first")));
+        OK(sdb_share_lock(db, 0));
+        txn = begin_put(db, "contested");
+        (void)raise(SIGSTOP);
+        _exit(sdb_txn_commit(txn) != SDB_OK);
+    }
+    ck_assert_int_eq(waitpid(guest, NULL, WUNTRACED), guest);
+    db = share_open(0);
+    ck_assert(kill(guest, SIGCONT) == 0 && waitpid(guest, NULL, WUNTRACED) == guest);
+    txn = begin_put(db, "contested");
+    (void)pthread_mutex_lock(&db->commit_lock);
+    ck_assert_int_eq(kill(guest, SIGCONT), 0);
+    while (!db->commits_waiting) sdb__clock_sleep_ns(SDB_MS_NS);
+    ck_assert(kill(guest, SIGKILL) == 0 && waitpid(guest, NULL, 0) == guest);
+    ck_assert_int_eq(pthread_create(&thread, NULL, take_write_lock, db), 0);
+    while (!sdb_share_has_lock(db)) sdb__clock_sleep_ns(SDB_MS_NS);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    while (db->commits_waiting) sdb__clock_sleep_ns(SDB_MS_NS);
+    OK(sdb_txn_commit(txn));
+    OK(sdb_close(db));
+}
+END_TEST
+
 TCase *share_takeover_case(void)
 {
     TCase *tcase = share_case("takeover");
@@ -363,5 +493,10 @@ TCase *share_takeover_case(void)
     tcase_add_loop_test(tcase, merges_are_replayed_on_the_newest_value, 0, 2);
     tcase_add_test(tcase, reader_passes_a_stopped_owner_and_the_lock_ends_with_it);
     tcase_add_test(tcase, board_may_be_stale_or_deleted);
+    tcase_add_loop_test(tcase, new_label_outlasts_an_owner_whose_log_is_optional, 0, 2);
+    tcase_add_loop_test(tcase, deleted_file_leaves_its_successors_log_alone, 0, 2);
+    tcase_add_loop_test(tcase, outdated_handle_finds_new_keyspaces_and_snapshots, 0, 4);
+    tcase_add_test(tcase, waiting_stream_follows_the_next_owner);
+    tcase_add_test(tcase, killed_holder_commits_nothing_under_the_next_holder);
     return tcase;
 }
