@@ -141,12 +141,13 @@ static struct node *compile_constant(struct typed_query *q, const struct expr *x
 
 static struct node *compile(struct typed_query *q, const struct expr *x, bool may_memoize);
 
-/* Whether `x` is a column whose values a comparison leaves unconverted, and orders by bytes. */
+/* Whether `x` is a column whose values a comparison leaves unconverted, as zone maps need. */
 static bool compares_as_stored(const struct expr *x, const struct code *how)
 {
     const enum affinity own = sdb__expr_affinity(x);
 
-    if (without_collate(x)->kind != EXPR_COLUMN || how->collation != ORDERED_BYTES) return false;
+    if (without_collate(x)->kind != EXPR_COLUMN) return false;
+    if (how->collation != ORDERED_BYTES && how->collation != ORDERED_DECIMAL) return false;
     return how->affinity <= AFFINITY_BLOB || how->affinity == own ||
            (how->affinity >= AFFINITY_NUMERIC && own >= AFFINITY_NUMERIC);
 }
@@ -171,6 +172,7 @@ static struct node *compile_comparison(struct typed_query *q, enum expr_op op,
         !compares_as_stored(is_turned ? right : left, &how))
         return node;
     node->has_bounds = true;
+    if (how.collation != ORDERED_BYTES) return node;
     args[0] = compile(q, is_turned ? right : left, false);
     args[1] = node;
     return new_node(q, NODE_RANGE, args, 2);

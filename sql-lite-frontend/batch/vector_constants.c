@@ -170,16 +170,15 @@ static bool get_bounds(struct zone zone, const struct node *column, struct vecto
 }
 
 /* Whether some value within the bounds may stand in the relation `op` to a constant. */
-static bool may_compare(const struct vector_bounds *b, uint8_t op, const struct value *constant)
+static bool may_compare(const struct vector_bounds *b, uint8_t op, const struct value *constant,
+                        enum ordered_text order)
 {
-    const int low = b->min.type == VALUE_NULL
-                        ? -1
-                        : sdb__value_compare(&b->min, constant, ORDERED_BYTES);
-    const int high = b->max.type == VALUE_NULL
-                         ? 1
-                         : sdb__value_compare(&b->max, constant, ORDERED_BYTES);
+    const int low = b->min.type == VALUE_NULL ? -1 : sdb__value_compare(&b->min, constant, order);
+    const int high = b->max.type == VALUE_NULL ? 1 : sdb__value_compare(&b->max, constant, order);
 
     if (!b->has_values || constant->type == VALUE_NULL) return false;
+    /* Bounds are in byte order. They hold in another order only around a single value. */
+    if (order != ORDERED_BYTES && sdb__value_compare(&b->min, &b->max, ORDERED_BYTES)) return true;
     switch (op) {
     case OP_LT: return low < 0;
     case OP_LE: return low <= 0;
@@ -191,6 +190,7 @@ static bool may_compare(const struct vector_bounds *b, uint8_t op, const struct 
 
 static bool may_be_true(struct zone zone, const struct node *node)
 {
+    const enum ordered_text order = (enum ordered_text)node->tagged.collation;
     struct vector_bounds b;
 
     switch (node->kind) {
@@ -206,9 +206,9 @@ static bool may_be_true(struct zone zone, const struct node *node)
     default: break;
     }
     if (!node->has_bounds || !get_bounds(zone, node->args[0], &b)) return true;
-    if (node->kind == NODE_COMPARE) return may_compare(&b, node->tagged.op, &node->value);
+    if (node->kind == NODE_COMPARE) return may_compare(&b, node->tagged.op, &node->value, order);
     for (unsigned i = 0; i < node->list_count; i++)
-        if (may_compare(&b, OP_EQ, &node->list[i])) return true;
+        if (may_compare(&b, OP_EQ, &node->list[i], order)) return true;
     return false;
 }
 
@@ -216,14 +216,15 @@ static bool may_be_true(struct zone zone, const struct node *node)
 static bool may_have_key(struct zone zone, const struct key_filter *filter)
 {
     const struct int_range range = filter->index->range;
+    const struct value low = value_int(range.low), high = value_int(range.high);
     struct vector_bounds b;
 
     if (!filter->index->count) return false;
     if (!filter->is_of_ints || !filter->key.node->slot || !get_bounds(zone, filter->key.node, &b))
         return true;
     if (!value_is_number(&b.min) || !value_is_number(&b.max)) return b.has_values;
-    return may_compare(&b, OP_GE, &(struct value){.i = range.low, .type = VALUE_INT}) &&
-           may_compare(&b, OP_LE, &(struct value){.i = range.high, .type = VALUE_INT});
+    return may_compare(&b, OP_GE, &low, ORDERED_BYTES) &&
+           may_compare(&b, OP_LE, &high, ORDERED_BYTES);
 }
 
 bool sdb__vector_morsel_may_match(const struct execution *e, unsigned relation, uint64_t morsel)

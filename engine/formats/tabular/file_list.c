@@ -119,10 +119,19 @@ static sdb_status add_key_columns(struct file_list *list, const char *path)
         const unsigned i = find_key_column(list, key.name);
 
         if (i == list->column_count)
-            TRY(add_path_column(list, (struct path_column){key.name, TYPE_INFERRED, false}));
+            TRY(add_path_column(list, (struct path_column){key.name, TYPE_INFERRED, false, 0}));
         list->columns[i].type = sdb__hive_widen(list->columns[i].type, key.value);
+        list->columns[i].two_digit_count += !key.value || sdb__hive_is_two_digits(key.value);
     }
     return status == SDB_END ? SDB_OK : status;
+}
+
+bool sdb__file_list_is_padded(const struct file_list *list, const char *column)
+{
+    const unsigned i = find_key_column(list, column);
+
+    return i < list->column_count && list->columns[i].type == SDB_READER_TEXT &&
+           list->columns[i].two_digit_count == list->count;
 }
 
 static struct text_cell path_cell(const char *text)
@@ -163,7 +172,7 @@ static sdb_status fill_list(struct file_list *list, sdb_import_options *o)
         TRY(status);
     for (size_t i = 0; has_keys && i < list->count; i++) TRY(add_key_columns(list, list->paths[i]));
     if (!(o->flags & SDB_IMPORT_FILENAME)) return SDB_OK;
-    return add_path_column(list, (struct path_column){"filename", SDB_READER_TEXT, true});
+    return add_path_column(list, (struct path_column){"filename", SDB_READER_TEXT, true, 0});
 }
 
 sdb_status sdb__file_list_open(const char *path, sdb_import_options *options,

@@ -11,6 +11,7 @@ struct path_column {
     const char *name;
     uint8_t type;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_filename;
+    size_t two_digit_count; /* of paths whose value has two digits or is NULL */
 };
 
 struct file_list {
@@ -29,6 +30,9 @@ struct file_list {
 SDB_MUST_USE sdb_status sdb__file_list_open(const char *path, sdb_import_options *options,
                                             struct file_list **out_list);
 void sdb__file_list_free(struct file_list *list); /* NULL is allowed */
+
+/* Whether a column is a text key that has two digits, or is NULL, in every path. */
+bool sdb__file_list_is_padded(const struct file_list *list, const char *column);
 
 /* Sets a cell for each path column. Its text is NULL if the path of this file lacks the key. */
 SDB_MUST_USE sdb_status sdb__file_list_cells(const struct file_list *list, size_t file,

@@ -62,3 +62,8 @@ uint8_t sdb__hive_widen(uint8_t type, const char *value)
 
     return type == TYPE_INFERRED || type == own ? own : (uint8_t)SDB_READER_TEXT;
 }
+
+bool sdb__hive_is_two_digits(const char *value)
+{
+    return ascii_is_digit(value[0]) && ascii_is_digit(value[1]) && !value[2];
+}

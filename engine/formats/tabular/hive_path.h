@@ -14,5 +14,7 @@ struct hive_key {
 SDB_MUST_USE sdb_status sdb__hive_next(struct arena *arena, const char **at, struct hive_key *out);
 /* The sdb_reader_type of a key after one more value. It is TYPE_INFERRED while all are NULL. */
 uint8_t sdb__hive_widen(uint8_t type, const char *value);
+/* A text key with only such values, like month=01, is compared as a number in SQL. */
+bool sdb__hive_is_two_digits(const char *value);
 
 #endif

@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/files/import/file_rows.h"
 
+#include "engine/formats/tabular/file_list.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -136,6 +137,8 @@ static sdb_status declare(struct instance *instance, const sdb_reader *reader)
         sdb__text_name(&text, sdb_reader_name(reader, i));
         sdb__text_add(&text, " ");
         sdb__text_add(&text, sdb_reader_type_name(sdb_reader_column_type(reader, i)));
+        if (reader->files && sdb__file_list_is_padded(reader->files, sdb_reader_name(reader, i)))
+            sdb__text_add(&text, " COLLATE DECIMAL");
     }
     sdb__text_add_bytes(&text, ") STRICT", sizeof ") STRICT");
     status = text.status;

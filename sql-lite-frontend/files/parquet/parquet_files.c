@@ -224,6 +224,19 @@ static sdb_status add_path_columns(struct file_set *set, const struct parquet_ca
 
 /* ---- the set ------------------------------------------------------------------------------ */
 
+static bool is_padded_partition(const struct file_set *set, unsigned number)
+{
+    if (strcmp(set->columns[number].type, "TEXT") != 0) return false;
+    for (size_t i = 0; i < set->file_count; i++) {
+        const struct file_column where = file_column_at(&set->files[i], number);
+
+        if (where.node || (where.constant.type == VALUE_TEXT &&
+                           !sdb__hive_is_two_digits((const char *)where.constant.data)))
+            return false;
+    }
+    return set->columns[number].is_partition;
+}
+
 static sdb_status declare(struct file_set *set)
 {
     struct sql_text text = {.allocator = &set->env.allocator};
@@ -234,6 +247,7 @@ static sdb_status declare(struct file_set *set)
         sdb__text_name(&text, set->columns[i].name);
         sdb__text_add(&text, " ");
         sdb__text_add(&text, set->columns[i].type);
+        if (is_padded_partition(set, i)) sdb__text_add(&text, " COLLATE DECIMAL");
     }
     sdb__text_add(&text, ") STRICT");
     return sdb__text_keep(&text, &set->arena, &set->declaration);

@@ -139,6 +139,9 @@ static bool excludes(const struct method_term *term, const struct vector_bounds 
     if (term->op == TERM_NOT_NULL || bounds->min.type == VALUE_NULL) return false;
     if (value_is_number(value) ? !value_is_number(&bounds->min) : value->type != bounds->min.type)
         return false;
+    if (term->collation == ORDERED_DECIMAL &&
+        !sdb__value_compare(&bounds->min, &bounds->max, order))
+        order = ORDERED_DECIMAL; /* a single value, as of a partition, is a bound in any order */
     if (value->type == VALUE_TEXT && term->collation != order) return false;
     to_min = sdb__value_compare(value, &bounds->min, order);
     to_max = sdb__value_compare(value, &bounds->max, order);

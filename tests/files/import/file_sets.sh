@@ -56,6 +56,15 @@ for format in csv jsonl parquet; do
     gives "SELECT k FROM 'h/**/*.$format' WHERE d > '2024-01-01' AND k > 9" 10 "and a filter"
 done
 gives "SELECT DISTINCT * FROM read_csv('h/**/*.csv', hive_partitioning=false)" "stored|1" "off"
+for format in csv parquet; do
+    for month in 02 09 10; do
+        mkdir -p "padded/m=$month"
+        "$sdb" t.sdb "COPY (SELECT $month AS v) TO 'padded/m=$month/p.$format'"
+    done
+    from="FROM 'padded/*/*.$format' WHERE"
+    gives "SELECT m $from m = 2; SELECT sum(v) $from m > 2; SELECT sum(v) $from m IN ('02', 9)" \
+        "02 19 11" "a padded key of $format compares as a number"
+done
 
 # ---- GeoJSON ------------------------------------------------------------------------------------
 point='{"type":"Point","coordinates":[1,2]}'
