@@ -47,12 +47,14 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
     return targets;
 }
 
+/* `may_promote`: no GROUP BY or ORDER BY holds an untyped copy of the values. */
 static void type_assignments(struct parse *p, const struct table *table, const int *targets,
-                             const struct items *values)
+                             const struct items *values, bool may_promote)
 {
     for (struct item *i = values->first; i && targets; i = i->next, targets++) {
         const struct column *column = *targets >= 0 ? &table->columns[*targets] : NULL;
 
+        if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column && table->strict) sdb__type_assigned_literal(p, i->expr, column->strict);
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
     }
@@ -213,7 +215,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
-    type_assignments(r->p, c->writer->table, c->targets, &core->result);
+    type_assignments(r->p, c->writer->table, c->targets, &core->result, true);
     mark_assigned(c);
     add_old_row(r, core, copy, c, change);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
@@ -365,7 +367,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         (void)sdb__expr_walk(u->where, pin_subquery, c);
         to->upsert = u;
         to->targets = find_targets(planner, r, there, &u->sets, false);
-        type_assignments(r->p, table, to->targets, &u->sets);
+        type_assignments(r->p, table, to->targets, &u->sets, true);
         planner->next_source = r->next_source;
         to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
         if (!to->targets || !to->codes ||
@@ -431,9 +433,10 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
                         c->target_count);
     if (r->p->status != SDB_OK) return false;
     for (const struct rows *row = select->values; row; row = row->next)
-        type_assignments(r->p, source->table, c->targets, &row->items);
+        type_assignments(r->p, source->table, c->targets, &row->items, true);
     for (const struct select *arm = select; arm; arm = arm->before)
-        type_assignments(r->p, source->table, c->targets, &arm->result);
+        type_assignments(r->p, source->table, c->targets, &arm->result,
+                         !arm->group.count && !select->order.count);
     is_listed = select->values && !select->before;
     c->is_direct = (is_listed && !select->values->next) ||
                    ((is_listed || (!source->table->triggers && !c->outer)) &&

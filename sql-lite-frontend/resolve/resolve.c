@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/types/typing.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
 
@@ -253,6 +254,8 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) sdb__resolve_subquery(r, x, core);
     sdb__collation_check_operation(r, x);
+    sdb__type_check_nested_dates(
+        &(struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT}, x, core);
     sdb__resolve_strict(r, x);
     if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);

@@ -151,6 +151,33 @@ static void adapt_typed_arguments(struct parse *p, struct expr *x)
     }
 }
 
+/* Whether a literal format has a code that only DuckDB's strftime() knows. */
+static bool has_extended_time_code(const struct expr *format)
+{
+    static const char codes[] = "aAbBchnxXyzZ-";
+    const struct value *text = &format->value;
+
+    if (!expr_is_text_literal(format)) return false;
+    for (size_t i = 0; i + 1 < text->size; i++) {
+        if (text->data[i] != '%') continue;
+        if (memchr(codes, text->data[++i], sizeof codes - 1)) return true;
+    }
+    return false;
+}
+
+/* With the format first, SQLite's function stays unless it would only return NULL. */
+static void choose_strftime(struct expr *x)
+{
+    struct expr *first = x->list.first->expr, *second = x->list.last->expr;
+
+    if (!expr_is_typed(first)) {
+        if (!has_extended_time_code(first)) return;
+        x->list.first->expr = second;
+        x->list.last->expr = first;
+    }
+    x->function = &sdb__function_typed_strftime;
+}
+
 /* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
 static void type_time_bucket(struct parse *p, struct expr *x)
 {
@@ -229,8 +256,7 @@ void sdb__type_call(const struct typing *t, struct expr *x)
     if (!x->function) return;
     if (x->window) type_range_frame(t->p, x->window);
     while (typed && !expr_is_typed(typed->expr)) typed = typed->next;
-    if (typed && typed == x->list.first && x->list.count == 2 && sdb__expr_calls(x, " strftime "))
-        x->function = &sdb__function_typed_strftime;
+    if (typed && x->list.count == 2 && sdb__expr_calls(x, " strftime ")) choose_strftime(x);
     if (typed) adapt_typed_arguments(t->p, x);
     if (t->p->status != SDB_OK) return;
     if (x->function->returns || x->function->bind)

@@ -168,6 +168,16 @@ void sdb__type_as_plain_number(struct parse *p, struct expr **at)
     if ((*at)->strict.flags == DECIMAL_COMPUTED) *at = sdb__expr_plain_cast(p, *at, AFFINITY_REAL);
 }
 
+void sdb__type_promote_assigned(struct parse *p, struct expr *x, struct strict column)
+{
+    /* What the rules would refuse stays as it is, and the column checks the value. */
+    const struct typing t = {p, TYPING_DEFINITION};
+
+    if (!strict_is_own(column)) return;
+    if (x->kind == EXPR_CAST || (strict_is_datetime(column) && expr_is_arithmetic(x)))
+        sdb__type_promote(&t, x, column);
+}
+
 void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column)
 {
     struct decimal d;
@@ -182,4 +192,74 @@ void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict c
     if (status == SDB_OK) status = sdb__strict_take(column, p->arena, &v);
     if (status == SDB_OK) *x = (struct expr){.kind = EXPR_VALUE, .value = v, .at = x->at};
     if (status == SDB_NOMEM) p->status = status;
+}
+
+/* ---- dates that promotion cannot reach ---------------------------------------------------- */
+
+/* The expression behind a column of a subquery, or NULL. *scope becomes that subquery. */
+static const struct expr *subquery_result(const struct expr *x, const struct select **scope)
+{
+    const struct select *query = x->kind == EXPR_SELECT ? x->select : NULL;
+    const struct item *item;
+
+    for (const struct select *core = *scope; core && !query; core = core->outer)
+        for (const struct source *s = core->from.first; s; s = s->next)
+            if (s->columns && s->number == x->source)
+                query = s->with && !s->with->busy ? s->with->select : s->select;
+    if (!query) return NULL;
+    item = query->values ? query->values->items.first : query->result.first;
+    for (int i = 0; item && i < x->column; i++) item = item->next;
+    *scope = query;
+    return item ? item->expr : NULL;
+}
+
+/* Whether it is a date from a subquery that SQLite's CAST or arithmetic reduces to its year. */
+static bool is_reduced_date(const struct expr *x, const struct select *scope)
+{
+    enum { STEPS_MAX = 64 }; /* a recursive CTE can lead back to itself */
+    bool is_shifted = false, is_nested = false;
+    struct strict to;
+
+    for (unsigned step = 0; step < STEPS_MAX && x && !expr_is_typed(x); step++) {
+        if (x->kind == EXPR_COLUMN || x->kind == EXPR_SELECT) {
+            x = subquery_result(x, &scope);
+            is_nested = true;
+        } else if (x->kind == EXPR_BINARY && (x->op == OP_ADD || x->op == OP_SUB)) {
+            x = x->left;
+            is_shifted = true;
+        } else if (sdb__expr_calls(x, " min max coalesce ifnull ")) {
+            x = x->list.first->expr;
+        } else if (x->kind == EXPR_CAST) {
+            return is_nested && find_cast_target(x, &to) && strict_is_datetime(to);
+        } else {
+            return is_nested && is_shifted &&
+                   sdb__expr_calls(x, " current_date current_timestamp date datetime ");
+        }
+    }
+    return false;
+}
+
+static void refuse_reduced_date(const struct typing *t, const struct expr *other, struct expr **at,
+                                const struct select *scope)
+{
+    if (!strict_is_datetime(other->strict) || !is_reduced_date(*at, scope)) return;
+    *at = sdb__expr_clone(t->p, *at);
+    sdb__type_refuse(t, *at, "this date from a subquery has no type and becomes a number; in the "
+                     "subquery, write x::DATE or x::TIMESTAMP for CAST, and today() for "
+                     "CURRENT_DATE");
+}
+
+void sdb__type_check_nested_dates(const struct typing *t, struct expr *x,
+                                  const struct select *scope)
+{
+    if (t->p->status != SDB_OK || !x->left) return;
+    if (x->kind == EXPR_BINARY) {
+        refuse_reduced_date(t, x->left, &x->right, scope);
+        refuse_reduced_date(t, x->right, &x->left, scope);
+    } else if (!sdb__expr_is_choice(x)) { /* IN and BETWEEN */
+        for (struct item *i = x->list.first; i; i = i->next) {
+            refuse_reduced_date(t, x->left, &i->expr, scope);
+            refuse_reduced_date(t, i->expr, &x->left, scope);
+        }
+    }
 }

@@ -31,6 +31,14 @@ void sdb__type_cast(const struct typing *t, struct expr *x);
  * sdb's types are real ones, CURRENT_DATE is a DATE, and beside a DECIMAL, 0.1 is exact.
  */
 void sdb__type_promote(const struct typing *t, struct expr *x, struct strict context);
+/* Promotes a cast, or arithmetic on dates, that is assigned to a typed column. */
+void sdb__type_promote_assigned(struct parse *p, struct expr *x, struct strict column);
+/*
+ * Refuses an operator that combines a typed date with an untyped one that has become a number. A
+ * subquery is resolved before its use is known, so its results cannot be promoted.
+ */
+void sdb__type_check_nested_dates(const struct typing *t, struct expr *x,
+                                  const struct select *scope);
 /* Makes the result of decimal arithmetic a real, for a receiver that would take it for text. */
 void sdb__type_as_plain_number(struct parse *p, struct expr **at);
 /* Keeps all digits of a numeric literal that is assigned to a DECIMAL column, if they fit. */

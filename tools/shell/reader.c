@@ -109,7 +109,7 @@ static bool starts_statement(struct span text, bool ends_line)
     if (!is_one_of(verb, "create drop alter"))
         return is_one_of(verb, "select insert update delete with values replace pragma release "
                                "reindex end vacuum analyze attach detach prepare copy describe "
-                               "summarize show from");
+                               "summarize show from pivot unpivot");
     if (text.at == text.end) return ends_line; /* the next line says what */
     if (starts_with_comment(text)) return true;
     second = take_name(&text);

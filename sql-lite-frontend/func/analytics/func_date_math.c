@@ -205,12 +205,16 @@ static sdb_status date_add(SCALAR_PARAMS)
     return FAIL_CALL(call, "%s", "the year must be between 0 and 9999");
 }
 
-static void bind_date_add(struct parse *p MAY_BE_UNUSED, struct expr *x)
+static void bind_date_add(struct parse *p, struct expr *x)
 {
     static const struct function with_zone = {
         PURE_SCALAR("date_add", 2, 2, date_add, STRICT_TIMESTAMPTZ)};
+    struct expr *time = x->list.first->expr, *step = x->list.last->expr;
 
-    if (x->list.first->expr->strict.type == STRICT_TIMESTAMPTZ) call_variant(x, &with_zone);
+    if (time->strict.type == STRICT_TIMESTAMPTZ)
+        call_variant(x, &with_zone);
+    else if (time->strict.type == STRICT_DATE && strict_is_integer(sdb__expr_type(step)))
+        *x = *sdb__expr_typed_op(p, TYPED_DATE_ADD, strict_of(STRICT_DATE), time, step, NULL);
 }
 
 /* ---- AT TIME ZONE ------------------------------------------------------------------------- */

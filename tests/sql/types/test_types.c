@@ -36,6 +36,9 @@ static const char *const answers[][2] = {
     {FIRST("p + 123456789012345678.91, json_array(p * 2)"), "123456789012345688.41|[19.00]"},
     {"SELECT max(p * n), max(d) - min(d), sum(i), max(i), avg(d) FROM t",
      "200.00|45|1 month 9 days 100:00:00|1 month|2024-02-15 08:00:00"},
+    {FIRST("strftime('%-d %b %y', d), strftime('%%b %f', ts), date_add(d, n)"),
+     "31 Jan 24|%b 00.500|2024-02-01"},
+    {"SELECT n FROM t, (SELECT date('2024-03-01') s) WHERE d > s", "3"},
     {"SELECT n FROM t ORDER BY i", "3;2;1"},
     {"SELECT p + 1, count(*) FROM t GROUP BY p + 1 ORDER BY 1", "10.50|1;21.00|1;101.00|1"},
     {"SELECT CASE n WHEN 1 THEN d WHEN 2 THEN '2024-5-1' ELSE ts END FROM t ORDER BY n",
@@ -75,6 +78,10 @@ static const char *const refusals[][2] = {
     {FIRST("d + 9223372036854775807"), "out of range"},
     {FIRST("i * 1e30"), "out of range"},
     {WHERE("d = '01/31/2024'"), "cannot be compared"},
+    {WHERE("d > (SELECT current_date - 7)"), "becomes a number"},
+    {"SELECT d - s FROM t, (SELECT CAST('2024-01-01' AS DATE) s)", "becomes a number"},
+    {"WITH c(s) AS (VALUES (current_date)) SELECT n FROM t, (SELECT * FROM c) "
+     "WHERE ts BETWEEN s - 7 AND s", "becomes a number"},
     {WHERE("d > n"), "cannot be compared"},
     {WHERE("b = 'maybe'"), "cannot convert"},
     {WHERE("u IN ('none')"), "cannot convert"},
@@ -171,6 +178,18 @@ START_TEST(constraints_triggers_and_upserts_are_typed)
 }
 END_TEST
 
+START_TEST(assigned_casts_take_the_type_of_the_column)
+{
+    DO("CREATE TABLE t(d DATE, p DECIMAL(6, 2), b BOOLEAN, j JSON) STRICT;"
+       "CREATE TABLE raw(d, p, b, j); INSERT INTO raw VALUES ('2024-01-31', 1.239, 'true', '[1]')");
+    GIVES("INSERT INTO t SELECT CAST(d AS DATE), CAST(p AS DECIMAL(6, 2)), CAST(b AS BOOLEAN), "
+          "CAST(j AS JSON) FROM raw RETURNING *", "2024-01-31|1.24|1|[1]");
+    GIVES("UPDATE t SET d = current_date + 30 RETURNING d - current_date", "30");
+    BALKS("INSERT INTO t(p) VALUES (CAST('1,200.50' AS DECIMAL(6, 2)))", "cannot convert");
+    BALKS("INSERT INTO t(d) SELECT CAST(d AS DATE) FROM raw GROUP BY 1", "cannot store");
+}
+END_TEST
+
 /* Fuzzes the parsers: what they accept must survive printing, and sort by its length. */
 START_TEST(random_intervals_and_times_round_trip)
 {
@@ -220,6 +239,7 @@ int main(void)
     tcase_add_test(cases, series_and_unchecked_columns_compute_or_refuse);
     tcase_add_test(cases, copies_views_and_results_have_types);
     tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
+    tcase_add_test(cases, assigned_casts_take_the_type_of_the_column);
     tcase_add_test(cases, random_intervals_and_times_round_trip);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
