@@ -130,10 +130,11 @@ static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
                     OPTION(&in->options, "skip", "N"));
 }
 
-/* Does the row have a word where the table has numbers or times? */
+/* Does the row have words, and only words, where the table has numbers or times? */
 static bool contradicts_target(const sdb_reader *r, const struct csv_row *row)
 {
     const char *null_text = reader_options(r)->null_text;
+    bool has_word = false;
 
     for (unsigned i = 0; i < row->count && i < r->target.count; i++) {
         const struct reader_column column = {.wanted = r->target.columns[i].type};
@@ -144,9 +145,10 @@ static bool contradicts_target(const sdb_reader *r, const struct csv_row *row)
             (null_text && cell_equals(&cell, null_text)))
             continue;
         sdb__cell_parse(&column, &cell, 0, &parsed);
-        if (parsed.class == CLASS_TEXT) return true;
+        if (parsed.class != CLASS_TEXT) return false;
+        has_word = true;
     }
-    return false;
+    return has_word;
 }
 
 static bool has_header(const sdb_reader *r, const struct csv_guess *guess,

@@ -167,7 +167,7 @@ static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct tex
 static sdb_status write_copy(struct copy_job *job, sdb_stmt *query)
 {
     const char *format = job->format ? job->format : format_of_path(job->copy->path);
-    struct text_export text = {.write = sdb__output_write};
+    struct text_export text = {.write = sdb__output_write, .allows_blank_lines = true};
     char reader[32];
 
     if (job->csv_option && !IS_ONE_OF(format, "csv", "tsv"))

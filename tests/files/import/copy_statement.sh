@@ -17,6 +17,10 @@ like "$(gzip -dc o.csv.gz)" "id,note,*1,\"'=*,-9.50,true*" "a header, and a guar
     '.parameter set :id 2' "COPY (SELECT id FROM t WHERE id = :id) TO 'o.json' (ARRAY)"
 is "$(cat o.txt o.json | tr '\n' ' ')" '2024-02-29;1 NA;2 NA;NA [ {"id":2} ] ' "options, parameters"
 
+chmod 664 o.csv
+(umask 077 && "$sdb" t.sdb "COPY t TO 'o.csv'")
+is "$(stat -c %a o.csv)" 664 "a replaced file keeps its permissions"
+
 printf 'p,q\nr,s\n' >words.csv
 printf 'b,a\nx,y\n' >named.csv
 echo v >one.csv
@@ -25,12 +29,18 @@ run "$sdb" t.sdb "COPY pair FROM 'words.csv'; COPY pair FROM 'named.csv';
     BEGIN; COPY pair(b) FROM 'one.csv'; ROLLBACK; SELECT group_concat(a || b) FROM pair"
 is "$out" pq,rs,xy,sr,vz "columns go by position, and words are a header only if they name columns"
 
+run "$sdb" :memory: "CREATE TABLE o(a TEXT); COPY (VALUES (NULL), (''), (NULL)) TO 'null.csv';
+    COPY o FROM 'null.csv' (HEADER); SELECT group_concat(quote(a)) FROM o"
+is "$out" "NULL,'',NULL" "a single column keeps NULL"
+
+printf 'x,2\n3,4\n' >typo.csv
 while IFS='|' read -r statement message; do
     run "$sdb" t.sdb "$statement"
     like "$status:$err" "1:*$message*" "refused: $message"
 done <<'END'
 COPY pair(b, a) FROM 'words.csv'|line 2: UNIQUE
 COPY pair FROM 'o.parquet'|has 5 columns, but COPY expects 2
+COPY t(id, price) FROM 'typo.csv'|line 1
 COPY pair(a, a) FROM 'words.csv'|listed twice
 COPY missing FROM 'words.csv'|no such table
 COPY t(missing) TO 'one.csv'|no such column
