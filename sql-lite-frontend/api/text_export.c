@@ -130,7 +130,8 @@ static void export_csv_row(struct export_run *e)
         }
     }
     /* Most readers skip a blank line, so a row of one NULL is written as empty text. */
-    write_text(&e->out, e->out.buffer.size == from && !e->job->allows_blank_lines ? "\"\"\n" : "\n");
+    write_text(&e->out,
+               e->out.buffer.size == from && !e->job->allows_blank_lines ? "\"\"\n" : "\n");
 }
 
 /* The text of a JSON column, if it is an object or array. Line ends in it are white space. */

@@ -71,17 +71,57 @@ static bool survives_migration(const struct schema *schema, const struct table *
            is_parent_key(schema, table, column);
 }
 
-/* A column without a type would compare a computed decimal as text, so it gets a real. */
-static const struct expr *stored_expression(struct parse *p, const struct table *table,
-                                            const struct column *column)
+static struct strict generated_type(struct resolver *r, struct select *over, const struct expr *x)
+{
+    struct expr *copy = sdb__expr_copy(r->p, x);
+    struct resolver aside = resolver_aside(r);
+    const char *alias = over->from.first->alias;
+
+    over->from.first->alias = NULL;
+    sdb__resolve_over(&aside, copy, over);
+    over->from.first->alias = alias;
+    return r->p->status == SDB_OK ? copy->strict : strict_of(STRICT_NONE);
+}
+
+/* Compiles `x` as if the table's dates and timestamps were plain text. */
+static struct code *compile_without_times(struct writer *w, struct resolver *r, struct select *over,
+                                          const struct expr *x)
+{
+    struct source *source = over->from.first;
+    struct fact *typed = source->columns;
+    struct fact *plain = sdb__parse_array(r->p, source->column_count, sizeof *plain);
+    struct code *code;
+
+    if (!plain) return NULL;
+    for (unsigned i = 0; i < source->column_count; i++) {
+        plain[i] = typed[i];
+        if (plain[i].strict.type == STRICT_DATE || plain[i].strict.type == STRICT_TIMESTAMP)
+            plain[i].strict = strict_of(STRICT_TEXT);
+    }
+    source->columns = plain;
+    code = sdb__writer_compile(w, r, over, x);
+    source->columns = typed;
+    return code;
+}
+
+static struct code *compile_generated(struct writer *w, struct resolver *r, struct select *over,
+                                      const struct column *column)
 {
     struct expr *x = column->generated;
+    const bool has_no_type = column->affinity <= AFFINITY_BLOB;
+    struct strict type;
 
-    if (column->affinity > AFFINITY_BLOB || x->kind == EXPR_NAME ||
-        sdb__key_type(table, x).type != STRICT_DECIMAL)
-        return x;
-    return sdb__expr_clone(p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
-                                             .left = x, .at = x->at});
+    if (!has_no_type && !strict_is_number(column->strict))
+        return sdb__writer_compile(w, r, over, x);
+    type = generated_type(r, over, x);
+    /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
+    if (!has_no_type && strict_is_temporal(type)) return compile_without_times(w, r, over, x);
+    /* A column without a type would compare a computed decimal as text, so it gets a real. */
+    if (has_no_type && x->kind != EXPR_NAME &&
+        (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL))
+        x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
+                                                 .left = x, .at = x->at});
+    return sdb__writer_compile(w, r, over, x);
 }
 
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)
@@ -103,7 +143,7 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             (void)sdb__expr_walk(table->columns[i].generated, look_for_missing, &n);
             if (n.missing) continue;
             w->generated[w->generated_count].code =
-                sdb__writer_compile(w, r, over, stored_expression(r->p, table, &table->columns[i]));
+                compile_generated(w, r, over, &table->columns[i]);
             w->generated[w->generated_count].is_kept =
                 table->is_stale && survives_migration(r->schema, table, (int)i);
             w->generated[w->generated_count++].column = (int)i;

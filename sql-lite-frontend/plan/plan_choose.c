@@ -17,6 +17,7 @@
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/types/typing.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
 #define SEEK_COST 10.0
@@ -562,7 +563,7 @@ static double count_uses(const struct from *f, unsigned i)
     if (!f->cells || f->cells->runs_once) return uses;
     for (unsigned t = 0; t < f->term_count; t++)
         if (f->terms[t].outside && f->terms[t].needs == UINT64_C(1) << i &&
-            !sdb__from_finds(f, &f->terms[t], i, &mine))
+            !sdb__from_finds(f, &f->terms[t], i, &mine) && !sdb__time_is_search(f->terms[t].expr))
             return uses;
     return uses * count_runs(f, i);
 }

@@ -13,6 +13,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/types/typing.h"
 
 enum { EQUAL_MOST = 40 }; /* terms, of which others are concluded */
 
@@ -48,7 +49,7 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x)
 static bool is_no_call(void *context, struct expr *x)
 {
     (void)context;
-    return x->kind != EXPR_CALL && !collation_is_own(x->collation);
+    return (x->kind != EXPR_CALL || sdb__time_is_respelling(x)) && !collation_is_own(x->collation);
 }
 
 bool sdb__from_calls(const struct expr *x)

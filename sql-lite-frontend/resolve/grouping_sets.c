@@ -6,6 +6,7 @@
  * product of its members, so the number of a set decomposes into one choice in each node.
  */
 #include "sql-lite-frontend/resolve/extended_query.h"
+#include "sql-lite-frontend/types/typing.h"
 
 enum { GROUPING_SETS_MAX = 4096, GROUPING_TERMS_MAX = 2000 };
 
@@ -82,6 +83,56 @@ static void mark_set(const struct set_node *node, unsigned set, const unsigned *
     }
 }
 
+/* Whether `term` occurs in `x` outside of aggregates. */
+static bool contains_term(const struct expr *x, const struct expr *term)
+{
+    if (!x || (x->owner && !x->window && x->function && !x->function->scalar)) return false;
+    if (sdb__expr_same(x, term)) return true;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (contains_term(i->expr, term)) return true;
+    return contains_term(x->left, term) || contains_term(x->right, term);
+}
+
+static bool result_has_term(const struct select *core, const struct expr *term)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (contains_term(i->expr, term)) return true;
+    return false;
+}
+
+static bool is_no_subquery_node(void *context, struct expr *x)
+{
+    (void)context;
+    return !x->select;
+}
+
+/*
+ * CAST(text AS DATE) is a date in year(CAST(text AS DATE)), and n * 1.5 is exact beside a decimal.
+ * A term that the result uses with such a meaning must have it too.
+ */
+static void resolve_group_terms(struct resolver *r, struct select *core, bool has_sets)
+{
+    const struct typing lenient = {r->p, TYPING_DEFINITION};
+
+    sdb__resolve_terms(r, core, &core->group, false);
+    for (struct item *i = core->group.first; i && r->p->status == SDB_OK; i = i->next) {
+        struct expr *typed;
+
+        if (i->expr->strict.type || (!has_sets && i->expr->kind != EXPR_CAST) ||
+            !sdb__expr_walk(i->expr, is_no_subquery_node, NULL))
+            continue;
+        typed = sdb__expr_copy(r->p, i->expr);
+        sdb__type_promote(&lenient, typed, strict_of(STRICT_DECIMAL));
+        if (r->p->status != SDB_OK || !strict_is_own(typed->strict) ||
+            !result_has_term(core, typed))
+            continue;
+        if (has_sets)
+            sdb__parse_fail(r->p, SDB_INVALID, i->expr->at, "this grouping term has another type "
+                            "in the result; cast it with :: in both places");
+        i->expr = typed;
+    }
+}
+
 /* Removes duplicates from core->group, and returns the new position of each term. */
 static const unsigned *merge_equal_terms(struct parse *p, struct select *core)
 {
@@ -109,7 +160,7 @@ static void resolve_grouping_sets(struct resolver *r, struct select *core)
     build_set_tree(r, core, &all, &root);
     if (!core->group.count) /* the planner groups only if there is a term; no set has this one */
         core->group = items_of_one(r->p, sdb__parse_constant(r->p, value_null(), all.at));
-    sdb__resolve_terms(r, core, &core->group, false);
+    resolve_group_terms(r, core, true);
     keys = merge_equal_terms(r->p, core);
     sets = sdb__parse_array(r->p, (size_t)root.set_count * core->group.count, sizeof *sets);
     if (!sets) return;
@@ -130,5 +181,5 @@ void sdb__resolve_group(struct resolver *r, struct select *core)
         resolve_grouping_sets(r, core);
         return;
     }
-    sdb__resolve_terms(r, core, &core->group, false);
+    resolve_group_terms(r, core, false);
 }

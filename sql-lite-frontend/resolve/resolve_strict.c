@@ -12,6 +12,7 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 
     if (type.type == STRICT_TIMESTAMP)
         type.flags = sdb__kind_of_table(table)->has_exact_time ? TIME_OF_SERIES : TIME_PADDED;
+    if (type.flags == TIME_PADDED && table_is_virtual(table)) type.flags |= TIME_OF_FILE;
     if (type.type || !table_has_engine(table) || !column->type) return type;
     if (ascii_casecmp(column->type, "DATE") == 0) type.hint = STRICT_DATE;
     if (ascii_ncasecmp(column->type, "DATETIME", 8) == 0 ||

@@ -8,7 +8,7 @@
  *   compared with           converted              refused
  *   the time of a series    every operand          all that is not a time
  *   DATE, TIMESTAMP(TZ)     all but text columns   a range bound that does not sort like a time;
- *                                                  any other literal that is not a time
+ *                                                  any other literal but a time or ''
  *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
  *
  * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
@@ -173,6 +173,18 @@ static void apply_conversion(struct parse *p, enum time_form form, enum time_ref
     if (p->status == SDB_OK) *at = made;
 }
 
+bool sdb__time_is_respelling(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->scalar == call_conversion &&
+           ((const struct time_conversion *)x->function)->refuses == REFUSES_NOTHING;
+}
+
+bool sdb__time_is_search(const struct expr *x)
+{
+    return x->kind == EXPR_IN && x->list.count == FORM_LONGEST + 1 &&
+           x->list.last->expr->function == &conversions[FORM_LONGEST][REFUSES_NOTHING].function;
+}
+
 static bool is_row_independent(void *context, struct expr *x)
 {
     (void)context;
@@ -188,13 +200,14 @@ static bool is_range_operator(unsigned op) { return op >= OP_LT && op <= OP_GE; 
 
 static bool have_same_form(struct strict a, struct strict b)
 {
-    return a.type == b.type && a.flags == b.flags;
+    return a.type == b.type && a.flags == b.flags && !(a.flags & TIME_OF_FILE);
 }
 
 static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
 {
     if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
+    if (expr_is_text_literal(x) && !x->value.size) return REFUSES_NOTHING;
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }
 
@@ -254,12 +267,17 @@ static bool is_irregular_time(struct parse *p, const struct expr *x)
     return status == SDB_OK;
 }
 
+static bool may_have_index(const struct expr *x)
+{
+    return x->kind == EXPR_COLUMN && !(x->strict.flags & TIME_OF_FILE);
+}
+
 /* Of two operands, the one with the higher rank keeps its form. 0: it is not a time. */
 static int form_rank(struct expr *x)
 {
     if (x->strict.flags & TIME_OF_SERIES) return 5;
     if (!strict_is_datetime(x->strict)) return x->strict.flags & TIME_UNCHECKED ? 1 : 0;
-    return is_fixed_time(x) ? 2 : x->kind == EXPR_COLUMN ? 4 : 3;
+    return is_fixed_time(x) ? 2 : may_have_index(x) ? 4 : 3;
 }
 
 /* A join with a text column, or with an unchecked column of the same type, keeps its indexes. */
@@ -275,6 +293,54 @@ static bool is_compared_as_text(struct expr *time, const struct expr *other)
                               : time->kind == EXPR_COLUMN || time->kind == EXPR_SELECT;
 }
 
+/* Rewrites = or IS between a stored timestamp and a fixed time, which for IS is not NULL. */
+static void match_spellings(const struct typing *t, struct expr *x, struct expr *time,
+                            const struct expr *fixed)
+{
+    struct expr in = {.kind = EXPR_IN, .left = time, .at = x->at, .depth = x->depth};
+    const struct expr present = {.kind = EXPR_UNARY, .op = OP_NOT_NULL, .left = time, .at = x->at};
+
+    add_spellings(t, fixed, &in.list);
+    if (t->p->status != SDB_OK) return;
+    if (x->op == OP_EQ) {
+        *x = in;
+        return;
+    }
+    x->op = OP_AND;
+    x->left = sdb__expr_clone(t->p, &in);
+    x->right = sdb__expr_copy(t->p, &present);
+}
+
+/* Nested comparisons would multiply the copies, and the row itself cannot be a search key. */
+static bool is_search_key_node(void *time, struct expr *x)
+{
+    if (x->kind == EXPR_COLUMN) return x->source != ((const struct expr *)time)->source;
+    return x->kind != EXPR_IN && is_row_independent(NULL, x);
+}
+
+/* Adds "AND time IN (spellings of key)" to their equation, which only a hash join could use. */
+static void add_index_search(const struct typing *t, struct expr *x, struct expr *time,
+                             struct expr *key)
+{
+    struct expr in = {.kind = EXPR_IN, .at = x->at, .strict = strict_of(STRICT_BOOLEAN)};
+
+    if (t->p->status != SDB_OK || !may_have_index(time) ||
+        !sdb__expr_walk(key, is_search_key_node, time) || !sdb__expr_is_steady(key, false))
+        return;
+    in.left = sdb__expr_clone(t->p, time);
+    add_spellings(t, key, &in.list);
+    x->left = sdb__expr_clone(t->p, x);
+    x->right = sdb__expr_clone(t->p, &in);
+    x->op = OP_AND;
+}
+
+/* Two columns of one file are compared as they are, which keeps the filter vectorized. */
+static bool are_of_one_file(const struct expr *a, const struct expr *b)
+{
+    return a->strict.flags & b->strict.flags & TIME_OF_FILE && a->kind == EXPR_COLUMN &&
+           b->kind == EXPR_COLUMN && a->source == b->source;
+}
+
 static void convert_comparison(const struct typing *t, struct expr *x)
 {
     static const uint8_t mirrored[] = {[OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT,
@@ -284,23 +350,27 @@ static void convert_comparison(const struct typing *t, struct expr *x)
     struct expr **other = is_mirrored ? &x->left : &x->right;
     const unsigned op = is_mirrored && is_range_operator(x->op) ? mirrored[x->op] : x->op;
     const struct strict type = (*time)->strict;
+    const bool is_literal = (*other)->kind == EXPR_VALUE;
+    const bool can_list =
+        op == OP_EQ || (op == OP_IS && is_literal && (*time)->kind == EXPR_COLUMN);
 
     if (have_same_form(type, (*other)->strict) || expr_is_null_literal(*other) ||
-        is_compared_as_text(*time, *other))
+        is_compared_as_text(*time, *other) || are_of_one_file(*time, *other))
         return;
     if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
         /* The column may hold times in the literal's form too, so both sides are converted. */
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, other);
-    } else if (type.flags & TIME_PADDED && op == OP_EQ && is_fixed_time(*other)) {
-        struct expr in = {.kind = EXPR_IN, .left = *time, .at = x->at, .depth = x->depth};
-
-        add_spellings(t, *other, &in.list);
-        if (t->p->status == SDB_OK) *x = in;
+    } else if (type.flags & TIME_PADDED && can_list && is_fixed_time(*other)) {
+        match_spellings(t, x, *time, *other);
     } else {
-        if (op == OP_NE || (!is_range_operator(op) && strict_is_own((*other)->strict)))
+        struct expr *stored = *time, *key = *other;
+
+        if (op == OP_NE ||
+            (!is_range_operator(op) && (is_literal || strict_is_own((*other)->strict))))
             drop_padding(t->p, time);
         convert_operand(t, (*time)->strict, op, other);
+        if (op == OP_EQ && *time != stored) add_index_search(t, x, stored, key);
     }
 }
 

@@ -75,6 +75,23 @@ static void type_decimal_rounding(struct parse *p, struct expr *x, enum typed_op
     *x = *sdb__expr_typed_op(p, op, type, number, digits, NULL);
 }
 
+static void type_decimal_median(const struct typing *t, struct expr *x)
+{
+    struct item *first = x->list.first, *half = sdb__parse_alloc(t->p, sizeof *half);
+    struct expr *fraction = sdb__expr_constant(t->p, value_real(0.5));
+    bool exists;
+
+    if (t->p->status != SDB_OK) return;
+    *half = (struct item){.expr = fraction, .next = first->next}; /* before any ORDER BY terms */
+    first->next = half;
+    if (!half->next) x->list.last = half;
+    x->list.count++;
+    x->name = "quantile_cont";
+    x->function = sdb__function_find(NULL, x->name, 2, &exists);
+    x->function->bind(t->p, x);
+    sdb__expr_set_type(t->p, x, x->strict);
+}
+
 static void type_decimal_call(const struct typing *t, struct expr *x)
 {
     static const char *const roundings[] = {" abs ", " round ", " trunc ", " floor ",
@@ -90,6 +107,8 @@ static void type_decimal_call(const struct typing *t, struct expr *x)
         type = sdb__decimal_type_union(type, type, STRICT_PRECISION_PORTABLE);
         type.flags = flags;
         sdb__expr_set_type(t->p, x, type);
+    } else if (type.precision && !type.flags && sdb__expr_calls(x, " median ")) {
+        type_decimal_median(t, x);
     } else if (sdb__expr_calls(x, PERCENTILE_NAMES)) {
         *first = sdb__expr_plain_cast(t->p, *first, AFFINITY_REAL);
     } else if (sdb__expr_calls(x, " mod ")) {
@@ -137,6 +156,9 @@ static void adapt_typed_arguments(struct parse *p, struct expr *x)
         const struct strict type = i->expr->strict;
 
         if (!is_builtin) sdb__type_as_plain_number(p, &i->expr);
+        if (type.type == STRICT_DECIMAL && i == x->list.first->next &&
+            sdb__expr_calls(x, PERCENTILE_NAMES))
+            i->expr = sdb__expr_plain_cast(p, i->expr, AFFINITY_REAL);
         if (type.flags == DECIMAL_COMPUTED &&
             sdb__expr_calls(x, " json_array json_object json_group_array json_group_object "
                                "json_set json_insert json_replace json_quote jsonb_array "

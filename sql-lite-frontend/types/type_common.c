@@ -52,6 +52,7 @@ static struct strict common_datetime_type(struct parse *p, struct expr **const *
         if (strict_is_datetime(type) && type.type > all.type) all.type = type.type;
         is_stored = is_stored && type.flags;
         every_form &= type.flags;
+        if (compares && type.flags & TIME_OF_FILE) every_form = 0;
     }
     if (has_other) return (struct strict){.flags = TIME_UNCHECKED, .hint = all.type};
     /* Stored columns stay bare in a UNION ALL, so that filters still reach their indexes. */

@@ -3,9 +3,12 @@
  * type_compare.c: comparisons with a typed operand (typing.h).
  *
  * The typed side stays as it is, so that its indexes and zone maps apply, and the other side is
- * converted. A literal that does not convert is refused. A parameter that does not convert to a
- * UUID or a BOOLEAN matches nothing.
+ * converted. A literal that does not convert is refused, except the '' with which programs test for
+ * a missing value. A parameter that does not convert to a UUID or a BOOLEAN matches nothing.
  */
+#include <float.h>
+#include <math.h>
+
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
@@ -30,11 +33,8 @@ static struct expr *converted_if_possible(struct parse *p, struct expr *x, struc
         {.name = "boolean", 1, 1, PURE, convert_if_possible, .returns = STRICT_BOOLEAN},
         {.name = "uuid", 1, 1, PURE, convert_if_possible, .returns = STRICT_UUID}};
     const struct function *f = &functions[type.type == STRICT_UUID];
-    const struct expr call = {.kind = EXPR_CALL, .name = f->name, .function = f, .at = x->at,
-                              .strict = strict_of(STRICT_ANY),
-                              .list = sdb__parse_add(p, (struct items){0}, x, (struct token){0})};
 
-    return sdb__expr_clone(p, &call);
+    return sdb__expr_internal_call(p, f, x, strict_of(STRICT_ANY));
 }
 
 static bool are_comparable_types(struct strict type, const struct expr *x)
@@ -55,7 +55,7 @@ static void meet_literal(const struct typing *t, struct strict type, struct expr
     const struct strict plain = strict_of(type.type);
     struct value v;
 
-    if (!value_is_bytes(&(*at)->value)) return;
+    if (!value_is_bytes(&(*at)->value) || !(*at)->value.size) return;
     if (sdb__literal_converts(t->p, *at, plain, &v)) {
         *at = sdb__expr_constant(t->p, v);
         (*at)->strict = strict_of(STRICT_ANY);
@@ -78,6 +78,33 @@ static void wrap_as_decimal(struct parse *p, struct expr **at)
     sdb__expr_set_type(p, *at, (struct strict){.type = STRICT_DECIMAL, .flags = TYPE_UNCERTAIN});
 }
 
+/* The text "Inf" is not a decimal, and so would sort before all of them. */
+static sdb_status limit_infinity(const struct call *call, const struct value *const *args,
+                                 unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    if (out->type == VALUE_REAL && isinf(out->r)) *out = value_real(copysign(DBL_MAX, out->r));
+    return SDB_OK;
+}
+
+static void make_finite(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "finite", 1, 1, PURE, limit_infinity};
+    const struct expr *x = *at;
+    const struct strict type = sdb__expr_type(x);
+
+    if (sdb__expr_is_literal(x)) {
+        const struct value v = sdb__expr_literal(x);
+
+        if (v.type != VALUE_REAL || !isinf(v.r)) return;
+    }
+    if ((x->kind == EXPR_PARAM || type.type == STRICT_REAL) &&
+        sdb__expr_affinity(x) < AFFINITY_NUMERIC)
+        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+}
+
 /* Converts *at, which is compared with a value of `type`. */
 static void meet_type(const struct typing *t, struct strict type, struct expr **at)
 {
@@ -90,6 +117,7 @@ static void meet_type(const struct typing *t, struct strict type, struct expr **
     else
         sdb__type_promote(t, *at, type);
     if (type.hint || type.type == STRICT_JSON || (*at)->strict.type == type.type) return;
+    if (type.type == STRICT_DECIMAL) make_finite(p, at);
     if (!are_comparable_types(type, *at)) {
         *at = sdb__expr_clone(p, *at);
         sdb__type_refuse(t, *at, "%s cannot be compared with %s; cast one of them",
@@ -143,10 +171,28 @@ static void meet_listed(const struct typing *t, struct expr *x)
         meet_type(t, x->left->strict, &i->expr);
 }
 
+/* CHECK (stop - start < 5) keeps SQLite's subtraction, as an interval is not a number. */
+static void restore_subtraction(struct parse *p, struct expr **at, const struct expr *other)
+{
+    const struct expr *x = *at;
+
+    if (x->strict.type != STRICT_INTERVAL || !strict_is_number(sdb__expr_type(other))) return;
+    while (x->kind == EXPR_COLLATE || x->kind == EXPR_CAST) x = x->left;
+    if (x->kind != EXPR_CALL || x->function != &sdb__typed_ops[TYPED_TIME_DIFF]) return;
+    *at = sdb__expr_clone(p, &(struct expr){.kind = EXPR_BINARY, .op = OP_SUB, .at = x->at,
+                                            .left = x->list.first->expr,
+                                            .right = x->list.last->expr,
+                                            .strict = strict_of(STRICT_ANY)});
+}
+
 void sdb__type_comparison(const struct typing *t, struct expr *x)
 {
     unsigned column = 0;
 
+    if (x->kind == EXPR_BINARY && t->origin == TYPING_DEFINITION) {
+        restore_subtraction(t->p, &x->left, x->right);
+        restore_subtraction(t->p, &x->right, x->left);
+    }
     if (x->kind == EXPR_BINARY) {
         meet_type(t, x->left->strict, &x->right);
         meet_type(t, x->right->strict, &x->left);

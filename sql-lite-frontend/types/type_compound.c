@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* type_compound.c: the column types of VALUES, compound selects and recursive CTEs (typing.h). */
+#include "engine/base/status.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* A cursor in each list of results, which moves from column to column. */
@@ -68,6 +69,9 @@ static void set_fact_type(struct fact *fact, struct strict type)
 void sdb__column_set_type(struct select *last, unsigned column, struct strict type)
 {
     for (struct select *s = last; s; s = s->before) set_fact_type(&s->columns[column], type);
+    for (struct item *i = last->order.first; i && last->before; i = i->next)
+        if (i->expr->kind == EXPR_COLUMN && i->expr->column == (int)column)
+            i->expr->collation = last->columns[column].collation;
 }
 
 static struct strict unify_column(const struct typing *t, const struct column_walk *walk,
@@ -92,6 +96,31 @@ void sdb__type_values(const struct typing *t, struct select *values)
     }
 }
 
+static sdb_status require_midnight(const struct call *call, const struct value *const *args,
+                                   unsigned count, struct value *out)
+{
+    (void)count;
+    *out = *args[0];
+    if (sdb__strict_take(strict_of(STRICT_DATE), call->arena, out) == SDB_OK) return SDB_OK;
+    return FAIL(SDB_INVALID, "a recursive query that starts with a DATE has reached a time of "
+                "day; cast its first value to TIMESTAMP");
+}
+
+/* A cast would drop a step of less than a day, and the recursion would never end. */
+static struct expr *as_whole_day(struct parse *p, struct expr *x)
+{
+    static const struct function f = {.name = "whole_day", 1, 1, PURE, require_midnight};
+
+    return sdb__expr_internal_call(p, &f, x, strict_of(STRICT_DATE));
+}
+
+/* Whether it is text from SQLite's functions or operators, which `type` may not hold. */
+static bool is_wider_text(const struct expr *x, struct strict type)
+{
+    if (type.type != STRICT_DATE && type.type != STRICT_TIMESTAMP) return false;
+    return x->strict.hint ? x->strict.hint > type.type : sdb__expr_type(x).type == STRICT_TEXT;
+}
+
 /* The recursive arms were resolved with the type of the first arm, so they must return that. */
 static void conform_to_first_arm(struct parse *p, const struct column_walk *walk,
                                  struct strict type)
@@ -101,7 +130,10 @@ static void conform_to_first_arm(struct parse *p, const struct column_walk *walk
     for (size_t i = 0; i < walk->count; i++) {
         struct expr **at = walk->slots[i];
 
-        if (is_binding && !(type.flags & TYPE_UNCERTAIN))
+        if (is_wider_text(*at, type)) continue;
+        if (type.type == STRICT_DATE && (*at)->strict.type == STRICT_TIMESTAMP)
+            *at = as_whole_day(p, *at);
+        else if (is_binding && !(type.flags & TYPE_UNCERTAIN))
             sdb__expr_coerce(p, at, type);
         else if (!is_binding && (*at)->strict.type == STRICT_DECIMAL)
             *at = sdb__expr_plain_cast(p, *at, AFFINITY_NUMERIC);
@@ -122,7 +154,4 @@ void sdb__type_compound(const struct typing *t, struct select *last)
             conform_to_first_arm(t->p, &walk, first->columns[i].strict);
         sdb__column_set_type(last, i, unify_column(t, &walk, compares));
     }
-    for (struct item *i = last->order.first; i && t->p->status == SDB_OK; i = i->next)
-        if (i->expr->kind == EXPR_COLUMN)
-            i->expr->collation = last->columns[i->expr->column].collation;
 }

@@ -127,6 +127,16 @@ struct expr *sdb__expr_plain_cast(struct parse *p, struct expr *x, enum affinity
     return sdb__expr_clone(p, &cast);
 }
 
+struct expr *sdb__expr_internal_call(struct parse *p, const struct function *f, struct expr *x,
+                                     struct strict type)
+{
+    const struct expr call = {.kind = EXPR_CALL, .name = f->name, .function = f, .at = x->at,
+                              .strict = type,
+                              .list = sdb__parse_add(p, (struct items){0}, x, (struct token){0})};
+
+    return sdb__expr_clone(p, &call);
+}
+
 void sdb__expr_set_type(struct parse *p, struct expr *x, struct strict type)
 {
     const enum ordered_text collation = sdb__strict_collation(type);

@@ -20,6 +20,16 @@ struct typing {
     enum typing_origin origin;
 };
 
+/*
+ * One more enum strict_flag, beside TIME_PADDED. A file may write a fraction in another way than
+ * the table that it came from, and has no index that a conversion would hide.
+ */
+enum { TIME_OF_FILE = 128 };
+
+/* A resolved call of a function of one argument that SQL cannot name. */
+struct expr *sdb__expr_internal_call(struct parse *p, const struct function *f, struct expr *x,
+                                     struct strict type);
+
 /* ---- type_cast.c -------------------------------------------------------------------------- */
 
 /* Reports a type error at `x`, as `origin` says. */
@@ -78,6 +88,10 @@ void sdb__type_call(const struct typing *t, struct expr *x);
 void sdb__type_comparison(const struct typing *t, struct expr *x);
 /* The part of that which gives dates and timestamps the same textual form. */
 void sdb__time_resolve(const struct typing *t, struct expr *x);
+/* Whether it is a call that only changes the form of a time, and refuses no value. */
+bool sdb__time_is_respelling(const struct expr *x);
+/* Whether it is an IN that lists the spellings of a time, so that an index can find it. */
+bool sdb__time_is_search(const struct expr *x);
 
 /* ---- type_compound.c ---------------------------------------------------------------------- */
 

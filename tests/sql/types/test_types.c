@@ -48,11 +48,26 @@ static const char *const answers[][2] = {
     {"WITH c(x) AS (SELECT 50 UNION ALL SELECT p FROM t) SELECT max(x) FROM c", "100.00"},
     {"WITH c(x) AS (SELECT min(d) FROM t UNION ALL SELECT x + '1 day' FROM c "
      "WHERE x < '2024-2-1') SELECT x FROM c", "2024-01-31;2024-02-01"},
+    {"WITH c(x) AS (SELECT min(d) FROM t UNION ALL SELECT datetime(x, '+12 hours') FROM c "
+     "WHERE x < '2024-02-01' LIMIT 9) SELECT x FROM c",
+     "2024-01-31;2024-01-31 12:00:00;2024-02-01 00:00:00"},
+    {"SELECT median(p), median(DISTINCT p ORDER BY n) + 1, median(p * n) FROM t",
+     "20.00|21.00|60.0"},
+    {FIRST("percentile(n, p * 2)"), "1.0"},
+    {"SELECT month(CAST(s AS DATE)), count(*) FROM (SELECT d || '' s FROM t) "
+     "GROUP BY CAST(s AS DATE) ORDER BY 1", "1|1;2|1;3|1"},
+    {"SELECT n * 1.5, sum(n * 1.5 * p) FROM t WHERE n = 1 GROUP BY ROLLUP (n * 1.5) ORDER BY ALL",
+     "1.5|14.250;NULL|14.250"},
     {"WITH c(x) AS (SELECT 0 UNION ALL SELECT x + p FROM c, t WHERE n = 1 AND x < 10) "
      "SELECT count(*) FROM c", "3"},
     {"SELECT count(*) OVER (ORDER BY d RANGE '1 day' PRECEDING), "
      "count(*) OVER (ORDER BY p RANGE 10.5 PRECEDING) FROM t ORDER BY n", "1|1;2|1;1|2"},
     {WHERE("ts = '2024-03-01 10:00:00.5'"), "1"},
+    {WHERE("ts IS '2024-03-01 10:00:00.5'"), "1"},
+    {WHERE("ts IS NOT '2024-02-01'"), "1;3"},
+    {"SELECT ts IS '2024-02-01' FROM (SELECT 1) LEFT JOIN t ON n = 9", "0"},
+    {WHERE("d <> '' AND ts NOT IN ('') AND p <> '' AND b <> '' AND u <> ''"), "1"},
+    {WHERE("p IN (SELECT n * 10 FROM t UNION SELECT 100 ORDER BY 1 LIMIT 2)"), "3"},
     {WHERE("ts <= '2024-02-01'"), "2"},
     {WHERE("ts <> '2024-02-01'"), "1;3"},
     {WHERE("ts = d OR ts = tz"), "1;2"},
@@ -61,6 +76,7 @@ static const char *const answers[][2] = {
     {WHERE("CAST(ts AS DATE) BETWEEN '2024-3-1' AND '2025'"), "1;3"},
     {WHERE("b = 'true' AND tm > '9:00' AND u = '0189AB00FFFF7ABC8DEF001122334455'"), "1"},
     {WHERE("i IN ('30 days', '4 days 4 hours')"), "1;3"},
+    {WHERE("p * n < 9e999 AND p < n * 9e999 AND -p > -9e999"), "1;2;3"},
     {WHERE("p * n > 10"), "2;3"},
     {WHERE("20 IN (p, 7) AND p IN (SELECT n * 10 FROM t)"), "3"},
     {"SELECT n FROM (SELECT avg(p) a FROM t), t WHERE a < p", "2"},
@@ -68,6 +84,9 @@ static const char *const answers[][2] = {
 
 static const char *const refusals[][2] = {
     {FIRST("d * 2"), "operator * is not defined for DATE and INTEGER"},
+    {"WITH c(x) AS (SELECT min(d) FROM t UNION ALL SELECT x + '1 hour' FROM c LIMIT 9) "
+     "SELECT max(x) FROM c", "cast its first value"},
+    {"SELECT n * 1.5 + sum(p) FROM t GROUP BY ROLLUP (n * 1.5)", "has another type"},
     {FIRST("ts + 1"), "not defined for TIMESTAMP"},
     {FIRST("sum(d)"), "sum() is not defined"},
     {FIRST("CAST(d AS INTEGER)"), "cannot cast DATE"},
@@ -97,7 +116,8 @@ END_TEST
 START_TEST(typed_conditions_use_indexes)
 {
     static const char *const conditions[] = {"ts = CAST(? AS DATE)", "i = '1 day'", "p * n = 60",
-                                             "CAST(ts AS DATE) = ?", "d = current_date - 1"};
+                                             "CAST(ts AS DATE) = ?", "d = current_date - 1",
+                                             "ts IS '2024-02-01'", "p * n = ?"};
     char text[100];
 
     DO(tables[2]);
@@ -171,6 +191,17 @@ START_TEST(constraints_triggers_and_upserts_are_typed)
 }
 END_TEST
 
+START_TEST(definitions_that_expect_numbers_get_them)
+{
+    DO("CREATE TABLE t(d DATE, ts TIMESTAMP, p DECIMAL(9, 2), year INT AS (d + 0), "
+       "age INT AS (ts - d), twice ANY AS (iif(p > 0, p * 2, 0)), CHECK (ts - d < 5), "
+       "CHECK (ts - d BETWEEN 1 AND 3)) STRICT");
+    GIVES("INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5) RETURNING year, age, twice",
+          "2022|2|19.0");
+    BALKS("UPDATE t SET d = '2000-01-01'", "CHECK");
+}
+END_TEST
+
 /* Fuzzes the parsers: what they accept must survive printing, and sort by its length. */
 START_TEST(random_intervals_and_times_round_trip)
 {
@@ -220,6 +251,7 @@ int main(void)
     tcase_add_test(cases, series_and_unchecked_columns_compute_or_refuse);
     tcase_add_test(cases, copies_views_and_results_have_types);
     tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
+    tcase_add_test(cases, definitions_that_expect_numbers_get_them);
     tcase_add_test(cases, random_intervals_and_times_round_trip);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -33,4 +33,18 @@ run "$sdb" export t.sdb b.parquet --query "SELECT d - ts FROM s"
 like "$status:$err" "1:*Parquet cannot hold*" "a negative interval is refused"
 run "$sdb" t.sdb ".dump --sqlite back"
 like "$out" "*c TEXT*e TEXT*" "a dump for SQLite uses its types"
+
+"$sdb" t.sdb "CREATE TABLE e(ts TIMESTAMP PRIMARY KEY) STRICT;
+    INSERT INTO e VALUES ('2024-01-31 10:00:00.120'), ('2024-01-31 11:00:00.000');
+    COPY e TO 'e.parquet'; COPY e TO 'e.csv'"
+for rows in "e JOIN 'e.parquet' f USING (ts)" "'e.parquet' f JOIN 'e.csv' USING (ts)" \
+    "'e.parquet' f SEMI JOIN e USING (ts)" "'e.parquet' f ASOF JOIN e USING (ts)" \
+    "e WHERE ts IN (FROM 'e.parquet')" "(FROM e INTERSECT FROM 'e.parquet')"; do
+    gives "SELECT count(*) FROM $rows" 2 "trailing zeros do not count in $rows"
+done
+run "$sdb" t.sdb "EXPLAIN SELECT (SELECT 1 FROM e WHERE e.ts = s.ts + INTERVAL 1 HOUR) FROM s"
+like "$out" "*SEARCH e*ts=*" "a computed timestamp is looked up in an index"
+run "$sdb" t.sdb "CREATE TABLE days AS FROM range('2024-01-01', '2025-01-01', INTERVAL 1 DAY) r(ts);
+    COPY days TO 'days.parquet'; EXPLAIN SELECT * FROM 'days.parquet' f ANTI JOIN days USING (ts)"
+like "$out" "*HASH*" "or in a hash table"
 done_testing
