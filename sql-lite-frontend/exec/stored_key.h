@@ -7,13 +7,16 @@
  * Texts that compare equal after the same earlier parts share the bytes of the first of them.
  *
  * Releases up to 0.2.0 encoded a NOCASE text with all bytes after its first NUL. Where such a key
- * is stored, the same text still gets those bytes.
+ * is stored, texts that equal it get those bytes. A bound that such keys make ambiguous is refused.
  */
 #ifndef SDB_SQL_EXEC_STORED_KEY_H
 #define SDB_SQL_EXEC_STORED_KEY_H
 
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+
+/* A writer's key, or the bound of a scan. */
+enum key_use { KEY_TO_STORE, KEY_TO_MATCH, KEY_TO_END_RANGE };
 
 /* Where a key is stored. Its earlier parts are `head`, and then the buffer from offset `start`. */
 struct key_site {
@@ -22,7 +25,7 @@ struct key_site {
     sdb_keyspace *keyspace;
     sdb_slice head;
     size_t start;
-    bool may_store; /* it is a writer's key, not the bound of a scan */
+    enum key_use use;
 };
 
 static inline bool key_needs_search(const struct part *part, const struct value *value)
@@ -45,7 +48,7 @@ static inline sdb_status stored_key_add(struct run *run, const struct table *tab
                                         const struct part *part, const struct value *value)
 {
     if (!key_needs_search(part, value)) return key_add(run->allocator, to, part, value);
-    return sdb__key_search(&(struct key_site){run, table, keyspace, .may_store = true}, to, part,
+    return sdb__key_search(&(struct key_site){run, table, keyspace, .use = KEY_TO_STORE}, to, part,
                            value);
 }
 

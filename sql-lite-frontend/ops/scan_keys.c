@@ -135,10 +135,10 @@ static enum affinity affinity_of(const struct scan_op *s, const struct part *par
 }
 
 static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const struct part *part,
-                                     const struct value *value)
+                                     const struct value *value, enum key_use use)
 {
     struct key_site site = {s->op.eval.run, s->table, s->table->keyspace,
-                            {s->head.data, s->head.size}, 0, false};
+                            {s->head.data, s->head.size}, 0, use};
 
     if (s->is_estimate) return SDB_END;
     s->has_searched_bounds = true;
@@ -152,13 +152,13 @@ static sdb_status add_searched_bound(struct scan_op *s, struct buffer *to, const
 }
 
 static inline sdb_status add_bound(struct scan_op *s, struct buffer *to, const struct part *part,
-                                   const struct value *value)
+                                   const struct value *value, enum key_use use)
 {
     /* Until a skip scan has found its first key, the bounds only need to exist. */
     if (key_needs_search(part, value) && s->path.skipped && !s->head.size)
         s->has_searched_bounds = true;
     else if (key_needs_search(part, value))
-        return add_searched_bound(s, to, part, value);
+        return add_searched_bound(s, to, part, value, use);
     return key_add(s->op.eval.run->allocator, to, part, value);
 }
 
@@ -175,7 +175,7 @@ static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct par
         TRY(bound_value(s, code, affinity_of(s, part), &v));
         s->done = s->done || v.type == VALUE_NULL;
     }
-    TRY(add_bound(s, to, part, &v));
+    TRY(add_bound(s, to, part, &v, KEY_TO_END_RANGE));
     if (behind) go_behind(to);
     return SDB_OK;
 }
@@ -223,7 +223,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     for (unsigned i = 0; i < path->equal_count; i++) {
         TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v));
         s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
-        TRY(add_bound(s, prefix, &parts[i], &v));
+        TRY(add_bound(s, prefix, &parts[i], &v, KEY_TO_MATCH));
     }
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;

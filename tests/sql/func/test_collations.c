@@ -225,6 +225,40 @@ START_TEST(nocase_keys_of_earlier_releases_are_found)
 }
 END_TEST
 
+/* Stores char(97, 0, last) in table u as release 0.2.0 did. */
+static void put_legacy_row(uint8_t last, bool descends)
+{
+    uint8_t row[] = {1, 0x11, 'a', 0, last}, key[] = {0x40, 'a', 0, 0xff, last, 0, 1};
+    sdb_keyspace *rows;
+
+    for (size_t i = 0; descends && i < sizeof key; i++) key[i] = (uint8_t)~key[i];
+    OK(sdb_keyspace_open(db, "sql/u/3", SDB_KEYSPACE_MUST_EXIST, &rows));
+    DO("BEGIN");
+    OK(sdb_put(sdb_sql_txn(sql), rows, (sdb_slice){key, sizeof key}, (sdb_slice){row, sizeof row}));
+    DO("COMMIT");
+}
+
+START_TEST(lookups_of_earlier_nocase_keys_agree_with_a_scan_or_fail)
+{
+    DO(_i ? "CREATE TABLE u(s PRIMARY KEY DESC COLLATE NOCASE) WITHOUT ROWID"
+          : "CREATE TABLE u(s PRIMARY KEY COLLATE NOCASE) WITHOUT ROWID");
+    put_legacy_row('b', _i);
+    DO("INSERT INTO u VALUES(char(97, 0, 98, 98)), (char(98, 0, 98))");
+    GIVES("SELECT hex(s) FROM u WHERE s = char(65, 0, 122)", "610062");
+    GIVES("SELECT hex(s) FROM u WHERE s = char(65, 0, 1, 1)", "61006262");
+    GIVES("SELECT hex(s) FROM u WHERE s >= char(98, 0, 122)", "620062");
+    BALKS("INSERT INTO u VALUES(char(97, 0, 122))", "UNIQUE");
+    BALKS("SELECT * FROM u WHERE s > char(97, 0, 122)", "0.2.0 or earlier");
+    put_legacy_row('c', _i);
+    BALKS("SELECT * FROM u WHERE s = char(97, 0, 98)", "copy its rows into a new table");
+    DO("DELETE FROM u WHERE hex(s) = '610062';"
+       "UPDATE u SET s = char(97, 0, 100) WHERE s = char(97, 0, 98)");
+    GIVES("SELECT hex(s) FROM u WHERE s = char(97, 0, 98)", "610064");
+    GIVES("PRAGMA integrity_check", "ok");
+    GIVES("DELETE FROM u WHERE s > ''; SELECT count(*) FROM u", "0");
+}
+END_TEST
+
 START_TEST(a_recursive_union_takes_the_collation_of_any_arm)
 {
     GIVES("WITH r(s) AS (SELECT 'q' UNION SELECT upper(s) COLLATE NOCASE FROM r) "
@@ -259,6 +293,7 @@ int main(void)
     tcase_add_test(cases, foreign_keys_and_upserts_use_it);
     tcase_add_test(cases, nocase_compares_only_sizes_after_a_nul);
     tcase_add_test(cases, nocase_keys_of_earlier_releases_are_found);
+    tcase_add_loop_test(cases, lookups_of_earlier_nocase_keys_agree_with_a_scan_or_fail, 0, 2);
     tcase_add_test(cases, a_recursive_union_takes_the_collation_of_any_arm);
     tcase_add_test(cases, keys_need_a_known_collation);
     tcase_set_timeout(cases, 60);
