@@ -160,6 +160,7 @@ static sdb_status build_lengths(const struct inv_stored *s, void **out_table)
 uint32_t sdb__inv_segment_column_length(const struct inv_segment *segment, uint32_t ordinal,
                                         uint32_t column)
 {
+    if (column >= segment->stored->index.column_count) return 0;
     return inv_column_extent(segment->stored, ordinal, column).tokens;
 }
 

@@ -81,4 +81,12 @@ SDB_MUST_USE sdb_status sdb__fts3_matchinfo(struct fts3_request *request);
 SDB_MUST_USE sdb_status sdb__fts3_offsets(struct fts3_request *request);
 SDB_MUST_USE sdb_status sdb__fts3_snippet(struct fts3_request *request);
 
+/* ---- content tables whose columns have changed (fts3_table.c, fts_table.c) ----------------- */
+
+/* Describes the index as it is stored: without the columns that were added since it was built. */
+SDB_MUST_USE sdb_status sdb__fts_stored_index(const struct fts_table *table, sdb_txn *txn,
+                                              struct inv_index *out);
+/* Like sdb__fts_writer, for all columns. The caller must clear the index. */
+SDB_MUST_USE sdb_status sdb__fts_writer_to_clear(struct fts_table *table, struct inv_writer **out);
+
 #endif

@@ -119,7 +119,8 @@ static sdb_status fill_matchinfo(struct fts3_hits *hits, char letter, struct are
     case 'n': *out = (uint32_t)rows; return SDB_OK;
     case 'a':
         for (size_t i = 0; rows && i < columns_of_hits(hits); i++)
-            out[i] = (uint32_t)((reader->column_tokens[i] + rows / 2) / rows);
+            out[i] = i < reader->index.column_count
+                         ? (uint32_t)((reader->column_tokens[i] + rows / 2) / rows) : 0;
         return SDB_OK;
     case 'l':
         for (size_t i = 0; i < columns_of_hits(hits); i++)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fts3_table.c: the columns of an FTS3 or FTS4 table, and writes to `docid` and the language. */
 #include "engine/base/status.h"
+#include "index/inverted/store/inv_view.h"
 #include "sql-lite-frontend/models/text/fts3.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -38,6 +39,22 @@ sdb_status sdb__fts3_configure(struct fts_table *table, unsigned version)
     status = sdb__fts3_columns_of(&table->arena, query, config);
     sdb_stmt_free(query);
     return status;
+}
+
+sdb_status sdb__fts_stored_index(const struct fts_table *table, sdb_txn *txn, struct inv_index *out)
+{
+    struct inv_view *view;
+    struct model *model;
+
+    *out = table->index;
+    if (!table->config.fts3_version || table->config.content != FTS_CONTENT_EXTERNAL) return SDB_OK;
+    TRY(sdb__inv_model_open(out, &model));
+    TRY(sdb__inv_view_open(model, txn, NULL, &view));
+    out->column_count = view->count ? view->column_count : table->config.column_count;
+    sdb__inv_view_release(view);
+    if (out->column_count <= table->config.column_count) return SDB_OK;
+    return FAIL(SDB_INVALID, "%s indexes a column that its content table %s no longer has; run its "
+                "'rebuild' command", table->instance->name, table->config.content_table);
 }
 
 /* Makes a given docid the rowid of the change. */

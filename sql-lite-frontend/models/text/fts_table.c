@@ -204,7 +204,7 @@ sdb_status sdb__fts_stopped(const struct run *run, sdb_status status)
 
 /* ---- transactions ------------------------------------------------------------------------- */
 
-sdb_status sdb__fts_writer(struct fts_table *table, struct inv_writer **out)
+static sdb_status open_index_writer(struct fts_table *table, struct inv_writer **out)
 {
     if (!table->writer) {
         TRY(sdb__inv_writer_open(table->instance->txn, &table->index, &table->writer));
@@ -214,11 +214,29 @@ sdb_status sdb__fts_writer(struct fts_table *table, struct inv_writer **out)
     return SDB_OK;
 }
 
+sdb_status sdb__fts_writer(struct fts_table *table, struct inv_writer **out)
+{
+    if (!table->writer) TRY(sdb__fts_stored_index(table, table->instance->txn, &table->index));
+    return open_index_writer(table, out);
+}
+
+sdb_status sdb__fts_writer_to_clear(struct fts_table *table, struct inv_writer **out)
+{
+    if (table->writer && table->index.column_count != table->config.column_count)
+        return FAIL(SDB_INVALID, "the content table of %s has new columns, so 'rebuild' must be "
+                    "its first change in the transaction", table->instance->name);
+    table->index.column_count = table->config.column_count;
+    return open_index_writer(table, out);
+}
+
 sdb_status sdb__fts_reader(struct fts_table *table, sdb_txn *txn, struct inv_reader **out)
 {
+    struct inv_index index;
+
     if (table->writer && txn == table->instance->txn && !MUTANT(fts_reads_without_flush))
         return sdb__inv_writer_read(table->writer, out);
-    return sdb__inv_reader_open(txn, &table->index, out);
+    TRY(sdb__fts_stored_index(table, txn, &index));
+    return sdb__inv_reader_open(txn, &index, out);
 }
 
 static sdb_status flush(struct instance *instance)

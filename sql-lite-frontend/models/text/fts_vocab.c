@@ -466,7 +466,8 @@ static sdb_status next_totals(struct cursor *c)
     c->row[0] = value_blob(c->varints, 0);
     append_count(c, &c->row[0], c->reader->doc_count);
     for (unsigned i = 0; i < config_of(c)->column_count; i++)
-        append_count(c, &c->row[0], c->reader->column_tokens[i]);
+        append_count(c, &c->row[0],
+                     i < c->reader->index.column_count ? c->reader->column_tokens[i] : 0);
     return SDB_OK;
 }
 

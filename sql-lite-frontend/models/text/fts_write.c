@@ -13,7 +13,7 @@
 #include "index/inverted/store/inv_check.h"
 #include "index/inverted/store/inv_remove.h"
 #include "sql-lite-frontend/exec/op.h"
-#include "sql-lite-frontend/models/text/fts_table.h"
+#include "sql-lite-frontend/models/text/fts3.h"
 
 enum { RANDOM_ROWID_TRIES = 100, TOKENS_PER_CHECK = 65536 };
 
@@ -95,6 +95,10 @@ sdb_status sdb__fts_index_row(struct fts_table *table, struct run *run, int64_t 
     struct feed feed = {.run = run};
 
     TRY(sdb__fts_writer(table, &feed.writer));
+    for (unsigned i = table->index.column_count; i < table->config.column_count; i++)
+        if (values[i].type != VALUE_NULL)
+            return FAIL(SDB_INVALID, "column %s was added after %s was built; run its 'rebuild' "
+                        "command", table->config.names[i], table->instance->name);
     table->generation++;
     TRY(sdb__inv_writer_begin(feed.writer, rowid));
     TRY(tokenize_row(table, values, write_token, &feed));
@@ -136,7 +140,7 @@ sdb_status sdb__fts_clear(struct instance *instance)
     struct fts_table *table = instance->self;
     struct inv_writer *writer;
 
-    TRY(sdb__fts_writer(table, &writer));
+    TRY(sdb__fts_writer_to_clear(table, &writer));
     table->generation++;
     table->knows_highest = false;
     return sdb__inv_writer_clear(writer);
@@ -332,10 +336,12 @@ sdb_status sdb__fts_verify(struct fts_table *table, struct run *run, struct meth
     const struct instance *instance = table->instance;
     struct feed feed = {.run = run};
     struct inv_summary summary;
+    struct inv_index index;
     uint64_t count = 0;
 
     if (table->writer) TRY(sdb__inv_writer_flush(table->writer));
-    TRY(sdb__fts_stopped(run, sdb__inv_check(instance_txn(instance, run), &table->index,
+    TRY(sdb__fts_stored_index(table, instance_txn(instance, run), &index));
+    TRY(sdb__fts_stopped(run, sdb__inv_check(instance_txn(instance, run), &index,
                                              sdb__fts_progress, run, &summary)));
     if (!compares) return SDB_OK;
     sdb__inv_checksum_init(&feed.checksum, table->index.detail);

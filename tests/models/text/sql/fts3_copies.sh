@@ -67,4 +67,24 @@ answers "$sdb" tokens.sdb "a dump has the tokens"
 answers "$sdb" backup.sdb "backup"
 run "$sdb" export text.db refused.db
 like "$status:$err" "1:*cannot be rebuilt from text*" "export refuses to lose an index"
+
+"$sdb" altered.sdb "CREATE TABLE c(a); INSERT INTO c VALUES('tea'), ('more tea');
+    CREATE VIRTUAL TABLE f USING fts4(content=c); INSERT INTO f(f) VALUES('rebuild');
+    ALTER TABLE c ADD b DEFAULT 'new'"
+run "$sdb" altered.sdb "INSERT INTO c(a) VALUES('tea'); INSERT INTO f(docid, a) VALUES(3, 'tea');
+    DELETE FROM f WHERE docid = 1; INSERT INTO f(f) VALUES('optimize');
+    SELECT group_concat(docid || b) FROM f WHERE f MATCH 'tea NOT b:tea'"
+is "$out$err" 2new,3new "a column that is added to the content leaves the index usable"
+run "$sdb" altered.sdb "SELECT replace(hex(matchinfo(f, 'al')), 0, '') FROM f WHERE f MATCH 'more'"
+is "$out$err" 22 "it has no tokens"
+ok "and is no damage" "$sdb" check altered.sdb
+run "$sdb" altered.sdb "INSERT INTO f(docid, b) VALUES(4, 'new')"
+like "$err" "*column b was added*rebuild*" "it cannot be indexed"
+rebuilt="INSERT INTO f(f) VALUES('rebuild'); SELECT count(*) FROM f WHERE b MATCH 'new'"
+run "$sdb" altered.sdb "BEGIN; DELETE FROM f WHERE docid = 2; $rebuilt"
+like "$err" "*first change in the transaction*" "not after another change"
+is "$("$sdb" altered.sdb "DELETE FROM f WHERE docid = 2; $rebuilt" 2>&1)" 3 "but by a rebuild"
+run "$sdb" altered.sdb "ALTER TABLE c DROP a; SELECT docid FROM f WHERE f MATCH 'new'"
+like "$err" "*no longer has*rebuild*" "a dropped column is reported"
+is "$("$sdb" altered.sdb "$rebuilt" 2>&1)" 3 "until a rebuild"
 done_testing
