@@ -5,14 +5,18 @@
  * Idea: checksums keep fuzz_file.c from what is above the trees. Here a sound database is changed
  *   through sdb/kv.h, as whoever forges a file can; then it is read, written, altered and dropped.
  *   Any statement may fail; none may crash, hang or leak.
- * The input: a byte (1: by the connection that knew the schema before; 2: within BEGIN), and then
- *   changes: a byte each for how (enum harm), the keyspace (0: the schema), the
- *   entry, the field of its record, a place and a count; then bytes up to a newline.
+ * The input: a byte (1: by the connection that knew the schema before; 2: within BEGIN; 4: with
+ *   collated keys and large rows), and then changes: a byte each for how (enum harm), the keyspace
+ *   (0: the schema), the entry, the field of its record, a place and a count; then bytes up to a
+ *   newline. In a large row, places from 128 on count back from its end, where its checksums are.
  */
 #include <stdlib.h>
+#include <sdb/blob.h>
+#include <sdb/function.h>
 #include <sdb/sdb.h>
 
 #include "engine/value/record.h"
+#include "sql-lite-frontend/schema/large_row.h"
 #include "tests/fuzz/any_sql.h"
 #include "tests/fuzz/nibble.h"
 
@@ -58,6 +62,19 @@ static const char *const uses[] = {
     "DROP INDEX tc; DROP TRIGGER r; DROP VIEW v; DELETE FROM z",
     "DROP TABLE t; DROP TABLE IF EXISTS z; DROP TABLE IF EXISTS w; COMMIT"};
 
+/* These names sort first, so their keyspaces are 1 to 4. */
+static const char encoded[] =
+    "CREATE TABLE a(k PRIMARY KEY COLLATE own, n) WITHOUT ROWID;"
+    "CREATE INDEX b ON a(n COLLATE own DESC); CREATE INDEX c ON a(n COLLATE NOCASE);"
+    "INSERT INTO a VALUES('m', 'x'), ('c', char(97, 0, 98)), ('t', 'x'), ('d', 'y');"
+    "CREATE TABLE d(name, data, last); INSERT INTO d VALUES('big', zeroblob(40000), 7)";
+
+static const char encoded_uses[] =
+    "SELECT * FROM a WHERE k IN ('c', 'm', 'z'); SELECT * FROM a WHERE n > 'b' COLLATE own;"
+    "SELECT * FROM a WHERE n = char(97, 0, 99) COLLATE NOCASE;"
+    "SELECT name, length(data), last FROM d; SELECT typeof(data) FROM d; UPDATE d SET last = 8;"
+    "INSERT INTO a VALUES('e', char(97, 0, 1)); UPDATE a SET k = k || 'x'; REINDEX a";
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct damage {
@@ -72,7 +89,9 @@ static void must(sdb_status status)
 
 static sdb_slice splice(sdb_slice old, const struct damage *d, struct buffer *to)
 {
-    size_t place = d->place % (old.size + 1), end = place + d->count;
+    const bool from_end = old.size >= LARGE_ROW_MIN && d->place >= 128;
+    size_t place = from_end ? old.size - (d->place - 128) : d->place % (old.size + 1);
+    size_t end = place + d->count;
 
     must(sdb__buffer_reserve(&sdb__mem_default, to, 1));
     must(sdb__buffer_append(&sdb__mem_default, to, old.data, place));
@@ -160,12 +179,41 @@ static struct damage read_damage(struct input *in)
     return d;
 }
 
+static sdb_status collate_bytes(sdb_call *call)
+{
+    const sdb_slice text = sdb_arg_text(call, 0);
+
+    sdb_give_blob(call, text.data, text.size);
+    return SDB_OK;
+}
+
+static void define_collation(sdb_sql *sql)
+{
+    must(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = "collate own",
+                                             .args = 1, .flags = SDB_FUNCTION_PURE,
+                                             .each = collate_bytes}));
+}
+
+static void use_encoded(sdb_sql *sql)
+{
+    uint8_t part[5000];
+    sdb_blob *blob;
+
+    define_collation(sql);
+    if (sdb_blob_open(sql, NULL, "d", "data", 1, 0, &blob) == SDB_OK) {
+        for (size_t i = 0; i < 8; i++)
+            (void)!sdb_blob_read(blob, i * sizeof part, part, sizeof part);
+        (void)!sdb_blob_close(blob);
+    }
+    run(sql, encoded_uses);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_sql_options limits = SDB_SQL_OPTIONS_INIT;
     struct input in = {data, size};
-    unsigned mode = nibble(&in, 4);
+    unsigned mode = nibble(&in, 8);
     sdb_sql *sql;
     sdb_db *db;
 
@@ -175,6 +223,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     must(sdb_open(":memory:", &options, &db));
     must(sdb_sql_open(db, &limits, &sql));
     must(sdb_sql_exec(sql, sound, NULL, NULL));
+    if (mode & 4) {
+        define_collation(sql);
+        must(sdb_sql_exec(sql, encoded, NULL, NULL));
+    }
     for (int i = 0; i < HARMS_MOST && in.size; i++) {
         struct damage d = read_damage(&in);
 
@@ -184,6 +236,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         sdb_sql_close(sql);
         if (sdb_sql_open(db, &limits, &sql) != SDB_OK) sql = NULL;
     }
+    if (sql && mode & 4) use_encoded(sql);
     for (size_t i = 0; sql && i < sizeof uses / sizeof *uses; i++) {
         run(sql, uses[i]);
         if (i == 0 && mode & 2) run(sql, "BEGIN");

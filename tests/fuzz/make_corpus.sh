@@ -289,8 +289,9 @@ forge()
 {
     name=$1 text=$2
     shift 2
-    { bytes "$@"; printf '%b\n' "$text"; } | seed fuzz_tables "$name" 0
+    { bytes "$@"; printf '%b\n' "$text"; } | seed fuzz_tables "$name" "$mode"
 }
+mode=0
 forge text-is-a-number '' 1 0 1 4 1 0
 forge keyspace-not-named '' 1 0 1 3 0 0
 forge keyspace-dropped '' 6 6 0 0 0 0
@@ -304,6 +305,12 @@ forge other-columns 'd, c, b UNIQUE, a)' 0 0 1 4 15 99
 forge short-row '' 2 6 1 0 3 99
 forge short-row-key '' 3 6 1 0 3 99
 forge entry-of-no-row '\0100a' 4 7 1 0 0 1
+mode=4
+forge short-label '' 3 1 0 0 2 3
+forge descending-label A 3 2 1 0 1 1
+forge earlier-nocase-key b 3 3 0 0 4 2
+forge large-row-header A 2 4 0 0 2 1
+forge large-row-checksum A 2 4 0 0 131 1
 
 # ---- calls of SQLite's interface: which, on what, a number --------------------------------------
 calls()
