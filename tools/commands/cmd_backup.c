@@ -15,6 +15,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sdb/s3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,12 +108,14 @@ int cmd_checkpoint(struct tool *tool, const struct args *args)
 
 /* ---- restore ------------------------------------------------------------------------------ */
 
+static const char *const log_endings[] = {"-sdblog", "-sdblog2", "-sdblog3", "-sdblog4", "-wal"};
+enum { LOG_ENDINGS = sizeof log_endings / sizeof *log_endings };
+
 struct restore {
     struct tool *tool;
     const char *backup, *file;
     char *part;  /* the copy until it is verified: FILE.part-PID */
     char *log;   /* see name_log */
-    char *aside; /* the old log while the copy takes the place of its database */
     char *marker; /* FILE-new: FILE is one that nobody finished making */
 };
 
@@ -132,14 +135,15 @@ static bool is_there(const char *path)
     return lstat(path, &facts) == 0;
 }
 
-/* The drop-in library's log if there is one, or else PATH-wal. */
+/* The first log that exists beside `path`, or else PATH-wal. */
 static char *name_log(const char *path)
 {
-    char *name = name_with(path, "-sdblog");
+    for (size_t i = 0;; i++) {
+        char *name = name_with(path, log_endings[i]);
 
-    if (!name || is_there(name)) return name;
-    free(name);
-    return name_with(path, "-wal");
+        if (!name || i + 1 == LOG_ENDINGS || is_there(name)) return name;
+        free(name);
+    }
 }
 
 static int fail_errno(const struct restore *job, const char *path, const char *what)
@@ -256,6 +260,38 @@ static void remove_log(const char *path)
     (void)rmdir(path);
 }
 
+struct old_log {
+    char name[PATH_MAX + 32], aside[PATH_MAX + 64];
+};
+
+static int replace_file_and_logs(const struct restore *job, bool force)
+{
+    struct old_log logs[LOG_ENDINGS];
+    int done = STATUS_DONE;
+    size_t moved = 0;
+
+    for (size_t i = 0; i < LOG_ENDINGS && !done; i++) {
+        struct old_log *log = &logs[moved];
+
+        (void)snprintf(log->name, sizeof log->name, "%s%s", job->file, log_endings[i]);
+        (void)snprintf(log->aside, sizeof log->aside, "%s%s.replaced-%ld", job->file,
+                       log_endings[i], (long)getpid());
+        if (!is_there(log->name)) continue;
+        if (rename(log->name, log->aside) == 0) moved++;
+        else done = fail_errno(job, log->name, "cannot be renamed");
+    }
+    if (!done && (force ? rename : tool_rename_new)(job->part, job->file) != 0)
+        done = fail_errno(job, job->file, "cannot be replaced");
+    if (!done) sync_folder(job->file);
+    for (size_t i = 0; i < moved; i++) {
+        if (!done)
+            remove_log(logs[i].aside);
+        else if (rename(logs[i].aside, logs[i].name) != 0)
+            done = fail_errno(job, logs[i].aside, "cannot be renamed back");
+    }
+    return done;
+}
+
 /*
  * The copy takes FILE's name. An old log is moved aside first and removed last: whenever this
  * stops, what is called FILE is a database with its own log or without one, never with another's.
@@ -273,18 +309,7 @@ static int take_place(const struct restore *job, bool force)
         if (unlink(job->marker) != 0) return fail_errno(job, job->marker, "cannot be removed");
         sync_folder(job->file);
     }
-    if (had_log && rename(job->log, job->aside) != 0)
-        return fail_errno(job, job->log, "cannot be renamed");
-    if ((force ? rename(job->part, job->file) : tool_rename_new(job->part, job->file)) != 0) {
-        int done = fail_errno(job, job->file, "cannot be replaced");
-
-        if (had_log && rename(job->aside, job->log) != 0)
-            return fail_errno(job, job->aside, "cannot be renamed back");
-        return done;
-    }
-    sync_folder(job->file);
-    if (had_log) remove_log(job->aside);
-    return STATUS_DONE;
+    return replace_file_and_logs(job, force);
 }
 
 /* Whether FILE may be made or replaced. */
@@ -352,15 +377,12 @@ int restore_file(struct tool *tool, const char *backup, const char *file, bool f
     job.part = name_with(job.file, ending);
     job.log = name_log(job.file);
     job.marker = name_with(job.file, "-new");
-    (void)snprintf(ending, sizeof ending, "-wal.replaced-%ld", (long)getpid());
-    job.aside = name_with(job.file, ending);
-    if (!job.part || !job.log || !job.aside || !job.marker)
+    if (!job.part || !job.log || !job.marker)
         done = tool_fail(tool, "out of memory");
     else
         done = restore(&job, force);
     free(job.part);
     free(job.log);
-    free(job.aside);
     free(job.marker);
     return done;
 }

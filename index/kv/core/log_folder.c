@@ -67,6 +67,15 @@ sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_allocator *all
     return *folder ? SDB_OK : SDB_NOMEM;
 }
 
+static sdb_status keep_only_log(void *only, const char *folder)
+{
+    if (*(char *)only)
+        return FAIL(SDB_INVALID, "both %s and %s are logs: name the one to use", (char *)only,
+                    folder);
+    (void)snprintf(only, LOG_PATH_MAX, "%s", folder);
+    return SDB_OK;
+}
+
 sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator, const char *given,
                                    char **out_folder)
 {
@@ -75,11 +84,24 @@ sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator
 
     if (suffix && strcmp(suffix, log_suffixes[0]) == 0 && sdb__io_is_native(io)) {
         (void)snprintf(path, sizeof path, "%.*s", (int)(suffix - given), given);
-        if (probe_log_name(io, path, 0, folder) != SDB_OK &&
-            probe_log_name(io, path, 1, folder) == SDB_OK)
-            given = folder;
+        if (probe_log_name(io, path, 0, folder) != SDB_OK) {
+            folder[0] = '\0';
+            TRY(sdb__log_folders_each(io, path, keep_only_log, folder));
+            if (folder[0]) given = folder;
+        }
     }
     return sdb__io_resolve(io, allocator, given, IO_RESOLVE_FOLDER, out_folder);
+}
+
+static sdb_status fail_log_exists(void *context, const char *folder)
+{
+    (void)context;
+    return FAIL(SDB_EXISTS, "%s already exists: choose another name, or remove it", folder);
+}
+
+sdb_status sdb__log_folders_expect_none(struct io *io, const char *path)
+{
+    return sdb__io_is_native(io) ? sdb__log_folders_each(io, path, fail_log_exists, NULL) : SDB_OK;
 }
 
 sdb_status sdb__log_folders_each(struct io *io, const char *path, io_name_fn fn, void *context)

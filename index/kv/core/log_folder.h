@@ -26,13 +26,16 @@ SDB_MUST_USE sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator 
 SDB_MUST_USE sdb_status sdb__log_folder_ignore_hidden(struct io *io, const sdb_allocator *allocator,
                                                       const char *path, char **folder);
 
-/* Like sdb__io_resolve of a log folder. A NAME-wal that is no folder stands for NAME-sdblog. */
+/* Like sdb__io_resolve of a log folder. A NAME-wal that is no folder stands for the hidden log. */
 SDB_MUST_USE sdb_status sdb__log_folder_resolve(struct io *io, const sdb_allocator *allocator,
                                                 const char *given, char **out_folder);
 
 /* Calls `fn` with each log folder beside the resolved `path`, until it returns other than OK. */
 SDB_MUST_USE sdb_status sdb__log_folders_each(struct io *io, const char *path, io_name_fn fn,
                                               void *context);
+
+/* SDB_EXISTS, with its name, if a log folder is beside `path` in the local file system. */
+SDB_MUST_USE sdb_status sdb__log_folders_expect_none(struct io *io, const char *path);
 
 /* SDB_OK if any log folder is beside the resolved `path`; otherwise SDB_NOTFOUND. */
 SDB_MUST_USE sdb_status sdb__log_folders_exist(struct io *io, const char *path);

@@ -467,7 +467,7 @@ static sdb_status restore(struct restore *r, const sdb_options *options)
     if (!r->part) return SDB_NOMEM;
     TRY(expect_nothing(r, ""));
     TRY(expect_nothing(r, "-wal"));
-    TRY(expect_nothing(r, "-sdblog"));
+    TRY(sdb__log_folders_expect_none(r->io, r->path));
     TRY(expect_nothing(r, "-new"));
     TRY(expect_nothing(r, ".part"));
     status = copy_backup(r, options);

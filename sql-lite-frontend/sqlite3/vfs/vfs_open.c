@@ -27,7 +27,8 @@ static int read_through_vfs(void *source, void *to, int size, sqlite3_int64 offs
 /* A copy of the file alone would miss the commits in a log, or keep what a journal undoes. */
 static int refuse_if_logged(sqlite3 *db, sqlite3_vfs *vfs, const char *name)
 {
-    static const char *const suffixes[] = {"-journal", "-wal", "-sdblog"};
+    static const char *const suffixes[] = {"-journal", "-wal", "-sdblog", "-sdblog2", "-sdblog3",
+                                           "-sdblog4"};
     int code = SQLITE_OK;
 
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && code == SQLITE_OK; i++) {

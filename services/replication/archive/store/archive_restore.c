@@ -16,6 +16,7 @@
 #include "engine/remote/rados/rados_io.h"
 #include "services/replication/archive/store/archive_files.h"
 #include "services/replication/archive/store/archive_reader.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/verify/verify.h"
 #include "index/kv/writeset/body.h"
@@ -307,7 +308,7 @@ static sdb_status verify(struct restore *restore)
 
 static sdb_status expect_no_database(const struct restore *restore)
 {
-    static const char *const endings[] = {"", "-wal", "-sdblog", "-new"};
+    static const char *const endings[] = {"", "-wal", "-new"};
     struct file_path path;
     bool exists;
 
@@ -317,7 +318,7 @@ static sdb_status expect_no_database(const struct restore *restore)
         if (exists)
             return FAIL(SDB_EXISTS, "%s already exists: restore to a new file", path.text);
     }
-    return SDB_OK;
+    return sdb__log_folders_expect_none(restore->io, restore->path);
 }
 
 static sdb_status prepare(struct restore *restore, const char *path)
