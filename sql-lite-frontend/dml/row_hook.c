@@ -81,6 +81,18 @@ sdb_status sdb__row_hook_write(const struct writer *w, const struct value *old,
     return call_row_hook(w->eval.run->sql, w->table, old, row, update);
 }
 
+void sdb__row_hook_virtual(const struct writer *w)
+{
+    const struct sdb_sql *sql = w->eval.run->sql;
+    struct sdb_call no_columns = {.count = 0};
+
+    if (!sql->hooks.before_row || !sql->guard.is_sqlite) return;
+    sql->hooks.before_row(sql->hooks.before_row_context, &(sdb_row_update){
+        .size = sizeof(sdb_row_update), .action = SDB_UPDATE, .database = w->table->schema,
+        .table = w->table->name, .old_row = &no_columns, .new_row = &no_columns,
+        .depth = sql->trigger_depth, .blob_column = -1});
+}
+
 sdb_status sdb__row_hook_blob(struct sdb_sql *sql, const struct table *table,
                               const struct value *old, int64_t rowid, int column)
 {

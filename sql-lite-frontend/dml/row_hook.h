@@ -12,6 +12,12 @@ SDB_MUST_USE sdb_status sdb__row_hook_write(const struct writer *w, const struct
 SDB_MUST_USE sdb_status sdb__row_hook_blob(struct sdb_sql *sql, const struct table *table,
                                            const struct value *old, int64_t rowid, int column);
 
+/*
+ * SQLite would report a change of a virtual table through its shadow tables. So a connection with
+ * SQLite's callbacks (sdb_sql_on_sqlite_access) gets an update whose rows have no columns.
+ */
+void sdb__row_hook_virtual(const struct writer *w);
+
 static inline sdb_status row_hook(const struct writer *w, const struct value *old,
                                   const struct value *row)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* method_write.c: passes the rows that DML changes to table and index methods. */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/method/table_method.h"
 
@@ -91,6 +92,7 @@ sdb_status sdb__method_write_row(struct writer *w, struct method_change *change,
     change->run = w->eval.run;
     change->conflict = (uint8_t)(w->conflict == CONFLICT_DEFAULT ? CONFLICT_ABORT : w->conflict);
     status = write_change(w->method_refs, change);
+    if (status == SDB_OK && table_is_virtual(w->table)) sdb__row_hook_virtual(w);
     *out_written = status == SDB_OK ? WRITTEN_ROW : WRITTEN_NOTHING;
     if (status != SDB_CONSTRAINT) return status;
     if (change->conflict == CONFLICT_IGNORE) return SDB_OK;

@@ -87,8 +87,7 @@ static unsigned char *serialize_committed(sqlite3 *db, sdb_db *handle, sqlite3_i
 }
 
 /* What a transaction sees is not in any set of pages, so its rows are copied first. */
-static unsigned char *serialize_transaction(sqlite3 *db, const char *schema,
-                                            sqlite3_int64 *out_size)
+static unsigned char *serialize_rows(sqlite3 *db, const char *schema, sqlite3_int64 *out_size)
 {
     sqlite3_backup *backup = NULL;
     unsigned char *data = NULL;
@@ -103,6 +102,41 @@ static unsigned char *serialize_transaction(sqlite3 *db, const char *schema,
     (void)sqlite3_backup_finish(backup);
     (void)sqlite3_close(copy);
     return data;
+}
+
+static sdb_status note_kind_name(void *out_name, const sdb_kind *kind, sdb_slice item)
+{
+    (void)item;
+    *(const char **)out_name = kind->name;
+    return SDB_END;
+}
+
+/* Names a kind of data in the database that only a copy of its pages holds, if there is one. */
+static sdb_status find_physical_kind(sqlite3 *db, const char *schema, const char **out_name)
+{
+    sdb_status status = SDB_OK;
+    const sdb_kind *kind;
+
+    *out_name = NULL;
+    for (size_t i = 0; status == SDB_OK && !*out_name && (kind = sdb_kind_at(i)); i++)
+        if (kind->formats & SDB_COPY_BACKUP && !(kind->formats & SDB_COPY_LOGICAL))
+            status = sdb_kinds_list(db->sql, schema, kind->name, note_kind_name, (void *)out_name);
+    return status;
+}
+
+static unsigned char *serialize_transaction(sqlite3 *db, const char *schema, sdb_db *handle,
+                                            sqlite3_int64 *out_size)
+{
+    enum { STATE_WRITING = 2 };
+    const char *kind;
+
+    if (shim_note(db, find_physical_kind(db, schema, &kind)) != SQLITE_OK) return NULL;
+    if (!kind) return serialize_rows(db, schema, out_size);
+    if (sqlite3_txn_state(db, schema) != STATE_WRITING)
+        return serialize_committed(db, handle, out_size);
+    (void)shim_failf(db, SQLITE_ERROR, "cannot serialize a database with %s inside a write "
+                     "transaction; commit first", kind);
+    return NULL;
 }
 
 unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 *out_size,
@@ -120,7 +154,7 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
         if (!schema || sqlite3_stricmp(name, schema) == 0) break;
     if (name && handle && shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK)
-        data = sdb_sql_txn(db->sql) ? serialize_transaction(db, name, out_size)
+        data = sdb_sql_txn(db->sql) ? serialize_transaction(db, name, handle, out_size)
                                     : serialize_committed(db, handle, out_size);
     shim_unlock(db);
     if (!(flags & SQLITE_SERIALIZE_NOCOPY)) return data;

@@ -249,7 +249,7 @@ static int refuse_if_virtual(sqlite3 *db, const char *schema, const char *table)
 }
 
 /* Prepares the statement once only to learn its tables, including those of views and triggers. */
-static int refuse_virtual_tables(sqlite3 *db, const char *text, int size)
+int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size)
 {
     int (*authorize)(void *, int, const char *, const char *, const char *, const char *) =
         db->authorize;
@@ -274,22 +274,5 @@ static int refuse_virtual_tables(sqlite3 *db, const char *text, int size)
         at += (int)(shim_behind(table) - schema);
     }
     sqlite3_free(sqlite3_str_finish(list));
-    return code;
-}
-
-int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
-                       const char **tail)
-{
-    enum { PREPARE_NO_VTAB = 4 }; /* the other flags are hints */
-    int code;
-
-    if (!(flags & PREPARE_NO_VTAB) || !out || shim_refuses(db))
-        return sqlite3_prepare_v2(db, text, size, out, tail);
-    *out = NULL;
-    if (tail) *tail = text;
-    shim_lock(db);
-    code = refuse_virtual_tables(db, text, size);
-    if (code == SQLITE_OK) code = sqlite3_prepare_v2(db, text, size, out, tail);
-    shim_unlock(db);
     return code;
 }

@@ -69,4 +69,7 @@ void shim_vtab_fill_scan(sdb_module *out);
 const struct shim_overload *shim_vtab_overload(struct shim_vtab *table, const char *name,
                                                unsigned arg_count);
 
+/* Fails if the first statement of `text` uses a virtual table. The caller holds the mutex. */
+int shim_refuse_virtual_tables(sqlite3 *db, const char *text, int size);
+
 #endif

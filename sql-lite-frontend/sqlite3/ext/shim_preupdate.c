@@ -30,6 +30,7 @@ void shim_observe_rows(sqlite3 *db, struct row_observer *observer, bool observes
     } else if (!observes && *at) {
         *at = observer->next;
     }
+    if (observes) shim_watch(db, db->sql); /* enables the updates of virtual tables */
     if (db->sql) sdb_sql_before_row(db->sql, db->observers ? notify_observers : NULL, db);
 }
 
@@ -40,6 +41,7 @@ static void call_preupdate_hook(void *context, const sdb_row_update *update)
     struct preupdate_call call = {
         update, sdb_call_args(update->old_row ? update->old_row : update->new_row), NULL};
 
+    if (shim_is_virtual_update(update)) return;
     db->preupdating = &call;
     /* SQLite reports a blob write as a delete, because it has no new row either. */
     db->preupdate(db->preupdate_context, db, update->new_row ? (int)update->action : SQLITE_DELETE,

@@ -11,11 +11,13 @@
 #include "sql-lite-frontend/sqlite3/ext/shim_preupdate.h"
 #include "sql-lite-frontend/sqlite3/session/change_index.h"
 #include "sql-lite-frontend/sqlite3/session/session_table.h"
+#include "sql-lite-frontend/sqlite3/vtab_copy.h"
 
 struct sqlite3_session {
     sqlite3 *db;
     struct row_observer observer;
     struct change_index originals;
+    struct change_index virtuals; /* the names of the virtual tables that have changed */
     struct change_bytes record;
     bool is_enabled, is_indirect, attaches_all, reports_size;
     sqlite3_filter_fn filter;
@@ -92,6 +94,9 @@ static int note_update(sqlite3_session *s, const sdb_row_update *update)
     const bool is_indirect = s->is_indirect || update->depth;
     struct indexed_table *table;
 
+    /* Applying the changeset runs the triggers again, which repeats their changes. */
+    if (shim_is_virtual_update(update))
+        return shim_index_table(&s->virtuals, update->table, !update->depth, &table);
     TRY_CODE(shim_index_table(&s->originals, update->table, false, &table));
     if (!table && s->attaches_all && (!s->filter || s->filter(s->filter_context, update->table)))
         TRY_CODE(shim_index_table(&s->originals, update->table, true, &table));
@@ -109,6 +114,69 @@ static void observe_update(void *session, const sdb_row_update *update)
 
     if (s->is_enabled && s->code == SQLITE_OK && sqlite3_stricmp(update->database, s->schema) == 0)
         s->code = note_update(s, update);
+}
+
+/* ---- virtual tables, whose changes cannot be recorded -------------------------------------- */
+
+/* The suffix of the shadow table in which SQLite keeps a module's index. */
+static const char *index_shadow_suffix(const char *module)
+{
+    static const char *const suffixes[][2] = {
+        {"fts5", "_data"}, {"fts_", "_segdir"}, {"rtree%", "_node"}, {"geopoly", "_node"}};
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (sqlite3_strlike(suffixes[i][0], module, 0) == 0) return suffixes[i][1];
+    return "";
+}
+
+static int refuse_if_attached(sqlite3_session *s, const char *table, const char *suffix,
+                              bool asks_filter)
+{
+    char *name = sqlite3_mprintf("%s%s", table, suffix);
+    struct indexed_table *attached = NULL;
+    int code = name ? shim_index_table(&s->originals, name, false, &attached) : SQLITE_NOMEM;
+
+    if (code == SQLITE_OK &&
+        (attached || (asks_filter && (!s->filter || s->filter(s->filter_context, name)))))
+        code = shim_failf(s->db, SQLITE_ERROR, "a session cannot record the changes to virtual "
+                          "table %s; exclude %s from the session", table, name);
+    sqlite3_free(name);
+    return code;
+}
+
+/* A program's module stores its data in ordinary tables, which are recorded. */
+static int refuse_builtin_table(sqlite3_session *s, const char *name, const char *definition)
+{
+    struct vtab_copy copy = {.schema = s->schema, .name = name, .source = s->db->sql};
+    int code = definition && vtab_copy_init(&copy, definition) ? SQLITE_OK : SQLITE_NOMEM;
+
+    if (code == SQLITE_OK && !shim_has_module(s->db, copy.module)) {
+        code = refuse_if_attached(s, name, index_shadow_suffix(copy.module), s->attaches_all);
+        if (code == SQLITE_OK) code = refuse_if_attached(s, name, "_content", false);
+    }
+    vtab_copy_done(&copy);
+    return code;
+}
+
+static int refuse_virtual_changes(sqlite3_session *s)
+{
+    for (const struct indexed_table *t = s->virtuals.tables; t; t = t->next) {
+        char *definition = NULL;
+        sqlite3_stmt *query;
+        bool exists;
+        int code;
+
+        TRY_CODE(shim_prepare_internal(s->db, &query, "SELECT sql FROM \"%w\".sqlite_schema WHERE "
+                                       "type = 'table' AND NOT rootpage AND name = %Q", s->schema,
+                                       t->name));
+        exists = sqlite3_step(query) == SQLITE_ROW;
+        if (exists) definition = sqlite3_mprintf("%s", sqlite3_column_text(query, 0));
+        code = sqlite3_finalize(query);
+        if (code == SQLITE_OK && exists) code = refuse_builtin_table(s, t->name, definition);
+        sqlite3_free(definition);
+        TRY_CODE(code);
+    }
+    return SQLITE_OK;
 }
 
 /* ---- changesets --------------------------------------------------------------------------- */
@@ -165,7 +233,8 @@ static int write_session(sqlite3_session *s, bool is_patchset, struct change_wri
 
     if (!writer.output && (!writer.out || !writer.out_size)) return SQLITE_MISUSE;
     shim_lock(s->db);
-    code = s->code == SQLITE_OK ? begin_snapshot(s->db, &began) : s->code;
+    code = s->code == SQLITE_OK ? refuse_virtual_changes(s) : s->code;
+    if (code == SQLITE_OK) code = begin_snapshot(s->db, &began);
     for (table = s->originals.tables; table && code == SQLITE_OK; table = table->next) {
         struct session_table now;
 
@@ -305,6 +374,7 @@ void sqlite3session_delete(sqlite3_session *s)
     shim_observe_rows(s->db, &s->observer, false);
     shim_unlock(s->db);
     shim_index_done(&s->originals);
+    shim_index_done(&s->virtuals);
     free(s->record.data);
     free(s);
 }
@@ -368,6 +438,7 @@ int sqlite3session_isempty(sqlite3_session *s)
     shim_lock(s->db);
     table = s->originals.tables;
     while (table && !table->rows) table = table->next;
+    if (!table && refuse_virtual_changes(s) != SQLITE_OK) table = s->virtuals.tables;
     shim_unlock(s->db);
     return !table;
 }

@@ -195,12 +195,46 @@ class Conversion(InFolder):
         self.assertEqual(column(db, "PRAGMA integrity_check"), ["ok"])
 
 
-class OtherReaders(InFolder):
-    def test_restore_sees_the_log(self):
-        def restore(*args):
-            return subprocess.run([os.environ["SDB"], "restore", *args], check=False,
-                                  capture_output=True, text=True).stderr
+def sdb(*args):
+    return subprocess.run([os.environ["SDB"], *args], check=False, capture_output=True, text=True)
 
+
+def restore(*args):
+    return sdb("restore", *args).stderr
+
+
+class OtherReaders(InFolder):
+    def test_serialize_in_a_transaction_omits_nothing(self):
+        sdb("kv", "put", "a.db", "space", "key", "value").check_returncode()
+        db = self.connect()
+        db.executescript("BEGIN;" + FILL)
+        Path("b.db").write_bytes(db.serialize())
+        self.assertEqual(sdb("kv", "get", "b.db", "space", "key").stdout.strip(), "value")
+        db.execute("COMMIT")
+        db.executescript("CREATE TABLE u(a); BEGIN; INSERT INTO u VALUES(2);"
+                         "PREPARE TRANSACTION 'p'; BEGIN; SELECT * FROM t")
+        Path("c.db").write_bytes(db.serialize())
+        self.assertEqual(sdb("c.db", "SELECT id FROM sdb_prepared_transactions").stdout, "p\n")
+        db.execute("INSERT INTO t VALUES(3)")
+        self.assertRaises(sqlite3.OperationalError, db.serialize)
+        db.execute("COMMIT")
+        self.assertTrue(db.serialize())
+
+    def test_restore_sees_numbered_logs(self):
+        Child(FILL + "VACUUM INTO 'b.db'; INSERT INTO t VALUES(2)").crash()
+        os.rename("a.db-sdblog", "a.db-sdblog4")
+        self.assertIn("a.db is not a backup", restore("a.db", "c.db"))
+        unlink("")
+        self.assertIn("a.db-sdblog4 already exists", restore("b.db", "a.db"))
+        self.assertIn("a.db-sdblog4 already exists", restore("b.db", "a.db", "--log", "a.db-wal"))
+        self.assertEqual(restore("b.db", "c.db", "--log", "a.db-wal"), "")
+        self.assertEqual(column(self.connect("c.db")), [1, 2])
+        shutil.copytree("a.db-sdblog4", "a.db-sdblog2")
+        self.assertIn("name the one to use", restore("b.db", "d.db", "--log", "a.db-wal"))
+        self.assertEqual(restore("b.db", "a.db", "--force"), "")
+        self.assertEqual(list(Path().glob("a.db-sdblog*")), [])
+
+    def test_restore_sees_the_log(self):
         Child(FILL + "VACUUM INTO 'b.db'; INSERT INTO t VALUES(2)").crash()
         self.assertIn("a.db is not a backup", restore("a.db", "c.db"))
         unlink("")

@@ -502,6 +502,30 @@ START_TEST(a_statement_can_be_denied_virtual_tables)
 }
 END_TEST
 
+START_TEST(virtual_tables_stay_denied_after_a_schema_change)
+{
+    enum { NO_VTAB = 4 };
+    sqlite3_stmt *stmt;
+    sqlite3 *peer;
+
+    OK(sqlite3_close(db));
+    OK(sqlite3_open("a.db", &db));
+    OK(sqlite3_open("a.db", &peer));
+    ENDS("CREATE TABLE t(a); BEGIN", "0: not an error");
+    OK(sqlite3_prepare_v3(db, "INSERT INTO t VALUES(1)", -1, NO_VTAB, &stmt, NULL));
+    OK(sqlite3_exec(peer, "INSERT INTO t VALUES(2)", NULL, NULL, NULL));
+    EQ(sqlite3_step(stmt), SQLITE_DONE);
+    ENDS("COMMIT", "0: not an error");
+    OK(sqlite3_exec(peer, "DROP TABLE t; CREATE VIRTUAL TABLE t USING fts5(a)", NULL, NULL, NULL));
+    EQ(sqlite3_step(stmt), SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "no such table: t");
+    ENDS("DROP TABLE t; CREATE TABLE t(a)", "0: not an error");
+    EQ(sqlite3_step(stmt), SQLITE_DONE);
+    OK(sqlite3_finalize(stmt));
+    OK(sqlite3_close(peer));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_contract");
@@ -527,6 +551,7 @@ int main(void)
     tcase_add_test(cases, printf_has_sqlites_forms);
     tcase_add_test(cases, the_wal_hook_follows_commits_to_files);
     tcase_add_test(cases, a_statement_can_be_denied_virtual_tables);
+    tcase_add_test(cases, virtual_tables_stay_denied_after_a_schema_change);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -108,6 +108,32 @@ START_TEST(session_skips_filtered_tables_and_disabled_periods)
 }
 END_TEST
 
+START_TEST(session_refuses_to_omit_changes_to_a_virtual_table)
+{
+    static const char *const tables[] = {"CREATE VIRTUAL TABLE f USING fts5(a, b, c)",
+                                         "CREATE VIRTUAL TABLE f USING FTS4(a, b, c)",
+                                         "CREATE VIRTUAL TABLE f USING rtree(a, b, c)"};
+    sqlite3_session *session = record_after(
+        "CREATE TABLE t(k PRIMARY KEY);"
+        "CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO f VALUES(new.k, 1, 2); END");
+    void *data;
+    int size;
+
+    RUN(db, tables[_i]);
+    RUN(other, tables[_i]);
+    RUN(db, "INSERT INTO t VALUES(7)");
+    OK(replay(session));
+    RETURNS(other, "SELECT a FROM f", "7");
+    session = record_after("");
+    RUN(db, "DELETE FROM f");
+    ck_assert(!sqlite3session_isempty(session));
+    ck_assert_int_eq(sqlite3session_changeset(session, &size, &data), SQLITE_ERROR);
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(db), "virtual table f; exclude f_"));
+    sqlite3session_table_filter(session, is_t, NULL);
+    OK(replay(session));
+}
+END_TEST
+
 START_TEST(altered_table_gives_no_changeset)
 {
     sqlite3_session *session = record_after("CREATE TABLE t(k PRIMARY KEY)");
@@ -306,6 +332,7 @@ int main(void)
     tcase_add_test(cases, session_covers_generated_columns_collations_and_lsm_tables);
     tcase_add_test(cases, session_records_blob_writes);
     tcase_add_test(cases, session_skips_filtered_tables_and_disabled_periods);
+    tcase_add_loop_test(cases, session_refuses_to_omit_changes_to_a_virtual_table, 0, 3);
     tcase_add_test(cases, altered_table_gives_no_changeset);
     tcase_add_test(cases, failed_replacement_keeps_the_original_row);
     tcase_add_test(cases, rollback_by_a_constraint_ends_the_apply);
