@@ -38,6 +38,7 @@ static const struct syntax_hint {
     {": =", 0, named_hint},
     {"= >", 1, named_hint},
     {"ignore nulls", 1, "IGNORE NULLS: use arg_max() or arg_min() with FILTER and OVER"},
+    {"filter (", 2, "FILTER without WHERE: use FILTER (WHERE condition)"},
     {"by name", 0, "BY NAME: list the columns in the same order"},
     {"except all", 1, "EXCEPT ALL: use EXCEPT, with row_number() to keep duplicates"},
     {"intersect all", 1, "INTERSECT ALL: use INTERSECT, with row_number() to keep duplicates"},

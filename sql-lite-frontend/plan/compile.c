@@ -230,7 +230,9 @@ static sdb_status compile_leaf(struct planner *planner, const struct expr *x,
     binding = x->kind == EXPR_COLUMN ? sdb__scope_find(planner, scope, x->source, x->column) : NULL;
     if (!binding) {
         if (x->kind == EXPR_ROW)
-            sdb__parse_fail(planner->p, SDB_INVALID, x->at, "row value misused");
+            sdb__parse_fail(planner->p, SDB_INVALID, x->at,
+                            "row value misused; a single value is required: to count distinct "
+                            "rows, use count(*) FROM (SELECT DISTINCT a, b ...)");
         else
             sdb__parse_fail(planner->p, SDB_INVALID, x->at, "%s cannot be used in this context",
                             x->name ? x->name : "the expression");

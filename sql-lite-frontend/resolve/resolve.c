@@ -163,6 +163,19 @@ static bool find_alias(struct parse *p, struct expr *x, const struct select *cor
     return false;
 }
 
+/* Whether `x` is in the SELECT list, and names the alias of an earlier item. */
+static bool reuses_select_alias(const struct expr *x, const struct select *core)
+{
+    bool is_alias = false;
+
+    if (x->table || !core) return false;
+    for (const struct item *i = core->result.first; i; i = i->next) {
+        if (x->at >= i->at && x->at - i->at < i->size) return is_alias;
+        if (i->name && sdb__name_compare(i->name, x->name) == 0) is_alias = true;
+    }
+    return false;
+}
+
 static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
 {
     bool truth = sdb__name_compare(x->name, "true") == 0;
@@ -197,7 +210,10 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         sdb__watch_miss(r);
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s%s",
                         x->table ? x->table : "", x->table ? "." : "", x->name,
-                        sdb__column_hint(r, x));
+                        reuses_select_alias(x, core)
+                            ? "; sdb does not support reusing an alias in its SELECT list: "
+                              "repeat the expression, or use a subquery"
+                            : sdb__column_hint(r, x));
     }
 }
 

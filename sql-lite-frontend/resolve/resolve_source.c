@@ -232,9 +232,12 @@ static void resolve_unknown_table(struct resolver *r, struct source *source, str
         return;
     }
     if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
-    sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s",
-                    source->schema ? source->schema : "", source->schema ? "." : "",
-                    source->name);
+    sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s%s",
+                    source->schema ? source->schema : "", source->schema ? "." : "", source->name,
+                    source->schema && sdb__name_compare(source->schema, "information_schema") == 0
+                        ? "; sdb does not support information_schema: "
+                          "use SHOW TABLES, DESCRIBE or sqlite_schema"
+                        : "");
 }
 
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)

@@ -44,7 +44,7 @@ static const char *const dialect_equivalents[][2] = {
      "split_part(text, separator, n)"},
     {"regexp rlike regexp_contains", "regexp_matches(text, pattern)"},
     {"regexp_match regexp_substr regexp_extract_all", "regexp_extract(text, pattern, group)"},
-    {"listagg array_to_string", "string_agg(x, separator)"},
+    {"string_agg listagg array_to_string", "string_agg(x, separator)"},
     {"list array_agg collect_list grouparray json_agg jsonb_agg", "json_group_array()"},
     {"json_object_agg jsonb_object_agg", "json_group_object()"},
     {"json_build_object jsonb_build_object struct_pack row_to_json", "json_object()"},

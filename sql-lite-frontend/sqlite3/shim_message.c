@@ -49,6 +49,8 @@ static const struct {
     {"no such module: ", "; sdb does not support"},
     {"no such table: ", "; a foreign key of"},
     {"no such table: ", "; no table-valued function"},
+    {"no such table: ", "; sdb does not support"},
+    {"row value misused", "; a single value"},
     {"table ", "; only a top-level UPDATE"},
     {"too many columns on ", "; the limit is"},
     {"unknown datatype for ", "; a STRICT table allows"},
