@@ -273,8 +273,8 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
         EXPLAIN(d, "has two-digit years, which are read as 1969 to 2068 (%s keeps the text)",
                 OPTION(d->options, "types", "NAME:text"));
     if (traits & MOMENT_SHIFTED)
-        EXPLAIN(d, "is converted to UTC (%s keeps the offsets)",
-                OPTION(d->options, "types", "NAME:text"));
+        EXPLAIN(d, "is converted to UTC (%s keeps the offsets); if it is a TIMESTAMP, cast it "
+                "with ::TIMESTAMPTZ before AT TIME ZONE", OPTION(d->options, "types", "NAME:text"));
     return SDB_OK;
 }
 

@@ -78,7 +78,8 @@ sdb_status sdb__columns_check_types(const sdb_reader *r, bool has_columns)
 
         if (next_type(&at, &name) == TYPE_INFERRED)
             return FAIL(SDB_INVALID, "expected %s, got %s; the types are text, integer, real, "
-                        "decimal, boolean, date, timestamp and blob",
+                        "decimal, boolean, date, timestamp and blob; for TIME, TIMESTAMPTZ or "
+                        "DECIMAL(p, s), cast with :: or load into a STRICT table",
                         OPTION(o, "types", "COLUMN:TYPE,..."), EXCERPT(name.text, name.size));
         is_known = !has_columns || is_name("*", name.text, name.size);
         for (unsigned i = 0; !is_known && i < r->column_count; i++)

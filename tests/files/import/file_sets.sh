@@ -87,4 +87,14 @@ echo "{\"features\":[$first]}{\"features\":[$first]}" >g.geojson
 refuses "SELECT * FROM 'g.geojson'" "unexpected text after" "a second collection is not dropped"
 echo '{"features":[1]}' >g.geojson
 refuses "SELECT * FROM 'g.geojson'" "expected a GeoJSON Feature" "nor is what is not a feature"
+
+# ---- types that readers do not infer ------------------------------------------------------------
+printf 'ts,tod,d\n2024-06-01T12:00:00+02:00,10:00:00,1.5\n' >zoned.csv
+gives "SELECT ts::TIMESTAMPTZ AT TIME ZONE 'UTC' FROM 'zoned.csv'" "2024-06-01 10:00:00" \
+    "a cast restores the instant"
+like "$(cat .err)" "*::TIMESTAMPTZ before AT TIME ZONE*" "and the notice names it"
+refuses "SELECT * FROM read_csv('zoned.csv', types='tod:time')" "STRICT table" "a hint for TIME"
+gives "CREATE TABLE zoned(ts TIMESTAMPTZ, tod TIME, d DECIMAL(10, 2)) STRICT;
+    COPY zoned FROM 'zoned.csv' (HEADER); SELECT *, tod > '9:00:00' FROM zoned" \
+    "2024-06-01 10:00:00+00|10:00:00|1.50|1" "a STRICT table supplies the types"
 done_testing
