@@ -409,12 +409,13 @@ ABI int sqlite3_test_control(int what, ...);
 
 typedef struct sqlite3_file sqlite3_file;
 typedef struct sqlite3_vfs sqlite3_vfs;
+/* Version 2. sdb calls none of the methods that version 3 appends. */
 struct sqlite3_vfs {
     int version, file_size, path_size;
     sqlite3_vfs *next;
     const char *name;
     void *data;
-    int (*open)(sqlite3_vfs *, const char *, sqlite3_file *, int, int *);
+    int (*open)(sqlite3_vfs *, const char *, void *file, int, int *);
     int (*remove)(sqlite3_vfs *, const char *, int);
     int (*access)(sqlite3_vfs *, const char *, int, int *);
     int (*full_path)(sqlite3_vfs *, const char *, int, char *);
@@ -427,10 +428,6 @@ struct sqlite3_vfs {
     int (*day)(sqlite3_vfs *, double *);
     int (*last_error)(sqlite3_vfs *, int, char *);
     int (*day_ms)(sqlite3_vfs *, sqlite3_int64 *);
-    /* From version 3. */
-    int (*set_system_call)(sqlite3_vfs *, const char *, void (*)(void));
-    void (*(*get_system_call)(sqlite3_vfs *, const char *))(void);
-    const char *(*next_system_call)(sqlite3_vfs *, const char *);
 };
 ABI sqlite3_vfs *sqlite3_vfs_find(const char *name);
 ABI int sqlite3_vfs_register(sqlite3_vfs *vfs, int is_default);

@@ -9,7 +9,7 @@
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
  * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
- * Absent: own collations in indexes, writing through a VFS. docs/compatibility.md.
+ * Absent: writing through a VFS. docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
 #define SDB_SQLITE3_SHIM_H
@@ -194,6 +194,7 @@ struct sqlite3_stmt {
     bool ignored;            /* of transaction control: the authorizer answered SQLITE_IGNORE */
     unsigned authorizers;    /* db->authorizers when it was prepared */
     bool is_legacy;          /* from sqlite3_prepare: a step that fails returns SQLITE_ERROR */
+    bool refuses_virtual;    /* SQLITE_PREPARE_NO_VTAB */
     bool has_run;            /* since it was reset */
     int runs;
     char (*numbered)[8];     /* by parameter: its name if it is written "?5"; NULL until asked */

@@ -7,12 +7,6 @@
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 #include "sql-lite-frontend/sqlite3/shim_vtab.h"
 
-/* Each statement is allocated as this. */
-struct flagged_stmt {
-    sqlite3_stmt base;
-    bool refuses_virtual; /* SQLITE_PREPARE_NO_VTAB */
-};
-
 /* ---- preparing ---------------------------------------------------------------------------- */
 
 static void free_stmt(sqlite3_stmt *s)
@@ -35,7 +29,7 @@ static void free_stmt(sqlite3_stmt *s)
 
 static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, size_t size)
 {
-    sqlite3_stmt *s = shim_new(sizeof(struct flagged_stmt));
+    sqlite3_stmt *s = shim_new(sizeof *s);
 
     if (!s) {
         sdb_stmt_free(stmt);
@@ -156,7 +150,7 @@ int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, 
     shim_lock(db);
     code = shim_refuse_virtual_tables(db, text, size);
     if (code == SQLITE_OK) code = sqlite3_prepare_v2(db, text, size, out, tail);
-    if (*out) ((struct flagged_stmt *)*out)->refuses_virtual = true;
+    if (*out) (*out)->refuses_virtual = true;
     shim_unlock(db);
     return code;
 }
@@ -323,7 +317,7 @@ static int start(sqlite3_stmt *s, bool *out_done)
     if (s->db->database->copy_stamp && shim_refresh_copy(s->db) != SQLITE_OK) return s->db->code;
     if (shim_check_application_id(s) != SQLITE_OK) return s->db->code;
     /* The schema may have changed since the statement was prepared. */
-    if (((struct flagged_stmt *)s)->refuses_virtual && s->kind == KIND_OTHER &&
+    if (s->refuses_virtual && s->kind == KIND_OTHER &&
         shim_refuse_virtual_tables(s->db, s->text, -1) != SQLITE_OK)
         return s->db->code;
     return shim_txn_before(s, out_done);

@@ -14,8 +14,7 @@ struct unix_file {
 /* True if it finds and opens files as the built-in VFS does. */
 bool shim_vfs_is_builtin(const sqlite3_vfs *vfs);
 /* The xOpen of the built-in VFS. */
-int shim_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags,
-                  int *out_flags);
+int shim_vfs_open(sqlite3_vfs *vfs, const char *name, void *file, int flags, int *out_flags);
 /* True if reads and writes of an open file go, unchanged, to the file at `path`. */
 bool shim_vfs_is_plain_file(const sqlite3_file *file, const char *path);
 

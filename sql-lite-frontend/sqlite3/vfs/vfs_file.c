@@ -164,7 +164,7 @@ static int open_nameless(void)
     return descriptor;
 }
 
-int shim_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *out_flags)
+int shim_vfs_open(sqlite3_vfs *vfs, const char *name, void *file, int flags, int *out_flags)
 {
     static const sqlite3_io_methods methods = {
         1, unix_close, unix_read, unix_write, unix_truncate, unix_sync, unix_size, unix_lock,
@@ -181,7 +181,7 @@ int shim_vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int fl
         descriptor = open(name, O_CLOEXEC | O_RDONLY);
     }
     descriptor = shim_above_standard(descriptor);
-    file->pMethods = NULL;
+    ((sqlite3_file *)file)->pMethods = NULL;
     if (descriptor < 0) return SQLITE_CANTOPEN;
     if (name && flags & SQLITE_OPEN_DELETEONCLOSE) (void)unlink(name);
     *(struct unix_file *)file = (struct unix_file){{&methods}, descriptor, SQLITE_LOCK_NONE};

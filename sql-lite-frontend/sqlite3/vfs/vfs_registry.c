@@ -120,10 +120,15 @@ static int last_errno(sqlite3_vfs *vfs, int size, char *to)
      .symbol = find_symbol, .unload = unload_library, .randomness = fill_random,                   \
      .sleep = sleep_us, .day = day, .last_error = last_errno, .day_ms = day_ms}
 
-static sqlite3_vfs builtin_vfs[5] = {
-    BUILTIN_VFS("unix", &builtin_vfs[1]), BUILTIN_VFS("memdb", &builtin_vfs[2]),
-    BUILTIN_VFS("unix-excl", &builtin_vfs[3]), BUILTIN_VFS("unix-dotfile", &builtin_vfs[4]),
-    BUILTIN_VFS("unix-none", NULL)};
+/* Programs copy a VFS at the size of version 3, whatever version it declares. */
+static struct {
+    sqlite3_vfs vfs;
+    shim_routine version_3_methods[3];
+} builtin_vfs[5] = {{.vfs = BUILTIN_VFS("unix", &builtin_vfs[1].vfs)},
+                    {.vfs = BUILTIN_VFS("memdb", &builtin_vfs[2].vfs)},
+                    {.vfs = BUILTIN_VFS("unix-excl", &builtin_vfs[3].vfs)},
+                    {.vfs = BUILTIN_VFS("unix-dotfile", &builtin_vfs[4].vfs)},
+                    {.vfs = BUILTIN_VFS("unix-none", NULL)}};
 
 bool shim_vfs_is_builtin(const sqlite3_vfs *vfs)
 {
@@ -133,7 +138,7 @@ bool shim_vfs_is_builtin(const sqlite3_vfs *vfs)
 /* ---- the list, which begins with the default ---------------------------------------------- */
 
 static pthread_mutex_t vfs_mutex = PTHREAD_MUTEX_INITIALIZER;
-static sqlite3_vfs *vfs_list = builtin_vfs;
+static sqlite3_vfs *vfs_list = &builtin_vfs[0].vfs;
 
 void shim_vfs_after_fork(void)
 {

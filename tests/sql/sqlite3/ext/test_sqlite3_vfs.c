@@ -25,8 +25,10 @@ static int size_after_prefix(sqlite3_file *file, sqlite3_int64 *out)
     return SQLITE_OK;
 }
 
-static int open_wrapped(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags, int *out)
+static int open_wrapped(sqlite3_vfs *vfs, const char *name, void *memory, int flags, int *out)
 {
+    sqlite3_file *file = memory;
+
     ck_assert_ptr_eq(vfs, &wrapper);
     OK(base->open(base, name, file, flags, out));
     wrapper_methods = base_methods = *file->pMethods;
