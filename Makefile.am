@@ -200,6 +200,7 @@ if WITH_SERVER
 include services/local.am
 endif
 include tools/local.am
+include bindings/local.am
 include bench/local.am
 include bench/models/text/local.am
 include bench/models/geo/local.am

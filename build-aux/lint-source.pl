@@ -62,7 +62,7 @@ my @layers = map { @$_ } @layer_lines;
 my %height = map { my $i = $_; map { $_ => $i } @{$layer_lines[$i]} } 0 .. $#layer_lines;
 my %in_library = map { my $top = $_; map { $_ => 1 } grep { m{^\Q$top\E(/(?!sqlite3)|$)} } @layers }
     @library;
-my $is_product = qr{^(engine|wal|index|sql-lite-frontend|services|tools)(/|$)};
+my $is_product = qr{^(engine|wal|index|sql-lite-frontend|services|tools|bindings)(/|$)};
 my $may_share_a_line = qr{^(index/kv|sql-lite-frontend)/\w+$};
 
 my $number = 0;
@@ -79,7 +79,8 @@ find({no_chdir => 1, wanted => sub {
     (my $path = $File::Find::name) =~ s{^\./}{};
     if (-d $_) {
         $File::Find::prune = 1
-            if $path =~ m{^(\.git|autom4te\.cache)$} || -e "$_/config.status" || $path =~ m{^build};
+            if $path =~ m{^(\.git|autom4te\.cache)$} || -e "$_/config.status" || $path =~ m{^build}
+            || $path =~ m{(^|/)node_modules$};
         $folders_in{$1}++ if $path =~ m{^(.+)/[^/.]+$};
         return;
     }

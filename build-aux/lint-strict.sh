@@ -23,6 +23,13 @@ check_c()
 {
     flags="-include $BUILD/config.h -I. -I$BUILD -Iinclude -DSDB_BUILDING ${CPPFLAGS:-}"
     echo "$1" | grep -qE "$outside_product" || flags="$flags -Werror=conversion"
+    for language in python node; do
+        case " $*" in
+        *" bindings/$language/"*)
+            flags="$flags $(sh build-aux/binding-cflags.sh $language)" || return 1
+            ;;
+        esac
+    done
     # The analyzer's default, 225000 states for each function, takes about ten times as long.
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
@@ -77,6 +84,7 @@ groups()
 files_not_exempt()
 {
     find . -name .git -prune -o -path ./build -prune -o -path ./build-aux/ltmain.sh -prune -o \
+        -name node_modules -prune -o \
         -type d ! -name . -exec test -e '{}/config.status' ';' -prune -o \
         -type f '(' -name '*.[ch]' -o -name '*.sh' -o -name '*.js' -o -name '*.py' -o \
         -path './.ci/*' ')' -print |
