@@ -84,7 +84,8 @@ static bool scan_zone_name(struct time_scan *s)
 {
     const uint8_t *start = s->at;
 
-    while (s->at < s->end && (ascii_is_alnum(*s->at) || memchr("/_+-", *s->at, 4))) s->at++;
+    while (s->at < s->end && (ascii_is_alnum(*s->at) || (*s->at && strchr("/_+-", *s->at))))
+        s->at++;
     s->zone_name = value_text(start, (size_t)(s->at - start));
     return s->at > start;
 }

@@ -34,12 +34,23 @@ sdb_status sdb__series_time_of(const char *function, const struct value *v, int6
                 function, shown_size(v), (const char *)v->data);
 }
 
+/* The unit M means months in some systems, but minutes in an INTERVAL. */
+static bool has_ambiguous_unit(const struct value *text)
+{
+    for (size_t i = 1; i < text->size; i++)
+        if (text->data[i] == 'M' && !ascii_is_alpha(text->data[i - 1]) &&
+            (i + 1 == text->size || !ascii_is_alpha(text->data[i + 1])))
+            return true;
+    return false;
+}
+
 /* Reads an INTERVAL of up to 20 years either way, as months or as nanoseconds. */
 static bool read_bucket_interval(const struct value *v, struct time_buckets *out)
 {
     struct interval span;
 
-    if (v->type != VALUE_TEXT || !sdb__interval_parse(v->data, v->size, &span) ||
+    if (v->type != VALUE_TEXT || has_ambiguous_unit(v) ||
+        !sdb__interval_parse(v->data, v->size, &span) ||
         fabs(span.days * 86400e9) + fabs((double)span.micros * 1e3) > (double)TIME_WIDTH_MAX ||
         span.months < 0 || span.months > TIME_MONTHS_MAX)
         return false;

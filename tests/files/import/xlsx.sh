@@ -7,7 +7,6 @@ if [ "$(grep -cE 'define HAVE_(ZIP|EXPAT) 1' "$build/config.h")" != 2 ] ||
     ! /usr/bin/python3 -c 'import xlsxwriter' 2>/dev/null; then
     skip "needs python3-xlsxwriter, and a build with libzip and expat"
     done_testing
-    exit
 fi
 ok "the workbooks are written" /usr/bin/python3 "$top/tests/files/import/workbooks.py"
 
