@@ -305,6 +305,7 @@ struct aggregate {
     unsigned arg_count;
     uint8_t collation;
     bool distinct;
+    bool has_key; /* DISTINCT compares only the first argument, a key of the others */
     /* f(x ORDER BY y): y stands behind the arguments (ordered_call.h) */
     unsigned order_count;
     const struct order *orders;

@@ -215,7 +215,7 @@ static sdb_status is_new_value(struct group_op *g, unsigned function, bool *out_
 
     TRY(sdb__buffer_reserve(run->allocator, key, VARINT_MAX));
     key->size = sdb__varint_put(key->data, (uint64_t)g->waiting[0].i);
-    for (unsigned i = 0; i < f->arg_count; i++)
+    for (unsigned i = 0; i < (f->has_key ? 1 : f->arg_count); i++)
         TRY(collate_key(run, key, &g->waiting[1 + i],
                         i == f->function->compares_second ? f->collation : ORDERED_BYTES));
     return sdb__spillset_add(&g->seen, run, g->counted + g->keys.counted, g->columns,

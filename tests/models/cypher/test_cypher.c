@@ -285,6 +285,7 @@ START_TEST(large_results_spill_or_fail_within_the_budget)
     RETURNS("UNWIND range(1, 9000) AS i WITH {k: [i % 4500]} AS m ORDER BY m DESC "
             "WITH m, count(*) AS c WITH DISTINCT m, c RETURN count(DISTINCT m), sum(c), max(m)",
             "4500|9000|{k: [4499]}");
+    RETURNS("UNWIND [[1], [1.0], [2]] AS l RETURN count(DISTINCT l)", "2");
     RETURNS("MERGE (n) WITH n UNWIND range(1, 4000) AS i WITH n, range(i, i + 9) AS l "
             "SET n.v = l[0] RETURN sum(l[9]), min(n.v)", "8038000|4000");
     expect_error(sql, "UNWIND range(1, 99999) AS i RETURN collect(i)", SDB_LIMIT, "memory_bytes");

@@ -62,7 +62,7 @@ static struct aggregate plan_aggregate(struct cy_planner *p, const struct cy_str
                                        const struct cy_expr *x, struct cy_variable *operand)
 {
     struct cy_aggregate_call *site = sdb__cy_new(p->c, 1, sizeof *site);
-    struct aggregate a = {.function = &site->function, .distinct = x->flag,
+    struct aggregate a = {.function = &site->function, .distinct = x->flag, .has_key = x->flag,
                           .args = sdb__cy_new(p->c, x->args.count + 1, sizeof(void *))};
 
     *site = (struct cy_aggregate_call){*x->function->aggregate, p->context, x};
