@@ -314,7 +314,7 @@ static void rename_stored_call(void)
     char record[256], id[4];
 
     OK(sdb_keyspace_open(db, "sql/schema", 0, &schema));
-    OK(sdb_txn_begin(db, 0, &txn));
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
     OK(sdb_cursor_open(txn, schema, NULL, &cursor));
     OK(sdb_cursor_last(cursor, &key, &value));
     memcpy(id, key.data, sizeof id);
