@@ -258,6 +258,7 @@ include tests/models/document/local.am
 include tests/models/jsonpath/local.am
 include tests/models/graph/local.am
 include tests/models/cypher/local.am
+include tests/models/keyspace/local.am
 include tests/models/local.am
 include tests/sql/kinds/local.am
 include tests/scaling/kv/local.am

@@ -14,9 +14,9 @@
 #
 # Services start in this order, and their routes are matched in it. They, and the folders named
 # http or s3, are built only with the server. "sql" is always built.
-SDB_FEATURE([sql], [], [tools/commands/files/convert tools/commands/replication/replica],
-  [sql:convert sql:server_data tool:kv tool:transfer tool:convert tool:recovery tool:maintenance
-  tool:about tool:replica sql:dbstat])
+SDB_FEATURE([sql], [], [tools/commands/files/convert tools/commands/replication/replica
+  sql-lite-frontend/models/keyspace], [sql:convert sql:server_data tool:kv tool:transfer
+  tool:convert tool:recovery tool:maintenance tool:about tool:replica sql:dbstat sql:keyspace])
 SDB_FEATURE([rados], [], [tools/commands/rados], [tool:rados], [], [rados])
 SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:text], [fts5*
   fts3* fts4* fulltext])

@@ -66,6 +66,15 @@ static void mark_assigned(const struct changer *c)
         if (c->targets[i] >= 0) c->writer->assigned[c->targets[i]] = true;
 }
 
+static bool shares_rows(const struct table *table)
+{
+    const struct method *method = table_is_virtual(table) && table->sql
+                                      ? sdb__method_find(table->sql, table->spec->name, false)
+                                      : NULL;
+
+    return method && method->shares_rows;
+}
+
 /* Columns of a virtual table may be costly, so they are read only if the change needs them. */
 static bool needs_old_value(const struct changer *c, const struct change *change, unsigned column)
 {
@@ -440,7 +449,7 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     is_listed = select->values && !select->before;
     c->is_direct = (is_listed && !select->values->next) ||
                    ((is_listed || (!source->table->triggers && !c->outer)) &&
-                    !sdb__select_reads(select, source->table));
+                    !sdb__select_reads(select, source->table) && !shares_rows(source->table));
     c->rows = plan_rows(planner, r, c, select);
     planner->live = true;
     good = c->rows && plan_upserts(planner, r, c, change, names);

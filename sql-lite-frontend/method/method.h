@@ -216,6 +216,7 @@ struct method {
     bool is_eponymous_only;
     bool reads_buffer;   /* scans and calls see buffered writes, so SQL does not flush first */
     bool computes_hidden; /* hidden columns are not stored, so UPDATE passes NULL for them */
+    bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
     unsigned extra_keyspaces;
     /* If releases without the method could define its tables, which lack those: what to do. */

@@ -24,6 +24,7 @@ KINDS = {
     "lsm-tables": Kind("wide", "SELECT * FROM wide"),
     "module-tables": Kind("foreign_table"),
     "keyspaces": Kind("packed", "", ("it's plain", "packed", "expiring", "empty", "large")),
+    "keyspace-tables": Kind("entries", "SELECT * FROM entries"),
     "crdts": Kind("counters", "", ("counters",)),
     "compression-dictionaries": Kind("trained", "", ("trained",)),
     "sync-state": Kind("sdb/sync/packed", "", ("sdb/sync/packed",)),
@@ -79,6 +80,7 @@ INSERT INTO facts VALUES ('2024-05-01', 9.5), ('2024-05-02', 20);
 CREATE TABLE cpu(time TIMESTAMP, host TEXT, usage REAL) ENGINE = SERIES;
 CREATE VIRTUAL TABLE cpu_daily USING series_rollup(cpu, '1d');
 INSERT INTO cpu VALUES ('2024-05-01 09:00', 'web1', 20), ('2024-05-01 09:30', 'web1', 40);
+CREATE VIRTUAL TABLE entries USING keyspace(packed);
 CREATE VIRTUAL TABLE books USING collection;
 INSERT INTO books(doc) VALUES ('{"_id": 1, "title": "Plain Bread"}');
 CREATE VIRTUAL TABLE memos USING fts4(body);
