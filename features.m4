@@ -53,7 +53,7 @@ SDB_FEATURE([server], [archive document graph series], [engine/net services/core
   [service:cluster service:shard service:gossip service:archive service:replica service:kv
   service:query service:prepared service:docs service:series service:crdt service:clocks
   service:system service:live service:outbound tool:server tool:cluster], [], [serve token s3
-  cluster replica url:http])
+  statements cluster replica url:http])
 SDB_FEATURE([redis], [server topics], [services/protocols/resp tools/commands/protocols/resp],
   [service:resp tool:resp], [], [serve:--resp])
 SDB_FEATURE([sync], [], [services/replication/multileader/store

@@ -5,6 +5,7 @@
  * OpenSSL never sees the socket. A custom BIO reads from the bytes just received and writes to the
  * stream's wire queue, so TLS works on every back end and an idle session holds no buffers.
  */
+#include <assert.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -15,13 +16,23 @@
 
 enum { RECORD_SIZE = 16 * 1024 };
 
+/* A context for each certificate. Sessions hold a reference, as a reload may replace the set. */
+struct tls_identities {
+    const sdb_allocator *allocator;
+    atomic_size_t references;
+    SSL_CTX **contexts; /* the first is the default */
+    size_t count, capacity;
+};
+
 struct net_tls {
     const sdb_allocator *allocator;
-    SSL_CTX *context;
+    pthread_mutex_t lock; /* guards the pointer below */
+    struct tls_identities *identities;
     bool is_server;
 };
 
 struct tls_session {
+    struct tls_identities *identities;
     SSL *ssl;
     const uint8_t *input; /* received bytes that OpenSSL has not read yet */
     size_t input_size;
@@ -135,6 +146,82 @@ static sdb_status configure(SSL_CTX *context, const struct net_tls_options *opti
     return SDB_OK;
 }
 
+static SSL_CTX *find_identity(const struct tls_identities *set, const char *name, unsigned flags)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (X509_check_host(SSL_CTX_get0_certificate(set->contexts[i]), name, 0, flags, NULL) == 1)
+            return set->contexts[i];
+    return NULL;
+}
+
+static int choose_identity(SSL *ssl, int *out_alert, void *set)
+{
+    const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+    SSL_CTX *context;
+
+    if (!name) return SSL_TLSEXT_ERR_NOACK;
+    context = find_identity(set, name, X509_CHECK_FLAG_NO_WILDCARDS);
+    if (!context) context = find_identity(set, name, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    if (!context) return SSL_TLSEXT_ERR_NOACK;
+    if (SSL_set_SSL_CTX(ssl, context)) return SSL_TLSEXT_ERR_OK;
+    *out_alert = SSL_AD_INTERNAL_ERROR;
+    return SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+sdb_status sdb__tls_add_certificate(struct net_tls *tls, const struct net_tls_options *options)
+{
+    struct tls_identities *set = tls->identities;
+    SSL_CTX *context;
+    sdb_status status;
+
+    assert(set->references == 1 && (tls->is_server || !set->count));
+    TRY(sdb__mem_reserve(set->allocator, &set->contexts, &set->capacity, set->count + 1,
+                         sizeof(SSL_CTX *)));
+    ERR_clear_error();
+    context = SSL_CTX_new(tls->is_server ? TLS_server_method() : TLS_client_method());
+    status = context && bio_method ? configure(context, options, tls->is_server)
+                                   : FAIL(SDB_NOMEM, "cannot set up TLS: %s", take_error());
+    if (status != SDB_OK) {
+        SSL_CTX_free(context);
+        return status;
+    }
+    set->contexts[set->count++] = context;
+    if (set->count == 1) return SDB_OK;
+    (void)SSL_CTX_set_tlsext_servername_callback(set->contexts[0], choose_identity);
+    (void)SSL_CTX_set_tlsext_servername_arg(set->contexts[0], set);
+    return SDB_OK;
+}
+
+static struct tls_identities *hold_identities(struct net_tls *tls)
+{
+    struct tls_identities *set;
+
+    (void)pthread_mutex_lock(&tls->lock);
+    set = tls->identities;
+    set->references++;
+    (void)pthread_mutex_unlock(&tls->lock);
+    return set;
+}
+
+static void release_identities(struct tls_identities *set)
+{
+    if (!set || --set->references) return;
+    for (size_t i = 0; i < set->count; i++) SSL_CTX_free(set->contexts[i]);
+    sdb__mem_free(set->allocator, set->contexts);
+    sdb__mem_free(set->allocator, set);
+}
+
+void sdb__tls_exchange(struct net_tls *tls, struct net_tls *unused)
+{
+    struct tls_identities *set = unused->identities;
+
+    assert(tls->is_server == unused->is_server);
+    (void)pthread_mutex_lock(&tls->lock);
+    unused->identities = tls->identities;
+    tls->identities = set;
+    (void)pthread_mutex_unlock(&tls->lock);
+}
+
 static sdb_status new_context(const sdb_allocator *allocator, const struct net_tls_options *options,
                               bool is_server, struct net_tls **out_tls)
 {
@@ -148,11 +235,12 @@ static sdb_status new_context(const sdb_allocator *allocator, const struct net_t
     tls = sdb__mem_alloc(allocator, sizeof *tls);
     if (!tls) return SDB_NOMEM;
     (void)pthread_once(&once, create_bio_method);
-    ERR_clear_error();
     *tls = (struct net_tls){.allocator = allocator, .is_server = is_server};
-    tls->context = SSL_CTX_new(is_server ? TLS_server_method() : TLS_client_method());
-    status = tls->context && bio_method ? configure(tls->context, options, is_server)
-                                        : FAIL(SDB_NOMEM, "cannot set up TLS: %s", take_error());
+    (void)pthread_mutex_init(&tls->lock, NULL);
+    tls->identities = sdb__mem_alloc(allocator, sizeof *tls->identities);
+    if (tls->identities)
+        *tls->identities = (struct tls_identities){.allocator = allocator, .references = 1};
+    status = tls->identities ? sdb__tls_add_certificate(tls, options) : SDB_NOMEM;
     if (status != SDB_OK) {
         sdb__tls_free(tls);
         return status;
@@ -164,7 +252,8 @@ static sdb_status new_context(const sdb_allocator *allocator, const struct net_t
 void sdb__tls_free(struct net_tls *tls)
 {
     if (!tls) return;
-    SSL_CTX_free(tls->context);
+    release_identities(tls->identities);
+    (void)pthread_mutex_destroy(&tls->lock);
     sdb__mem_free(tls->allocator, tls);
 }
 
@@ -188,7 +277,8 @@ sdb_status sdb__tls_attach(struct net_stream *stream, struct net_tls *tls, const
         return FAIL(SDB_INVALID, "a TLS server context cannot be used by a client, or the reverse");
     session = stream->tls = sdb__mem_zalloc(stream->loop->allocator, 1, sizeof *session);
     if (!session) return SDB_NOMEM;
-    session->ssl = SSL_new(tls->context);
+    session->identities = hold_identities(tls);
+    session->ssl = SSL_new(session->identities->contexts[0]);
     bio = session->ssl ? BIO_new(bio_method) : NULL;
     if (!bio) return FAIL(SDB_NOMEM, "cannot start a TLS session: %s", take_error());
     BIO_set_data(bio, stream);
@@ -216,6 +306,7 @@ sdb_status sdb__tls_offer_http2(struct net_stream *stream)
 void sdb__tls_detach(struct net_stream *stream)
 {
     SSL_free(stream->tls->ssl);
+    release_identities(stream->tls->identities);
     sdb__mem_free(stream->loop->allocator, stream->tls);
     stream->tls = NULL;
 }

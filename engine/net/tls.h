@@ -30,6 +30,14 @@ sdb_status sdb__tls_new_server(const sdb_allocator *allocator,
 /* A client always verifies the server's certificate and name. `options` may be NULL. */
 sdb_status sdb__tls_new_client(const sdb_allocator *allocator,
                                const struct net_tls_options *options, struct net_tls **out_tls);
+/*
+ * Adds a certificate to a server context that is not in use yet. A client that names a host (SNI)
+ * gets the first one with exactly that name, or else with a matching wildcard, or else the
+ * context's own. `ca_file` must be the same for all. Fails like sdb__tls_new_server.
+ */
+sdb_status sdb__tls_add_certificate(struct net_tls *tls, const struct net_tls_options *options);
+/* Swaps the certificates of `tls`, which may be in use, and `unused`. Open sessions keep theirs. */
+void sdb__tls_exchange(struct net_tls *tls, struct net_tls *unused);
 /* NULL is allowed. */
 void sdb__tls_free(struct net_tls *tls);
 

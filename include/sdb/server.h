@@ -103,6 +103,14 @@ SDB_API int sdb_server_is_leader(const sdb_server *server);
  * itself: with SDB_OK when it is removed, and with an error when it cannot join or go on.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_server_run(sdb_server *server);
+/*
+ * Reads the TLS files again, and takes from `config` the settings that can change without a restart
+ * (docs/server/production.md); it logs a warning for each other one that differs. With NULL, the
+ * settings stay. Any thread may call it, but no signal handler or callback of the server. After
+ * SDB_INVALID (a bad file or value) or SDB_NOMEM, nothing has changed.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_server_reload(sdb_server *server,
+                                                  const sdb_server_config *config);
 /* Any thread or a signal handler may call it, also before sdb_server_run. */
 SDB_API void sdb_server_stop(sdb_server *server);
 /* Frees a server that is not running. Accepts NULL. */

@@ -30,6 +30,7 @@ struct running_job {
     struct api_request *request;
     const struct api_job_type *type;
     struct job task;
+    struct running_statement statement;
     struct durable_wait wait;
     atomic_int interruption;
     bool waits_for_client;
@@ -44,8 +45,6 @@ void sdb__api_jobs_init(sdb_server *server)
 {
     struct query_limits *queries = &server->parts->queries;
 
-    queries->timeout_ms = sdb__setting_number(server, "query_timeout");
-    queries->max_result = sdb__setting_number(server, "max_result");
     queries->max_streams = sdb__setting_number(server, "max_streams");
     sdb__metric_register(server, &queries->retries, METRIC_COUNTER, "sdb_request_retries_total",
                          "Transactions that were run again after a conflict.");
@@ -72,7 +71,7 @@ sdb_status sdb__api_job_check(struct api_job *job)
     if (running->earlier_steps_ns + step_ns > job->timeout_ms * NET_MS)
         return FAIL(SDB_TIMEOUT, "the request exceeded its time limit of %" PRIu64 " ms",
                     job->timeout_ms);
-    return SDB_OK;
+    return sdb__statement_check(job->statement);
 }
 
 sdb_status sdb__api_job_check_size(struct api_job *job, size_t size)
@@ -194,6 +193,8 @@ static sdb_status explain_failure(struct api_job *job, sdb_status status)
 {
     const struct sql_connection *connection = job->connection;
 
+    /* Clients retry after a 503, which would undo the cancellation. */
+    if (status == SDB_CANCELLED && job->statement->is_cancelled) job->http_status = 400;
     if (status == SDB_CANCELLED) TRY(sdb__api_job_check(job));
     if (status == SDB_NOMEM) return FAIL(status, "out of memory");
     if (connection && connection->denial && (status == SDB_DENIED || status == SDB_CONSTRAINT))
@@ -216,6 +217,24 @@ static bool replay_instead(struct api_job *job)
     return job->is_replayed;
 }
 
+static void resume(void *context);
+
+static void list_job_as_statement(struct running_job *running)
+{
+    const struct api_request *request = running->request;
+    /* The path of a public route may hold a secret. */
+    const char *path =
+        request->route->flags & ROUTE_PUBLIC ? request->route->path : request->http->path;
+    struct running_statement *statement = &running->statement;
+
+    statement->service = request->entry->owner->service->name;
+    statement->token_id = request->credential.token_id;
+    statement->peer = &request->http->peer;
+    statement->wake = resume;
+    statement->context = running;
+    sdb__statement_begin(request->server, statement, (sdb_slice){path, strlen(path)});
+}
+
 static sdb_status take_step(struct running_job *running)
 {
     struct api_job *job = &running->job;
@@ -236,6 +255,7 @@ static void run_step(void *context)
     struct api_job *job = &running->job;
 
     if (job->is_streaming) running->step_start_ns = sdb__clock_now_ns();
+    if (!running->statement.server) list_job_as_statement(running);
     running->status = take_step(running);
     if (running->status == SDB_OK) {
         running->earlier_steps_ns += sdb__clock_now_ns() - running->step_start_ns;
@@ -247,6 +267,7 @@ static void run_step(void *context)
         if (replay_instead(job)) running->status = SDB_END;
     }
     if (running->type->release) running->type->release(job);
+    sdb__statement_end(&running->statement, running->status);
     job->has_committed |= job->is_replayed; /* the first request may still wait for its sync */
     if (!job->connection) return;
     job->has_committed |= job->connection->has_committed;
@@ -341,10 +362,13 @@ static void finish_job(void *context, sdb_status sync_status)
     free_job(running);
 }
 
-static void resume(struct running_job *running)
+static void resume(void *context)
 {
+    struct running_job *running = context;
+
     if (!running->waits_for_client) return;
     running->waits_for_client = false;
+    sdb__statement_pause(&running->statement, false);
     sdb__job_continue(running->job.server, &running->task);
 }
 
@@ -378,6 +402,7 @@ static void send_part(struct running_job *running)
     bool has_room;
 
     running->waits_for_client = true;
+    sdb__statement_pause(&running->statement, true);
     if (!job->is_streaming) {
         if (queries->streams >= queries->max_streams) {
             interrupt(running, TOO_MANY_STREAMS);
@@ -392,7 +417,7 @@ static void send_part(struct running_job *running)
     job->out.buffer.size = 0;
     if (sdb__http_is_closed(http))
         interrupt(running, DISCONNECTED);
-    else if (has_room || atomic_load(&running->interruption) > HUNG_UP)
+    else if (has_room || running->interruption > HUNG_UP || running->statement.is_cancelled)
         resume(running);
 }
 
@@ -426,6 +451,7 @@ void sdb__api_job_handle(struct api_request *request)
     running->job = (struct api_job){.request = request,
                                     .server = server,
                                     .data = running->data,
+                                    .statement = &running->statement,
                                     .arena.allocator = server->allocator,
                                     .out.allocator = server->allocator,
                                     .timeout_ms = server->parts->queries.timeout_ms,

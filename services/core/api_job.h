@@ -14,6 +14,7 @@
 
 #include "services/core/api.h"
 #include "services/core/sql_pool.h"
+#include "services/core/statements.h"
 
 enum { API_JOB_PART_BYTES = 128 * 1024 };
 
@@ -21,6 +22,7 @@ struct api_job {
     const struct api_request *request;
     sdb_server *server;
     struct sql_connection *connection; /* if the type uses SQL, with the request's role */
+    struct running_statement *statement; /* shows the path, until sdb__statement_next */
     sdb_txn *txn;                      /* inside sdb__api_job_transaction */
     void *data;                        /* zeroed at first */
     struct arena arena;                /* freed with the job */
@@ -56,7 +58,7 @@ static inline bool api_job_is_full(const struct api_job *job)
     return job->out.buffer.size >= API_JOB_PART_BYTES || job->out.failed;
 }
 
-/* Fails if the time is up, the client has left, its token was revoked, or the server stops. */
+/* Fails after a timeout or a cancellation, if the client or its token is gone, or at shutdown. */
 sdb_status sdb__api_job_check(struct api_job *job);
 /* Fails with SDB_LIMIT if an item, or a reply that is not streamed, would exceed max_result. */
 sdb_status sdb__api_job_check_size(struct api_job *job, size_t size);

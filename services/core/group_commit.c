@@ -34,6 +34,27 @@ static bool wait_for_work(struct syncer *syncer)
     return syncer->is_requested;
 }
 
+static uint64_t count_disk_syncs(sdb_db *db)
+{
+    sdb_stats stats = {.size = sizeof stats};
+
+    return sdb_stat(db, &stats) == SDB_OK ? stats.syncs : 0;
+}
+
+/* A periodic sync that had nothing to write says nothing about the disk. */
+static sdb_status sync_and_measure(sdb_server *server, bool is_periodic)
+{
+    const uint64_t earlier_syncs = is_periodic ? count_disk_syncs(server->db) : 0;
+    const uint64_t start_ns = sdb__clock_now_ns();
+    uint64_t duration_ns;
+
+    TRY(sdb_sync(server->db));
+    duration_ns = sdb__clock_now_ns() - start_ns;
+    if (!is_periodic || count_disk_syncs(server->db) != earlier_syncs)
+        sdb__metrics_observe_latency(&server->parts->syncer.latency, duration_ns);
+    return SDB_OK;
+}
+
 static void *run_syncer(void *context)
 {
     sdb_server *server = context;
@@ -47,7 +68,8 @@ static void *run_syncer(void *context)
 
         syncer->is_requested = false;
         (void)pthread_mutex_unlock(&syncer->lock);
-        status = MUTANT(server_replies_before_sync) ? SDB_OK : sdb_sync(server->db);
+        status = MUTANT(server_replies_before_sync) ? SDB_OK
+                                                    : sync_and_measure(server, !was_requested);
         (void)pthread_mutex_lock(&syncer->lock);
         if (status != SDB_OK && syncer->status == SDB_OK) {
             (void)snprintf(syncer->message, sizeof syncer->message, "%s", sdb_errmsg());

@@ -414,7 +414,7 @@ static void on_finish(void *context, const struct http_request *http, int status
 
     entry->replies[status / 100 < STATUS_CLASSES ? status / 100 : 0]++;
     if (!http) return;
-    sdb__metrics_observe_latency(router, sdb__loop_now_ns(server->loop) - http->start_ns);
+    sdb__metrics_observe_latency(&router->latency, sdb__loop_now_ns(server->loop) - http->start_ns);
     if (router->logs_requests) log_request(server, http, status, body_bytes);
     if (request) free_request(server, request);
 }
@@ -478,11 +478,7 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
     for (size_t i = 0; i < parts->service_count; i++)
         for (const struct route *r = parts->services[i].service->routes; r && r->method; r++)
             TRY(add_route(server, &parts->services[i], r, &capacity));
-    router->allowed_hosts = sdb__setting_text(server, "allowed_hosts");
-    router->allowed_origins = sdb__setting_text(server, "allowed_origins");
-    TRY(sdb__allowed_lists_check(router->allowed_hosts, router->allowed_origins));
     router->max_body = sdb__setting_number(server, "max_body");
-    router->logs_requests = sdb__setting_number(server, "log.requests") != 0;
     if (router->max_body > (size_t)128 << 20) options.max_body_memory = 2 * router->max_body;
     TRY(sdb__http_server_open(server->loop, &options, &router->http));
     sdb__server_listening(server, "http", sdb__http_server_address(router->http));

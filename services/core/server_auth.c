@@ -27,7 +27,8 @@
 struct presented_token {
     uint64_t id;
     char id_text[SDB_TOKEN_ID_TEXT];
-    sdb_limiter *limiter; /* NULL if the rate is not limited */
+    sdb_limiter *limiter; /* NULL until its rate is limited */
+    uint64_t rate;        /* of the limiter */
 };
 
 /* ---- checking ----------------------------------------------------------------------------- */
@@ -59,18 +60,16 @@ static void format_id(uint64_t id, char out_digits[TOKEN_ID_DIGITS])
 static sdb_status remember(sdb_server *server, uint64_t id)
 {
     struct authenticator *auth = &server->parts->auth;
-    const sdb_rate rate = {SDB_RATE_BUCKET, auth->max_rate, NET_SECOND, 0};
     const sdb_slice key = {&id, sizeof id};
     struct presented_token *token;
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     if (sdb_table_get(auth->presented, key)) return SDB_OK;
     token = sdb__mem_zalloc(server->allocator, 1, sizeof *token);
     if (!token) return SDB_NOMEM;
     token->id = id;
     format_id(id, token->id_text);
-    if (auth->max_rate) status = sdb_limiter_new(server->allocator, &rate, 1, &token->limiter);
-    if (status == SDB_OK) status = sdb_table_put(auth->presented, key, token, NULL);
+    status = sdb_table_put(auth->presented, key, token, NULL);
     if (status != SDB_OK) free_presented(server, token);
     return status;
 }
@@ -132,15 +131,25 @@ bool sdb__auth_may_lag(sdb_server *server, const char *text, size_t size)
 uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
 {
     struct authenticator *auth = &server->parts->auth;
-    const struct presented_token *token;
+    const uint64_t max_rate = auth->max_rate;
+    struct presented_token *token;
     sdb_rate_answer answer;
 
-    if (!auth->max_rate) return 0;
+    if (!max_rate) return 0;
     /* An S3 client never presents the token itself. Without memory for a limiter, it must retry. */
     if (credential.token_id && remember(server, credential.token_id) != SDB_OK) return 1;
     token = sdb_table_get(auth->presented, (sdb_slice){&credential.token_id, sizeof(uint64_t)});
-    if (!token || sdb_limiter_take(token->limiter, 1, sdb__loop_now_ns(server->loop), &answer))
-        return 0;
+    if (!token) return 0;
+    if (token->rate != max_rate) {
+        const sdb_rate rate = {SDB_RATE_BUCKET, max_rate, NET_SECOND, 0};
+        sdb_limiter *limiter;
+
+        if (sdb_limiter_new(server->allocator, &rate, 1, &limiter) != SDB_OK) return 1;
+        sdb_limiter_free(token->limiter);
+        token->limiter = limiter;
+        token->rate = max_rate;
+    }
+    if (sdb_limiter_take(token->limiter, 1, sdb__loop_now_ns(server->loop), &answer)) return 0;
     return answer.wait_ns / NET_MS + 1;
 }
 
@@ -188,7 +197,6 @@ sdb_status sdb__auth_init(sdb_server *server)
 {
     struct authenticator *auth = &server->parts->auth;
 
-    auth->max_rate = sdb__setting_number(server, "max_request_rate");
     TRY(sdb_table_new(server->allocator, &auth->presented));
     sdb__metric_register(server, &auth->failures, METRIC_COUNTER, "sdb_auth_failures_total",
                          "Tokens that were presented and refused.");

@@ -1,28 +1,174 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* server_jobs.c: runs jobs on sdb_workers, and returns their completions to the event loop. */
+/*
+ * server_jobs.c: runs jobs on sdb_workers, and returns their completions to the event loop.
+ *
+ * Jobs wait in one FIFO queue. A runner is a task of sdb_workers that takes jobs from it until it
+ * is empty. There may be `workers` runners, plus one for each slow job, up to `max_workers`. Quick
+ * jobs therefore share a few threads, and do not wait for the end of a slow one.
+ */
+#include <assert.h>
 #include <unistd.h>
 
+#include "engine/base/clock.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
-/* Even on a small machine, one long query must not hold up all the others. */
-enum { MIN_DEFAULT_THREADS = 4 };
+#define SLOW_JOB_NS (4 * NET_MS)
+#define POOL_SHRINK_NS NET_SECOND
+
+enum { MIN_DEFAULT_THREADS = 4, MIN_EXTRA_THREADS = 20, MAX_EXTRA_THREADS = 100 };
+
+struct job_runner {
+    sdb_task task;
+    struct job_pool *pool;
+    bool is_active;
+    uint64_t start_ns; /* of its job; 0 without one */
+};
+
+/* ---- runners ------------------------------------------------------------------------------ */
+
+/* Returns NULL when the runner has ended. It may then be started again at once. */
+static struct job *take_next_job(struct job_runner *runner)
+{
+    struct job_pool *pool = runner->pool;
+    struct job *job;
+
+    (void)pthread_mutex_lock(&pool->lock);
+    job = pool->active <= pool->size ? pool->first : NULL;
+    if (job) pool->first = job->next;
+    else pool->active--;
+    runner->is_active = job != NULL;
+    runner->start_ns = job ? sdb__clock_now_ns() : 0;
+    (void)pthread_mutex_unlock(&pool->lock);
+    return job;
+}
+
+static void run_job(struct job *job)
+{
+    job->run(job->context);
+    sdb__loop_post(job->server->loop, &job->completion);
+}
+
+static void run_queued_jobs(void *runner, sdb_status status)
+{
+    (void)status; /* tasks have no deadline, and the pool is drained before it is freed */
+    for (struct job *job; (job = take_next_job(runner)) != NULL;) run_job(job);
+}
+
+/*
+ * Queues `job` unless it is NULL, and starts a runner if there is room for one. It fails only if
+ * the pool has no thread at all, and then queues nothing.
+ */
+static sdb_status feed_runners(struct job_pool *pool, struct job *job)
+{
+    struct job_runner *runner = NULL;
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&pool->lock);
+    if (job) {
+        *(pool->first ? &pool->last->next : &pool->first) = job;
+        pool->last = job;
+    }
+    if (pool->first && pool->active < pool->size) {
+        for (runner = pool->runners; runner->is_active;) runner++;
+        *runner = (struct job_runner){{.run = run_queued_jobs, .context = runner}, pool, true, 0};
+        pool->active++;
+    }
+    (void)pthread_mutex_unlock(&pool->lock);
+    if (!runner) return SDB_OK;
+    status = sdb_workers_give(pool->workers, &runner->task);
+    if (status == SDB_OK) return SDB_OK;
+    assert(pool->first == job && pool->active == 1);
+    pool->first = NULL;
+    pool->active = 0;
+    runner->is_active = false;
+    return status;
+}
+
+/* ---- the size ----------------------------------------------------------------------------- */
+
+static void watch_pool_size(sdb_server *server)
+{
+    struct job_pool *pool = &server->parts->jobs;
+
+    if (pool->count > pool->size && pool->size < pool->max_threads && !pool->grow_timer.active)
+        sdb__timer_start(server->loop, &pool->grow_timer, SLOW_JOB_NS / 2);
+    if (pool->size > pool->threads && !pool->shrink_timer.active)
+        sdb__timer_start(server->loop, &pool->shrink_timer, POOL_SHRINK_NS);
+}
+
+static void resize_pool(sdb_server *server, bool may_shrink)
+{
+    struct job_pool *pool = &server->parts->jobs;
+    const uint64_t now_ns = sdb__clock_now_ns();
+    const unsigned old_size = pool->size;
+    unsigned size = pool->threads;
+
+    (void)pthread_mutex_lock(&pool->lock);
+    for (unsigned i = 0; i < pool->max_threads && size < pool->max_threads; i++)
+        size += pool->runners[i].start_ns && pool->runners[i].start_ns + SLOW_JOB_NS <= now_ns;
+    if (size > old_size || may_shrink) pool->size = size;
+    (void)pthread_mutex_unlock(&pool->lock);
+    if (pool->size != old_size) sdb_workers_resize(pool->workers, pool->size);
+    for (unsigned i = old_size; i < pool->size; i++) (void)feed_runners(pool, NULL);
+    watch_pool_size(server);
+}
+
+static void grow_pool(void *server)
+{
+    resize_pool(server, false);
+}
+
+static void shrink_pool(void *server)
+{
+    resize_pool(server, true);
+}
+
+static unsigned clamp_threads(uint64_t count, unsigned min, unsigned max)
+{
+    return count < min ? min : count > max ? max : (unsigned)count;
+}
+
+/* Each statement may fill sql.memory, so a small machine gets fewer threads. */
+static unsigned default_extra_threads(const sdb_server *server)
+{
+    const uint64_t physical = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t usable = sdb__memory_default(physical, 1);
+
+    return clamp_threads(usable / sdb__setting_number(server, "sql.memory"), MIN_EXTRA_THREADS,
+                         MAX_EXTRA_THREADS);
+}
+
+static sdb_status choose_thread_counts(const sdb_server *server, struct job_pool *pool)
+{
+    const unsigned given = (unsigned)sdb__setting_number(server, "workers");
+    unsigned max = (unsigned)sdb__setting_number(server, "max_workers");
+
+    if (max && given > max)
+        return FAIL(SDB_INVALID, "workers (%u) must not exceed max_workers (%u)", given, max);
+    pool->threads = given ? given : clamp_threads((uint64_t)sysconf(_SC_NPROCESSORS_ONLN),
+                                                  MIN_DEFAULT_THREADS, SDB_WORKERS_MOST);
+    if (!max) max = given ? given : pool->threads + default_extra_threads(server);
+    pool->max_threads = clamp_threads(max, 1, SDB_WORKERS_MOST);
+    pool->size = pool->threads = clamp_threads(pool->threads, 1, pool->max_threads);
+    return SDB_OK;
+}
 
 sdb_status sdb__jobs_init(sdb_server *server)
 {
     struct job_pool *pool = &server->parts->jobs;
     sdb_workers_options options = SDB_WORKERS_OPTIONS_INIT;
-    long threads = (long)sdb__setting_number(server, "workers");
 
-    if (!threads) {
-        threads = sysconf(_SC_NPROCESSORS_ONLN);
-        if (threads < MIN_DEFAULT_THREADS) threads = MIN_DEFAULT_THREADS;
-        if (threads > SDB_WORKERS_MOST) threads = SDB_WORKERS_MOST;
-    }
-    options.threads = pool->threads = (unsigned)threads;
-    pool->max_count = pool->threads + sdb__setting_number(server, "max_queue");
+    TRY(choose_thread_counts(server, pool));
+    pool->grow_timer = (struct net_timer){.run = grow_pool, .context = server};
+    pool->shrink_timer = (struct net_timer){.run = shrink_pool, .context = server};
+    pool->runners = sdb__mem_zalloc(server->allocator, pool->max_threads, sizeof *pool->runners);
+    if (!pool->runners) return SDB_NOMEM;
+    options.threads = pool->threads;
+    options.threads_most = pool->max_threads;
     return sdb_workers_new(server->allocator, &options, &pool->workers);
 }
 
@@ -30,10 +176,17 @@ void sdb__jobs_done(sdb_server *server)
 {
     struct job_pool *pool = &server->parts->jobs;
 
+    sdb__timer_stop(server->loop, &pool->grow_timer);
+    sdb__timer_stop(server->loop, &pool->shrink_timer);
     if (pool->workers) sdb_workers_drain(pool->workers);
     sdb_workers_free(pool->workers);
+    assert(!pool->first && !pool->active);
+    sdb__mem_free(server->allocator, pool->runners);
     pool->workers = NULL;
+    pool->runners = NULL;
 }
+
+/* ---- jobs --------------------------------------------------------------------------------- */
 
 bool sdb__jobs_cancelled(const sdb_server *server)
 {
@@ -48,33 +201,26 @@ static void complete_job(void *context)
     job->done(job->context);
 }
 
-static void run_job(void *context, sdb_status status)
-{
-    struct job *job = context;
-
-    (void)status; /* tasks have no deadline, and the pool is drained before it is freed */
-    job->run(job->context);
-    sdb__loop_post(job->server->loop, &job->completion);
-}
-
 static void prepare_job(sdb_server *server, struct job *job)
 {
     job->server = server;
-    job->task = (sdb_task){.run = run_job, .context = job};
+    job->next = NULL;
     job->completion = (struct net_task){.run = complete_job, .context = job};
 }
 
 sdb_status sdb__job_submit(sdb_server *server, struct job *job)
 {
     struct job_pool *pool = &server->parts->jobs;
+    const size_t max_queue = pool->max_queue;
 
     if (sdb__jobs_cancelled(server)) return FAIL(SDB_BUSY, "the server is shutting down");
-    if (pool->count >= pool->max_count)
+    if (pool->count >= pool->max_threads + max_queue)
         return FAIL(SDB_BUSY, "the server is busy: %zu requests wait for a worker (max_queue)",
-                    pool->max_count - pool->threads);
+                    max_queue);
     prepare_job(server, job);
-    TRY(sdb_workers_give(pool->workers, &job->task));
+    TRY(feed_runners(pool, job));
     pool->count++;
+    watch_pool_size(server);
     return SDB_OK;
 }
 
@@ -83,8 +229,8 @@ static void queue_job(sdb_server *server, struct job *job)
     struct job_pool *pool = &server->parts->jobs;
 
     pool->count++;
-    if (!pool->workers || sdb_workers_give(pool->workers, &job->task) != SDB_OK)
-        run_job(job, SDB_OK);
+    if (pool->workers && feed_runners(pool, job) == SDB_OK) watch_pool_size(server);
+    else run_job(job);
 }
 
 void sdb__job_continue(sdb_server *server, struct job *job)

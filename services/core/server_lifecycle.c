@@ -76,20 +76,6 @@ bool sdb__keyspace_is_public(const char *name)
 
 /* ---- starting ----------------------------------------------------------------------------- */
 
-static sdb_status start_tls(sdb_server *server)
-{
-    const char *client_ca = sdb__setting_text(server, "tls.client_ca");
-    const struct net_tls_options options = {
-        .certificate_file = sdb__setting_text(server, "tls.certificate"),
-        .key_file = sdb__setting_text(server, "tls.key"),
-        .ca_file = *client_ca ? client_ca : NULL};
-
-    if (!*options.certificate_file && !*options.key_file && !*client_ca) return SDB_OK;
-    if (!*options.certificate_file || !*options.key_file)
-        return FAIL(SDB_INVALID, "TLS needs both a certificate and a key");
-    return sdb__tls_new_server(server->allocator, &options, &server->tls);
-}
-
 static sdb_status start_loop(sdb_server *server)
 {
     static const enum net_backend backends[] = {NET_BACKEND_AUTO, NET_BACKEND_URING,
@@ -156,7 +142,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     server->max_connections = sdb__setting_number(server, "max_connections");
     TRY(sdb__logger_init(server));
     TRY(sdb__server_listen_address(server, "listen", &address));
-    TRY(start_tls(server));
+    TRY(sdb__reloader_init(server));
     TRY(start_loop(server));
     sdb__leadership_init(server);
     sdb__batcher_init(server);
@@ -164,6 +150,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(sdb__jobs_init(server));
     TRY(sdb__sql_pool_init(server));
     sdb__api_jobs_init(server);
+    sdb__statements_init(server);
     TRY(start_services(server, services));
     TRY(sdb__syncer_init(server));
     TRY(sdb__router_init(server, &address));
@@ -189,6 +176,9 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
     if (!whole) return SDB_NOMEM;
     whole->server = (sdb_server){.db = db, .allocator = own.allocator, .parts = &whole->parts};
     whole->parts.options = own;
+    (void)pthread_mutex_init(&whole->parts.jobs.lock, NULL);
+    (void)pthread_mutex_init(&whole->parts.statements.lock, NULL);
+    (void)pthread_mutex_init(&whole->parts.reloader.lock, NULL);
     whole->parts.requests.db = db;
     whole->server.requests = &whole->parts.requests;
     status = start(&whole->server, services);
@@ -331,6 +321,10 @@ void sdb_server_close(sdb_server *server)
     sdb__tls_free(server->tls);
     sdb__logger_done(server);
     sdb_server_config_free(parts->config);
+    (void)pthread_mutex_destroy(&parts->jobs.lock);
+    (void)pthread_mutex_destroy(&parts->statements.lock);
+    (void)pthread_mutex_destroy(&parts->reloader.lock);
+    sdb__mem_free(server->allocator, parts->reloader.contexts);
     sdb__mem_free(server->allocator, parts->services);
     sdb__mem_free(server->allocator, parts->token_file);
     sdb__mem_free(server->allocator, server);

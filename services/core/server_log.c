@@ -17,8 +17,6 @@ sdb_status sdb__logger_init(sdb_server *server)
     struct logger *logger = &server->parts->logger;
     const sdb_rate rate = {SDB_RATE_BUCKET, PROBLEMS_PER_SECOND, NET_SECOND, 0};
 
-    logger->level = (enum log_level)sdb__setting_number(server, "log.level");
-    logger->is_json = sdb__setting_number(server, "log.format") == 1;
     TRY(sdb_limiter_new(server->allocator, &rate, 1, &logger->limiter));
     (void)pthread_mutex_init(&logger->lock, NULL);
     return SDB_OK;

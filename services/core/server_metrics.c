@@ -4,13 +4,15 @@
 
 #include "services/core/server_parts.h"
 
-/* Upper bounds of the latency histogram. */
+/* Upper bounds of the latency histograms. */
 static const struct {
     uint64_t ns;
     const char *seconds;
 } latency_bounds[LATENCY_BUCKETS] = {
-    {NET_MS, "0.001"},     {5 * NET_MS, "0.005"}, {25 * NET_MS, "0.025"}, {100 * NET_MS, "0.1"},
-    {500 * NET_MS, "0.5"}, {NET_SECOND, "1"},     {5 * NET_SECOND, "5"},  {30 * NET_SECOND, "30"}};
+    {NET_MS / 4, "0.00025"}, {NET_MS, "0.001"},     {5 * NET_MS / 2, "0.0025"},
+    {5 * NET_MS, "0.005"},   {10 * NET_MS, "0.01"}, {25 * NET_MS, "0.025"},
+    {50 * NET_MS, "0.05"},   {100 * NET_MS, "0.1"}, {500 * NET_MS, "0.5"},
+    {NET_SECOND, "1"},       {5 * NET_SECOND, "5"}, {30 * NET_SECOND, "30"}};
 
 void sdb__metric_register(sdb_server *server, struct metric *metric, enum metric_type type,
                           const char *name, const char *help)
@@ -44,28 +46,28 @@ void sdb__metric_write(struct text_writer *out, enum metric_type type, const cha
     sdb__write_format(out, "%s %" PRIu64 "\n", name, value);
 }
 
-void sdb__metrics_observe_latency(struct router *router, uint64_t duration_ns)
+void sdb__metrics_observe_latency(struct latency_histogram *histogram, uint64_t duration_ns)
 {
     size_t bucket = 0;
 
     while (bucket < LATENCY_BUCKETS && duration_ns > latency_bounds[bucket].ns) bucket++;
-    router->latencies[bucket]++;
-    router->latency_sum_ns += duration_ns;
+    histogram->counts[bucket]++;
+    histogram->sum_ns += duration_ns;
 }
 
-static void write_latencies(const struct router *router, struct text_writer *out)
+static void write_latencies(struct text_writer *out, const struct latency_histogram *histogram,
+                            const char *name, const char *help)
 {
-    static const char name[] = "sdb_http_request_duration_seconds";
     uint64_t count = 0;
 
-    write_head(out, name, "histogram", "Time from the head of a request to the end of its reply.");
+    write_head(out, name, "histogram", help);
     for (size_t i = 0; i <= LATENCY_BUCKETS; i++) {
-        count += router->latencies[i];
+        count += histogram->counts[i];
         sdb__write_format(out, "%s_bucket{le=\"%s\"} %" PRIu64 "\n", name,
                           i < LATENCY_BUCKETS ? latency_bounds[i].seconds : "+Inf", count);
     }
     sdb__write_format(out, "%s_sum ", name);
-    sdb__write_real(out, (double)router->latency_sum_ns / 1e9);
+    sdb__write_real(out, (double)histogram->sum_ns / 1e9);
     sdb__write_format(out, "\n%s_count %" PRIu64 "\n", name, count);
 }
 
@@ -90,7 +92,8 @@ static void write_http(const sdb_server *server, struct text_writer *out)
     write_head(out, "sdb_http_requests_total", "counter", "Finished HTTP requests.");
     for (size_t i = 0; i < router->count; i++) write_replies(&router->entries[i], out);
     write_replies(&router->unmatched, out);
-    write_latencies(router, out);
+    write_latencies(out, &router->latency, "sdb_http_request_duration_seconds",
+                    "Time from the head of a request to the end of its reply.");
     sdb__metric_write(out, METRIC_GAUGE, "sdb_http_connections", "Open HTTP connections.",
                       stats.connections);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_http_active_requests", "Unfinished HTTP requests.",
@@ -157,6 +160,10 @@ void sdb__metrics_write_all(sdb_server *server, struct text_writer *out)
                       (sdb_clock_ns() - parts->start_ns) / NET_SECOND);
     sdb__metric_write(out, METRIC_GAUGE, "sdb_jobs", "Jobs that run or wait for a worker.",
                       parts->jobs.count);
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_workers", "Jobs that may run at once now.",
+                      parts->jobs.size);
+    write_latencies(out, &parts->syncer.latency, "sdb_sync_duration_seconds",
+                    "Time to sync the log, or in a cluster to write and sync the Raft log.");
     write_http(server, out);
     write_database(server->db, out);
     for (const struct metric *metric = parts->metrics; metric; metric = metric->next) {

@@ -2,7 +2,8 @@
 /*
  * server_parts.h: the private state of the core, and how its parts start and end.
  *
- * Each `done` function accepts a part that is zeroed, or whose `init` has failed.
+ * Each `done` function accepts a part that is zeroed, or whose `init` has failed. Atomic fields
+ * that hold a setting are written by server_reload.c.
  */
 #ifndef SDB_SERVICES_CORE_SERVER_PARTS_H
 #define SDB_SERVICES_CORE_SERVER_PARTS_H
@@ -12,6 +13,7 @@
 #include <sdb/sync.h>
 #include <sdb/table.h>
 
+#include "engine/net/list.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
@@ -20,17 +22,21 @@
 #include "services/core/write_batch.h"
 #include "services/cluster/node/requests.h"
 
-enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 8, MAX_LISTENERS = 16 };
+enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 12, MAX_LISTENERS = 16, MAX_READINESS_CHECKS = 8 };
 
 struct running_service {
     const struct service *service;
     void *state;
 };
 
+struct latency_histogram {
+    _Atomic uint64_t counts[LATENCY_BUCKETS + 1], sum_ns;
+};
+
 struct logger {
     pthread_mutex_t lock;
-    enum log_level level;
-    bool is_json;
+    _Atomic enum log_level level;
+    bool is_json; /* under the lock */
     sdb_limiter *limiter;   /* of warnings and errors; NULL until the logger is ready */
     uint64_t dropped_lines; /* since the last line that was written */
 };
@@ -39,7 +45,7 @@ struct authenticator {
     sdb_keyspace *tokens; /* NULL until a token exists */
     struct token_hasher *hasher;
     sdb_table *presented; /* struct presented_token, by id */
-    uint64_t max_rate;
+    _Atomic uint64_t max_rate;
     struct net_timer sweep_timer;
     struct metric failures;
     bool is_creating_token;
@@ -49,9 +55,41 @@ struct authenticator {
 
 struct job_pool {
     sdb_workers *workers;
-    unsigned threads;
-    size_t count, max_count; /* jobs that wait or run */
+    unsigned threads, max_threads; /* the settings workers and max_workers */
+    size_t count;                  /* jobs that wait or run */
+    atomic_size_t max_queue;
     atomic_bool cancelled;
+    struct net_timer grow_timer, shrink_timer;
+    pthread_mutex_t lock; /* guards the rest; only the loop changes `size` */
+    struct job *first, *last;
+    struct job_runner *runners; /* max_threads of them */
+    unsigned active, size;      /* runners now, and at most */
+};
+
+struct statement_list {
+    pthread_mutex_t lock;
+    struct net_link running;
+    uint64_t last_id;
+    _Atomic uint64_t slow_ms;
+    struct metric slow;
+};
+
+struct readiness {
+    struct {
+        const char *(*run)(void *context);
+        void *context;
+    } checks[MAX_READINESS_CHECKS];
+    size_t check_count;
+    struct wait_list waits; /* for the running probe */
+    bool probed_full;       /* belongs to that probe */
+    bool is_probing, is_full;
+    uint64_t next_probe_ns;
+};
+
+struct reloader {
+    pthread_mutex_t lock; /* held during a reload */
+    struct watched_tls *contexts;
+    size_t count, capacity;
 };
 
 struct syncer {
@@ -60,6 +98,7 @@ struct syncer {
     struct durable_wait *syncing; /* covered by the running sync */
     struct net_task start_task, finish_task;
     struct metric waits, syncs;
+    struct latency_histogram latency;
     bool has_thread;
     pthread_t thread;
     pthread_mutex_t lock; /* guards the rest */
@@ -117,16 +156,17 @@ struct router {
     size_t count;
     struct route_entry unmatched;
     struct api_request *requests; /* not finished yet */
-    const char *allowed_hosts, *allowed_origins;
+    const char *_Atomic allowed_hosts, *_Atomic allowed_origins;
     size_t max_body;
-    bool logs_requests;
-    uint64_t latencies[LATENCY_BUCKETS + 1], latency_sum_ns;
+    atomic_bool logs_requests;
+    struct latency_histogram latency;
 };
 
 /* What api_job.c needs. */
 struct query_limits {
-    uint64_t timeout_ms;
-    size_t max_result, max_streams, streams;
+    _Atomic uint64_t timeout_ms;
+    atomic_size_t max_result;
+    size_t max_streams, streams;
     struct metric retries, cancelled;
 };
 
@@ -163,6 +203,9 @@ struct server_parts {
     struct router router;
     struct query_limits queries;
     struct sql_pool sql;
+    struct statement_list statements;
+    struct readiness readiness;
+    struct reloader reloader;
 };
 
 /* sdb_server_open with the given services, a list that ends with NULL. */
@@ -188,6 +231,10 @@ void sdb__syncer_done(sdb_server *server);
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);
 void sdb__api_jobs_init(sdb_server *server);
+void sdb__statements_init(sdb_server *server);
+
+/* Applies the settings that can be reloaded, and starts TLS. It needs the logger. */
+sdb_status sdb__reloader_init(sdb_server *server);
 
 /* ROUTE_LEADER, ROUTE_READS or ROUTE_LOCAL. */
 unsigned sdb__route_placement(const struct route *route);
@@ -205,8 +252,8 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
 void sdb__router_revoke(sdb_server *server, uint64_t token_id);
 void sdb__router_done(sdb_server *server);
 
-/* Counts a finished request in the latency histogram. */
-void sdb__metrics_observe_latency(struct router *router, uint64_t duration_ns);
+/* Any thread. */
+void sdb__metrics_observe_latency(struct latency_histogram *histogram, uint64_t duration_ns);
 
 /* Refuses list items that no request could ever match. */
 sdb_status sdb__allowed_lists_check(const char *allowed_hosts, const char *allowed_origins);

@@ -36,6 +36,9 @@ static const struct setting core_settings[] = {
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
     {"workers", SETTING_COUNT, "0",
      "Threads for queries; 0: one for each processor, at least 4", 0, SDB_WORKERS_MOST, NULL},
+    {"max_workers", SETTING_COUNT, "0",
+     "Threads including those added for slow queries; 0: automatic, or workers if that is set", 0,
+     SDB_WORKERS_MOST, NULL},
     {"max_queue", SETTING_COUNT, "1024",
      "Requests that may wait for a worker", 0, 1000000, NULL},
     {"max_connections", SETTING_COUNT, "20000",
@@ -54,6 +57,8 @@ static const struct setting core_settings[] = {
      "Time that an HTTP connection may stay open without a request", 1, DAY_MS, NULL},
     {"shutdown_timeout", SETTING_DURATION, "10s",
      "Time that running requests get to finish at shutdown", 0, DAY_MS, NULL},
+    {"ready.min_free", SETTING_BYTES, "64MiB",
+     "Free disk space below which /ready fails; 0: no check", 0, MIB * MIB, NULL},
     {"sql.memory", SETTING_BYTES, "256MiB",
      "Memory for one statement to sort, group and join in", MIB, MIB * MIB, NULL},
     {"sql.foreign_keys", SETTING_FLAG, "off",
@@ -62,6 +67,11 @@ static const struct setting core_settings[] = {
      "PEM file with the certificate chain; turns TLS on", 0, 0, NULL},
     {"tls.key", SETTING_TEXT, "",
      "PEM file with the private key", 0, 0, NULL},
+    {"tls.sni_certificates", SETTING_TEXT, "",
+     "More certificate files, separated by commas, for clients that ask for their names", 0, 0,
+     NULL},
+    {"tls.sni_keys", SETTING_TEXT, "",
+     "Their key files, in the same order", 0, 0, NULL},
     {"tls.client_ca", SETTING_TEXT, "",
      "PEM file with authorities; clients then need a certificate from one", 0, 0, NULL},
     {"log.level", SETTING_CHOICE, "info",
@@ -70,14 +80,21 @@ static const struct setting core_settings[] = {
      "Lines of name=value pairs, or JSON objects", 0, 0, "text|json"},
     {"log.requests", SETTING_FLAG, "off",
      "Log every HTTP request", 0, 0, NULL},
+    {"log.slow_queries", SETTING_DURATION, "0",
+     "Log the statements that take this long; 0: none", 0, DAY_MS, NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL},
 };
 /* clang-format on */
 
+struct config_value {
+    struct config_value *replaced; /* by a reload; other threads may still read it */
+    uint64_t number;
+    char text[];
+};
+
 struct config_entry {
     const struct setting *setting;
-    char *text; /* NULL for the default */
-    uint64_t number;
+    struct config_value *_Atomic value;
 };
 
 struct sdb_server_config {
@@ -179,13 +196,37 @@ static size_t count_settings(const struct setting *settings)
     return count;
 }
 
+static void free_config_values(const sdb_allocator *allocator, struct config_value *value)
+{
+    for (struct config_value *replaced; value; value = replaced) {
+        replaced = value->replaced;
+        sdb__mem_free(allocator, value);
+    }
+}
+
+static sdb_status set_config_entry(const sdb_server_config *config, struct config_entry *entry,
+                                   const char *text)
+{
+    const size_t size = strlen(text) + 1;
+    struct config_value *value;
+    uint64_t number;
+
+    TRY(parse_value(entry->setting, text, &number));
+    value = sdb__mem_zalloc(config->allocator, 1, sizeof *value + size);
+    if (!value) return SDB_NOMEM;
+    value->number = number;
+    memcpy(value->text, text, size);
+    free_config_values(config->allocator, atomic_exchange(&entry->value, value));
+    return SDB_OK;
+}
+
 static sdb_status add_settings(sdb_server_config *config, const struct setting *setting)
 {
     for (; setting && setting->name; setting++) {
         struct config_entry *entry = &config->entries[config->count++];
 
         entry->setting = setting;
-        TRY(parse_value(setting, setting->default_value, &entry->number));
+        TRY(set_config_entry(config, entry, setting->default_value));
     }
     return SDB_OK;
 }
@@ -215,7 +256,7 @@ void sdb_server_config_free(sdb_server_config *config)
 {
     if (!config) return;
     for (size_t i = 0; i < config->count; i++)
-        sdb__mem_free(config->allocator, config->entries[i].text);
+        free_config_values(config->allocator, config->entries[i].value);
     sdb__mem_free(config->allocator, config);
 }
 
@@ -231,8 +272,6 @@ static size_t find_setting(const sdb_server_config *config, const char *name)
 sdb_status sdb_server_config_set(sdb_server_config *config, const char *name, const char *value)
 {
     struct config_entry *entry;
-    uint64_t number;
-    char *copy;
 
     if (!config || !name || !value)
         return FAIL(SDB_INVALID, "sdb_server_config_set: an argument is NULL");
@@ -240,26 +279,25 @@ sdb_status sdb_server_config_set(sdb_server_config *config, const char *name, co
     if (entry == &config->entries[config->count])
         return FAIL(SDB_INVALID, "unknown setting '%.80s'; sdb serve --show-config lists them",
                     name);
-    TRY(parse_value(entry->setting, value, &number));
-    copy = sdb__mem_strdup(config->allocator, value);
-    if (!copy) return SDB_NOMEM;
-    sdb__mem_free(config->allocator, entry->text);
-    entry->text = copy;
-    entry->number = number;
-    return SDB_OK;
-}
-
-sdb_status sdb__config_copy(sdb_server_config *to, const sdb_server_config *from)
-{
-    for (size_t i = 0; i < from->count; i++)
-        if (from->entries[i].text)
-            TRY(sdb_server_config_set(to, from->entries[i].setting->name, from->entries[i].text));
-    return SDB_OK;
+    return set_config_entry(config, entry, value);
 }
 
 static const char *text_of(const struct config_entry *entry)
 {
-    return entry->text ? entry->text : entry->setting->default_value;
+    return atomic_load(&entry->value)->text;
+}
+
+static uint64_t number_of(const struct config_entry *entry)
+{
+    return atomic_load(&entry->value)->number;
+}
+
+sdb_status sdb__config_copy(sdb_server_config *to, const sdb_server_config *from)
+{
+    for (const struct config_entry *at = from->entries; at < from->entries + from->count; at++)
+        if (strcmp(text_of(at), at->setting->default_value) != 0)
+            TRY(sdb_server_config_set(to, at->setting->name, text_of(at)));
+    return SDB_OK;
 }
 
 const char *sdb_server_config_at(const sdb_server_config *config, unsigned index,
@@ -275,26 +313,68 @@ uint64_t sdb_server_config_number(const sdb_server_config *config, const char *n
 {
     const size_t index = find_setting(config, name);
 
-    return index < config->count ? config->entries[index].number : 0;
+    return index < config->count ? number_of(&config->entries[index]) : 0;
 }
 
-static const struct config_entry *declared_entry(const sdb_server *server, const char *name)
+static const struct config_entry *declared_entry(const sdb_server_config *config, const char *name)
 {
-    const sdb_server_config *config = server->parts->config;
     const size_t index = find_setting(config, name);
 
     assert(index < config->count);
     return &config->entries[index];
 }
 
+const char *sdb__config_text(const sdb_server_config *config, const char *name)
+{
+    return text_of(declared_entry(config, name));
+}
+
+bool sdb__config_differs(const sdb_server_config *a, const sdb_server_config *b, const char *name)
+{
+    const struct config_entry *in_a = declared_entry(a, name), *in_b = declared_entry(b, name);
+
+    if (in_a->setting->type != SETTING_TEXT) return number_of(in_a) != number_of(in_b);
+    return strcmp(text_of(in_a), text_of(in_b)) != 0;
+}
+
+sdb_status sdb__config_clone(const sdb_allocator *allocator, const sdb_server_config *from,
+                             sdb_server_config **out_config)
+{
+    sdb_server_config *config =
+        sdb__mem_zalloc(allocator, 1, sizeof *config + from->count * sizeof *config->entries);
+    sdb_status status = SDB_OK;
+
+    if (!config) return SDB_NOMEM;
+    config->allocator = allocator;
+    config->count = from->count;
+    for (size_t i = 0; i < from->count && status == SDB_OK; i++) {
+        config->entries[i].setting = from->entries[i].setting;
+        status = set_config_entry(config, &config->entries[i], text_of(&from->entries[i]));
+    }
+    if (status == SDB_OK) *out_config = config;
+    else sdb_server_config_free(config);
+    return status;
+}
+
+void sdb__config_move(sdb_server_config *to, sdb_server_config *from, const char *name)
+{
+    struct config_entry *target = &to->entries[find_setting(to, name)];
+    struct config_value *value =
+        atomic_exchange(&from->entries[find_setting(from, name)].value, NULL);
+
+    assert(to->allocator == from->allocator && !value->replaced);
+    value->replaced = target->value;
+    target->value = value;
+}
+
 const char *sdb__setting_text(const sdb_server *server, const char *name)
 {
-    return text_of(declared_entry(server, name));
+    return sdb__config_text(server->parts->config, name);
 }
 
 uint64_t sdb__setting_number(const sdb_server *server, const char *name)
 {
-    return declared_entry(server, name)->number;
+    return number_of(declared_entry(server->parts->config, name));
 }
 
 /* ---- the config file ---------------------------------------------------------------------- */

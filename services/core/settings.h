@@ -23,7 +23,10 @@ struct setting {
     const char *choices;     /* separated by '|' */
 };
 
-/* Any thread. The setting must be declared. The lookup is linear, so do it once in `start`. */
+/*
+ * Any thread. The setting must be declared. The lookup is linear, so do it once in `start`, unless
+ * server_reload.c lists the setting. A text stays valid until the server is closed.
+ */
 const char *sdb__setting_text(const sdb_server *server, const char *name);
 uint64_t sdb__setting_number(const sdb_server *server, const char *name);
 
@@ -32,6 +35,14 @@ sdb_status sdb__config_new(const sdb_allocator *allocator, const struct service 
                            sdb_server_config **out_config);
 /* Copies the values of `from`, which has the same settings. */
 sdb_status sdb__config_copy(sdb_server_config *to, const sdb_server_config *from);
+sdb_status sdb__config_clone(const sdb_allocator *allocator, const sdb_server_config *from,
+                             sdb_server_config **out_config);
+/* The value of a declared setting. */
+const char *sdb__config_text(const sdb_server_config *config, const char *name);
+/* Whether a declared setting means something else in the two configs. */
+bool sdb__config_differs(const sdb_server_config *a, const sdb_server_config *b, const char *name);
+/* Moves a value, while other threads may read `to`. It can no longer be read in `from`. */
+void sdb__config_move(sdb_server_config *to, sdb_server_config *from, const char *name);
 /* Applies the text of a config file. */
 sdb_status sdb__config_parse(sdb_server_config *config, const char *text, size_t size);
 

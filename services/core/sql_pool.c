@@ -325,7 +325,7 @@ sdb_status sdb__sql_pool_init(sdb_server *server)
 
     /* A streamed result keeps its connection while it waits for the client. */
     options.most =
-        server->parts->jobs.threads + (unsigned)sdb__setting_number(server, "max_streams");
+        server->parts->jobs.max_threads + (unsigned)sdb__setting_number(server, "max_streams");
     options.idle_ns = IDLE_NS;
     options.open = open_connection;
     options.close = close_connection;

@@ -8,6 +8,8 @@
 #include "engine/net/tls.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/log.h"
+#include "services/core/readiness.h"
+#include "services/core/server_parts.h"
 
 /* How long sdb_server_open waits to lead or to have joined. After that it goes on in the loop. */
 #define START_WAIT_NS (3 * NET_SECOND)
@@ -38,6 +40,25 @@ static void on_log(void *context, enum node_log_level level, const char *message
 
     SERVER_LOG(((struct cluster *)context)->server, levels[level], "cluster",
                LOG_TEXT("event", message));
+}
+
+static void on_log_synced(void *context, uint64_t duration_ns)
+{
+    const struct cluster *cluster = context;
+
+    sdb__metrics_observe_latency(&cluster->server->parts->syncer.latency, duration_ns);
+}
+
+static const char *why_member_is_unready(void *context)
+{
+    const struct cluster *cluster = context;
+    const struct node_status *node = sdb__node_status(cluster->node);
+    const struct node_member *self = sdb__node_member(cluster->node, node->id);
+
+    if (node->state > NODE_RUNNING) return UNREADY_BROKEN;
+    if (node->state == NODE_JOINING || !self || !(self->is_voter || self->is_permanent_learner))
+        return UNREADY_JOINING;
+    return node->leader ? NULL : UNREADY_NO_QUORUM;
 }
 
 /* ---- the replicator ----------------------------------------------------------------------- */
@@ -150,7 +171,7 @@ static sdb_status open_member(struct cluster *cluster)
     sdb_server *server = cluster->server;
     struct node_options options = {.db = server->db, .loop = server->loop,
                                    .allocator = server->allocator, .changed = on_changed,
-                                   .log = on_log, .context = cluster};
+                                   .log = on_log, .synced = on_log_synced, .context = cluster};
     sdb_archive_status archive = {.size = sizeof archive};
 
     if (sdb__setting_number(server, "durability"))
@@ -191,6 +212,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     sdb__server_set_leader(server, false);
     sdb__server_listening(server, "cluster", &sdb__peer_self(cluster->peers)->address);
     sdb__forwarder_init(cluster);
+    sdb__readiness_add(server, why_member_is_unready, cluster);
     *out_state = cluster;
     return SDB_OK;
 }

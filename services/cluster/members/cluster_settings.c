@@ -9,6 +9,7 @@
 #include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/log.h"
+#include "services/core/reload.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -191,8 +192,7 @@ static sdb_status start_tls(struct cluster *cluster, struct peer_options *option
         return SDB_OK;
     if (!*files.ca_file || !*files.certificate_file || !*files.key_file)
         return FAIL(SDB_INVALID, "TLS between nodes needs cluster.tls_ca, a certificate and a key");
-    TRY(sdb__tls_new_server(server->allocator, &files, &cluster->tls_server));
-    TRY(sdb__tls_new_client(server->allocator, &files, &cluster->tls_client));
+    TRY(sdb__server_peer_tls_new(cluster->server, &cluster->tls_server, &cluster->tls_client));
     options->tls_server = cluster->tls_server;
     options->tls_client = cluster->tls_client;
     options->tls_name = *name ? name : NULL;

@@ -95,6 +95,8 @@ struct node_options {
     void (*changed)(void *context);
     /* Optional: a line for the operator. */
     void (*log)(void *context, enum node_log_level level, const char *message);
+    /* Optional: a batch of the log has been written and synced. */
+    void (*synced)(void *context, uint64_t duration_ns);
     /* Optional, for checking invariants: the entry is committed, and is about to be applied. */
     void (*committed)(void *context, uint64_t index, uint64_t term, sdb_slice data);
     void *context;

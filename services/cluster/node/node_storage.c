@@ -242,6 +242,8 @@ static void on_written(void *context, sdb_status status)
     sdb__node_items_clear(node, &storage->writing.items);
     storage->stored_commit = storage->writing.commit > base ? storage->writing.commit : base;
     node->status.log_syncs++;
+    if (node->options.synced)
+        node->options.synced(node->options.context, node_now_ns(node) - storage->started_ns);
     node->status.log_bytes = sdb__raft_log_bytes(storage->log);
     sdb_raft_persisted(node->raft, storage->writing.write_id);
     if (node->status.state == NODE_JOINING && base) {

@@ -27,7 +27,8 @@ static sdb_status authenticate(struct s3api_request *r)
 /* Without signatures, only these checks keep a web page from driving a local server. */
 static sdb_status check_origin(struct s3api_request *r, bool is_cors_allowed)
 {
-    if (!r->is_virtual_host && !sdb__host_is_allowed(r->http->host, r->service->allowed_hosts))
+    if (!r->is_virtual_host &&
+        !sdb__host_is_allowed(r->http->host, r->service->server->parts->router.allowed_hosts))
         return S3_DENY(r, "the Host header is not in the setting allowed_hosts");
     if (s3_header(r, "origin") && (!is_cors_allowed || s3_header(r, "x-amz-copy-source")))
         return S3_DENY(r, "with authentication off, a web page needs a CORS rule and cannot copy");

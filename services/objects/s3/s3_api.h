@@ -30,7 +30,7 @@ struct s3_service {
     sdb_server *server;
     struct http_server *listener;
     struct net_link requests, forwards;
-    const char *region, *domain, *allowed_hosts;
+    const char *region, *domain;
     uint64_t max_put_size, min_part_size, last_request_id;
     sdb_storage_class cold_storage;
     uint8_t master_key[S3_MASTER_KEY_BYTES];

@@ -135,7 +135,6 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->server = server;
     service->region = sdb__setting_text(server, "s3.region");
     service->domain = sdb__setting_text(server, "s3.domain");
-    service->allowed_hosts = sdb__setting_text(server, "allowed_hosts");
     service->max_put_size = sdb__setting_number(server, "s3.max_put_size");
     service->min_part_size = sdb__setting_number(server, "s3.min_part_size");
     service->cold_storage = (sdb_storage_class)sdb__setting_number(server, "s3.cold_storage");

@@ -356,6 +356,7 @@ static sdb_status run_batch_item(struct api_job *job, struct json item)
         TRY(sdb__fields_find(item, fields, 2));
     TRY(sdb__field_require(&fields[0]));
     TRY(sdb__field_text(&fields[0], &query->item_arena, &text));
+    sdb__statement_next(job->statement, (sdb_slice){text, strlen(text)});
     return run_text(job, text, fields[1].value);
 }
 
@@ -447,7 +448,10 @@ static sdb_status run_request(struct api_job *job)
     const size_t size = query->text ? strlen(query->text) : 0;
     size_t at = 0;
 
-    if (query->text) TRY(prepare(job, query->text, size, &at));
+    if (query->text) {
+        sdb__statement_next(job->statement, (sdb_slice){query->text, size});
+        TRY(prepare(job, query->text, size, &at));
+    }
     if (!query->stmt || at < size || *connection->prepare) {
         free_statement(query);
         TRY(sdb__api_job_transaction(job, true, query->text ? run_script : run_batch));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* rest_system.c: health, metrics, the OpenAPI description, and token management. */
+/* rest_system.c: health, metrics, the OpenAPI description, running statements, and tokens. */
 #include <inttypes.h>
 #include <openssl/crypto.h>
 
@@ -8,6 +8,7 @@
 #include "services/core/api_job.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
+#include "services/core/readiness.h"
 #include "services/core/token_store.h"
 #include "services/protocols/rest/rest.h"
 
@@ -61,6 +62,31 @@ static void get_whoami(struct api_request *request)
     else
         write_text(&out, "null}");
     sdb__api_reply(request, 200, &out);
+}
+
+/* ---- running statements; on the loop, so that these work while every worker is busy ------- */
+
+static void list_statements(struct api_request *request)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    write_text(&out, "{\"statements\":");
+    sdb__statements_write(request->server, request->credential, &out);
+    write_text(&out, "}");
+    sdb__api_reply(request, 200, &out);
+}
+
+static void cancel_statement(struct api_request *request)
+{
+    const sdb_slice text = request->captures[0];
+    int64_t id;
+    const sdb_status status =
+        sdb__fields_decode_integer(text.data, text.size, &id) && id > 0
+            ? sdb__statements_cancel(request->server, request->credential, (uint64_t)id)
+            : FAIL(SDB_INVALID, "the id must be a number from GET /v1/statements");
+
+    if (status == SDB_OK) sdb__http_reply(request->http, 204, NULL, NULL, 0);
+    else sdb__api_fail(request, status);
 }
 
 /* ---- tokens ------------------------------------------------------------------------------- */
@@ -187,6 +213,16 @@ static const struct route routes[] = {
      .summary = "Check that the server runs and its database is usable",
      .reply = {CONTENT_JSON,
                "{\"type\":\"object\",\"properties\":{\"status\":{\"const\":\"ok\"}}}"}},
+    {"GET", "/ready", SDB_ROLE_NONE, ROUTE_PUBLIC | ROUTE_ANY_QUERY, sdb__readiness_handle, NULL,
+     .summary = "Check that the server can take requests; 503 with a reason if it cannot",
+     .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"ready\":{"
+                             "\"type\":\"boolean\"},\"reason\":{\"type\":\"string\"}}}"}},
+    {"GET", "/v1/statements", SDB_ROLE_READ, ROUTE_LOCAL, list_statements, NULL,
+     .summary = "List the token's running statements on this node; for an admin, all of them",
+     .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"statements\":{"
+                             "\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"}},
+    {"POST", "/v1/statements/{id}/cancel", SDB_ROLE_READ, ROUTE_LOCAL, cancel_statement, NULL,
+     .summary = "Cancel a statement of that list", .status = 204},
     {"GET", "/metrics", SDB_ROLE_READ, ROUTE_ANY_QUERY | ROUTE_LOCAL, get_metrics, NULL,
      .summary = "Metrics for Prometheus", .reply = {"text/plain", "{\"type\":\"string\"}"}},
     {"GET", "/v1/openapi.json", SDB_ROLE_READ, ROUTE_LOCAL, get_openapi, NULL,

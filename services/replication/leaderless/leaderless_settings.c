@@ -8,6 +8,7 @@
 #include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/log.h"
+#include "services/core/reload.h"
 #include "services/replication/leaderless/leaderless.h"
 
 #define SEPARATORS ", \t"
@@ -169,8 +170,7 @@ static sdb_status load_certificates(struct leaderless *service, const struct net
     if (!*files.key_file) files.key_file = sdb__setting_text(server, "tls.key");
     if (!*files.ca_file || !*files.certificate_file || !*files.key_file)
         return FAIL(SDB_INVALID, "TLS between nodes needs cluster.tls_ca, a certificate and a key");
-    TRY(sdb__tls_new_server(server->allocator, &files, &service->tls_server));
-    return sdb__tls_new_client(server->allocator, &files, &service->tls_client);
+    return sdb__server_peer_tls_new(server, &service->tls_server, &service->tls_client);
 }
 
 static void log_warning(void *server, const char *message)

@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "services/core/log.h"
+#include "services/core/readiness.h"
 #include "services/core/settings.h"
 #include "services/replication/replica/replica_state.h"
 
@@ -296,6 +297,19 @@ static void free_service(void *service)
     sdb__mem_free(s->server->allocator, s);
 }
 
+/* A replica that has lost its primary stays ready, because it exists to serve reads then. */
+static const char *why_replica_is_unready(void *service)
+{
+    const struct replica_service *s = service;
+    sdb_replica_status status = {.size = sizeof status};
+
+    if (s->role == SERVER_FENCED) return UNREADY_FENCED;
+    if (s->role != SERVER_REPLICA) return s->is_checking ? UNREADY_JOINING : NULL;
+    sdb_replica_stat(s->replica, &status);
+    if (status.state == SDB_REPLICA_COPYING) return UNREADY_JOINING;
+    return sdb__database_id_is_set(replication_info(s).label) ? NULL : UNREADY_JOINING;
+}
+
 static sdb_status start(sdb_server *server, void **out_state)
 {
     const bool is_member = sdb__server_has_replicator(server) || sdb_replication_of(server->db);
@@ -318,6 +332,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     sdb__backlog_init(&s->backlog, server->allocator,
                       sdb__setting_number(server, "replication.backlog"));
     sdb__source_init(s);
+    sdb__readiness_add(server, why_replica_is_unready, s);
     *out_state = s;
     return SDB_OK;
 }

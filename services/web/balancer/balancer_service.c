@@ -4,6 +4,7 @@
 #include "engine/net/tls.h"
 #include "services/web/balancer/balancer_parts.h"
 #include "services/core/log.h"
+#include "services/core/reload.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -195,15 +196,15 @@ static void free_balancer(void *state)
 static sdb_status read_settings(struct balancer *balancer)
 {
     sdb_server *server = balancer->server;
-    const struct net_tls_options tls = {
-        .certificate_file = sdb__setting_text(server, "balancer.certificate"),
-        .key_file = sdb__setting_text(server, "balancer.key")};
+    static const struct tls_settings tls = {.certificate = "balancer.certificate",
+                                            .key = "balancer.key"};
+    const bool has_key = *sdb__setting_text(server, tls.key);
     const char *proxy = sdb__setting_text(server, "balancer.proxy");
     sdb_status status;
 
-    if (!*tls.certificate_file != !*tls.key_file)
+    if (!*sdb__setting_text(server, tls.certificate) != !has_key)
         return FAIL(SDB_INVALID, "balancer.certificate and balancer.key must be set together");
-    if (*tls.key_file) TRY(sdb__tls_new_server(server->allocator, &tls, &balancer->own_tls));
+    if (has_key) TRY(sdb__server_tls_new(server, &tls, true, &balancer->own_tls));
     balancer->tls = balancer->own_tls ? balancer->own_tls : server->tls;
     TRY(sdb__outbound_new(server, &balancer->checker.outbound));
     status = *proxy ? read_proxy_setting(balancer, proxy) : SDB_OK;

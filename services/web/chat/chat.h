@@ -32,7 +32,7 @@ struct chat {
     sdb_server *server;
     bool allows_registration, is_stopped;
     const char *notify_provider; /* "" turns notifications off */
-    uint64_t password_cost, login_ttl_ms, quota_bytes, max_pixels, search_timeout_ms;
+    uint64_t password_cost, login_ttl_ms, quota_bytes, max_pixels;
     unsigned slow_calls;
     sdb_table *queues; /* struct account_queue, by name */
 

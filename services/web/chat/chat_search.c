@@ -10,6 +10,7 @@
 
 #include "services/web/chat/chat.h"
 #include "services/core/jobs.h"
+#include "services/core/settings.h"
 
 #define INDEX_KEYSPACE CHAT_KEYSPACE "/search"
 
@@ -165,8 +166,9 @@ static sdb_status run_search(struct search *search)
 
 sdb_status sdb__chat_search(struct chat_call *call)
 {
+    const uint64_t timeout_ms = sdb__setting_number(call->chat->server, "query_timeout");
     struct search search = {call, .query.allocator = call->out.allocator, .limit = DEFAULT_RESULTS,
-                            .deadline_ns = sdb_clock_ns() + call->chat->search_timeout_ms * NET_MS};
+                            .deadline_ns = sdb_clock_ns() + timeout_ms * NET_MS};
     sdb_status status;
 
     write_text(&call->out, "{\"messages\":[");

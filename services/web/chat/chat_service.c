@@ -53,7 +53,6 @@ static void read_settings(const sdb_server *server, struct chat *chat)
     chat->login_ttl_ms = sdb__setting_number(server, "chat.login_ttl");
     chat->quota_bytes = sdb__setting_number(server, "chat.quota");
     chat->max_pixels = sdb__setting_number(server, "chat.max_pixels");
-    chat->search_timeout_ms = sdb__setting_number(server, "query_timeout");
     init_limiter(server, &chat->requests, "chat.request_rate", 1, REQUEST_BURST_SECONDS);
     init_limiter(server, &chat->logins_by_name, "chat.login_rate", 60, 1);
     init_limiter(server, &chat->logins_by_address, "chat.address_rate", 60, 1);

@@ -185,7 +185,8 @@ static sdb_status begin(struct scatter *s)
     sdb__write_bytes(&s->target, "", 1);
     if (s->target.failed) return SDB_NOMEM;
     *s->replies = (struct node_reply){"local", .body.allocator = s->out.allocator};
-    s->deadline_ns = sdb__clock_now_ns() + service->query_timeout_ms * NET_MS;
+    s->deadline_ns =
+        sdb__clock_now_ns() + sdb__setting_number(service->server, "query_timeout") * NET_MS;
     TRY(sdb__job_submit(service->server, &s->job));
     link_init(&s->link);
     link_append(&service->scatters, &s->link);
@@ -265,7 +266,6 @@ sdb_status sdb__scatter_start(struct search_server *service)
 
     link_init(&service->scatters);
     service->node_timeout_ms = sdb__setting_number(service->server, "search.node_timeout");
-    service->query_timeout_ms = sdb__setting_number(service->server, "query_timeout");
     for (; *(list += strspn(list, ", ")); list += strcspn(list, ",")) {
         const sdb_status status = add_node(service, (sdb_slice){list, strcspn(list, ",")});
 

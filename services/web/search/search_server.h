@@ -26,7 +26,7 @@ struct search_server {
     struct outbound *outbound; /* for its TLS context */
     struct search_node nodes[SEARCH_NODES_MAX];
     size_t node_count;
-    uint64_t node_timeout_ms, query_timeout_ms;
+    uint64_t node_timeout_ms;
     struct net_link scatters;
 
     /* One job at a time gives each crawl a step. It alone uses the next three members. */

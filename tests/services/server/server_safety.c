@@ -398,6 +398,62 @@ START_TEST(limits_are_refused_by_name)
 }
 END_TEST
 
+static struct reply cancel_first_statement(const char *token)
+{
+    const char *id = strstr(client_call(ADMIN, "GET /v1/statements", "").body, "\"id\":");
+    char target[100];
+
+    ck_assert_ptr_nonnull(id);
+    (void)snprintf(target, sizeof target, "POST /v1/statements/%lld/cancel",
+                   strtoll(id + strlen("\"id\":"), NULL, 10));
+    return client_call(token, target, "");
+}
+
+START_TEST(only_its_token_and_admins_see_and_cancel_a_statement)
+{
+    int query;
+
+    server_start(NULL, "workers = 1");
+    query = client_send_sql(WRITER, "CREATE TABLE t(a);" ENDLESS_ROWS "SELECT max(tick()) FROM n");
+    WAIT_UNTIL(served.ticks);
+    EXPECT(client_call(READER, "GET /v1/statements", ""), 200, "[]");
+    EXPECT(client_call(WRITER, "GET /v1/statements", ""), 200, "max(tick())");
+    EXPECT(client_call("", "GET /ready", ""), 200, "true");
+    EXPECT(cancel_first_statement(READER), 404, "not running");
+    EXPECT(cancel_first_statement(WRITER), 204, "");
+    EXPECT(client_receive(query), 400, "cancelled on request");
+    EXPECT(client_sql(READER, "SELECT * FROM t"), 400, "no such table");
+    /* A client that reads nothing cannot keep its statement alive. */
+    query = client_send_sql(READER, ENDLESS_ROWS "SELECT zeroblob(100000) FROM n");
+    WAIT_UNTIL(strstr(client_call(ADMIN, "GET /v1/statements", "").body, "sending"));
+    EXPECT(cancel_first_statement(ADMIN), 204, "");
+    WAIT_UNTIL(strstr(client_call(ADMIN, "GET /v1/statements", "").body, "[]"));
+    (void)close(query);
+    server_finish();
+}
+END_TEST
+
+START_TEST(slow_queries_get_threads_of_their_own_up_to_a_limit)
+{
+    enum { SLOW = 16 };
+    int queries[SLOW + 1];
+
+    server_start(NULL, _i ? "workers = 2\nmax_workers = 17\nmax_queue = 0" : "");
+    for (int i = 0; i < SLOW; i++) queries[i] = client_send_sql(READER, "SELECT hold()");
+    WAIT_UNTIL(served.holding == SLOW);
+    EXPECT(client_sql(WRITER, "CREATE TABLE t(a); SELECT 42"), 200, "[42]");
+    queries[SLOW] = client_send_sql(READER, "SELECT hold()");
+    WAIT_UNTIL(served.holding == SLOW + 1);
+    EXPECT(client_sql(READER, "SELECT 1"), _i ? 503 : 200, "");
+    served.released = true;
+    OK(sdb_server_reload(served.server, NULL));
+    for (int i = 0; i <= SLOW; i++) EXPECT(client_receive(queries[i]), 200, "");
+    if (_i) WAIT_UNTIL(server_metric("sdb_workers") == 2);
+    EXPECT(client_sql(READER, "SELECT 1"), 200, "");
+    server_finish();
+}
+END_TEST
+
 void add_safety_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("safety");
@@ -415,5 +471,7 @@ void add_safety_tests(Suite *suite)
     tcase_add_test(tcase, creating_a_secret_keeps_an_existing_one);
     tcase_add_test(tcase, text_from_clients_stays_text);
     tcase_add_test(tcase, limits_are_refused_by_name);
+    tcase_add_test(tcase, only_its_token_and_admins_see_and_cancel_a_statement);
+    tcase_add_loop_test(tcase, slow_queries_get_threads_of_their_own_up_to_a_limit, 0, 2);
     suite_add_tcase(suite, tcase);
 }

@@ -162,6 +162,7 @@ START_TEST(a_failed_sync_is_never_acknowledged)
     sdb__sim_set_faults(disk, &(struct sim_faults){.sync_error = 1000000});
     EXPECT(client_call(WRITER, "PUT /v1/kv/a/b", "y"), 500, "\"code\":\"io\"");
     EXPECT(client_call("", "GET /health", ""), 503, "not usable");
+    EXPECT(client_call("", "GET /ready", ""), 503, "broken");
     EXPECT(client_call(ADMIN, "GET /v1/kv/a/b", ""), 503, "cannot check the token");
     IS(server_stop(), SDB_IO);
     ck_assert_ptr_nonnull(strstr(server_log(), "cannot sync the database"));

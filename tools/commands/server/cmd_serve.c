@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_serve.c: `sdb serve`: turns options into settings, and runs the server until a signal. */
 #include <sdb/server.h>
-#include <signal.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tools/commands/replication/archive/archive_tool.h"
 #include "tools/common/encode.h"
 #include "tools/commands/server/serve_tool.h"
+#include "tools/commands/server/supervision.h"
 #include "tools/common/tool_feature.h"
 
 /* ---- settings ----------------------------------------------------------------------------- */
@@ -94,29 +94,28 @@ static bool uses_tls(const sdb_server_config *config)
 
 /* ---- running ------------------------------------------------------------------------------ */
 
-static sdb_server *_Atomic running_server;
+struct serve_command {
+    const struct tool *tool;
+    const struct args *args;
+};
 
-static void stop_server(int number)
+static bool reload_server(void *context, sdb_server *server)
 {
-    (void)number;
-    sdb_server_stop(running_server);
-}
+    const struct serve_command *command = context;
+    const char *path = args_value(command->args, "config");
+    sdb_server_config *config = NULL;
+    bool is_reloaded = false;
+    struct stat file;
 
-/*
- * A second signal of the same kind ends the process at once, which loses no commit. SIGINT is taken
- * even in a background job, where the shell ignores it. SIGHUP stays ignored under nohup.
- */
-static void catch_signals(sdb_server *server)
-{
-    struct sigaction action = {.sa_handler = stop_server, .sa_flags = (int)SA_RESETHAND}, hangup;
-
-    running_server = server;
-    (void)sigemptyset(&action.sa_mask);
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
-    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
-        (void)sigaction(SIGHUP, &action, NULL);
-    if (tool_interrupted()) sdb_server_stop(server);
+    /* A pipe would be empty by now, which would reset every setting. */
+    if (!path || (stat(path, &file) == 0 && !S_ISREG(file.st_mode)))
+        return sdb_server_reload(server, NULL) == SDB_OK;
+    if (sdb_server_config_new(&config) != SDB_OK || configure(command->tool, command->args, config))
+        tool_note("sdb: cannot reload; nothing has changed");
+    else
+        is_reloaded = sdb_server_reload(server, config) == SDB_OK;
+    sdb_server_config_free(config);
+    return is_reloaded;
 }
 
 /* The usual soft limit of 1024 files is for programs that use select(). */
@@ -172,12 +171,14 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
 {
     const sdb_server_options options = {.size = sizeof options, .config = config,
                                         .log = write_log_line};
+    struct serve_command command = {tool, args};
     struct args opening = *args;
     sdb_server *server = NULL;
     sdb_db *db = NULL;
     sdb_status status;
     int done;
 
+    supervision_prepare();
     EACH_TOOL_WITH(feature, before_serving) (*feature)->before_serving();
     opening.option[OPTION_DURABILITY] = NULL;
     done = args_opening(tool, &opening);
@@ -188,12 +189,12 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     if (done) return done;
     raise_file_limit();
     status = sdb_server_open(db, &options, &server);
-    if (status == SDB_OK) {
-        catch_signals(server);
+    if (status == SDB_OK) done = supervision_start(tool, server, reload_server, &command);
+    if (status == SDB_OK && !done) {
         announce(server, uses_tls(config), args_given(args, "chat"),
                  args_has(args, OPTION_JSON));
         status = sdb_server_run(server);
-        running_server = NULL;
+        supervision_end();
     }
     if (status != SDB_OK) done = tool_fail_status(tool, status);
     sdb_server_close(server);
@@ -229,6 +230,12 @@ static const struct command server_subcommands[] = {
     {"token revoke", "DATABASE ID",
      "Revoke a token, and end its connections",
      TOKEN_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_token_revoke},
+    {"statements list", "URL",
+     "List the statements that a server is running",
+     STATEMENTS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_statements_list},
+    {"statements cancel", "URL ID",
+     "Cancel a running statement, and roll back its transaction",
+     STATEMENTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_statements_cancel},
     {"s3 env", "URL",
      "Print the S3 endpoint and access key for a token",
      "URL is the HTTP address of a server that runs with --s3. The key has the token's role, and\n"

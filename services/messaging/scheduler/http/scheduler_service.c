@@ -14,6 +14,7 @@
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/core/sql_pool.h"
+#include "services/core/statements.h"
 #include "services/messaging/scheduler/sql/job_sql.h"
 
 #define TURN_NS (10 * NET_MS) /* after this long, a slot lets waiting requests have its worker */
@@ -67,22 +68,40 @@ static bool take_job(struct scheduler_slot *slot)
 struct sql_session {
     const struct scheduler *scheduler;
     struct sql_connection *connection;
+    struct running_statement statement;
+    sdb_status outcome;
 };
+
+static void announce_sql(void *context, const char *text)
+{
+    struct sql_session *session = context;
+
+    if (!session->statement.server)
+        sdb__statement_begin(session->scheduler->server, &session->statement,
+                             (sdb_slice){text, strlen(text)});
+}
+
+static sdb_status check_sql(void *session)
+{
+    return sdb__statement_check(&((struct sql_session *)session)->statement);
+}
 
 static sdb_status begin_sql(void *session)
 {
     return sdb__sql_begin(((struct sql_session *)session)->connection, false);
 }
 
-static sdb_status end_sql(void *session, sdb_status status)
+static sdb_status end_sql(void *context, sdb_status status)
 {
-    struct sql_connection *connection = ((struct sql_session *)session)->connection;
+    struct sql_session *session = context;
+    struct sql_connection *connection = session->connection;
 
     if (*connection->prepare || connection->finishes_prepared)
         status = FAIL(SDB_DENIED, "a job cannot use prepared transactions");
     else if (status == SDB_DENIED && connection->denial)
         status = FAIL(SDB_DENIED, "a job has the limits of /v1/sql: %s", connection->denial);
-    return sdb__sql_end(connection, status);
+    session->outcome = sdb__sql_end(connection, status);
+    return session->outcome;
 }
 
 static bool is_cancelled(void *session)
@@ -95,14 +114,17 @@ static bool is_cancelled(void *session)
 static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *counts)
 {
     sdb_server *server = slot->scheduler->server;
-    struct sql_session session = {slot->scheduler, NULL};
+    struct sql_session session = {.scheduler = slot->scheduler, .statement.service = "jobs"};
     struct job_connection connection = {server->db, NULL, slot->scheduler->max_sql_ms, begin_sql,
-                                        end_sql, is_cancelled, &session};
+                                        end_sql, is_cancelled, &session, announce_sql, check_sql};
     sdb_status status;
 
+    if (!connection.max_timeout_ms)
+        connection.max_timeout_ms = sdb__setting_number(server, "query_timeout");
     TRY(sdb__sql_take(server, SDB_ROLE_WRITE, &session.connection));
     connection.sql = session.connection->sql;
     status = sdb__job_run_sql(&connection, &slot->due, counts);
+    sdb__statement_end(&session.statement, session.outcome);
     sdb__sql_give(server, session.connection);
     return status;
 }
@@ -243,7 +265,7 @@ static sdb_status start_scheduler(sdb_server *server, void **out_state)
     *scheduler = (struct scheduler){
         server, .timer = {.run = fill_slots, .context = scheduler},
         .sync = {.done = start_sync, .context = scheduler},
-        .max_sql_ms = max_sql_ms ? max_sql_ms : sdb__setting_number(server, "query_timeout"),
+        .max_sql_ms = max_sql_ms,
         .lock = PTHREAD_MUTEX_INITIALIZER, .slot_count = slot_count};
     for (size_t i = 0; i < slot_count; i++)
         scheduler->slots[i] = (struct scheduler_slot){

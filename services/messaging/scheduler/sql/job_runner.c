@@ -182,7 +182,7 @@ static sdb_status check_for_work(void *context, uint64_t *pause_ms)
 static sdb_status run_due(sdb_job_runner *runner)
 {
     const struct job_connection connection = {runner->db, runner->sql, UINT64_MAX, begin_sql,
-                                              end_sql, NULL, runner};
+                                              end_sql, .context = runner};
     struct job_counts counts;
 
     switch (runner->due.kind) {

@@ -31,6 +31,11 @@ static bool is_cancelled(const struct job_connection *connection)
     return connection->is_cancelled && connection->is_cancelled(connection->context);
 }
 
+static sdb_status check_job_connection(const struct job_connection *connection)
+{
+    return connection->check ? connection->check(connection->context) : SDB_OK;
+}
+
 static uint64_t elapsed_ms(const struct sql_attempt *attempt)
 {
     return (sdb__clock_now_ns() - attempt->start_ns) / 1000000;
@@ -40,7 +45,8 @@ static int must_stop(void *context)
 {
     const struct sql_attempt *attempt = context;
 
-    return elapsed_ms(attempt) >= attempt->timeout_ms || is_cancelled(attempt->connection);
+    return elapsed_ms(attempt) >= attempt->timeout_ms || is_cancelled(attempt->connection) ||
+           check_job_connection(attempt->connection) != SDB_OK;
 }
 
 static sdb_status bind_parameter(sdb_stmt *stmt, unsigned number, const struct stored_job *job)
@@ -82,6 +88,8 @@ static sdb_status run_statements(struct sql_attempt *attempt)
     const char *text = attempt->job.spec.target;
     sdb_status status = SDB_OK;
 
+    if (attempt->connection->announce)
+        attempt->connection->announce(attempt->connection->context, text);
     sdb_sql_on_progress(sql, must_stop, attempt);
     for (size_t size = 1; status == SDB_OK && size && *text;) {
         sdb_stmt *stmt;
@@ -96,6 +104,7 @@ static sdb_status run_statements(struct sql_attempt *attempt)
     (void)snprintf(attempt->outcome.message, sizeof attempt->outcome.message,
                    "rows changed: %" PRId64, sdb_sql_total_changes(sql) - earlier_changes);
     if (status != SDB_CANCELLED) return status;
+    TRY(check_job_connection(attempt->connection));
     return FAIL(SDB_TIMEOUT, "the job exceeded its timeout of %" PRIu64 " ms%s",
                 attempt->timeout_ms,
                 attempt->timeout_ms < attempt->job.spec.timeout_ms ? " (jobs.max_sql_time)" : "");

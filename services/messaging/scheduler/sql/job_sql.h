@@ -15,6 +15,9 @@ struct job_connection {
     sdb_status (*end)(void *context, sdb_status status);
     bool (*is_cancelled)(void *context); /* optional; a cancelled attempt does not count */
     void *context;
+    /* Optional: called with the job's SQL before it runs, and then polled to fail the attempt. */
+    void (*announce)(void *context, const char *text);
+    sdb_status (*check)(void *context);
 };
 
 /* Returns SDB_OK also if it recorded a failure, or if the job was no longer due. */

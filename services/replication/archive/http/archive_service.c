@@ -17,6 +17,7 @@
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
+#include "services/core/readiness.h"
 #include "services/core/settings.h"
 
 #define DAY_MS UINT64_C(86400000)
@@ -118,6 +119,14 @@ static const char *refusal(void *context)
     return service->refusal;
 }
 
+static const char *why_archive_is_unready(void *server)
+{
+    const sdb_archive_role role = status_of(server).role;
+
+    if (role == SDB_ARCHIVE_FENCED) return UNREADY_FENCED;
+    return role == SDB_ARCHIVE_STARTING ? UNREADY_JOINING : NULL;
+}
+
 static sdb_status start(sdb_server *server, void **out_state)
 {
     static const struct replicator replicator = {.refusal = refusal};
@@ -137,6 +146,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->began_as_replica = role == SDB_ARCHIVE_REPLICA || role == SDB_ARCHIVE_STARTING;
     if (service->began_as_replica) sdb__server_set_replicator(server, &replicator, service);
     on_timer(service);
+    sdb__readiness_add(server, why_archive_is_unready, server);
     *out_state = service;
     return SDB_OK;
 }

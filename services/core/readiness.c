@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * readiness.c: checks the disk on a worker, then the services, then the quorum by a read barrier.
+ *
+ * The disk is probed, and not judged by failed writes: a server that is not ready gets no writes,
+ * so it would never learn that there is room again.
+ */
+#include "services/core/readiness.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "services/core/jobs.h"
+#include "services/core/server_parts.h"
+#include "services/core/settings.h"
+
+#define DISK_PROBE_INTERVAL_NS (100 * NET_MS)
+
+enum { QUOTA_PROBE_BYTES = 1 << 20 };
+
+void sdb__readiness_add(sdb_server *server, const char *(*check)(void *context), void *context)
+{
+    struct readiness *readiness = &server->parts->readiness;
+
+    assert(readiness->check_count < MAX_READINESS_CHECKS);
+    readiness->checks[readiness->check_count].run = check;
+    readiness->checks[readiness->check_count++].context = context;
+}
+
+/* ---- the disk, on a worker ---------------------------------------------------------------- */
+
+/* A quota or a lack of inodes shows only in an attempt. The file has no name. */
+static bool refuses_new_file(const char *path, uint64_t min_free)
+{
+    const off_t size = min_free < QUOTA_PROBE_BYTES ? (off_t)min_free : QUOTA_PROBE_BYTES;
+    char folder[PATH_MAX];
+    int fd, error;
+
+    (void)snprintf(folder, sizeof folder, "%.*s/", (int)(strrchr(path, '/') - path), path);
+    fd = open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    error = fd < 0 || fallocate(fd, 0, 0, size) != 0 ? errno : 0;
+    if (fd >= 0) (void)close(fd);
+    return error == ENOSPC || error == EDQUOT;
+}
+
+static bool lacks_disk_space(const char *path, uint64_t min_free)
+{
+    struct statvfs disk;
+    struct rlimit limit;
+    struct stat file;
+
+    /* A file system without a size, such as ramfs, reports no blocks. */
+    if (statvfs(path, &disk) == 0 && disk.f_blocks && disk.f_bavail * disk.f_frsize < min_free)
+        return true;
+    if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && stat(path, &file) == 0 &&
+        (uint64_t)file.st_size + min_free > limit.rlim_cur)
+        return true;
+    return refuses_new_file(path, min_free);
+}
+
+static void probe_disk(void *context)
+{
+    const sdb_server *server = context;
+    const uint64_t min_free = sdb__setting_number(server, "ready.min_free");
+    const char *path = sdb_path(server->db);
+
+    server->parts->readiness.probed_full = min_free && *path == '/' &&
+                                           !sdb_is_readonly(server->db) &&
+                                           lacks_disk_space(path, min_free);
+}
+
+/* ---- on the loop -------------------------------------------------------------------------- */
+
+static const char *find_unready_reason(const sdb_server *server)
+{
+    const struct readiness *readiness = &server->parts->readiness;
+    sdb_txn *txn = NULL;
+
+    if (server->is_draining) return UNREADY_STOPPING;
+    for (size_t i = 0; i < readiness->check_count; i++) {
+        const char *reason = readiness->checks[i].run(readiness->checks[i].context);
+
+        if (reason) return reason;
+    }
+    if (sdb_txn_begin(server->db, SDB_TXN_READ, &txn) != SDB_OK) return UNREADY_BROKEN;
+    sdb_txn_abort(txn);
+    return readiness->is_full ? UNREADY_DISK_FULL : NULL;
+}
+
+static void reply_with_readiness(struct api_request *request, const char *reason)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    if (reason) sdb__write_format(&out, "{\"ready\":false,\"reason\":\"%s\"}", reason);
+    else write_text(&out, "{\"ready\":true}");
+    sdb__api_reply(request, reason ? 503 : 200, &out);
+}
+
+static void after_quorum_check(void *request, sdb_status status)
+{
+    reply_with_readiness(request, status == SDB_OK ? NULL : UNREADY_NO_QUORUM);
+}
+
+static void check_readiness(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+    const char *reason = find_unready_reason(request->server);
+
+    (void)status;
+    request->wait = (struct durable_wait){.done = after_quorum_check, .context = request};
+    if (reason) reply_with_readiness(request, reason);
+    else sdb__read_barrier(request->server, &request->wait);
+}
+
+static void after_disk_probe(void *context)
+{
+    sdb_server *server = context;
+    struct readiness *readiness = &server->parts->readiness;
+
+    if (readiness->probed_full && !readiness->is_full)
+        SERVER_LOG(server, LEVEL_WARN, "not ready: the database has less room than ready.min_free",
+                   LOG_TEXT("path", sdb_path(server->db)));
+    readiness->is_full = readiness->probed_full;
+    readiness->is_probing = false;
+    readiness->next_probe_ns = sdb__loop_now_ns(server->loop) + DISK_PROBE_INTERVAL_NS;
+    sdb__waits_complete(wait_list_take(&readiness->waits), SDB_OK, NULL);
+}
+
+void sdb__readiness_handle(struct api_request *request)
+{
+    sdb_server *server = request->server;
+    struct readiness *readiness = &server->parts->readiness;
+
+    if (!readiness->is_probing && sdb__loop_now_ns(server->loop) >= readiness->next_probe_ns) {
+        readiness->is_probing =
+            sdb__job_spawn(server, probe_disk, after_disk_probe, server) == SDB_OK;
+        if (!readiness->is_probing) {
+            sdb__api_fail(request, SDB_NOMEM);
+            return;
+        }
+    }
+    request->wait = (struct durable_wait){.done = check_readiness, .context = request};
+    /* If the probe may have to wait for a worker, the previous one counts. */
+    if (readiness->is_probing && server->parts->jobs.count <= server->parts->jobs.max_threads)
+        wait_list_add(&readiness->waits, &request->wait);
+    else
+        check_readiness(request, SDB_OK);
+}
