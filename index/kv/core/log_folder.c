@@ -7,6 +7,9 @@
  * file that is created while its deleted predecessors are still open. Every open looks under all
  * names, and knows its log by the ids in the superblock.
  *
+ * Once such a program has written a file, every handle hides its log, because the program may
+ * delete the file while a tool has it open. A tag in the log id passes that from log to log.
+ *
  * Release 0.1.0 put the log beside the name it was given, even a symbolic link, and every version
  * does so for a hard link. The search covers the given name, the names in its folder, and the names
  * in the file's own folder. A candidate must lead to the same inode: a copy of the database has the
@@ -19,6 +22,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
@@ -26,6 +30,7 @@ static const char *const log_suffixes[] = {"-wal", "-sdblog", "-sdblog2", "-sdbl
                                            LOG_SUFFIX_LONGEST};
 enum { LOG_NAMES = sizeof log_suffixes / sizeof *log_suffixes };
 enum { LOG_PATH_MAX = PATH_MAX + sizeof LOG_SUFFIX_LONGEST };
+enum { HIDDEN_LOG_TAG = 0x5db106, HIDDEN_LOG_TAG_SHIFT = 40 };
 
 static unsigned count_log_names(const struct io *io)
 {
@@ -146,14 +151,32 @@ sdb_status sdb__log_folders_remove(struct io *io, const char *path, unsigned fla
     return SDB_OK;
 }
 
-sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path,
-                                 unsigned flags, char *folder, struct wal **out_wal)
+static bool is_hidden_log(uint64_t id)
+{
+    return id >> HIDDEN_LOG_TAG_SHIFT == HIDDEN_LOG_TAG;
+}
+
+uint64_t sdb__log_folder_new_id(unsigned flags, uint64_t previous)
+{
+    const bool hides = flags & SDB_OPEN_SQLITE_NAMES || is_hidden_log(previous);
+    const uint64_t tag = (uint64_t)HIDDEN_LOG_TAG << HIDDEN_LOG_TAG_SHIFT;
+    uint64_t id;
+
+    do {
+        id = sdb__random_seed();
+        if (hides) id = tag | id >> (64 - HIDDEN_LOG_TAG_SHIFT);
+    } while (!id || id == previous || is_hidden_log(id) != hides);
+    return id;
+}
+
+sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path, char *folder,
+                                 struct wal **out_wal)
 {
     const unsigned count = count_log_names(options->io);
     sdb_status status = SDB_INVALID;
 
     assert(options->folder == folder);
-    for (unsigned i = count > 1 && flags & SDB_OPEN_SQLITE_NAMES; i < count; i++) {
+    for (unsigned i = count > 1 && is_hidden_log(options->identity.log_id); i < count; i++) {
         memcpy(folder + strlen(path), log_suffixes[i], strlen(log_suffixes[i]) + 1);
         status = sdb__wal_begin(options, out_wal);
         if (status != SDB_INVALID && (status != SDB_BUSY || i == 0)) break;

@@ -46,11 +46,14 @@ SDB_MUST_USE sdb_status sdb__log_folders_exist(struct io *io, const char *path);
  */
 SDB_MUST_USE sdb_status sdb__log_folders_remove(struct io *io, const char *path, unsigned flags);
 
+/* The id of a new log, which says whether it is hidden. `previous` is the last log's, or 0. */
+uint64_t sdb__log_folder_new_id(unsigned flags, uint64_t previous);
+
 /*
  * Like sdb__wal_begin, in the first folder that is available. Its name goes to `folder`, which is
  * options->folder and has room for `path` and LOG_SUFFIX_LONGEST.
  */
 SDB_MUST_USE sdb_status sdb__log_folder_begin(const struct wal_options *options, const char *path,
-                                              unsigned flags, char *folder, struct wal **out_wal);
+                                              char *folder, struct wal **out_wal);
 
 #endif

@@ -254,10 +254,8 @@ static sdb_status begin_log_locked(sdb_db *db)
     if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
     memcpy(options.identity.database_id, superblock->database_id,
            sizeof options.identity.database_id);
-    do {
-        options.identity.log_id = sdb__random_seed();
-    } while (options.identity.log_id == 0);
-    TRY(sdb__log_folder_begin(&options, db->real_path, db->options.flags, db->wal_folder, &wal));
+    options.identity.log_id = sdb__log_folder_new_id(db->options.flags, db->history);
+    TRY(sdb__log_folder_begin(&options, db->real_path, db->wal_folder, &wal));
     status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
     if (status != SDB_OK) {
         sdb__wal_close(wal);

@@ -83,6 +83,17 @@ class Sidecars(InFolder):
         subprocess.run([os.environ["SDB"], "a.db", "INSERT INTO t VALUES(2)"], check=True)
         self.assertEqual(column(self.connect()), [1, 2])
 
+    def test_native_tools_keep_clear_of_a_programs_names(self):
+        Child(FILL).crash()
+        subprocess.run([os.environ["SDB"], "a.db", "INSERT INTO t VALUES(2)"], check=True)
+        with subprocess.Popen([os.environ["SDB"], "a.db"], text=True, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE) as shell:
+            print("INSERT INTO t VALUES(3); SELECT 1;", file=shell.stdin, flush=True)
+            self.assertEqual(shell.stdout.readline(), "1\n")
+            unlink("-wal", "-shm")
+            shell.kill()
+        self.assertEqual(column(self.connect()), [1, 2, 3])
+
     def test_log_of_an_earlier_release_is_recovered(self):
         Child(FILL).crash()
         os.rename("a.db-sdblog", "a.db-wal")
