@@ -15,6 +15,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/migrate_nocase.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -22,6 +23,7 @@
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
+    bool checks_nocase; /* this is the first pass, which may find more stale entries */
     const struct statement *statement; /* the REINDEX */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
@@ -68,8 +70,10 @@ static bool is_selected(const struct migration *m, const struct index *index)
            !sdb__ask_has_ignored(m->statement, index->table->database, index->id);
 }
 
-static bool needs_migration(const struct migration *m, const struct table *table)
+static bool needs_migration(const struct migration *m, const struct schema *schema,
+                            const struct table *table)
 {
+    if (m->checks_nocase) return sdb__nocase_is_unchecked(schema, table);
     for (const struct index *i = table->indexes; i; i = i->next)
         if (needs_rebuild(m, i) || is_selected(m, i)) return true;
     return table->is_stale;
@@ -160,7 +164,8 @@ static sdb_status migrate_table(const struct migration *m)
     table = schema->tables;
     while (table && (table->database != m->database || table->id != m->table_id))
         table = table->next;
-    if (!table || !needs_migration(m, table)) return SDB_OK;
+    if (!table || !needs_migration(m, schema, table)) return SDB_OK;
+    if (m->checks_nocase) return sdb__nocase_check(sql, schema, table);
     schema->uses++;
     status = rebuild_table(m, schema, table);
     for (const struct index *i = table->indexes; i && status == SDB_OK; i = i->next)
@@ -222,7 +227,7 @@ static bool ends_statement(sdb_status status)
 }
 
 /* One table's failure does not stop the others. Returns the last error. */
-static sdb_status migrate_all(struct migration *m)
+static sdb_status migrate_tables(struct migration *m)
 {
     struct sdb_sql *sql = m->sql;
     struct schema *schema;
@@ -236,7 +241,8 @@ static sdb_status migrate_all(struct migration *m)
     for (const struct table *t = schema->tables; t && !ends_statement(result); t = t->next) {
         sdb_status status;
 
-        if (!needs_migration(m, t) || (!m->is_explicit && sql->databases[t->database].is_readonly))
+        if (!needs_migration(m, schema, t) ||
+            ((!m->is_explicit || m->checks_nocase) && sql->databases[t->database].is_readonly))
             continue;
         m->database = t->database;
         m->table_id = t->id;
@@ -249,6 +255,20 @@ static sdb_status migrate_all(struct migration *m)
     }
     sdb__schema_free(schema, sql->allocator);
     return result;
+}
+
+static sdb_status migrate_all(struct migration *m)
+{
+    struct migration check = *m;
+    sdb_status status;
+
+    check.checks_nocase = true;
+    status = migrate_tables(&check);
+    if (ends_statement(status)) return status;
+    TRY(migrate_tables(m));
+    if (status == SDB_OK || !m->is_explicit) return status;
+    TRY(migrate_tables(&check)); /* REINDEX may have replaced a damaged index */
+    return migrate_tables(m);
 }
 
 /* Is this a good moment to write? */

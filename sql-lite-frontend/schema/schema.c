@@ -3,7 +3,6 @@
 #include "sql-lite-frontend/schema/schema_entry.h"
 
 #include <assert.h>
-#include <stdatomic.h>
 #include <string.h>
 #include <sdb/trie.h>
 
@@ -18,7 +17,8 @@
 
 enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
-    FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, /* integers; most entries end before them */
+    /* Integers. Most entries end before them. */
+    FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, FIELD_NOCASE,
     FIELDS
 };
 
@@ -31,13 +31,6 @@ static sdb_slice key_of(uint32_t id, uint32_t *room)
 static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
 {
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
-}
-
-static atomic_uint_fast64_t stirs;
-
-uint64_t sdb__schema_stirred(bool stir)
-{
-    return stir ? atomic_fetch_add(&stirs, 1) + 1 : atomic_load(&stirs);
 }
 
 sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
@@ -77,14 +70,16 @@ static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace
     return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
 }
 
-static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entry,
-                              enum index_state state, bool needs_program)
+static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct made *made)
 {
-    const bool has_builtins = !needs_program && sdb__semantics_calls_new_name(entry);
+    const struct entry *entry = &made->entry;
+    const enum index_state state = (enum index_state)made->data_state;
+    const bool has_builtins = !made->needs_program && sdb__semantics_calls_new_name(entry);
     const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
                                                  entry->keyspace, entry->text};
     bool is_marked;
     int needed;
+    unsigned count = FIELDS;
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
@@ -98,13 +93,16 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entr
     values[FIELD_SEMANTICS] = value_int(needed ? needed : SEMANTICS_FUNCTIONS);
     if (state == INDEX_STALE) values[FIELD_SEMANTICS] = value_int(-1);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
-    values[FIELD_BUILTINS] = value_int(1);
+    values[FIELD_BUILTINS] = has_builtins ? value_int(1) : value_null();
+    values[FIELD_NOCASE] = value_int(1);
     is_marked |= has_builtins;
+    if (!is_marked) values[FIELD_SEMANTICS] = value_null();
+    if (made->is_nocase_unchecked || !sdb__semantics_names_nocase(entry))
+        count = has_builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     TRY(open_keyspace(db, 0, &keyspace));
-    status = sdb__record_put(&sdb__mem_default, &record, values,
-                             has_builtins ? FIELDS : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS);
+    status = sdb__record_put(&sdb__mem_default, &record, values, count);
     if (status == SDB_OK)
         status = sdb_put(txn, keyspace, key_of(entry->id, &room),
                          (sdb_slice){record.data, record.size});
@@ -145,7 +143,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -193,6 +191,11 @@ static bool calls_program(const struct entry *entry, const struct value fields[F
     return !sdb__value_integer(&fields[FIELD_BUILTINS]) && sdb__semantics_calls_new_name(entry);
 }
 
+static bool lacks_nocase_check(const struct entry *entry, const struct value fields[FIELDS])
+{
+    return !sdb__value_integer(&fields[FIELD_NOCASE]) && sdb__semantics_names_nocase(entry);
+}
+
 sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena, struct entry *out)
 {
     struct value fields[FIELDS];
@@ -201,9 +204,8 @@ sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena
     return keep_entry(arena, fields, out);
 }
 
-/* The state of the stored entry with a number; READY if there is none. */
-static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index_state *out,
-                               bool *needs_program)
+/* Gives `made` the state and flags of the stored entry with its number, if there is one. */
+static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
 {
     struct arena arena = {.allocator = sdb__db_allocator(db)};
     struct value fields[FIELDS];
@@ -211,40 +213,54 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index
     sdb_keyspace *keyspace;
     sdb_slice value;
     uint32_t room;
-    const sdb_slice key = key_of(id, &room);
+    const sdb_slice key = key_of(made->entry.id, &room);
     int needed;
     sdb_status status;
 
-    *out = INDEX_READY;
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb_get(txn, keyspace, key, &value);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(read_fields(key, value, &entry.id, fields));
     status = keep_entry(&arena, fields, &entry);
     if (status == SDB_OK) status = sdb__semantics_stored(db, txn, &entry, &needed);
-    if (status == SDB_OK) *out = state_of(fields, needed);
-    if (status == SDB_OK) *needs_program = calls_program(&entry, fields);
+    if (status == SDB_OK) {
+        made->data_state = (uint8_t)state_of(fields, needed);
+        made->needs_program = calls_program(&entry, fields);
+        made->is_nocase_unchecked = lacks_nocase_check(&entry, fields);
+    }
     sdb__arena_done(&arena);
     return status;
 }
 
 sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
 {
-    enum index_state state;
-    bool needs_program = false;
+    struct made made = {.entry = *entry, .data_state = INDEX_READY};
 
-    TRY(stored_state(db, txn, entry->id, &state, &needs_program));
-    return write_entry(db, txn, entry, state, needs_program);
+    TRY(stored_state(db, txn, &made));
+    return write_entry(db, txn, &made);
 }
 
 sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
                             uint32_t id, enum index_state state)
 {
     const struct made *made = schema->made[database].items;
+    struct made marked;
 
     while (made->entry.id != id) made++;
-    return write_entry(db, txn, &made->entry, state == INDEX_FILLING ? INDEX_READY : state,
-                       made->needs_program);
+    marked = *made;
+    marked.data_state = (uint8_t)(state == INDEX_FILLING ? INDEX_READY : state);
+    return write_entry(db, txn, &marked);
+}
+
+sdb_status sdb__schema_mark_checked(sdb_db *db, sdb_txn *txn, const struct made *made,
+                                    bool is_stale)
+{
+    struct made marked = *made;
+
+    if (!is_stale && !made->is_nocase_unchecked) return SDB_OK;
+    if (is_stale) marked.data_state = INDEX_STALE;
+    marked.is_nocase_unchecked = false;
+    return write_entry(db, txn, &marked);
 }
 
 /* Says of which entry a mistake is. */
@@ -477,7 +493,9 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
                                    : sdb__semantics_loaded(list, &made.entry);
     made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
     made.needs_program = (!before || before->needs_program) && calls_program(&made.entry, fields);
-    schema->stale_entries += made.data_state == INDEX_STALE;
+    made.is_nocase_unchecked =
+        (!before || before->is_nocase_unchecked) && lacks_nocase_check(&made.entry, fields);
+    schema->stale_entries += made_needs_migration(&made);
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
@@ -631,26 +649,6 @@ void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator)
     sdb_trie_free(schema->used);
     sdb__arena_done(&schema->arena);
     sdb__mem_free(allocator, schema);
-}
-
-size_t sdb__schema_keyspaces(const struct schema *schema, int database)
-{
-    const struct made_list *list = &schema->made[database];
-    size_t count = 0;
-
-    for (size_t i = 0; i < list->count; i++) count += list->items[i].keyspace != NULL;
-    return count;
-}
-
-bool sdb__schema_defines(const struct schema *schema, int database, const sdb_keyspace *keyspace,
-                         const char *text)
-{
-    const struct made_list *list = &schema->made[database];
-
-    for (size_t i = 0; i < list->count; i++)
-        if (list->items[i].keyspace == keyspace)
-            return list->items[i].entry.text && strcmp(list->items[i].entry.text, text) == 0;
-    return false;
 }
 
 /* ---- parsing later -------------------------------------------------------------------------- */

@@ -18,7 +18,14 @@ struct made {
     int semantics_needed;                /* sdb__semantics_loaded() of the entry */
     uint8_t data_state;                  /* enum index_state, also for a table */
     bool needs_program;                  /* it calls a name that became built-in only later */
+    bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_nocase.c) */
 };
+
+/* Whether it counts among schema->stale_entries. */
+static inline bool made_needs_migration(const struct made *made)
+{
+    return made->data_state == INDEX_STALE || made->is_nocase_unchecked;
+}
 
 /* ---- schema.c ----------------------------------------------------------------------------- */
 
@@ -27,6 +34,9 @@ SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct sche
                                            int database, uint32_t id);
 SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena,
                                           struct entry *out);
+/* Stores an entry without `is_nocase_unchecked`. Its state stays unless `is_stale`. */
+SDB_MUST_USE sdb_status sdb__schema_mark_checked(sdb_db *db, sdb_txn *txn, const struct made *made,
+                                                 bool is_stale);
 
 /* ---- semantics.c -------------------------------------------------------------------------- */
 
@@ -36,6 +46,8 @@ SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const st
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
 /* Whether its stored expressions call a name that is built in, but was not in version 0.2.0. */
 bool sdb__semantics_calls_new_name(const struct entry *entry);
+/* Whether it is a table or index whose text contains NOCASE. */
+bool sdb__semantics_names_nocase(const struct entry *entry);
 
 /* ---- schema_lookup.c ---------------------------------------------------------------------- */
 

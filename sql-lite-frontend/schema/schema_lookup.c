@@ -183,3 +183,23 @@ bool sdb__schema_next_child(const struct schema *schema, const struct table *par
     key->reference = key->node->reference;
     return true;
 }
+
+size_t sdb__schema_keyspaces(const struct schema *schema, int database)
+{
+    const struct made_list *list = &schema->made[database];
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) count += list->items[i].keyspace != NULL;
+    return count;
+}
+
+bool sdb__schema_defines(const struct schema *schema, int database, const sdb_keyspace *keyspace,
+                         const char *text)
+{
+    const struct made_list *list = &schema->made[database];
+
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].keyspace == keyspace)
+            return list->items[i].entry.text && strcmp(list->items[i].entry.text, text) == 0;
+    return false;
+}

@@ -12,6 +12,7 @@
  * entries outnumber the others the schema is read again, which frees them at amortized constant
  * cost.
  */
+#include <stdatomic.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
@@ -111,7 +112,7 @@ static sdb_status apply_drop(struct schema *schema, int database, uint32_t id)
     if (made->index && !MUTANT(dropped_index_stays_loaded)) unlink_index(made->index);
     if (made->trigger) unlink_trigger(schema, made->trigger);
     sdb__lookup_remove(schema, made);
-    schema->stale_entries -= made->data_state == INDEX_STALE;
+    schema->stale_entries -= made_needs_migration(made);
     schema->log.dropped++;
     *made = (struct made){.entry.id = id, .state = DROPPED};
     while (list->count && list->items[list->count - 1].state == DROPPED) list->count--;
@@ -164,4 +165,11 @@ sdb_status sdb__schema_apply_log(const struct database *databases, sdb_txn *cons
     }
     sdb__schema_log_clear(schema);
     return status == SDB_NOMEM ? status : SDB_OK; /* a full read reports any other problem */
+}
+
+static atomic_uint_fast64_t stirs;
+
+uint64_t sdb__schema_stirred(bool stir)
+{
+    return stir ? atomic_fetch_add(&stirs, 1) + 1 : atomic_load(&stirs);
 }

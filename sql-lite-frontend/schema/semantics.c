@@ -122,6 +122,13 @@ int sdb__semantics_needed(const char *kind, const char *text)
     return highest_score(kind, text, version_of, NULL);
 }
 
+bool sdb__semantics_names_nocase(const struct entry *entry)
+{
+    for (const char *at = entry->keyspace ? entry->text : NULL; at && *at; at++)
+        if (ascii_ncasecmp(at, "nocase", strlen("nocase")) == 0) return true;
+    return false;
+}
+
 /* ---- names that became built-in ----------------------------------------------------------- */
 
 static int is_call_of(const void *name, struct token token, struct token next)

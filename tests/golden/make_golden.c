@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/golden/golden_collated.h"
 #include "tests/golden/golden_content.h"
 
 enum {
@@ -277,6 +278,7 @@ static void make_sql(const char *path, const char *text, sdb_options options)
 
     need(sdb_open(path, &options, &db));
     need(sdb_sql_open(db, NULL, &sql));
+    need(golden_define_collation(sql));
     need(sdb_sql_exec(sql, text, NULL, NULL));
     sdb_sql_close(sql);
     need(sdb_close(db));
@@ -316,5 +318,7 @@ int main(int count, char **arguments)
     if (!is_there(path)) make_sql(path, golden_sql, options);
     (void)snprintf(path, sizeof path, "%s/keys2.sdb", arguments[1]);
     if (!is_there(path)) make_sql(path, golden_keys, options);
+    (void)snprintf(path, sizeof path, "%s/collated1.sdb", arguments[1]);
+    if (!is_there(path)) make_sql(path, golden_collated, options);
     return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_golden_keys.c: both forms of tables WITHOUT ROWID, and definitions that are made no more. */
+/* test_golden_keys.c: each form of SQL keys and large rows, and obsolete definitions. */
 #include "engine/pager/superblock.h"
+#include "tests/golden/golden_collated.h"
 #include "tests/golden/golden_content.h"
 #include "tests/golden/golden_file.h"
 #include "tests/sql/sql_fixture.h"
@@ -87,6 +88,92 @@ START_TEST(what_is_refused_now_works_where_it_is_stored)
 }
 END_TEST
 
+START_TEST(old_nocase_keys_are_migrated)
+{
+    open_golden("nocase1.sdb");
+    if (_i == 1) DO("BEGIN; DELETE FROM e; ROLLBACK");
+    if (_i == 2) DO("BEGIN; ALTER TABLE w ADD more; COMMIT");
+    for (int round = 0; round < 2; round++) {
+        GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
+        GIVES("SELECT b FROM t INDEXED BY by_a WHERE a > char(97, 0, 109)", "x");
+        GIVES("SELECT rowid, is_same FROM t INDEXED BY same WHERE a = b", "1|1");
+        GIVES("SELECT v FROM w WHERE n = 1 AND k >= char(97, 0, 99) ORDER BY k", "1;2;3");
+        GIVES("SELECT hex(k), length(data) FROM w WHERE v = 1", "61007A|17000");
+        lose_power();
+    }
+    ck_assert(sdb__pager_superblock(db->pager)->features & FEATURE_SQL_TYPES);
+}
+END_TEST
+
+START_TEST(nocase_keys_that_became_equal_keep_their_rows)
+{
+    open_golden("nocase1.sdb");
+    GIVES("SELECT b FROM e; SELECT v FROM clash", "b;c;1;2");
+    BALKS("REINDEX", "table 'clash' has NOCASE primary keys");
+    BALKS("DELETE FROM clash WHERE v = 1; REINDEX", "index 'joined' has duplicate");
+    GIVES("DELETE FROM e WHERE b = 'b'; REINDEX; PRAGMA integrity_check", "ok");
+    GIVES("SELECT v FROM clash WHERE k >= char(97, 0, 122)", "2");
+}
+END_TEST
+
+START_TEST(nocase_keys_without_a_nul_are_checked_once_and_need_no_feature)
+{
+    uint32_t features;
+    char *version;
+
+    open_golden("sql1.sdb");
+    features = sdb__pager_superblock(db->pager)->features;
+    version = strdup(sql_rows(sql, "SELECT 1; PRAGMA schema_version"));
+    lose_power();
+    GIVES("SELECT 1; PRAGMA schema_version", version);
+    ck_assert_uint_eq(sdb__pager_superblock(db->pager)->features, features);
+    free(version);
+}
+END_TEST
+
+/* Each entry of the keyspace in the open transaction of `made` is in the golden file. */
+static void expect_golden_entries(sdb_db *other, sdb_sql *made, const char *name, unsigned count)
+{
+    sdb_keyspace *fresh, *golden;
+    sdb_slice key, value, stored;
+    sdb_cursor *cursor;
+
+    OK(sdb_keyspace_open(other, name, SDB_KEYSPACE_MUST_EXIST, &fresh));
+    OK(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &golden));
+    OK(sdb_cursor_open(sdb_sql_txn(made), fresh, NULL, &cursor));
+    for (; sdb_cursor_next(cursor, &key, &value) == SDB_OK; count--) {
+        OK(sdb_get(sdb_sql_txn(sql), golden, key, &stored));
+        ck_assert(stored.size == value.size && memcmp(stored.data, value.data, value.size) == 0);
+    }
+    sdb_cursor_close(cursor);
+    ck_assert_uint_eq(count, 0);
+}
+
+START_TEST(collated_keys_and_large_rows_keep_their_encoding)
+{
+    sdb_sql *made;
+    sdb_db *other;
+
+    open_golden("collated1.sdb");
+    OK(golden_define_collation(sql));
+    OK(sdb_open(":memory:", NULL, &other));
+    OK(sdb_sql_open(other, NULL, &made));
+    OK(golden_define_collation(made));
+    OK(sdb_sql_exec(made, golden_collated, NULL, NULL));
+    OK(sdb_sql_exec(made, "BEGIN", NULL, NULL));
+    DO("BEGIN");
+    expect_golden_entries(other, made, "sql/w/1", 3);
+    expect_golden_entries(other, made, "sql/i/2", 3);
+    expect_golden_entries(other, made, "sql/large/3", 1);
+    sdb_sql_close(made);
+    OK(sdb_close(other));
+    GIVES("COMMIT; SELECT length(data), after FROM large", "17000|7");
+    DO("INSERT INTO w VALUES('df', char(97, 0, 1))");
+    GIVES("SELECT k FROM w WHERE n = char(97, 0, 2) ORDER BY k", "ca;df;az");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("golden keys");
@@ -96,6 +183,10 @@ int main(void)
     tcase_add_loop_test(cases, each_form_is_read_and_stays_when_it_is_altered, 0, 2);
     tcase_add_test(cases, the_newer_form_is_never_without_its_feature);
     tcase_add_test(cases, what_is_refused_now_works_where_it_is_stored);
+    tcase_add_loop_test(cases, old_nocase_keys_are_migrated, 0, 3);
+    tcase_add_test(cases, nocase_keys_that_became_equal_keep_their_rows);
+    tcase_add_test(cases, nocase_keys_without_a_nul_are_checked_once_and_need_no_feature);
+    tcase_add_test(cases, collated_keys_and_large_rows_keep_their_encoding);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
