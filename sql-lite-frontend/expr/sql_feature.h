@@ -13,7 +13,10 @@
 
 struct cells;
 struct planner;
+struct parse;
 struct resolver;
+struct schema;
+struct shadow_table;
 struct sdb_stmt;
 struct select;
 struct source;
@@ -50,6 +53,9 @@ struct sql_feature {
                              uint64_t *out_rows);
     const char *file_format;
     const struct import_hooks *import; /* method/import_hooks.h */
+    /* Adds the shadow tables of a virtual table, if it is its own (pragma/catalog_shadow.h). */
+    void (*add_shadows)(struct parse *p, const struct schema *schema, const struct table *owner,
+                        struct shadow_table **list);
 };
 
 #define FEATURE_METHODS(...) ((const struct method *const[]){__VA_ARGS__, NULL})

@@ -13,6 +13,7 @@
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/pragma/catalog_shadow.h"
 
 enum { FIELDS_MOST = 8 };
 
@@ -126,6 +127,10 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
                                               text(t->name),
                                               root_page(has_pages ? t->id : 0),
                                               text(t->text), value_int(t->id)});
+        for (const struct shadow_table *s = own ? sdb__shadow_listed(p, schema, t) : NULL; s;
+             s = s->next)
+            add(&list, (const struct value[]){text("table"), text(s->name), text(s->name),
+                                              value_null(), text(s->text), value_int(t->id)});
         for (const struct index *i = own ? t->indexes : NULL; i; i = i->next)
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
                                               root_page(i->id), text(i->text),
@@ -580,8 +585,10 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     const struct index *index = sdb__schema_index(schema, database, name);
     struct index key;
 
-    if (kind == LIST_TABLE || kind == LIST_TABLE_WHOLE)
+    if (kind == LIST_TABLE || kind == LIST_TABLE_WHOLE) {
         table = sdb__method_listed_table(p, schema, database, name);
+        if (!table) table = sdb__shadow_definition(p, schema, database, name);
+    }
     if (!index && !table && (kind == LIST_INDEX || kind == LIST_INDEX_WHOLE))
         table = table_of_key(p, schema, database, name);
     if (!index && table && table->without_rowid && !table->spec) {

@@ -274,7 +274,8 @@ static int copy_objects(const sqlite3_backup *b)
 {
     sqlite3_stmt *s;
     int code = shim_prepare_internal(
-        b->from, &s, "SELECT type, name, sql FROM \"%w\".sqlite_schema WHERE sql NOT NULL ORDER BY "
+        b->from, &s, "SELECT type, name, sql FROM \"%w\".sqlite_schema WHERE sql NOT NULL AND "
+        "rootpage NOT NULL ORDER BY " /* a computed shadow table has none */
         "type <> 'table', type <> 'index', type <> 'view', name = 'sqlite_sequence'", b->schema);
 
     if (code != SQLITE_OK) return report(b, b->from, code);

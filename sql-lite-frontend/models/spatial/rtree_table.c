@@ -14,7 +14,9 @@
 #include "engine/value/record.h"
 #include "index/model/data_kind.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/token.h"
+#include "sql-lite-frontend/pragma/catalog_shadow.h"
 
 /* ---- definition --------------------------------------------------------------------------- */
 
@@ -282,7 +284,17 @@ const struct data_kind sdb__kind_rtree = {
 
 extern const struct data_kind sdb__kind_spatial;
 
+static void add_rtree_shadows(struct parse *p, const struct schema *schema,
+                              const struct table *owner, struct shadow_table **list)
+{
+    const struct method *method = sdb__method_of(schema->sql, owner->spec, false);
+
+    if (method == &sdb__method_rtree || method == &sdb__method_rtree_i32)
+        sdb__shadow_add(p, schema, owner, "node", SHADOW_UNREADABLE, list);
+}
+
 const struct sql_feature sdb__feature_spatial = {
+    .add_shadows = add_rtree_shadows,
     .functions = spatial_functions,
     .kinds = FEATURE_KINDS(&sdb__kind_rtree, &sdb__kind_spatial),
     .methods = FEATURE_METHODS(&sdb__method_rtree, &sdb__method_rtree_i32, &sdb__method_spatial,

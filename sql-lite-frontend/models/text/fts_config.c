@@ -14,7 +14,7 @@
 #include "index/inverted/store/inv_index.h"
 #include "sql-lite-frontend/method/method_args.h"
 
-enum { PREFIXES_MAX = 31, PREFIX_LENGTH_MAX = 999 };
+enum { PREFIX_LENGTH_MAX = 999 };
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -164,7 +164,6 @@ struct table_parser {
     struct fts_config *config;
     const char **names;
     bool *unindexed;
-    unsigned prefix_count;
 };
 
 static sdb_status malformed(const char *option)
@@ -200,8 +199,8 @@ static sdb_status set_detail(struct fts_config *config, const char *value)
     return SDB_OK;
 }
 
-/* Prefix queries read the term dictionary, so the lengths are only checked. */
-static sdb_status check_prefixes(struct table_parser *parser, const char *value)
+/* Prefix queries read the term dictionary, so only fts5_segment.c uses the lengths. */
+static sdb_status add_prefixes(struct fts_config *config, const char *value)
 {
     const char *at = skip_spaces(value);
 
@@ -209,12 +208,13 @@ static sdb_status check_prefixes(struct table_parser *parser, const char *value)
         int length = 0;
 
         if (!ascii_is_digit(*at)) return malformed("prefix");
-        if (parser->prefix_count++ == PREFIXES_MAX)
-            return FAIL(SDB_INVALID, "too many prefix indexes (max %d)", PREFIXES_MAX);
+        if (config->prefix_count == FTS_PREFIXES_MAX)
+            return FAIL(SDB_INVALID, "too many prefix indexes (max %d)", FTS_PREFIXES_MAX);
         for (; ascii_is_digit(*at) && length <= PREFIX_LENGTH_MAX; at++)
             length = length * 10 + (*at - '0');
         if (!length || length > PREFIX_LENGTH_MAX)
             return FAIL(SDB_INVALID, "prefix length out of range (max %d)", PREFIX_LENGTH_MAX);
+        config->prefix_lengths[config->prefix_count++] = (uint16_t)length;
         at = skip_spaces(at);
         if (*at != ',') continue;
         at = skip_spaces(at + 1);
@@ -228,7 +228,7 @@ static sdb_status add_option(struct table_parser *parser, const char *name, cons
     struct fts_config *config = parser->config;
     bool unused; /* locale and tokendata affect only tokenizers that a program defines */
 
-    if (abbreviates(name, "prefix")) return check_prefixes(parser, value);
+    if (abbreviates(name, "prefix")) return add_prefixes(config, value);
     if (abbreviates(name, "tokenize")) return set_once(&config->tokenize, "tokenize", value);
     if (abbreviates(name, "content")) return set_once(&config->content_table, "content", value);
     if (abbreviates(name, "contentless_delete"))

@@ -11,7 +11,7 @@
 #include "engine/value/value.h"
 #include "index/inverted/analysis/text_query.h"
 
-enum { FTS_RANK_ARGS_MAX = 2000 };
+enum { FTS_RANK_ARGS_MAX = 2000, FTS_PREFIXES_MAX = 31 };
 
 /* Where the text of the documents is kept. */
 enum fts_content {
@@ -38,10 +38,12 @@ struct fts_config {
     const char *content_table, *content_rowid; /* FTS_CONTENT_EXTERNAL */
     bool columnsize, contentless_delete, contentless_unindexed;
     struct fts_rank rank; /* the default; an fts5 table may store another */
+    unsigned prefix_count;
+    uint16_t prefix_lengths[FTS_PREFIXES_MAX]; /* only of FTS5 */
 
     unsigned fts3_version; /* 3 or 4; otherwise 0, as are the following */
     const char **tokenizer_words, **notindexed;
-    unsigned tokenizer_word_count, notindexed_count, prefix_count;
+    unsigned tokenizer_word_count, notindexed_count;
     const char *language; /* the column of the `languageid` option, or NULL */
     bool is_descending;
 };

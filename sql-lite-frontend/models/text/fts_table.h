@@ -15,6 +15,9 @@
 #include "sql-lite-frontend/models/text/fts_config.h"
 
 struct fts_match;
+struct parse;
+struct schema;
+struct shadow_table;
 
 struct fts_table {
     struct instance *instance;
@@ -223,12 +226,14 @@ SDB_MUST_USE sdb_status sdb__fts_setting_next(struct fts_table *table, sdb_txn *
 
 extern const struct method sdb__fts5vocab_method, sdb__fts5_instances_method,
     sdb__fts5_documents_method, sdb__fts5_config_method, sdb__fts5_sizes_method,
-    sdb__fts5_totals_method, sdb__fts4aux_method;
+    sdb__fts5_blocks_method, sdb__fts4aux_method;
 
 /* ---- fts_shadow.c, convert_fts3.c, convert_fts5.c ------------------------------------------ */
 
-/* The feature's `find_table` callback. */
+/* The feature's `find_table` and `add_shadows` callbacks. */
 struct table *sdb__fts_find_shadow(struct resolver *r, struct source *source);
+void sdb__fts_add_shadows(struct parse *p, const struct schema *schema, const struct table *owner,
+                          struct shadow_table **list);
 
 /* The `convert` callbacks. */
 SDB_MUST_USE sdb_status sdb__convert_fts3(struct conversion *c, const struct source_object *o,

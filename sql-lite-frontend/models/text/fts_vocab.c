@@ -9,7 +9,7 @@
  *   FROM fts5_instances(t [, schema])        the same
  *   FROM fts5_documents(t [, schema])        id: the rowids in the index
  *   FROM fts5_sizes(t [, schema])            id, sz: with the tokens of each column, as varints
- *   FROM fts5_totals(t [, schema])           block: the rows and those tokens in all, likewise
+ *   FROM fts5_blocks(t [, schema])           id, block, term: the index in SQLite's format
  *   FROM fts5_config(t [, schema])           k, v: the stored settings
  *
  * The functions need no CREATE, so a read-only connection can copy a table with them. The index
@@ -22,9 +22,10 @@
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/text/fts3.h"
+#include "sql-lite-frontend/models/text/fts5_segment.h"
 
 enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_AUX, VIEW_DOCUMENTS, VIEW_SIZES,
-                 VIEW_TOTALS, VIEW_CONFIG };
+                 VIEW_BLOCKS, VIEW_CONFIG };
 enum { VIEW_COLUMNS_MAX = 6, DOCUMENTS_PER_CHECK = 4096 };
 
 #define TERM_ROWS 10000.0 /* the planner's guess */
@@ -64,7 +65,8 @@ struct cursor {
     struct fts_range range;       /* VIEW_DOCUMENTS: those still to come */
     uint8_t language[FTS3_LANGUAGE_PREFIX_MAX]; /* VIEW_AUX: the prefix of its terms */
     size_t language_size;
-    uint8_t *varints; /* VIEW_SIZES and VIEW_TOTALS */
+    uint8_t *varints; /* VIEW_SIZES and VIEW_BLOCKS */
+    struct fts5_segment *segment;
 };
 
 /* ---- opening and planning ----------------------------------------------------------------- */
@@ -133,7 +135,8 @@ static sdb_status declare_view(struct instance *instance, struct view *view)
     if (instance->method == &sdb__fts5_config_method) return DECLARE(VIEW_CONFIG, 2, "k, v");
     if (instance->method == &sdb__fts5_sizes_method)
         return DECLARE(VIEW_SIZES, 2, "id INTEGER, sz BLOB");
-    if (instance->method == &sdb__fts5_totals_method) return DECLARE(VIEW_TOTALS, 1, "block BLOB");
+    if (instance->method == &sdb__fts5_blocks_method)
+        return DECLARE(VIEW_BLOCKS, 3, "id INTEGER, block BLOB, term");
     if (instance->method == &sdb__fts4aux_method) return declare_aux(instance, view);
     return declare_vocab(instance, view);
 #undef DECLARE
@@ -156,7 +159,7 @@ static sdb_status open_view(struct instance *instance, bool is_new)
 /* Whether a term or an order is on the term or id column, and compares bytes. */
 static bool is_on_term(const struct view *view, const struct method_term *term)
 {
-    return view->kind <= VIEW_SIZES && term->column == 0 && term->collation == ORDERED_BYTES;
+    return view->kind <= VIEW_BLOCKS && term->column == 0 && term->collation == ORDERED_BYTES;
 }
 
 static sdb_status plan_view(struct instance *instance, struct method_path *path)
@@ -189,6 +192,7 @@ static sdb_status plan_view(struct instance *instance, struct method_path *path)
 
 static void stop(struct cursor *c)
 {
+    sdb__fts5_segment_close(c->segment);
     sdb__inv_scan_close(c->postings);
     sdb__inv_vocab_close(c->terms);
     sdb__inv_reader_close(c->reader);
@@ -462,12 +466,25 @@ static sdb_status next_sizes(struct cursor *c)
 
 static sdb_status next_totals(struct cursor *c)
 {
-    if (c->rowid) return SDB_END;
-    c->row[0] = value_blob(c->varints, 0);
-    append_count(c, &c->row[0], c->reader->doc_count);
+    c->row[0] = value_int(FTS5_TOTALS_BLOCK);
+    c->row[1] = value_blob(c->varints, 0);
+    append_count(c, &c->row[1], c->reader->doc_count);
     for (unsigned i = 0; i < config_of(c)->column_count; i++)
-        append_count(c, &c->row[0],
+        append_count(c, &c->row[1],
                      i < c->reader->index.column_count ? c->reader->column_tokens[i] : 0);
+    return SDB_OK;
+}
+
+static sdb_status next_segment_block(struct cursor *c)
+{
+    struct fts5_block block;
+
+    if (c->row[0].i >= c->range.max) return SDB_END;
+    if (!c->segment) TRY(sdb__fts5_segment_open(c->run, config_of(c), c->reader, &c->segment));
+    TRY(sdb__fts5_segment_next(c->segment, &block));
+    c->row[0] = value_int(block.id);
+    c->row[1] = block.data;
+    c->row[2] = block.separator;
     return SDB_OK;
 }
 
@@ -480,7 +497,7 @@ static sdb_status next_row(struct cursor *c)
     case VIEW_AUX: return next_aux(c);
     case VIEW_DOCUMENTS:
     case VIEW_SIZES: return next_sizes(c);
-    case VIEW_TOTALS: return next_totals(c);
+    case VIEW_BLOCKS: return c->rowid ? next_segment_block(c) : next_totals(c);
     default:
         return sdb__fts_setting_next(c->source->self, instance_txn(c->source, c->run), &c->arena,
                                      &c->next, &c->row[0], &c->row[1]);
@@ -520,5 +537,5 @@ const struct method sdb__fts5_instances_method = VIEW_METHOD("fts5_instances", t
 const struct method sdb__fts5_documents_method = VIEW_METHOD("fts5_documents", true);
 const struct method sdb__fts5_config_method = VIEW_METHOD("fts5_config", true);
 const struct method sdb__fts5_sizes_method = VIEW_METHOD("fts5_sizes", true);
-const struct method sdb__fts5_totals_method = VIEW_METHOD("fts5_totals", true);
+const struct method sdb__fts5_blocks_method = VIEW_METHOD("fts5_blocks", true);
 const struct method sdb__fts4aux_method = VIEW_METHOD("fts4aux", false);

@@ -11,9 +11,10 @@ const struct sql_feature sdb__feature_text = {
     .kinds = FEATURE_KINDS(&sdb__kind_fts3, &sdb__kind_fts5, &sdb__kind_fulltext),
     .methods = FEATURE_METHODS(&sdb__fts5_method, &sdb__fts5vocab_method, &sdb__fts5_config_method,
         &sdb__fts5_documents_method, &sdb__fts5_instances_method, &sdb__fts5_sizes_method,
-        &sdb__fts5_totals_method, &sdb__fulltext_method, &sdb__fts3_method, &sdb__fts4_method,
+        &sdb__fts5_blocks_method, &sdb__fulltext_method, &sdb__fts3_method, &sdb__fts4_method,
         &sdb__fts4aux_method, &sdb__fts3tokenize_method),
     .functions = sdb__fts5_functions,
     .find_table = sdb__fts_find_shadow,
+    .add_shadows = sdb__fts_add_shadows,
     .rewrite = sdb__fts_rewrite,
 };

@@ -12,7 +12,7 @@ if ! python3 -c 'import sqlite3; sqlite3.Blob' 2>/dev/null; then
     skip "there is no Python 3.11 with sqlite3"
     done_testing
 fi
-for part in files sql; do
+for part in files shadow sql; do
     run env SDB="$sdb" python3 "$top/tests/sql/sqlite3/habits_$part.py"
     is "$status" 0 "habits_$part.py"
     [ "$status" -eq 0 ] || tap_show error "$err"
