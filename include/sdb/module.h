@@ -111,6 +111,7 @@ typedef struct sdb_scan_plan {
     double cost;      /* estimated, where reading a row in sequence costs 1; 1,000,000 at first */
     int number;       /* passed to `start` */
     const char *text; /* the same, or NULL. It is copied when `plan` returns. */
+    size_t text_size; /* if not 0, so many bytes are copied, even beyond the NUL of `text` */
 } sdb_scan_plan;
 
 /* ---- writing ------------------------------------------------------------------------------ */

@@ -198,6 +198,12 @@ static sdb_status describe(const struct request *r, struct chosen *chosen)
     r->path->description = description;
     chosen->number = r->plan.number;
     chosen->text = r->plan.text ? strchr(description, ':') + 1 : NULL;
+    if (r->plan.text && r->plan.text_size) {
+        void *aligned = sdb__arena_alloc(r->path->arena, r->plan.text_size);
+
+        if (!aligned) return SDB_NOMEM;
+        chosen->text = memcpy(aligned, text, r->plan.text_size);
+    }
     return SDB_OK;
 }
 

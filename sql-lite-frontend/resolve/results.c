@@ -49,7 +49,7 @@ static bool hands_on(const struct select *core)
 /* In a statement's own result, the rowid is named after the INTEGER PRIMARY KEY. */
 static void name_rowid(const struct resolver *r, struct fact *fact, const struct fact *from)
 {
-    if (r->at.queries == 1 && !r->views && is_number(from) && fact_is_rowid(from) &&
+    if (r->at.queries <= 1 && !r->views && is_number(from) && fact_is_rowid(from) &&
         from->of_column >= 0)
         fact->name = from->of->columns[from->of_column].name;
 }

@@ -32,6 +32,7 @@ struct database {
     struct database *next;
     char *name;           /* a real path, or one in memory; NULL: nobody joins it */
     char *temporary;      /* a file that goes with the handle; NULL: none */
+    sqlite3_vfs *scratch_vfs; /* that gets a copy of that file at the end; or NULL */
     bool readonly;
     bool for_readers;     /* read-only although the file may be writable: writers do not join it */
     uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */

@@ -37,6 +37,7 @@ static void free_database(struct database *d)
     /* After a fork, the parent's threads may appear to be waiting on these. */
     if (d->process == getpid()) {
         (void)sdb_close(d->db);
+        if (d->scratch_vfs) shim_vfs_store(d);
         if (d->temporary) (void)unlink(d->temporary);
         (void)pthread_mutex_destroy(&d->mutex);
         (void)pthread_cond_destroy(&d->freed);
@@ -218,8 +219,15 @@ static int open_fetched(sqlite3 *db, const struct place *place, char *image, str
     struct database *d = new_database();
     int code;
 
-    if (d) d->name = strdup(place->name);
-    code = shim_note_open(db, d && d->name ? open_image(image, true, &d->db) : SDB_NOMEM);
+    if (d) d->name = shim_uri_name(place->name, NULL);
+    code = shim_note_open(db, d && d->name ? open_image(image, place->readonly, &d->db)
+                                           : SDB_NOMEM);
+    if (d && code == SQLITE_OK && !place->readonly) {
+        d->temporary = image;
+        d->scratch_vfs = place->vfs;
+        *out = d;
+        return code;
+    }
     (void)unlink(image); /* at once: the VFS may have decrypted it */
     free(image);
     if (d) d->readonly = true;

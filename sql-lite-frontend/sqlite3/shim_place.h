@@ -22,6 +22,8 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
  * owns (vfs/vfs_open.c). *out_image is NULL if sdb can open the path itself.
  */
 int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image);
+/* Copies the closed file of a database that has a `scratch_vfs` back. A failure is logged. */
+void shim_vfs_store(const struct database *d);
 
 /* Reports a failure of sdb_open or of a conversion (shim_open.c). */
 int shim_note_open(sqlite3 *db, sdb_status status);

@@ -167,7 +167,10 @@ static sdb_status take_answer(const struct request *r, struct shim_vtab *table, 
     plan->rows = info->idxFlags & SQLITE_INDEX_SCAN_UNIQUE ? 1 : (double)info->estimatedRows;
     plan->number = info->idxNum;
     if (!info->idxStr) return SDB_OK;
-    plan->text = shim_keep(&table->plan_text, info->idxStr, strlen(info->idxStr));
+    /* SQLite passes the pointer on, so modules such as GDAL's allocate binary data for it. */
+    if (info->needToFreeIdxStr) plan->text_size = (size_t)sqlite3_msize(info->idxStr);
+    plan->text = shim_keep(&table->plan_text, info->idxStr,
+                           plan->text_size ? plan->text_size : strlen(info->idxStr));
     return plan->text ? SDB_OK : SDB_NOMEM;
 }
 

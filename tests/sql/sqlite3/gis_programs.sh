@@ -50,8 +50,12 @@ printf '%s\n' name,WKT 'Bern,POINT(7.44 46.95)' 'Oslo,POINT(10.75 59.91)' >town.
 LD_LIBRARY_PATH=$system_path ogr2ogr -a_srs EPSG:4326 town.gpkg town.csv
 cp town.gpkg original
 same "GDAL searches a GeoPackage" "*Bern*" ogrinfo -al -spat 5 45 9 48 ../town.gpkg
-run ogrinfo -q -dialect sqlite -sql "SELECT max(ST_X(geometry)) FROM town" town.csv
-like "$err" "*cannot write through the VFS*" "GDAL's SQLite dialect is refused, with the reason"
+same "GDAL's SQLite dialect joins and transforms" "*Bern*381*" \
+    ogrinfo -q -dialect sqlite ../town.csv -sql "
+    SELECT a.name, round(ST_X(ST_Transform(SetSRID(a.geometry, 4326), 32632))) AS x
+    FROM town a JOIN town b ON a.name < b.name"
+same "it gets its binary idxStr back" "*Oslo*" \
+    ogrinfo -q -dialect sqlite ../town.csv -sql "SELECT * FROM town WHERE name > 'C' AND rowid < 9"
 same "GDAL writes a SpatiaLite database" "" \
     ogr2ogr -f SQLite -dsco SPATIALITE=YES -dsco INIT_WITH_EPSG=NO out.db ../town.csv
 same "GDAL searches it" "*Oslo*" ogrinfo -al -spat 9 55 12 62 SQLITE:out.db
