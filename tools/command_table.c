@@ -18,6 +18,7 @@ static const char import_details[] =
     "InfluxDB line protocol (.lp, or --format influx) fills a series table for each measurement.\n"
     "Otherwise a keyspace is filled. Its format comes from --format or the extension of SOURCE\n"
     "(.csv .tsv .json .jsonl .ndjson .txt .dump .sqlite .db). SOURCE - is standard input.\n"
+    "FILE may be the URL of a server, except for graphs, dumps and SQLite files.\n"
     "SOURCE may be s3://BUCKET/KEY; the AWS_* environment variables select the store.\n"
     "  csv, tsv  The first row names the columns. The key is the --key column (default: the\n"
     "            first). The value is the --value column, or a JSON object of the others.\n"
@@ -36,6 +37,7 @@ static const char import_details[] =
     "except when a dump is restored into a database that has no tables.";
 static const char export_details[] =
     "The format comes from --format or the extension of TARGET. TARGET - is standard output.\n"
+    "FILE may be the URL of a server.\n"
     "TARGET may be s3://BUCKET/KEY; the AWS_* environment variables select the store.\n"
     "An export reads a consistent snapshot.\n\n"
     "--collection writes Extended JSON, as json or jsonl.\n"
@@ -123,10 +125,11 @@ const struct tool_feature tool_feature_kv = {
 static const struct command transfer_subcommands[] = {
     {"import", "FILE [KEYSPACE] SOURCE",
      "Import CSV, JSON or Parquet into a table; or text, a dump or an SQLite file",
-     import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 1, 3, cmd_import_any},
+     import_details, ACCEPT_IMPORT | ACCEPT_OPENING | ACCEPT_CLIENT, 1, 3, cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
-     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export_any},
+     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 3,
+     cmd_export_any},
     {0},
 };
 
@@ -138,7 +141,8 @@ const struct tool_feature tool_feature_transfer = {
 static const struct command recovery_subcommands[] = {
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
-     NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
+     "FILE may be the URL of a server, which needs an admin token.",
+     ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) | ACCEPT_CLIENT, 2, 2, cmd_backup},
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON),

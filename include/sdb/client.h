@@ -57,6 +57,15 @@ SDB_API SDB_MUST_USE sdb_status sdb_client_call(sdb_client *client, const char *
                                                 sdb_slice *out_reply);
 
 /*
+ * Calls a GET route, and passes a reply of any size to `write` in pieces. `total` is the size of
+ * the whole reply, or 0 if it is unknown. A result other than SDB_OK ends the call with it.
+ */
+SDB_API SDB_MUST_USE sdb_status
+sdb_client_download(sdb_client *client, const char *target,
+                    sdb_status (*write)(void *context, sdb_slice piece, uint64_t total),
+                    void *context);
+
+/*
  * Sends a fencing token with all later requests, as the header Sdb-Fence, or as Sdb-External-Fence
  * if `is_external` is not 0 (docs/cluster/locks.md). `fence` is NAME=TOKEN and is copied; NULL
  * sends none.

@@ -23,6 +23,7 @@ struct sdb_client {
 
     struct http_call *call; /* NULL once it has ended */
     int http_status;        /* 0 until the head has arrived */
+    uint64_t reply_bytes;   /* 0 if unknown */
     sdb_status call_status;
     char call_error[256];
     struct text_writer input; /* the body; the bytes before `consumed` may be dropped */

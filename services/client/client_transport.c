@@ -110,7 +110,11 @@ sdb_status sdb_client_set_fence(sdb_client *client, const char *fence, int is_ex
 
 static void on_response(void *context, const struct http_response *response)
 {
-    ((sdb_client *)context)->http_status = response->status;
+    sdb_client *client = context;
+
+    client->http_status = response->status;
+    client->reply_bytes =
+        response->content_length == HTTP_UNKNOWN_LENGTH ? 0 : response->content_length;
 }
 
 static void on_body(void *context, const uint8_t *data, size_t size)
@@ -288,4 +292,26 @@ sdb_status sdb_client_call(sdb_client *client, const char *method, const char *t
     if (out_reply)
         *out_reply = (sdb_slice){client->input.buffer.data, client->input.buffer.size - 1};
     return SDB_OK;
+}
+
+sdb_status sdb_client_download(sdb_client *client, const char *target,
+                               sdb_status (*write)(void *context, sdb_slice piece, uint64_t total),
+                               void *context)
+{
+    sdb_status status;
+
+    if (!client || !target || !write)
+        return FAIL(SDB_INVALID, "sdb_client_download: an argument is NULL");
+    status = sdb__client_start(client, "GET", target, (sdb_slice){NULL, 0});
+    while (status == SDB_OK) {
+        struct buffer *input = &client->input.buffer;
+
+        status = sdb__client_fill(client, 1);
+        if (status == SDB_END) return SDB_OK;
+        if (status == SDB_OK)
+            status = write(context, (sdb_slice){input->data, input->size}, client->reply_bytes);
+        input->size = 0;
+    }
+    sdb__client_abandon(client);
+    return status;
 }

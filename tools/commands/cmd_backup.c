@@ -39,6 +39,15 @@ static uint64_t used_bytes(sdb_db *db)
     return sdb_stat(db, &stats) == SDB_OK ? stats.used_bytes : 0;
 }
 
+void backup_report(const char *target, uint64_t bytes, double seconds, bool json)
+{
+    if (json)
+        (void)printf("{\"bytes\":%lld,\"seconds\":%.6f}\n", (long long)bytes, seconds);
+    else
+        (void)printf("backed up to %s: %s, %s\n", target, tool_bytes(bytes),
+                     tool_duration(seconds));
+}
+
 int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
 {
     struct progress progress;
@@ -52,11 +61,7 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; no backup was created");
     if (status != SDB_OK) return tool_fail_status(tool, status);
     if (stat(target, &facts) != 0) facts.st_size = (off_t)used_bytes(db);
-    if (json)
-        (void)printf("{\"bytes\":%lld,\"seconds\":%.6f}\n", (long long)facts.st_size, seconds);
-    else
-        (void)printf("backed up to %s: %s, %s\n", target, tool_bytes((uint64_t)facts.st_size),
-                     tool_duration(seconds));
+    backup_report(target, (uint64_t)facts.st_size, seconds, json);
     return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
 }
 
@@ -65,6 +70,7 @@ int cmd_backup(struct tool *tool, const struct args *args)
     sdb_db *db;
     int done = args_opening(tool, args);
 
+    if (!done && tool_is_url(args->operand[0].text)) return transfer_with_server(tool, args);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_READ, &db);
     if (done) return done;
     done = backup_to(tool, db, args->operand[1].text, args_has(args, OPTION_JSON));
@@ -232,8 +238,7 @@ out:
     return done;
 }
 
-/* Syncs the folder that holds `path`, so that its names are on disk. */
-static void sync_folder(const char *path)
+void backup_sync_folder(const char *path)
 {
     const char *slash = strrchr(path, '/');
     char *folder = slash ? strndup(path, (size_t)(slash - path) + 1) : strdup(".");
@@ -282,7 +287,7 @@ static int replace_file_and_logs(const struct restore *job, bool force)
     }
     if (!done && (force ? rename : tool_rename_new)(job->part, job->file) != 0)
         done = fail_errno(job, job->file, "cannot be replaced");
-    if (!done) sync_folder(job->file);
+    if (!done) backup_sync_folder(job->file);
     for (size_t i = 0; i < moved; i++) {
         if (!done)
             remove_log(logs[i].aside);
@@ -307,7 +312,7 @@ static int take_place(const struct restore *job, bool force)
         if (truncate(job->file, 0) != 0 && errno != ENOENT)
             return fail_errno(job, job->file, "cannot be truncated");
         if (unlink(job->marker) != 0) return fail_errno(job, job->marker, "cannot be removed");
-        sync_folder(job->file);
+        backup_sync_folder(job->file);
     }
     return replace_file_and_logs(job, force);
 }

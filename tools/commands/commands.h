@@ -25,6 +25,8 @@ int cmd_kv_ttl(struct tool *tool, const struct args *args);
 int cmd_kv_explain(struct tool *tool, const struct args *args);
 int cmd_import_any(struct tool *tool, const struct args *args);
 int cmd_export_any(struct tool *tool, const struct args *args);
+/* Those two, or cmd_backup, for the URL of a server. */
+int transfer_with_server(struct tool *tool, const struct args *args);
 /* These two are for keyspaces, dumps and SQLite files. */
 int cmd_import(struct tool *tool, const struct args *args);
 int cmd_export(struct tool *tool, const struct args *args);
@@ -63,6 +65,15 @@ int cmd_help(struct tool *tool, const struct args *args);
  */
 int import_into(struct tool *tool, sdb_db **db, const struct args *args, const char *keyspace,
                 const char *source);
+/* Takes the place of the database in an import of text into one keyspace. Both print errors. */
+struct import_sink {
+    /* `expiry_ms` is NULL for the keyspace's default. */
+    int (*put)(void *context, sdb_slice key, sdb_slice value, const uint64_t *expiry_ms);
+    int (*commit)(void *context, bool *out_is_unknown);
+    void *context;
+};
+int import_into_sink(struct tool *tool, const struct import_sink *sink, const struct args *args,
+                     const char *keyspace, const char *source);
 /* keyspace NULL: all of them, into a dump. */
 int export_from(struct tool *tool, sdb_db *db, const struct args *args, const char *keyspace,
                 const char *target);
@@ -76,6 +87,9 @@ int restore_file(struct tool *tool, const char *backup, const char *file, bool f
 /* cmd_restore where options ask for more than the backup. */
 int restore_forward(struct tool *tool, const struct args *args);
 int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json);
+void backup_report(const char *target, uint64_t bytes, double seconds, bool json);
+/* Syncs the folder that holds `path`, so that its names are on disk. */
+void backup_sync_folder(const char *path);
 /* Makes (or drops) a snapshot, and says so. */
 int snapshot_change(struct tool *tool, sdb_db *db, const char *name, bool make, bool json);
 int snapshot_list(struct tool *tool, sdb_db *db, enum render_mode mode);

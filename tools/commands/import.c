@@ -34,6 +34,7 @@ struct import {
     struct tool *tool;
     const struct args *args;
     sdb_db *db;
+    const struct import_sink *sink; /* instead of `db` */
     const char *name;           /* of the keyspace; NULL: those of the dump */
     const char *source, *label; /* label: what messages call it */
     struct rows rows;
@@ -141,6 +142,9 @@ static int take_options(struct import *job, struct rows_config *config)
         return tool_misuse(job->tool, "--key and --value apply only to csv, tsv, json and jsonl");
     if (json && config->value && !config->key)
         return tool_misuse(job->tool, "--value requires --key to name the key field");
+    if (job->sink && (config->format == FORMAT_SQLITE || config->format == FORMAT_DUMP))
+        return tool_misuse(job->tool, "a dump or an SQLite file cannot be imported through a "
+                                      "server; import it into the database file");
     if (config->format == FORMAT_SQLITE)
         return job->name ? tool_misuse(job->tool,
                                        "cannot import an SQLite file into a keyspace, because it "
@@ -337,6 +341,7 @@ static int commit(struct import *job)
 {
     sdb_status status = SDB_OK;
 
+    if (job->sink && job->sink->commit(job->sink->context, &job->unknown)) return STATUS_FAILED;
     if (job->load) status = sdb_load_commit(job->load);
     if (job->txn) status = sdb_txn_commit(job->txn);
     job->load = NULL;
@@ -375,8 +380,11 @@ static sdb_status add_row(struct import *job, const struct row *row)
 
 static int put_row(struct import *job, const struct row *row)
 {
-    sdb_status status = add_row(job, row);
+    const uint64_t *expiry_ms = args_has(job->args, OPTION_TTL) ? &job->expiry_ms : NULL;
+    sdb_status status = job->sink ? SDB_OK : add_row(job, row);
 
+    if (job->sink && job->sink->put(job->sink->context, row->key, row->value, expiry_ms))
+        return STATUS_FAILED;
     if (status == SDB_OK) {
         job->put++;
         job->bytes += row->key.size + row->value.size;
@@ -390,17 +398,24 @@ static int put_row(struct import *job, const struct row *row)
     return STATUS_FAILED;
 }
 
-/* Reads the source and puts its rows. */
-static int load(struct import *job)
+static int prepare_database(struct import *job)
 {
-    enum rows_answer answer;
-    struct row row;
     const bool is_dump = job->rows.config.format == FORMAT_DUMP;
     int done = job->name ? data_check_local(job->tool, job->db, job->name) : STATUS_DONE;
 
     if (!done && job->name && !is_dump) done = enter_keyspace(job, job->name, 0);
     if (!done) begin_counting(job);
     job->restores_sql = may_restore_sql(job);
+    return done;
+}
+
+/* Reads the source and puts its rows. */
+static int load(struct import *job)
+{
+    enum rows_answer answer;
+    struct row row;
+    int done = job->sink ? STATUS_DONE : prepare_database(job);
+
     job->expiry_ms = lifetime_end(job->ttl_ms);
     progress_begin(&job->feedback.progress, "importing", PROGRESS_BYTES);
     for (uint64_t count = 1; !done; count++) {
@@ -420,7 +435,7 @@ static int load(struct import *job)
         if (!done && tool_interrupted()) return interrupted(job);
         show_dump_progress(job);
     }
-    if (!done && job->name && !job->keyspace) done = enter_keyspace(job, job->name, 0);
+    if (!done && job->db && job->name && !job->keyspace) done = enter_keyspace(job, job->name, 0);
     if (!done && !job->batch) progress_last(&job->feedback.progress, "committing");
     if (!done) done = commit(job);
     if (!done) end_counting(job);
@@ -443,7 +458,9 @@ static void report(const struct import *job, double seconds)
                            (unsigned long long)job->bytes, seconds);
         if (job->counts_replaced)
             bytebuf_add_format(&text, ",\"replaced\":%llu", (unsigned long long)job->replaced);
-        bytebuf_add_format(&text, ",\"created\":%s}", job->made_count ? "true" : "false");
+        if (!job->sink)
+            bytebuf_add_format(&text, ",\"created\":%s", job->made_count ? "true" : "false");
+        bytebuf_add_byte(&text, '}');
     } else {
         bytebuf_add_format(&text, "imported %s row%s into %s: %s, %s rows/s", tool_number(job->put),
                            job->put == 1 ? "" : "s", into, tool_duration(seconds),
@@ -483,8 +500,8 @@ static void give_up(struct import *job)
         (void)tool_fail(job->tool, "nothing was imported");
 }
 
-static int import_keyspaces(struct tool *tool, sdb_db **db, const struct args *args,
-                            const char *keyspace, const char *source)
+static int import_keyspaces(struct tool *tool, sdb_db **db, const struct import_sink *sink,
+                            const struct args *args, const char *keyspace, const char *source)
 {
     struct import *job = calloc(1, sizeof *job);
     struct rows_config config = {0};
@@ -495,6 +512,7 @@ static int import_keyspaces(struct tool *tool, sdb_db **db, const struct args *a
     if (!job) return tool_fail(tool, "out of memory");
     job->tool = tool;
     job->args = args;
+    job->sink = sink;
     job->name = keyspace;
     job->source = source;
     job->label = strcmp(source, "-") == 0 ? "standard input" : source;
@@ -507,7 +525,7 @@ static int import_keyspaces(struct tool *tool, sdb_db **db, const struct args *a
     twice = !job->batch && !job->keep_going && !job->bulk;
     if (!rows_open(&job->rows, source, &config, twice)) done = fail_at(job, "", job->rows.reason);
     if (!done && twice) done = judge(job);
-    if (!done && !*db) done = tool_open(tool, tool->path, TOOL_MAKE, db);
+    if (!done && !*db && !sink) done = tool_open(tool, tool->path, TOOL_MAKE, db);
     job->db = *db;
     if (!done) {
         done = load(job);
@@ -524,10 +542,17 @@ out:
     return done;
 }
 
+int import_into_sink(struct tool *tool, const struct import_sink *sink, const struct args *args,
+                     const char *keyspace, const char *source)
+{
+    return import_keyspaces(tool, &(sdb_db *){NULL}, sink, args, keyspace, source);
+}
+
 int import_into(struct tool *tool, sdb_db **db, const struct args *args, const char *keyspace,
                 const char *source)
 {
-    if (!args_has(args, OPTION_TABLE)) return import_keyspaces(tool, db, args, keyspace, source);
+    if (!args_has(args, OPTION_TABLE))
+        return import_keyspaces(tool, db, NULL, args, keyspace, source);
     if (keyspace) return tool_misuse(tool, "give either KEYSPACE or --table NAME, not both");
     EACH_TOOL_WITH(feature, import_table) return (*feature)->import_table(tool, db, args, source);
     return features_require(tool, "import:", "table", "import --table");

@@ -20,12 +20,19 @@ static const struct tool_transfer *find_transfer(const struct args *args, bool i
     return by_format;
 }
 
+int transfer_with_server(struct tool *tool, const struct args *args)
+{
+    EACH_TOOL_WITH(feature, transfer_remotely) return (*feature)->transfer_remotely(tool, args);
+    return features_require(tool, "url:", "http", "a server");
+}
+
 static int run_transfer(struct tool *tool, const struct args *args, bool is_import)
 {
     const struct tool_transfer *transfer = find_transfer(args, is_import);
 
     if (features_require_transfer(tool, args, args->operand[args->count - 1].text))
         return STATUS_FAILED;
+    if (tool_is_url(args->operand[0].text)) return transfer_with_server(tool, args);
     if (transfer) return transfer->run(tool, args);
     return is_import ? cmd_import(tool, args) : cmd_export(tool, args);
 }

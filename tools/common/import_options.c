@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/encode.h"
+
 void import_print_notice(void *context, sdb_import_notice kind, const char *text)
 {
     struct import_feedback *feedback = context;
@@ -68,4 +70,48 @@ const char *import_error_after(const char *name)
 
     if (strncmp(message, name, size) != 0 || strncmp(message + size, ": ", 2) != 0) return message;
     return message + size + 2;
+}
+
+int import_table_options(const struct tool *tool, const struct args *args,
+                         struct import_feedback *feedback, sdb_import_options *out)
+{
+    static const enum option_id for_keyspaces[] = {
+        OPTION_KEY,         OPTION_VALUE,       OPTION_BATCH, OPTION_BULK,
+        OPTION_PROGRESS_FD, OPTION_COMPRESSION, OPTION_TTL,   OPTION_FORCE};
+    const char *format = args_text(args, OPTION_FORMAT);
+
+    for (size_t i = 0; i < sizeof for_keyspaces / sizeof *for_keyspaces; i++)
+        if (args_has(args, for_keyspaces[i]))
+            return tool_misuse(tool, "--%s applies to keyspaces, not to --table",
+                               args_option_name(for_keyspaces[i]));
+    if (import_options_from_args(tool, args, feedback, out)) return STATUS_MISUSED;
+    if (format && sdb_import_set(out, "format", format) != SDB_OK)
+        return tool_misuse(tool, "with --table, %s", sdb_errmsg());
+    return STATUS_DONE;
+}
+
+void import_table_report(const struct args *args, const sdb_import_result *result, double seconds)
+{
+    const char *table = args_text(args, OPTION_TABLE);
+    struct bytebuf text = {0};
+
+    if (args_has(args, OPTION_JSON)) {
+        bytebuf_add_byte(&text, '{');
+        encode_json_member(&text, "table", table, strlen(table));
+        bytebuf_add_format(&text, ",\"rows\":%llu,\"skipped\":%llu,\"columns\":%u,\"created\":%s,"
+                           "\"seconds\":%.6f}", (unsigned long long)result->rows,
+                           (unsigned long long)result->skipped, result->columns,
+                           result->created ? "true" : "false", seconds);
+    } else {
+        bytebuf_add_format(
+            &text, "imported %s row%s into %stable %s: %s, %s rows/s", tool_number(result->rows),
+            result->rows == 1 ? "" : "s", result->created ? "new " : "", table,
+            tool_duration(seconds),
+            tool_number((uint64_t)((double)result->rows / (seconds > 0 ? seconds : 1))));
+        if (result->skipped)
+            bytebuf_add_format(&text, "; %s bad row%s skipped", tool_number(result->skipped),
+                               result->skipped == 1 ? "" : "s");
+    }
+    (void)printf("%s\n", bytebuf_text(&text));
+    bytebuf_done(&text);
 }

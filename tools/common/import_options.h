@@ -39,4 +39,9 @@ const char *import_path(const char *source);
 /* sdb_errmsg() without the file's name, which the reader puts first. */
 const char *import_error_after(const char *name);
 
+/* The options and the summary of `import --table`. */
+int import_table_options(const struct tool *tool, const struct args *args,
+                         struct import_feedback *feedback, sdb_import_options *out);
+void import_table_report(const struct args *args, const sdb_import_result *result, double seconds);
+
 #endif

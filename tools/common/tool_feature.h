@@ -66,6 +66,8 @@ struct tool_feature {
     /* `import --table`. If *db is NULL, tool->path may be opened into it. */
     int (*import_table)(struct tool *tool, sdb_db **db, const struct args *args,
                         const char *source);
+    /* sdb_import_table, for the commands of features that do not depend on it. */
+    __typeof__(sdb_import_table) *load_table;
     /* Writes a table, or --query if `table` is NULL, in the format `table_format`. */
     int (*export_table)(struct tool *tool, sdb_db *db, const struct args *args, const char *table,
                         const char *path);
@@ -82,6 +84,8 @@ struct tool_feature {
     /* Sets and releases tool->backend, for a shell whose first operand is an HTTP URL. */
     int (*open_backend)(struct tool *tool, const struct args *args);
     int (*close_backend)(struct tool *tool, int status);
+    /* Takes over `sdb backup`, `import` and `export` if their first operand is such a URL. */
+    int (*transfer_remotely)(struct tool *tool, const struct args *args);
 
     /* Adds rows of two cells to `sdb stat`, or without `render` prints the array `stat_name`. */
     void (*stat)(sdb_db *db, struct render *render);

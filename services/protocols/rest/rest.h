@@ -12,6 +12,9 @@ extern const struct service sdb__service_series; /* line protocol */
 extern const struct service sdb__service_system; /* /health, /metrics, OpenAPI, tokens */
 
 struct api_request;
+struct api_job_type;
+
+extern const struct api_job_type sdb__rest_backup_job, sdb__rest_put_batch_job;
 
 /* Opens the keyspace named by the route's first capture, if clients may use it. */
 sdb_status sdb__rest_open_keyspace(const struct api_request *request, bool creates,

@@ -406,6 +406,10 @@ static const struct route routes[] = {
     {"GET", "/v1/kv/{keyspace}", SDB_ROLE_READ, ROUTE_SHARDED, sdb__api_job_handle, &scan_job,
      .summary = "Scan a keyspace in key order", .query = scan_parameters,
      .reply = {CONTENT_JSON, scan_schema}},
+    {"POST", "/v1/kv/{keyspace}", SDB_ROLE_WRITE, 0, sdb__api_job_handle, &sdb__rest_put_batch_job,
+     .summary = "Set many keys, all or none; entries are those of a scan", .status = 204,
+     .body = {CONTENT_JSON, "{\"type\":\"object\",\"required\":[\"entries\"],\"properties\":{"
+                            "\"entries\":{\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"}},
     {"GET", "/v1/kv", SDB_ROLE_READ, 0, sdb__api_job_handle, &keyspaces_job,
      .summary = "List the keyspaces",
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"keyspaces\":{"

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "tools/commands/replication/archive/archive_tool.h"
+#include "tools/commands/server/remote_transfer.h"
 #include "tools/common/encode.h"
 #include "tools/commands/server/serve_tool.h"
 #include "tools/commands/server/supervision.h"
@@ -264,4 +265,5 @@ const struct tool_feature tool_feature_server = {
     .group = HELP_SERVER,
     .open_backend = remote_shell_open,
     .close_backend = remote_shell_close,
+    .transfer_remotely = remote_transfer_run,
 };

@@ -57,11 +57,17 @@ int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_
 {
     sdb_client_options options;
     char text[REMOTE_TOKEN_BYTES];
-    sdb_client *client = NULL;
-    sdb_status status;
 
     if (remote_options(tool, args, text, &options)) return STATUS_FAILED;
-    status = sdb_client_open(args->operand[0].text, &options, &client);
+    return remote_connect_with(tool, args, &options, out_client);
+}
+
+int remote_connect_with(struct tool *tool, const struct args *args,
+                        const sdb_client_options *options, sdb_client **out_client)
+{
+    sdb_client *client = NULL;
+    sdb_status status = sdb_client_open(args->operand[0].text, options, &client);
+
     if (status != SDB_OK) return tool_fail_status(tool, status);
     tool->path = args->operand[0].text;
     status = sdb_client_call(client, "GET", "/v1/whoami", (sdb_slice){NULL, 0}, NULL);
@@ -70,7 +76,7 @@ int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_
         *out_client = client;
         return STATUS_DONE;
     }
-    if (status == SDB_DENIED && !options.token && strstr(sdb_errmsg(), "token"))
+    if (status == SDB_DENIED && !options->token && strstr(sdb_errmsg(), "token"))
         (void)tool_fail(tool, "the server needs a token; use --token-file FILE, or set SDB_TOKEN");
     else
         (void)tool_fail_status(tool, status);

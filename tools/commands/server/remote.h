@@ -18,6 +18,8 @@ int remote_options(const struct tool *tool, const struct args *args, char text[R
                    sdb_client_options *out_options);
 /* Opens a client for the URL in the first operand, and checks that the server accepts its token. */
 int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_client);
+int remote_connect_with(struct tool *tool, const struct args *args,
+                        const sdb_client_options *options, sdb_client **out_client);
 
 /* Reads a server's reply with the JSON functions of SQL. `select` gets it as its parameter. */
 sdb_status remote_query_reply(sdb_slice reply, const char *select, sdb_row_fn fn, void *context);

@@ -57,17 +57,17 @@ static enum remote_kind classify_sql(const char *text)
     return REMOTE_SQL;
 }
 
-static void add_json_value(struct bytebuf *out, sdb_stmt *row)
+void remote_add_value(struct bytebuf *out, sdb_stmt *row, unsigned column)
 {
-    const sdb_type type = sdb_stmt_type(row, 0);
-    const sdb_slice bytes = sdb_stmt_text(row, 0);
+    const sdb_type type = sdb_stmt_type(row, column);
+    const sdb_slice bytes = sdb_stmt_text(row, column);
 
     if (type == SDB_NULL) {
         bytebuf_add_text(out, "null");
     } else if (type == SDB_INTEGER) {
-        bytebuf_add_format(out, "%" PRId64, sdb_stmt_int(row, 0));
+        bytebuf_add_format(out, "%" PRId64, sdb_stmt_int(row, column));
     } else if (type == SDB_REAL) {
-        sheet_add_real(out, sdb_stmt_real(row, 0));
+        sheet_add_real(out, sdb_stmt_real(row, column));
     } else if (type == SDB_TEXT && utf8_is_valid(bytes.data, bytes.size)) {
         encode_json(out, bytes.data, bytes.size);
     } else {
@@ -98,7 +98,7 @@ static int add_parameter(struct shell *shell, const char *name, size_t size, str
         bytebuf_add_byte(params, params->size ? ',' : '{');
         encode_json(params, name, size);
         bytebuf_add_byte(params, ':');
-        add_json_value(params, stmt);
+        remote_add_value(params, stmt, 0);
     }
     sdb_stmt_free(stmt);
     return done;

@@ -30,4 +30,7 @@ int remote_statement_read(struct shell *shell, const char **text, const char *en
                           struct remote_statement *out_statement);
 void remote_statement_done(struct remote_statement *statement);
 
+/* Appends a column's value as the JSON of a parameter. */
+void remote_add_value(struct bytebuf *out, sdb_stmt *row, unsigned column);
+
 #endif

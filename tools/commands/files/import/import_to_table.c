@@ -15,7 +15,6 @@
 #include <sdb/rados.h>
 
 #include "tools/common/bytebuf.h"
-#include "tools/common/encode.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
 
@@ -29,50 +28,6 @@ struct table_import {
     sdb_import_options options;
     sdb_import_result result;
 };
-
-static int take_options(const struct tool *tool, const struct args *args,
-                        struct import_feedback *feedback, sdb_import_options *out)
-{
-    static const enum option_id for_keyspaces[] = {
-        OPTION_KEY,         OPTION_VALUE,       OPTION_BATCH, OPTION_BULK,
-        OPTION_PROGRESS_FD, OPTION_COMPRESSION, OPTION_TTL,   OPTION_FORCE};
-    const char *format = args_text(args, OPTION_FORMAT);
-
-    for (size_t i = 0; i < sizeof for_keyspaces / sizeof *for_keyspaces; i++)
-        if (args_has(args, for_keyspaces[i]))
-            return tool_misuse(tool, "--%s applies to keyspaces, not to --table",
-                               args_option_name(for_keyspaces[i]));
-    if (import_options_from_args(tool, args, feedback, out)) return STATUS_MISUSED;
-    if (format && sdb_import_set(out, "format", format) != SDB_OK)
-        return tool_misuse(tool, "with --table, %s", sdb_errmsg());
-    return STATUS_DONE;
-}
-
-static void report(const struct args *args, const sdb_import_result *result, double seconds)
-{
-    const char *table = args_text(args, OPTION_TABLE);
-    struct bytebuf text = {0};
-
-    if (args_has(args, OPTION_JSON)) {
-        bytebuf_add_byte(&text, '{');
-        encode_json_member(&text, "table", table, strlen(table));
-        bytebuf_add_format(&text, ",\"rows\":%llu,\"skipped\":%llu,\"columns\":%u,\"created\":%s,"
-                           "\"seconds\":%.6f}", (unsigned long long)result->rows,
-                           (unsigned long long)result->skipped, result->columns,
-                           result->created ? "true" : "false", seconds);
-    } else {
-        bytebuf_add_format(
-            &text, "imported %s row%s into %stable %s: %s, %s rows/s", tool_number(result->rows),
-            result->rows == 1 ? "" : "s", result->created ? "new " : "", table,
-            tool_duration(seconds),
-            tool_number((uint64_t)((double)result->rows / (seconds > 0 ? seconds : 1))));
-        if (result->skipped)
-            bytebuf_add_format(&text, "; %s bad row%s skipped", tool_number(result->skipped),
-                               result->skipped == 1 ? "" : "s");
-    }
-    (void)printf("%s\n", bytebuf_text(&text));
-    bytebuf_done(&text);
-}
 
 static int load(struct table_import *job, sdb_db *db)
 {
@@ -171,7 +126,7 @@ static int import_table(struct tool *tool, sdb_db **db, const struct args *args,
 {
     struct table_import job = {tool, args, source, .result.size = sizeof job.result};
     const double begun = tool_seconds();
-    int done = take_options(tool, args, &job.feedback, &job.options);
+    int done = import_table_options(tool, args, &job.feedback, &job.options);
 
     if (done) return done;
     if (!*db && is_new_file(tool, args)) {
@@ -180,7 +135,7 @@ static int import_table(struct tool *tool, sdb_db **db, const struct args *args,
         if (!*db) done = tool_open(tool, tool->path, TOOL_MAKE, db);
         if (!done) done = load(&job, *db);
     }
-    if (!done) report(args, &job.result, tool_seconds() - begun);
+    if (!done) import_table_report(args, &job.result, tool_seconds() - begun);
     return done;
 }
 
@@ -198,5 +153,6 @@ static sdb_status report_file_notices(sdb_sql *sql)
 
 const struct tool_feature tool_feature_import = {
     .import_table = import_table,
+    .load_table = sdb_import_table,
     .connect = report_file_notices,
 };

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * remote_import_table.c: `sdb import URL SOURCE --table NAME`.
+ *
+ * The file is first imported into a scratch table with the server's column types, which checks and
+ * converts every cell. The rows then go to the server as parameters of INSERT. If they need several
+ * requests, they gather in a staging table, and the last request moves them, so it is still atomic.
+ */
+#include <inttypes.h>
+#include <sdb/function.h>
+#include <string.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "tools/commands/server/remote_statement.h"
+#include "tools/commands/server/remote_transfer.h"
+#include "tools/common/import_options.h"
+#include "tools/common/tool_feature.h"
+
+enum { CHUNK_BYTES = 512 * 1024, CHUNK_VALUES = 16000 };
+
+struct table_upload {
+    struct remote_transfer *transfer;
+    const char *name;
+    struct import_feedback feedback;
+    sdb_import_options options;
+    sdb_import_result result;
+    bool is_view, is_committing;
+    bool would_merge; /* a series table without the option `duplicates` */
+    bool is_missing[SDB_IMPORT_COLUMNS_MAX]; /* in the file, so the server's default applies */
+    sdb_stmt *rows;                          /* of the scratch table */
+    uint64_t sent_rows;
+    char staging[40];              /* its name, once it may exist */
+    struct bytebuf create;         /* the definition of a new table */
+    struct bytebuf values, params; /* of a chunk */
+    struct bytebuf text;
+};
+
+static struct bytebuf *start_upload_sql(struct table_upload *upload, const char *start)
+{
+    bytebuf_clear(&upload->text);
+    bytebuf_add_text(&upload->text, start);
+    return &upload->text;
+}
+
+/* ---- the scratch table -------------------------------------------------------------------- */
+
+/* The default value of each scratch column. */
+static sdb_status note_missing_column(sdb_call *call)
+{
+    struct table_upload *upload = sdb_call_context(call);
+    const int64_t column = sdb_arg_int(call, 0);
+
+    if (column >= 0 && column < SDB_IMPORT_COLUMNS_MAX) upload->is_missing[column] = true;
+    return SDB_OK;
+}
+
+/* Does nothing if the server has no such table. */
+static sdb_status mirror_remote_columns(struct table_upload *upload)
+{
+    const sdb_function function = {.size = sizeof function, .name = "missing_column", .args = 1,
+                                   .each = note_missing_column, .context = upload};
+    sdb_client *client = upload->transfer->client;
+    struct bytebuf *text = start_upload_sql(
+        upload, "SELECT c.name, c.type, t.strict, t.type = 'view', t.wr AND "
+                "s.sql LIKE '%)%engine%series%' AND "
+                "s.sql NOT LIKE '%)%engine%series%(%duplicates%=%' FROM pragma_table_list(");
+    bool is_strict = false;
+    unsigned count = 0;
+    sdb_status status;
+
+    bytebuf_add_quoted_text(text, upload->name, '\'');
+    bytebuf_add_text(text, ") t, pragma_table_info(t.name) c LEFT JOIN sqlite_schema s ON "
+                           "s.name = t.name AND s.type = 'table' ORDER BY c.cid");
+    TRY(remote_send_sql(client, text, NULL));
+    bytebuf_add_quoted_text(start_upload_sql(upload, "CREATE TABLE "), upload->name, '"');
+    for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {
+        const sdb_slice name = sdb_client_column(client, 0).bytes;
+        const sdb_slice type = sdb_client_column(client, 1).bytes;
+
+        bytebuf_add_byte(text, count ? ',' : '(');
+        bytebuf_add_quoted(text, name.data, name.size, '"');
+        bytebuf_add_byte(text, ' ');
+        if (type.size) bytebuf_add_quoted(text, type.data, type.size, '"');
+        bytebuf_add_format(text, " DEFAULT (missing_column(%u))", count);
+        is_strict = sdb_client_column(client, 2).integer;
+        upload->is_view = sdb_client_column(client, 3).integer;
+        upload->would_merge = sdb_client_column(client, 4).integer;
+    }
+    if (status != SDB_END) return status;
+    if (!count) return SDB_OK;
+    bytebuf_add_text(text, is_strict ? ") STRICT" : ")");
+    TRY(sdb_sql_define(upload->transfer->sql, &function));
+    return text->failed ? SDB_NOMEM : sdb_sql_exec(upload->transfer->sql, text->data, NULL, NULL);
+}
+
+static int keep_table_definition(void *create, sdb_stmt *row)
+{
+    const sdb_slice text = sdb_stmt_text(row, 0);
+
+    bytebuf_add(create, text.data, text.size);
+    return 0;
+}
+
+static sdb_status load_scratch_table(struct table_upload *upload)
+{
+    const struct remote_transfer *transfer = upload->transfer;
+
+    TRY(mirror_remote_columns(upload));
+    EACH_TOOL_WITH(feature, load_table)
+        TRY((*feature)->load_table(transfer->sql, import_path(transfer->file), upload->name,
+                                   args_text(transfer->args, OPTION_ENGINE), &upload->options,
+                                   &upload->result));
+    if (upload->result.created)
+        TRY(sdb_sql_exec(transfer->sql, "SELECT sql FROM sqlite_schema LIMIT 1",
+                         keep_table_definition, &upload->create));
+    bytebuf_add_quoted_text(start_upload_sql(upload, "SELECT * FROM main."), upload->name, '"');
+    if (upload->text.failed || upload->create.failed) return SDB_NOMEM;
+    TRY(sdb_stmt_prepare(transfer->sql, upload->text.data, SDB_SQL_WHOLE, &upload->rows, NULL));
+    if (sdb_stmt_columns(upload->rows) <= SDB_IMPORT_COLUMNS_MAX) return SDB_OK;
+    return FAIL(SDB_LIMIT, "the table has more than %d columns", SDB_IMPORT_COLUMNS_MAX);
+}
+
+/* ---- sending ------------------------------------------------------------------------------ */
+
+static void add_uploaded_columns(struct table_upload *upload)
+{
+    for (unsigned i = 0, count = 0; i < sdb_stmt_columns(upload->rows); i++) {
+        if (upload->is_missing[i]) continue;
+        bytebuf_add_byte(&upload->text, count++ ? ',' : '(');
+        bytebuf_add_quoted_text(&upload->text, sdb_stmt_name(upload->rows, i), '"');
+    }
+    bytebuf_add_text(&upload->text, ") ");
+}
+
+/* Starts with the current row. Returns SDB_END if the chunk has the last one. */
+static sdb_status encode_row_chunk(struct table_upload *upload)
+{
+    sdb_status status = SDB_OK;
+    size_t count = 0;
+
+    bytebuf_clear(&upload->values);
+    bytebuf_clear(&upload->params);
+    while (status == SDB_OK && count < CHUNK_VALUES && upload->params.size < CHUNK_BYTES) {
+        const size_t first = count;
+
+        bytebuf_add_text(&upload->values, count ? "," : "VALUES ");
+        for (unsigned i = 0; i < sdb_stmt_columns(upload->rows); i++) {
+            if (upload->is_missing[i]) continue;
+            bytebuf_add_text(&upload->values, count == first ? "(?" : ",?");
+            bytebuf_add_byte(&upload->params, count++ ? ',' : '[');
+            remote_add_value(&upload->params, upload->rows, i);
+        }
+        bytebuf_add_byte(&upload->values, ')');
+        upload->sent_rows++;
+        status = sdb_stmt_step(upload->rows);
+    }
+    bytebuf_add_byte(&upload->params, ']');
+    return upload->values.failed || upload->params.failed ? SDB_NOMEM : status;
+}
+
+static sdb_status stage_row_chunk(struct table_upload *upload)
+{
+    if (!*upload->staging) {
+        (void)snprintf(upload->staging, sizeof upload->staging, "import_staging_%016" PRIx64,
+                       sdb__random_seed());
+        bytebuf_add_text(start_upload_sql(upload, "CREATE TABLE "), upload->staging);
+        add_uploaded_columns(upload);
+        TRY(remote_send_sql(upload->transfer->client, &upload->text, NULL));
+    }
+    progress_at(&upload->feedback.progress, upload->sent_rows, upload->result.rows);
+    bytebuf_add_format(start_upload_sql(upload, "INSERT INTO "), "%s %s", upload->staging,
+                       upload->values.data);
+    return remote_send_sql(upload->transfer->client, &upload->text, &upload->params);
+}
+
+/* Sends the INSERT OR IGNORE, and a statement that fails by overflow if that has skipped a row. */
+static sdb_status send_refusing_merges(const struct table_upload *upload,
+                                       sdb_client_statement insert)
+{
+    char guard[96];
+    const sdb_client_statement statements[] = {insert, {guard, NULL}};
+    const sdb_client_query query = {.size = sizeof query, .statements = statements, .count = 2};
+    size_t failed, offset;
+    sdb_status status;
+
+    (void)snprintf(guard, sizeof guard, "SELECT abs(%" PRId64 " - (changes() < %" PRIu64 "))",
+                   -INT64_MAX, upload->sent_rows);
+    status = sdb_client_send(upload->transfer->client, &query);
+    sdb_client_error_position(upload->transfer->client, &failed, &offset);
+    if (status != SDB_LIMIT || failed != 1) return status;
+    return FAIL(SDB_CONSTRAINT, "a row would replace another with the same tags and time, or a "
+                "constraint failed; --keep-going skips such rows");
+}
+
+static sdb_status commit_uploaded_rows(struct table_upload *upload)
+{
+    const bool skips = upload->options.flags & SDB_IMPORT_KEEP_GOING;
+    struct bytebuf *insert = start_upload_sql(
+        upload, skips || upload->would_merge ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
+    sdb_client *client = upload->transfer->client;
+    sdb_client_statement statements[2];
+    sdb_client_query query = {.size = sizeof query, .statements = statements};
+    sdb_status status;
+
+    bytebuf_add_quoted_text(insert, upload->name, '"');
+    add_uploaded_columns(upload);
+    if (*upload->staging) bytebuf_add_format(insert, "SELECT * FROM %s", upload->staging);
+    else bytebuf_add_text(insert, bytebuf_text(&upload->values));
+    if (insert->failed) return SDB_NOMEM;
+    if (upload->result.created)
+        statements[query.count++] = (sdb_client_statement){upload->create.data, NULL};
+    if (upload->sent_rows)
+        statements[query.count++] =
+            (sdb_client_statement){insert->data, *upload->staging ? NULL : upload->params.data};
+    if (!query.count) return SDB_OK;
+    progress_last(&upload->feedback.progress, "committing");
+    upload->is_committing = true;
+    TRY(upload->would_merge && !skips ? send_refusing_merges(upload, statements[0])
+                                      : sdb_client_send(client, &query));
+    for (size_t i = 0; i < query.count; i++) TRY(sdb_client_next_result(client));
+    status = sdb_client_next_row(client);
+    if (status != SDB_END) return status;
+    if (!upload->is_view) upload->result.rows = (uint64_t)sdb_client_changes(client);
+    upload->result.skipped += upload->sent_rows - upload->result.rows;
+    return SDB_OK;
+}
+
+static sdb_status upload_table(struct table_upload *upload)
+{
+    sdb_status status;
+
+    TRY(load_scratch_table(upload));
+    (void)progress_end(&upload->feedback.progress);
+    progress_begin(&upload->feedback.progress, "sending", PROGRESS_ROWS);
+    status = sdb_stmt_step(upload->rows);
+    while (status == SDB_OK) {
+        status = encode_row_chunk(upload);
+        if (status == SDB_OK || (status == SDB_END && *upload->staging))
+            TRY(stage_row_chunk(upload));
+    }
+    return status == SDB_END ? commit_uploaded_rows(upload) : status;
+}
+
+/* It has a client of its own, which goes on after Ctrl-C. A second one ends the program. */
+static void drop_staging_table(struct table_upload *upload)
+{
+    const struct remote_transfer *transfer = upload->transfer;
+    sdb_client_options options = transfer->client_options;
+    sdb_client *client = NULL;
+
+    options.is_cancelled = NULL;
+    bytebuf_add_text(start_upload_sql(upload, "DROP TABLE IF EXISTS "), upload->staging);
+    if (sdb_client_open(transfer->args->operand[0].text, &options, &client) != SDB_OK ||
+        remote_send_sql(client, &upload->text, NULL) != SDB_OK)
+        tool_note("sdb: cannot drop the table %s on the server: %s", upload->staging, sdb_errmsg());
+    sdb_client_close(client);
+}
+
+int remote_import_table(struct remote_transfer *transfer)
+{
+    struct table_upload upload = {transfer, args_text(transfer->args, OPTION_TABLE),
+                                  .result.size = sizeof upload.result};
+    const struct tool *tool = transfer->tool;
+    const double begun = tool_seconds();
+    int done = features_require(tool, "import:", "table", "import --table");
+    sdb_status status;
+
+    if (!done) done = import_table_options(tool, transfer->args, &upload.feedback, &upload.options);
+    if (!done) done = remote_open_scratch(transfer);
+    if (done) return done;
+    status = upload_table(&upload);
+    (void)progress_end(&upload.feedback.progress);
+    if (status != SDB_OK)
+        done = tool_fail(tool, "%s: %s", upload.is_committing && remote_outcome_is_unknown(status)
+                                             ? "the rows may or may not be committed"
+                                             : "nothing was imported",
+                         status == SDB_NOMEM ? sdb_status_text(status) : sdb_errmsg());
+    if (*upload.staging) drop_staging_table(&upload);
+    if (!done) import_table_report(transfer->args, &upload.result, tool_seconds() - begun);
+    sdb_stmt_free(upload.rows);
+    bytebuf_done(&upload.create);
+    bytebuf_done(&upload.values);
+    bytebuf_done(&upload.params);
+    bytebuf_done(&upload.text);
+    return done;
+}
