@@ -81,11 +81,7 @@ typedef struct sdb_search_access {
 SDB_API SDB_MUST_USE sdb_status sdb_search_crawl(sdb_search *index, sdb_slice options,
                                                  const sdb_search_access *access);
 
-/*
- * Call this from a SIGABRT handler for a signal that the process raised itself, so that a failed
- * assertion in the HTML parser fails only that page. If this thread is in the parser, the call does
- * not return and the crawl continues. Otherwise it does nothing. The library installs no handler.
- */
+/* Does nothing: HTML is parsed in a child process, so a program needs no SIGABRT handler. */
 SDB_API void sdb_search_on_abort(void);
 
 #ifdef __cplusplus

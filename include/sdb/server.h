@@ -116,6 +116,12 @@ SDB_API void sdb_server_stop(sdb_server *server);
 /* Frees a server that is not running. Accepts NULL. */
 SDB_API void sdb_server_close(sdb_server *server);
 
+/*
+ * The body of the program sdb-parser, which the library starts to read HTML and images
+ * (docs/server/production.md). It restricts the calling process for good, so call it from no other.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_server_run_parser(void);
+
 /* ---- tokens; any thread may call these, with or without a running server ------------------ */
 
 /* Each role includes those before it. */

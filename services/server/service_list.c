@@ -3,6 +3,7 @@
 #include <feature_lists.h>
 
 #include "engine/base/status.h"
+#include "services/core/parser_process.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -23,4 +24,15 @@ sdb_status sdb_server_config_new(sdb_server_config **out_config)
 sdb_status sdb_server_open(sdb_db *db, const sdb_server_options *options, sdb_server **out_server)
 {
     return sdb__server_open(db, options, services, out_server);
+}
+
+/* Each is linked if its service is in the list above. */
+extern const struct isolated_parser sdb__parser_html __attribute__((weak));
+extern const struct isolated_parser sdb__parser_image __attribute__((weak));
+
+sdb_status sdb_server_run_parser(void)
+{
+    const struct isolated_parser *const parsers[] = {&sdb__parser_html, &sdb__parser_image};
+
+    return sdb__parser_serve(parsers, sizeof parsers / sizeof(void *));
 }

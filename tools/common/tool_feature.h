@@ -94,8 +94,6 @@ struct tool_feature {
     tool_open_fn *open_archived;
     sdb_status (*restore_archived)(const char *url, const char *path,
                                    const sdb_restore_options *options, sdb_restore_result *result);
-    /* Prepares the process for `sdb serve`. */
-    void (*before_serving)(void);
 };
 
 /* Ends with NULL. */

@@ -66,10 +66,10 @@ static sdb_status stage_thumbnail(struct chat_call *call, sdb_slice file)
 {
     struct text_writer *details = &((struct upload *)call->data)->details;
     struct thumbnail thumbnail;
-    const sdb_status status =
-        sdb__thumbnail_create(&call->store.arena, file, call->chat->max_pixels, &thumbnail);
+    const sdb_status status = sdb__thumbnail_create_isolated(&call->store.arena, file,
+                                                             call->chat->max_pixels, &thumbnail);
 
-    if (status == SDB_INVALID || status == SDB_LIMIT) {
+    if (status == SDB_INVALID || status == SDB_LIMIT || status == SDB_IO) {
         write_text(details, ",\"thumbnail_error\":");
         write_cstring(details, sdb_errmsg());
         return SDB_OK;

@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/dynamic_library.h"
+#include "services/core/parser_process.h"
 #include "services/core/slice_compare.h"
 
 #ifdef HAVE_PNG
@@ -348,15 +349,63 @@ static sdb_status convert_jpeg(struct conversion *c)
 
 #endif
 
+/* Returns NULL for another format. */
+static const char *image_media_type(sdb_slice file)
+{
+    if (slice_starts_with(file, (sdb_slice){"\x89PNG", 4})) return "image/png";
+    return slice_starts_with(file, (sdb_slice){"\xff\xd8\xff", 3}) ? "image/jpeg" : NULL;
+}
+
 sdb_status sdb__thumbnail_create(struct arena *arena, sdb_slice file, uint64_t max_pixels,
                                  struct thumbnail *out_thumbnail)
 {
     struct conversion c = {arena, file, .max_pixels = max_pixels};
-    const bool is_png = slice_starts_with(file, (sdb_slice){"\x89PNG", 4});
+    const char *type = image_media_type(file);
 
-    if (!is_png && !slice_starts_with(file, (sdb_slice){"\xff\xd8\xff", 3})) return SDB_NOTFOUND;
-    TRY(is_png ? convert_png(&c) : convert_jpeg(&c));
-    *out_thumbnail = (struct thumbnail){c.result, is_png ? "image/png" : "image/jpeg",
-                                        c.small.width, c.small.height};
+    if (!type) return SDB_NOTFOUND;
+    TRY(strcmp(type, "image/png") == 0 ? convert_png(&c) : convert_jpeg(&c));
+    *out_thumbnail = (struct thumbnail){c.result, type, c.small.width, c.small.height};
+    return SDB_OK;
+}
+
+/* ---- the child process; its reply is the width, the height and the file ------------------- */
+
+static sdb_status shrink_in_child(sdb_slice file, uint64_t max_pixels, struct text_writer *out)
+{
+    struct arena arena = {.allocator = out->allocator};
+    struct thumbnail thumbnail = {0};
+    const sdb_status status = sdb__thumbnail_create(&arena, file, max_pixels, &thumbnail);
+    const size_t sides[2] = {thumbnail.width, thumbnail.height};
+
+    sdb__write_bytes(out, sides, sizeof sides);
+    sdb__write_bytes(out, thumbnail.data.data, thumbnail.data.size);
+    sdb__arena_done(&arena);
+    return status;
+}
+
+const struct isolated_parser sdb__parser_image = {"image", shrink_in_child};
+
+/* Each image gets a new process, so that none sees the files of two users. */
+sdb_status sdb__thumbnail_create_isolated(struct arena *arena, sdb_slice file, uint64_t max_pixels,
+                                          struct thumbnail *out_thumbnail)
+{
+    enum { MEMORY_PER_PIXEL = 12 }; /* RGBA, and the coefficients of a progressive CMYK JPEG */
+    const struct parser_call call = {&sdb__parser_image, file, max_pixels,
+                                     file.size + MEMORY_PER_PIXEL * max_pixels};
+    const char *type = image_media_type(file);
+    struct parser_process process = {0};
+    size_t sides[2] = {0, 0};
+    sdb_status status;
+    sdb_slice reply;
+
+    if (!type) return SDB_NOTFOUND;
+    status = sdb__parser_call(&process, &call, arena, &reply);
+    sdb__parser_stop(&process);
+    TRY(status);
+    if (reply.size > sizeof sides) memcpy(sides, reply.data, sizeof sides);
+    if (!sides[0] || !sides[1] || sides[0] > THUMBNAIL_MAX_SIDE || sides[1] > THUMBNAIL_MAX_SIDE)
+        return FAIL(SDB_INVALID, "the image parser's result is malformed");
+    reply = (sdb_slice){(const char *)reply.data + sizeof sides, reply.size - sizeof sides};
+    *out_thumbnail = (struct thumbnail){reply, type, sides[0], sides[1]};
     return SDB_OK;
 }

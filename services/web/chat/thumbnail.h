@@ -23,5 +23,8 @@ struct thumbnail {
  */
 sdb_status sdb__thumbnail_create(struct arena *arena, sdb_slice file, uint64_t max_pixels,
                                  struct thumbnail *out_thumbnail);
+/* The same in a child process, which also holds the decoded image. SDB_IO: it did not start. */
+sdb_status sdb__thumbnail_create_isolated(struct arena *arena, sdb_slice file, uint64_t max_pixels,
+                                          struct thumbnail *out_thumbnail);
 
 #endif

@@ -323,5 +323,6 @@ void sdb__crawler_free(struct crawler *crawler)
     if (!crawler) return;
     while (crawler->hosts) unlink_host(crawler, &crawler->hosts);
     sdb__tls_free(crawler->tls);
+    sdb__parser_stop(&crawler->parser);
     sdb__mem_free(crawler->allocator, crawler);
 }

@@ -20,6 +20,7 @@ struct page_visit {
     struct page_content content;
     struct text_writer links, json;
     struct tally distinct;
+    struct parser_process *parser;
 };
 
 sdb_status sdb__crawl_outcome(struct fetched *out, enum fetch_outcome outcome, const char *note)
@@ -191,7 +192,7 @@ static sdb_status take_content(struct page_visit *v)
     const struct fetched *f = &v->fetched;
     const struct text_writer *parts = v->content.parts;
     const sdb_status status = sdb__content_read(v->links.allocator, written(&f->body), f->format,
-                                                f->content_type, &v->content);
+                                                f->content_type, v->parser, &v->content);
     const sdb_slice title = written(&parts[PART_TITLE]), body = written(&parts[PART_BODY]);
 
     if (status == SDB_INVALID || status == SDB_LIMIT)
@@ -261,7 +262,7 @@ sdb_status sdb__crawl_visit(struct crawler *crawler, struct crawl *crawl, uint64
     const sdb_allocator *a = crawl->index->allocator;
     struct page_visit v = {crawl, .fetched = {.arena.allocator = a, .body.allocator = a},
                            .links.allocator = a, .json.allocator = a,
-                           .distinct.arena.allocator = a};
+                           .distinct.arena.allocator = a, .parser = &crawler->parser};
     const sdb_status status = visit(crawler, &v);
 
     *out_wait_ms = v.fetched.wait_ms;

@@ -6,6 +6,7 @@
 #include "engine/net/http.h"
 #include "engine/net/web_url.h"
 #include "services/core/outbound.h"
+#include "services/core/parser_process.h"
 #include "services/web/search/robots_txt.h"
 
 #define CRAWL_CHANNEL "sdb/search" /* is signalled when a crawl starts */
@@ -122,6 +123,7 @@ struct crawler {
     int64_t visits;
     struct http_client *client; /* it is closed after each step */
     char client_origin[300];
+    struct parser_process parser;
 };
 
 /* crawl_options.c */

@@ -89,7 +89,7 @@ static void read_markdown(const char *line, struct page_content *out)
 }
 
 static sdb_status read_decoded(struct text_writer *text, enum page_format format,
-                               struct page_content *out)
+                               struct parser_process *process, struct page_content *out)
 {
     struct buffer *title = &out->parts[PART_TITLE].buffer;
 
@@ -97,7 +97,9 @@ static sdb_status read_decoded(struct text_writer *text, enum page_format format
         if (!text->buffer.data[i]) text->buffer.data[i] = ' ';
     sdb__write_bytes(text, "", 1);
     if (text->failed) return SDB_NOMEM;
-    if (format == PAGE_HTML) TRY(sdb__content_html(written(text).data, out));
+    if (format == PAGE_HTML && process)
+        TRY(sdb__content_html_isolated(process, written(text).data, out));
+    else if (format == PAGE_HTML) TRY(sdb__content_html(written(text).data, out));
     else if (format == PAGE_MARKDOWN) read_markdown(written(text).data, out);
     else sdb__content_append(&out->parts[PART_BODY], written(text));
     if (title->size > TITLE_BYTES)
@@ -114,7 +116,7 @@ static sdb_status read_decoded(struct text_writer *text, enum page_format format
 
 sdb_status sdb__content_read(const sdb_allocator *allocator, sdb_slice bytes,
                              enum page_format format, const char *content_type,
-                             struct page_content *out)
+                             struct parser_process *process, struct page_content *out)
 {
     struct text_writer text = {.allocator = allocator};
     sdb_status status;
@@ -122,7 +124,7 @@ sdb_status sdb__content_read(const sdb_allocator *allocator, sdb_slice bytes,
     *out = (struct page_content){0};
     for (size_t i = 0; i < PAGE_PARTS; i++) out->parts[i].allocator = allocator;
     status = sdb__content_decode(bytes, format == PAGE_HTML, content_type, &text);
-    if (status == SDB_OK) status = read_decoded(&text, format, out);
+    if (status == SDB_OK) status = read_decoded(&text, format, process, out);
     writer_done(&text);
     return status;
 }

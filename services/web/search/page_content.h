@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_WEB_SEARCH_PAGE_CONTENT_H
 #define SDB_SERVICES_WEB_SEARCH_PAGE_CONTENT_H
 
+#include "services/core/parser_process.h"
 #include "services/web/search/search_index.h"
 
 #define CRAWLER_NAME "sdbbot"
@@ -29,11 +30,12 @@ struct page_content {
 
 /*
  * `content_type` may name the charset, or be NULL. SDB_INVALID and SDB_LIMIT concern only this
- * page; SDB_IO means that gumbo is missing. Call sdb__content_done also after a failure.
+ * page; SDB_IO means that gumbo or sdb-parser is missing. HTML is read in `process`; tests
+ * pass NULL to read it here. Call sdb__content_done also after a failure.
  */
 sdb_status sdb__content_read(const sdb_allocator *allocator, sdb_slice bytes,
                              enum page_format format, const char *content_type,
-                             struct page_content *out);
+                             struct parser_process *process, struct page_content *out);
 void sdb__content_done(struct page_content *content);
 /* Applies the value of X-Robots-Tag, or of <meta name="robots">. */
 void sdb__content_directives(struct page_content *content, const char *list);
@@ -43,6 +45,10 @@ sdb_status sdb__content_decode(sdb_slice bytes, bool is_html, const char *conten
                                struct text_writer *out);
 /* Parses NUL-terminated UTF-8 (page_html.c). */
 sdb_status sdb__content_html(const char *html, struct page_content *out);
+/* The same in a child process, and the reader of its reply (page_isolation.c). */
+sdb_status sdb__content_html_isolated(struct parser_process *process, const char *html,
+                                      struct page_content *out);
+bool sdb__content_unpack(sdb_slice reply, struct page_content *out);
 /* Appends text, with one space for each run of white space and control characters. */
 void sdb__content_append(struct text_writer *out, sdb_slice text);
 

@@ -4,8 +4,8 @@
  *
  * gumbo has no limits, takes quadratic time on deep nesting, and cannot survive a failed
  * allocation. It therefore allocates from an arena, and the allocator leaves it with siglongjmp()
- * once the page exceeds its limit on memory, CPU time or depth. gumbo has no locks or global state,
- * so a SIGABRT handler can leave it in the same way. Nothing here recurses over the tree.
+ * once the page exceeds its limit on memory, CPU time or depth. It runs in a child process
+ * (page_isolation.c), which a failed assertion ends. Nothing here recurses over the tree.
  */
 #include "services/web/search/page_content.h"
 
@@ -99,14 +99,6 @@ struct parse_budget {
     sigjmp_buf escape;
 };
 
-/* Set only while gumbo's own code runs: an abort in the arena's allocator is not recoverable. */
-static _Thread_local struct parse_budget *volatile active_budget;
-
-void sdb_search_on_abort(void)
-{
-    if (active_budget) siglongjmp(active_budget->escape, 1);
-}
-
 static uint64_t thread_cpu_ns(void)
 {
     struct timespec now = {0};
@@ -161,10 +153,8 @@ static void *allocate(void *context, size_t size)
     struct parse_budget *budget = context;
     void *memory = NULL;
 
-    active_budget = NULL;
     budget->status = try_allocate(budget, size, &memory);
     if (budget->status != SDB_OK) siglongjmp(budget->escape, 1);
-    active_budget = budget;
     return memory;
 }
 
@@ -180,14 +170,8 @@ static __attribute__((noinline)) sdb_status parse(struct parse_budget *budget,
     const GumboOptions options = {allocate, keep_memory, budget, .tab_stop = 8, .max_errors = 0,
                                   .fragment_context = GUMBO_TAG_LAST};
 
-    if (sigsetjmp(budget->escape, 1)) {
-        active_budget = NULL;
-        TRY(budget->status);
-        return FAIL(SDB_INVALID, "the HTML parser failed an assertion on this page");
-    }
-    active_budget = budget;
+    if (sigsetjmp(budget->escape, 0)) return budget->status;
     *out_root = parse_with_options(&options, (const char *)html->data, html->size - 1)->root;
-    active_budget = NULL;
     return SDB_OK;
 }
 
@@ -343,8 +327,6 @@ sdb_status sdb__content_html(const char *html, struct page_content *out)
 }
 
 #else
-
-void sdb_search_on_abort(void) {}
 
 sdb_status sdb__content_html(const char *html, struct page_content *out)
 {

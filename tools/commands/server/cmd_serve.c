@@ -180,7 +180,6 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     int done;
 
     supervision_prepare();
-    EACH_TOOL_WITH(feature, before_serving) (*feature)->before_serving();
     opening.option[OPTION_DURABILITY] = NULL;
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */

@@ -21,6 +21,11 @@ if built_with PNG && built_with TURBOJPEG && has_module PIL; then
 else
     skip "needs libpng, TurboJPEG and python3-pil"
 fi
+if built_with PNG && command -v cc >/dev/null; then
+    python_check "a crash in the image decoder costs only the thumbnail" $script crashing_decoder
+else
+    skip "needs libpng and cc"
+fi
 if built_with CURL; then
     python_check "only offline members are notified, without content" $script notifications
 else

@@ -9,6 +9,7 @@ import os
 import re
 import socket
 import struct
+import subprocess
 import sys
 import time
 import zlib
@@ -357,9 +358,14 @@ def check_thumbnails():
     def upload(data):
         return a.call("POST", f"{group}/attachments?name=image", data)
 
-    def peak_memory_kib():
-        with open(f"/proc/{server.process.pid}/status") as status:
-            return int(re.search(r"VmHWM:\s*(\d+)", status.read())[1])
+    def parser_memory_kib(data):
+        """What the child process touched for this image, by its page faults."""
+        def faults():
+            with open(f"/proc/{server.process.pid}/stat") as stat:
+                return int(stat.read().rsplit(")", 1)[1].split()[8])
+        before = faults()
+        assert "thumbnail" in upload(data)["attachment"]
+        return (faults() - before) * os.sysconf("SC_PAGESIZE") // 1024
 
     def compare(image, kind, **options):
         file = io.BytesIO()
@@ -392,10 +398,23 @@ def check_thumbnails():
         assert "chat.max_pixels" in huge["attachment"]["thumbnail_error"]
 
         # Compressed metadata, here 200 MiB, is not inflated.
-        text, before = zlib.compress(b"x" * 2**20), peak_memory_kib()
+        text, before = zlib.compress(b"x" * 2**20), parser_memory_kib(png(1, 1))
         chunks = [b"zTXtk\0\0" + text, b"iTXtk\0\1\0\0\0" + text] * 100
-        assert "thumbnail" in upload(png(1, 1, extra_chunks=chunks))["attachment"]
-        assert peak_memory_kib() - before < 50 * 1024
+        assert 0 < parser_memory_kib(png(1, 1, extra_chunks=chunks)) < before + 50 * 1024
+
+
+def check_crashing_decoder():
+    names = "begin_read_from_memory", "finish_read", "write_to_memory", "free"
+    source = "".join(f"void png_image_{name}(void) {{ __builtin_trap(); }}" for name in names)
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", "libpng16.so.16", "-"], input=source,
+                   text=True, check=True)
+    os.environ["LD_LIBRARY_PATH"] = os.getcwd()
+    with chat_server() as server:
+        a, = register(server.address, "a")
+        group = a.create_group()
+        sent = a.call("POST", f"{group}/attachments?name=a.png", png(1, 1))
+        assert "image parser crashed" in sent["attachment"]["thumbnail_error"], sent
+        assert a.call("GET", f"{group}/messages/2/attachment") == png(1, 1)
 
 
 def check_notifications():

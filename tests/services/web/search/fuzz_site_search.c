@@ -24,7 +24,8 @@ static void read_page(sdb_slice input, enum page_format format)
 {
     struct page_content content;
 
-    (void)sdb__content_read(&sdb__mem_default, input, format, NULL, &content);
+    (void)sdb__content_read(&sdb__mem_default, input, format, NULL, NULL, &content);
+    (void)sdb__content_unpack(input, &content);
     sdb__content_done(&content);
 }
 

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -305,13 +306,47 @@ def folders():
 def aborts():
     os.environ["LD_LIBRARY_PATH"] = os.environ["ABORTING_GUMBO"]
     os.mkdir("docs")
-    for name in "a.html", "b.html", "c.txt":
-        Path("docs", name).write_text(name)
+    for name, number in {"a.html": signal.SIGABRT, "b.html": signal.SIGSEGV,
+                         "c.html": signal.SIGPROF, "d.txt": 0}.items():
+        Path("docs", name).write_text(str(int(number)))
     assert command("crawl", ":memory:", "site", "docs").startswith("documents   1\n")
     with serve(SDB, "--search", "docs") as server:
         same(finished(server.request)["indexed"], 1)
-        same(list(problems(server, "").values()),
-             ["the HTML parser failed an assertion on this page"] * 2)
+        same(sorted(problems(server, "").values()),
+             ["the HTML parser crashed with signal 11", "the HTML parser crashed with signal 6",
+              "the HTML parser exceeded its time limit"])
+
+
+def parser_process():
+    def child_after_crawl(word):
+        site.pages["/"] = f"<p>{word}"
+        crawl(server, url=site.url + "/")
+        same(len(ids(server, word)), 1)
+        for path in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if f"PPid:\t{server.process.pid}\n" in (path / "status").read_text():
+                    return path
+
+    site = Site({})
+    os.environ["SOME_SECRET"] = "1"
+    with serve(SDB, *site.allow) as server:
+        child = child_after_crawl("first")
+        same(sorted(os.listdir(child / "fd")), ["0", "1", "2"])
+        assert b"SOME_SECRET" not in (child / "environ").read_bytes()
+        limits = {line[:26].strip(): line[26:].split()[0]
+                  for line in (child / "limits").read_text().splitlines()}
+        assert limits["Max file size"] == "0" and limits["Max address space"].isdigit(), limits
+        os.kill(int(child.name), signal.SIGKILL)
+        wait_for(lambda: "zombie" in (child / "status").read_text(), "its end")
+        successor = child_after_crawl("second")
+        assert not child.exists()
+    assert not successor.exists()
+    os.mkdir("docs")
+    Path("docs/a.html").write_text("text")
+    for program, message in ("./missing", "SDB_PARSER"), ("/bin/true", "did not start"):
+        done = subprocess.run([SDB, "search", "crawl", ":memory:", "site", "docs"], text=True,
+                              capture_output=True, env={**os.environ, "SDB_PARSER": program})
+        assert done.returncode == 1 and message in done.stderr, done
 
 
 def parts():

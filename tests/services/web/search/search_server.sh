@@ -13,13 +13,23 @@ if ! grep -q 'define HAVE_GUMBO' "${build:?}/config.h"; then
 fi
 python_check "a crawl keeps to its rules, and a recrawl updates and removes" $script crawls
 python_check "only allowed folders are indexed" $script folders
-echo 'void abort(void); void gumbo_parse_with_options(void) { abort(); }' >aborting.c
+cat >aborting.c <<'END'
+#include <signal.h>
+#include <stdlib.h>
+/* Dies of the signal whose number is the page. */
+void gumbo_parse_with_options(const void *options, const char *page)
+{
+    signal(atoi(page), SIG_DFL);
+    raise(atoi(page));
+}
+END
 if cc -shared -fPIC -o libgumbo.so.3 aborting.c; then
     export ABORTING_GUMBO="$PWD"
-    python_check "an abort in the HTML parser fails only that page" $script aborts
+    python_check "a crash in the HTML parser fails only that page" $script aborts
 else
     skip "needs cc"
 fi
+python_check "the parser process is limited, replaced and ended" $script parser_process
 python_check "a page whose text varies belongs to exactly one part" $script parts
 python_check "a crawl resumes after a pause and after a kill" $script resume
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then

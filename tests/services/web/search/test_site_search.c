@@ -47,7 +47,8 @@ END_TEST
 static void expect_body(sdb_slice page, enum page_format format, const char *type, const char *body)
 {
     struct page_content content;
-    const sdb_status status = sdb__content_read(&sdb__mem_default, page, format, type, &content);
+    const sdb_status status =
+        sdb__content_read(&sdb__mem_default, page, format, type, NULL, &content);
 
     ck_assert(body ? status == SDB_OK : status == SDB_INVALID || status == SDB_LIMIT);
     sdb__write_bytes(&content.parts[PART_BODY], "", 1);

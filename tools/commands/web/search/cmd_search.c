@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <signal.h>
 #include <unistd.h>
 #include <sdb/search.h>
 #include <stdlib.h>
@@ -20,23 +19,6 @@
 #include "tools/commands/web/search/search_tool.h"
 #include "tools/commands/server/remote.h"
 #include "tools/common/tool_feature.h"
-
-static void on_abort(int number, siginfo_t *info, void *context)
-{
-    (void)context;
-    if (info->si_pid == getpid()) sdb_search_on_abort();
-    (void)signal(number, SIG_DFL);
-    (void)raise(number);
-}
-
-/* Lets a crawl survive a failed assertion in the HTML parser. */
-static void catch_parser_aborts(void)
-{
-    struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO};
-
-    (void)sigemptyset(&action.sa_mask);
-    (void)sigaction(SIGABRT, &action, NULL);
-}
 
 #define PLAIN(html)                                                                                \
     "replace(replace(replace(replace(replace(replace(replace(" html ", '<mark>', '['), "           \
@@ -189,7 +171,6 @@ static sdb_status run_on_file(struct search_command *c, sdb_db *db)
         c->reply = slice_of(&c->text);
         return status;
     default:
-        if (c->verb == CRAWL) catch_parser_aborts();
         if (c->verb == CRAWL) status = sdb_search_crawl(c->index, slice_of(&c->body), &c->access);
         return status == SDB_OK ? sdb_search_status(c->index, &c->reply) : status;
     }
@@ -315,5 +296,4 @@ const struct tool_feature tool_feature_search = {
     .options = search_tool_options,
     .commands = search_subcommands,
     .group = HELP_DATA,
-    .before_serving = catch_parser_aborts,
 };
