@@ -197,3 +197,12 @@ bool sdb__decimal_multiply(const struct decimal *a, const struct decimal *b, str
     *out = product;
     return true;
 }
+
+bool sdb__decimal_fit(struct decimal *d, unsigned precision, unsigned places)
+{
+    for (; d->places > places; d->places--, d->count -= d->count > 0)
+        if (d->count && d->digits[d->count - 1]) return false;
+    for (; d->places < places; d->places++)
+        if (d->count && d->count < DECIMAL_MOST) d->digits[d->count++] = 0;
+    return d->count <= precision;
+}

@@ -30,6 +30,8 @@ struct decimal {
 bool sdb__decimal_read(const void *text, size_t size, struct decimal *out);
 /* With all its places. Returns the size. */
 size_t sdb__decimal_write(const struct decimal *d, char to[DECIMAL_TEXT]);
+/* Gives it exactly `places` places. False: that would round it, or exceed `precision` digits. */
+bool sdb__decimal_fit(struct decimal *d, unsigned precision, unsigned places);
 /* Below 0, 0, above 0. */
 int sdb__decimal_compare(const struct decimal *a, const struct decimal *b);
 /* False: the outcome has too many digits. `out` may be one of them. */

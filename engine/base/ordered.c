@@ -164,6 +164,7 @@ sdb_status sdb__ordered_text(const sdb_allocator *a, struct buffer *to, const vo
         size = ORDERED_INTERVAL_SIZE;
         text = key;
     }
+    if (how == ORDERED_TIMESTAMP) size = ordered_timestamp_size(text, size);
     while (how == ORDERED_RTRIM && size && text[size - 1] == ' ') size--;
     return add_bytes(a, to, TAG_TEXT, text, size, how);
 }

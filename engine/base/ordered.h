@@ -33,8 +33,19 @@ enum ordered_text {
     ORDERED_NOCASE,    /* A to Z as a to z */
     ORDERED_RTRIM,     /* without the blanks at their ends */
     ORDERED_DECIMAL,   /* as the numbers that they are (decimal.h), behind those that are none */
-    ORDERED_INTERVAL   /* SQL intervals by their length, with 30 days a month */
+    ORDERED_INTERVAL,  /* SQL intervals by their length, with 30 days a month */
+    ORDERED_TIMESTAMP  /* SQL timestamps, without the trailing zeros of a fraction */
 };
+
+/* How many bytes of a text count under ORDERED_TIMESTAMP. */
+static inline size_t ordered_timestamp_size(const uint8_t *text, size_t size)
+{
+    const size_t point = sizeof "2024-01-31 23:59:00" - 1;
+
+    if (size <= point || text[point] != '.') return size;
+    while (text[size - 1] == '0') size--;
+    return size == point + 1 ? point : size;
+}
 
 enum { ORDERED_INTERVAL_SIZE = 16 };
 

@@ -46,7 +46,9 @@ static sdb_status value_key(struct vector_keys *k, struct value v, struct key_ru
                             int64_t *out)
 {
     TRY(convert_for_comparison(&k->texts, rule.affinity, &v));
-    if (v.type == VALUE_TEXT && rule.collation != ORDERED_BYTES) {
+    if (v.type == VALUE_TEXT && rule.collation == ORDERED_TIMESTAMP) {
+        v.size = (uint32_t)ordered_timestamp_size(v.data, v.size);
+    } else if (v.type == VALUE_TEXT && rule.collation != ORDERED_BYTES) {
         k->collated.size = 0;
         TRY(sdb__value_ordered(k->texts.allocator, &k->collated, &v,
                                (enum ordered_text)rule.collation));

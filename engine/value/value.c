@@ -235,6 +235,9 @@ int sdb__value_compare(const struct value *a, const struct value *b, enum ordere
     if (a->type == VALUE_TEXT && how == ORDERED_NOCASE) return compare_nocase(a, b);
     if (a->type == VALUE_TEXT && how >= ORDERED_DECIMAL && how <= ORDERED_INTERVAL)
         return how == ORDERED_DECIMAL ? compare_decimal(a, b) : compare_interval(a, b);
+    if (a->type == VALUE_TEXT && how == ORDERED_TIMESTAMP)
+        return compare_bytes(a->data, ordered_timestamp_size(a->data, a->size), b->data,
+                             ordered_timestamp_size(b->data, b->size));
     if (a->type == VALUE_TEXT && how == ORDERED_RTRIM)
         return compare_bytes(a->data, trimmed(a), b->data, trimmed(b));
     return compare_bytes(a->data, a->size, b->data, b->size);

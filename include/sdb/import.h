@@ -85,7 +85,9 @@ enum {
     SDB_IMPORT_FILENAME = 1 << 17, /* add the column `filename` */
     /* Whether each folder named key=value gives a column. Default: if the path is a pattern. */
     SDB_IMPORT_HIVE = 1 << 18,
-    SDB_IMPORT_NO_HIVE = 1 << 19
+    SDB_IMPORT_NO_HIVE = 1 << 19,
+    /* Also infer SDB_READER_TIME and SDB_READER_TIMESTAMPTZ, as SQL and new tables always do. */
+    SDB_IMPORT_TIME_TYPES = 1 << 20
 };
 
 typedef enum sdb_import_notice {
@@ -174,7 +176,10 @@ typedef enum sdb_reader_type {
     SDB_READER_TIMESTAMP, /* text: 2024-01-31 23:59:00, perhaps with a fraction; UTC if zoned */
     SDB_READER_BLOB,      /* written as \x and hexadecimal digits */
     SDB_READER_JSON,      /* text: nested arrays and objects */
-    SDB_READER_DECIMAL    /* text: a number with more digits than INTEGER or REAL would keep */
+    SDB_READER_DECIMAL,   /* text: a number with more digits than INTEGER or REAL would keep */
+    /* These occur only with SDB_IMPORT_TIME_TYPES, or if `types` names them. */
+    SDB_READER_TIME,       /* text: 23:59:00, perhaps with a fraction */
+    SDB_READER_TIMESTAMPTZ /* text: 2024-01-31 23:59:00+00, perhaps with a fraction */
 } sdb_reader_type;
 
 typedef struct sdb_reader_value {

@@ -25,5 +25,7 @@ SDB_MUST_USE sdb_status sdb__nested_judge(struct sdb_sql *sql, struct sql_text *
 SDB_MUST_USE sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt);
 /* Does all that, once. */
 SDB_MUST_USE sdb_status sdb__nested_run(struct sdb_sql *sql, struct sql_text *t);
+/* The same for a query with the condition of a CHECK, which is typed as it is for a write. */
+SDB_MUST_USE sdb_status sdb__nested_run_check(struct sdb_sql *sql, struct sql_text *t);
 
 #endif

@@ -60,6 +60,7 @@ struct sdb_stmt {
     const struct run *caller;  /* a method's query reads in the transactions of this run */
     bool calls_method;         /* a definition, whose method may run definitions of its own */
     bool reads_index_keys;     /* its expressions are those of an index definition */
+    bool tests_check;          /* its condition is that of a CHECK */
     /* Other query languages (language.h). */
     const struct language *language; /* NULL: SQL */
     void *options;

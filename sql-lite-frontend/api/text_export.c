@@ -155,6 +155,12 @@ static void export_json_member(struct export_run *e, unsigned column)
     const sdb_slice text = has_bytes ? sdb_stmt_text(e->stmt, column) : (sdb_slice){"", 0};
 
     write_cstring(&e->out, e->columns[column].name);
+    if (type == SDB_BLOB && e->job->writes_hex_blobs) {
+        write_text(&e->out, ":\"\\\\x");
+        sdb__write_hex(&e->out, text.data, text.size);
+        write_text(&e->out, "\"");
+        return;
+    }
     if (!utf8_is_valid(text.data, text.size) && !e->out.failed) {
         e->out.buffer.size--; /* the closing quote */
         write_text(&e->out, "_base64\":");

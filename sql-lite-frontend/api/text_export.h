@@ -14,6 +14,7 @@ struct text_export {
     bool omits_header;
     bool is_raw;           /* no apostrophe before a cell that a spreadsheet would run */
     bool allows_blank_lines; /* for a CSV row of one NULL */
+    bool writes_hex_blobs;   /* JSON has blobs as CSV does, so that a reader knows them */
     const char *null_text; /* CSV; NULL: an empty cell */
     sdb_status (*write)(void *context, const void *data, size_t size);
     /* May be NULL. Told of a column whose name JSON cannot repeat. */

@@ -17,17 +17,18 @@ static size_t length_of(const char *name)
     return size;
 }
 
-static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_strict)
+static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_typed)
 {
     static const char *const by_affinity[] = {"", "", "TEXT", "NUM", "INT", "REAL"};
     const struct strict type = column->strict;
     const char *name = by_affinity[column->affinity];
     char buffer[STRICT_NAME_MAX];
 
-    if (is_strict && type.flags & TYPE_UNCERTAIN)
-        name = type.type == STRICT_DECIMAL ? "TEXT COLLATE DECIMAL" : "ANY";
-    else if (is_strict)
-        name = type.type ? sdb__strict_name(type, buffer) : "ANY";
+    if (type.type == STRICT_DECIMAL && type.flags & TYPE_UNCERTAIN)
+        name = "TEXT COLLATE DECIMAL";
+    else if (is_typed)
+        name = strict_is_dynamic(type) || type.flags & TYPE_UNCERTAIN
+                   ? name : sdb__strict_name(type, buffer);
     else if (type.hint && (type.type || column->affinity == AFFINITY_NUMERIC))
         name = sdb__strict_name(strict_of(type.hint), buffer);
     sdb__text_add(text, *name ? " " : "");
@@ -40,12 +41,12 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
     const struct definition *definition = stmt->parse.statement->definition;
     struct sql_text text = {.allocator = stmt->run.allocator};
     size_t length = length_of(name);
-    bool fits, is_strict = false;
+    bool fits, is_typed = false;
 
     sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
     TRY(stmt->parse.status);
     for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
-    for (unsigned i = 0; i < s->column_count; i++) is_strict |= strict_is_own(s->columns[i].strict);
+    for (unsigned i = 0; i < s->column_count; i++) is_typed |= strict_is_own(s->columns[i].strict);
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_word(&text, name);
@@ -53,11 +54,11 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
     for (unsigned i = 0; i < s->column_count; i++) {
         sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
         sdb__text_word(&text, s->columns[i].name);
-        add_derived_type(&text, &s->columns[i], is_strict);
+        add_derived_type(&text, &s->columns[i], is_typed);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
-    if (is_strict)
-        sdb__text_add(&text, definition->method || definition->engine ? " STRICT," : " STRICT");
+    if (is_typed)
+        sdb__text_add(&text, definition->method || definition->engine ? " TYPED," : " TYPED");
     sdb__engine_text(&text, definition);
     return sdb__text_keep(&text, &stmt->arena, out);
 }

@@ -309,7 +309,8 @@ static sdb_status create_sequences(struct sdb_stmt *stmt, const struct definitio
     if (sdb__schema_table(stmt->sql->schema, d->database, d->name))
         return d->lenient ? SDB_OK : name_taken(d, "table", false);
     if (!is_plain(c, "name") || !is_plain(c->next, "seq") || c->next->next ||
-        d->constraints.first || d->without_rowid || d->strict || d->engine || d->method)
+        d->constraints.first || d->without_rowid || d->strict || d->is_typed || d->engine ||
+        d->method)
         return FAIL(SDB_INVALID, "sqlite_sequence must be defined as sqlite_sequence(name,seq), "
                     "because AUTOINCREMENT uses it");
     return sdb__ddl_sequences(stmt, d->database);

@@ -223,6 +223,7 @@ static sdb_status judge_shape(struct sdb_sql *sql, const struct shape *old, cons
     if (a->column_count != b->column_count)
         return FAIL(SDB_INVALID, "the stored rows have %u columns, not %u; use ALTER TABLE to add "
                     "or drop columns", a->column_count, b->column_count);
+    if (a->is_typed != b->is_typed) return FAIL(SDB_INVALID, "TYPED cannot be changed; " COPY_IT);
     if (a->without_rowid != b->without_rowid || a->strict != b->strict || a->engine != b->engine)
         return FAIL(SDB_INVALID, "WITHOUT ROWID, STRICT and ENGINE cannot be changed; "
                     COPY_IT);
@@ -301,7 +302,7 @@ sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt, const struct table
     if (column) sdb__text_name(&t, column);
     sdb__text_add(&t, column ? " IS NOT NULL" : check->text);
     sdb__text_add(&t, "\n)");
-    status = sdb__nested_run(stmt->sql, &t);
+    status = sdb__nested_run_check(stmt->sql, &t);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (column)
         return FAIL(SDB_CONSTRAINT, "NOT NULL constraint failed: %s.%s", table->name, column);

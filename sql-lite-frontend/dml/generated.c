@@ -83,6 +83,17 @@ static struct strict generated_type(struct resolver *r, struct select *over, con
     return r->p->status == SDB_OK ? copy->strict : strict_of(STRICT_NONE);
 }
 
+struct code *sdb__writer_compile_rule(struct writer *w, struct resolver *r, struct select *over,
+                                      const struct expr *x)
+{
+    struct code *code;
+
+    r->has_digit_booleans = true;
+    code = sdb__writer_compile(w, r, over, x);
+    r->has_digit_booleans = false;
+    return code;
+}
+
 /* Compiles `x` as if the table's dates and timestamps were plain text. */
 static struct code *compile_without_times(struct writer *w, struct resolver *r, struct select *over,
                                           const struct expr *x)
@@ -99,7 +110,7 @@ static struct code *compile_without_times(struct writer *w, struct resolver *r, 
             plain[i].strict = strict_of(STRICT_TEXT);
     }
     source->columns = plain;
-    code = sdb__writer_compile(w, r, over, x);
+    code = sdb__writer_compile_rule(w, r, over, x);
     source->columns = typed;
     return code;
 }
@@ -112,16 +123,23 @@ static struct code *compile_generated(struct writer *w, struct resolver *r, stru
     struct strict type;
 
     if (!has_no_type && !strict_is_number(column->strict))
-        return sdb__writer_compile(w, r, over, x);
+        return sdb__writer_compile_rule(w, r, over, x);
     type = generated_type(r, over, x);
     /* `year INT AS (day + 0)` keeps SQLite's meaning, or the table would refuse every row. */
     if (!has_no_type && strict_is_temporal(type)) return compile_without_times(w, r, over, x);
+    /* Exact arithmetic can have more places than the column, even where 15 digits would fit. */
+    if (type.type == STRICT_DECIMAL && type.flags == DECIMAL_COMPUTED &&
+        (column->strict.precision ? !type.precision || type.places > column->strict.places
+                                  : column->strict.type && column->strict.type <= STRICT_INTEGER))
+        x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .name = column->type,
+                                                 .affinity = column->affinity, .left = x,
+                                                 .at = x->at});
     /* A column without a type would compare a computed decimal as text, so it gets a real. */
     if (has_no_type && x->kind != EXPR_NAME &&
         (type.flags == DECIMAL_COMPUTED || sdb__key_type(w->table, x).type == STRICT_DECIMAL))
         x = sdb__expr_clone(r->p, &(struct expr){.kind = EXPR_CAST, .affinity = AFFINITY_REAL,
                                                  .left = x, .at = x->at});
-    return sdb__writer_compile(w, r, over, x);
+    return sdb__writer_compile_rule(w, r, over, x);
 }
 
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)

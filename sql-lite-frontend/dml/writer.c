@@ -53,7 +53,7 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
     unsigned at = 0;
 
     for (const struct check *c = w->table->checks; c; c = c->next)
-        w->checks[at++] = sdb__writer_compile(w, r, over, c->expr);
+        w->checks[at++] = sdb__writer_compile_rule(w, r, over, c->expr);
     at = 0;
     for (const struct index *i = w->table->indexes; i; i = i->next, at++)
         if (i->where) w->wheres[at] = sdb__writer_compile(w, r, over, i->where);
@@ -196,7 +196,7 @@ static sdb_status judge(struct writer *w, bool *out_skip)
 
         if ((int)i == w->table->rowid) continue;
         TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
-        if (w->table->strict) TRY(judge_type(w, c, &w->row[i]));
+        if (c->strict.type) TRY(judge_type(w, c, &w->row[i]));
         if (!c->not_null || w->row[i].type != VALUE_NULL) continue;
         how = policy(w, c->null_conflict);
         if (how == CONFLICT_REPLACE && w->standards[i]) {

@@ -77,6 +77,9 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
 /* An expression of the table's definition, over a row that is written. */
 struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct select *over,
                                  const struct expr *x);
+/* The same for a CHECK or a generated column, where the text of a BOOLEAN is 0 or 1. */
+struct code *sdb__writer_compile_rule(struct writer *w, struct resolver *r, struct select *over,
+                                      const struct expr *x);
 /* Gives most of its memory back, or all. */
 void sdb__writer_rest(struct writer *w);
 void sdb__writer_done(struct writer *w);

@@ -166,7 +166,7 @@ void sdb__resolve_range(struct resolver *r, struct source *source, struct select
     }
     if (r->p->status != SDB_OK || (!is_range && type == STRICT_INTEGER)) return;
     for (struct item *i = source->args.first; type != STRICT_INTEGER && i; i = i->next)
-        sdb__type_promote(&(struct typing){r->p, TYPING_STATEMENT}, i->expr,
+        sdb__type_promote(&(struct typing){r->p, .origin = TYPING_STATEMENT}, i->expr,
                           strict_of(STRICT_NONE));
     if (!is_range) source->function = &time_series_function.base;
     source->column_count = 2;

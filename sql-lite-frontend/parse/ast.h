@@ -98,6 +98,8 @@ struct expr {
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
     struct strict strict; /* its static type */
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
+    bool only_searches;   /* it repeats the comparison before its AND, in a form for an index */
+    bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -428,7 +430,7 @@ struct method_spec {
 
 /* What follows the columns of CREATE TABLE. */
 struct table_options {
-    bool without_rowid, strict, has_engine;
+    bool without_rowid, strict, is_typed, has_engine;
     uint8_t engine;             /* sdb_engine */
     struct method_spec *method; /* of a table engine */
 };
@@ -443,7 +445,7 @@ struct definition {
     uint32_t constraint_at;         /* where the text of the constraint that ALTER adds begins */
     bool unique, temporary;
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
-    bool without_rowid, strict;
+    bool without_rowid, strict, is_typed;
     uint8_t engine;                 /* sdb_engine */
     struct method_spec *method;     /* NULL: there is no USING, and no table engine */
     struct column_definition *columns;

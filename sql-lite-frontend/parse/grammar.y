@@ -870,7 +870,7 @@ options(A) ::= options(X) COMMA(C) option(Y). { A = sdb__parse_join_options(p, X
 option(A) ::= WITHOUT ID(N). {
     A = (struct table_options){.without_rowid = sdb__parse_option(p, N, "rowid", 1)};
 }
-option(A) ::= ID(N). { A = (struct table_options){.strict = sdb__parse_option(p, N, "strict", 1)}; }
+option(A) ::= ID(N). { A = sdb__parse_typing_option(p, N); }
 option(A) ::= engine(A).
 engine(A) ::= ID(N) EQ ID(E) arguments(R). { A = sdb__parse_engine(p, N, E, R); }
 engine(A) ::= ID(N) EQ ID(E) WITH ARGUMENTS(R). { A = sdb__parse_engine(p, N, E, R); }

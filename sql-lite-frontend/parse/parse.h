@@ -221,6 +221,7 @@ struct statement *sdb__parse_step(struct parse *p, struct statement *steps,
 struct expr *sdb__parse_raise(struct parse *p, struct token at, int how, struct expr *message);
 /* `bit`, if the name is the one that is known. */
 int sdb__parse_option(struct parse *p, struct token name, const char *known, int bit);
+struct table_options sdb__parse_typing_option(struct parse *p, struct token name);
 /* ENGINE = name(arguments): the engine of a keyspace, or else a table engine (method/method.h). */
 struct table_options sdb__parse_engine(struct parse *p, struct token word, struct token name,
                                        struct token arguments);

@@ -6,9 +6,16 @@ int sdb__parse_option(struct parse *p, struct token name, const char *known, int
 {
     if (sdb__name_compare(sdb__parse_name(p, name), known) != 0)
         sdb__parse_fail(p, SDB_INVALID, (uint32_t)(name.text - p->text),
-                        "unknown table option: %.*s; use WITHOUT ROWID, STRICT or ENGINE",
+                        "unknown table option: %.*s; use WITHOUT ROWID, STRICT, TYPED or ENGINE",
                         token_shown(name), name.text);
     return bit;
+}
+
+struct table_options sdb__parse_typing_option(struct parse *p, struct token name)
+{
+    if (sdb__name_compare(sdb__parse_name(p, name), "typed") == 0)
+        return (struct table_options){.is_typed = true};
+    return (struct table_options){.strict = sdb__parse_option(p, name, "strict", 1)};
 }
 
 struct table_options sdb__parse_engine(struct parse *p, struct token word, struct token name,
@@ -41,14 +48,15 @@ struct table_options sdb__parse_join_options(struct parse *p, struct table_optio
         sdb__parse_fail(p, SDB_INVALID, (uint32_t)(comma.text - p->text),
                         "a table can have only one ENGINE");
     return (struct table_options){a.without_rowid || b.without_rowid, a.strict || b.strict,
-                                  a.has_engine || b.has_engine, a.engine | b.engine,
-                                  a.method ? a.method : b.method};
+                                  a.is_typed || b.is_typed, a.has_engine || b.has_engine,
+                                  a.engine | b.engine, a.method ? a.method : b.method};
 }
 
 void sdb__parse_set_options(struct definition *definition, struct table_options options)
 {
     definition->without_rowid = options.without_rowid;
     definition->strict = options.strict;
+    definition->is_typed = options.is_typed;
     definition->engine = options.engine;
     definition->method = options.method;
 }

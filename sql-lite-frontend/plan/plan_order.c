@@ -41,6 +41,7 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     const struct source *source = f->sources[i];
     const struct expr *x = without_collate(item->expr), *own;
     const int column = sdb__from_column(x, source);
+    enum ordered_text collation;
     bool written;
 
     if (!part) return column == ROWID;
@@ -50,8 +51,11 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     } else if ((part->column == source->table->rowid ? ROWID : part->column) != column) {
         return false;
     }
-    return column == ROWID || (int)sdb__collate_part(f->planner->schema, part) ==
-                                  (int)sdb__expr_collation(item->expr, &written);
+    if (column == ROWID) return true;
+    collation = sdb__expr_collation(item->expr, &written);
+    /* In byte order, the spellings of a timestamp are adjacent, but later terms start over. */
+    if (collation == ORDERED_TIMESTAMP && !item->next) collation = ORDERED_BYTES;
+    return (int)sdb__collate_part(f->planner->schema, part) == (int)collation;
 }
 
 /* Does an item want NULL at the other end from where a key has it? */
@@ -317,6 +321,14 @@ static bool may_stream(const struct from *f, const struct select *core)
     return true;
 }
 
+/* Whether equal rows may be apart in this order, because a time in it has several spellings. */
+static bool splits_equal_times(const struct items *order)
+{
+    for (const struct item *o = order->first; o && o->next; o = o->next)
+        if (o->expr->strict.flags & TIME_PADDED) return true;
+    return false;
+}
+
 static bool append_item(struct parse *p, struct items *list, const struct item *item)
 {
     *list = sdb__parse_add(p, *list, item->expr, (struct token){0});
@@ -346,7 +358,7 @@ static bool order_by_groups(const struct from *f, const struct select *core, str
         if (!items_have(&order, key->expr) && !append_item(p, &order, key)) return false;
     *out = *core;
     out->order = order;
-    return true;
+    return !splits_equal_times(&order);
 }
 
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c,
@@ -380,7 +392,7 @@ static bool has_parts(const struct from *f, unsigned i, const struct items *list
         const struct item *x = list->first;
 
         while (x && !is_item(f, i, parts ? &parts[k] : NULL, x)) x = x->next;
-        if (!x) return false;
+        if (!x || x->expr->strict.flags & TIME_PADDED) return false;
     }
     return true;
 }
@@ -390,7 +402,7 @@ static bool has_duplicates_adjacent(const struct from *f, const struct select *c
 {
     const struct table *table = f->sources[i]->table;
 
-    if (has_all(&core->result, &core->order) &&
+    if (has_all(&core->result, &core->order) && !splits_equal_times(&core->order) &&
         (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart)))
         return true;
     if (!is_own(f, i, core->result.first) || !is_own(f, i, core->order.first)) return false;

@@ -75,7 +75,8 @@ static bool same_items(const struct items *a, const struct items *b)
 
     for (; x && y; x = x->next, y = y->next)
         if (!sdb__expr_same(x->expr, y->expr) || x->descending != y->descending ||
-            x->nulls_first != y->nulls_first || x->nulls_last != y->nulls_last)
+            x->nulls_first != y->nulls_first || x->nulls_last != y->nulls_last ||
+            x->expr->collation != y->expr->collation)
             return false;
     return !x && !y;
 }

@@ -140,6 +140,8 @@ static bool have_same_start(const struct items *a, const struct items *b)
 
 static bool are_same(const struct items *a, const struct items *b)
 {
+    for (const struct item *x = a->first, *y = b->first; x && y; x = x->next, y = y->next)
+        if (x->expr->collation != y->expr->collation) return false;
     return a->count == b->count && have_same_start(a, b);
 }
 

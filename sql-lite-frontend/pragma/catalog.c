@@ -430,7 +430,7 @@ static void list_collations(struct listing *list, const struct schema *schema)
     for (const struct own_function *f = schema->functions; f; f = f->next)
         if (!f->removed && collation_of(f))
             add(list, (const struct value[]){value_int(at++), text(collation_of(f))});
-    for (int i = ORDERED_DECIMAL; i >= 0; i--) /* that of intervals is internal */
+    for (int i = ORDERED_DECIMAL; i >= 0; i--) /* those of times are internal */
         add(list, (const struct value[]){value_int(at++),
                                          text(sdb__collation_name((enum ordered_text)i))});
 }

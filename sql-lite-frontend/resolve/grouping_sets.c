@@ -112,7 +112,7 @@ static bool is_no_subquery_node(void *context, struct expr *x)
  */
 static void resolve_group_terms(struct resolver *r, struct select *core, bool has_sets)
 {
-    const struct typing lenient = {r->p, TYPING_DEFINITION};
+    const struct typing lenient = {r->p, .origin = TYPING_DEFINITION};
 
     sdb__resolve_terms(r, core, &core->group, false);
     for (struct item *i = core->group.first; i && r->p->status == SDB_OK; i = i->next) {

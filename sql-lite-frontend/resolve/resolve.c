@@ -271,7 +271,8 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (x->select) sdb__resolve_subquery(r, x, core);
     sdb__collation_check_operation(r, x);
     sdb__type_check_nested_dates(
-        &(struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT}, x, core);
+        &(struct typing){r->p, .origin = resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT},
+        x, core);
     sdb__resolve_strict(r, x);
     if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
@@ -511,6 +512,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     core->may_window = true;
     if (!core->before && !core->compound) sdb__resolve_order(r, core);
     core->may_aggregate = core->may_window = false;
+    sdb__type_select_clauses(r->p, core);
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);
 }
 

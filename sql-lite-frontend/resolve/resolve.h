@@ -36,6 +36,7 @@ struct resolver {
     bool has_named;             /* the view in which a mistake is */
     bool is_definition; /* of a table or an index: files have what that has computed */
     bool is_aside;      /* made by resolver_aside */
+    bool has_digit_booleans; /* as in struct typing */
     bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */

@@ -13,6 +13,7 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
     if (type.type == STRICT_TIMESTAMP)
         type.flags = sdb__kind_of_table(table)->has_exact_time ? TIME_OF_SERIES : TIME_PADDED;
     if (type.flags == TIME_PADDED && table_is_virtual(table)) type.flags |= TIME_OF_FILE;
+    if (type.type == STRICT_TEXT && table_is_virtual(table)) type.flags = TEXT_OF_FILE;
     if (type.type || !table_has_engine(table) || !column->type) return type;
     if (ascii_casecmp(column->type, "DATE") == 0) type.hint = STRICT_DATE;
     if (ascii_ncasecmp(column->type, "DATETIME", 8) == 0 ||
@@ -24,8 +25,9 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
 
 static struct typing typing_of(const struct resolver *r)
 {
-    if (r->is_definition) return (struct typing){r->p, TYPING_DEFINITION};
-    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT};
+    if (r->is_definition || r->has_digit_booleans)
+        return (struct typing){r->p, TYPING_DEFINITION, r->has_digit_booleans};
+    return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
 }
 
 void sdb__resolve_values_types(struct resolver *r, struct select *values)
@@ -65,6 +67,7 @@ static void type_operator(const struct typing *t, struct expr *x)
         strict_is_own(x->left->strict) || (x->right && strict_is_own(x->right->strict));
 
     if (x->op == OP_CONCAT) {
+        if (t->has_digit_booleans) return;
         spell_boolean(t->p, &x->left);
         spell_boolean(t->p, &x->right);
         return;
@@ -82,6 +85,8 @@ void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
     const struct typing t = typing_of(r);
 
+    if (r->p->status != SDB_OK) return;
+    sdb__type_condition_operands(r->p, x);
     if (r->p->status != SDB_OK) return;
     if (x->kind == EXPR_CALL) {
         sdb__type_call(&t, x);

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
+#include "sql-lite-frontend/types/typing.h"
 
 void sdb__with_publish(struct resolver *r, struct with *with, const struct select *first)
 {
@@ -53,7 +54,10 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
                         with->name);
         return;
     }
-    if (with->busy && !with->recursive) sdb__ask_select(r, SDB_RECURSIVE, with->select);
+    if (with->busy && !with->recursive) {
+        sdb__ask_select(r, SDB_RECURSIVE, with->select);
+        sdb__type_recursive_start(with);
+    }
     with->recursive = with->recursive || with->busy;
     if (with->facts) return;
     with->busy = true;

@@ -161,6 +161,13 @@ static void take_type(struct parse *p, const char *table, const struct column_de
                         c->name);
 }
 
+static bool names_own_type(const char *name)
+{
+    struct strict type;
+
+    return sdb__strict_find(name, &type) && strict_is_own(type);
+}
+
 static void add_columns(struct parse *p, struct table *table, const struct definition *d)
 {
     unsigned count = 0, own = 0;
@@ -178,7 +185,8 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
         column->name = c->name;
         column->type = c->type;
         column->affinity = (uint8_t)sdb__affinity_of(c->type);
-        if (table->strict) take_type(p, table->name, c, column);
+        if (table->strict || (table->is_typed && names_own_type(c->type)))
+            take_type(p, table->name, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);
         if (column->generated && column->standard)
@@ -452,6 +460,7 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
     table->rowid = ROWID;
     table->without_rowid = definition->without_rowid;
     table->strict = definition->strict;
+    table->is_typed = definition->is_typed;
     table->engine = definition->engine;
     table->spec = definition->method;
     table->method = table->spec ? &sdb__virtual_tables : &sdb__row_tables;

@@ -159,6 +159,7 @@ struct table {
     unsigned column_count;
     int rowid;                /* the column that is the row's number; ROWID: none is */
     bool without_rowid, strict, autoincrement;
+    bool is_typed; /* TYPED: only columns of sdb's own types are as in a STRICT table */
     uint8_t rowid_conflict;
     uint8_t engine;           /* sdb_engine: of its keyspace, and those of its indexes */
     struct part *key;         /* WITHOUT ROWID: the primary key */

@@ -217,7 +217,8 @@ static bool uses_typed_column(const char *kind, const char *text, const char *ta
         if (begins_column && is_own_type_word(next)) is_typed[name_slot(token)] = true;
         depth += is_word(token, "(") - is_word(token, ")");
         begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
-        keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "engine"));
+        keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "typed") ||
+                                  is_word(token, "engine"));
     }
     return keeps_types && highest_score(kind, text, is_typed_name, is_typed);
 }

@@ -160,13 +160,7 @@ static sdb_status take_decimal(struct strict type, struct arena *arena, struct v
     char *text;
 
     if (!sdb__decimal_read(v->data, v->size, &d)) return SDB_END;
-    if (type.precision) {
-        for (; d.places > type.places; d.places--, d.count -= d.count > 0)
-            if (d.count && d.digits[d.count - 1]) return SDB_END;
-        for (; d.places < type.places; d.places++)
-            if (d.count && d.count < DECIMAL_MOST) d.digits[d.count++] = 0;
-        if (d.count > type.precision) return SDB_END;
-    }
+    if (type.precision && !sdb__decimal_fit(&d, type.precision, type.places)) return SDB_END;
     text = sdb__arena_alloc(arena, DECIMAL_TEXT);
     if (!text) return SDB_NOMEM;
     *v = value_text(text, sdb__decimal_write(&d, text));

@@ -13,7 +13,8 @@
  *
  * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
  * which are adjacent in byte order. A bound becomes the first or the last of them, and an equality
- * with a constant becomes IN with all of them.
+ * with a constant becomes IN with all of them. Columns of one row, and the keys of groups, compare
+ * with ORDERED_TIMESTAMP instead.
  *
  * A refusal happens when the operand is evaluated, so a view that has one can still be listed.
  */
@@ -327,6 +328,7 @@ static void add_index_search(const struct typing *t, struct expr *x, struct expr
     if (t->p->status != SDB_OK || !may_have_index(time) ||
         !sdb__expr_walk(key, is_search_key_node, time) || !sdb__expr_is_steady(key, false))
         return;
+    in.only_searches = true;
     in.left = sdb__expr_clone(t->p, time);
     add_spellings(t, key, &in.list);
     x->left = sdb__expr_clone(t->p, x);
@@ -334,11 +336,33 @@ static void add_index_search(const struct typing *t, struct expr *x, struct expr
     x->op = OP_AND;
 }
 
-/* Two columns of one file are compared as they are, which keeps the filter vectorized. */
-static bool are_of_one_file(const struct expr *a, const struct expr *b)
+static bool are_of_one_row(const struct expr *a, const struct expr *b)
 {
-    return a->strict.flags & b->strict.flags & TIME_OF_FILE && a->kind == EXPR_COLUMN &&
-           b->kind == EXPR_COLUMN && a->source == b->source;
+    return a->kind == EXPR_COLUMN && b->kind == EXPR_COLUMN && a->source == b->source;
+}
+
+/* Whether both are stored timestamps, and converting one leaves the other's indexes usable. */
+static bool may_differ_in_padding(const struct expr *x)
+{
+    return x->left->strict.flags & x->right->strict.flags & TIME_PADDED &&
+           (is_range_operator(x->op) || (!x->left->select && !x->right->select));
+}
+
+/* Turns an inequality of two columns into "a op bound(b) AND b `mirrored` bound(a)". */
+static void mirror_inequality(const struct typing *t, struct expr *x, unsigned mirrored)
+{
+    struct expr one = *x, two = *x;
+
+    two.only_searches = true;
+    two.op = (uint8_t)mirrored;
+    two.left = sdb__expr_clone(t->p, x->right);
+    two.right = sdb__expr_clone(t->p, x->left);
+    one.strict = two.strict = strict_of(STRICT_BOOLEAN);
+    apply_conversion(t->p, form_beside(x->left->strict, one.op), REFUSES_NOTHING, &one.right);
+    apply_conversion(t->p, form_beside(x->right->strict, two.op), REFUSES_NOTHING, &two.right);
+    x->op = OP_AND;
+    x->left = sdb__expr_clone(t->p, &one);
+    x->right = sdb__expr_clone(t->p, &two);
 }
 
 static void convert_comparison(const struct typing *t, struct expr *x)
@@ -354,10 +378,19 @@ static void convert_comparison(const struct typing *t, struct expr *x)
     const bool can_list =
         op == OP_EQ || (op == OP_IS && is_literal && (*time)->kind == EXPR_COLUMN);
 
-    if (have_same_form(type, (*other)->strict) || expr_is_null_literal(*other) ||
-        is_compared_as_text(*time, *other) || are_of_one_file(*time, *other))
+    if ((have_same_form(type, (*other)->strict) && !may_differ_in_padding(x)) ||
+        expr_is_null_literal(*other) || is_compared_as_text(*time, *other))
         return;
-    if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
+    if (may_differ_in_padding(x) && are_of_one_row(*time, *other)) {
+        x->left = sdb__expr_clone(t->p, x->left);
+        x->left->collation = ORDERED_TIMESTAMP;
+        x->left->was_computed = false;
+    } else if (may_differ_in_padding(x) && is_range_operator(op)) {
+        if (may_have_index(*other))
+            mirror_inequality(t, x, mirrored[x->op]);
+        else
+            apply_conversion(t->p, form_beside(type, op), REFUSES_NOTHING, other);
+    } else if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
         /* The column may hold times in the literal's form too, so both sides are converted. */
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, other);
@@ -370,7 +403,9 @@ static void convert_comparison(const struct typing *t, struct expr *x)
             (!is_range_operator(op) && (is_literal || strict_is_own((*other)->strict))))
             drop_padding(t->p, time);
         convert_operand(t, (*time)->strict, op, other);
-        if (op == OP_EQ && *time != stored) add_index_search(t, x, stored, key);
+        if (op != OP_EQ || *time == stored) return;
+        add_index_search(t, x, stored, key);
+        if (key->strict.flags & TIME_PADDED) add_index_search(t, x, key, stored);
     }
 }
 
@@ -400,17 +435,16 @@ static void convert_listed(const struct typing *t, struct expr *x)
 {
     const bool has_results = x->kind == EXPR_CASE && x->op != OP_AND;
     const struct strict type = x->left->strict;
-    bool converts_both = false, is_fixed = x->kind == EXPR_IN, is_alike = true;
+    bool converts_both = false, is_fixed = x->kind == EXPR_IN;
     struct items spellings = {0};
 
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
         converts_both |= type.flags & TIME_UNCHECKED && is_irregular_time(t->p, i->expr);
         converts_both |= !strict_is_own(type) && strict_is_datetime(i->expr->strict);
         is_fixed = is_fixed && is_fixed_time(i->expr);
-        is_alike = is_alike && have_same_form(type, i->expr->strict);
     }
     if (converts_both) apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &x->left);
-    if (!is_fixed && !is_alike) drop_padding(t->p, &x->left);
+    if (!is_fixed) drop_padding(t->p, &x->left);
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         if (converts_both)
             apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &i->expr);

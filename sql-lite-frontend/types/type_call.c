@@ -107,7 +107,7 @@ static void type_decimal_call(const struct typing *t, struct expr *x)
         type = sdb__decimal_type_union(type, type, STRICT_PRECISION_PORTABLE);
         type.flags = flags;
         sdb__expr_set_type(t->p, x, type);
-    } else if (type.precision && !type.flags && sdb__expr_calls(x, " median ")) {
+    } else if (type.precision && sdb__expr_calls(x, " median ")) {
         type_decimal_median(t, x);
     } else if (sdb__expr_calls(x, PERCENTILE_NAMES)) {
         *first = sdb__expr_plain_cast(t->p, *first, AFFINITY_REAL);
@@ -146,8 +146,9 @@ static void type_temporal_call(const struct typing *t, struct expr *x)
 }
 
 /* A computed decimal is a number in JSON, and SQLite's date functions do not read "+00". */
-static void adapt_typed_arguments(struct parse *p, struct expr *x)
+static void adapt_typed_arguments(const struct typing *t, struct expr *x)
 {
+    struct parse *p = t->p;
     unsigned count = expr_arg_count(x);
     bool exists;
     const bool is_builtin = x->function == sdb__function_find(NULL, x->name, count, &exists);
@@ -165,11 +166,12 @@ static void adapt_typed_arguments(struct parse *p, struct expr *x)
                                "jsonb_object jsonb_group_array jsonb_group_object jsonb_set "
                                "jsonb_insert jsonb_replace "))
             sdb__expr_coerce(p, &i->expr, strict_of(STRICT_JSON));
-        if (type.type == STRICT_BOOLEAN && sdb__expr_calls(x, " concat concat_ws "))
+        if (type.type == STRICT_BOOLEAN && !t->has_digit_booleans &&
+            sdb__expr_calls(x, " concat concat_ws "))
             sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TEXT));
-        if (type.type == STRICT_TIMESTAMPTZ &&
+        if ((type.type == STRICT_TIMESTAMPTZ || type.hint == STRICT_TIMESTAMPTZ) &&
             sdb__expr_calls(x, " date time datetime julianday unixepoch strftime timediff "))
-            sdb__expr_coerce(p, &i->expr, strict_of(STRICT_TIMESTAMP));
+            sdb__type_as_plain_time(p, &i->expr);
     }
 }
 
@@ -277,9 +279,11 @@ void sdb__type_call(const struct typing *t, struct expr *x)
 
     if (!x->function) return;
     if (x->window) type_range_frame(t->p, x->window);
+    sdb__type_call_clauses(t->p, x);
+    if (t->p->status != SDB_OK) return;
     while (typed && !expr_is_typed(typed->expr)) typed = typed->next;
     if (typed && x->list.count == 2 && sdb__expr_calls(x, " strftime ")) choose_strftime(x);
-    if (typed) adapt_typed_arguments(t->p, x);
+    if (typed) adapt_typed_arguments(t, x);
     if (t->p->status != SDB_OK) return;
     if (x->function->returns || x->function->bind)
         type_declared_call(t, x);

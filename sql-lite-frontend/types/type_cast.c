@@ -39,7 +39,7 @@ static void make_typed_cast(const struct typing *t, struct expr *x, struct stric
     sdb__type_promote(t, made, is_exact ? strict_of(STRICT_DECIMAL) : to);
     from = sdb__expr_type(made);
     if (x->op != OP_TRY_CAST && !sdb__typed_can_cast(from, to)) {
-        sdb__type_refuse(x->op ? &(struct typing){t->p, TYPING_STATEMENT} : t, x,
+        sdb__type_refuse(x->op ? &(struct typing){t->p, .origin = TYPING_STATEMENT} : t, x,
                          "cannot cast %s to %s", sdb__strict_name(from, from_name),
                          sdb__strict_name(to, to_name));
         return;
@@ -88,9 +88,13 @@ void sdb__type_cast(const struct typing *t, struct expr *x)
         else
             sdb__parse_fail(t->p, SDB_INVALID, x->at, "no such type: %s; the types are "
                             STRICT_TYPE_NAMES, x->name);
+        x->is_written_cast = true;
     } else if (sdb__expr_walk(x->left, is_untyped_node, NULL)) {
         return;
     } else if (find_cast_target(x, &to)) {
+        if (t->has_digit_booleans && x->left->strict.type == STRICT_BOOLEAN &&
+            to.type == STRICT_TEXT)
+            return;
         if (strict_is_own(to) || !plain_cast_suffices(x->left->strict, x, to))
             make_typed_cast(t, x, to);
     } else if (strict_is_temporal(x->left->strict) && x->affinity >= AFFINITY_NUMERIC) {
@@ -168,10 +172,35 @@ void sdb__type_as_plain_number(struct parse *p, struct expr **at)
     if ((*at)->strict.flags == DECIMAL_COMPUTED) *at = sdb__expr_plain_cast(p, *at, AFFINITY_REAL);
 }
 
+static sdb_status drop_utc_offset(const struct call *call, const struct value *const *args,
+                                  unsigned count, struct value *out)
+{
+    enum { OFFSET_SIZE = 3 };
+
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    if (out->type == VALUE_TEXT && out->size > OFFSET_SIZE &&
+        memcmp(out->data + out->size - OFFSET_SIZE, "+00", OFFSET_SIZE) == 0)
+        out->size -= OFFSET_SIZE;
+    return SDB_OK;
+}
+
+void sdb__type_as_plain_time(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "in_utc", 1, 1, PURE, drop_utc_offset};
+
+    if ((*at)->strict.type == STRICT_TIMESTAMPTZ)
+        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_TIMESTAMP));
+    else if ((*at)->strict.hint == STRICT_TIMESTAMPTZ) /* as in coalesce(x, 'never') */
+        *at = sdb__expr_internal_call(
+            p, &f, *at, (struct strict){.type = STRICT_ANY, .hint = STRICT_TIMESTAMP});
+}
+
 void sdb__type_promote_assigned(struct parse *p, struct expr *x, struct strict column)
 {
     /* What the rules would refuse stays as it is, and the column checks the value. */
-    const struct typing t = {p, TYPING_DEFINITION};
+    const struct typing t = {p, .origin = TYPING_DEFINITION};
 
     if (!strict_is_own(column)) return;
     if (x->kind == EXPR_CAST || (strict_is_datetime(column) && expr_is_arithmetic(x)))

@@ -37,6 +37,12 @@ static struct expr *converted_if_possible(struct parse *p, struct expr *x, struc
     return sdb__expr_internal_call(p, f, x, strict_of(STRICT_ANY));
 }
 
+void sdb__type_condition(struct parse *p, struct expr **at)
+{
+    if (*at && (*at)->strict.flags & TEXT_OF_FILE && p->status == SDB_OK)
+        *at = converted_if_possible(p, *at, strict_of(STRICT_BOOLEAN));
+}
+
 static bool are_comparable_types(struct strict type, const struct expr *x)
 {
     const struct strict other = sdb__expr_type(x);
@@ -131,7 +137,8 @@ static void meet_type(const struct typing *t, struct strict type, struct expr **
         meet_literal(t, type, at);
     } else if (type.type == STRICT_DECIMAL) {
         if (!compares_as_decimal(*at)) wrap_as_decimal(p, at);
-    } else if ((*at)->kind != EXPR_COLUMN && !strict_is_number(sdb__expr_type(*at))) {
+    } else if (((*at)->kind != EXPR_COLUMN || (*at)->strict.flags & TEXT_OF_FILE) &&
+               !strict_is_number(sdb__expr_type(*at))) {
         *at = converted_if_possible(p, *at, type);
     }
 }

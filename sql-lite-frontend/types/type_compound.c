@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* type_compound.c: the column types of VALUES, compound selects and recursive CTEs (typing.h). */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
 
 /* A cursor in each list of results, which moves from column to column. */
@@ -121,6 +123,45 @@ static bool is_wider_text(const struct expr *x, struct strict type)
     return x->strict.hint ? x->strict.hint > type.type : sdb__expr_type(x).type == STRICT_TEXT;
 }
 
+void sdb__type_recursive_start(struct with *with)
+{
+    const struct select *first = with->select;
+    const struct item *item;
+
+    while (first->before) first = first->before;
+    item = first->values ? first->values->items.first : first->result.first;
+    for (struct fact *fact = with->facts; item; item = item->next, fact++) {
+        if (!fact->strict.precision || item->expr->is_written_cast) continue;
+        set_fact_type(fact, (struct strict){.type = STRICT_DECIMAL, .flags = DECIMAL_COMPUTED});
+    }
+}
+
+/* Repeated multiplication would soon exceed DECIMAL_MOST digits. */
+static sdb_status limit_places(const struct call *call, const struct value *const *args,
+                               unsigned count, struct value *out)
+{
+    struct decimal d;
+    unsigned zeros;
+
+    (void)count;
+    *out = *args[0];
+    if (out->type == VALUE_NULL) return SDB_OK;
+    TRY(sdb__decimal_from_value(call->arena, out, &d));
+    zeros = d.count && d.count < d.places ? d.places - d.count : 0;
+    if (d.places > zeros + STRICT_PRECISION_PORTABLE) /* fewer places always fit */
+        (void)sdb__decimal_rescale(&d, (int)zeros + STRICT_PRECISION_PORTABLE, DECIMAL_HALF_UP);
+    return sdb__decimal_to_value(call->arena, &d, out);
+}
+
+static struct expr *with_limited_places(struct parse *p, struct expr *x, struct strict type)
+{
+    static const struct function f = {.name = "limit_places", 1, 1, PURE, limit_places};
+
+    x = sdb__expr_internal_call(p, &f, x, type);
+    sdb__expr_set_type(p, x, type);
+    return x;
+}
+
 /* The recursive arms were resolved with the type of the first arm, so they must return that. */
 static void conform_to_first_arm(struct parse *p, const struct column_walk *walk,
                                  struct strict type)
@@ -133,6 +174,9 @@ static void conform_to_first_arm(struct parse *p, const struct column_walk *walk
         if (is_wider_text(*at, type)) continue;
         if (type.type == STRICT_DATE && (*at)->strict.type == STRICT_TIMESTAMP)
             *at = as_whole_day(p, *at);
+        else if (type.type == STRICT_DECIMAL && !type.precision &&
+                 (*at)->strict.flags == DECIMAL_COMPUTED)
+            *at = with_limited_places(p, *at, type);
         else if (is_binding && !(type.flags & TYPE_UNCERTAIN))
             sdb__expr_coerce(p, at, type);
         else if (!is_binding && (*at)->strict.type == STRICT_DECIMAL)

@@ -18,6 +18,7 @@ enum typing_origin {
 struct typing {
     struct parse *p;
     enum typing_origin origin;
+    bool has_digit_booleans; /* only :: turns a BOOLEAN into the text true or false */
 };
 
 /*
@@ -25,6 +26,8 @@ struct typing {
  * the table that it came from, and has no index that a conversion would hide.
  */
 enum { TIME_OF_FILE = 128 };
+/* Another: a TEXT column of a file, such as the partition key in paid=true. */
+enum { TEXT_OF_FILE = 64 };
 
 /* A resolved call of a function of one argument that SQL cannot name. */
 struct expr *sdb__expr_internal_call(struct parse *p, const struct function *f, struct expr *x,
@@ -51,6 +54,8 @@ void sdb__type_check_nested_dates(const struct typing *t, struct expr *x,
                                   const struct select *scope);
 /* Makes the result of decimal arithmetic a real, for a receiver that would take it for text. */
 void sdb__type_as_plain_number(struct parse *p, struct expr **at);
+/* Drops the "+00" of a TIMESTAMPTZ, which SQLite's date functions cannot read in plain text. */
+void sdb__type_as_plain_time(struct parse *p, struct expr **at);
 /* Keeps all digits of a numeric literal that is assigned to a DECIMAL column, if they fit. */
 void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column);
 
@@ -90,8 +95,19 @@ void sdb__type_choice(const struct typing *t, struct expr *x);
 
 void sdb__type_call(const struct typing *t, struct expr *x);
 
+/* ---- type_clauses.c ----------------------------------------------------------------------- */
+
+/* FILTER, DISTINCT and OVER. */
+void sdb__type_call_clauses(struct parse *p, struct expr *x);
+/* ON, WHERE, GROUP BY and HAVING. */
+void sdb__type_select_clauses(struct parse *p, struct select *core);
+/* Applies sdb__type_condition() to the operands that `x` uses as truth values. */
+void sdb__type_condition_operands(struct parse *p, struct expr *x);
+
 /* ---- type_compare.c, time_operand.c ------------------------------------------------------- */
 
+/* Reads the text of a file as a BOOLEAN where it spells one. *at may be NULL. */
+void sdb__type_condition(struct parse *p, struct expr **at);
 /* A comparison, IN, or the tests of a CASE with an operand. */
 void sdb__type_comparison(const struct typing *t, struct expr *x);
 /* The part of that which gives dates and timestamps the same textual form. */
@@ -106,6 +122,8 @@ bool sdb__time_is_search(const struct expr *x);
 /* Unifies each column of a VALUES, or of a compound and its ORDER BY, and updates their facts. */
 void sdb__type_values(const struct typing *t, struct select *values);
 void sdb__type_compound(const struct typing *t, struct select *last);
+/* Lets the decimals of a recursive CTE gain places, unless a cast in its first arm fixes them. */
+void sdb__type_recursive_start(struct with *with);
 /* The expressions that produce a column, in all arms and rows. NULL: `p` has failed. */
 struct expr ***sdb__column_slots(struct parse *p, struct select *last, unsigned column,
                                  size_t *out_count);

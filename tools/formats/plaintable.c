@@ -176,15 +176,16 @@ void plaintable_write(struct bytebuf *out, const char *definition)
 {
     struct rewriting r = {out, definition};
     struct piece open = piece_at(definition), close;
-    bool strict, keyed;
+    bool strict, typed, keyed;
 
     while (*open.begin && *open.begin != '(') open = after(open);
     for (close = open; *close.begin && *close.begin != ')';) close = end_of_part(close);
     strict = has_option(close, "strict");
+    typed = has_option(close, "typed");
     keyed = has_option(close, "without");
-    for (struct piece p = open; strict && p.begin < close.begin; p = end_of_part(p))
+    for (struct piece p = open; (strict || typed) && p.begin < close.begin; p = end_of_part(p))
         write_strict_part(&r, open, p);
-    if (!has_option(close, "engine")) {
+    if (!typed && !has_option(close, "engine")) {
         bytebuf_add_text(out, r.copied);
         return;
     }

@@ -214,6 +214,17 @@ static int copy_in(struct copy *c, const char *select, const char *insert)
     return done;
 }
 
+/* SQLite's date functions take UTC without an offset, and cannot read "+00". */
+static sdb_slice text_for_sqlite(sdb_stmt *from, unsigned i)
+{
+    const char *type = sdb_stmt_result_type(from, i).name;
+    sdb_slice text = sdb_stmt_text(from, i);
+
+    if (type && strcmp(type, "TIMESTAMPTZ") == 0 && text.size > strlen("+00"))
+        text.size -= strlen("+00");
+    return text;
+}
+
 static int bind_from_sdb(sqlite3_stmt *to, sdb_stmt *from, unsigned i)
 {
     int number = (int)i + 1;
@@ -224,7 +235,7 @@ static int bind_from_sdb(sqlite3_stmt *to, sdb_stmt *from, unsigned i)
     case SDB_INTEGER: return sqlite3_bind_int64(to, number, sdb_stmt_int(from, i));
     case SDB_REAL: return sqlite3_bind_double(to, number, sdb_stmt_real(from, i));
     case SDB_TEXT:
-        text = sdb_stmt_text(from, i);
+        text = text_for_sqlite(from, i);
         return sqlite3_bind_text64(to, number, text.size ? text.data : "", text.size, SQLITE_STATIC,
                                    SQLITE_UTF8);
     default:

@@ -264,6 +264,11 @@ static sdb_status format_text(const struct parquet_type *type, const struct valu
     case KIND_DATE:
         if (!put_infinity(t, v->i, INT32_MAX)) put_date(t, v->i);
         break;
+    case KIND_INSTANT:
+        if (put_infinity(t, v->i, INT64_MAX)) break;
+        put_timestamp(t, v->i, type->scale);
+        for (const char *zone = "+00"; *zone;) t->bytes[t->size++] = *zone++;
+        break;
     case KIND_TIMESTAMP:
         if (type->physical == PHYSICAL_INT96)
             put_int96(t, v->data);
@@ -309,7 +314,8 @@ void sdb__parquet_type_name(const struct parquet_type *type, char out[PARQUET_TY
         [KIND_BOOLEAN] = "BOOLEAN", [KIND_INTEGER] = "INTEGER", [KIND_UINT32] = "INTEGER",
         [KIND_UINT64] = "DECIMAL(20, 0)", [KIND_REAL] = "REAL", [KIND_DATE] = "DATE",
         [KIND_TIME] = "TIME", [KIND_TIMESTAMP] = "TIMESTAMP", [KIND_INTERVAL] = "INTERVAL",
-        [KIND_UUID] = "UUID", [KIND_TEXT] = "TEXT", [KIND_JSON] = "TEXT", [KIND_BLOB] = "BLOB"};
+        [KIND_UUID] = "UUID", [KIND_TEXT] = "TEXT", [KIND_JSON] = "TEXT", [KIND_BLOB] = "BLOB",
+        [KIND_INSTANT] = "TIMESTAMPTZ"};
 
     if (type && type->kind == KIND_DECIMAL)
         (void)snprintf(out, PARQUET_TYPE_NAME_SIZE, "DECIMAL(%u, %u)", type->precision,

@@ -226,7 +226,7 @@ static struct value bound_of(const struct parquet_type *type, sdb_slice bytes, s
     ASIDE(status = sdb__parquet_convert(type, texts, &v));
     if (status != SDB_OK) return value_null();
     /* Only dates with a year of four digits sort as their text does. */
-    if ((type->kind == KIND_DATE || type->kind == KIND_TIMESTAMP) &&
+    if ((type->kind == KIND_DATE || type->kind == KIND_TIMESTAMP || type->kind == KIND_INSTANT) &&
         (v.size < VECTOR_DATE_SIZE || v.data[0] == '-' || v.data[4] != '-'))
         return value_null();
     return v;

@@ -81,10 +81,13 @@ static sdb_status add_real(struct json_writer *w, double r)
 sdb_status sdb__parquet_json_value(struct json_writer *w, const struct parquet_type *type,
                                    struct value raw)
 {
+    struct parquet_type plain = *type;
     struct json document;
 
+    /* Text in JSON has no type, and SQLite's date functions do not read "+00". */
+    if (plain.kind == KIND_INSTANT) plain.kind = KIND_TIMESTAMP;
     sdb__arena_reset(&w->scratch);
-    TRY(sdb__parquet_convert(type, &w->scratch, &raw));
+    TRY(sdb__parquet_convert(&plain, &w->scratch, &raw));
     if (raw.type == VALUE_NULL) return add_word(w, "null");
     if (type->kind == KIND_BOOLEAN) return add_word(w, raw.i ? "true" : "false");
     if (raw.type == VALUE_INT) return add_integer(w, raw.i);

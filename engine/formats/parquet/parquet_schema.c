@@ -51,7 +51,7 @@ struct annotation {
     unsigned logical; /* LOGICAL_*, or one of the following; 0: none */
     int64_t precision, scale;
 };
-enum { ANNOTATION_UNSIGNED = LOGICAL_FIELDS, ANNOTATION_INTERVAL };
+enum { ANNOTATION_UNSIGNED = LOGICAL_FIELDS, ANNOTATION_INTERVAL, ANNOTATION_INSTANT };
 
 static struct annotation converted_annotation(const struct thrift_field *fields)
 {
@@ -93,6 +93,8 @@ static struct annotation read_annotation(const struct thrift_field *fields)
         for (int64_t unit = UNIT_MILLIS; unit <= UNIT_NANOS; unit++)
             if (units[unit].type) a.scale = 3 * unit;
         if (!a.scale) a.logical = 0;
+        if (a.logical == LOGICAL_TIMESTAMP && details[TIME_TYPE_IS_UTC].type == THRIFT_TRUE)
+            a.logical = ANNOTATION_INSTANT;
     }
     return a;
 }
@@ -105,6 +107,7 @@ static enum parquet_kind integer_kind(unsigned logical, bool is_wide)
     case LOGICAL_DATE: return is_wide ? KIND_INTEGER : KIND_DATE;
     case LOGICAL_TIME: return KIND_TIME;
     case LOGICAL_TIMESTAMP: return is_wide ? KIND_TIMESTAMP : KIND_INTEGER;
+    case ANNOTATION_INSTANT: return is_wide ? KIND_INSTANT : KIND_INTEGER;
     default: return KIND_INTEGER;
     }
 }

@@ -73,6 +73,7 @@ struct moment {
     uint8_t traits;     /* MOMENT_… */
     uint8_t hour, minute, second;
     uint8_t fraction_size;
+    bool is_clock;      /* the time has seconds, AM or PM, unlike a score or 3:25 minutes */
     int16_t offset_minutes;
     const char *fraction; /* its digits */
 };
@@ -85,5 +86,9 @@ bool sdb__moment_parse(const char *text, size_t size, unsigned preferred, struct
 /* Writes the date, or with `has_time` the UTC timestamp. Returns the size; 0 if out of range. */
 size_t sdb__moment_write(const struct moment *m, unsigned order, bool has_time,
                          char to[MOMENT_TEXT_MAX]);
+/* A time of day without a date or an offset. */
+bool sdb__clock_parse(const char *text, size_t size, struct moment *out);
+/* Writes the time of day alone. Returns the size. */
+size_t sdb__clock_write(const struct moment *m, char to[MOMENT_TEXT_MAX]);
 
 #endif

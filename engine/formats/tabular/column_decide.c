@@ -53,7 +53,8 @@ static enum cell_class class_of(const struct reader_column *c)
         [SDB_READER_REAL] = CLASS_NUMBER, [SDB_READER_BOOLEAN] = CLASS_TRUTH,
         [SDB_READER_DATE] = CLASS_MOMENT, [SDB_READER_TIMESTAMP] = CLASS_MOMENT,
         [SDB_READER_BLOB] = CLASS_BLOB,   [SDB_READER_JSON] = CLASS_NESTED,
-        [SDB_READER_DECIMAL] = CLASS_NUMBER};
+        [SDB_READER_DECIMAL] = CLASS_NUMBER, [SDB_READER_TIME] = CLASS_CLOCK,
+        [SDB_READER_TIMESTAMPTZ] = CLASS_MOMENT};
     unsigned found = CLASSES;
 
     if (c->wanted != TYPE_INFERRED) return classes[c->wanted];
@@ -96,7 +97,8 @@ static bool is_missing_mark(const char *quoted)
 /* Says which cell kept a mostly typed column from having that type. */
 static void explain_text(struct decision *d)
 {
-    static const char *const nouns[] = {"numbers", "dates", "booleans", "blobs", "JSON values"};
+    static const char *const nouns[] = {"numbers", "dates", "booleans", "blobs", "JSON values",
+                                        "times"};
     const struct column_profile *p = &d->column->profile;
     const struct example *cause = NULL;
     uint64_t total = p->counts[CLASS_TEXT];
@@ -109,7 +111,7 @@ static void explain_text(struct decision *d)
     for (unsigned i = 0; i < CLASSES; i++)
         if (i != top && p->counts[i] && (!cause || p->firsts[i].line < cause->line))
             cause = &p->firsts[i];
-    if (!cause) return;
+    if (!cause || (top == CLASS_CLOCK && !(d->options->flags & SDB_IMPORT_TIME_TYPES))) return;
     if (p->counts[top] && is_missing_mark(cause->quoted.text)) {
         struct phrase value = cause->quoted;
 
@@ -265,6 +267,8 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
     TRY(choose_order(d, &order));
     format->order = (uint8_t)order;
     if (is_inferred) format->type = traits & MOMENT_TIME ? SDB_READER_TIMESTAMP : SDB_READER_DATE;
+    if (is_inferred && traits & MOMENT_ZONED && d->options->flags & SDB_IMPORT_TIME_TYPES)
+        format->type = SDB_READER_TIMESTAMPTZ;
     if (traits & MOMENT_ORDERED && !d->options->date_order)
         EXPLAIN(d, "is read with the %s first (%s)",
                 order == ORDER_DMY ? "day" : order == ORDER_MDY ? "month" : "year",
@@ -273,9 +277,21 @@ static sdb_status decide_moment(struct decision *d, struct column_format *format
         EXPLAIN(d, "has two-digit years, which are read as 1969 to 2068 (%s keeps the text)",
                 OPTION(d->options, "types", "NAME:text"));
     if (traits & MOMENT_SHIFTED)
-        EXPLAIN(d, "is converted to UTC (%s keeps the offsets); if it is a TIMESTAMP, cast it "
-                "with ::TIMESTAMPTZ before AT TIME ZONE", OPTION(d->options, "types", "NAME:text"));
+        EXPLAIN(d, "is converted to UTC (%s keeps the offsets)",
+                OPTION(d->options, "types", "NAME:text"));
     return SDB_OK;
+}
+
+static void decide_clock(struct decision *d, struct column_format *format)
+{
+    const struct column_profile *p = &d->column->profile;
+
+    if (p->has_clock)
+        format->type = SDB_READER_TIME;
+    else
+        EXPLAIN(d, "is TEXT, because values like %s may be durations or scores; if they are times "
+                "of day, use %s", p->firsts[CLASS_CLOCK].quoted.text,
+                OPTION(d->options, "types", "NAME:time"));
 }
 
 /* ---- all columns -------------------------------------------------------------------------- */
@@ -287,13 +303,15 @@ static sdb_status decide(struct decision *d, struct column_format *format)
 
     *format = (struct column_format){c->wanted == TYPE_INFERRED ? SDB_READER_TEXT : c->wanted,
                                      MARK_POINT, ORDER_DMY, c->format.keeps_integers,
-                                     c->is_optional && sdb__profile_is_empty(&c->profile)};
+                                     c->is_optional && sdb__profile_is_empty(&c->profile),
+                                     c->format.precision, c->format.places};
     if (class == CLASS_NUMBER) return decide_number(d, format);
     if (class == CLASS_MOMENT) return decide_moment(d, format);
     if (c->wanted != TYPE_INFERRED) return SDB_OK;
     if (class == CLASS_TRUTH) format->type = SDB_READER_BOOLEAN;
     if (class == CLASS_BLOB) format->type = SDB_READER_BLOB;
     if (class == CLASS_NESTED) format->type = SDB_READER_JSON;
+    if (class == CLASS_CLOCK && d->options->flags & SDB_IMPORT_TIME_TYPES) decide_clock(d, format);
     if (class == CLASS_TEXT) explain_text(d);
     return SDB_OK;
 }

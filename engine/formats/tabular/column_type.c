@@ -99,6 +99,7 @@ static enum cell_class parse_json(const struct reader_column *c, const struct te
         return CLASS_NUMBER;
     }
     if (is_blob(cell)) return CLASS_BLOB;
+    if (sdb__clock_parse(cell->text, cell->size, &out->moment)) return CLASS_CLOCK;
     return sdb__moment_parse(cell->text, cell->size, order, &out->moment) ? CLASS_MOMENT
                                                                           : CLASS_TEXT;
 }
@@ -120,6 +121,7 @@ static enum cell_class parse(const struct reader_column *c, const struct text_ce
     if (!expects_moment && sdb__moment_parse(cell->text, cell->size, order, &out->moment))
         return CLASS_MOMENT;
     if (parse_truth(cell, false, out)) return CLASS_TRUTH;
+    if (sdb__clock_parse(cell->text, cell->size, &out->moment)) return CLASS_CLOCK;
     if (c->is_requested && parse_amount(*cell, false, &out->number)) return CLASS_NUMBER;
     return is_blob(cell) ? CLASS_BLOB : CLASS_TEXT;
 }
@@ -156,6 +158,8 @@ void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
         is_doubtful = m->traits & MOMENT_ORDERED;
         p->orders &= m->orders;
         p->moment_traits |= m->traits;
+    } else if (class == CLASS_CLOCK) {
+        p->has_clock |= m->is_clock;
     } else if (class == CLASS_NUMBER || class == CLASS_MOMENT) {
         class = CLASS_TEXT;
     }
@@ -190,20 +194,22 @@ static sdb_status convert_integer(const struct number *n, unsigned mark, struct 
     return SDB_OK;
 }
 
-static sdb_status convert_decimal(const struct number *n, const struct text_cell *cell,
-                                  unsigned mark, struct arena *arena, struct value *out)
+static sdb_status convert_decimal(struct column_format format, const struct number *n,
+                                  const struct text_cell *cell, unsigned mark, struct arena *arena,
+                                  struct value *out)
 {
     char plain[NUMBER_TEXT_MAX + 8], text[DECIMAL_TEXT];
     struct decimal decimal;
 
     if (n->traits & NUMBER_INFINITE) return SDB_END;
-    if (!(n->traits & NUMBER_DECORATED) && (mark == MARK_POINT || !n->tail) &&
+    if (!format.precision && !(n->traits & NUMBER_DECORATED) && (mark == MARK_POINT || !n->tail) &&
         (n->digits || !n->is_negative)) {
         *out = value_text(cell->text, cell->size);
         return SDB_OK;
     }
     if (!sdb__decimal_read(plain, sdb__number_write(n, cell->text, cell->size, mark, plain),
-                           &decimal))
+                           &decimal) ||
+        (format.precision && !sdb__decimal_fit(&decimal, format.precision, format.places)))
         return SDB_END;
     *out = value_text(text, sdb__decimal_write(&decimal, text));
     return sdb__value_keep(arena, out);
@@ -216,7 +222,8 @@ static sdb_status convert_number(struct column_format format, const struct text_
 
     if (!(n->marks & mark)) return SDB_END;
     if (format.type == SDB_READER_INTEGER) return convert_integer(n, mark, out);
-    if (format.type == SDB_READER_DECIMAL) return convert_decimal(n, cell, mark, arena, out);
+    if (format.type == SDB_READER_DECIMAL)
+        return convert_decimal(format, n, cell, mark, arena, out);
     if (format.type != SDB_READER_REAL) return SDB_END;
     if (format.keeps_integers && !(n->fraction & mark) && convert_integer(n, mark, out) == SDB_OK)
         return SDB_OK;
@@ -247,6 +254,26 @@ static sdb_status convert_moment(struct column_format format, const struct text_
     return out->size ? SDB_OK : SDB_END;
 }
 
+/* Unlike a TIMESTAMP, these types have no trailing zeros in the fraction. */
+static sdb_status convert_time_or_instant(struct column_format format, struct moment m,
+                                          struct arena *arena, struct value *out)
+{
+    char *text = sdb__arena_alloc(arena, MOMENT_TEXT_MAX);
+    size_t size;
+
+    if (!text) return SDB_NOMEM;
+    while (m.fraction_size && m.fraction[m.fraction_size - 1] == '0') m.fraction_size--;
+    if (format.type == SDB_READER_TIME) {
+        size = sdb__clock_write(&m, text);
+    } else {
+        size = m.orders & format.order ? sdb__moment_write(&m, format.order, true, text) : 0;
+        if (!size) return SDB_END;
+        for (const char *zone = "+00"; *zone;) text[size++] = *zone++;
+    }
+    *out = value_text(text, size);
+    return SDB_OK;
+}
+
 static sdb_status convert_blob(const struct text_cell *cell, struct arena *arena, struct value *out)
 {
     const uint32_t size = cell->size / 2 - 1;
@@ -263,6 +290,9 @@ sdb_status sdb__cell_convert(struct column_format format, const struct text_cell
                              const struct parsed_cell *parsed, struct arena *arena,
                              struct value *out)
 {
+    if ((format.type == SDB_READER_TIME && parsed->class == CLASS_CLOCK) ||
+        (format.type == SDB_READER_TIMESTAMPTZ && parsed->class == CLASS_MOMENT))
+        return convert_time_or_instant(format, parsed->moment, arena, out);
     switch (parsed->class) {
     case CLASS_NUMBER: return convert_number(format, cell, &parsed->number, arena, out);
     case CLASS_MOMENT: return convert_moment(format, cell, &parsed->moment, arena, out);

@@ -10,8 +10,8 @@
 
 enum { TYPE_INFERRED = 255 }; /* in place of an sdb_reader_type */
 
-enum cell_class { CLASS_NUMBER, CLASS_MOMENT, CLASS_TRUTH, CLASS_BLOB, CLASS_NESTED, CLASS_TEXT,
-                  CLASSES };
+enum cell_class { CLASS_NUMBER, CLASS_MOMENT, CLASS_TRUTH, CLASS_BLOB, CLASS_NESTED, CLASS_CLOCK,
+                  CLASS_TEXT, CLASSES };
 
 /* What a cell looks like. */
 struct parsed_cell {
@@ -36,6 +36,7 @@ struct column_profile {
     uint8_t doubtful;        /* MARK_…: the marks seen in numbers like 1,234 and 1.234 */
     uint8_t number_traits, moment_traits;
     bool has_unit;           /* its first text is a number with a currency or percent sign */
+    bool has_clock;          /* some time of day is unmistakably one */
     bool is_text;            /* beyond doubt, so cells are no longer parsed */
     double first_number;
     struct example firsts[CLASSES];
@@ -49,6 +50,7 @@ struct column_format {
     uint8_t order; /* one ORDER_… */
     bool keeps_integers; /* of SDB_READER_REAL */
     bool is_dropped;
+    uint8_t precision, places; /* of SDB_READER_DECIMAL; precision 0: any */
 };
 
 struct reader_column {
@@ -56,11 +58,19 @@ struct reader_column {
     uint8_t wanted;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_requested; /* `wanted` comes from the `types` option, not from a table */
     bool is_optional;  /* it has no name, and is dropped if it stays empty */
+    char decimal_name[sizeof "DECIMAL(100, 100)"]; /* if the format has a precision */
     const char *name;
     const char *key;   /* JSON: the member's name, which may hold NULs */
     size_t key_size;
     struct column_profile profile;
 };
+
+/* The SQL type of the column. */
+static inline const char *reader_column_type_name(const struct reader_column *c)
+{
+    return c->format.precision ? c->decimal_name
+                               : sdb_reader_type_name((sdb_reader_type)c->format.type);
+}
 
 void sdb__profile_reset(struct reader_column *c, const sdb_import_options *options);
 bool sdb__profile_is_empty(const struct column_profile *p);

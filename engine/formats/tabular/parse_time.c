@@ -188,7 +188,8 @@ static bool take_time(struct cursor *c, struct moment *m)
     bool is_pm;
 
     if (!take_number(c, 2, &hour) || !take(c, ':') || take_number(c, 2, &minute) != 2) return false;
-    if (take(c, ':')) {
+    m->is_clock = take(c, ':');
+    if (m->is_clock) {
         if (take_number(c, 2, &second) != 2) return false;
         if (take(c, '.') || take(c, ',')) {
             for (m->fraction = c->at; c->at < c->end && ascii_is_digit(*c->at);) c->at++;
@@ -201,6 +202,7 @@ static bool take_time(struct cursor *c, struct moment *m)
     if (is_pm || take_word(c, "AM")) {
         if (hour < 1 || hour > 12) return false;
         hour = (uint16_t)(hour % 12 + (is_pm ? 12 : 0));
+        m->is_clock = true;
         (void)take(c, ' ');
     }
     m->hour = (uint8_t)hour;
@@ -292,4 +294,26 @@ size_t sdb__moment_write(const struct moment *m, unsigned order, bool has_time,
     if (!m->fraction_size) return TIMESTAMP_BYTES;
     memcpy(to + TIMESTAMP_BYTES + 1, m->fraction, m->fraction_size);
     return TIMESTAMP_BYTES + 1u + m->fraction_size;
+}
+
+bool sdb__clock_parse(const char *text, size_t size, struct moment *out)
+{
+    static const char end_of_day[] = "24:00:00";
+    struct cursor c = {text, text + size};
+
+    *out = (struct moment){.hour = 24, .is_clock = true};
+    if (size == strlen(end_of_day) && memcmp(text, end_of_day, size) == 0) return true;
+    return take_time(&c, out) && out->traits & MOMENT_LOCAL;
+}
+
+size_t sdb__clock_write(const struct moment *m, char to[MOMENT_TEXT_MAX])
+{
+    enum { CLOCK_BYTES = 8 };
+
+    put_two_digits(to, m->hour, ':');
+    put_two_digits(to + 3, m->minute, ':');
+    put_two_digits(to + 6, m->second, '.');
+    if (!m->fraction_size) return CLOCK_BYTES;
+    memcpy(to + CLOCK_BYTES + 1, m->fraction, m->fraction_size);
+    return CLOCK_BYTES + 1u + m->fraction_size;
 }

@@ -16,7 +16,8 @@ enum { SLOTS = 2 * SDB_IMPORT_COLUMNS_MAX, RENAMES_SHOWN = 10, SUFFIX_BYTES = 24
 const char *sdb_reader_type_name(sdb_reader_type type)
 {
     static const char *const names[] = {"TEXT",      "INTEGER", "REAL", "BOOLEAN", "DATE",
-                                        "TIMESTAMP", "BLOB",    "JSON", "DECIMAL"};
+                                        "TIMESTAMP", "BLOB",    "JSON", "DECIMAL", "TIME",
+                                        "TIMESTAMPTZ"};
 
     return (unsigned)type < sizeof names / sizeof *names ? names[type] : "";
 }
@@ -46,26 +47,52 @@ const struct target_column *sdb__target_find(struct target target, const char *n
     return NULL;
 }
 
-/* Reads NAME:TYPE, up to a comma after the colon. Returns TYPE_INFERRED if that is malformed. */
-static uint8_t next_type(const char **at, struct text_cell *out_name)
+/* Reads the (10, 2) or (10) that follows DECIMAL, which must fill the text up to `end`. */
+static bool read_decimal_digits(const char *at, const char *end, struct column_format *out)
 {
-    const char *from = *at, *colon = strchr(from, ':'), *end;
+    enum { PRECISION_MAX = 100 };
+    unsigned numbers[2] = {0, 0};
+
+    for (unsigned i = 0; i < 2 && *at == (i ? ',' : '('); i++) {
+        at += 1 + strspn(at + 1, " ");
+        if (!ascii_is_digit(*at)) return false;
+        while (ascii_is_digit(*at) && numbers[i] <= PRECISION_MAX)
+            numbers[i] = 10 * numbers[i] + (unsigned)(*at++ - '0');
+        at += strspn(at, " ");
+    }
+    out->precision = (uint8_t)numbers[0];
+    out->places = (uint8_t)numbers[1];
+    return *at == ')' && at + 1 + strspn(at + 1, " ") == end && numbers[0] &&
+           numbers[0] <= PRECISION_MAX && numbers[1] <= numbers[0];
+}
+
+/* Reads NAME:TYPE and the comma after it. The type is TYPE_INFERRED if that is malformed. */
+static struct column_format next_type(const char **at, struct text_cell *out_name)
+{
+    const char *from = *at, *colon = from + strcspn(from, ":");
+    const char *end = colon + strcspn(colon, ","), *digits;
+    struct column_format format = {.type = TYPE_INFERRED};
     struct text_cell type;
 
-    end = colon ? colon + strcspn(colon, ",") : from + strlen(from);
+    for (const char *c = colon; c < end; c++)
+        if (*c == ':') colon = c;
+    end = digits = colon + strcspn(colon, "(,");
+    if (*digits == '(') end += strcspn(end, ")");
+    end += strcspn(end, ",");
     *at = end + (*end == ',');
     *out_name = (struct text_cell){.text = from, .size = (uint32_t)(end - from)};
-    if (!colon) return TYPE_INFERRED;
-    for (colon = end - 1; *colon != ':';) colon--;
-    type = cell_trimmed((struct text_cell){.text = colon + 1, .size = (uint32_t)(end - colon - 1)});
-    for (unsigned i = 0; i <= SDB_READER_DECIMAL; i++) {
-        if (i == SDB_READER_JSON || !is_name(sdb_reader_type_name(i), type.text, type.size))
+    if (!*colon || (digits < end && !read_decimal_digits(digits, end, &format))) return format;
+    type = (struct text_cell){.text = colon + 1, .size = (uint32_t)(digits - colon - 1)};
+    type = cell_trimmed(type);
+    for (unsigned i = 0; i <= SDB_READER_TIMESTAMPTZ; i++) {
+        if (i == SDB_READER_JSON || (format.precision && i != SDB_READER_DECIMAL) ||
+            !is_name(sdb_reader_type_name(i), type.text, type.size))
             continue;
         *out_name =
             cell_trimmed((struct text_cell){.text = from, .size = (uint32_t)(colon - from)});
-        return (uint8_t)i;
+        format.type = (uint8_t)i;
     }
-    return TYPE_INFERRED;
+    return format;
 }
 
 sdb_status sdb__columns_check_types(const sdb_reader *r, bool has_columns)
@@ -76,10 +103,10 @@ sdb_status sdb__columns_check_types(const sdb_reader *r, bool has_columns)
         struct text_cell name;
         bool is_known;
 
-        if (next_type(&at, &name) == TYPE_INFERRED)
+        if (next_type(&at, &name).type == TYPE_INFERRED)
             return FAIL(SDB_INVALID, "expected %s, got %s; the types are text, integer, real, "
-                        "decimal, boolean, date, timestamp and blob; for TIME, TIMESTAMPTZ or "
-                        "DECIMAL(p, s), cast with :: or load into a STRICT table",
+                        "decimal, decimal(p,s), boolean, date, time, timestamp, timestamptz "
+                        "and blob",
                         OPTION(o, "types", "COLUMN:TYPE,..."), EXCERPT(name.text, name.size));
         is_known = !has_columns || is_name("*", name.text, name.size);
         for (unsigned i = 0; !is_known && i < r->column_count; i++)
@@ -102,11 +129,15 @@ static void set_wanted(sdb_reader *r, unsigned column)
     c->wanted = target ? target->type : TYPE_INFERRED;
     for (const char *at = o->types; at && *at && !is_named;) {
         struct text_cell name;
-        const uint8_t type = next_type(&at, &name);
+        const struct column_format format = next_type(&at, &name);
 
         is_named = is_name(c->name, name.text, name.size);
         if (!is_named && !is_name("*", name.text, name.size)) continue;
-        c->wanted = type;
+        c->wanted = format.type;
+        c->format.precision = o->flags & SDB_IMPORT_TEXT ? 0 : format.precision;
+        c->format.places = format.places;
+        (void)snprintf(c->decimal_name, sizeof c->decimal_name, "DECIMAL(%d, %d)",
+                       format.precision, format.places);
         c->is_requested = true;
     }
     c->format.keeps_integers = target && target->is_numeric && !c->is_requested;

@@ -64,7 +64,7 @@ static void report_columns(const sdb_reader *r)
         if (c->format.is_dropped || size >= LIST_BYTES) continue;
         size += (size_t)snprintf(list + size, sizeof list - size, "%s%.*s %s", listed ? ", " : "",
                                  (int)strlen(name.text) - 2, name.text + 1,
-                                 sdb_reader_type_name((sdb_reader_type)c->format.type));
+                                 reader_column_type_name(c));
         listed++;
     }
     if (listed < r->shown_count)

@@ -232,12 +232,12 @@ static sdb_status fail_misfit(const sdb_reader *r, unsigned column)
     if (c->wanted == TYPE_INFERRED || c->format.is_dropped) return sdb__reader_fail_changed(r);
     if (o->flags & SDB_IMPORT_KEEP_GOING)
         return READER_BAD_ROW(r, "%s does not fit the %s column %s",
-                              EXCERPT(cell->text, cell->size), sdb_reader_type_name(c->format.type),
+                              EXCERPT(cell->text, cell->size), reader_column_type_name(c),
                               EXCERPT(c->name, strlen(c->name)));
     return READER_BAD_ROW(r,
                           "%s does not fit the %s column %s; use %s if it means a missing value, "
                           "or %s to skip such rows",
-                          EXCERPT(cell->text, cell->size), sdb_reader_type_name(c->format.type),
+                          EXCERPT(cell->text, cell->size), reader_column_type_name(c),
                           EXCERPT(c->name, strlen(c->name)), OPTION(o, "null", "TEXT"),
                           OPTION(o, "keep-going", NULL));
 }

@@ -103,16 +103,48 @@ static sdb_status bind_copied_value(sdb_stmt *query, unsigned number, const stru
     }
 }
 
-/* The columns are qualified, because an unknown name in quotes would be read as a string. */
-static void add_table_query(struct sql_text *text, const struct copy *copy)
+/* A column is qualified, because an unknown name in quotes would be read as a string. */
+static void add_copied_column(struct sql_text *text, const struct copy *copy, const char *name)
 {
-    for (const struct item *column = copy->columns.first; column; column = column->next) {
-        sdb__text_add(text, column == copy->columns.first ? "SELECT " : ", ");
-        sdb__text_name(text, copy->table->name);
-        sdb__text_add(text, ".");
-        sdb__text_name(text, column->name);
+    sdb__text_add(text, text->buffer.size ? ", " : "SELECT ");
+    sdb__text_name(text, copy->table->name);
+    sdb__text_add(text, ".");
+    sdb__text_name(text, name);
+}
+
+/* Lists the columns that COPY FROM expects: all but the generated ones. */
+static sdb_status add_stored_columns(struct sql_text *text, const struct copy_job *job)
+{
+    const char *name = job->copy->table->name, *schema = job->copy->table->schema;
+    sdb_stmt *stmt;
+    sdb_status status;
+
+    TRY(sdb_stmt_prepare(job->stmt->sql, schema ? "SELECT name FROM pragma_table_info(?, ?)"
+                                                : "SELECT name FROM pragma_table_info(?)",
+                         SDB_SQL_WHOLE, &stmt, NULL));
+    status = sdb_stmt_bind_text(stmt, 1, name, strlen(name));
+    if (status == SDB_OK && schema) status = sdb_stmt_bind_text(stmt, 2, schema, strlen(schema));
+    while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
+        const sdb_slice column = sdb_stmt_text(stmt, 0);
+
+        name = sdb__string_keep(&job->stmt->texts, column.data, column.size);
+        if (name)
+            add_copied_column(text, job->copy, name);
+        else
+            status = SDB_NOMEM;
     }
-    sdb__text_add(text, copy->columns.first ? " FROM " : "SELECT * FROM ");
+    sdb_stmt_free(stmt);
+    return status == SDB_END ? text->status : status;
+}
+
+static void add_table_query(struct sql_text *text, const struct copy_job *job)
+{
+    const struct copy *copy = job->copy;
+
+    for (const struct item *column = copy->columns.first; column; column = column->next)
+        add_copied_column(text, copy, column->name);
+    if (!copy->columns.first) text->status = add_stored_columns(text, job);
+    sdb__text_add(text, text->buffer.size ? " FROM " : "SELECT * FROM ");
     if (copy->table->schema) {
         sdb__text_name(text, copy->table->schema);
         sdb__text_add(text, ".");
@@ -126,7 +158,7 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
     const char *query = job->copy->query;
 
     if (job->copy->table) {
-        add_table_query(&text, job->copy);
+        add_table_query(&text, job);
         TRY(sdb__text_keep(&text, &job->stmt->texts, &query));
     }
     TRY(sdb_stmt_prepare(job->stmt->sql, query, SDB_SQL_WHOLE, out_query, NULL));
@@ -167,7 +199,8 @@ static sdb_status copy_to_text(struct copy_job *job, sdb_stmt *query, struct tex
 static sdb_status write_copy(struct copy_job *job, sdb_stmt *query)
 {
     const char *format = job->format ? job->format : format_of_path(job->copy->path);
-    struct text_export text = {.write = sdb__output_write, .allows_blank_lines = true};
+    struct text_export text = {.write = sdb__output_write, .allows_blank_lines = true,
+                               .writes_hex_blobs = true};
     char reader[32];
 
     if (job->csv_option && !IS_ONE_OF(format, "csv", "tsv"))

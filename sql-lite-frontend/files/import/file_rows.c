@@ -106,7 +106,8 @@ static sdb_status take_options(struct file_table *table, sdb_import_options *opt
     const uint32_t value_max = instance->sql->limits[SDB_LIMIT_VALUE_BYTES];
     const char *name, *value;
 
-    *options = (sdb_import_options){.size = sizeof *options, .flags = SDB_IMPORT_SQL_MESSAGES,
+    *options = (sdb_import_options){.size = sizeof *options,
+                                    .flags = SDB_IMPORT_SQL_MESSAGES | SDB_IMPORT_TIME_TYPES,
                                     .allocator = instance->allocator, .context = table,
                                     .notice = is_builtin ? NULL : forward_notice,
                                     .progress = check_preparation};
@@ -136,7 +137,7 @@ static sdb_status declare(struct instance *instance, const sdb_reader *reader)
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, sdb_reader_name(reader, i));
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, sdb_reader_type_name(sdb_reader_column_type(reader, i)));
+        sdb__text_add(&text, reader_column_type_name(&reader->columns[reader->shown[i]]));
         if (reader->files && sdb__file_list_is_padded(reader->files, sdb_reader_name(reader, i)))
             sdb__text_add(&text, " COLLATE DECIMAL");
     }

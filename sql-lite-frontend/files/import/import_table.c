@@ -75,7 +75,7 @@ static uint8_t reader_type_of(const char *declared)
         [STRICT_BOOLEAN] = SDB_READER_BOOLEAN, [STRICT_DATE] = SDB_READER_DATE,
         [STRICT_TIMESTAMP] = SDB_READER_TIMESTAMP, [STRICT_DECIMAL] = SDB_READER_DECIMAL,
         [STRICT_UUID] = SDB_READER_TEXT,       [STRICT_JSON] = SDB_READER_TEXT,
-        [STRICT_TIME] = TYPE_INFERRED,         [STRICT_TIMESTAMPTZ] = TYPE_INFERRED,
+        [STRICT_TIME] = SDB_READER_TIME,       [STRICT_TIMESTAMPTZ] = SDB_READER_TIMESTAMPTZ,
         [STRICT_INTERVAL] = TYPE_INFERRED};
     const enum affinity affinity = sdb__affinity_of(declared);
     struct strict strict;
@@ -98,6 +98,8 @@ static struct target_column describe_column(const char *name, const char *declar
     /* Only a STRICT table stores a DECIMAL as text. */
     const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
 
+    if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
+        return (struct target_column){name, TYPE_INFERRED, false};
     return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric};
 }
 
@@ -125,7 +127,7 @@ static sdb_status find_target(struct table_load *load)
         status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
     if (status == SDB_OK && !table) status = SDB_END;
     load->is_view = table && table->is_view;
-    is_strict = table && table->strict;
+    is_strict = table && (table->strict || table->is_typed);
     load->uses_vectors = table ? table_has_engine(table)
                                : load->engine && sdb__engine_find(load->engine);
     while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
@@ -305,7 +307,7 @@ static sdb_status attempt(struct table_load *load)
         return IMPORT_FAIL(&load->options, SDB_INVALID, "the file is empty, so it has no columns");
     for (unsigned i = 0; i < load->count; i++) {
         load->names[i] = sdb_reader_name(reader, i);
-        load->types[i] = sdb_reader_type_name(sdb_reader_column_type(reader, i));
+        load->types[i] = reader_column_type_name(&reader->columns[reader->shown[i]]);
     }
     load->is_positional = reader->layout.format == SDB_IMPORT_CSV &&
                           (!reader->layout.has_header || load->copy);
@@ -341,6 +343,7 @@ static sdb_status load_text(struct table_load *load)
     sdb_status status;
 
     load->options.flags &= ~(unsigned)(SDB_IMPORT_TEXT | SDB_IMPORT_DOCUMENTS);
+    if (!load->target.count) load->options.flags |= SDB_IMPORT_TIME_TYPES;
     if (load->uses_vectors) load->options.batch_rows = 0;
     /* A bulk insert cannot skip the rows that a constraint refuses. */
     if (load->options.flags & SDB_IMPORT_KEEP_GOING) load->uses_vectors = false;

@@ -84,6 +84,7 @@ static bool parse_format(const char *text, struct arrow_field *out)
     out->layout = f->layout;
     out->size = f->size;
     out->type = (struct parquet_type){f->physical, f->kind, 0, f->scale, 0};
+    if (f->kind == KIND_TIMESTAMP && text[size]) out->type.kind = KIND_INSTANT;
     if (f->size || text[size - 1] != ':') return true;
     count = read_parameters(text + size, numbers);
     out->size = f->layout == LAYOUT_DECIMAL ? numbers[2] / 8 : numbers[0];

@@ -98,6 +98,28 @@ static bool has_column(const struct set_file *file, unsigned column)
     return file_column_at(file, column).node != NULL;
 }
 
+static const char *merged_type_name(const char *a, const char *b)
+{
+    static const char *const families[] = {"DECIMAL", "TIMESTAMP"};
+
+    for (size_t i = 0; i < sizeof families / sizeof *families; i++)
+        if (!strncmp(a, families[i], strlen(families[i])) && !strncmp(a, b, strlen(families[i])))
+            return families[i];
+    return "ANY";
+}
+
+/* Instants are plain UTC timestamps in a column where other files have another type. */
+static void drop_unshared_zones(const struct file_set *set, struct set_file *file)
+{
+    for (unsigned i = 0; i < set->column_count; i++) {
+        struct parquet_node *node = file_column_at(file, i).node;
+
+        if (node && node->type.kind == KIND_INSTANT &&
+            strcmp(set->columns[i].type, "TIMESTAMPTZ") != 0)
+            node->type.kind = KIND_TIMESTAMP;
+    }
+}
+
 /* Gives the file column number `number`, which is new if it is the number of columns. */
 static sdb_status put_column(struct file_set *set, struct set_file *file, unsigned number,
                              const struct set_column *column, struct file_column where)
@@ -109,10 +131,8 @@ static sdb_status put_column(struct file_set *set, struct set_file *file, unsign
     if (number == set->column_count) {
         set->columns[set->column_count++] = *column;
     } else if (strcmp(merged->type, column->type) != 0) {
-        const bool are_decimals = !strncmp(merged->type, "DECIMAL", 7) &&
-                                  !strncmp(column->type, "DECIMAL", 7);
-
-        (void)snprintf(merged->type, sizeof merged->type, "%s", are_decimals ? "DECIMAL" : "ANY");
+        (void)snprintf(merged->type, sizeof merged->type, "%s",
+                       merged_type_name(merged->type, column->type));
     }
     if (number >= file->column_count) {
         const unsigned count = 2 * set->column_count;
@@ -134,7 +154,7 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
     unsigned suffix = 0;
 
     for (uint32_t i = 0; i < file->footer.column_count; i++) {
-        const struct parquet_node *node = file->footer.columns[i];
+        struct parquet_node *node = file->footer.columns[i];
         const char *base = *node->name ? node->name : "column";
         const size_t size = strlen(base) + SUFFIX_SIZE;
         struct set_column column = {.name = base};
@@ -274,6 +294,7 @@ sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *c
         TRY(sdb__file_set_blame(set, set->files[i].path, add_file_columns(set, &set->files[i])));
     }
     status = add_path_columns(set, call);
+    for (size_t i = 0; i < set->file_count; i++) drop_unshared_zones(set, &set->files[i]);
     return sdb__file_set_blame(set, call->path, status == SDB_OK ? declare(set) : status);
 }
 

@@ -20,7 +20,7 @@ struct parquet_call {
 
 /* Where one file has a column of the table. */
 struct file_column {
-    const struct parquet_node *node; /* NULL: every row has `constant` */
+    struct parquet_node *node; /* NULL: every row has `constant` */
     struct value constant;
 };
 

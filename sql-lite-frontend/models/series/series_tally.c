@@ -21,12 +21,16 @@ struct series_tally {
     uint64_t stored, expired, merged; /* set by tally_count() */
 };
 
-/* A series needs a TIMESTAMP, and daily data has only a DATE. */
+/* A series needs a TIMESTAMP, which is in UTC, and daily data has only a DATE. */
 static sdb_status choose_time(const sdb_import_options *options, bool is_inferred,
                               const char **types, unsigned count)
 {
     unsigned date = count;
 
+    for (unsigned i = 0; i < count; i++) {
+        if (strcmp(types[i], "TIMESTAMPTZ") == 0) types[i] = "TIMESTAMP";
+        if (strcmp(types[i], "TIME") == 0) types[i] = "TEXT";
+    }
     for (unsigned i = count; i--;) {
         if (strcmp(types[i], "TIMESTAMP") == 0) return SDB_OK;
         if (strcmp(types[i], "DATE") == 0) date = i;

@@ -88,13 +88,30 @@ refuses "SELECT * FROM 'g.geojson'" "unexpected text after" "a second collection
 echo '{"features":[1]}' >g.geojson
 refuses "SELECT * FROM 'g.geojson'" "expected a GeoJSON Feature" "nor is what is not a feature"
 
-# ---- types that readers do not infer ------------------------------------------------------------
-printf 'ts,tod,d\n2024-06-01T12:00:00+02:00,10:00:00,1.5\n' >zoned.csv
-gives "SELECT ts::TIMESTAMPTZ AT TIME ZONE 'UTC' FROM 'zoned.csv'" "2024-06-01 10:00:00" \
-    "a cast restores the instant"
-like "$(cat .err)" "*::TIMESTAMPTZ before AT TIME ZONE*" "and the notice names it"
-refuses "SELECT * FROM read_csv('zoned.csv', types='tod:time')" "STRICT table" "a hint for TIME"
-gives "CREATE TABLE zoned(ts TIMESTAMPTZ, tod TIME, d DECIMAL(10, 2)) STRICT;
-    COPY zoned FROM 'zoned.csv' (HEADER); SELECT *, tod > '9:00:00' FROM zoned" \
-    "2024-06-01 10:00:00+00|10:00:00|1.50|1" "a STRICT table supplies the types"
+# ---- instants, times of day and decimals ---------------------------------------------------------
+printf 'ts,tod,d,lap\n2024-06-01T12:00:00.50+02:00,7:30 PM,1.5,3:25\n' >zoned.csv
+gives "SELECT ts AT TIME ZONE 'Asia/Tokyo', tod, tod > '9:00', lap FROM 'zoned.csv'" \
+    "2024-06-01 19:00:00.5|19:30:00|1|3:25" "instants and times are inferred"
+like "$(cat .err)" "*may be durations*" "with a notice for what may not be a time"
+gives "FROM read_csv('zoned.csv', types='d:decimal(4, 2),lap:time,ts:timestamp')" \
+    "2024-06-01 10:00:00.50|19:30:00|1.50|03:25:00" "or are given"
+refuses "FROM read_csv('zoned.csv', types='d:decimal(4)')" "does not fit the DECIMAL(4, 0)" \
+    "a decimal is not rounded"
+for type in 'decimal(' 'decimal(0)' 'decimal(2,3)' 'decimal(257)' 'decimal(2,1)x' 'time(3)'; do
+    refuses "FROM read_csv('zoned.csv', types='d:$type')" "the types are" "$type is malformed"
+done
+gives "CREATE TABLE zoned(ts TIMESTAMPTZ, tod TIME, d DECIMAL(10, 2), lap TIME) STRICT;
+    COPY zoned FROM 'zoned.csv'; FROM zoned" \
+    "2024-06-01 10:00:00.5+00|19:30:00|1.50|03:25:00" "a STRICT table supplies the types"
+gives "CREATE TABLE plain(ts, tod TIME, d, lap); COPY plain FROM 'zoned.csv' (HEADER);
+    INSERT INTO plain FROM 'zoned.csv'; SELECT count(date(ts)), max(tod) FROM plain" \
+    "2|7:30 PM" "a plain table gets times that SQLite's functions read"
+
+mkdir -p flags/paid=true flags/paid=false
+printf 'n\n1\n' >flags/paid=true/a.csv
+printf 'n\n2\n' >flags/paid=false/a.csv
+for condition in paid "paid = true" "paid = 'true'" "paid <> false" "paid AND n" "paid IS TRUE" \
+    "paid IS NOT FALSE" "NOT NOT paid" "iif(paid, 1, 0)" "CASE WHEN paid THEN 1 END"; do
+    gives "SELECT n, paid FROM 'flags/*/*.csv' WHERE $condition" "1|true" "WHERE $condition"
+done
 done_testing

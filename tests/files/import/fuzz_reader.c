@@ -101,6 +101,7 @@ static sdb_import_options options_of(unsigned first, unsigned second)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    static const char *const sql_types[] = {"*:time", "*:timestamptz", "*:decimal(9,2)"};
     sdb_import_options options;
     sdb_reader *reader = NULL;
     uint64_t once, again;
@@ -109,6 +110,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size < 2) return 0;
     options = options_of(data[0], data[1]);
     options.context = &blocks;
+    if (size % 2) { /* both bytes of options are full */
+        options.flags |= SDB_IMPORT_TIME_TYPES;
+        if (data[1] % 8 == 5) options.types = sql_types[size % 3];
+    }
     if (sdb_reader_open(scratch_file(data + 2, size - 2), &options, &reader) != SDB_OK) {
         check_message(NULL, SDB_NOTICE_WARNING, sdb_errmsg());
         return 0;

@@ -183,7 +183,7 @@ def duckdb_column(number, kind):
     if kind.startswith('DECIMAL'):
         return column, lambda text: ('0' + text if text[0] == '.' else text.replace('-.', '-0.'))
     if kind == 'TIMESTAMP WITH TIME ZONE':
-        return 'make_timestamp(epoch_us(%s))' % column, str
+        return 'make_timestamp(epoch_us(%s))' % column, lambda text: text + '+00'
     return column + ('::TIME' if kind == 'TIME WITH TIME ZONE' else ''), str
 
 
@@ -225,7 +225,8 @@ def arrow_value(scalar, is_inner=False):
             value = [arrow_value(item, True) for item in scalar.values]
         return value if is_inner else Nested(value)
     if pa.types.is_timestamp(kind) or pa.types.is_time(kind):
-        return clock(scalar.value, kind.unit)[11 if pa.types.is_time(kind) else 0:]
+        zone = '+00' if getattr(kind, 'tz', None) and not is_inner else ''
+        return clock(scalar.value, kind.unit)[11 if pa.types.is_time(kind) else 0:] + zone
     value = scalar.value if pa.types.is_duration(kind) else scalar.as_py()
     if isinstance(value, decimal.Decimal):
         return value if is_inner else format(value, 'f')
@@ -325,6 +326,11 @@ def reads_pyarrow_file(rng, path):
                    dictionary_pagesize_limit=rng.choice((200, None)), write_statistics=coin(),
                    row_group_size=rng.choice((300, None)), use_compliant_nested_type=coin(),
                    use_deprecated_int96_timestamps=coin(), store_decimal_as_integer=coin())
+    stored = pq.read_schema(path)
+    for i, field in enumerate(table.schema):
+        if pa.types.is_timestamp(field.type):  # INT96 has no zone
+            kind = pa.timestamp(field.type.unit, stored[i].type.tz)
+            table = table.set_column(i, field.name, table[i].cast(kind))
     rows = arrow_rows(table)
     return (difference(sdb_rows('SELECT * FROM ' + source(path)), rows) or
             difference(sdb_rows('SELECT * FROM %s WHERE rowid %% 1500 < 3' % source(path)),
@@ -416,15 +422,28 @@ def reads_duckdb_file(rng, path):
     return difference(sdb_rows('SELECT * FROM ' + source(path)), duckdb_rows(path))
 
 
+def with_microsecond_times(rows, table):
+    """DuckDB drops the nanoseconds of a TIME, whoever wrote the file."""
+    fine = [i for i, field in enumerate(table.schema) if field.type == pa.time64('ns')]
+    return [[x[:15].rstrip('0').rstrip('.') if i in fine and x and '.' in x else x
+             for i, x in enumerate(row)] for row in rows]
+
+
 def peers_read_export(rng, path):
     """Rewrites the file that a peer has just generated."""
     query, copy = 'SELECT * FROM ' + source(path), path + '.copy'
     rows = sdb_rows(query)
     sdb_export(query, copy, rng.randrange(6), rng.randint(1, 2), rng.choice((0, 700)))
     table = pq.read_table(copy, page_checksum_verification=True) if pa else None
+    known = rows
+    if pa and 'span' in table.column_names:  # pyarrow reads an INTERVAL as its 12 bytes
+        at = table.column_names.index('span')
+        spans = pq.read_table(path, columns=['span'])[0].to_pylist()
+        known = [[*row[:at], span, *row[at + 1:]] for row, span in zip(rows, spans)]
     return (difference(sdb_rows('SELECT * FROM ' + source(copy)), rows) or
-            (pa and difference(rows, arrow_rows(table))) or
-            (DUCKDB and difference(rows, duckdb_rows(copy))) or None)
+            (pa and difference(known, arrow_rows(table))) or
+            (DUCKDB and difference(with_microsecond_times(rows, table) if pa else rows,
+                                   duckdb_rows(copy))) or None)
 
 
 def main():

@@ -44,6 +44,7 @@ static const char *const answers[][2] = {
     {"SELECT CASE n WHEN 1 THEN d WHEN 2 THEN '2024-5-1' ELSE ts END FROM t ORDER BY n",
      "2024-01-31 00:00:00;2024-05-01 00:00:00;2024-03-16 08:30:00"},
     {"SELECT coalesce(tz, 'never') FROM t WHERE n = 3", "never"},
+    {FIRST("date(coalesce(tz, 'never'))"), "2024-03-01"},
     {"SELECT 20 UNION SELECT p FROM t UNION SELECT 50.125 ORDER BY 1",
      "9.500;20.000;50.125;100.000"},
     {"SELECT count(DISTINCT x) FROM (SELECT d x FROM t UNION ALL SELECT ts FROM t)", "5"},
@@ -55,7 +56,7 @@ static const char *const answers[][2] = {
      "WHERE x < '2024-02-01' LIMIT 9) SELECT x FROM c",
      "2024-01-31;2024-01-31 12:00:00;2024-02-01 00:00:00"},
     {"SELECT median(p), median(DISTINCT p ORDER BY n) + 1, median(p * n) FROM t",
-     "20.00|21.00|60.0"},
+     "20.00|21.00|60.00"},
     {FIRST("percentile(n, p * 2)"), "1.0"},
     {"SELECT month(CAST(s AS DATE)), count(*) FROM (SELECT d || '' s FROM t) "
      "GROUP BY CAST(s AS DATE) ORDER BY 1", "1|1;2|1;3|1"},
@@ -169,7 +170,7 @@ START_TEST(copies_views_and_results_have_types)
        "CREATE TABLE c ENGINE = COLUMN AS SELECT *, iif(b, 1, 'x') mixed FROM v JOIN "
        "(SELECT n, b FROM t) USING (n); CREATE VIEW wrong AS SELECT d * 2 x FROM t");
     GIVES("SELECT type FROM pragma_table_info('c')",
-          "DATE;DECIMAL(20,4);BOOLEAN;INTERVAL;INT;BOOLEAN;ANY");
+          "DATE;DECIMAL(20,4);BOOLEAN;INTERVAL;INT;BOOLEAN;");
     GIVES("SELECT name FROM pragma_table_info('wrong')", "x");
     BALKS("SELECT * FROM wrong", "not defined");
     OK(sdb_stmt_prepare(sql, "SELECT sum(q), ?1, min(e + ?1) FROM v", SDB_SQL_WHOLE, &stmt, NULL));
@@ -218,6 +219,92 @@ START_TEST(definitions_that_expect_numbers_get_them)
     GIVES("INSERT INTO t VALUES ('2022-01-31', '2024-06-01', 9.5) RETURNING year, age, twice",
           "2022|2|19.0");
     BALKS("UPDATE t SET d = '2000-01-01'", "CHECK");
+}
+END_TEST
+
+START_TEST(definitions_over_booleans_and_decimals_stay_writable)
+{
+    DO("CREATE TABLE t(b BOOLEAN CHECK (b || '' IN ('0', '1')), p DECIMAL(9, 2), "
+       "x INT AS (CAST(b AS TEXT)), y INT AS (concat(b, p > 1)), word TEXT AS (b::TEXT), "
+       "third DECIMAL(9, 2) AS (p * 0.3333333333333333), odd INT AS (p % 2)) STRICT");
+    GIVES("INSERT INTO t VALUES (1, 3.3) RETURNING *", "1|3.30|1|11|true|1.10|1");
+    GIVES("ALTER TABLE t ADD z INT CHECK (b || '' = '1'); PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_copy_checks_only_its_typed_columns)
+{
+    DO(tables[0]);
+    DO("CREATE TABLE c AS SELECT d, n FROM t; ALTER TABLE c ADD note;"
+       "ALTER TABLE c ADD code VARCHAR(9)");
+    GIVES("INSERT INTO c VALUES ('2024-01-01', 'n/a', 1.5, 7) RETURNING d + 1, n, typeof(code)",
+          "2024-01-02|n/a|text");
+    GIVES("SELECT d + n FROM c WHERE n = '2'", "2024-02-03");
+    BALKS("UPDATE c SET d = 'soon'", "cannot store");
+}
+END_TEST
+
+#define STEPS(start, step, condition)                                                              \
+    "WITH c(x) AS (" FIRST(start) " UNION ALL SELECT " step " FROM c WHERE " condition             \
+    " LIMIT 999) SELECT count(*), max(x)::DECIMAL(9, 4) FROM c"
+
+START_TEST(recursive_decimals_are_rounded_only_on_request)
+{
+    DO(tables[0]);
+    GIVES(STEPS("p", "x + 0.001", "x < 9.51"), "11|9.5100");
+    GIVES(STEPS("p", "x / 2", "x > 0.001"), "15|9.5000");
+    GIVES(STEPS("p", "x * 1.001", "x < 19"), "695|19.0096");
+    GIVES(STEPS("p::DECIMAL(9, 2)", "x * 1.05", "x < 10"), "3|10.4800");
+}
+END_TEST
+
+/* Each query must give the same rows before and after the trailing zeros are removed. */
+START_TEST(trailing_zeros_of_stored_timestamps_do_not_count)
+{
+    static const char *const layouts[] = {
+        "", ", ENGINE = COLUMN", "; CREATE INDEX a ON t(ts, k); CREATE INDEX b ON t(k, other)"};
+    static const char *const queries[] = {
+        "SELECT count(*) FROM t GROUP BY ts ORDER BY ts LIMIT 9",
+        "SELECT sum(n) FROM t GROUP BY ts, k ORDER BY 1",
+        "SELECT count(*) FROM (SELECT 1 FROM t GROUP BY ts, k ORDER BY ts, k LIMIT 20)",
+        "SELECT ts IS NULL, grouping(ts), sum(n) FROM t GROUP BY ROLLUP (ts) ORDER BY 3",
+        "SELECT ifnull(ts, ts) IS NULL, sum(n) FROM t GROUP BY CUBE (ifnull(ts, ts)) ORDER BY 2",
+        "SELECT count(DISTINCT ts), count(DISTINCT ifnull(ts, other)) FROM t",
+        "SELECT count(*) FROM (SELECT DISTINCT ts FROM t)",
+        "SELECT count(*) FROM (SELECT DISTINCT ts, k FROM t ORDER BY ts, k LIMIT 20)",
+        "SELECT count(*) FROM (SELECT DISTINCT ON (ts) n FROM t)",
+        "SELECT count(*) FROM (SELECT ts FROM t UNION SELECT other FROM t ORDER BY 1 LIMIT 9)",
+        "SELECT ts FROM t EXCEPT SELECT other FROM t ORDER BY 1 LIMIT 9",
+        "SELECT rank() OVER (ORDER BY ts), sum(n) OVER (PARTITION BY ts) FROM t ORDER BY n",
+        "SELECT sum(ts = other), sum(ts < other), sum(ts IS NOT other) FROM t",
+        "SELECT sum(ts IN (other, NULL)), sum(ts BETWEEN other AND other) FROM t",
+        "SELECT count(CASE ts WHEN other THEN 1 END) FROM t",
+        "SELECT count(*) FROM t WHERE ts >= other",
+        "SELECT sum(n) FROM (SELECT * FROM t) WHERE ts >= other GROUP BY ts ORDER BY 1",
+        "SELECT sum(n) FROM (SELECT n, ifnull(ts, other) x FROM t) GROUP BY x ORDER BY 1",
+        "SELECT row_number() OVER w > 0, rank() OVER w FROM t WINDOW w AS (ORDER BY ts) ORDER BY n",
+        "SELECT count(*) FROM t WHERE ts >= (SELECT max(other) FROM t)",
+        "SELECT count(*) FROM t JOIN t u USING (ts)",
+        "SELECT count(*) FROM t LEFT JOIN t u ON t.ts = u.other AND t.k = u.k",
+        "SELECT count(*) FROM t JOIN t u ON t.ts BETWEEN u.other AND u.ts",
+        "SELECT count(*) FROM t JOIN t u ON (t.ts, t.n) > (u.other, u.n)",
+        "SELECT count(*) FROM t ASOF JOIN t u ON t.ts > u.other AND t.k = u.k",
+        "SELECT count(*) FROM t WHERE NOT EXISTS (SELECT 1 FROM t u WHERE u.other = t.ts)"};
+    char text[1000];
+
+    (void)snprintf(text, sizeof text, "CREATE TABLE t(n INT, k INT, ts TIMESTAMP, "
+                   "other TIMESTAMP) STRICT%s", layouts[_i]);
+    DO(text);
+    DO("INSERT INTO t SELECT value, value % 2, printf('2024-01-31 10:00:0%.*f', 1 + value % 5, "
+       "value % 3 * 0.5), printf('2024-01-31 10:00:0%.3f', value % 4 * 0.5) "
+       "FROM generate_series(1, 40)");
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        (void)snprintf(text, sizeof text, "%s", sql_rows(sql, queries[i]));
+        DO("BEGIN; UPDATE t SET ts = ts::TIMESTAMP, other = other::TIMESTAMP");
+        ck_assert_msg(!strstr(text, "SDB_"), "%s", text);
+        ck_assert_msg(strcmp(text, sql_rows(sql, queries[i])) == 0, "%s: %s", queries[i], text);
+        DO("ROLLBACK");
+    }
 }
 END_TEST
 
@@ -272,6 +359,10 @@ int main(void)
     tcase_add_test(cases, constraints_triggers_and_upserts_are_typed);
     tcase_add_test(cases, assigned_casts_take_the_type_of_the_column);
     tcase_add_test(cases, definitions_that_expect_numbers_get_them);
+    tcase_add_test(cases, definitions_over_booleans_and_decimals_stay_writable);
+    tcase_add_test(cases, a_copy_checks_only_its_typed_columns);
+    tcase_add_test(cases, recursive_decimals_are_rounded_only_on_request);
+    tcase_add_loop_test(cases, trailing_zeros_of_stored_timestamps_do_not_count, 0, 3);
     tcase_add_test(cases, random_intervals_and_times_round_trip);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -44,7 +44,24 @@ for rows in "e JOIN 'e.parquet' f USING (ts)" "'e.parquet' f JOIN 'e.csv' USING 
 done
 run "$sdb" t.sdb "EXPLAIN SELECT (SELECT 1 FROM e WHERE e.ts = s.ts + INTERVAL 1 HOUR) FROM s"
 like "$out" "*SEARCH e*ts=*" "a computed timestamp is looked up in an index"
+for join in "s LEFT JOIN e ON s.ts = e.ts" "s LEFT JOIN e ON s.ts < e.ts"; do
+    run "$sdb" t.sdb "EXPLAIN SELECT * FROM $join"
+    like "$out" "*SEARCH e*" "as is a stored one in $join"
+done
 run "$sdb" t.sdb "CREATE TABLE days AS FROM range('2024-01-01', '2025-01-01', INTERVAL 1 DAY) r(ts);
     COPY days TO 'days.parquet'; EXPLAIN SELECT * FROM 'days.parquet' f ANTI JOIN days USING (ts)"
 like "$out" "*HASH*" "or in a hash table"
+
+gives "COPY (SELECT TIMESTAMPTZ '2024-06-01 12:00+02' ts) TO 'z.parquet';
+    COPY (FROM 'z.parquet') TO 'e2.parquet';
+    SELECT ts, ts AT TIME ZONE 'Asia/Tokyo' FROM 'e2.parquet' WHERE ts = '2024-06-01 10:00'" \
+    "2024-06-01 10:00:00+00|2024-06-01 19:00:00" "Parquet keeps an instant"
+gives "SELECT max(ts) FROM 'e*.parquet'" "2024-06-01 10:00:00" "but not beside local times"
+for format in csv json parquet; do
+    gives "CREATE TEMP TABLE b(n INT, twice AS (n * 2), x BLOB);
+        INSERT INTO b VALUES (1, x'00ff'), (2, x'41'), (3, x'');
+        COPY temp.b TO 'b.$format'; DELETE FROM b; COPY b FROM 'b.$format';
+        SELECT group_concat(twice || quote(x)) FROM b" "2X'00FF',4X'41',6X''" \
+        "blobs and generated columns survive COPY as $format"
+done
 done_testing
