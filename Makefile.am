@@ -345,7 +345,7 @@ check-area: valid-area
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 # .ci/run has lint and the sanitizers for the whole tree, so they are not repeated here.
 STEPS = tests suites mutants fuzz $(if $(AREA),asan tsan,clang distcheck $(PACKAGE_STEPS))
-PACKAGE_STEPS = install-tarball install-deb install-clone musl aarch64
+PACKAGE_STEPS = install-tarball install-deb install-clone install-node musl aarch64
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 

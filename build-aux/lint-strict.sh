@@ -76,7 +76,10 @@ groups()
         [ -z "$sources" ] ||
             { grep -L "$varargs" $sources | xargs -r -n 24 && grep -l "$varargs" $sources; }
     done
-    for suffix in js py; do printf '%s\n' "$@" | grep "\\.$suffix\$" | xargs -r; done
+    # `make check-node` runs a newer ESLint on bindings/node.
+    for suffix in js py; do
+        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -v '^bindings/node/' | xargs -r
+    done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }
 

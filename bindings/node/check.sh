@@ -1,0 +1,45 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# check.sh TARBALL|git: installs the package in an empty project, and runs the tests there.
+# With a tarball, it also runs ESLint and the type checker. `make lint` covers the C sources.
+package=$1 compiler=${CC:-cc}
+. "${srcdir:-.}/tests/infra/package/common.sh"
+source=${top:?}/bindings/node
+tools=${build:?}/node-tools/node_modules
+
+quietly()
+{
+    name=$1
+    shift
+    run "$@"
+    is "${status:?}" 0 "$name" || tap_show output "${out?}${err?}"
+}
+
+if [ "$package" = git ]; then
+    require git npm autoreconf lemon
+    [ -e "$top/.git" ] || { skip "the source tree is not a git checkout"; done_testing; }
+    package=git+file://$top#$(git -C "$top" rev-parse HEAD)
+else
+    must "the linters are installed" sh "$source/install-tools.sh" "$build" tools
+    quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
+        --max-warnings 0
+    quietly "tsc --strict finds nothing" "$tools/.bin/tsc" -p "$source" --typeRoots "$tools/@types"
+fi
+
+echo '{}' >package.json
+must "npm installs the package" env CC="$compiler" CFLAGS=-O0 \
+    npm install --no-audit --no-fund --offline --cache "${work:?}/cache" "$package"
+version=$(sed -n 's/^Version: //p' "$build/sdb.pc")
+for folder in "$top" "$source"; do
+    is "$(node -p 'require(process.argv[1]).version' "$folder/package.json")" "$version" \
+        "package.json has the library's version"
+done
+is "$(find node_modules -name sdb.node -exec nm -D --defined-only -j {} +)" \
+    napi_register_module_v1 "the addon exports only its entry point"
+
+cp -R "$source/test" . && chmod -R u+w test
+for file in test/*.test.js; do
+    timeout 120 node --expose-gc "$file" >log 2>&1
+    is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
+done
+done_testing

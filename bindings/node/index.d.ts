@@ -1,0 +1,419 @@
+// SPDX-License-Identifier: Apache-2.0
+/// <reference types="node" />
+
+/** A connection to an sdb database. All durations are milliseconds. */
+declare class Connection {
+  /** Opens or creates a file, `':memory:'`, or a copy of what `serialize` returned. */
+  constructor(source?: string | Buffer, options?: Database.Options);
+  readonly name: string;
+  readonly open: boolean;
+  readonly inTransaction: boolean;
+  readonly memory: boolean;
+  readonly readonly: boolean;
+  /** Cancels pending asynchronous calls, and rolls back an open transaction. */
+  close(): this;
+
+  /** Prepares one SQL statement. */
+  prepare<Params extends unknown[] | {} = unknown[], Row = unknown>(sql: string):
+    Params extends unknown[] ? Database.Statement<Params, Row> : Database.Statement<[Params], Row>;
+  /** Runs a script, up to the first statement that fails. */
+  exec(sql: string): this;
+  execAsync(sql: string, signal?: AbortSignal): Promise<void>;
+  pragma(source: string, options?: Database.PragmaOptions): unknown;
+  /** Returns a function that runs `body` in a transaction, or in a savepoint if one is open. */
+  transaction<F extends (...args: any[]) => unknown>(body: F): Database.Transaction<F>;
+  /** Runs `body` in a transaction now, and again after a conflict, for up to `timeout` (10 s). */
+  runTransaction<T>(body: () => T, options?: { timeout?: number }): T;
+
+  function(name: string, fn: (...args: any[]) => unknown): this;
+  function(name: string, options: Database.RegistrationOptions, fn: (...args: any[]) => unknown):
+    this;
+  aggregate<T>(name: string, options: Database.AggregateOptions<T>): this;
+  /** Defines a table-valued function or, given a factory, a module for CREATE VIRTUAL TABLE. */
+  table(name: string, definition: Database.VirtualTableOptions | Database.TableFactory): this;
+  loadExtension(path: string, entryPoint?: string): this;
+  /** Makes later statements and functions return integers as bigints. */
+  defaultSafeIntegers(on?: boolean): this;
+  /** Allows SQL to write while a statement is being iterated, and PRAGMA writable_schema. */
+  unsafeMode(on?: boolean): this;
+
+  /** Copies one snapshot of all committed data to a file. The connection stays usable. */
+  backup(destination: string, options?: Database.BackupOptions): Promise<Database.BackupMetadata>;
+  serialize(options?: Database.SerializeOptions): Buffer;
+
+  /** Opens or creates a keyspace. */
+  keyspace(name: string, options: Database.KeyspaceOptions & Text): Database.Keyspace<string>;
+  keyspace(name: string, options?: Database.KeyspaceOptions & Binary): Database.Keyspace;
+  keyspaceNames(): string[];
+  /** The first write creates the collection. */
+  collection<T extends object = Database.Document>(name: string): Database.Collection<T>;
+  collectionNames(): string[];
+  /** Opens or creates a queue. Giving any setting replaces all of them. */
+  queue(name: string, options: Database.QueueOptions & Text): Database.Queue<string>;
+  queue(name: string, options?: Database.QueueOptions & Binary): Database.Queue;
+  /** Runs one Cypher statement. */
+  cypher<Row = Database.Document>(query: string, parameters?: object, options?: { graph?: string }):
+    Database.CypherResult<Row>;
+  cypherAsync<Row = Database.Document>(
+    query: string, parameters?: object, options?: { graph?: string; signal?: AbortSignal },
+  ): Promise<Database.CypherResult<Row>>;
+}
+
+/** Returns strings, decoded as UTF-8, instead of Buffers. */
+type Text = { text: true };
+type Binary = { text?: false };
+type Abortable<Params extends unknown[]> = Params | [...Params, AbortSignal];
+type Acknowledged<T> = T & { acknowledged: boolean };
+
+declare function Database(source?: string | Buffer, options?: Database.Options): Database;
+declare class Database extends Connection {}
+
+declare namespace Database {
+  const Database: typeof Connection;
+  type Database = Connection;
+
+  class SqliteError extends Error {
+    constructor(message: string, code: string);
+    /** SQLite's extended result code, such as `SQLITE_CONSTRAINT_UNIQUE`. */
+    code: string;
+  }
+
+  // ---- SQL
+
+  interface Options {
+    readonly?: boolean;
+    fileMustExist?: boolean;
+    /** How long a writer waits for another before SQLITE_BUSY; 5 s. */
+    timeout?: number;
+    /** Called with each SQL statement, with its parameters filled in, before it runs. */
+    verbose?: ((sql: string) => void) | null;
+  }
+
+  interface PragmaOptions {
+    /** Returns only the first value. */
+    simple?: boolean;
+  }
+
+  interface RunResult {
+    changes: number;
+    lastInsertRowid: number | bigint;
+  }
+
+  interface ColumnDefinition {
+    name: string;
+    column: string | null;
+    table: string | null;
+    database: string | null;
+    type: string | null;
+  }
+
+  type Statement<Params extends unknown[] | {} = unknown[], Row = unknown> =
+    PreparedStatement<Params extends unknown[] ? Params : [Params], Row>;
+
+  interface PreparedStatement<Params extends unknown[], Row> {
+    readonly database: Database;
+    readonly source: string;
+    /** Whether it returns rows. */
+    readonly reader: boolean;
+    readonly readonly: boolean;
+    /** Whether it has an open iterator. */
+    readonly busy: boolean;
+    run(...params: Params): RunResult;
+    get(...params: Params): Row | undefined;
+    all(...params: Params): Row[];
+    iterate(...params: Params): IterableIterator<Row>;
+    runAsync(...params: Abortable<Params>): Promise<RunResult>;
+    getAsync(...params: Abortable<Params>): Promise<Row | undefined>;
+    allAsync(...params: Abortable<Params>): Promise<Row[]>;
+    /** Sets the parameters permanently. */
+    bind(...params: Params): this;
+    /** Returns each row's first value. */
+    pluck(on?: boolean): this;
+    /** Returns rows with one object for each table, and `$` for expressions. */
+    expand(on?: boolean): this;
+    /** Returns rows as arrays. */
+    raw(on?: boolean): this;
+    /** Returns integers as bigints. */
+    safeIntegers(on?: boolean): this;
+    columns(): ColumnDefinition[];
+  }
+
+  interface Transaction<F extends (...args: any[]) => unknown = (...args: any[]) => unknown> {
+    (...args: Parameters<F>): ReturnType<F>;
+    default: this;
+    deferred: this;
+    immediate: this;
+    exclusive: this;
+    readonly database: Database;
+  }
+
+  interface RegistrationOptions {
+    varargs?: boolean;
+    deterministic?: boolean;
+    safeIntegers?: boolean;
+    directOnly?: boolean;
+  }
+
+  interface AggregateOptions<T = unknown> extends RegistrationOptions {
+    start?: T | (() => T);
+    step: (total: T, ...args: any[]) => T | void;
+    /** Makes it a window function. */
+    inverse?: (total: T, ...args: any[]) => T | void;
+    result?: (total: T) => unknown;
+  }
+
+  interface VirtualTableOptions {
+    columns: string[];
+    parameters?: string[];
+    rows: (...args: any[]) => Generator;
+    safeIntegers?: boolean;
+    directOnly?: boolean;
+  }
+
+  type TableFactory = (
+    this: { module: string; database: string; table: string }, ...args: string[]
+  ) => VirtualTableOptions;
+
+  interface SerializeOptions {
+    attached?: string;
+  }
+
+  /** In pages of 4 KiB. */
+  interface BackupMetadata {
+    totalPages: number;
+    remainingPages: number;
+  }
+
+  interface BackupOptions extends SerializeOptions {
+    /** Return 0 to pause, or throw to cancel. */
+    progress?: (state: BackupMetadata) => number | void;
+  }
+
+  // ---- keyspaces
+
+  /** A string stands for its UTF-8. */
+  type Bytes = string | ArrayBufferView;
+
+  interface KeyspaceOptions {
+    /** With false, a missing keyspace is an error. */
+    create?: boolean;
+    /** Stores the default TTL of later values; null removes it. */
+    ttl?: number | null;
+  }
+
+  /** The keys that begin with `prefix`, from `start` up to but not including `stop`. */
+  interface Bounds {
+    prefix?: Bytes;
+    start?: Bytes;
+    stop?: Bytes;
+  }
+
+  interface RangeOptions extends Bounds {
+    reverse?: boolean;
+    limit?: number;
+  }
+
+  interface Keyspace<T = Buffer> extends Iterable<[T, T]> {
+    readonly name: string;
+    get(key: Bytes): T | undefined;
+    has(key: Bytes): boolean;
+    /** Without `ttl` the keyspace's default applies; with null the value does not expire. */
+    put(key: Bytes, value: Bytes, options?: { ttl?: number | null }): this;
+    /** The same as `put`. */
+    set(key: Bytes, value: Bytes, options?: { ttl?: number | null }): this;
+    /** Returns whether the key existed. */
+    delete(key: Bytes): boolean;
+    /** The remaining time; null if the value does not expire, undefined if there is none. */
+    ttl(key: Bytes): number | null | undefined;
+    /** Sets or removes a TTL. Returns whether the key exists. */
+    expire(key: Bytes, ttl: number | null): boolean;
+    range(options?: RangeOptions): IterableIterator<[T, T]>;
+    keys(options?: RangeOptions): IterableIterator<T>;
+    values(options?: RangeOptions): IterableIterator<T>;
+    count(bounds?: Bounds): number;
+    /** Needs at least one bound. */
+    deleteRange(bounds: Bounds): void;
+    clear(): void;
+    /** Not allowed in a transaction. */
+    drop(): void;
+  }
+
+  // ---- collections
+
+  class ObjectId {
+    /** Takes 24 hexadecimal digits, or generates a new id. */
+    constructor(id?: string | ObjectId);
+    static isValid(id: unknown): boolean;
+    equals(other: unknown): boolean;
+    getTimestamp(): Date;
+    toHexString(): string;
+    toJSON(): string;
+  }
+
+  type Document = Record<string, any>;
+  type IdOf<T> = '_id' extends keyof T ? NonNullable<T['_id']> : ObjectId;
+  type WithId<T> = T & { _id: IdOf<T> };
+  type Direction = 1 | -1 | 'asc' | 'desc' | 'ascending' | 'descending';
+  /** A sort order, or the key of an index. */
+  type Key = string | Document | Iterable<string | [string, unknown]>;
+  /** Operators such as `$set`, or a pipeline. */
+  type Update = Document | Document[];
+
+  interface Hint {
+    /** The name of the index to use. */
+    hint?: string;
+  }
+
+  interface FindOptions extends Hint {
+    projection?: Document;
+    sort?: Key;
+    skip?: number;
+    limit?: number;
+  }
+
+  interface UpdateOptions extends Hint {
+    upsert?: boolean;
+  }
+
+  interface ModifyOptions extends Pick<FindOptions, 'projection' | 'sort'> {
+    upsert?: boolean;
+    returnDocument?: 'before' | 'after';
+  }
+
+  type UpdateResult<T = Document> = Acknowledged<{
+    matchedCount: number; modifiedCount: number; upsertedCount: number; upsertedId: IdOf<T> | null;
+  }>;
+
+  interface Cursor<T> extends Iterable<T> {
+    hint(index: string): this;
+    hasNext(): boolean;
+    next(): T | null;
+    /** Stops if `visit` returns false. */
+    forEach(visit: (document: T) => unknown): void;
+    toArray(): T[];
+    toArrayAsync(signal?: AbortSignal): Promise<T[]>;
+    /** The plan; null if the collection does not exist. */
+    explain(): Document | null;
+    close(): void;
+  }
+
+  interface FindCursor<T> extends Cursor<T> {
+    project<U = Document>(projection: Document): FindCursor<U>;
+    sort(key: Key, direction?: Direction): this;
+    skip(count: number): this;
+    /** 0 means no limit. */
+    limit(count: number): this;
+  }
+
+  interface Collection<T = Document> {
+    readonly collectionName: string;
+    /** Adds an `_id` to a document that has none. */
+    insertOne(document: T): Acknowledged<{ insertedId: IdOf<T> }>;
+    /** Inserts all documents or none. */
+    insertMany(documents: readonly T[], options?: { ordered?: true }):
+      Acknowledged<{ insertedCount: number; insertedIds: Record<number, IdOf<T>> }>;
+    find(filter?: Document, options?: FindOptions): FindCursor<WithId<T>>;
+    findOne(filter?: Document, options?: FindOptions): WithId<T> | null;
+    aggregate<U = Document>(pipeline?: Document[], options?: Hint): Cursor<U>;
+    countDocuments(filter?: Document, options?: Pick<FindOptions, 'skip' | 'limit'>): number;
+    estimatedDocumentCount(): number;
+    distinct(field: string, filter?: Document): any[];
+    updateOne(filter: Document, update: Update, options?: UpdateOptions): UpdateResult<T>;
+    updateMany(filter: Document, update: Update, options?: UpdateOptions): UpdateResult<T>;
+    replaceOne(filter: Document, replacement: T, options?: UpdateOptions): UpdateResult<T>;
+    deleteOne(filter: Document, options?: Hint): Acknowledged<{ deletedCount: number }>;
+    deleteMany(filter: Document, options?: Hint): Acknowledged<{ deletedCount: number }>;
+    findOneAndUpdate(filter: Document, update: Update, options?: ModifyOptions): WithId<T> | null;
+    findOneAndReplace(filter: Document, replacement: T, options?: ModifyOptions): WithId<T> | null;
+    findOneAndDelete(filter: Document, options?: Pick<FindOptions, 'projection' | 'sort'>):
+      WithId<T> | null;
+    /** Returns the index's name. The options include `unique`, `sparse` and `name`. */
+    createIndex(key: Key, options?: Document): string;
+    dropIndex(name: string): void;
+    /** The index of `_id` is not listed. */
+    listIndexes(): Cursor<Document>;
+    indexes(): Document[];
+    /** Returns whether the collection existed. */
+    drop(): boolean;
+  }
+
+  // ---- graphs
+
+  type CypherResult<Row> = Row[] & {
+    readonly counters: Record<
+      | 'nodesCreated' | 'nodesDeleted' | 'relationshipsCreated' | 'relationshipsDeleted'
+      | 'propertiesSet' | 'labelsAdded' | 'labelsRemoved' | 'indexesCreated' | 'indexesDropped',
+      number>;
+  };
+
+  // ---- queues
+
+  interface QueueOptions {
+    /** The length of a lease; 30 s. */
+    visibility?: number;
+    /** Deliveries before a message becomes a dead letter; 5. */
+    maxAttempts?: number;
+    /** The delay after the first failure (1 s), which doubles up to `maxRetry` (15 minutes). */
+    retry?: number;
+    maxRetry?: number;
+    ttl?: number;
+    /** How long a dedupe key is remembered; 24 hours. */
+    dedupe?: number;
+  }
+
+  interface SendOptions {
+    /** 0 to 9; a higher one is delivered first. */
+    priority?: number;
+    delay?: number;
+    ttl?: number;
+    dedupeKey?: string;
+  }
+
+  interface ReceiveOptions {
+    /** 1 by default, and at most 1,000. */
+    max?: number;
+    visibility?: number;
+    /** How long to wait if no message is ready; 0 by default. May be Infinity. */
+    wait?: number;
+  }
+
+  interface Message<T = Buffer> {
+    id: number;
+    body: T;
+    state: 'ready' | 'delayed' | 'leased' | 'dead';
+    attempts: number;
+    priority: number;
+    /** Identifies this delivery. */
+    receipt: string;
+    /** Of the last failed attempt. */
+    error: string | null;
+  }
+
+  /** A message or its receipt. Using a stale one throws, which rolls a transaction back. */
+  type Delivery = string | { receipt: string };
+
+  interface Queue<T = Buffer> {
+    readonly name: string;
+    /** Returns the message's id or, for a repeated dedupe key, that of the first message. */
+    send(body: Bytes, options?: SendOptions): number;
+    receive(options?: ReceiveOptions): Message<T>[];
+    /** The connection stays usable during the wait. */
+    receiveAsync(options?: ReceiveOptions & { signal?: AbortSignal }): Promise<Message<T>[]>;
+    ack(message: Delivery): void;
+    /** Reports a failed attempt. */
+    nack(message: Delivery, options?: { delay?: number; error?: unknown }): void;
+    /** Makes the message a dead letter. */
+    reject(message: Delivery, options?: { error?: unknown }): void;
+    extend(message: Delivery, options?: { visibility?: number }): void;
+    /** Returns up to `max` (10) messages with ids above `after`, without leasing them. */
+    peek(options?: { max?: number; dead?: boolean; after?: number }): Message<T>[];
+    /** Makes one or all dead letters ready, and returns their number. */
+    redrive(id?: number): number;
+    purge(options?: { dead?: boolean }): void;
+    /** Counts above 10,000 are estimates. */
+    stats(): { ready: number; delayed: number; leased: number; dead: number };
+    drop(): void;
+  }
+}
+
+export = Database;

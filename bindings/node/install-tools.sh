@@ -1,0 +1,21 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# install-tools.sh BUILDDIR tools|peer: installs npm packages into BUILDDIR/node-tools or node-peer.
+set -eu
+folder=$1/node-$2
+case $2 in
+tools)
+    set -- eslint@9.39.5 @eslint/js@9.39.5 globals@16.5.0 typescript@5.9.3 @types/node@18.19.130
+    ;;
+peer) set -- better-sqlite3@12 ;;
+*) echo 'usage: install-tools.sh BUILDDIR tools|peer' >&2; exit 2 ;;
+esac
+[ "$(cat "$folder/installed" 2>/dev/null)" != "$*" ] || exit 0
+mkdir -p "$folder"
+npm install --prefix "$folder" --ignore-scripts --no-audit --no-fund "$@"
+if [ -d "$folder/node_modules/better-sqlite3" ]; then
+    # With the local headers, it downloads nothing.
+    npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') \
+        npm run --prefix "$folder/node_modules/better-sqlite3" build-release
+fi
+echo "$*" >"$folder/installed"

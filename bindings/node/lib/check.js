@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// Checks of arguments. Each returns the value, or throws an error that names it as `what`.
+'use strict';
+
+/** @param {unknown} value @param {string} what */
+function string(value, what) {
+  if (typeof value !== 'string') throw new TypeError(`${what} must be a string`);
+  if (value.includes('\0')) throw new TypeError(`${what} must not contain a NUL character`);
+  return value;
+}
+
+/** @param {unknown} value @param {string} what */
+function name(value, what) {
+  if (value === '') throw new TypeError(`${what} must not be empty`);
+  return string(value, what);
+}
+
+/** @param {unknown} value @param {string} what */
+function bytes(value, what) {
+  if (typeof value === 'string' || ArrayBuffer.isView(value)) return value;
+  throw new TypeError(`${what} must be a string, Buffer or typed array`);
+}
+
+/** @param {unknown} value @param {string} what */
+function boolean(value, what) {
+  if (typeof value !== 'boolean') throw new TypeError(`${what} must be a boolean`);
+  return value;
+}
+
+/** @param {unknown} value @param {string} what */
+function count(value, what, max = Number.MAX_SAFE_INTEGER) {
+  if (typeof value !== 'number' || !Number.isInteger(value) || value < 0) {
+    throw new TypeError(`${what} must be a nonnegative integer`);
+  }
+  if (value > max) throw new RangeError(`${what} must be at most ${max}, got ${value}`);
+  return value;
+}
+
+/** @param {unknown} value @param {string} what */
+function positive(value, what) {
+  if (value === 0) throw new RangeError(`${what} must be at least 1`);
+  return count(value, what);
+}
+
+/** @param {unknown} value @param {string} what */
+function callable(value, what) {
+  if (typeof value !== 'function') throw new TypeError(`${what} must be a function`);
+  return value;
+}
+
+/**
+ * @template T
+ * @param {(value: unknown, what: string) => T} rule @param {unknown} value @param {string} what
+ */
+function optional(rule, value, what) {
+  return value == null ? null : rule(value, what);
+}
+
+/**
+ * Also true of an object literal from another context.
+ * @param {unknown} value
+ * @returns {value is Record<string, unknown>}
+ */
+function isPlainObject(value) {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
+}
+
+/**
+ * An optional object of options. With `known`, any other option is refused.
+ * @param {unknown} value @param {readonly string[]} [known]
+ */
+function options(value, known) {
+  value ??= {};
+  if (typeof value !== 'object') throw new TypeError('the options must be an object');
+  const given = /** @type {Record<string, unknown>} */ (value);
+  const unknown = known && Object.keys(given).find(key => !known.includes(key));
+  if (unknown) throw new TypeError(`unknown option "${unknown}"; expected ${known.join(', ')}`);
+  return given;
+}
+
+/** @param {Record<string, unknown>} given @param {string} key */
+function flag(given, key, fallback = false) {
+  return key in given ? boolean(given[key], `the option "${key}"`) : fallback;
+}
+
+module.exports = {
+  string, name, bytes, boolean, count, positive, callable, optional, isPlainObject, options, flag,
+};

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: Apache-2.0
+// A link to a session in C: its state, its synchronous requests, and its queue of background jobs.
+//
+// Requests run in the order in which they are made, so a synchronous one first finishes all jobs.
+'use strict';
+
+const { Callbacks } = require('./callbacks');
+const { errorOf } = require('./errors');
+const { native, handlers, Op } = require('./native');
+const { Kind, reader, writer } = require('./wire');
+
+/**
+ * Work that may take several requests. It yields after writing each, and then reads the reply.
+ * @template T
+ * @typedef {Generator<unknown, T, void>} Task
+ */
+/**
+ * @typedef {object} Job
+ * @property {Task<unknown>} task
+ * @property {(value: any) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {{error: unknown}} [cancelled]
+ */
+
+const CLOSED = 'The database connection is not open';
+const BUSY = 'This database connection is busy executing a query';
+
+/** @type {Connection | null} The connection of the innermost synchronous request. */
+let calling = null;
+/** @type {Set<Connection>} Those that have jobs. */
+const working = new Set();
+
+/** @param {number} id */
+function disconnect(id) {
+  writer.begin().int(id).end();
+  native.disconnect();
+}
+const unreachable = new FinalizationRegistry(disconnect);
+
+class Connection {
+  #id = native.connect();
+  /** @type {Job[]} The first one is running. */
+  #jobs = [];
+  /** @type {Set<Connection>} */
+  #clones = new Set();
+  /** @type {Connection | null} */
+  #original = null;
+  #slotCount = 1; // C reads "no slot" as 0
+  /** @type {number[]} */
+  #freeSlots = [];
+  /** @type {number[]} Slots whose objects C frees before the next request. */
+  #staleSlots = [];
+  #isInCallback = false;
+
+  callbacks = new Callbacks();
+  isOpen = true;
+  isUnsafe = false;
+  bigints = false;
+  inTransaction = false;
+  /** Counts the transactions that have ended. */
+  epoch = 0;
+  /** How many are running. */
+  transactionFunctions = 0;
+  /** @type {Set<{expire(): void}>} The open iterators of statements. */
+  iterators = new Set();
+
+  constructor() {
+    unreachable.register(this, this.#id, this);
+  }
+
+  checkOpen() {
+    if (!this.isOpen) throw new TypeError(CLOSED);
+  }
+
+  checkNotBusy() {
+    if (this.#isInCallback) throw new TypeError(BUSY);
+  }
+
+  checkNotIterating() {
+    if (this.iterators.size) throw new TypeError(BUSY);
+  }
+
+  checkMayWrite() {
+    if (!this.isUnsafe) this.checkNotIterating();
+  }
+
+  /** Must precede a synchronous request. */
+  ready() {
+    this.checkOpen();
+    this.checkNotBusy();
+    while (this.#jobs.length) this.collect(true);
+    if (this.#staleSlots.length) this.#clearStaleSlots();
+  }
+
+  /** Begins a request. @param {number} operation */
+  request(operation) {
+    return writer.begin().int(this.#id).int(operation);
+  }
+
+  /** Runs the request that was written, and returns the reader of its results. */
+  send() {
+    const large = writer.end(), outer = calling;
+    let delivery;
+    calling = this;
+    try {
+      delivery = large ? native.call(large) : native.call();
+    } finally {
+      calling = outer;
+    }
+    const failure = this.#readReply(reader.open(delivery));
+    if (failure) throw failure.error;
+    return reader;
+  }
+
+  /** @param {number} operation @param {unknown[]} values */
+  call(operation, ...values) {
+    this.ready();
+    this.request(operation).values(values);
+    return this.send();
+  }
+
+  /** @template T @param {Task<T>} task */
+  run(task) {
+    this.ready();
+    for (let step = task.next(); ; step = task.next()) {
+      if (step.done) return step.value;
+      try {
+        this.send();
+      } catch (error) {
+        task.throw(error);
+      }
+    }
+  }
+
+  /** Returns the failure, if it is one. @param {number} kind */
+  #readReply(kind) {
+    const thrown = this.callbacks.takeThrown();
+    if (this.inTransaction && !reader.inTransaction) this.epoch++;
+    this.inTransaction = reader.inTransaction;
+    if (kind === Kind.RESULT) return null;
+    return thrown ?? { error: errorOf(reader.number(), reader.string()) };
+  }
+
+  /** Runs the callback that is being read, and writes its answer. @param {boolean} withId */
+  answer(withId) {
+    let values;
+    this.#isInCallback = true;
+    try {
+      values = this.callbacks.dispatch();
+    } finally {
+      this.#isInCallback = false;
+    }
+    try {
+      return this.#writeAnswer(values, withId);
+    } catch (error) {
+      this.callbacks.fail(error);
+      return this.#writeAnswer(null, withId);
+    }
+  }
+
+  /** @param {unknown[] | null} values @param {boolean} withId */
+  #writeAnswer(values, withId) {
+    writer.begin(values ? Kind.RESULT : Kind.FAILURE);
+    if (withId) writer.int(this.#id);
+    return writer.values(values ?? []).end();
+  }
+
+  // ---- slots
+
+  takeSlot() {
+    return this.#freeSlots.pop() ?? this.#slotCount++;
+  }
+
+  /** May be called at any time, but overwrites the current reply. @param {number} slot */
+  releaseSlot(slot) {
+    this.#staleSlots.push(slot);
+    if (this.isOpen && !this.#isInCallback && !this.#jobs.length) this.#clearStaleSlots();
+  }
+
+  #clearStaleSlots() {
+    for (let slot; (slot = this.#staleSlots.pop());) {
+      this.request(Op.release).int(slot);
+      this.send();
+      this.#freeSlots.push(slot);
+    }
+  }
+
+  // ---- jobs
+
+  /**
+   * Runs a task's requests on the connection's thread.
+   * @template T
+   * @param {Task<T>} task @param {unknown} [abortSignal]
+   * @returns {Promise<T>}
+   */
+  async submit(task, abortSignal) {
+    const signal = checkSignal(abortSignal);
+    this.checkOpen();
+    this.checkNotBusy();
+    if (this.transactionFunctions) {
+      throw new TypeError('a transaction function cannot wait for an asynchronous call');
+    }
+    let abort = () => {};
+    try {
+      return await new Promise((resolve, reject) => {
+        const job = { task, resolve, reject };
+        abort = () => this.#cancel(job, signal?.reason);
+        signal?.addEventListener('abort', abort);
+        working.add(this);
+        if (this.#jobs.push(job) === 1) this.#advance(null);
+      });
+    } finally {
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** For a request without results. @param {number} operation @param {unknown[]} values */
+  callAsync(operation, values, /** @type {unknown} */ signal = undefined) {
+    const write = () => this.request(operation).values(values);
+    return this.submit((function* () { yield write(); })(), signal);
+  }
+
+  /** A running write may still commit, and its job then succeeds. @param {Job} job */
+  #cancel(job, /** @type {unknown} */ error) {
+    job.cancelled ??= { error };
+    if (job !== this.#jobs[0]) {
+      this.#jobs = this.#jobs.filter(other => other !== job);
+      job.reject(error);
+      return;
+    }
+    writer.begin().int(this.#id).end();
+    native.cancel();
+  }
+
+  /** For a task to call between requests, where it can stop without having changed anything. */
+  throwIfCancelled() {
+    const cancelled = this.#jobs[0]?.cancelled;
+    if (cancelled) throw cancelled.error;
+  }
+
+  /** Resumes jobs until one has submitted a request. @param {{error: unknown} | null} failure */
+  #advance(failure) {
+    for (let job; (job = this.#jobs[0]); failure = null) {
+      try {
+        const step = failure ? job.task.throw((job.cancelled ?? failure).error) : job.task.next();
+        if (!step.done) return native.submit(writer.end());
+        job.resolve(step.value);
+      } catch (error) {
+        job.reject(error);
+      }
+      this.#clearStaleSlots();
+      this.#jobs.shift();
+    }
+    working.delete(this);
+  }
+
+  /** Handles the thread's next message. @param {boolean} waits */
+  collect(waits) {
+    writer.begin().int(this.#id).int(Number(waits)).end();
+    const delivery = native.collect();
+    if (delivery === null) return;
+    const kind = reader.open(delivery);
+    if (kind !== Kind.CALLBACK) this.#advance(this.#readReply(kind));
+    else if (this.onProgress) this.onProgress();
+    else native.answer(this.answer(true));
+  }
+
+  /** @type {(() => void) | null} A clone's handler of callbacks. The thread waits for `resume`. */
+  onProgress = null;
+
+  resume() {
+    if (this.isOpen) native.answer(this.#writeAnswer([], true));
+  }
+
+  // ---- clones and closing
+
+  /**
+   * Opens a connection for work that must not occupy this one, after the jobs so far.
+   * @param {string} schema @param {unknown} [signal]
+   */
+  clone(schema, signal) {
+    return this.submit(this.#cloneTask(schema), signal);
+  }
+
+  /** @param {string} schema @returns {Task<Connection>} */
+  *#cloneTask(schema) { // eslint-disable-line require-yield -- C clones only on this thread
+    const clone = new Connection();
+    try {
+      this.request(Op.clone).int(clone.#id).value(schema);
+      this.send();
+    } catch (error) {
+      clone.close();
+      throw error;
+    }
+    clone.#original = this;
+    this.#clones.add(clone);
+    return clone;
+  }
+
+  /** Jobs are rejected with `reason`. @param {unknown} [reason] */
+  close(reason = new TypeError(CLOSED)) {
+    if (!this.isOpen) return;
+    for (const clone of this.#clones) clone.close();
+    // A clone changes no database, so the outcome of its running job does not matter.
+    for (const job of this.#jobs.splice(this.#original ? 0 : 1)) job.reject(reason);
+    if (this.#jobs.length) this.#cancel(this.#jobs[0], reason);
+    while (this.#jobs.length) this.collect(true);
+    if (this.#original) this.#original.#clones.delete(this);
+    this.isOpen = this.inTransaction = false;
+    working.delete(this);
+    unreachable.unregister(this);
+    disconnect(this.#id);
+  }
+}
+
+/** Also throws if the signal is aborted. @param {unknown} value */
+function checkSignal(value) {
+  const signal = /** @type {AbortSignal | undefined} */ (value);
+  if (signal != null && typeof signal.addEventListener !== 'function') {
+    throw new TypeError('the signal must be an AbortSignal');
+  }
+  if (signal?.aborted) throw signal.reason;
+  return signal;
+}
+
+handlers.onCallback = delivery => {
+  reader.open(delivery);
+  return calling?.answer(false);
+};
+handlers.onMessage = () => {
+  for (const connection of [...working]) {
+    if (connection.isOpen) connection.collect(false);
+  }
+};
+
+module.exports = { Connection };

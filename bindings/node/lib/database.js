@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+// The Database class. index.d.ts documents its methods.
+'use strict';
+
+const fs = require('node:fs');
+const path = require('node:path');
+const { backup } = require('./backup');
+const check = require('./check');
+const { Collection, isCollection } = require('./collection');
+const { Connection } = require('./connection');
+const { cypherTask } = require('./cypher');
+const { defineAggregate, defineScalar } = require('./functions');
+const { Keyspace, keyspaceNames } = require('./keyspace');
+const { Op } = require('./native');
+const { Plans } = require('./plans');
+const { Queue } = require('./queue');
+const { Statement } = require('./statement');
+const { defineTable } = require('./tables');
+const { Transactions } = require('./transactions');
+
+const BUSY_TIMEOUT_MS = 5000;
+const RETRY_TIMEOUT_MS = 10000;
+const VIRTUAL_TABLES = `SELECT name FROM pragma_table_list
+  WHERE schema = 'main' AND type = 'virtual' ORDER BY name`;
+
+/** @param {unknown} source @param {unknown} options */
+function readSettings(source, options) {
+  const image = Buffer.isBuffer(source) ? source : null, given = check.options(options);
+  const name = image ? ':memory:' : check.string(source ?? '', 'the file name'), file = name.trim();
+  const memory = file === '' || file === ':memory:', readonly = check.flag(given, 'readonly');
+  const timeout = 'timeout' in given ? given.timeout : BUSY_TIMEOUT_MS;
+  if ('readOnly' in given) throw new TypeError('the option is spelled "readonly"');
+  if ('memory' in given) throw new TypeError('for a database in memory, open ":memory:"');
+  if (given.nativeBinding != null) throw new TypeError('sdb has no option "nativeBinding"');
+  if (readonly && memory && !image) throw new TypeError('a new memory database cannot be readonly');
+  if (!memory && !/^(file|rados):/.test(file) && !fs.existsSync(path.dirname(file))) {
+    throw new TypeError('Cannot open database because the directory does not exist');
+  }
+  return {
+    name, file, image, memory, readonly,
+    mustExist: check.flag(given, 'fileMustExist'),
+    timeout: check.count(timeout, 'the option "timeout"', 2 ** 31 - 1),
+    logger: check.optional(check.callable, given.verbose, 'the option "verbose"'),
+  };
+}
+
+class Database {
+  #connection;
+  #plans;
+  #transactions;
+
+  /** @param {unknown} [source] @param {unknown} [options] */
+  constructor(source, options) {
+    const settings = readSettings(source, options), connection = new Connection();
+    try {
+      connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
+        settings.timeout, settings.logger && 1, settings.image);
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+    connection.callbacks.logger = settings.logger;
+    this.#connection = connection;
+    this.#plans = new Plans(connection);
+    this.#transactions = new Transactions(this.#plans);
+    this.name = settings.name;
+    this.memory = settings.memory;
+    this.readonly = settings.readonly;
+  }
+
+  get open() {
+    return this.#connection.isOpen;
+  }
+
+  get inTransaction() {
+    return this.#connection.inTransaction;
+  }
+
+  close() {
+    this.#connection.checkNotBusy();
+    this.#connection.checkNotIterating();
+    this.#connection.close();
+    return this;
+  }
+
+  // ---- SQL
+
+  /** @param {unknown} sql */
+  prepare(sql) {
+    return new Statement(this, this.#plans, check.string(sql, 'the SQL'));
+  }
+
+  /** @param {unknown} sql */
+  exec(sql) {
+    this.#connection.checkMayWrite();
+    this.#connection.call(Op.exec, check.string(sql, 'the SQL'));
+    return this;
+  }
+
+  /** @param {unknown} sql @param {unknown} [signal] */
+  async execAsync(sql, signal) {
+    this.#connection.checkMayWrite();
+    await this.#connection.callAsync(Op.exec, [check.string(sql, 'the SQL')], signal);
+  }
+
+  /** @param {unknown} source @param {unknown} [options] */
+  pragma(source, options) {
+    const isSimple = check.flag(check.options(options), 'simple');
+    this.#connection.checkMayWrite();
+    const statement = this.prepare(`PRAGMA ${check.string(source, 'the pragma')}`);
+    if (statement.reader) return isSimple ? statement.pluck().get() : statement.all();
+    statement.run();
+    return isSimple ? undefined : [];
+  }
+
+  /** @param {unknown} body */
+  transaction(body) {
+    this.#connection.checkOpen();
+    return this.#transactions.wrap(this, check.callable(body, 'the transaction'));
+  }
+
+  /** @param {unknown} body @param {unknown} [options] */
+  runTransaction(body, options) {
+    const { timeout = RETRY_TIMEOUT_MS } = check.options(options, ['timeout']);
+    return this.#transactions.runWithRetries(check.callable(body, 'the transaction'),
+      check.count(timeout, 'the option "timeout"'));
+  }
+
+  /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */
+  function(name, options, fn) {
+    if (typeof options === 'function') [options, fn] = [null, options];
+    defineScalar(this.#connection, name, check.options(options),
+      check.callable(fn, 'the last argument'));
+    return this;
+  }
+
+  /** @param {unknown} name @param {unknown} options */
+  aggregate(name, options) {
+    defineAggregate(this.#connection, name, check.options(options));
+    return this;
+  }
+
+  /** @param {unknown} name @param {unknown} definition */
+  table(name, definition) {
+    defineTable(this.#connection, name, definition);
+    return this;
+  }
+
+  /** @param {unknown} file @param {unknown} [entryPoint] */
+  loadExtension(file, entryPoint) {
+    this.#connection.checkNotIterating();
+    this.#connection.call(Op.loadExtension, check.string(file, 'the path'),
+      check.optional(check.string, entryPoint, 'the entry point'));
+    return this;
+  }
+
+  defaultSafeIntegers(on = true) {
+    this.#connection.bigints = check.boolean(on, 'the argument');
+    return this;
+  }
+
+  unsafeMode(on = true) {
+    this.#connection.call(Op.allowSchemaWrites, Number(check.boolean(on, 'the argument')));
+    this.#connection.isUnsafe = on;
+    return this;
+  }
+
+  // ---- copies
+
+  /** @param {unknown} destination @param {unknown} [options] */
+  backup(destination, options) {
+    return backup(this.#connection, destination, options);
+  }
+
+  /** @param {unknown} [options] */
+  serialize(options) {
+    const schema = check.name(check.options(options).attached ?? 'main', 'the option "attached"');
+    this.#connection.checkNotIterating();
+    return this.#connection.call(Op.serialize, schema).value();
+  }
+
+  // ---- other data models
+
+  /** @param {unknown} name @param {unknown} [options] */
+  keyspace(name, options) {
+    return new Keyspace(this.#connection, name, options);
+  }
+
+  keyspaceNames() {
+    return keyspaceNames(this.#connection);
+  }
+
+  /** @param {unknown} name */
+  collection(name) {
+    return new Collection(this.#connection, this.#transactions, name);
+  }
+
+  collectionNames() {
+    const tables = this.prepare(VIRTUAL_TABLES).pluck().all().map(String);
+    return tables.filter(table => isCollection(this.#connection, table));
+  }
+
+  /** @param {unknown} name @param {unknown} [options] */
+  queue(name, options) {
+    return new Queue(this.#connection, name, options);
+  }
+
+  /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
+  cypher(query, parameters, options) {
+    const { graph } = check.options(options, ['graph']);
+    return this.#connection.run(cypherTask(this.#connection, query, parameters, graph));
+  }
+
+  /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
+  async cypherAsync(query, parameters, options) {
+    const { graph, signal } = check.options(options, ['graph', 'signal']);
+    return this.#connection.submit(cypherTask(this.#connection, query, parameters, graph), signal);
+  }
+}
+
+module.exports = { Database };

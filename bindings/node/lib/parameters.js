@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// Matches the arguments of a call to the parameters of a statement.
+'use strict';
+
+const { isPlainObject } = require('./check');
+const { checkValue } = require('./wire');
+
+/** @param {unknown} value */
+const isScalar = value => typeof value !== 'object' || value === null || ArrayBuffer.isView(value);
+
+class Parameters {
+  /** @param {(string | null)[]} names With their prefixes; null for `?`. */
+  constructor(names) {
+    this.keys = names.map(name => name && name.slice(1));
+    this.hasNames = names.some(name => name !== null);
+  }
+
+  /**
+   * Returns a value for each parameter. The arguments are values or arrays of values for the
+   * anonymous parameters, and at most one object for the named ones.
+   * @param {unknown[]} args
+   */
+  match(args) {
+    if (!this.hasNames && args.length === this.keys.length && args.every(isScalar)) return args;
+    const anonymous = [];
+    let named = null;
+    for (const arg of args) {
+      if (Array.isArray(arg)) {
+        for (let i = 0; i < arg.length; i++) anonymous.push(arg[i]);
+      } else if (isPlainObject(arg)) {
+        if (named) throw new TypeError('named parameters must be given in a single object');
+        named = arg;
+      } else {
+        checkValue(arg);
+        anonymous.push(arg);
+      }
+    }
+    return this.#merge(anonymous, named);
+  }
+
+  /** @param {unknown[]} anonymous @param {Record<string, unknown> | null} named */
+  #merge(anonymous, named) {
+    const { keys } = this, values = new Array(keys.length);
+    let used = 0;
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i];
+      if (key === null) values[i] = anonymous[used++];
+      else if (named && Object.hasOwn(named, key)) values[i] = named[key];
+      else if (named) throw new RangeError(`Missing named parameter "${key}"`);
+    }
+    if (used < anonymous.length) throw new RangeError('Too many parameter values were provided');
+    if (this.hasNames && !named) throw new TypeError('Missing named parameters');
+    if (used > anonymous.length) throw new RangeError('Too few parameter values were provided');
+    return values;
+  }
+}
+
+/** Checks values that are used later, and copies those that can change. */
+function retain(/** @type {unknown[]} */ values) {
+  return values.map(value => {
+    checkValue(value);
+    if (!ArrayBuffer.isView(value)) return value;
+    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+  });
+}
+
+module.exports = { Parameters, retain };

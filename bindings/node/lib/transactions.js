@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+// Runs functions in transactions, and in savepoints if a transaction is open.
+'use strict';
+
+const { isAsyncFunction } = require('node:util').types;
+const { SqliteError } = require('./errors');
+const { Statement } = require('./statement');
+
+const SAVEPOINT = '"sdb transaction"';
+const PAUSE_MAX_MS = 100;
+const RETURNS_PROMISE = 'Transaction function cannot return a promise';
+
+/** @param {number} ms */
+const sleep = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+class Transactions {
+  #plans;
+  /** @type {Map<string, Statement>} */
+  #statements = new Map();
+
+  /** @param {import('./plans').Plans} plans */
+  constructor(plans) {
+    this.#plans = plans;
+  }
+
+  /** @param {string} sql */
+  #execute(sql) {
+    let statement = this.#statements.get(sql);
+    if (!statement) this.#statements.set(sql, statement = new Statement(null, this.#plans, sql));
+    statement.run();
+  }
+
+  /**
+   * Calls `body`, and ends the iterators that it leaves open.
+   * @param {Function} body @param {unknown} self @param {unknown[]} args
+   */
+  #callBody(body, self, args) {
+    const { connection } = this.#plans;
+    const earlier = connection.iterators.size ? new Set(connection.iterators) : null;
+    connection.transactionFunctions++;
+    try {
+      const result = Reflect.apply(body, self, args);
+      if (typeof result?.then === 'function') throw new TypeError(RETURNS_PROMISE);
+      return result;
+    } finally {
+      connection.transactionFunctions--;
+      for (const iterator of connection.iterators) {
+        if (!earlier?.has(iterator)) iterator.expire();
+      }
+    }
+  }
+
+  /** @param {string} begin @param {Function} body @param {unknown} [self] */
+  run(begin, body, self, /** @type {unknown[]} */ args = []) {
+    const { connection } = this.#plans;
+    // Refused before it starts, because the code after its first `await` would autocommit.
+    if (isAsyncFunction(body)) throw new TypeError(RETURNS_PROMISE);
+    connection.ready();
+    const isNested = connection.inTransaction;
+    this.#execute(isNested ? `SAVEPOINT ${SAVEPOINT}` : begin);
+    try {
+      const result = this.#callBody(body, self, args);
+      this.#execute(isNested ? `RELEASE ${SAVEPOINT}` : 'COMMIT');
+      return result;
+    } catch (error) {
+      if (connection.inTransaction) {
+        this.#execute(isNested ? `ROLLBACK TO ${SAVEPOINT}` : 'ROLLBACK');
+        if (isNested) this.#execute(`RELEASE ${SAVEPOINT}`);
+      }
+      throw error;
+    }
+  }
+
+  /** Only the outermost transaction can get a newer snapshot. @param {Function} body */
+  runWithRetries(body, /** @type {number} */ timeout) {
+    const deadline = performance.now() + timeout;
+    this.#plans.connection.ready();
+    const isNested = this.#plans.connection.inTransaction;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        // A retry takes the write lock first, so that a slow transaction cannot starve.
+        return this.run(attempt ? 'BEGIN IMMEDIATE' : 'BEGIN', body);
+      } catch (error) {
+        const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
+        if (!isConflict || isNested || performance.now() >= deadline) throw error;
+        if (attempt) sleep(Math.random() * Math.min(2 ** attempt, PAUSE_MAX_MS));
+      }
+    }
+  }
+
+  /** Returns what db.transaction() does. @param {unknown} database @param {Function} body */
+  wrap(database, body) {
+    const transactions = this;
+    /** @param {string} begin */
+    const variant = begin => ({
+      /** @this {unknown} @param {unknown[]} args */
+      value: function transaction(...args) {
+        return transactions.run(begin, body, this, args);
+      },
+    });
+    const variants = {
+      default: variant('BEGIN'),
+      deferred: variant('BEGIN DEFERRED'),
+      immediate: variant('BEGIN IMMEDIATE'),
+      exclusive: variant('BEGIN EXCLUSIVE'),
+    };
+    const properties = { ...variants, database: { value: database, enumerable: true } };
+    for (const { value } of Object.values(variants)) Object.defineProperties(value, properties);
+    return variants.default.value;
+  }
+}
+
+module.exports = { Transactions };

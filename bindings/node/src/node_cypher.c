@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_cypher.c: Cypher queries. */
+#include <sdb/cypher.h>
+
+#include "bindings/node/src/node_session.h"
+
+/* graph, text. The caller frees *out, also after a failure. */
+static sdb_status prepare_cypher(struct session *s, struct wire_reader *in, sdb_stmt **out)
+{
+    const sdb_cypher_options options = {.size = sizeof options, .graph = take_string(in)};
+    const char *text = take_string(in);
+    sdb_stmt *second = NULL;
+    size_t used = 0;
+
+    PROPAGATE(sdb_cypher_prepare(s->sql, &options, text, SDB_SQL_WHOLE, out, &used));
+    while (*out && !second && used && *(text += used))
+        PROPAGATE(sdb_cypher_prepare(s->sql, &options, text, SDB_SQL_WHOLE, &second, &used));
+    if (*out && !second) return SDB_OK;
+    sdb_stmt_free(second);
+    return sdb_call_fail(NULL, SDB_INVALID, "the text must have exactly one Cypher statement");
+}
+
+/* for each parameter, its name and JSON... */
+static sdb_status bind_parameters(sdb_stmt *stmt, struct wire_reader *in)
+{
+    for (const char *name; (name = take_string(in));) {
+        const unsigned number = sdb_stmt_param(stmt, name);
+        const sdb_slice json = take_bytes(in);
+
+        if (number) PROPAGATE(sdb_cypher_bind_json(stmt, number, json.data, json.size));
+    }
+    return SDB_OK;
+}
+
+/* -> column names..., the type and content of each value..., counters... */
+static sdb_status put_result(struct wire_writer *out, sdb_stmt *stmt)
+{
+    sdb_status status = sdb_stmt_step(stmt);
+    const unsigned columns = sdb_stmt_columns(stmt);
+
+    for (unsigned i = 0; i < columns; i++) put_string(out, sdb_stmt_name(stmt, i));
+    put_tag(out, TAG_END);
+    for (; status == SDB_OK && !out->bytes.is_short; status = sdb_stmt_step(stmt)) {
+        for (unsigned i = 0; i < columns; i++) {
+            put_int(out, sdb_cypher_column_type(stmt, i));
+            put_column(out, stmt, i);
+        }
+    }
+    put_tag(out, TAG_END);
+    for (sdb_cypher_counter which = 0; which <= SDB_CYPHER_INDEXES_DROPPED; which++)
+        put_int(out, (int64_t)sdb_cypher_count(stmt, which));
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status run_cypher(struct session *s, struct wire_reader *in)
+{
+    sdb_stmt *stmt = NULL;
+    sdb_status status = prepare_cypher(s, in, &stmt);
+    const bool writes = status == SDB_OK && !sdb_stmt_reads_only(stmt);
+
+    if (status == SDB_OK) status = bind_parameters(stmt, in);
+    if (status == SDB_OK) status = session_enter(s, writes);
+    if (status == SDB_OK) {
+        status = session_note(s, put_result(&s->reply, stmt));
+        sdb_stmt_reset(stmt);
+        shim_native_leave(s->db, writes);
+    }
+    sdb_stmt_free(stmt);
+    return status;
+}
+
+const struct operation cypher_operations[] = {
+    {"cypher", run_cypher, ACCESS_NONE},
+    {0},
+};

@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_database.c: opening, configuring and copying a database. */
+#include <sdb/connection.h>
+
+#include "bindings/node/src/node_session.h"
+
+enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
+
+/* path, readonly, must exist, timeout, verbose, image or NULL. The defaults are better-sqlite3's */
+static sdb_status open_database(struct session *s, struct wire_reader *in)
+{
+    const char *path = take_string(in);
+    const bool readonly = take_flag(in), must_exist = take_flag(in);
+    const int timeout_ms = (int)take_count(in);
+    const int writable = SQLITE_OPEN_READWRITE | (must_exist ? 0 : SQLITE_OPEN_CREATE);
+    sdb_slice image;
+
+    s->is_verbose = take_flag(in);
+    image = take_bytes(in);
+    PROPAGATE(session_check(
+        s, sqlite3_open_v2(path, &s->db, readonly ? SQLITE_OPEN_READONLY : writable, NULL)));
+    if (image.size)
+        PROPAGATE(session_check(
+            s, sqlite3_deserialize(s->db, "main", (unsigned char *)image.data, (int64_t)image.size,
+                                   0, readonly ? SQLITE_DESERIALIZE_READONLY : 0)));
+    s->sql = shim_native_sql(s->db);
+    (void)sqlite3_busy_timeout(s->db, timeout_ms);
+    (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
+    (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, 0);
+    PROPAGATE(session_check(s, sqlite3_db_config(s->db, DBCONFIG_LOAD_EXTENSION, 1, NULL)));
+    sdb_sql_on_progress(s->sql, s->is_cancelled, s);
+    return sdb_sql_exec(s->sql, "PRAGMA foreign_keys = ON", NULL, NULL);
+}
+
+/* on */
+static sdb_status allow_schema_writes(struct session *s, struct wire_reader *in)
+{
+    (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, take_flag(in));
+    return SDB_OK;
+}
+
+/* slot */
+static sdb_status release_slot(struct session *s, struct wire_reader *in)
+{
+    slot_clear(s, take_count(in));
+    return SDB_OK;
+}
+
+/* path, entry point or NULL */
+static sdb_status load_extension(struct session *s, struct wire_reader *in)
+{
+    const char *path = take_string(in), *entry = take_string(in);
+    sdb_status status = SDB_OK;
+    char *message = NULL;
+
+    if (sqlite3_load_extension(s->db, path, entry, &message) != SQLITE_OK)
+        status = sdb_call_fail(NULL, SDB_INVALID, message ? message : "cannot load the extension");
+    sqlite3_free(message);
+    return status;
+}
+
+/* schema -> image */
+static sdb_status serialize(struct session *s, struct wire_reader *in)
+{
+    const char *schema = take_string(in);
+    unsigned char *image;
+    sqlite3_int64 size;
+
+    if (sqlite3_db_readonly(s->db, schema) < 0)
+        return sdb_call_fail(NULL, SDB_INVALID, "unknown database");
+    (void)shim_native_code(s->db, SDB_OK);
+    image = sqlite3_serialize(s->db, schema, &size, 0);
+    if (!image) {
+        PROPAGATE(session_check(s, sqlite3_errcode(s->db)));
+        return sdb_call_fail(NULL, SDB_IO, "cannot copy the database through the temporary folder");
+    }
+    put_blob(&s->reply, (sdb_slice){image, (size_t)size});
+    sqlite3_free(image);
+    return SDB_OK;
+}
+
+static int report_progress(void *session, uint64_t done, uint64_t total)
+{
+    struct wire_writer *out = callback_begin(session, CALLBACK_PROGRESS, 0);
+
+    put_int(out, (int64_t)done);
+    put_int(out, (int64_t)total);
+    return callback_send(session, NULL) != SDB_OK;
+}
+
+/* the path of a new file */
+static sdb_status back_up(struct session *s, struct wire_reader *in)
+{
+    return sdb_backup(session_database(s), take_string(in), report_progress, s);
+}
+
+/* path. Fails unless it is a database that nobody has open, and leaves it without a log. */
+static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *db;
+
+    (void)s;
+    options.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK | SDB_OPEN_SQLITE_NAMES;
+    PROPAGATE(sdb_open(take_string(in), &options, &db));
+    return sdb_close(db);
+}
+
+const struct operation database_operations[] = {
+    {"open", open_database, ACCESS_NONE},
+    {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
+    {"release", release_slot, ACCESS_NONE},
+    {"loadExtension", load_extension, ACCESS_NONE},
+    {"serialize", serialize, ACCESS_NONE},
+    {"backup", back_up, ACCESS_NONE},
+    {"checkReplaceable", check_replaceable, ACCESS_NONE},
+    {0},
+};

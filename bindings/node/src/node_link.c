@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_link.c: the background thread of a connection. */
+#include "bindings/node/src/node_link.h"
+
+#include <stdlib.h>
+
+enum { STACK_BYTES = 8 * 1024 * 1024 }; /* the deepest query needs about 3 MiB */
+
+struct link *link_new(void)
+{
+    struct link *link = calloc(1, sizeof *link);
+
+    if (!link) return NULL;
+    (void)pthread_mutex_init(&link->mutex, NULL);
+    (void)pthread_cond_init(&link->changed, NULL);
+    return link;
+}
+
+static void signal_flag(struct link *link, bool *flag)
+{
+    (void)pthread_mutex_lock(&link->mutex);
+    *flag = true;
+    (void)pthread_mutex_unlock(&link->mutex);
+    (void)pthread_cond_broadcast(&link->changed);
+}
+
+void link_free(struct link *link)
+{
+    atomic_store(&link->is_cancelled, true);
+    signal_flag(link, &link->must_stop);
+    if (link->has_thread) (void)pthread_join(link->thread, NULL);
+    session_close(&link->session);
+    (void)pthread_mutex_destroy(&link->mutex);
+    (void)pthread_cond_destroy(&link->changed);
+    free(link->session.reply.bytes.data);
+    free(link->session.callback.bytes.data);
+    free(link->request.data);
+    free(link->inbox.data);
+    free(link);
+}
+
+/* Returns false if the thread must stop instead. */
+static bool await_turn(struct link *link)
+{
+    bool goes_on;
+
+    (void)pthread_mutex_lock(&link->mutex);
+    while (!link->is_threads_turn && !link->must_stop)
+        (void)pthread_cond_wait(&link->changed, &link->mutex);
+    goes_on = !link->must_stop;
+    (void)pthread_mutex_unlock(&link->mutex);
+    return goes_on;
+}
+
+static void post(struct link *link, struct wire_writer *message)
+{
+    (void)pthread_mutex_lock(&link->mutex);
+    link->outbox = message;
+    link->is_threads_turn = false;
+    if (!link->must_stop) link->wake(link);
+    (void)pthread_mutex_unlock(&link->mutex);
+    (void)pthread_cond_broadcast(&link->changed);
+}
+
+static void *serve_requests(void *context)
+{
+    struct link *link = context;
+
+    while (await_turn(link)) {
+        session_serve(&link->session, link->operation, &link->arguments);
+        post(link, &link->session.reply);
+    }
+    return NULL;
+}
+
+bool link_resume(struct link *link)
+{
+    pthread_attr_t attributes;
+
+    if (!link->has_thread && pthread_attr_init(&attributes) == 0) {
+        (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+        link->has_thread = pthread_create(&link->thread, &attributes, serve_requests, link) == 0;
+        (void)pthread_attr_destroy(&attributes);
+    }
+    if (link->has_thread) signal_flag(link, &link->is_threads_turn);
+    return link->has_thread;
+}
+
+struct wire_writer *link_collect(struct link *link, bool waits)
+{
+    struct wire_writer *message;
+
+    (void)pthread_mutex_lock(&link->mutex);
+    while (waits && link->is_threads_turn) (void)pthread_cond_wait(&link->changed, &link->mutex);
+    message = link->outbox;
+    link->outbox = NULL;
+    (void)pthread_mutex_unlock(&link->mutex);
+    return message;
+}
+
+sdb_slice link_call_back(struct link *link)
+{
+    post(link, &link->session.callback);
+    if (!await_turn(link)) return (sdb_slice){NULL, 0};
+    return (sdb_slice){link->inbox.data, link->inbox.size};
+}

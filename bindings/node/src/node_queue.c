@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_queue.c: work queues. The first argument of each operation is a queue's name. */
+#include <sdb/message_queue.h>
+
+#include "bindings/node/src/node_session.h"
+
+enum settlement { SETTLE_ACK, SETTLE_NACK, SETTLE_REJECT, SETTLE_EXTEND }; /* as in lib/queue.js */
+
+/* name, whether there are options, visibility, attempts, retry, maximum retry, TTL, dedupe */
+static sdb_status create_queue(struct session *s, struct wire_reader *in)
+{
+    sdb_mq_options options = {.size = sizeof options};
+    const char *name = take_string(in);
+    const bool has_options = take_flag(in);
+
+    options.visibility_ms = take_count(in);
+    options.max_attempts = take_count(in);
+    options.retry_ms = take_count(in);
+    options.max_retry_ms = take_count(in);
+    options.ttl_ms = take_count(in);
+    options.dedupe_ms = take_count(in);
+    return sdb_mq_create(session_database(s), s->txn, name, has_options ? &options : NULL);
+}
+
+/* name -> whether it exists */
+static sdb_status find_queue(struct session *s, struct wire_reader *in)
+{
+    sdb_mq_batch *batch = NULL;
+    const sdb_status status =
+        sdb_mq_peek(session_database(s), s->txn, take_string(in), 0, INT64_MAX, 1, &batch);
+
+    sdb_mq_batch_free(batch);
+    put_int(&s->reply, status == SDB_OK);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+static sdb_status drop_queue(struct session *s, struct wire_reader *in)
+{
+    return sdb_mq_drop(session_database(s), s->txn, take_string(in));
+}
+
+static sdb_status put_counts(void *out, const sdb_mq_info *info)
+{
+    put_int(out, (int64_t)info->ready);
+    put_int(out, (int64_t)info->delayed);
+    put_int(out, (int64_t)info->leased);
+    put_int(out, (int64_t)info->dead);
+    return SDB_OK;
+}
+
+static sdb_status count_messages(struct session *s, struct wire_reader *in)
+{
+    return sdb_mq_list(session_database(s), s->txn, take_string(in), put_counts, &s->reply);
+}
+
+/* name, body, priority, delay, TTL, dedupe key -> id */
+static sdb_status send_message(struct session *s, struct wire_reader *in)
+{
+    sdb_mq_send_options options = {.size = sizeof options};
+    const char *name = take_string(in);
+    const sdb_slice body = take_bytes(in);
+    sdb_status status;
+    uint64_t id = 0;
+
+    options.priority = (unsigned)take_count(in);
+    options.delay_ms = take_count(in);
+    options.ttl_ms = take_count(in);
+    options.dedupe_key = take_string(in);
+    status = sdb_mq_send(session_database(s), s->txn, name, body, &options, &id);
+    put_int(&s->reply, (int64_t)id);
+    return status == SDB_EXISTS ? SDB_OK : status;
+}
+
+/* Frees the batch. */
+static void put_messages(struct wire_writer *out, sdb_mq_batch *batch)
+{
+    const sdb_mq_message *message;
+
+    for (size_t i = 0; (message = sdb_mq_batch_at(batch, i)); i++) {
+        put_int(out, (int64_t)message->id);
+        put_blob(out, message->body);
+        put_string(out, sdb_mq_state_name(message->state));
+        put_int(out, message->attempts);
+        put_int(out, message->priority);
+        put_string(out, message->receipt);
+        put_string(out, message->error);
+    }
+    put_tag(out, TAG_END);
+    sdb_mq_batch_free(batch);
+}
+
+/* name, maximum, visibility -> messages... */
+static sdb_status receive_messages(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    const size_t max = take_count(in);
+    sdb_mq_batch *batch;
+
+    PROPAGATE(sdb_mq_receive(session_database(s), s->txn, name, max, take_count(in), &batch));
+    put_messages(&s->reply, batch);
+    return SDB_OK;
+}
+
+/* name, only dead letters, after this id, maximum -> messages... */
+static sdb_status peek_messages(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    const unsigned flags = take_flag(in) ? SDB_MQ_DEAD_ONLY : 0;
+    const uint64_t after = take_count(in), max = take_count(in);
+    sdb_mq_batch *batch;
+
+    PROPAGATE(sdb_mq_peek(session_database(s), s->txn, name, flags, after, max, &batch));
+    put_messages(&s->reply, batch);
+    return SDB_OK;
+}
+
+/* name, timeout -> whether a message is ready */
+static sdb_status await_message(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    const sdb_status status = sdb_mq_wait(session_database(s), name, take_count(in));
+
+    put_int(&s->reply, status == SDB_OK);
+    return status == SDB_TIMEOUT ? SDB_OK : status;
+}
+
+/* name, settlement, receipt, error, whether there is a duration, that duration */
+static sdb_status settle_message(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    const enum settlement how = (enum settlement)take_count(in);
+    const char *receipt = take_string(in), *error = take_string(in);
+    const bool has_duration = take_flag(in);
+    const uint64_t ms = take_count(in);
+    sdb_db *db = session_database(s);
+
+    switch (how) {
+    case SETTLE_ACK: return sdb_mq_ack(db, s->txn, name, receipt);
+    case SETTLE_REJECT: return sdb_mq_reject(db, s->txn, name, receipt, error);
+    case SETTLE_EXTEND: return sdb_mq_extend(db, s->txn, name, receipt, ms);
+    default:
+        return sdb_mq_nack(db, s->txn, name, receipt, has_duration ? ms : SDB_MQ_BACKOFF, error);
+    }
+}
+
+/* name, id or NULL for all -> count */
+static sdb_status redrive_messages(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+    const uint64_t id = take_count(in);
+    uint64_t count;
+
+    PROPAGATE(sdb_mq_redrive(session_database(s), s->txn, name, id, UINT64_MAX, &count));
+    put_int(&s->reply, (int64_t)count);
+    return SDB_OK;
+}
+
+/* name, only dead letters */
+static sdb_status purge_messages(struct session *s, struct wire_reader *in)
+{
+    const char *name = take_string(in);
+
+    return sdb_mq_purge(session_database(s), s->txn, name, take_flag(in) ? SDB_MQ_DEAD_ONLY : 0);
+}
+
+const struct operation queue_operations[] = {
+    {"createQueue", create_queue, ACCESS_WRITE},
+    {"findQueue", find_queue, ACCESS_READ},
+    {"dropQueue", drop_queue, ACCESS_WRITE},
+    {"countMessages", count_messages, ACCESS_READ},
+    {"sendMessage", send_message, ACCESS_WRITE},
+    {"receiveMessages", receive_messages, ACCESS_WRITE},
+    {"peekMessages", peek_messages, ACCESS_READ},
+    {"awaitMessage", await_message, ACCESS_NONE},
+    {"settleMessage", settle_message, ACCESS_WRITE},
+    {"redriveMessages", redrive_messages, ACCESS_WRITE},
+    {"purgeMessages", purge_messages, ACCESS_WRITE},
+    {0},
+};

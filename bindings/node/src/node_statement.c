@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_statement.c: preparing and running SQL statements. */
+#include <stdlib.h>
+
+#include "bindings/node/src/node_session.h"
+
+enum fetch { FETCH_FIRST, FETCH_NEXT, FETCH_BATCH }; /* as `Fetch` in lib/statement.js */
+enum { KEPT_PARAMETER_BYTES = 4096, SHORT_SCRIPT_BYTES = 16384 };
+
+struct statement {
+    sqlite3_stmt *stmt;
+    bool has_large_parameters;
+    struct wire_buffer names; /* of the columns as last reported, each with its NUL */
+};
+
+static void free_statement(void *object)
+{
+    struct statement *statement = object;
+
+    (void)sqlite3_finalize(statement->stmt);
+    free(statement->names.data);
+    free(statement);
+}
+
+static sdb_status take_statement(struct session *s, struct wire_reader *in, struct statement **out)
+{
+    *out = slot_get(s, take_count(in), free_statement);
+    if (*out) return SDB_OK;
+    (void)sdb_call_fail(NULL, SDB_INVALID, "the statement is closed");
+    return SDB_INVALID;
+}
+
+/*
+ * Returns the length of some whole statements at the start of a text. Preparing takes time in
+ * proportion to the text that it is given, which would be quadratic for a long script.
+ */
+static size_t leading_statements(const char *text, size_t size)
+{
+    for (size_t at = 0; at < size && size > SHORT_SCRIPT_BYTES; at += at / 4) {
+        const char *semicolon = memchr(text + at, ';', size - at);
+
+        if (!semicolon) break;
+        at = (size_t)(semicolon + 1 - text);
+        /* A semicolon in a comment changes nothing. */
+        if (sdb_sql_is_whole(text, at) && !sdb_sql_is_whole(text, at - 1)) return at;
+    }
+    return size;
+}
+
+/* Takes a statement from the start of `text`, and skips empty ones. *out is NULL at its end. */
+static sdb_status prepare_next(struct session *s, sdb_slice *text, sqlite3_stmt **out)
+{
+    for (*out = NULL; !*out && text->size && *(const char *)text->data;) {
+        const char *start = text->data, *tail;
+        const int size = (int)leading_statements(start, text->size);
+
+        PROPAGATE(session_check(s, sqlite3_prepare_v2(s->db, start, size, out, &tail)));
+        *text = (sdb_slice){tail, text->size - (size_t)(tail - start)};
+    }
+    return SDB_OK;
+}
+
+/* slot, SQL -> the remaining text (NULL: it has no statement), columns, readonly, parameters... */
+static sdb_status prepare(struct session *s, struct wire_reader *in)
+{
+    const uint64_t slot = take_count(in);
+    sdb_slice text = take_bytes(in);
+    struct statement *statement = calloc(1, sizeof *statement);
+    const sdb_stmt *stmt;
+
+    if (!statement) return out_of_memory();
+    /* This frees the slot's statement first, so that the library can reuse its plan. */
+    PROPAGATE(slot_set(s, slot, statement, free_statement));
+    PROPAGATE(prepare_next(s, &text, &statement->stmt));
+    put_string(&s->reply, statement->stmt ? text.data : NULL);
+    if (!statement->stmt) return SDB_OK;
+    stmt = shim_native_stmt(statement->stmt);
+    put_int(&s->reply, sdb_stmt_columns(stmt));
+    put_int(&s->reply, sqlite3_stmt_readonly(statement->stmt));
+    for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
+        put_string(&s->reply, sqlite3_bind_parameter_name(statement->stmt, (int)i));
+    put_tag(&s->reply, TAG_END);
+    return SDB_OK;
+}
+
+static sdb_status bind_value(sdb_stmt *stmt, unsigned number, struct wire_value value)
+{
+    switch (value.type) {
+    case SDB_INTEGER: return sdb_stmt_bind_int(stmt, number, value.integer);
+    case SDB_REAL: return sdb_stmt_bind_real(stmt, number, value.real);
+    case SDB_TEXT: return sdb_stmt_bind_text(stmt, number, value.bytes.data, value.bytes.size);
+    case SDB_BLOB: return sdb_stmt_bind_blob(stmt, number, value.bytes.data, value.bytes.size);
+    default: return sdb_stmt_bind_null(stmt, number);
+    }
+}
+
+static sdb_status log_statement(struct session *s, sqlite3_stmt *stmt)
+{
+    if (!s->is_verbose) return SDB_OK;
+    put_text(callback_begin(s, CALLBACK_LOG, 0), sdb_stmt_show(shim_native_stmt(stmt)));
+    return callback_send(s, NULL);
+}
+
+static sdb_status start(struct session *s, struct statement *statement, struct wire_reader *in)
+{
+    sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+
+    statement->has_large_parameters = in->end - in->at > KEPT_PARAMETER_BYTES;
+    for (unsigned i = 1; in->at < in->end; i++) PROPAGATE(bind_value(stmt, i, take_value(in)));
+    return log_statement(s, statement->stmt);
+}
+
+/* `code` is the result of the last step. */
+static sdb_status finish(struct session *s, const struct statement *statement, int code)
+{
+    const sdb_status status = session_check(s, code);
+
+    if (code != SQLITE_DONE) (void)sqlite3_reset(statement->stmt);
+    if (statement->has_large_parameters) (void)sqlite3_clear_bindings(statement->stmt);
+    return status;
+}
+
+static int step_to_end(sqlite3_stmt *stmt)
+{
+    int code;
+
+    do code = sqlite3_step(stmt);
+    while (code == SQLITE_ROW);
+    return code;
+}
+
+/* slot, parameters... -> changes, last rowid */
+static sdb_status run(struct session *s, struct wire_reader *in)
+{
+    const int64_t total_before = sdb_sql_total_changes(s->sql);
+    struct statement *statement;
+    int code;
+
+    PROPAGATE(take_statement(s, in, &statement));
+    PROPAGATE(start(s, statement, in));
+    code = sqlite3_step(statement->stmt);
+    if (code == SQLITE_ROW && !sqlite3_stmt_readonly(statement->stmt))
+        code = step_to_end(statement->stmt);
+    PROPAGATE(finish(s, statement, code));
+    put_int(&s->reply, sdb_sql_total_changes(s->sql) == total_before ? 0 : sdb_sql_changes(s->sql));
+    put_int(&s->reply, sdb_sql_last_rowid(s->sql));
+    return SDB_OK;
+}
+
+/* A step plans the statement again if the schema has changed, which may change its columns. */
+static bool has_same_names(const struct statement *statement)
+{
+    const sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    const char *names = (const char *)statement->names.data;
+    size_t at = 0;
+
+    for (unsigned i = 0, count = sdb_stmt_columns(stmt); i < count; i++) {
+        if (at == statement->names.size || strcmp(names + at, sdb_stmt_name(stmt, i)) != 0)
+            return false;
+        at += strlen(names + at) + 1;
+    }
+    return at == statement->names.size;
+}
+
+static void put_names(struct session *s, struct statement *statement, bool with_tables)
+{
+    const sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+
+    wire_clear(&statement->names);
+    for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
+        const char *name = sdb_stmt_name(stmt, i);
+
+        wire_append(&statement->names, name, strlen(name) + 1);
+        put_string(&s->reply, name);
+        if (with_tables) put_string(&s->reply, sqlite3_column_table_name(statement->stmt, (int)i));
+    }
+}
+
+/* -> the values of some rows..., whether more may follow. `code` is the result of a step. */
+static sdb_status put_rows(struct session *s, struct statement *statement, enum fetch fetch,
+                           int code)
+{
+    sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    const unsigned columns = sdb_stmt_columns(stmt);
+    bool has_more;
+
+    for (; code == SQLITE_ROW; code = sqlite3_step(statement->stmt)) {
+        for (unsigned i = 0; i < columns; i++) put_column(&s->reply, stmt, i);
+        if (fetch != FETCH_BATCH || session_reply_is_full(s)) break;
+    }
+    has_more = code == SQLITE_ROW && fetch != FETCH_FIRST && !s->reply.bytes.is_short;
+    put_tag(&s->reply, TAG_END);
+    put_int(&s->reply, has_more);
+    return has_more ? SDB_OK : finish(s, statement, code);
+}
+
+/* slot, fetch, with tables, parameters... -> the columns if they have changed..., as put_rows */
+static sdb_status query(struct session *s, struct wire_reader *in)
+{
+    struct statement *statement;
+    sdb_status status;
+    enum fetch fetch;
+    bool with_tables;
+    int code;
+
+    PROPAGATE(take_statement(s, in, &statement));
+    fetch = (enum fetch)take_count(in);
+    with_tables = take_flag(in);
+    PROPAGATE(start(s, statement, in));
+    code = sqlite3_step(statement->stmt);
+    if (code == SQLITE_ROW && (with_tables || !has_same_names(statement)))
+        put_names(s, statement, with_tables);
+    put_tag(&s->reply, TAG_END);
+    status = put_rows(s, statement, fetch, code);
+    /* An error replaces the reply, so JavaScript does not learn the names. */
+    if (status != SDB_OK || s->reply.bytes.is_short) wire_clear(&statement->names);
+    return status;
+}
+
+/* slot, fetch -> as put_rows */
+static sdb_status fetch_more(struct session *s, struct wire_reader *in)
+{
+    struct statement *statement;
+    enum fetch fetch;
+
+    PROPAGATE(take_statement(s, in, &statement));
+    fetch = (enum fetch)take_count(in);
+    return put_rows(s, statement, fetch, sqlite3_step(statement->stmt));
+}
+
+/* slot */
+static sdb_status reset(struct session *s, struct wire_reader *in)
+{
+    struct statement *statement;
+
+    PROPAGATE(take_statement(s, in, &statement));
+    return finish(s, statement, SQLITE_OK);
+}
+
+/* slot -> for each column its name, its origin's column, table and database, and its type... */
+static sdb_status describe(struct session *s, struct wire_reader *in)
+{
+    struct statement *statement;
+
+    PROPAGATE(take_statement(s, in, &statement));
+    for (int i = 0; i < sqlite3_column_count(statement->stmt); i++) {
+        put_string(&s->reply, sqlite3_column_name(statement->stmt, i));
+        put_string(&s->reply, sqlite3_column_origin_name(statement->stmt, i));
+        put_string(&s->reply, sqlite3_column_table_name(statement->stmt, i));
+        put_string(&s->reply, sqlite3_column_database_name(statement->stmt, i));
+        put_string(&s->reply, sqlite3_column_decltype(statement->stmt, i));
+    }
+    put_tag(&s->reply, TAG_END);
+    return SDB_OK;
+}
+
+/* SQL */
+static sdb_status exec(struct session *s, struct wire_reader *in)
+{
+    sdb_slice text = take_bytes(in);
+    sdb_status status = SDB_OK;
+
+    while (status == SDB_OK) {
+        sqlite3_stmt *stmt;
+
+        PROPAGATE(prepare_next(s, &text, &stmt));
+        if (!stmt) break;
+        status = s->is_cancelled(s) ? sdb_call_fail(NULL, SDB_CANCELLED, "interrupted")
+                                    : log_statement(s, stmt);
+        if (status == SDB_OK) status = session_check(s, step_to_end(stmt));
+        (void)sqlite3_finalize(stmt);
+    }
+    return status;
+}
+
+const struct operation statement_operations[] = {
+    {"prepare", prepare, ACCESS_NONE},
+    {"run", run, ACCESS_NONE},
+    {"query", query, ACCESS_NONE},
+    {"fetch", fetch_more, ACCESS_NONE},
+    {"reset", reset, ACCESS_NONE},
+    {"describe", describe, ACCESS_NONE},
+    {"exec", exec, ACCESS_NONE},
+    {0},
+};

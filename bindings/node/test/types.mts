@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// Only compiled: index.d.ts accepts typical programs, and declares exactly the members that exist.
+import Database, { Database as Named, ObjectId, SqliteError } from '../index.js';
+import type { Collection } from '../lib/collection.js';
+import type { Database as Implementation } from '../lib/database.js';
+import type { DocumentCursor } from '../lib/document-cursor.js';
+import type { Keyspace } from '../lib/keyspace.js';
+import type { Queue } from '../lib/queue.js';
+import type { Statement } from '../lib/statement.js';
+
+type Unmatched<A, B> = Exclude<keyof A | keyof B, keyof A & keyof B>;
+declare const unmatched:
+  | Unmatched<Implementation, Database> | Unmatched<Statement, Database.Statement>
+  | Unmatched<Keyspace, Database.Keyspace> | Unmatched<Collection, Database.Collection>
+  | Unmatched<Queue, Database.Queue> | Unmatched<DocumentCursor, Database.FindCursor<object>>;
+unmatched satisfies never;
+
+const db: Database.Database = new Database('app.sdb', { timeout: 100 });
+[Database(), new Named()] satisfies Database[];
+const select = db.prepare<number, { name: string }>('SELECT name FROM users WHERE id = ?');
+(await select.allAsync(1, AbortSignal.timeout(5)))[0].name satisfies string;
+// @ts-expect-error: the parameter is a number
+select.get('1');
+db.transaction((id: number) => select.all(id).length).immediate(1) satisfies number;
+db.keyspace('k').get('a') satisfies Buffer | undefined;
+db.queue('q', { text: true }).receive()[0].body satisfies string;
+db.collection<{ title: string }>('c').find().sort({ title: 1 }).toArray()[0]._id satisfies ObjectId;
+db.collection('c').insertOne({ a: 1 }).insertedId.toHexString();
+// @ts-expect-error: a value is a string or bytes
+db.keyspace('k').put('a', 1);
+new SqliteError('', '').code satisfies string;
