@@ -286,6 +286,7 @@ if WITH_SERVER
 include tests/engine/net/local.am
 include tests/services/server/local.am
 include tests/services/protocols/resp/local.am
+include tests/services/protocols/hrana/local.am
 include tests/services/protocols/live/local.am
 include tests/services/console/local.am
 include tests/services/cluster/sim/local.am

@@ -56,6 +56,7 @@ SDB_FEATURE([server], [archive document graph series], [engine/net services/core
   statements cluster replica url:http])
 SDB_FEATURE([redis], [server topics], [services/protocols/resp tools/commands/protocols/resp],
   [service:resp tool:resp], [], [serve:--resp])
+SDB_FEATURE([libsql], [server], [services/protocols/hrana], [service:hrana])
 SDB_FEATURE([sync], [], [services/replication/multileader/store
   services/replication/multileader/http tools/commands/replication/multileader], [service:sync
   tool:sync], [], [sync])

@@ -102,6 +102,8 @@ void sdb__ws_broadcast_free(struct ws_broadcast *broadcast);
 bool sdb__ws_is_full(const struct websocket *ws);
 /* Stops or restarts `message` callbacks. The heartbeat does not drop a paused connection. */
 void sdb__ws_pause(struct websocket *ws, bool paused);
+/* Raises max_message_bytes, for example once the peer has authenticated. */
+void sdb__ws_raise_max_message(struct websocket *ws, size_t bytes);
 
 /*
  * Starts the closing handshake, and waits up to 5 seconds for the peer. No more messages are

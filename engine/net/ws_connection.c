@@ -380,6 +380,11 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
     return used;
 }
 
+void sdb__ws_raise_max_message(struct websocket *ws, size_t bytes)
+{
+    if (bytes > ws->max_message) ws->max_message = min_size(bytes, SIZE_MAX / 4);
+}
+
 void sdb__ws_pause(struct websocket *ws, bool paused)
 {
     if (paused == ws->is_paused || (paused && ws->state > WS_OPEN)) return;

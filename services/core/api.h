@@ -42,6 +42,7 @@ enum {
     ROUTE_PEER = 1 << 8,
     /* For OpenAPI: `admit` requires the login token of one of the service's own accounts. */
     ROUTE_ACCOUNT = 1 << 9,
+    ROUTE_ROOT_SOCKET = 1 << 10, /* it also takes the WebSocket handshakes for the path "/" */
     /*
      * The first capture is a keyspace. If that is sharded, services/cluster/shard takes the
      * request.

@@ -12,6 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/net/websocket.h"
 #include "services/core/fence.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
@@ -57,10 +58,13 @@ static bool path_matches(const struct route_entry *entry, const struct http_requ
 static struct route_entry *find_route(struct router *router, struct api_request *request)
 {
     const char *method = request->http->is_head ? "GET" : request->http->method;
+    const bool is_root_socket =
+        strcmp(request->http->path, "/") == 0 && sdb__ws_is_upgrade(request->http);
 
     for (size_t i = 0; i < router->count; i++) {
         struct route_entry *entry = &router->entries[i];
 
+        if (is_root_socket && entry->route->flags & ROUTE_ROOT_SOCKET) return entry;
         if (entry->route->method[0] == method[0] && strcmp(entry->route->method, method) == 0 &&
             path_matches(entry, request->http, request->captures) &&
             (request->is_forwarded || !(entry->route->flags & ROUTE_PEER)))

@@ -51,6 +51,7 @@ static const char *check_pragma(struct sql_connection *connection, const sdb_acc
     /* An argument that is not a literal is reported as none, so a setting may still change. */
     if (sdb__http_has_token("foreign_keys, defer_foreign_keys", name))
         connection->must_close = true;
+    if (connection->is_interactive && sdb__http_has_token("foreign_keys", name)) return NULL;
     if (sdb__http_has_token(stored_pragmas, name))
         return access->detail && connection->role < SDB_ROLE_WRITE ? needs_write : NULL;
     if (sdb__http_has_token(readable_pragmas, name) && !access->detail) return NULL;
@@ -94,6 +95,9 @@ static const char *check_two_phase(struct sql_connection *connection, const sdb_
 static const char *check_action(struct sql_connection *connection, const sdb_access *access)
 {
     if (*connection->prepare) return prepare_is_last;
+    if (connection->is_interactive && access->action == SDB_SAVEPOINT) return NULL;
+    if (connection->is_interactive && access->action == SDB_TRANSACTION)
+        return access->detail ? "two-phase commit is available only through /v1/sql" : NULL;
     switch (access->action) {
     case SDB_SELECT:
     case SDB_READ:
@@ -160,7 +164,7 @@ static int veto_commit(void *context)
 
 /* ---- connections -------------------------------------------------------------------------- */
 
-static sdb_status run_internal(struct sql_connection *connection, const char *text)
+sdb_status sdb__sql_run(struct sql_connection *connection, const char *text)
 {
     sdb_status status;
 
@@ -175,7 +179,8 @@ static sdb_status total_changes(sdb_call *call)
 {
     const struct sql_connection *connection = sdb_call_context(call);
 
-    sdb_give_int(call, sdb_sql_total_changes(connection->sql) - connection->earlier_changes);
+    sdb_give_int(call, sdb_sql_total_changes(connection->sql) - connection->earlier_changes +
+                           connection->resumed_total_changes);
     return SDB_OK;
 }
 
@@ -184,7 +189,8 @@ static sdb_status last_changes(sdb_call *call)
     const struct sql_connection *connection = sdb_call_context(call);
     const bool has_changed = sdb_sql_total_changes(connection->sql) != connection->earlier_changes;
 
-    sdb_give_int(call, has_changed ? sdb_sql_changes(connection->sql) : 0);
+    sdb_give_int(call,
+                 has_changed ? sdb_sql_changes(connection->sql) : connection->resumed_changes);
     return SDB_OK;
 }
 
@@ -202,7 +208,7 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
     if (options->prepare_sql) TRY(options->prepare_sql(options->context, connection->sql));
     TRY(sdb_sql_define(connection->sql, &functions[0]));
     TRY(sdb_sql_define(connection->sql, &functions[1]));
-    TRY(run_internal(connection, "PRAGMA synchronous = OFF; PRAGMA foreign_keys = OFF; "
+    TRY(sdb__sql_run(connection, "PRAGMA synchronous = OFF; PRAGMA foreign_keys = OFF; "
                                  "PRAGMA query_only = OFF"));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_ATTACHED, 0));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_VALUE_BYTES, sql_options.memory_bytes));
@@ -238,12 +244,12 @@ static sdb_status open_connection(void *context, void **out_pooled)
 sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce)
 {
     if (connection->foreign_keys == enforce) return SDB_OK;
-    TRY(run_internal(connection, enforce ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = 0"));
+    TRY(sdb__sql_run(connection, enforce ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = 0"));
     connection->foreign_keys = enforce;
     return SDB_OK;
 }
 
-static sdb_status reset(const sdb_server *server, struct sql_connection *connection, sdb_role role)
+static sdb_status reset(struct sql_connection *connection, sdb_role role, bool foreign_keys)
 {
     const bool query_only = role < SDB_ROLE_WRITE;
 
@@ -255,42 +261,55 @@ static sdb_status reset(const sdb_server *server, struct sql_connection *connect
     connection->earlier_changes = sdb_sql_total_changes(connection->sql);
     if (!MUTANT(server_leaks_last_rowid)) sdb_sql_set_last_rowid(connection->sql, 0);
     if (connection->query_only != query_only)
-        TRY(run_internal(connection,
+        TRY(sdb__sql_run(connection,
                          query_only ? "PRAGMA query_only = 1" : "PRAGMA query_only = 0"));
     connection->query_only = query_only;
-    return sdb__sql_set_foreign_keys(connection, server->parts->sql.foreign_keys);
+    return sdb__sql_set_foreign_keys(connection, foreign_keys);
 }
 
-sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connection **out_connection)
+sdb_status sdb__sql_take_from(sdb_pool *pool, sdb_role role, bool foreign_keys,
+                              struct sql_connection **out_connection)
 {
     void *pooled;
-    sdb_status status = sdb_pool_take(server->parts->sql.pool, 0, &pooled);
+    sdb_status status = sdb_pool_take(pool, 0, &pooled);
 
     if (status == SDB_TIMEOUT)
         return FAIL(SDB_BUSY, "the server is busy: all SQL connections are in use (max_streams)");
     TRY(status);
-    status = reset(server, pooled, role);
+    status = reset(pooled, role, foreign_keys);
     if (status == SDB_OK)
         *out_connection = pooled;
     else
-        sdb_pool_give(server->parts->sql.pool, pooled, 1);
+        sdb_pool_give(pool, pooled, 1);
     return status;
 }
 
-void sdb__sql_give(sdb_server *server, struct sql_connection *connection)
+void sdb__sql_give_to(sdb_pool *pool, struct sql_connection *connection)
 {
     sdb_db *temporary = NULL;
 
     sdb_sql_on_progress(connection->sql, NULL, NULL);
     (void)sdb_sql_database(connection->sql, 1, &temporary);
-    sdb_pool_give(server->parts->sql.pool, connection,
+    sdb_pool_give(pool, connection,
                   connection->must_close || temporary || sdb_sql_txn(connection->sql));
+}
+
+sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connection **out_connection)
+{
+    const struct sql_pool *sql = &server->parts->sql;
+
+    return sdb__sql_take_from(sql->pool, role, sql->foreign_keys, out_connection);
+}
+
+void sdb__sql_give(sdb_server *server, struct sql_connection *connection)
+{
+    sdb__sql_give_to(server->parts->sql.pool, connection);
 }
 
 sdb_status sdb__sql_begin(struct sql_connection *connection, bool is_serializable)
 {
     *connection->prepare = '\0';
-    TRY(run_internal(connection, is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN"));
+    TRY(sdb__sql_run(connection, is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN"));
     connection->in_transaction = true;
     return SDB_OK;
 }
@@ -300,9 +319,9 @@ sdb_status sdb__sql_end(struct sql_connection *connection, sdb_status status)
     const bool prepares = *connection->prepare != '\0';
 
     if (status == SDB_OK)
-        status = run_internal(connection, prepares ? connection->prepare : "COMMIT");
+        status = sdb__sql_run(connection, prepares ? connection->prepare : "COMMIT");
     connection->has_committed |= prepares;
-    if (sdb_sql_txn(connection->sql)) ASIDE(run_internal(connection, "ROLLBACK"));
+    if (sdb_sql_txn(connection->sql)) ASIDE(sdb__sql_run(connection, "ROLLBACK"));
     connection->in_transaction = false;
     if (status != SDB_OK) connection->has_committed = false;
     return status;
@@ -318,19 +337,26 @@ static void trim_pool(void *context)
     sdb__timer_start(server->loop, &server->parts->sql.trim_timer, IDLE_NS);
 }
 
-sdb_status sdb__sql_pool_init(sdb_server *server)
+sdb_status sdb__sql_pool_new(sdb_server *server, unsigned size, sdb_pool **out_pool)
 {
-    struct sql_pool *sql = &server->parts->sql;
     sdb_pool_options options = SDB_POOL_OPTIONS_INIT;
 
-    /* A streamed result keeps its connection while it waits for the client. */
-    options.most =
-        server->parts->jobs.max_threads + (unsigned)sdb__setting_number(server, "max_streams");
+    options.most = size;
     options.idle_ns = IDLE_NS;
     options.open = open_connection;
     options.close = close_connection;
     options.context = server;
-    TRY(sdb_pool_new(server->allocator, &options, &sql->pool));
+    return sdb_pool_new(server->allocator, &options, out_pool);
+}
+
+sdb_status sdb__sql_pool_init(sdb_server *server)
+{
+    struct sql_pool *sql = &server->parts->sql;
+    /* A streamed result keeps its connection while it waits for the client. */
+    const unsigned size =
+        server->parts->jobs.max_threads + (unsigned)sdb__setting_number(server, "max_streams");
+
+    TRY(sdb__sql_pool_new(server, size, &sql->pool));
     sql->foreign_keys = sdb__setting_number(server, "sql.foreign_keys") != 0;
     sql->trim_timer = (struct net_timer){.run = trim_pool, .context = server};
     sdb__timer_start(server->loop, &sql->trim_timer, IDLE_NS);

@@ -10,6 +10,7 @@
 #define SDB_SERVICES_CORE_SQL_POOL_H
 
 #include <sdb/prepared.h>
+#include <sdb/sync.h>
 
 #include "services/core/service.h"
 
@@ -22,11 +23,14 @@ struct sql_connection {
     bool has_committed; /* a change */
     bool finishes_prepared; /* the statement is COMMIT PREPARED or ROLLBACK PREPARED */
     char prepare[2 * SDB_PREPARED_ID_MAX + 32]; /* the statement that replaces COMMIT, or empty */
+    int64_t resumed_changes; /* the value of changes() until a statement changes a row */
 
     sdb_role role; /* private from here on */
     bool is_internal, in_transaction, must_close;
     bool query_only, foreign_keys;
     int64_t earlier_changes;
+    bool is_interactive; /* sql_session.h: the client begins and ends transactions */
+    int64_t resumed_total_changes;
 };
 
 /* Fails with SDB_BUSY if all connections are in use, or like sdb_sql_open. */
@@ -43,5 +47,13 @@ sdb_status sdb__sql_begin(struct sql_connection *connection, bool is_serializabl
 sdb_status sdb__sql_end_with_prepare(struct sql_connection *connection, const char *id);
 /* Commits if `status` is SDB_OK, and otherwise rolls back. Returns the outcome. */
 sdb_status sdb__sql_end(struct sql_connection *connection, sdb_status status);
+/* Runs the server's own SQL, which the policy does not restrict. */
+sdb_status sdb__sql_run(struct sql_connection *connection, const char *text);
+
+/* A separate pool, for a service that keeps connections between requests. */
+sdb_status sdb__sql_pool_new(sdb_server *server, unsigned size, sdb_pool **out_pool);
+sdb_status sdb__sql_take_from(sdb_pool *pool, sdb_role role, bool foreign_keys,
+                              struct sql_connection **out_connection);
+void sdb__sql_give_to(sdb_pool *pool, struct sql_connection *connection);
 
 #endif

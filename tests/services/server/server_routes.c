@@ -230,6 +230,7 @@ START_TEST(openapi_and_metrics_cover_the_routes)
         "SELECT count(DISTINCT operation.value ->> 'operationId') FROM json_each(?, '$.paths') AS "
         "path, json_each(path.value) AS operation WHERE operation.value ->> 'summary' <> '' AND "
         "(operation.value ->> 'x-role' = 'none') = (operation.value -> 'security' = '[]')";
+    size_t published = 0;
     struct reply reply;
     sdb_stmt *stmt = NULL;
     sdb_sql *sql = NULL;
@@ -241,7 +242,9 @@ START_TEST(openapi_and_metrics_cover_the_routes)
     OK(sdb_stmt_prepare(sql, select, SDB_SQL_WHOLE, &stmt, NULL));
     OK(sdb_stmt_bind_text(stmt, 1, reply.body, reply.body_size));
     OK(sdb_stmt_step(stmt));
-    ck_assert_uint_eq((size_t)sdb_stmt_int(stmt, 0), served.server->parts->router.count);
+    for (size_t i = 0; i < served.server->parts->router.count; i++)
+        published += !(served.server->parts->router.entries[i].route->flags & ROUTE_PEER);
+    ck_assert_uint_eq((size_t)sdb_stmt_int(stmt, 0), published);
     sdb_stmt_free(stmt);
     sdb_sql_close(sql);
     EXPECT(client_call("", "GET /health", ""), 200, "{\"status\":\"ok\"}");

@@ -42,6 +42,11 @@ START_TEST(every_route_refuses_missing_forged_and_weak_tokens)
             EXPECT(client_call("", target, ""), 403, "not valid");
             continue;
         }
+        if (route->flags & ROUTE_PEER) { /* no client can reach it */
+            EXPECT(client_call("", target, ""), 404, "no such route");
+            EXPECT(client_call(ADMIN, target, ""), 404, "no such route");
+            continue;
+        }
         if (route->flags & ROUTE_PUBLIC) {
             ck_assert_msg(is_get && strncmp(route->path, "/v1/", 4) != 0, "%s is public", target);
             continue;
