@@ -5,6 +5,7 @@
  * Idea: these constraints do not affect how rows are stored, so only the table's CREATE TABLE text
  *   changes. It is edited token by token, with the spacing that SQLite 3.53 produces. CONSTRAINT,
  *   CHECK, NOT and NULL are reserved words, so outside nested parentheses they are unambiguous.
+ *   libSQL's ALTER COLUMN ... TO replaces a column's text, under the rules of redefine.c.
  * Invariant: existing rows satisfy a constraint that is added, because plans rely on NOT NULL.
  * Cost: one scan of the table when a constraint is added.
  */
@@ -211,6 +212,23 @@ static sdb_status alter_column(struct sdb_stmt *stmt, const struct table *table,
     return store(stmt, table, text, &defined);
 }
 
+static sdb_status redefine_column(struct sdb_stmt *stmt, const struct table *table,
+                                  const char *name)
+{
+    const int column = sdb__table_column(table, name);
+    const char *from = stmt->parse.text + stmt->parse.statement->definition->constraint_at, *text;
+    struct sql_text t = {.allocator = stmt->run.allocator};
+    struct scanner s = scan_from_column(table->text, column);
+
+    if (column < 0) return FAIL(SDB_INVALID, "no such column: %s", name);
+    sdb__text_add_bytes(&t, table->text, (size_t)(peek(s).text - table->text));
+    sdb__text_add_bytes(&t, from, (size_t)(end_of_constraint(from, stmt->parse.at) - from));
+    while (!at_item_end(s)) skip(&s);
+    sdb__text_add(&t, s.at);
+    TRY(sdb__text_keep(&t, &stmt->arena, &text));
+    return sdb__redefine_table(stmt, table, text);
+}
+
 static sdb_status add_check(struct sdb_stmt *stmt, const struct table *table, const char *name)
 {
     const char *text = table->text;
@@ -266,6 +284,7 @@ sdb_status sdb__alter_constraint(struct sdb_stmt *stmt, const struct table *tabl
     switch (d->alter) {
     case ALTER_ADD_CHECK: status = add_check(stmt, table, d->old); break;
     case ALTER_DROP_CONSTRAINT: status = drop_constraint(stmt, table, d->old); break;
+    case ALTER_REDEFINE_COLUMN: status = redefine_column(stmt, table, d->old); break;
     default: status = alter_column(stmt, table, d->old, d->alter == ALTER_SET_NOT_NULL);
     }
     sdb__schema_free(schema, stmt->sql->allocator);

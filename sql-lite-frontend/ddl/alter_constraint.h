@@ -15,5 +15,8 @@ SDB_MUST_USE sdb_status sdb__alter_constraint(struct sdb_stmt *stmt, const struc
 SDB_MUST_USE sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt,
                                                     const struct table *table, const char *column,
                                                     const struct check *check);
+/* Replaces the table's CREATE TABLE text, if its rows and indexes fit the new one (redefine.c). */
+SDB_MUST_USE sdb_status sdb__redefine_table(struct sdb_stmt *stmt, const struct table *table,
+                                            const char *text);
 
 #endif

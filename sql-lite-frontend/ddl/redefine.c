@@ -413,6 +413,15 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
     return put(stmt, database, &entry);
 }
 
+sdb_status sdb__redefine_table(struct sdb_stmt *stmt, const struct table *table, const char *text)
+{
+    const struct defined d = defined(STATEMENT_CREATE_TABLE, table->id, table->name, table,
+                                     table->keyspace, table->text);
+    const struct value value = value_text(text, strlen(text));
+
+    return set_text(stmt, table->database, &d, &value);
+}
+
 static sdb_status update(struct sdb_stmt *stmt, int database, const struct value *row)
 {
     struct schema *schema;

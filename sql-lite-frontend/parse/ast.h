@@ -415,7 +415,7 @@ enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
 
 /* ALTER_LAYOUT: RENAME, ADD COLUMN or DROP COLUMN. */
 enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CHECK,
-                  ALTER_DROP_CONSTRAINT };
+                  ALTER_DROP_CONSTRAINT, ALTER_REDEFINE_COLUMN };
 
 /* USING name(arguments), of a virtual table or an index; or ENGINE = name(arguments). */
 struct method_spec {

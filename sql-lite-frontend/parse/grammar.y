@@ -945,6 +945,10 @@ statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) SET NOT(T) N
 statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) DROP NOT NULL. {
     A = alter_constraint(p, F, ALTER_DROP_NOT_NULL, N, NOTHING);
 }
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) TO column(C). {
+    A = alter_constraint(p, F, ALTER_REDEFINE_COLUMN, N, NOTHING);
+    A->definition->constraint_at = C->at;
+}
 statement(A) ::= ALTER TABLE full_name(F) ADD CHECK(T) LP expr RP on_conflict. {
     A = alter_constraint(p, F, ALTER_ADD_CHECK, NOTHING, T);
 }

@@ -62,6 +62,25 @@ START_TEST(constraints_take_effect_and_can_be_dropped)
 }
 END_TEST
 
+START_TEST(a_column_is_redefined_and_keeps_its_values)
+{
+    DO("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(a TEXT UNIQUE /* c */);"
+       "INSERT INTO t VALUES(NULL); ALTER TABLE t ADD b INT DEFAULT 1; CREATE INDEX i ON t(b);"
+       "ALTER TABLE t ALTER COLUMN b TO b BIGINT NOT NULL DEFAULT 2 REFERENCES p -- c");
+    DO("ALTER TABLE t ALTER a TO a CHAR(9) UNIQUE DEFAULT 'x'; INSERT INTO t DEFAULT VALUES");
+    BALKS("ALTER TABLE t ALTER a TO a TEXT UNIQUE NOT NULL", "NOT NULL constraint failed: t.a");
+    BALKS("ALTER TABLE t ALTER b TO b INT CHECK(b > 1)", "CHECK constraint failed");
+    BALKS("ALTER TABLE t ALTER b TO b TEXT", "cannot change its type");
+    BALKS("ALTER TABLE t ALTER b TO c INT", "cannot change its name");
+    BALKS("ALTER TABLE t ALTER a TO a TEXT", "UNIQUE constraints cannot be changed");
+    BALKS("ALTER TABLE t ALTER z TO z", "no such column: z");
+    GIVES(DEFINITION, "CREATE TABLE t(a CHAR(9) UNIQUE DEFAULT 'x' /* c */, "
+                      "b BIGINT NOT NULL DEFAULT 2 REFERENCES p)");
+    GIVES("SELECT b FROM t NOT INDEXED; PRAGMA integrity_check", "1;2;ok");
+    BALKS("PRAGMA foreign_keys = ON; INSERT INTO t VALUES('y', 3)", "FOREIGN KEY");
+}
+END_TEST
+
 START_TEST(existing_rows_are_validated)
 {
     DO("CREATE TABLE t(a, b AS (a + 1)); INSERT INTO t VALUES(1), (NULL); ALTER TABLE t ADD c;"
@@ -147,6 +166,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_loop_test(cases, the_definition_is_rewritten_as_in_sqlite, 0, COUNT(rewrites));
     tcase_add_test(cases, constraints_take_effect_and_can_be_dropped);
+    tcase_add_test(cases, a_column_is_redefined_and_keeps_its_values);
     tcase_add_test(cases, existing_rows_are_validated);
     tcase_add_test(cases, invalid_statements_change_nothing);
     tcase_add_test(cases, an_unterminated_comment_is_not_stored);
