@@ -407,7 +407,11 @@ static sdb_status run_on_connection(struct hrana_session *session, const struct 
     sdb_sql_on_progress(connection->sql, session_must_stop, session);
     status = is_resumed ? write_result(session, step) : start_statement(session, step, sql);
     sdb_sql_on_progress(connection->sql, NULL, NULL);
-    /* The commit hook runs before the commit, which may still be refused. */
+    /* PRAGMA user_version and REINDEX commit without the hook that sets `has_committed`. */
+    if (statement->writes && session->is_writing && !hrana_in_transaction(session) &&
+        (status == SDB_OK || status == SDB_IN_DOUBT || status == SDB_IO))
+        session->may_have_committed = true;
+    /* That hook runs before the commit, which may still be refused. */
     if (connection->has_committed && status != SDB_READONLY && status != SDB_BUSY)
         session->may_have_committed = true;
     if (status >= SDB_OK) return status;

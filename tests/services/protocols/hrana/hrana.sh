@@ -7,6 +7,7 @@ folder=tests/services/protocols/hrana
 script=$folder/hrana_protocol.py
 python_check "values, arguments, counts and error codes" $script statements
 python_check "batches, isolation and foreign keys" $script transactions
+python_check "the reply to every kind of commit waits for a sync" $script durability
 python_check "writers queue in order, and hold no worker" $script writers
 python_check "cursors stream more than max_result" $script cursors
 python_check "roles, revocation, and no access to files" $script access

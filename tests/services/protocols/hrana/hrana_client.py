@@ -198,10 +198,10 @@ class SocketStream(Stream):
         self.socket.disconnect()
 
 
-def metric(address, token, name):
+def metric(address, token, name, prefix="sdb_libsql"):
     connection = http.client.HTTPConnection(address)
     connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"})
-    return int(receive(connection).body.decode().split(f"\nsdb_libsql_{name} ")[1].split()[0])
+    return int(receive(connection).body.decode().split(f"\n{prefix}_{name} ")[1].split()[0])
 
 
 TRANSPORTS = (HttpStream, SocketStream)

@@ -88,6 +88,19 @@ def transactions(server, connect):
     await_metric(server, "streams", 0)
 
 
+def durability(server, connect):
+    def waits():
+        return metric(server.address, server.token, "waits_total", "sdb_group_commit")
+    s = connect()
+    for sql, count in (("SELECT 1", 0), ("INSERT INTO t VALUES (1, 1) RETURNING v", 1),
+                       ("BEGIN IMMEDIATE; DELETE FROM t", 0), ("COMMIT", 1),
+                       ("CREATE INDEX i ON t(v)", 1), ("REINDEX", 1),
+                       ("PRAGMA user_version = 1", 1)):
+        before = waits()
+        s.script(sql)
+        assert waits() - before == count, sql
+
+
 def writers(server, connect):
     holder = connect().script("BEGIN IMMEDIATE; INSERT INTO t VALUES (1, 0)")
     waiting = []
