@@ -96,6 +96,7 @@ void sdb__statement_next(struct running_statement *statement, sdb_slice text)
 
 sdb_status sdb__statement_check(const struct running_statement *statement)
 {
+    if (statement->server) sdb__job_yield(statement->server);
     if (!atomic_load_explicit(&statement->is_cancelled, memory_order_relaxed)) return SDB_OK;
     return FAIL(SDB_CANCELLED, "the statement was cancelled on request");
 }

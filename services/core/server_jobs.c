@@ -7,6 +7,7 @@
  * jobs therefore share a few threads, and do not wait for the end of a slow one.
  */
 #include <assert.h>
+#include <sched.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -17,6 +18,7 @@
 #include "services/core/settings.h"
 
 #define SLOW_JOB_NS (4 * NET_MS)
+#define SLOW_JOB_SLICE_NS (NET_MS / 5)
 #define POOL_SHRINK_NS NET_SECOND
 
 enum { MIN_DEFAULT_THREADS = 4, MIN_EXTRA_THREADS = 20, MAX_EXTRA_THREADS = 100 };
@@ -30,6 +32,21 @@ struct job_runner {
 
 /* ---- runners ------------------------------------------------------------------------------ */
 
+static _Thread_local uint64_t next_yield_ns;
+
+/*
+ * The kernel gives each busy thread some milliseconds, so behind many slow jobs the loop and the
+ * quick jobs would wait long for a processor. A lower priority could not be raised again.
+ */
+void sdb__job_yield(const sdb_server *server)
+{
+    const struct job_pool *pool = &server->parts->jobs;
+
+    if (pool->size == pool->threads || sdb__clock_now_ns() < next_yield_ns) return;
+    (void)sched_yield();
+    next_yield_ns = sdb__clock_now_ns() + SLOW_JOB_SLICE_NS;
+}
+
 /* Returns NULL when the runner has ended. It may then be started again at once. */
 static struct job *take_next_job(struct job_runner *runner)
 {
@@ -42,6 +59,7 @@ static struct job *take_next_job(struct job_runner *runner)
     else pool->active--;
     runner->is_active = job != NULL;
     runner->start_ns = job ? sdb__clock_now_ns() : 0;
+    next_yield_ns = runner->start_ns + SLOW_JOB_NS;
     (void)pthread_mutex_unlock(&pool->lock);
     return job;
 }
@@ -110,6 +128,7 @@ static void resize_pool(sdb_server *server, bool may_shrink)
     (void)pthread_mutex_lock(&pool->lock);
     for (unsigned i = 0; i < pool->max_threads && size < pool->max_threads; i++)
         size += pool->runners[i].start_ns && pool->runners[i].start_ns + SLOW_JOB_NS <= now_ns;
+    if (may_shrink && pool->count <= pool->threads) size = pool->threads;
     if (size > old_size || may_shrink) pool->size = size;
     (void)pthread_mutex_unlock(&pool->lock);
     if (pool->size != old_size) sdb_workers_resize(pool->workers, pool->size);

@@ -63,7 +63,8 @@ struct job_pool {
     pthread_mutex_t lock; /* guards the rest; only the loop changes `size` */
     struct job *first, *last;
     struct job_runner *runners; /* max_threads of them */
-    unsigned active, size;      /* runners now, and at most */
+    unsigned active;            /* runners now */
+    atomic_uint size;           /* runners at most */
 };
 
 struct statement_list {
@@ -221,6 +222,8 @@ void sdb__auth_ensure_token(sdb_server *server);
 void sdb__auth_done(sdb_server *server);
 
 sdb_status sdb__jobs_init(sdb_server *server);
+/* For a running job, which calls it often: lets other threads run first if this job is slow. */
+void sdb__job_yield(const sdb_server *server);
 /* Waits for the workers. The `done` callbacks of their jobs are still in the loop's queue. */
 void sdb__jobs_done(sdb_server *server);
 

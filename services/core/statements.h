@@ -40,7 +40,7 @@ struct running_statement {
 void sdb__statement_begin(sdb_server *server, struct running_statement *statement, sdb_slice text);
 /* Goes on to the next statement of a request, which keeps the id and a pending cancellation. */
 void sdb__statement_next(struct running_statement *statement, sdb_slice text);
-/* Fails with SDB_CANCELLED once it has been cancelled. */
+/* Fails with SDB_CANCELLED once it has been cancelled. A slow statement may yield the CPU here. */
 sdb_status sdb__statement_check(const struct running_statement *statement);
 /* Removes it from the list, if it is there, and logs it if it was slow. Keeps sdb_errmsg(). */
 void sdb__statement_end(struct running_statement *statement, sdb_status status);
