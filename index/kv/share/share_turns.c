@@ -62,26 +62,46 @@ static bool is_locked_by_caller(sdb_db *db)
     return is_locked;
 }
 
+/*
+ * Only one thread of a handle queues for the write lock; the others wait for the mutex. A second
+ * one in the queue would keep the handle from releasing the lock, and could itself be behind a
+ * process that waits for that release.
+ */
+static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
+{
+    struct turns *turns = &db->turns;
+    uint64_t now_ns, left_ms;
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&turns->mutex);
+    now_ns = sdb__clock_now_ns();
+    left_ms = deadline_ns > now_ns ? (deadline_ns - now_ns + SDB_MS_NS - 1) / SDB_MS_NS : 0;
+    if (turns->count++ == 0) turns->since_ns = now_ns;
+    status = sdb_share_lock(db, (unsigned)left_ms);
+    if (status != SDB_OK) turns->count--;
+    (void)pthread_mutex_unlock(&turns->mutex);
+    return status;
+}
+
 sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn)
 {
     struct turns *turns = &db->turns;
     unsigned timeout_ms = db->owner_timeout_ms;
+    uint64_t deadline_ns;
     sdb_status status;
 
     if (*has_turn || !(db->options.flags & SDB_OPEN_TAKE_TURNS) || !db->inode ||
         maintenance_in_step(&db->maintenance) || MUTANT(commit_takes_no_turn))
         return SDB_OK;
     TRY(sdb__db_alive(db));
-    if (is_locked_by_caller(db)) return SDB_OK;
     if (!timeout_ms) timeout_ms = SDB_SHARE_TIMEOUT_MS;
+    deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
+    if (is_locked_by_caller(db)) return SDB_OK;
     TRY(await_exclusion(db, timeout_ms));
     if (turns->count && sdb__share_has_others(db)) drain_turns(turns);
-    (void)pthread_mutex_lock(&turns->mutex);
-    if (turns->count++ == 0) turns->since_ns = sdb__clock_now_ns();
-    (void)pthread_mutex_unlock(&turns->mutex);
+    TRY(lock_for_turn(db, deadline_ns));
     *has_turn = true;
-    status = sdb_share_lock(db, timeout_ms);
-    if (status == SDB_OK) status = await_exclusion(db, 0);
+    status = await_exclusion(db, 0);
     if (status != SDB_OK) sdb__turn_end(db, has_turn);
     return status;
 }
