@@ -45,6 +45,7 @@ struct database {
     pthread_cond_t freed;
     sqlite3 *writer;      /* NULL: nobody writes */
     uint64_t commits;     /* how often somebody has */
+    unsigned committers;  /* concurrent transactions (bridge.h) that are committing */
     const struct database *_Atomic awaited; /* by `writer`, so far in vain; only compared */
 };
 
@@ -54,6 +55,8 @@ struct hold {
     struct database *database;
     bool writes;          /* it is database->writer, which only it changes then */
     bool took;            /* the statement that runs has made it that */
+    bool has_changes;     /* a concurrent transaction has written to it */
+    bool is_committing;   /* it is one of database->committers */
 };
 
 /* A copy of a text, with its NUL. */
@@ -127,6 +130,7 @@ struct sqlite3 {
     bool may_have_committed; /* meanwhile */
     unsigned backups;      /* that read it */
     char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
+    bool is_concurrent;    /* the open transaction takes no write lock (bridge.h) */
     struct hold own, *holds; /* that of `database`; and all */
     int busy_ms;
     int (*busy)(void *, int);
@@ -388,6 +392,15 @@ enum shim_kind shim_kind_of(const char *text);
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
 /* The same for what is no statement. `schema`: what it writes to; NULL: any. */
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema);
+/* The same for reading the main database. */
+int shim_txn_read(sqlite3 *db);
+/*
+ * Before a concurrent transaction commits: waits for the writers of the databases that it changed,
+ * and keeps new ones out until shim_txn_after. Those of other processes are kept out by
+ * SDB_OPEN_TAKE_TURNS, with which files are opened if shim_takes_turns is set.
+ */
+int shim_txn_join_committers(sqlite3 *db);
+extern bool shim_takes_turns;
 /* A database comes to a connection, before its snapshot; and goes. It need not have come. */
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database);
 void shim_txn_leave(sqlite3 *db, struct hold *hold);

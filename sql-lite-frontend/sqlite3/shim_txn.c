@@ -24,6 +24,8 @@
 enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
 enum { EXCLUSION_POLL_NS = 5000000 };
 
+bool shim_takes_turns;
+
 /* ---- what a statement is ------------------------------------------------------------------ */
 
 static const char *skip_blank(const char *at)
@@ -237,6 +239,7 @@ static int take_writer(sqlite3 *db, struct hold *hold)
         if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
     if (code == SQLITE_OK) set_awaited(db, NULL);
     if (code == SQLITE_OK) d->writer = db;
+    while (code == SQLITE_OK && d->committers) (void)pthread_cond_wait(&d->freed, &d->mutex);
     (void)pthread_mutex_unlock(&d->mutex);
     if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
     code = lock_file(db, hold, &wait);
@@ -244,6 +247,32 @@ static int take_writer(sqlite3 *db, struct hold *hold)
     hold->writes = hold->took = code == SQLITE_OK;
     if (code != SQLITE_OK) free_writer(hold, false);
     return code;
+}
+
+static int join_committers(sqlite3 *db, struct hold *hold)
+{
+    struct database *d = hold->database;
+    struct wait wait = {{0, 0}, 0};
+    const int code = await_admission(db, db->sql, d->db, SDB_USE_WRITE, &wait);
+
+    if (code != SQLITE_OK) return code;
+    (void)pthread_mutex_lock(&d->mutex);
+    while (d->writer && wait_for_writer(db, hold, &wait)) continue;
+    hold->is_committing = !d->writer;
+    d->committers += hold->is_committing;
+    (void)pthread_mutex_unlock(&d->mutex);
+    return hold->is_committing ? SQLITE_OK : shim_fail(db, SQLITE_BUSY, "database is locked");
+}
+
+static void leave_committers(struct hold *hold, bool committed)
+{
+    struct database *d = hold->database;
+
+    (void)pthread_mutex_lock(&d->mutex);
+    hold->is_committing = false;
+    d->commits += committed;
+    if (--d->committers == 0 && d->writer) (void)pthread_cond_broadcast(&d->freed);
+    (void)pthread_mutex_unlock(&d->mutex);
 }
 
 static bool is_called(const sqlite3 *db, const struct hold *hold, const char *schema)
@@ -261,8 +290,11 @@ static int lock_for_use(sqlite3 *db, struct hold *hold, sdb_use use)
     struct wait wait = {{0, 0}, 0};
 
     if (use == SDB_USE_NONE) return SQLITE_OK;
-    if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly))
-        return take_writer(db, hold);
+    if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly)) {
+        if (!db->is_concurrent) return take_writer(db, hold);
+        hold->has_changes = true;
+        return SQLITE_OK;
+    }
     return await_admission(db, locking_connection(db), hold->database->db, SDB_USE_READ, &wait);
 }
 
@@ -274,9 +306,12 @@ void shim_txn_after(sqlite3 *db, bool changed)
     for (struct hold *hold = db->holds; hold; hold = hold->next) {
         if (hold->writes && !db->writing_blobs && (!open || (!changed && hold->took)))
             free_writer(hold, (changed && !open) || db->may_have_committed);
+        if (hold->is_committing) leave_committers(hold, changed);
+        if (!open) hold->has_changes = false;
         hold->took = false;
         writes |= hold->writes;
     }
+    if (!open) db->is_concurrent = false;
     if (!writes) db->may_have_committed = false;
 }
 
@@ -370,6 +405,24 @@ int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
     return lock_and_begin(db, NULL, writes, schema);
 }
 
+int shim_txn_read(sqlite3 *db)
+{
+    const int code = db->own.writes ? SQLITE_OK : lock_for_use(db, &db->own, SDB_USE_READ);
+
+    return code == SQLITE_OK ? begin_pending(db) : code;
+}
+
+int shim_txn_join_committers(sqlite3 *db)
+{
+    int code = SQLITE_OK;
+
+    set_owner_timeout(db);
+    for (struct hold *hold = db->holds; hold && code == SQLITE_OK; hold = hold->next)
+        if (hold->has_changes && !hold->writes && !hold->is_committing)
+            code = join_committers(db, hold);
+    return code;
+}
+
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
 {
     sqlite3 *db = stmt->db;
@@ -388,5 +441,6 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
+    if (db->is_concurrent && stmt->kind == KIND_COMMIT) return shim_txn_join_committers(db);
     return lock_and_begin(db, stmt->stmt, writes, NULL);
 }

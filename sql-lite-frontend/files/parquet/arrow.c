@@ -11,7 +11,7 @@
  *   rows of the failed batch are gone, so continuing would skip them.
  * Costs: some 10 ns a value, less for numbers from a typed pipeline; and the memory of a batch.
  */
-#include <sdb/arrow.h>
+#include <sdb/arrow_resume.h>
 
 #include <errno.h>
 #include <stdio.h>
@@ -310,9 +310,11 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
     }
 }
 
-static sdb_status begin(struct reader *r)
+static sdb_status begin(struct reader *r, bool resumes)
 {
-    const sdb_status status = sdb_stmt_step(r->stmt); /* I3 */
+    const sdb_status status = resumes && r->stmt->state == STMT_ROWS    ? SDB_OK
+                              : resumes && r->stmt->state == STMT_READY ? SDB_END
+                              : sdb_stmt_step(r->stmt); /* I3 */
 
     if (status != SDB_OK && status != SDB_END) return status;
     r->has_row = status == SDB_OK;
@@ -358,8 +360,8 @@ const struct arrow_column *sdb__arrow_columns(const struct ArrowArrayStream *str
     return ((const struct reader *)stream->private_data)->columns;
 }
 
-sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
-                           struct ArrowArrayStream *out_stream)
+static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t bytes, bool resumes,
+                                    struct ArrowArrayStream *out_stream)
 {
     struct reader *r;
     sdb_status status;
@@ -371,9 +373,9 @@ sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
         return FAIL(SDB_INVALID, "sdb_stmt_arrow: the statement has no result columns");
     r = sdb__mem_zalloc(memory, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
-    sdb_stmt_reset(stmt);
+    if (!resumes) sdb_stmt_reset(stmt);
     *r = (struct reader){.stmt = stmt, .rows = rows ? rows : BATCH_ROWS, .bytes = bytes};
-    status = begin(r);
+    status = begin(r, resumes);
     if (status != SDB_OK) {
         sdb_stmt_reset(stmt);
         free_reader(r);
@@ -382,4 +384,16 @@ sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
     *out_stream = (struct ArrowArrayStream){get_schema, get_next, get_last_error, release_stream,
                                             r};
     return SDB_OK;
+}
+
+sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
+                           struct ArrowArrayStream *out_stream)
+{
+    return open_arrow_stream(stmt, rows, bytes, false, out_stream);
+}
+
+sdb_status sdb_stmt_arrow_resume(sdb_stmt *stmt, uint64_t rows, struct ArrowArrayStream *out_stream)
+{
+    if (stmt) TRY(session_check_process(stmt->sql));
+    return open_arrow_stream(stmt, rows, TEXT_MOST, true, out_stream);
 }

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * bridge.h: sdb's own API on a connection of the drop-in library.
+ *
+ * A language binding links this library statically, for SQLite's connections, locks and errors, and
+ * reaches keyspaces, documents and the other models through these functions. The shared library
+ * does not export them. The caller lets one thread at a time use a connection.
+ */
+#ifndef SDB_SQLITE3_BRIDGE_H
+#define SDB_SQLITE3_BRIDGE_H
+
+#include <stdbool.h>
+#include <sdb/sql.h>
+
+#include "sql-lite-frontend/sqlite3/abi.h"
+
+/* Call it before the first connection is opened. */
+void bridge_init(void);
+
+/* Whether fork() has made the connection unusable. */
+bool bridge_is_inherited(sqlite3 *db);
+
+/* For reading the current row. Valid until the next step. */
+sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt);
+
+/*
+ * Begins a concurrent transaction, which takes no write lock. Its COMMIT waits for a connection
+ * that holds the lock, and fails with SQLITE_BUSY_SNAPSHOT after a conflict.
+ */
+int bridge_begin_concurrent(sqlite3 *db, bool is_serializable);
+
+/* The open transaction, if it can write to the main database without waiting; otherwise NULL. */
+sdb_txn *bridge_writing_txn(const sqlite3 *db);
+
+/* What a call does to the main database, and what it gets if no transaction is open. */
+enum bridge_use {
+    BRIDGE_READ,     /* no transaction */
+    BRIDGE_READ_TXN, /* a snapshot */
+    BRIDGE_WRITE,    /* no transaction, but the write lock */
+    BRIDGE_WRITE_TXN /* a transaction that commits on SDB_OK; a conflict repeats the call */
+};
+
+struct bridge_scope {
+    sdb_db *db;
+    sdb_sql *sql;
+    sdb_txn *txn;
+};
+
+typedef sdb_status (*bridge_fn)(const struct bridge_scope *scope, void *context);
+
+/*
+ * Calls `fn` under the connection's locking rules. Returns SQLITE_OK and sets *out_status if that
+ * is not negative. Otherwise it returns an error code, and sqlite3_errmsg has sdb's message.
+ */
+int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
+                sdb_status *out_status);
+
+#endif

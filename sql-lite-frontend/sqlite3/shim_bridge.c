@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shim_bridge.c: the calls of language bindings (bridge.h). */
+#include "sql-lite-frontend/sqlite3/bridge.h"
+
+#include "sql-lite-frontend/sqlite3/shim.h"
+
+struct bridged_call {
+    bridge_fn fn;
+    void *context;
+    sdb_status status;
+};
+
+void bridge_init(void)
+{
+    shim_takes_turns = true;
+}
+
+bool bridge_is_inherited(sqlite3 *db)
+{
+    return shim_is_inherited(db);
+}
+
+sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt)
+{
+    return stmt->stmt;
+}
+
+sdb_txn *bridge_writing_txn(const sqlite3 *db)
+{
+    return db->own.writes || db->own.has_changes ? sdb_sql_txn(db->sql) : NULL;
+}
+
+/* Runs transaction control that the program's callbacks do not see. */
+static sdb_status control_txn(sqlite3 *db, const char *text)
+{
+    const bool was_internal = db->internal;
+    sdb_status status;
+
+    db->internal = true;
+    status = sdb_sql_exec(db->sql, text, NULL, NULL);
+    db->internal = was_internal;
+    return status;
+}
+
+int bridge_begin_concurrent(sqlite3 *db, bool is_serializable)
+{
+    const char *text = is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN";
+    int code;
+
+    if (!sqlite3_get_autocommit(db))
+        return shim_fail(db, SQLITE_ERROR, "cannot start a transaction within a transaction");
+    if (db->database->copy_stamp && shim_refresh_copy(db) != SQLITE_OK) return db->code;
+    code = shim_note(db, control_txn(db, text));
+    db->is_concurrent = code == SQLITE_OK;
+    return code;
+}
+
+static int run_call(sqlite3 *db, sdb_txn *txn, struct bridged_call *call)
+{
+    const struct bridge_scope scope = {db->database->db, db->sql, txn};
+
+    db->steps++;
+    call->status = call->fn(&scope, call->context);
+    db->steps--;
+    if (call->status >= SDB_OK) return SQLITE_OK;
+    return shim_fail(db, shim_note(db, call->status), sdb_errmsg());
+}
+
+static int run_reading_call(sqlite3 *db, bool needs_txn, struct bridged_call *call)
+{
+    int code = shim_txn_read(db);
+    sdb_txn *txn = sdb_sql_txn(db->sql);
+
+    if (code != SQLITE_OK) return code;
+    if (txn || !needs_txn) return run_call(db, txn, call);
+    code = shim_note(db, sdb_txn_begin(db->database->db, SDB_TXN_READ, &txn));
+    if (code == SQLITE_OK) code = run_call(db, txn, call);
+    sdb_txn_abort(txn);
+    return code;
+}
+
+/* The transaction is SQL's, so that PRAGMA synchronous and data_version apply to it. */
+static int run_and_commit(sqlite3 *db, struct bridged_call *call)
+{
+    int code = shim_note(db, control_txn(db, "BEGIN"));
+
+    if (code != SQLITE_OK) return code;
+    code = run_call(db, sdb_sql_txn(db->sql), call);
+    if (call->status == SDB_OK) code = shim_note(db, control_txn(db, "COMMIT"));
+    if (sdb_sql_txn(db->sql)) (void)control_txn(db, "ROLLBACK");
+    return code;
+}
+
+static int run_writing_call(sqlite3 *db, bool needs_txn, struct bridged_call *call)
+{
+    const bool commits = needs_txn && sqlite3_get_autocommit(db);
+    int code;
+
+    if (db->readonly) return shim_fail(db, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
+    if (commits) { /* first without the write lock, so that threads share their syncs */
+        db->own.has_changes = true;
+        code = shim_txn_join_committers(db);
+        if (code == SQLITE_OK) code = run_and_commit(db, call);
+        shim_txn_after(db, code == SQLITE_OK);
+        if (code != SQLITE_BUSY_SNAPSHOT) return code;
+    }
+    code = shim_txn_enter(db, true, "main");
+    if (code == SQLITE_OK)
+        code = commits ? run_and_commit(db, call) : run_call(db, sdb_sql_txn(db->sql), call);
+    shim_txn_after(db, code == SQLITE_OK);
+    return code;
+}
+
+int bridge_call(sqlite3 *db, enum bridge_use use, bridge_fn fn, void *context,
+                sdb_status *out_status)
+{
+    struct bridged_call call = {fn, context, SDB_OK};
+    const int code = use == BRIDGE_READ || use == BRIDGE_READ_TXN
+                         ? run_reading_call(db, use == BRIDGE_READ_TXN, &call)
+                         : run_writing_call(db, use == BRIDGE_WRITE_TXN, &call);
+
+    if (code == SQLITE_OK) *out_status = call.status;
+    return code;
+}
