@@ -164,7 +164,7 @@ pkginclude_HEADERS = include/sdb/sdb.h include/sdb/status.h include/sdb/db.h inc
   include/sdb/table.h include/sdb/heap.h include/sdb/cache.h include/sdb/ring.h \
   include/sdb/lock.h include/sdb/promise.h include/sdb/filter.h \
   include/sdb/skiplist.h include/sdb/sql.h include/sdb/function.h include/sdb/access.h \
-  include/sdb/arrow.h include/sdb/blocks.h \
+  include/sdb/arrow.h include/sdb/arrow_resume.h include/sdb/blocks.h \
   include/sdb/hook.h include/sdb/blob.h
 pkgconfig_DATA = sdb.pc
 if WITH_SERVER
@@ -344,7 +344,8 @@ check-area: valid-area
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
 # .ci/run has lint and the sanitizers for the whole tree, so they are not repeated here.
-STEPS = tests suites mutants fuzz $(if $(AREA),asan tsan,clang distcheck $(PACKAGE_STEPS))
+STEPS = tests suites mutants fuzz $(if $(AREA),asan tsan,clang distcheck $(PACKAGE_STEPS) \
+  python-full install-python)
 PACKAGE_STEPS = install-tarball install-deb install-clone musl aarch64
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)

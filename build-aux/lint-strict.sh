@@ -16,6 +16,8 @@ export BUILD
 cd "$(dirname "$0")/.." || exit 1
 
 outside_product='^(tests|bench|examples)/'
+# These only re-export names, which pyflakes reports as unused. mypy checks them.
+reexports='^bindings/python/sdb/(__init__|dbapi2)\.py$'
 varargs='va_\(list\|start\|copy\|arg\|end\)'
 
 # check_c FILE...
@@ -76,7 +78,9 @@ groups()
         [ -z "$sources" ] ||
             { grep -L "$varargs" $sources | xargs -r -n 24 && grep -l "$varargs" $sources; }
     done
-    for suffix in js py; do printf '%s\n' "$@" | grep "\\.$suffix\$" | xargs -r; done
+    for suffix in js py; do
+        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -vE "$reexports" | xargs -r
+    done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }
 

@@ -101,6 +101,8 @@ run_step()
     fuzz)
         count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
         ;;
+    python | install-python) count_tap run_make "check-$1" ;;
+    python-full) count_tap run_make check-python SDB_TEST_FULL=1 ;;
     clang) count_one run_make check-clang ;;
     distcheck) count_one run_make check-package ;;
     install-tarball | install-deb | install-clone | musl | aarch64 | sql-only)

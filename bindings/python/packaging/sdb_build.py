@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The build backend (PEP 517), which runs configure and make.
+
+It uses only the standard library, so that pip needs no package index to build sdb. As a script,
+`sdb_build.py LIB DIST` packs the package that `make` has assembled in LIB as a wheel in DIST.
+"""
+
+import base64
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import sysconfig
+import tempfile
+import tomllib
+import zipfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+VERSION = re.findall(r"AC_INIT\(\[sdb\], \[(.*?)\]", (ROOT / "configure.ac").read_text("utf-8"))[0]
+STEM = f"{PROJECT['name']}-{VERSION}"
+DIST_INFO = f"{STEM}.dist-info"
+TAG = "cp311-abi3-" + re.sub(r"[-.]", "_", sysconfig.get_platform())
+
+
+def _metadata_files() -> dict[str, str]:
+    groups = {"console_scripts": PROJECT["scripts"], **PROJECT["entry-points"]}
+    return {
+        "METADATA": (
+            f"Metadata-Version: 2.2\nName: {PROJECT['name']}\nVersion: {VERSION}\n"
+            f"Summary: {PROJECT['description']}\nLicense: {PROJECT['license']}\n"
+            f"Requires-Python: {PROJECT['requires-python']}\n"
+            "Description-Content-Type: text/markdown\n\n"
+        ) + (ROOT / PROJECT["readme"]).read_text("utf-8"),
+        "WHEEL": f"Wheel-Version: 1.0\nGenerator: sdb_build\nRoot-Is-Purelib: false\nTag: {TAG}\n",
+        "LICENSE": (ROOT / "LICENSE").read_text("utf-8"),
+        "entry_points.txt": "\n".join(
+            f"[{group}]\n" + "".join(f"{name} = {target}\n" for name, target in entries.items())
+            for group, entries in groups.items()
+        ),
+    }
+
+
+def _record_line(name: str, data: bytes) -> str:
+    digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).rstrip(b"=").decode()
+    return f"{name},sha256={digest},{len(data)}\n"
+
+
+def pack(lib: Path, dist: Path) -> Path:
+    # Linking a module does not report undefined symbols, but loading it does.
+    if subprocess.run([sys.executable, "-EB", "-c", "import sdb._native"], cwd=lib).returncode:
+        sys.exit("the module does not load; it needs a build with all features")
+    files = {
+        str(path.relative_to(lib)): path.read_bytes()
+        for path in sorted(lib.rglob("*")) if path.is_file() and path.suffix != ".pyc"
+    }
+    files |= {f"{DIST_INFO}/{name}": text.encode() for name, text in _metadata_files().items()}
+    record = "".join(_record_line(name, data) for name, data in files.items())
+    files[f"{DIST_INFO}/RECORD"] = f"{record}{DIST_INFO}/RECORD,,\n".encode()
+    dist.mkdir(parents=True, exist_ok=True)
+    wheel = dist / f"{STEM}-{TAG}.whl"
+    with zipfile.ZipFile(wheel, "w") as archive:
+        for name, data in files.items():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = (0o100755 if data.startswith(b"\x7fELF") else 0o100644) << 16
+            archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
+    return wheel
+
+
+def _run(folder: Path, *command: str) -> None:
+    try:
+        subprocess.run(command, cwd=folder, check=True)
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"{error}\nIn a checkout, `./bootstrap deps python` installs what a build needs.")
+
+
+@contextmanager
+def _make(target: str) -> Iterator[Path]:
+    if not (ROOT / "configure").exists():
+        _run(ROOT, "autoreconf", "-i")
+    with tempfile.TemporaryDirectory(prefix="sdb-build-") as folder:
+        build = Path(folder)
+        jobs = len(os.sched_getaffinity(0))
+        _run(build, str(ROOT / "configure"), "--disable-tests", "--disable-shared")
+        _run(build, "make", f"-j{jobs}", f"PYTHON={sys.executable}", target)
+        yield build
+
+
+def prepare_metadata_for_build_wheel(
+    metadata_directory: str, config_settings: object = None
+) -> str:
+    folder = Path(metadata_directory, DIST_INFO)
+    folder.mkdir()
+    for name, text in _metadata_files().items():
+        (folder / name).write_text(text, "utf-8")
+    return DIST_INFO
+
+
+def build_wheel(
+    wheel_directory: str, config_settings: object = None, metadata_directory: str | None = None
+) -> str:
+    with _make("python-package") as build:
+        return pack(build / "bindings/python/lib", Path(wheel_directory)).name
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    with _make("distdir") as build:
+        (build / STEM / "PKG-INFO").write_text(_metadata_files()["METADATA"], "utf-8")
+        base = Path(sdist_directory, STEM).resolve()
+        return Path(shutil.make_archive(str(base), "gztar", build, STEM)).name
+
+
+if __name__ == "__main__":
+    print(pack(Path(sys.argv[1]), Path(sys.argv[2])).resolve())

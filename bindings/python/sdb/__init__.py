@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""sdb, an embedded database with SQL, keyspaces, documents, graphs and queues in one file.
+
+    db = sdb.connect("app.sdb")
+    with db.transaction():
+        db.execute("INSERT INTO orders(item) VALUES (?)", ["tea"])
+        db.queue("mail").send("a new order")
+
+The SQL interface is that of the sqlite3 module. See Connection for the rest.
+"""
+
+from . import _native
+from ._blob import Blob as Blob
+from ._collection import (
+    ASCENDING as ASCENDING,
+    DESCENDING as DESCENDING,
+    Collection as Collection,
+    DocumentCursor as DocumentCursor,
+    ReturnDocument as ReturnDocument,
+)
+from ._connection import (
+    LEGACY_TRANSACTION_CONTROL as LEGACY_TRANSACTION_CONTROL,
+    Connection as Connection,
+    CypherResult as CypherResult,
+    connect as connect,
+)
+from ._constants import *
+from ._dbapi import *
+from ._errors import (
+    ConflictError as ConflictError,
+    DatabaseError as DatabaseError,
+    DataError as DataError,
+    Error as Error,
+    IntegrityError as IntegrityError,
+    InterfaceError as InterfaceError,
+    InternalError as InternalError,
+    NotSupportedError as NotSupportedError,
+    OperationalError as OperationalError,
+    ProgrammingError as ProgrammingError,
+    Warning as Warning,
+)
+from ._extended_json import ObjectId as ObjectId
+from ._keyspace import Keyspace as Keyspace
+from ._native import (
+    Cursor as Cursor,
+    Row as Row,
+    enable_callback_tracebacks as enable_callback_tracebacks,
+)
+from ._queue import Message as Message, Queue as Queue, QueueStats as QueueStats
+from ._values import (
+    PARSE_COLNAMES as PARSE_COLNAMES,
+    PARSE_DECLTYPES as PARSE_DECLTYPES,
+    PARSE_SQLTYPES as PARSE_SQLTYPES,
+    Interval as Interval,
+    PrepareProtocol as PrepareProtocol,
+    adapt as adapt,
+    adapters as adapters,
+    converters as converters,
+)
+
+__version__ = _native.version
+
+# Tracebacks and pickles use the public names.
+for _value in list(globals().values()):
+    if isinstance(_value, type) and _value.__module__.startswith("sdb._"):
+        _value.__module__ = "sdb"

@@ -1,0 +1,420 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Connections, and the transactions that all models share."""
+
+import json
+import os
+import random
+import re
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, Literal, NoReturn, TypeAlias, TypeVar, overload
+
+from . import _errors, _frames, _native
+from ._blob import Blob
+from ._collection import Collection
+from ._extended_json import encode
+from ._keyspace import Keyspace
+from ._queue import Queue
+from ._values import Duration, check_range, milliseconds, setting_ms
+
+LEGACY_TRANSACTION_CONTROL = -1
+
+T = TypeVar("T")
+C = TypeVar("C", bound="Connection")
+Path: TypeAlias = str | bytes | os.PathLike[str] | os.PathLike[bytes]
+
+_CONCURRENT_ATTEMPTS = 3
+_CYPHER_COUNTERS = (
+    "nodes_created", "nodes_deleted", "relationships_created", "relationships_deleted",
+    "properties_set", "labels_added", "labels_removed", "indexes_created", "indexes_dropped",
+)
+_jitter = random.SystemRandom()  # leaves the program's own random sequence alone
+
+
+class CypherResult(list[dict[str, Any]]):
+    """The rows of a Cypher statement. `counters` has nodes_created, properties_set and so on."""
+
+    counters: dict[str, int]
+
+
+def _refuse_cypher_value(value: object) -> NoReturn:
+    raise TypeError(f"a Cypher parameter must be a JSON value, got {value!r}")
+
+
+class Connection(_native.Connection):
+    """A connection to a database, from connect()."""
+
+    Warning = _errors.Warning
+    Error = _errors.Error
+    InterfaceError = _errors.InterfaceError
+    DatabaseError = _errors.DatabaseError
+    DataError = _errors.DataError
+    OperationalError = _errors.OperationalError
+    IntegrityError = _errors.IntegrityError
+    InternalError = _errors.InternalError
+    ProgrammingError = _errors.ProgrammingError
+    NotSupportedError = _errors.NotSupportedError
+
+    _isolation_level: str | None = ""
+    _autocommit: int = LEGACY_TRANSACTION_CONTROL
+
+    def __init__(
+        self, database: Path, timeout: float = 5.0, detect_types: int = 0,
+        isolation_level: str | None = "", check_same_thread: bool = True, factory: object = None,
+        cached_statements: int = 128, uri: bool = False, *,
+        autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
+    ) -> None:
+        timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
+        self._open(
+            os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
+            detect_types, native_types,
+        )
+        self.row_factory = None
+        self.text_factory = str
+        self.isolation_level = isolation_level
+        self.autocommit = autocommit
+
+    # ---- the transactions of DB-API ----
+
+    @property
+    def isolation_level(self) -> str | None:
+        """The kind of BEGIN that precedes an INSERT, UPDATE or DELETE; None for no BEGIN."""
+        return self._isolation_level
+
+    @isolation_level.setter
+    def isolation_level(self, level: str | None) -> None:
+        if level is None:
+            Connection.commit(self)
+        elif not isinstance(level, str):
+            raise TypeError("isolation_level must be str or None")
+        elif not re.fullmatch("|DEFERRED|IMMEDIATE|EXCLUSIVE", level, re.I | re.A):
+            raise ValueError(
+                "isolation_level string must be '', 'DEFERRED', 'IMMEDIATE', or 'EXCLUSIVE'"
+            )
+        self._isolation_level = level and str.upper(level)
+        self._update_begin()
+
+    @property
+    def autocommit(self) -> int:
+        """True, False, or LEGACY_TRANSACTION_CONTROL to follow isolation_level."""
+        return self._autocommit
+
+    @autocommit.setter
+    def autocommit(self, mode: int) -> None:
+        self._check_no_block()
+        if mode is True:
+            self._end("COMMIT")
+        elif mode is not False and mode != LEGACY_TRANSACTION_CONTROL:
+            raise ValueError("autocommit must be True, False, or sdb.LEGACY_TRANSACTION_CONTROL")
+        self._autocommit = mode
+        self._update_begin()
+        self._keep_transaction_open()
+
+    def _update_begin(self) -> None:
+        if self._autocommit is False:
+            self._begin = "BEGIN"
+        elif self._autocommit is True or self._isolation_level is None:
+            self._begin = None
+        else:
+            self._begin = f"BEGIN {self._isolation_level}"
+
+    def _keep_transaction_open(self) -> None:
+        if not self.in_transaction and self._autocommit is False:
+            super().execute("BEGIN")
+
+    def _check_no_block(self) -> None:
+        if self._blocks:
+            raise self.ProgrammingError(
+                "cannot commit or roll back within transaction(): leave the block, or raise"
+            )
+
+    def _finish(self, sql: str) -> None:
+        self._reserve()  # without the overhead of _hold()
+        try:
+            self._check_no_block()
+            if self._autocommit is not True:
+                self._end(sql)
+            self._keep_transaction_open()
+        finally:
+            self._unreserve()
+
+    def _before_script(self) -> None:
+        if self._autocommit == LEGACY_TRANSACTION_CONTROL and not self._blocks:
+            self._end("COMMIT")
+
+    def commit(self) -> None:
+        """Commit the open transaction, if there is one."""
+        self._finish("COMMIT")
+
+    def rollback(self) -> None:
+        """Roll back the open transaction, if there is one."""
+        self._finish("ROLLBACK")
+
+    def __enter__(self: C) -> C:
+        self._keep_transaction_open()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
+        try:
+            self._finish("ROLLBACK" if kind else "COMMIT")
+        except self.Error:
+            self._finish("ROLLBACK")
+            raise
+
+    # ---- transaction blocks ----
+
+    @contextmanager
+    def transaction(self: C, *, serializable: bool = False, immediate: bool = False) -> Iterator[C]:
+        """Run a `with` block as one transaction over all models. An exception rolls it back.
+
+        Blocks of different connections run concurrently. If two write the same row or key, the
+        later to commit raises ConflictError. With `serializable`, so does one whose reads have
+        changed. With `immediate`, the block takes the write lock first, and others wait.
+        A nested block is a savepoint.
+        """
+        with self._hold():
+            is_nested = self.in_transaction
+            if is_nested and not self._blocks and self._autocommit is not False:
+                raise self.ProgrammingError(
+                    "a transaction is already open: call commit() or rollback() first"
+                )
+            if is_nested and (serializable or immediate):
+                raise self.ProgrammingError("a nested transaction cannot have options")
+            yield from self._run_block(serializable, immediate)
+
+    @contextmanager
+    def _atomic(self) -> Iterator[object]:
+        """Make several calls atomic, within any open transaction or else under the write lock."""
+        with self._hold():
+            yield from self._run_block(serializable=False, immediate=True)
+
+    @contextmanager
+    def _hold(self) -> Iterator[None]:
+        """Keep other threads that share the connection out of this thread's block."""
+        self._reserve()
+        try:
+            yield
+        finally:
+            self._unreserve()
+
+    def _run_block(self: C, serializable: bool, immediate: bool) -> Iterator[C]:
+        depth = self._blocks
+        savepoint = f"sdb_block_{depth}" if depth or self.in_transaction else None
+        if savepoint:
+            _native.Connection.execute(self, f"SAVEPOINT {savepoint}")
+        try:
+            if not savepoint and immediate:
+                _native.Connection.execute(self, "BEGIN IMMEDIATE")
+            elif not savepoint:
+                self._begin_concurrent(bool(serializable))
+            self._blocks = depth + 1
+            try:
+                yield self
+            finally:
+                self._adopt()
+            _native.Connection.execute(self, f"RELEASE {savepoint}" if savepoint else "COMMIT")
+        except BaseException:
+            if self._is_usable:
+                self._end(f"ROLLBACK TO {savepoint}" if savepoint else "ROLLBACK")
+                if savepoint:
+                    self._end(f"RELEASE {savepoint}")
+            raise
+        finally:
+            self._blocks = depth
+
+    def run_transaction(
+        self: C, function: Callable[[C], T], *, serializable: bool = False, timeout: Duration = 10
+    ) -> T:
+        """Call function(connection) in a transaction, and return its result.
+
+        After a conflict it is called again, for up to `timeout` seconds. From the fourth attempt
+        on, the transaction takes the write lock, so that faster writers cannot starve it.
+        """
+        deadline = time.monotonic() + milliseconds(timeout) / 1000
+        attempt = 0
+        with self._hold():
+            is_nested = self.in_transaction  # then only the outer transaction can start over
+            while True:
+                immediate = attempt >= _CONCURRENT_ATTEMPTS
+                try:
+                    with self.transaction(serializable=serializable, immediate=immediate):
+                        return function(self)
+                except _errors.ConflictError:
+                    if is_nested or time.monotonic() >= deadline:
+                        raise
+                time.sleep(_jitter.uniform(0, 0.0005 * 2 ** min(attempt, 8)))
+                attempt += 1
+
+    # ---- the other models ----
+
+    @overload
+    def keyspace(
+        self, name: str, *, text: Literal[False] = ..., ttl: Duration | None = ...,
+        create: bool = ...,
+    ) -> Keyspace[bytes]: ...
+
+    @overload
+    def keyspace(
+        self, name: str, *, text: Literal[True], ttl: Duration | None = ..., create: bool = ...
+    ) -> Keyspace[str]: ...
+
+    def keyspace(
+        self, name: str, *, text: bool = False, ttl: Duration | None = None, create: bool = True
+    ) -> Keyspace[Any]:
+        """Open or create a keyspace. With `text`, it returns str instead of bytes.
+
+        `ttl` is stored as the lifetime of values written from now on; 0 means forever.
+        A rollback undoes neither that nor the creation.
+        """
+        keyspace: Keyspace[Any] = Keyspace(self, name, create, text)
+        if ttl is not None:
+            keyspace._set_default_ttl(milliseconds(ttl))
+        return keyspace
+
+    def keyspace_names(self) -> list[str]:
+        """Return the names of the keyspaces, without those that sdb uses itself."""
+        return _native.keyspace_names(self)[0]
+
+    def collection(self, name: str) -> Collection:
+        """Return a collection of documents, which need not exist yet."""
+        return Collection(self, name)
+
+    def list_collection_names(self) -> list[str]:
+        """Return the names of the collections."""
+        tables = _native.Cursor(self).execute(
+            "SELECT CAST(name AS BLOB), CAST(sql AS BLOB) FROM main.sqlite_schema "
+            "WHERE sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY name"
+        )
+        using = re.compile(rb"\bUSING\W+collection\W*$", re.I)
+        return [name.decode() for name, sql in tables if using.search(sql)]
+
+    def cypher(
+        self, query: str, parameters: Mapping[str, Any] | None = None, *, graph: str | None = None
+    ) -> CypherResult:
+        """Run a Cypher statement, and return its rows as dicts. `parameters` binds $name."""
+        bound = {
+            name: encode(value, _refuse_cypher_value)
+            for name, value in dict(parameters or {}).items()
+        }
+        result = CypherResult()
+        counts = _native.cypher(self, query, graph, bound, json.loads, result)
+        result.counters = dict(zip(_CYPHER_COUNTERS, counts))
+        return result
+
+    def queue(
+        self, name: str, *, max_attempts: int | None = None, visibility: Duration | None = None,
+        retry: Duration | None = None, max_retry: Duration | None = None,
+        ttl: Duration | None = None, dedupe: Duration | None = None,
+    ) -> Queue:
+        """Open or create a queue. Giving any option resets the others to their defaults."""
+        attempts = 0 if max_attempts is None else check_range("max_attempts", max_attempts, 1)
+        options = attempts, *map(setting_ms, (visibility, retry, max_retry, ttl, dedupe))
+        _native.queue_create(self, name, *([options] if any(options) else []))
+        return Queue(self, name)
+
+    def insert_arrow(
+        self, table: str, data: Any, *, create: bool = True, columnar: bool = False
+    ) -> int:
+        """Insert a pandas or Polars DataFrame or any Arrow stream, and return the number of rows.
+
+        Columns are matched by name. A missing table is created as STRICT, or as a column table
+        with `columnar`. Outside a transaction, the call commits.
+        """
+        return _native.arrow_insert(self, table, _frames.stream_of(data), create, columnar)
+
+    # ---- the rest of sqlite3's interface ----
+
+    def create_function(
+        self, name: str, narg: int, func: Callable[..., Any] | None, *, deterministic: bool = False
+    ) -> None:
+        """Define an SQL function of `narg` arguments, or of any number for -1. None removes it."""
+        _native.create_function(self, "scalar", name, narg, func, deterministic)
+
+    def create_aggregate(
+        self, name: str, n_arg: int, aggregate_class: Callable[[], Any] | None
+    ) -> None:
+        """Define an aggregate from a class with the methods step and finalize."""
+        _native.create_function(self, "aggregate", name, n_arg, aggregate_class, False)
+
+    def create_window_function(
+        self, name: str, num_params: int, aggregate_class: Callable[[], Any] | None, /
+    ) -> None:
+        """Define a window function from a class with step, inverse, value and finalize."""
+        _native.create_function(self, "window", name, num_params, aggregate_class, False)
+
+    def create_collation(self, name: str, callback: Callable[[str, str], int] | None, /) -> None:
+        """Define a collation from a function that returns a negative, zero or positive integer."""
+        _native.create_collation(self, name, callback)
+
+    def set_authorizer(self, authorizer_callback: Callable[..., int] | None) -> None:
+        """Have callback(action, what, detail, database, trigger) allow or deny each SQL access."""
+        _native.set_authorizer(self, authorizer_callback)
+
+    def set_progress_handler(self, progress_handler: Callable[[], Any] | None, n: int) -> None:
+        """Call a function about every `n` rows. A true result interrupts the statement."""
+        _native.set_progress_handler(self, progress_handler, n)
+
+    def set_trace_callback(self, trace_callback: Callable[[str], object] | None) -> None:
+        """Call a function with the text of each SQL statement that starts."""
+        _native.set_trace_callback(self, trace_callback)
+
+    def getlimit(self, category: int, /) -> int:
+        """Return the value of an SQLITE_LIMIT_*."""
+        return self.setlimit(category, -1)
+
+    def blobopen(
+        self, table: str, column: str, row: int, /, *, readonly: bool = False, name: str = "main"
+    ) -> Blob:
+        """Open the value in the row with this rowid as a file."""
+        return Blob(_native.blob_open(self, name, table, column, row, not readonly))
+
+    def backup(
+        self, target: "Connection", *, pages: int = -1,
+        progress: Callable[[int, int, int], object] | None = None, name: str = "main",
+        sleep: float = 0.25,
+    ) -> None:
+        """Replace the database of `target` with a copy of this one."""
+        if progress is not None and not callable(progress):
+            raise TypeError("progress argument must be a callable")
+        _native.backup(self, target, name, progress, pages or -1, milliseconds(sleep))
+
+    def serialize(self, *, name: str = "main") -> bytes:
+        """Return the database as the bytes of an sdb file."""
+        return _native.serialize(self, name)
+
+    def deserialize(self, data: bytes, /, *, name: str = "main") -> None:
+        """Switch to a temporary database with the content of an sdb or SQLite file."""
+        _native.deserialize(self, name, data)
+
+    def iterdump(self) -> Iterator[str]:
+        """Iterate over statements that recreate the database, as the shell's .dump prints them."""
+        from ._program import dump  # its imports are slow, and rarely needed
+
+        return dump(self)
+
+
+def connect(
+    database: Path, timeout: float = 5.0, detect_types: int = 0, isolation_level: str | None = "",
+    check_same_thread: bool = True, factory: Callable[..., Connection] = Connection,
+    cached_statements: int = 128, uri: bool = False, *,
+    autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True, **extra: Any,
+) -> Connection:
+    """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
+
+    `timeout` is the seconds to wait for another writer. With `native_types`, results of sdb's
+    types, such as the DATE columns of a STRICT table, are Python's dates, Decimals and UUIDs.
+    """
+    for name, value, default in (
+        ("timeout", timeout, 5.0),
+        ("detect_types", detect_types, 0),
+        ("isolation_level", isolation_level, ""),
+        ("check_same_thread", check_same_thread, True),
+        ("cached_statements", cached_statements, 128),
+        ("uri", uri, False),
+        ("autocommit", autocommit, LEGACY_TRANSACTION_CONTROL),
+        ("native_types", native_types, True),
+    ):
+        if value != default:  # a factory need not accept every option
+            extra[name] = value
+    return factory(database, **extra)

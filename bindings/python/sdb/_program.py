@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The sdb command, which the package contains."""
+
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import warnings
+from collections.abc import Iterator
+from typing import NoReturn
+
+from . import _native
+from ._errors import OperationalError
+
+PROGRAM = os.path.join(os.path.dirname(__file__), "bin", "sdb")
+
+
+def main() -> NoReturn:
+    for number in signal.SIGPIPE, signal.SIGXFSZ:  # Python ignores these, and exec keeps that
+        signal.signal(number, signal.SIG_DFL)
+    os.execv(PROGRAM, ["sdb", *sys.argv[1:]])
+
+
+def dump(connection: _native.Connection) -> Iterator[str]:
+    """Yield the statements of the shell's .dump, which knows every kind of data."""
+    with tempfile.TemporaryDirectory() as folder, tempfile.TemporaryFile() as output:
+        path = os.path.join(folder, "copy.sdb")
+        with open(path, "wb") as copy:
+            copy.write(_native.serialize(connection, "main"))
+        result = subprocess.run(
+            [PROGRAM, path, ".dump"], stdin=subprocess.DEVNULL, stdout=output,
+            stderr=subprocess.PIPE, text=True, errors="replace",
+        )
+        if result.returncode:
+            raise OperationalError(result.stderr.strip())
+        if result.stderr:
+            warnings.warn(result.stderr.strip(), stacklevel=2)
+        output.seek(0)
+        statement = ""
+        for line in output:
+            statement += line.decode()
+            if _native.is_complete(statement):
+                yield statement.rstrip("\n")
+                statement = ""

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Durable work queues."""
+
+import enum
+import time
+from typing import NamedTuple
+
+from . import _native
+from ._errors import ProgrammingError
+from ._values import Bytes, Duration, check_range, milliseconds, setting_ms
+
+_BACKOFF = 2**64 - 1
+_WAIT_SLICE_MS = 50  # between slices, signal handlers and other users of the connection can run
+
+
+class _Change(enum.IntEnum):
+    ACK, NACK, REJECT, EXTEND, REDRIVE, PURGE, DROP = range(7)
+
+
+class Message(NamedTuple):
+    """A message. `error` is that of its last failed attempt, and `receipt` names this delivery."""
+
+    id: int
+    body: bytes
+    state: str
+    priority: int
+    attempts: int
+    error: str
+    receipt: str
+
+
+class QueueStats(NamedTuple):
+    """The number of messages in each state. Counts above 10,000 may be estimates."""
+
+    ready: int
+    delayed: int
+    leased: int
+    dead: int
+    is_estimate: bool
+
+
+class Queue:
+    """A work queue, from Connection.queue(). Outside a transaction, each method commits.
+
+    ack(), nack(), reject() and extend() take a Message or its receipt. They raise OperationalError
+    if the message was already settled, has expired or was delivered again.
+    """
+
+    def __init__(self, connection: _native.Connection, name: str) -> None:
+        self._connection = connection
+        self.name = name
+
+    def __repr__(self) -> str:
+        return f"<sdb.Queue {self.name!r}>"
+
+    def send(
+        self, body: Bytes, *, priority: int = 0, delay: Duration = 0, ttl: Duration | None = None,
+        dedupe_key: str | None = None,
+    ) -> int:
+        """Add a message and return its id. A repeated dedupe_key only returns the earlier id."""
+        return _native.queue_send(
+            self._connection, self.name, body, check_range("priority", priority, 0, 9),
+            milliseconds(delay), setting_ms(ttl), dedupe_key,
+        )
+
+    def receive(
+        self, max: int = 1, *, visibility: Duration | None = None, wait: Duration = 0
+    ) -> list[Message]:
+        """Lease up to `max` messages. If none is ready, wait up to `wait` seconds for one."""
+        if wait and self._connection.in_transaction:
+            raise ProgrammingError("cannot wait within a transaction, which sees no new messages")
+        deadline = time.monotonic() + milliseconds(wait) / 1000
+        while True:
+            found = _native.queue_receive(
+                self._connection, self.name, check_range("max", max, 1), setting_ms(visibility)
+            )
+            if found or not self._wait_until(deadline):
+                return [Message(*fields) for fields in found]
+
+    def _wait_until(self, deadline: float) -> bool:
+        while (left := deadline - time.monotonic()) > 0:
+            slice_ms = min(milliseconds(left), _WAIT_SLICE_MS)
+            if _native.queue_wait(self._connection, self.name, slice_ms):
+                return True
+        return False
+
+    def ack(self, message: Message | str) -> None:
+        """Delete a message that has been processed."""
+        self._settle(_Change.ACK, message)
+
+    def nack(
+        self, message: Message | str, *, delay: Duration | None = None, error: str | None = None
+    ) -> None:
+        """Report a failed attempt. The message returns after `delay`, or the queue's backoff."""
+        delay_ms = _BACKOFF if delay is None else milliseconds(delay)
+        self._settle(_Change.NACK, message, delay_ms, error)
+
+    def reject(self, message: Message | str, *, error: str | None = None) -> None:
+        """Make a message a dead letter."""
+        self._settle(_Change.REJECT, message, 0, error)
+
+    def extend(self, message: Message | str, *, visibility: Duration | None = None) -> None:
+        """Make the lease end `visibility` seconds from now."""
+        self._settle(_Change.EXTEND, message, setting_ms(visibility))
+
+    def _settle(
+        self, change: _Change, message: Message | str, ms: int = 0, error: str | None = None
+    ) -> None:
+        receipt = message.receipt if isinstance(message, Message) else message
+        _native.queue_change(self._connection, self.name, change, ms, receipt, error)
+
+    def peek(self, max: int = 10, *, after: int = 0, dead: bool = False) -> list[Message]:
+        """Return messages, or only dead letters, with ids above `after`, without leasing them."""
+        found = _native.queue_peek(
+            self._connection, self.name, check_range("max", max, 1), check_range("after", after),
+            dead,
+        )
+        return [Message(*fields) for fields in found]
+
+    def redrive(self, max: int = 1000) -> int:
+        """Make the oldest dead letters ready again, and return how many."""
+        count = check_range("max", max, 1)
+        return _native.queue_change(self._connection, self.name, _Change.REDRIVE, count)
+
+    def stats(self) -> QueueStats:
+        """Count the messages in each state."""
+        return QueueStats(*_native.queue_stats(self._connection, self.name))
+
+    def purge(self, *, dead: bool = False) -> None:
+        """Delete all messages, or only the dead letters."""
+        _native.queue_change(self._connection, self.name, _Change.PURGE, bool(dead))
+
+    def drop(self) -> None:
+        """Delete the queue and its messages."""
+        _native.queue_change(self._connection, self.name, _Change.DROP, 0)

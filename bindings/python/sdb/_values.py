@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Conversions between Python's values and SQL's."""
+
+import math
+import operator
+import re
+import sys
+import time as clock
+from collections.abc import Callable
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from functools import partial
+from typing import Any, NamedTuple, TypeAlias
+from uuid import UUID
+
+from ._errors import DataError, ProgrammingError
+
+PARSE_DECLTYPES = 1
+PARSE_COLNAMES = 2
+PARSE_SQLTYPES = 4
+
+Duration: TypeAlias = float | timedelta
+Bytes: TypeAlias = bytes | bytearray | memoryview | str
+_Converter: TypeAlias = tuple[Callable[[Any], Any], bool]  # and whether it takes bytes
+_MISSING = object()
+
+
+class PrepareProtocol:
+    """The protocol that an object's __conform__ method is asked for."""
+
+
+class Interval(NamedTuple):
+    """An INTERVAL with months, which a timedelta cannot express."""
+
+    months: int
+    delta: timedelta
+
+
+def milliseconds(duration: Duration) -> int:
+    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not 0 <= seconds <= 1e11:
+        raise ValueError(f"a duration must be between 0 and 1e11 seconds, got {duration!r}")
+    return math.ceil(seconds * 1000)
+
+
+def setting_ms(duration: Duration | None) -> int:
+    """Convert an option of the C API, where 0 selects the default."""
+    return 0 if duration is None else max(1, milliseconds(duration))
+
+
+def expiry_after(ttl: Duration) -> int:
+    return clock.time_ns() // 1_000_000 + milliseconds(ttl)
+
+
+def check_range(name: str, value: int, low: int = 0, high: int = 2**63 - 1) -> int:
+    if not low <= operator.index(value) <= high:
+        raise ValueError(f"{name} must be between {low} and {high}, got {value}")
+    return int(value)
+
+
+# ---- parameters ----
+
+
+def _adapt_decimal(value: Decimal) -> int | float | str:
+    """Prefer a number with the same digits, because SQL sorts any text after all numbers."""
+    if not value.is_finite() or abs(value.adjusted()) > 1000:
+        raise DataError(f"a DECIMAL cannot hold {value}")
+    text = format(value, "f")
+    if "." not in text and -(2**63) <= value < 2**63:
+        return int(value)
+    return float(value) if Decimal(f"{float(value):.15g}") == value else text
+
+
+def _adapt_timedelta(value: timedelta) -> str:
+    sign = "-" if value.days < 0 else ""
+    size = abs(value)
+    rest = (datetime.min + timedelta(0, size.seconds, size.microseconds)).time()
+    return f"{sign}{size.days} days {sign}{rest}"
+
+
+# These also apply to subclasses.
+_BUILTIN_ADAPTERS: dict[type, Callable[[Any], Any]] = {
+    datetime: lambda value: value.isoformat(" ") if value == value else None,  # or pandas.NaT
+    date: date.isoformat,
+    time: time.isoformat,
+    timedelta: _adapt_timedelta,
+    Interval: lambda value: f"{value.months} months {_adapt_timedelta(value.delta)}",
+    Decimal: _adapt_decimal,
+    UUID: str,
+}
+
+adapters: dict[tuple[type, type], Callable[[Any], Any]] = {
+    (kind, PrepareProtocol): adapter for kind, adapter in _BUILTIN_ADAPTERS.items()
+}
+
+
+def adapt(value: Any, protocol: Any = PrepareProtocol, default: Any = _MISSING, /) -> Any:
+    """Apply the value's registered adapter or its __conform__ method."""
+    if adapter := adapters.get((type(value), protocol)):
+        return adapter(value)
+    for owner, name, argument in (protocol, "__adapt__", value), (value, "__conform__", protocol):
+        try:
+            if hasattr(owner, name) and (result := getattr(owner, name)(argument)) is not None:
+                return result
+        except TypeError:  # which means "cannot adapt" in PEP 246
+            continue
+    if default is _MISSING:
+        raise ProgrammingError("can't adapt")
+    return default
+
+
+def adapt_parameter(value: Any, number: int) -> Any:
+    """Return a value of one of SQL's five types. Number 0 is the result of a function."""
+    value = adapt(value, PrepareProtocol, value)
+    numpy = sys.modules.get("numpy")
+    if numpy and isinstance(value, numpy.generic):  # its buffer would be stored as a blob
+        kind = value.dtype.kind
+        value = (value.astype(kind + "8[us]") if kind in "mM" else value).item()
+    if value is None or isinstance(value, (str, int, float, bytes)):
+        return value
+    for base, adapter in _BUILTIN_ADAPTERS.items():
+        if isinstance(value, base):
+            return adapter(value)
+    try:
+        return memoryview(value)
+    except TypeError:
+        prefix = f"Error binding parameter {number}: " if number else ""
+        raise ProgrammingError(f"{prefix}type '{type(value).__name__}' is not supported") from None
+
+
+# ---- results ----
+
+_INTERVAL = re.compile(
+    r"(?:(-?\d+) years? ?)?(?:(-?\d+) months? ?)?(?:(-?\d+) days? ?)?"
+    r"(?:(-?)(\d+):(\d+):([\d.]+))?"
+)
+
+
+def _parse_interval(text: str) -> timedelta | Interval:
+    match = _INTERVAL.fullmatch(text)
+    if not text or not match:
+        raise ValueError("not an interval")
+    years, months, days, sign, hours, minutes, seconds = match.groups("0")
+    rest = timedelta(hours=int(hours), minutes=int(minutes), seconds=float(seconds))
+    delta = timedelta(int(days)) + (-rest if sign == "-" else rest)
+    total_months = 12 * int(years) + int(months)
+    return Interval(total_months, delta) if total_months else delta
+
+
+_PARSERS: dict[str, Callable[[Any], Any]] = {
+    "BOOLEAN": {0: False, 1: True}.__getitem__,
+    "DATE": date.fromisoformat,
+    "DATETIME": datetime.fromisoformat,
+    "DECIMAL": lambda value: Decimal(str(value)),
+    "INTERVAL": _parse_interval,
+    "TIME": time.fromisoformat,
+    "TIMESTAMP": datetime.fromisoformat,
+    "TIMESTAMPTZ": datetime.fromisoformat,
+    "UUID": lambda value: UUID(bytes=value) if isinstance(value, bytes) else UUID(str(value)),
+}
+
+converters: dict[str, Callable[[bytes], Any]] = {
+    "DATE": lambda text: date.fromisoformat(text.decode()),
+    "TIMESTAMP": lambda text: datetime.fromisoformat(text.decode()),
+}
+
+
+def _parse(column: str, kind: str, value: Any) -> Any:
+    try:
+        return _PARSERS[kind](value)
+    except (ArithmeticError, KeyError, TypeError, ValueError) as error:
+        raise DataError(
+            f"cannot convert {value!r} in column {column} to Python's type for {kind}; "
+            "cast it to TEXT"
+        ) from error
+
+
+def _find_converter(name: str, declared: str, static: str | None, flags: int) -> _Converter | None:
+    declared = declared.partition("(")[0].partition(" ")[0].upper()
+    if flags & PARSE_COLNAMES and (match := re.search(r"\[([^][]*)\]", name)):
+        if converter := converters.get(match[1].upper()):
+            return converter, True
+    if flags & PARSE_DECLTYPES and declared in converters:
+        return converters[declared], True
+    if static in _PARSERS:
+        return partial(_parse, name, static), False
+    if flags & PARSE_SQLTYPES and declared in _PARSERS:
+        return partial(_parse, name, declared), False
+    return None
+
+
+def describe(
+    columns: list[tuple[str, str | None, str | None]], flags: int, native_types: bool
+) -> tuple[tuple[Any, ...], tuple[_Converter | None, ...] | None]:
+    """Return a cursor's description, and its converters if any column has one."""
+    description, found = [], []
+    for name, declared, static in columns:
+        found.append(_find_converter(name, declared or "", static if native_types else None, flags))
+        if flags & PARSE_COLNAMES and "[" in name:
+            name = name.partition("[")[0].removesuffix(" ")
+        description.append((name, None, None, None, None, None, None))
+    return tuple(description), tuple(found) if any(found) else None

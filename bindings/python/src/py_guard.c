@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* py_guard.c: a connection's lock, errors and resources, which uphold I1 to I3 of binding.h. */
+#include "bindings/python/src/binding.h"
+
+#include <assert.h>
+#include <time.h>
+
+enum { NESTING_MAX = 64 }; /* calls within callbacks, which use the C stack */
+enum { WAIT_SLICE_MS = 50 };
+
+/* ---- the lock ------------------------------------------------------------------------------ */
+
+bool connection_is_inherited(Connection *c)
+{
+    if (c->forks != module.forks) {
+        c->forks = module.forks;
+        c->is_inherited |= c->depth || c->reservations || (c->db && bridge_is_inherited(c->db));
+    }
+    return c->is_inherited;
+}
+
+static bool check_process(Connection *c)
+{
+    return !connection_is_inherited(c) ||
+           misuse("a connection opened before fork() cannot be used in the child process: "
+                  "open a new one");
+}
+
+bool connection_check_open(Connection *c)
+{
+    if (!c->epoch) return misuse("Base Connection.__init__ not called.");
+    return c->db ? check_process(c) : misuse("Cannot operate on a closed database.");
+}
+
+bool connection_in_transaction(const Connection *c)
+{
+    return !sqlite3_get_autocommit(c->db);
+}
+
+static bool await_slice(sem_t *semaphore)
+{
+    struct timespec until;
+
+    (void)clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_nsec += WAIT_SLICE_MS * 1000000L;
+    until.tv_sec += until.tv_nsec / 1000000000;
+    until.tv_nsec %= 1000000000;
+    return sem_timedwait(semaphore, &until) == 0;
+}
+
+/* Waits for another thread's call without limit, but for its transaction only up to the timeout. */
+static bool await_handoff(Connection *c)
+{
+    for (int64_t waited_ms = 0; PyErr_CheckSignals() == 0;) {
+        bool has_lock;
+
+        if (!c->depth && !c->reservations) {
+            c->depth = 1;
+            return true;
+        }
+        if (waited_ms > c->timeout_ms) {
+            raise_error(SQLITE_BUSY, "database is locked: another thread has a transaction() block "
+                        "open on this connection");
+            break;
+        }
+        c->waiters++;
+        WITHOUT_GIL(has_lock = await_slice(&c->handoff));
+        if (has_lock || sem_trywait(&c->handoff) == 0) return true;
+        c->waiters--;
+        if (c->reservations) waited_ms += WAIT_SLICE_MS;
+    }
+    return false;
+}
+
+static void hand_off(Connection *c)
+{
+    if (!c->waiters || c->depth || c->reservations) return;
+    c->waiters--;
+    c->depth = 1;
+    c->holder = 0;
+    (void)sem_post(&c->handoff);
+}
+
+void connection_unreserve(Connection *c)
+{
+    if (c->reservations) c->reservations--;
+    hand_off(c);
+}
+
+bool connection_lock(Connection *c)
+{
+    const unsigned long thread = PyThread_get_thread_ident();
+
+    if (!check_process(c)) return false;
+    if (c->creator && c->creator != thread)
+        return misuse("a connection can only be used in the thread that created it: open one for "
+                      "each thread, or pass check_same_thread=False");
+    if ((c->depth || c->reservations) && c->holder != thread) {
+        if (!await_handoff(c)) return false;
+    } else if (c->is_restricted) {
+        return misuse("this callback or signal handler cannot use the connection, which is in the "
+                      "middle of a call");
+    } else if (c->depth == NESTING_MAX) {
+        PyErr_Format(PyExc_RecursionError, "calls on a connection are nested over %d deep",
+                     NESTING_MAX);
+        return false;
+    } else {
+        c->depth++;
+    }
+    c->holder = thread;
+    return true;
+}
+
+bool connection_enter(Connection *c)
+{
+    if (!connection_lock(c)) return false;
+    if (connection_check_open(c)) {
+        if (!c->blocks || connection_in_transaction(c)) return true;
+        PyErr_SetString(module.operational_error, "the transaction of this block has already "
+                        "ended, because of an error or an SQL statement");
+    }
+    connection_leave(c);
+    return false;
+}
+
+/* Releasing one can run Python code that changes the list, so each search starts over. */
+static void release_orphans(Connection *c)
+{
+    for (;;) {
+        struct resource *resource = c->resources;
+
+        while (resource && resource->owner) resource = resource->next;
+        if (!resource) break;
+        resource_release(resource);
+    }
+    c->has_orphans = false;
+}
+
+void connection_leave(Connection *c)
+{
+    assert(c->depth > 0);
+    while (c->depth == 1 && (c->has_orphans || c->callback_error)) {
+        release_orphans(c);
+        Py_CLEAR(c->callback_error);
+    }
+    c->depth--;
+    hand_off(c);
+}
+
+/* ---- errors -------------------------------------------------------------------------------- */
+
+static void raise_from(int code, const char *message, PyObject *cause)
+{
+    PyObject *error = PyObject_CallFunction(module.make_error, "iy", code, message);
+
+    if (!error) return;
+    if (cause) PyException_SetCause(error, Py_NewRef(cause));
+    PyErr_SetObject((PyObject *)Py_TYPE(error), error);
+    Py_DECREF(error);
+}
+
+void raise_error(int code, const char *message)
+{
+    raise_from(code, message, NULL);
+}
+
+bool connection_check(Connection *c, int code)
+{
+    PyObject *cause = c->callback_error;
+    const bool raises_cause = cause && c->raises_callback_error;
+
+    if (code == SQLITE_OK && !raises_cause) return true;
+    c->callback_error = NULL;
+    if (raises_cause) PyErr_SetObject((PyObject *)Py_TYPE(cause), cause);
+    else if (sqlite3_errcode(c->db) != (code & 0xff)) raise_error(code, sqlite3_errstr(code));
+    else raise_from(sqlite3_extended_errcode(c->db), sqlite3_errmsg(c->db), cause);
+    Py_XDECREF(cause);
+    return false;
+}
+
+sdb_status connection_call(Connection *c, enum bridge_use use, bridge_fn fn, void *context)
+{
+    sdb_status status = SDB_INVALID;
+    int code;
+
+    if (!connection_enter(c)) return status;
+    WITHOUT_GIL(code = bridge_call(c->db, use, fn, context, &status));
+    if (code != SQLITE_OK && !connection_in_transaction(c)) c->txn_serial++;
+    if (!connection_check(c, code)) status = SDB_INVALID;
+    connection_leave(c);
+    return status;
+}
+
+/* ---- resources ----------------------------------------------------------------------------- */
+
+void resource_add(Connection *c, struct resource *resource, struct resource **owner)
+{
+    assert(c->depth > 0 && !*owner);
+    resource->next = c->resources;
+    if (resource->next) resource->next->link = &resource->next;
+    resource->link = &c->resources;
+    resource->owner = owner;
+    *owner = c->resources = resource;
+}
+
+void resource_release(struct resource *resource)
+{
+    if (!resource) return;
+    *resource->link = resource->next;
+    if (resource->next) resource->next->link = resource->link;
+    if (resource->owner) *resource->owner = NULL;
+    resource->release(resource);
+}
+
+void resource_abandon(Connection *c, struct resource *resource)
+{
+    if (!resource) return;
+    *resource->owner = NULL;
+    resource->owner = NULL;
+    if (connection_is_inherited(c)) return;
+    if (c->depth || (c->reservations && c->holder != PyThread_get_thread_ident())) {
+        c->has_orphans = true;
+        return;
+    }
+    c->depth = 1;
+    c->holder = PyThread_get_thread_ident();
+    resource_release(resource);
+    connection_leave(c);
+}
+
+void *handle_new(Connection *c, size_t size, void (*release)(struct resource *),
+                 PyObject **out_handle)
+{
+    struct resource *resource = allocate(size);
+    Handle *self = resource ? (Handle *)PyType_GenericAlloc(module.handle_type, 0) : NULL;
+
+    if (!self) {
+        PyMem_Free(resource);
+        return NULL;
+    }
+    self->connection = (Connection *)Py_NewRef((PyObject *)c);
+    resource->release = release;
+    resource_add(c, resource, &self->resource);
+    *out_handle = (PyObject *)self;
+    return resource;
+}
+
+void *handle_enter(Handle *handle, void (*release)(struct resource *))
+{
+    if (!connection_enter(handle->connection)) return NULL;
+    if (handle->resource && handle->resource->release == release) return handle->resource;
+    connection_leave(handle->connection);
+    misuse("Cannot operate on a closed handle.");
+    return NULL;
+}
+
+static int handle_traverse(Handle *self, visitproc visit, void *arg)
+{
+    Py_VISIT(self->connection);
+    return 0;
+}
+
+static void handle_dealloc(Handle *self)
+{
+    PyObject_GC_UnTrack(self);
+    resource_abandon(self->connection, self->resource);
+    Py_CLEAR(self->connection);
+    object_free(self);
+}
+
+static PyType_Slot handle_slots[] = {
+    {Py_tp_traverse, handle_traverse}, {Py_tp_dealloc, handle_dealloc}, {0}};
+
+PyType_Spec handle_spec = {
+    "sdb._native.Handle", sizeof(Handle), 0,
+    Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC | Py_TPFLAGS_DISALLOW_INSTANTIATION, handle_slots};

@@ -1,0 +1,81 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# check.sh wheel|git: installs the Python package outside the checkout, and runs its tests there.
+#   wheel   the wheel of `make python`, after the linters and the type checker
+#   git     the last commit, which pip compiles at -O0
+compiler=${CC:-cc}
+. "${srcdir:-.}/tests/infra/package/common.sh"
+: "${top:?}" "${build:?}" "${work:?}"
+source=$top/bindings/python
+unset PYTHONPATH
+export PYTHONDONTWRITEBYTECODE=1
+
+# install_package PYTHON ENVIRONMENT REQUIREMENT. The environment sees the interpreter's modules.
+install_package()
+{
+    must "$1 creates an environment" "$1" -m venv --without-pip --system-site-packages "$2"
+    must "pip installs the package without an index" env CC="$compiler" CFLAGS=-O0 \
+        "$2/bin/python" -m pip install --no-index --no-cache-dir --ignore-installed "$3"
+    is "$("$2/bin/sdb" "$2.sdb" 'SELECT 6 * 7')" 42 "the sdb command runs"
+    is "$(nm -D --defined-only "$2"/lib/python3.??/site-packages/sdb/*.so | cut -d' ' -f3)" \
+        PyInit__native "the module exports only its entry point"
+}
+
+# run_tests ENVIRONMENT
+run_tests()
+{
+    for file in "$source"/tests/test_*.py; do
+        ok "${file##*/} passes in $1" env PYTHONMALLOC=debug "$1/bin/python" -X faulthandler \
+            -m unittest discover -v -s "$source/tests" -p "${file##*/}"
+    done
+}
+
+lint()
+(
+    cd "$top" && BUILD=$build sh build-aux/lint-strict.sh bindings/python/src/*.[ch] \
+        bindings/python/*.py bindings/python/*/*.py
+)
+
+# shellcheck disable=SC2317 # `ok` calls it
+compile_strictly()
+{
+    # shellcheck disable=SC2046 # lists of flags
+    $compiler -fsyntax-only -Werror $(sed -n 's/^WARNING_CFLAGS = //p' "$build/Makefile") \
+        $(sh "$top/build-aux/binding-cflags.sh" python) -I"$top" -I"$top/include" "$source"/src/*.c
+}
+
+from_wheel()
+{
+    lint >lint.log 2>&1 &
+    linter=$!
+    ok "the C compiles without warnings" compile_strictly
+    ok "mypy --strict passes" /usr/bin/python3 -m mypy --config-file "$top/pyproject.toml" \
+        --cache-dir "$work/mypy" "$source/sdb" "$source/packaging" "$source/bench.py"
+    ok "clang-tidy and pyflakes pass" wait $linter
+    cat lint.log
+    install_package /usr/bin/python3 debian "$build"/bindings/python/dist/*.whl
+    run_tests debian
+    [ "${SDB_TEST_FULL:-}" = 1 ] || return 0
+    peers=${SDB_TEST_PYTHON:-$build/python-peers/bin/python}
+    require "$peers"
+    install_package "$peers" peers "$build"/bindings/python/dist/*.whl
+    run_tests peers
+}
+
+from_git()
+{
+    require git autoreconf lemon
+    if [ ! -e "$top/.git" ]; then
+        skip "the source tree is not a git checkout"
+        return
+    fi
+    install_package /usr/bin/python3 debian "git+file://$top"
+    run_tests debian
+}
+
+case ${1:-} in
+wheel) from_wheel ;;
+git) from_git ;;
+*) echo 'usage: check.sh wheel|git' >&2; exit 2 ;;
+esac
+done_testing

@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: Apache-2.0
+import contextlib
+import gc
+import itertools
+import os
+import random
+import warnings
+import weakref
+
+import sdb
+from support import IS_FULL, DatabaseTest, in_threads
+
+
+def fill(db):
+    db.execute("CREATE TABLE t AS SELECT x'00' AS v FROM generate_series(1, 200)")
+    db.keyspace("k").update((str(i), "") for i in range(200))
+    db.collection("c").insert_many({} for _ in range(200))
+    db.queue("q")
+
+
+def open_everything(db):
+    """Return functions that each use one object of the connection."""
+    space = db.keyspace("k")
+    iterators = db.execute("SELECT * FROM t"), space.range(), db.collection("c").find()
+    for iterator in iterators:
+        next(iterator)
+    return [
+        *(lambda iterator=iterator: list(iterator) for iterator in iterators),
+        db.blobopen("t", "v", 1, readonly=True).read, db.queue("q").stats, db.commit,
+        lambda: space.get("1"), lambda: space.put("1", ""), lambda: db.cypher("RETURN 1"),
+    ]
+
+
+class MisuseTest(DatabaseTest):
+    def setUp(self):
+        super().setUp()
+        fill(self.db)
+
+    def assert_all_refused(self, uses, message):
+        for use in uses:
+            self.assertRaisesRegex(sdb.ProgrammingError, message, use)
+
+    def test_closed_connection(self):
+        uses = open_everything(self.db)
+        self.db.close()
+        self.assert_all_refused(uses, "closed")
+        self.assertEqual(os.listdir(self.folder), ["test.sdb"])
+
+    def test_wrong_thread(self):
+        uses = open_everything(self.connect(check_same_thread=True))
+        in_threads(1, lambda _: self.assert_all_refused(uses, "thread"))
+
+    def test_fork(self):
+        uses = open_everything(self.db)
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            child = os.fork()
+        if child == 0:
+            try:
+                self.assert_all_refused(uses, "fork")
+                uses.clear()
+                self.db.close()
+                gc.collect()
+                sdb.connect(self.path).keyspace("k")["child"] = "here"
+            finally:
+                os._exit(0)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+        self.assertEqual(self.db.keyspace("k")["child"], b"here")
+        self.assertEqual([len(use()) for use in uses[:3]], [199] * 3)
+
+    def test_cursors_that_outlive_their_transaction(self):
+        for end in self.db.commit, self.db.rollback:
+            self.db.execute("BEGIN")
+            rows, pairs, documents, *_ = open_everything(self.db)
+            end()
+            with self.db.transaction():
+                self.assertRaisesRegex(sdb.ProgrammingError, "has ended", pairs)
+            self.assertEqual((len(rows()), len(documents())), (199, 199))
+
+    def test_garbage_collection_in_any_order_closes_the_file(self):
+        self.db.close()
+        for seed in range(200 if IS_FULL else 10):
+            db = sdb.connect(self.path)
+            uses = open_everything(db)
+            if seed % 2:
+                db.cycle = list(uses)
+                db.create_function("cycle", 0, uses[0])
+            alive = weakref.ref(db)
+            del db
+            random.Random(seed).shuffle(uses)
+            uses.clear()
+            gc.collect()
+            self.assertEqual((alive(), os.listdir(self.folder)), (None, ["test.sdb"]))
+
+    def test_replaced_database(self):
+        image, space = self.db.serialize(), self.db.keyspace("k")
+        pairs = space.range()
+        self.assertRaises(sdb.OperationalError, self.db.deserialize, image)
+        del pairs
+        self.db.deserialize(image)
+        self.assertRaisesRegex(sdb.ProgrammingError, "replaced", space.get, "1")
+
+    def test_uninitialized_objects(self):
+        connection, cursor, space = (k.__new__(k) for k in (sdb.Connection, sdb.Cursor,
+                                                            sdb.Keyspace))
+        self.assert_all_refused([connection.cursor, cursor.fetchall, space.count], "")
+
+    def test_unbounded_recursion(self):
+        self.db.create_function("again", 0, lambda: self.value("SELECT again()"))
+        self.assertRaises(sdb.OperationalError, self.value, "SELECT again()")
+
+    def test_close_while_other_threads_work(self):
+        def work(number):
+            with self.assertRaisesRegex(sdb.ProgrammingError, "closed"):
+                for turn in itertools.count():
+                    for use in open_everything(self.db):
+                        use()
+                    if (number, turn) == (0, 3):
+                        self.db.close()
+
+        in_threads(4, work)
+
+    def test_exit_with_everything_open(self):
+        self.db.close()
+        self.python("""
+            import sdb, threading
+            db = sdb.connect("test.sdb", check_same_thread=False)
+            db.create_function("f", 0, lambda: db and 1)
+            open_objects = db.execute("SELECT f() FROM t"), db.keyspace("k").range()
+            block = sdb.connect("test.sdb").transaction()
+            block.__enter__().execute("DELETE FROM t")
+            threading.Thread(target=db.execute, daemon=True,
+                             args=["SELECT sum(f()) FROM t, t a, t b, t c, t d"]).start()""")
+        self.assertEqual(self.connect().execute("SELECT count(*) FROM t").fetchone(), (200,))
+
+
+class ReentryTest(DatabaseTest):
+    """Every kind of callback tries every disruptive call. Either may fail, but only by raising."""
+
+    ACTIONS = (
+        "db.close()", "db.__init__(':memory:')", "cursor.close()", "cursor.fetchall()",
+        "cursor.execute('SELECT 1')", "db.rollback()", "db.commit()", "db.execute('DROP TABLE t')",
+        "db.execute('ALTER TABLE t ADD w')", "db.execute('DELETE FROM t')", "others.clear()",
+        "db.create_function('f', 1, None)", "db.create_collation('c', None)", "db.deserialize(b'')",
+        "db.set_authorizer(None)", "db.keyspace('k').update(a='')", "db.execute('VACUUM')",
+        "db.collection('d').insert_one({})", "sdb.connect(':memory:').backup(db)",
+    )
+    CALLERS = (
+        "db.create_function('f', 1, act); cursor.execute('SELECT f(v) FROM t')",
+        "db.create_function('f', 1, act); cursor.execute('UPDATE t SET v = f(v)')",
+        "db.create_aggregate('f', 1, Actor); cursor.execute('SELECT f(v) FROM t GROUP BY v')",
+        "db.create_collation('c', act); cursor.execute('SELECT v FROM t ORDER BY v COLLATE c')",
+        "db.set_authorizer(act); cursor.execute('SELECT * FROM t')",
+        "db.set_progress_handler(act, 1); cursor.execute('SELECT * FROM t')",
+        "db.set_trace_callback(act); cursor.execute('SELECT * FROM t')",
+        "db.text_factory = act; cursor.execute('SELECT v, v FROM t')",
+        "cursor.row_factory = act; cursor.execute('SELECT * FROM t')",
+        "cursor.execute('SELECT ?, * FROM t', [Actor()])",
+        "cursor.executemany('INSERT INTO t(v) VALUES (?)', ([act()] for _ in 'ab'))",
+        "db.backup(sdb.connect(':memory:'), pages=1, progress=act)",
+    )
+
+    def run_pair(self, caller, action, begin):
+        db, calls = sdb.connect(":memory:", autocommit=not begin), []
+        db.execute("CREATE TABLE t AS SELECT 'v' || value AS v FROM generate_series(1, 6)")
+
+        def act(*arguments):
+            calls.append(None)
+            if len(calls) < 3:
+                with contextlib.suppress(sdb.Error):
+                    exec(action, names)
+            return 0
+
+        actor = type("Actor", (), dict(step=act, finalize=act, __conform__=act))
+        names = dict(sdb=sdb, db=db, cursor=db.cursor(), act=act, Actor=actor,
+                     others=[db.execute("VALUES (1), (2)")] if "others" in action else [])
+        with contextlib.suppress(sdb.Error):
+            exec(caller + "; cursor.fetchall()", names)
+        self.assertTrue(calls)
+        db.close()
+
+    def test_callbacks_cannot_crash(self):
+        for case in itertools.product(self.CALLERS, self.ACTIONS, (False, True)):
+            with self.subTest(case):
+                self.run_pair(*case)
