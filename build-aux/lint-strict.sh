@@ -16,6 +16,8 @@ export BUILD
 cd "$(dirname "$0")/.." || exit 1
 
 outside_product='^(tests|bench|examples)/'
+# These only re-export names, which pyflakes reports as unused. mypy checks them.
+reexports='^bindings/python/sdb/(__init__|dbapi2)\.py$'
 varargs='va_\(list\|start\|copy\|arg\|end\)'
 
 # check_c FILE...
@@ -78,7 +80,7 @@ groups()
     done
     # `make check-node` runs a newer ESLint on bindings/node.
     for suffix in js py; do
-        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -v '^bindings/node/' | xargs -r
+        printf '%s\n' "$@" | grep "\\.$suffix\$" | grep -vE "^bindings/node/|$reexports" | xargs -r
     done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }
