@@ -42,6 +42,9 @@ SDB_API sdb_use sdb_stmt_use(sdb_stmt *stmt, const sdb_db *db);
  */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use);
 
+/* A shortcut for common queries: nonzero if the statement may run now without the calls above. */
+SDB_API int sdb_stmt_is_admitted(const sdb_stmt *stmt);
+
 /*
  * Call it after taking the write lock. Moves the open transaction, if any, to the newest commit.
  * SDB_CONFLICT: it has read an older one, and must not write. SDB_BUSY: as for sdb_sql_admit.

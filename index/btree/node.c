@@ -173,6 +173,10 @@ static inline unsigned find_head(struct node n, size_t key_size, struct bytes su
             (slot == 0 || get_u32(node_slot(n, slot - 1)) < head))
             return slot;
     }
+    /* In a root over such integers, all keys but the empty first one usually have one head. */
+    if (suffix.size == sizeof(uint64_t) && count > 1 && get_u32(node_slot(n, 1)) == head &&
+        get_u32(node_slot(n, 0)) < head)
+        return 1;
     return search_heads(n, head, 0, count);
 }
 

@@ -17,6 +17,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/nested.h"
@@ -41,7 +42,7 @@ static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *ou
         if (sight && sight == sql->schema->sights[DATABASE_MAIN]) return SDB_OK;
     }
     EACH_DATABASE(i) {
-        uint64_t sight = txns[i] ? sdb__txn_sight(txns[i]) : 0;
+        uint64_t sight = txns[i] ? sdb__txn_base(txns[i]) : 0;
 
         if (!txns[i] || (sight && sight == sql->schema->sights[i])) continue;
         TRY(sdb__schema_version(sql->databases[i].db, txns[i], &version));

@@ -158,6 +158,16 @@ sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
     return status == SDB_END ? SDB_OK : status;
 }
 
+int sdb_stmt_is_admitted(const sdb_stmt *stmt)
+{
+    const struct sdb_sql *sql = stmt->sql;
+    const struct database *d = &sql->databases[DATABASE_MAIN];
+
+    return stmt->parse.statement->kind == STATEMENT_SELECT && !is_writing_select(stmt) &&
+           session_has_only_main(sql) && !sql->txns[DATABASE_MAIN] && !d->is_exclusive &&
+           sdb__exclusion_check(d->db, false) == SDB_OK;
+}
+
 sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)
 {
     const int place = place_of_handle(sql, db);

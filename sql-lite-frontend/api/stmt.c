@@ -15,6 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_base.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/ddl/ddl_replace.h"
 #include "sql-lite-frontend/dml/changer.h"
@@ -294,17 +295,38 @@ static sdb_status sync_methods(struct sdb_stmt *s, sdb_status status)
     return synced;
 }
 
+/*
+ * Commits the statement's own transactions, which began at `base` and with the count `stirred`. If
+ * no other commit came between, the next statement need not read the schema's version again.
+ */
+static sdb_status commit_alone(struct sdb_stmt *s, uint64_t base, uint64_t stirred)
+{
+    struct sdb_sql *sql = s->sql;
+    const bool keeps_schema = base && is_change(s) && session_has_only_main(sql) &&
+                              sdb__txn_has_changed(s->run.txns[DATABASE_MAIN]);
+
+    TRY(sdb__txns_end(sql, s->run.txns));
+    if (keeps_schema && sql->schema->sights[DATABASE_MAIN] == base &&
+        sdb__schema_stirred(false) == stirred &&
+        sdb__commit_follows(sql->databases[DATABASE_MAIN].db, base))
+        sql->schema->sights[DATABASE_MAIN] = base + 1;
+    return SDB_OK;
+}
+
 /* A transaction of its own. */
 static sdb_status write_alone(void *context, bool *out_again)
 {
     struct sdb_stmt *s = context;
     struct sdb_sql *sql = s->sql;
+    const uint64_t stirred = sdb__schema_stirred(false);
+    uint64_t base;
     sdb_status status;
 
     sdb__session_settle(sql); /* of a try before this one */
     /* what it runs has them, too */
     sql->schema_stirred = 0;
     TRY(sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns));
+    base = sdb__txn_base(sql->txns[DATABASE_MAIN]);
     take_txns(s);
     sql->last_changer = NULL;
     status = write(s);
@@ -322,7 +344,7 @@ static sdb_status write_alone(void *context, bool *out_again)
         status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;
         if (status == SDB_OK)
-            status = sdb__txns_end(sql, s->run.txns);
+            status = commit_alone(s, base, stirred);
         else
             s->failed = false;
     }

@@ -22,6 +22,7 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
 {
     struct database *d = &sql->databases[place];
     const bool may_lock = flags != SDB_TXN_READ && sql->locking.is_used;
+    uint64_t epoch;
 
     database_see(d);
     d->begun_commits = d->seen_commits;
@@ -30,8 +31,9 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     d->seen_commits += sdb__txn_foreign_commits(*out);
     if (may_lock && sdb_share_is_guest(d->db)) d->begun_version = sdb__txn_foreign_commits(*out);
     /* A new owner may use a schema version again that this connection has rolled back. */
-    if (d->epoch && d->epoch != sdb__txn_epoch(*out)) sql->attached++;
-    d->epoch = sdb__txn_epoch(*out);
+    epoch = sdb__txn_epoch(*out);
+    if (d->epoch && d->epoch != epoch) sql->attached++;
+    d->epoch = epoch;
     sdb__txn_hold(*out, txn_bytes(sql));
     if (d->durability) sdb_txn_set_durability(*out, d->durability);
     return SDB_OK;

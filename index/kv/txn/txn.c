@@ -40,6 +40,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
+#include "index/kv/core/txn_base.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
@@ -370,6 +371,17 @@ static sdb_status sort_by_database(sdb_txn **txns, size_t count)
 uint64_t sdb__txn_sight(const sdb_txn *txn)
 {
     return txn->flags ? 0 : txn->snapshot.commit;
+}
+
+uint64_t sdb__txn_base(const sdb_txn *txn)
+{
+    return txn->flags && (txn->writes.count || txn->reads.active || !txn->has_snapshot)
+               ? 0 : txn->snapshot.commit;
+}
+
+bool sdb__commit_follows(const sdb_db *db, uint64_t base)
+{
+    return !db->guest && !db->replication && sdb__snapshot_visible(db) == base + 1;
 }
 
 uint64_t sdb__txn_written_bytes(const sdb_txn *txn)
