@@ -36,6 +36,7 @@ struct database {
     bool for_readers;     /* read-only although the file may be writable: writers do not join it */
     uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */
     atomic_bool has_moved; /* it has given up its path, and is read-only since */
+    atomic_bool wants_wal; /* a connection has asked for PRAGMA journal_mode = WAL */
     pid_t process;        /* that has opened it: a forked one has no part in it */
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
@@ -381,6 +382,9 @@ static inline const char *shim_behind(const char *text)
 
 /* The kind of a statement (shim_txn.c). */
 enum shim_kind shim_kind_of(const char *text);
+void shim_note_journal_mode(const sqlite3 *db, const char *text);
+/* The code for a stale snapshot. Only programs that ask for WAL mode know SQLITE_BUSY_SNAPSHOT. */
+int shim_conflict_code(const sqlite3 *db);
 /*
  * Before it runs: waits until it may write, begins what BEGIN has put off. *out_done: that was all.
  * Not SQLITE_OK: it fails so.

@@ -29,7 +29,7 @@ static int code_of(sqlite3 *db, sdb_status status, const char *message)
     case SDB_CORRUPT: return SQLITE_CORRUPT;
     case SDB_FULL: return SQLITE_FULL;
     case SDB_BUSY: return SQLITE_BUSY;
-    case SDB_CONFLICT: return SQLITE_BUSY_SNAPSHOT;
+    case SDB_CONFLICT: return shim_conflict_code(db);
     case SDB_READONLY:
         return db->database && db->database->has_moved ? SQLITE_READONLY_DBMOVED : SQLITE_READONLY;
     case SDB_CANCELLED: return SQLITE_INTERRUPT;

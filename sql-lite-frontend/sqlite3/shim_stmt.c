@@ -48,6 +48,7 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
         return NULL;
     }
     s->kind = shim_kind_of(s->text);
+    shim_note_journal_mode(db, s->text);
     s->internal = db->internal;
     s->is_of_module = db->module_calls != 0;
     s->ignored = db->ignored;
@@ -321,7 +322,6 @@ static int start(sqlite3_stmt *s, bool *out_done)
         if (code != SQLITE_OK || s->ignored) return code;
     }
     if (s->db->database->copy_stamp && shim_refresh_copy(s->db) != SQLITE_OK) return s->db->code;
-    if (shim_check_application_id(s) != SQLITE_OK) return s->db->code;
     /* The schema may have changed since the statement was prepared. */
     if (((struct flagged_stmt *)s)->refuses_virtual && s->kind == KIND_OTHER &&
         shim_refuse_virtual_tables(s->db, s->text, -1) != SQLITE_OK)

@@ -6,7 +6,7 @@
  *   to wait before they write instead (sqlite3_busy_timeout), so whoever writes holds the
  *   database's `writer` until its transaction ends. BEGIN by itself does nothing in SQLite; here it
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
- *   waited for. Who has read before it writes, while another committed, gets SQLITE_BUSY_SNAPSHOT,
+ *   waited for. Who has read before it writes, while another committed, gets a busy error,
  *   as with SQLite's write-ahead log. A connection becomes the writer of a database when it first
  *   changes it, and of all by BEGIN IMMEDIATE. The writer within the process then takes the lock
  *   that processes take turns with (sdb/locking.h).
@@ -19,7 +19,9 @@
 #include <time.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 
 enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
 enum { EXCLUSION_POLL_NS = 5000000 };
@@ -76,6 +78,23 @@ enum shim_kind shim_kind_of(const char *text)
     if (takes_word(&text, "to")) return KIND_TO_SAVEPOINT;
     text += strcspn(text, " \t\r\n;"); /* the transaction's name */
     return takes_word(&text, "to") ? KIND_TO_SAVEPOINT : KIND_ROLLBACK;
+}
+
+void shim_note_journal_mode(const sqlite3 *db, const char *text)
+{
+    const char *dot;
+
+    if (!takes_word(&text, "pragma")) return;
+    dot = text + strcspn(text, ".=(;");
+    if (*dot == '.') text = dot + 1;
+    if (!takes_word(&text, "journal_mode")) return;
+    text += strspn(text, " \t\r\n=('\"");
+    if (takes_word(&text, "wal")) db->database->wants_wal = true;
+}
+
+int shim_conflict_code(const sqlite3 *db)
+{
+    return db->database && db->database->wants_wal ? SQLITE_BUSY_SNAPSHOT : SQLITE_BUSY;
 }
 
 int sqlite3_stmt_isexplain(sqlite3_stmt *stmt)
@@ -196,7 +215,7 @@ static int begin_write(sqlite3 *db, const sdb_db *handle)
 {
     const sdb_status status = sdb_sql_begin_write(locking_connection(db), handle);
 
-    if (status == SDB_CONFLICT) return shim_fail(db, SQLITE_BUSY_SNAPSHOT, "database is locked");
+    if (status == SDB_CONFLICT) return shim_fail(db, shim_conflict_code(db), "database is locked");
     return status == SDB_OK ? SQLITE_OK : shim_note(db, status);
 }
 
@@ -370,12 +389,13 @@ int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
     return lock_and_begin(db, NULL, writes, schema);
 }
 
-int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
+static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
 {
     sqlite3 *db = stmt->db;
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
 
+    if (shim_check_application_id(stmt) != SQLITE_OK) return db->code;
     *out_done = stmt->kind != KIND_TIMEOUT;
     if (stmt->kind == KIND_TIMEOUT) return SQLITE_OK; /* it needs no snapshot: BEGIN still waits */
     if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
@@ -389,4 +409,13 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
     }
     *out_done = false;
     return lock_and_begin(db, stmt->stmt, writes, NULL);
+}
+
+int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
+{
+    if (stmt->db->pending || !sdb_stmt_is_admitted(stmt->stmt))
+        return admit_statement(stmt, out_done);
+    set_owner_timeout(stmt->db);
+    *out_done = false;
+    return SQLITE_OK;
 }

@@ -198,10 +198,10 @@ START_TEST(who_has_read_before_another_wrote_cannot_write)
 
     RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES(1)");
     ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
-    RUN(other, "BEGIN; SELECT * FROM t");
+    RUN(other, _i ? "PRAGMA journal_mode='WAL'; BEGIN; SELECT * FROM t" : "BEGIN; SELECT * FROM t");
     RUN(db, "UPDATE t SET a = a + 1");
     FAILS(other, "UPDATE t SET a = a + 1", SQLITE_BUSY, "database is locked");
-    ck_assert_int_eq(sqlite3_extended_errcode(other), SQLITE_BUSY_SNAPSHOT);
+    ck_assert_int_eq(sqlite3_extended_errcode(other), _i ? SQLITE_BUSY_SNAPSHOT : SQLITE_BUSY);
     RUN(other, "ROLLBACK; UPDATE t SET a = a + 1; BEGIN");
     FAILS(other, "DROP TABLE u", SQLITE_ERROR, "no such table: u");
     RUN(db, "UPDATE t SET a = a + 1"); /* that did not make it the writer */
@@ -676,7 +676,7 @@ int main(void)
     tcase_add_loop_test(cases, writers_wait_for_each_other, 0, 2);
     tcase_add_test(cases, pragmas_tell_what_calls_do);
     tcase_add_test(cases, a_copy_is_made_beside_a_writer);
-    tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
+    tcase_add_loop_test(cases, who_has_read_before_another_wrote_cannot_write, 0, 2);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);
     tcase_add_test(cases, another_process_and_another_file_can_be_opened);
     tcase_add_test(cases, who_is_interrupted_lets_others_write);
