@@ -121,7 +121,9 @@ static void adopt_prepared(sdb_keyspace *keyspace)
 static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, struct bytes name,
                              uint32_t packing, sdb_keyspace *large, sdb_keyspace **out)
 {
-    sdb_keyspace *keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + name.size + 1);
+    /* A dropped keyspace may get its name back from an undo file. */
+    const size_t room = name.size ? name.size : SDB_KEYSPACE_NAME_MAX;
+    sdb_keyspace *keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + room + 1);
     sdb_status status = keyspace ? SDB_OK : SDB_NOMEM;
 
     if (status == SDB_OK) {

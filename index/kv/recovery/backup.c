@@ -343,6 +343,8 @@ sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress, vo
     if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, path, progress, context);
     status = sdb__backup(db, path, false, progress, context);
     db_leave(db);
+    if (status == SDB_BUSY && db_is_guest(db)) /* it was deposed before its checkpoint */
+        return sdb__guest_backup(db, path, progress, context);
     return status;
 }
 

@@ -15,6 +15,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/latest_commit.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
@@ -209,6 +210,7 @@ static sdb_status attach(sdb_replication *r, const sdb_replication_options *opti
         TRY(sdb__writes_add(c->catalog, OP_MAKE, c->record_keyspace, name,
                             (struct bytes){NULL, 0}, false));
     }
+    if (db->host) sdb__latest_disable(db->host);
     TRY(sdb__local_commit(r, c));
     (void)pthread_mutex_lock(&r->lock);
     r->options = *options;

@@ -161,13 +161,19 @@ static enum channel_result exchange(struct call *call)
     return result;
 }
 
+void sdb__guest_note_visible(sdb_db *db, uint64_t commit)
+{
+    if (commit <= sdb__snapshot_visible(db)) return;
+    atomic_store_explicit(&db->visible, commit, memory_order_release);
+    atomic_store_explicit(&db->commits, commit, memory_order_relaxed);
+}
+
 static sdb_status read_reply(struct call *call)
 {
     const struct buffer *reply = &call->lane->reply.buffer;
     const uint8_t *head = reply->data;
     sdb_db *db = call->guest->db;
     sdb_status status;
-    uint64_t visible;
 
     if (reply->size < REPLY_HEAD) return sdb__wire_fail();
     status = (sdb_status)(head[REPLY_STATUS] - STATUS_BIAS);
@@ -176,11 +182,9 @@ static sdb_status read_reply(struct call *call)
     call->flags = head[REPLY_FLAGS];
     call->catalog_version = get_u64(head + REPLY_CATALOG);
     call->foreign = get_u64(head + REPLY_FOREIGN);
-    visible = get_u64(head + REPLY_VISIBLE);
-    if (visible > sdb__snapshot_visible(db)) {
-        atomic_store_explicit(&db->visible, visible, memory_order_release);
-        atomic_store_explicit(&db->commits, visible, memory_order_relaxed);
-    }
+    sdb__guest_note_visible(db, get_u64(head + REPLY_VISIBLE));
+    if (call->txn && get_u32(head + REPLY_TXN))
+        call->txn->remote.id = get_u32(head + REPLY_TXN) % TXN_READ_COUNT;
     if (call->has_prepared && call->prepared != SDB_OK) return call->prepared;
     if (status == SDB_OK)
         call->in = (struct wire_in){head + REPLY_HEAD, head + reply->size, false};
@@ -261,6 +265,9 @@ sdb_status sdb__call_run(struct call *call)
     sdb_txn *txn = call->txn;
 
     TRY(call->out->status);
+    if (txn && (txn->remote.id & (TXN_UNSERVED | TXN_HANDS_OVER)) == TXN_UNSERVED)
+        txn->remote.id += request_only_reads(*call->out->buffer.data) ? TXN_READ_COUNT
+                                                                      : TXN_HANDS_OVER;
     for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
         sdb_status status;
 

@@ -66,6 +66,7 @@ void sdb__ticket_drop(struct guest *guest, struct ticket *ticket)
     (void)sdb__file_lock_set(guest->member.fd, F_UNLCK, LOCKS_ALIVE, ticket->id);
     if (ticket->local) sdb__session_end(ticket->local);
     ASIDE(sdb_close(ticket->engine));
+    sdb__read_cache_detach(ticket->cache);
     sdb__mem_free(guest->db->allocator, ticket);
 }
 
@@ -277,6 +278,18 @@ static sdb_status await_board(struct lane *lane)
     return error ? fail_system(lane->guest, error) : SDB_OK;
 }
 
+static sdb_status await_cache(struct lane *lane)
+{
+    struct descriptor memory = {.fd = -1};
+    size_t size = 1;
+    char byte;
+
+    TRY(await_packet(lane, &byte, &size, &memory));
+    if (memory.fd >= 0) lane->link.ticket->cache = sdb__read_cache_attach(memory.fd);
+    sdb__rendezvous_close(&memory);
+    return SDB_OK;
+}
+
 static sdb_status await_welcome(struct lane *lane, struct welcome *welcome)
 {
     struct descriptor memory = {.fd = -1};
@@ -320,6 +333,7 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome 
     if (error) return fail_system(guest, error);
     TRY(await_welcome(lane, welcome));
     if (kind == HELLO_OPEN && guest->slot) TRY(await_board(lane));
+    if (kind == HELLO_OPEN) TRY(await_cache(lane));
     sdb__channel_watch(&lane->channel, owner_responds);
     return SDB_OK;
 }
@@ -363,7 +377,7 @@ void sdb__guest_disconnect(struct guest *guest, uint64_t epoch)
 {
     (void)pthread_mutex_lock(&guest->mutex);
     if (epoch == atomic_load(&guest->epoch)) {
-        atomic_store(&guest->is_connected, false);
+        if (atomic_exchange(&guest->is_connected, false)) guest->member.generation++;
         for (struct lane *lane = guest->lanes; lane; lane = lane->next) {
             sdb__channel_close(&lane->channel);
             lane->epoch = 0;
@@ -500,6 +514,7 @@ static sdb_status join_engine(struct guest *guest)
         sdb__ticket_drop(guest, link.ticket);
         return SDB_NOMEM;
     }
+    session->is_local = true;
     link.ticket->local = session;
     link.ticket->is_reader = guest->db->readonly;
     (void)start_epoch(guest, &link);

@@ -38,6 +38,16 @@ static sdb_status get(struct call *call, const sdb_keyspace *keyspace, struct by
     return SDB_OK;
 }
 
+static bool read_from_cache(const sdb_txn *txn, const sdb_keyspace *keyspace, struct bytes key,
+                            struct buffer *value)
+{
+    const struct cache_key k = {keyspace->tree.id, key, txn->snapshot.commit};
+    const struct ticket *ticket = txn->remote.ticket;
+
+    return ticket && ticket->cache && !txn->db->dead &&
+           sdb__read_cache_get(ticket->cache, &k, txn->db->allocator, value);
+}
+
 sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
                            const struct snapshot *snapshot, struct buffer *value,
                            uint64_t *out_expiry)
@@ -48,6 +58,10 @@ sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
     sdb_status status;
 
     if (key.size > SDB_KEY_MAX || (snapshot && !snapshot->is_remote)) return SDB_NOTFOUND;
+    if (snapshot && read_from_cache(txn_of_snapshot(snapshot), keyspace, key, value)) {
+        if (out_expiry) *out_expiry = 0;
+        return SDB_OK;
+    }
     TRY(sdb__call_begin(keyspace->db, txn_of_snapshot(snapshot), REQUEST_GET, &call));
     status = get(&call, keyspace, key, value != NULL, &expiry, &found);
     if (status == SDB_OK && value) {

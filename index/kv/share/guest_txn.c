@@ -75,7 +75,8 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     if (db->guest->spill_pager) txn->writes.pager = db->guest->spill_pager;
     if (like && !like->snapshot.is_remote) return SDB_OK;
     if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
-    TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
+    if (like || !sdb__guest_begin_unserved(txn, &snapshot))
+        TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
     (void)pthread_mutex_lock(&db->snapshot_lock);
     txn->snapshot.is_remote = true;
     txn->snapshot.commit = snapshot.commit;
@@ -85,7 +86,7 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     return SDB_OK;
 }
 
-sdb_status sdb__guest_resume(sdb_txn *txn)
+static sdb_status reopen_remote(sdb_txn *txn)
 {
     const struct guest *guest = txn->db->guest;
     struct snapshot snapshot = {.commit = txn->snapshot.commit, .now_ms = txn->snapshot.now_ms};
@@ -93,12 +94,28 @@ sdb_status sdb__guest_resume(sdb_txn *txn)
     sdb_status status = SDB_CONFLICT;
 
     if (!txn->snapshot.is_remote) resume |= RESUME_READS_ITSELF | RESUME_EXCLUSIVE;
-    if (txn->remote.has_claims || txn->remote.has_fence) resume |= RESUME_EXCLUSIVE;
+    if (txn->remote.has_fence) resume |= RESUME_EXCLUSIVE;
     /* A maintenance step relies on what only its owner knew of other steps. */
     if (txn->remote.failures == atomic_load(&guest->failures) && !txn->remote.step &&
         (txn->snapshot.is_remote || !maintenance_in_step(&txn->db->maintenance)))
         status = open_remote(txn->db, txn->flags, NULL, resume, &txn->remote, &snapshot);
     return status == SDB_CONFLICT ? sdb__guest_fail_lost(guest) : status;
+}
+
+sdb_status sdb__guest_resume(sdb_txn *txn)
+{
+    sdb_status status = SDB_END;
+
+    for (unsigned i = 0; status == SDB_END && i < COMMIT_TRIES_MAX; i++) {
+        status = reopen_remote(txn);
+        if (!txn->remote.has_claims) return status;
+        if (status == SDB_OK) status = sdb__guest_renew_claims(txn);
+    }
+    if (status == SDB_OK) return SDB_OK;
+    sdb__guest_end(txn, false);
+    txn->remote.failures = UINT64_MAX; /* it must not go on without its claims */
+    return status == SDB_END || status == SDB_CONFLICT || status == SDB_NOTFOUND
+               ? sdb__guest_fail_lost(txn->db->guest) : status;
 }
 
 static void end_remote(sdb_txn *txn, bool commits)
@@ -120,7 +137,8 @@ void sdb__guest_end(sdb_txn *txn, bool commits)
 {
     const bool was_aside = sdb__status_aside(true);
 
-    if (txn->remote.id) end_remote(txn, commits);
+    if (txn->remote.id && !sdb__guest_end_unserved(txn)) end_remote(txn, commits);
+    if (txn->remote.has_claims) sdb__guest_forget_claims(txn, 0);
     sdb__ticket_drop(txn->db->guest, txn->remote.ticket);
     txn->remote.ticket = NULL;
     sdb__guest_forget_session(txn->db->guest);
@@ -250,6 +268,7 @@ static sdb_status fail_unknown(void)
 static sdb_status find_receipt(const struct commit *c)
 {
     uint64_t nonce = 0;
+    bool is_final = false;
     struct call call;
     sdb_status status = sdb__call_begin(c->txn->db, NULL, REQUEST_RECEIPT, &call);
 
@@ -258,8 +277,13 @@ static sdb_status find_receipt(const struct commit *c)
     sdb__wire_put(call.out, c->receipt);
     status = sdb__call_run(&call);
     if (status == SDB_OK) nonce = sdb__wire_get(&call.in, UINT64_MAX);
+    if (status == SDB_OK) is_final = sdb__wire_get(&call.in, 1);
     if (sdb__call_end(&call, status) != SDB_OK) return fail_unknown();
-    return nonce == c->nonce ? SDB_OK : SDB_NOTFOUND;
+    if (nonce == c->nonce) return SDB_OK;
+    if (is_final) return SDB_NOTFOUND;
+    (void)FAIL(SDB_FULL, "%s: its owner was stopped, and the disk is too full to replace its log",
+               c->txn->db->path);
+    return fail_unknown();
 }
 
 /* Works out what became of a commit, from its call. */
@@ -353,20 +377,7 @@ sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes, const struct 
     return c.txn ? commit_txn(&c) : commit_batch(db, &c);
 }
 
-/* ---- claims and rowids -------------------------------------------------------------------- */
-
-sdb_status sdb__guest_claim(sdb_txn *txn, const sdb_keyspace *keyspace, enum claim_op op,
-                            uint64_t savepoint)
-{
-    struct call call;
-
-    TRY(sdb__call_begin(txn->db, txn, REQUEST_CLAIM, &call));
-    sdb__wire_put(call.out, op);
-    sdb__wire_put(call.out, keyspace ? keyspace->tree.id : 0);
-    sdb__wire_put(call.out, savepoint);
-    if (op == CLAIM_TAKE) txn->remote.has_claims = true;
-    return sdb__call_end(&call, sdb__call_run(&call));
-}
+/* ---- rowids ------------------------------------------------------------------------------- */
 
 static sdb_status ask_number(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t highest,
                              int64_t *out_next)

@@ -122,6 +122,7 @@ sdb_status sdb__serve_admin(struct request *r)
     TRY(sdb__wire_finish(&r->in));
     if (!admin_ops[call.op].only_reads && !r->session->may_write)
         return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
+    sdb__host_drop_orphans(r->session->host, ORPHANS_ENDED);
     memcpy(text, name.data, name.size);
     call.name = has_name ? text : NULL;
     memset(&result, 0, sizeof result);

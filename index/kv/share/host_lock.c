@@ -20,8 +20,10 @@ void sdb__host_committed(struct host *host, struct session *session)
     if (!host->board || host_is_deposed(host)) return;
     atomic_store_explicit(&host->board->last_counted, sdb__snapshot_visible(host->db),
                           memory_order_release);
-    if (session ? !session->keeps_lock : host->standby && commit_ends_turns(host->db))
-        sdb__write_lock_release(host->board, session ? session->member : host->member->id);
+    if (session)
+        sdb__write_lock_end_hold(host->board, session->ending_hold);
+    else if (host->standby && commit_ends_turns(host->db))
+        sdb__write_lock_release(host->board, host->member->id);
 }
 
 /* ---- fences ------------------------------------------------------------------------------- */

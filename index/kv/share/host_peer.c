@@ -115,6 +115,9 @@ static bool send_welcome(struct peer *peer)
                                      memory.fd);
     if (!error && peer->hello.kind == HELLO_OPEN && peer->hello.slot)
         error = sdb__rendezvous_send(peer->channel.socket.fd, "", 1, peer->host->member->file.fd);
+    if (!error && peer->hello.kind == HELLO_OPEN)
+        error = sdb__rendezvous_send(peer->channel.socket.fd, "", 1,
+                                     sdb__host_cache_fd(peer->host));
     sdb__rendezvous_close(&memory);
     return !error;
 }

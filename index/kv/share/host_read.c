@@ -80,7 +80,8 @@ static sdb_status begin_published(struct request *r, unsigned flags,
             return FAIL(SDB_CONFLICT, "the snapshot is no longer available");
         }
         *out_txn = txn;
-        *out_entry = txn->has_snapshot ? sdb__host_publish(r->session, &txn->snapshot) : NULL;
+        *out_entry = txn->has_snapshot ? sdb__board_publish(host->board, r->session->ticket,
+                                                            &txn->snapshot, false) : NULL;
         if (!*out_entry || r->served || wanted->flags || txn->snapshot.commit >= host->cut_commit)
             return SDB_OK;
         sdb__host_unpublish(host, *out_entry, r->session->ticket);
@@ -102,6 +103,7 @@ sdb_status sdb__serve_begin(struct request *r)
     TRY(sdb__wire_finish(&r->in));
     if (flags != SDB_TXN_READ && !r->session->may_write)
         return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
+    if (!r->session->is_local) sdb__latest_request(r->session->host);
     TRY(begin_published(r, flags, &wanted, &txn, &entry));
     status = txn->has_snapshot ? flush_commit(r->session->host, txn->snapshot.commit) : SDB_OK;
     if (status == SDB_OK) /* so that the reply cannot fail once the transaction has an id */
@@ -146,6 +148,7 @@ static sdb_status get_in(sdb_txn *txn, struct request *r, sdb_keyspace *keyspace
     TRY(sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value, &expiry));
     sdb__wire_put(r->out, expiry);
     sdb__wire_put_bytes(r->out, value ? view(value) : (struct bytes){NULL, 0});
+    if (value && r->served && !expiry) sdb__host_cache_value(r, keyspace, key, view(value));
     return SDB_OK;
 }
 
@@ -235,12 +238,26 @@ static sdb_status list_entries(struct request *r, const struct scan_request *s, 
     return count && status != SDB_END ? SDB_OK : status;
 }
 
+struct scan *sdb__request_scan(struct request *r, sdb_keyspace *keyspace)
+{
+    struct served_txn *served = r->served;
+
+    if (served->has_scan)
+        sdb__scan_reset(&served->scan, keyspace, &served->txn->snapshot);
+    else
+        sdb__scan_init(&served->scan, keyspace, &served->txn->snapshot);
+    served->has_scan = true;
+    served->scan.gaps = &served->txn->snapshot_gaps;
+    return &served->scan;
+}
+
 sdb_status sdb__serve_scan(struct request *r)
 {
     struct served_txn *served = r->served;
     const struct bytes *limit;
     sdb_keyspace *keyspace;
     struct scan_request s;
+    struct scan *scan;
     sdb_status status;
 
     TRY(sdb__request_keyspace(r, &keyspace));
@@ -252,17 +269,12 @@ sdb_status sdb__serve_scan(struct request *r)
     s.limit = sdb__wire_get_bytes(&r->in, BOUND_MAX);
     TRY(sdb__wire_finish(&r->in));
     TRY(sdb__txn_may_read(served->txn, keyspace));
-    if (served->has_scan)
-        sdb__scan_reset(&served->scan, keyspace, &served->txn->snapshot);
-    else
-        sdb__scan_init(&served->scan, keyspace, &served->txn->snapshot);
-    served->has_scan = true;
-    served->scan.gaps = &served->txn->snapshot_gaps;
+    scan = sdb__request_scan(r, keyspace);
     limit = s.flags & SCAN_HAS_LIMIT ? &s.limit : NULL;
-    sdb__scan_limit(&served->scan, s.how == SEEK_BEFORE ? limit : NULL,
+    sdb__scan_limit(scan, s.how == SEEK_BEFORE ? limit : NULL,
                     s.how == SEEK_BEFORE ? NULL : limit);
-    status = list_entries(r, &s, &served->scan);
-    sdb__scan_rest(&served->scan);
+    status = list_entries(r, &s, scan);
+    sdb__scan_rest(scan);
     if (status != SDB_OK && status != SDB_END) return status;
     sdb__wire_put(r->out, status == SDB_END);
     return SDB_OK;

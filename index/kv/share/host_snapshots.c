@@ -9,6 +9,7 @@
  */
 #include <assert.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/replicating.h"
@@ -19,6 +20,7 @@ struct orphan {
     struct orphan *next;
     struct published_snapshot *entry;
     uint64_t ticket;
+    bool is_unserved; /* it ends when this owner starts to serve the transaction */
     struct snapshot snapshot;
 };
 
@@ -29,32 +31,34 @@ static unsigned published_end(const struct board *board)
     return end < BOARD_SNAPSHOTS ? end : BOARD_SNAPSHOTS;
 }
 
-struct published_snapshot *sdb__host_publish(struct session *session,
-                                             const struct snapshot *snapshot)
+struct published_snapshot *sdb__board_publish(struct board *board, uint64_t ticket,
+                                              const struct snapshot *snapshot, bool is_unserved)
 {
-    struct board *board = session->host->board;
-
-    for (uint32_t i = 0; board && session->ticket && i < BOARD_SNAPSHOTS; i++) {
+    for (uint32_t i = 0; board && ticket && i < BOARD_SNAPSHOTS; i++) {
         struct published_snapshot *entry = &board->snapshots[i];
         uint32_t end = board->snapshot_end;
         uint64_t none = 0;
 
-        if (entry->ticket ||
-            !atomic_compare_exchange_strong(&entry->ticket, &none, session->ticket))
+        if (entry->ticket || !atomic_compare_exchange_strong(&entry->ticket, &none, ticket))
             continue;
         while (end <= i && !atomic_compare_exchange_weak(&board->snapshot_end, &end, i + 1))
             continue;
         atomic_store_explicit(&entry->now_ms, snapshot->now_ms, memory_order_relaxed);
+        atomic_store_explicit(&entry->is_unserved, is_unserved, memory_order_relaxed);
         entry->commit = snapshot->commit;
         return entry;
     }
     return NULL;
 }
 
+void sdb__board_unpublish(struct published_snapshot *entry, uint64_t ticket)
+{
+    (void)atomic_compare_exchange_strong(&entry->ticket, &ticket, 0);
+}
+
 void sdb__host_unpublish(const struct host *host, struct published_snapshot *entry, uint64_t ticket)
 {
-    if (entry && host->board && !host_is_deposed(host))
-        (void)atomic_compare_exchange_strong(&entry->ticket, &ticket, 0);
+    if (entry && host->board && !host_is_deposed(host)) sdb__board_unpublish(entry, ticket);
 }
 
 uint64_t sdb__share_next_snapshot(const sdb_db *db, uint64_t from)
@@ -72,18 +76,34 @@ uint64_t sdb__share_next_snapshot(const sdb_db *db, uint64_t from)
 
 /* ---- orphans ------------------------------------------------------------------------------ */
 
-void sdb__host_add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit)
+static void add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit,
+                       bool is_unserved)
 {
     struct orphan *orphan = sdb__mem_alloc(host->db->allocator, sizeof *orphan);
 
     if (!orphan) return; /* its transaction fails as retryable */
-    *orphan = (struct orphan){.entry = entry, .ticket = entry->ticket,
+    *orphan = (struct orphan){.entry = entry, .ticket = entry->ticket, .is_unserved = is_unserved,
                               .snapshot = {.commit = commit, .now_ms = entry->now_ms}};
     (void)sdb__snapshot_open_at(host->db, &orphan->snapshot, true);
     (void)pthread_mutex_lock(&host->orphan_mutex);
     orphan->next = host->orphans;
     host->orphans = orphan;
     (void)pthread_mutex_unlock(&host->orphan_mutex);
+}
+
+void sdb__host_add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit)
+{
+    add_orphan(host, entry, commit, false);
+}
+
+void sdb__host_keep_unserved(struct host *host, uint64_t commit)
+{
+    for (unsigned i = 0; i < published_end(host->board); i++) {
+        struct published_snapshot *entry = &host->board->snapshots[i];
+
+        if (entry->ticket && entry->commit == commit && entry->is_unserved)
+            add_orphan(host, entry, commit, true);
+    }
 }
 
 void sdb__share_adopt_snapshots(sdb_db *db, uint64_t commit)
@@ -95,19 +115,33 @@ void sdb__share_adopt_snapshots(sdb_db *db, uint64_t commit)
             sdb__host_add_orphan(db->host, &board->snapshots[i], commit);
 }
 
-void sdb__host_drop_orphans(struct host *host, bool all)
+static bool keeps_orphan(const struct host *host, const struct orphan *orphan,
+                         enum orphan_sweep which)
+{
+    struct published_snapshot *entry = orphan->entry;
+
+    if (which == ORPHANS_ALL || !orphan->ticket || entry->ticket != orphan->ticket ||
+        entry->commit != orphan->snapshot.commit || (orphan->is_unserved && !entry->is_unserved))
+        return false;
+    if (which == ORPHANS_ENDED ||
+        sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, orphan->ticket))
+        return true;
+    sdb__host_unpublish(host, entry, orphan->ticket);
+    return false;
+}
+
+void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which)
 {
     struct orphan *kept = NULL;
 
     (void)pthread_mutex_lock(&host->orphan_mutex);
     for (struct orphan *orphan = host->orphans, *next; orphan; orphan = next) {
         next = orphan->next;
-        if (!all && sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, orphan->ticket)) {
+        if (keeps_orphan(host, orphan, which)) {
             orphan->next = kept;
             kept = orphan;
             continue;
         }
-        if (!all) sdb__host_unpublish(host, orphan->entry, orphan->ticket);
         sdb__snapshot_close(host->db, &orphan->snapshot);
         sdb__mem_free(host->db->allocator, orphan);
     }
@@ -120,6 +154,8 @@ void sdb__share_loaded(sdb_db *db)
     struct host *host = db->host;
     struct board *board = host ? host_board(host) : NULL;
 
+    if (!(db->options.flags & (SDB_OPEN_READONLY | SDB_OPEN_NO_LOCKS)) && sdb__board_has_others(db))
+        sdb__clock_sleep_ns(2 * (uint64_t)SEAT_LEASE_NS);
     if (!board) return;
     for (unsigned i = 0; i < published_end(board); i++) {
         const uint64_t ticket = board->snapshots[i].ticket;
@@ -136,7 +172,7 @@ void sdb__share_loaded(sdb_db *db)
 
 /* ---- resuming ----------------------------------------------------------------------------- */
 
-static bool copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn)
+bool sdb__host_copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn)
 {
     struct orphan *orphan;
 
@@ -156,7 +192,7 @@ bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_tx
 
     assert(txn->has_snapshot);
     if (txn->flags != SDB_TXN_READ && (!knows_past || board->lacks_counters)) return false;
-    if (copy_orphan(host, wanted, txn)) return true;
+    if (sdb__host_copy_orphan(host, wanted, txn)) return true;
     /* Otherwise the newest snapshot must show the same data. A writer was not expected. */
     if (!(wanted->flags & RESUME_READS_ITSELF) &&
         (wanted->now_ms || txn->snapshot.now_ms || txn->flags != SDB_TXN_READ))
@@ -172,7 +208,7 @@ sdb_status sdb__host_confirm_exclusive(sdb_txn *txn)
     sdb_db *db = txn->db;
     struct board *board = db->host->board;
 
-    if (board->last_write > txn->snapshot.commit && !MUTANT(lost_claim_ignored))
+    if (board->last_write > txn->snapshot.commit)
         return FAIL(SDB_CONFLICT, "%s has a new owner, and another transaction has committed since "
                     "this one began: retry it", db->path);
     db->host->ends_all_claims = true;

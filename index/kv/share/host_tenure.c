@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/share/share_guest.h"
@@ -61,7 +62,7 @@ void sdb__host_shut(struct host *host)
 {
     sdb__host_set_state(host, HOST_CLOSED);
     sdb__host_dismiss(host);
-    sdb__host_drop_orphans(host, true);
+    sdb__host_drop_orphans(host, ORPHANS_ALL);
 }
 
 void sdb__host_vacate(struct host *host)
@@ -92,7 +93,7 @@ static void retire(sdb_db *db)
 }
 
 /* Retiring waits for the engine's threads, and they may be waiting for the step lock. */
-bool sdb__share_notice(sdb_db *db)
+static APART void retire_if_possible(sdb_db *db)
 {
     struct host *host = db->host;
 
@@ -100,6 +101,11 @@ bool sdb__share_notice(sdb_db *db)
         sdb__host_is_outdated(host) && !sdb__worker_is_engine_thread() &&
         !maintenance_in_step(&db->maintenance))
         retire(db);
+}
+
+bool sdb__share_notice(sdb_db *db)
+{
+    if (db->host->is_reader || lease_is_revoked(&db->io->lease)) retire_if_possible(db);
     return db->guest != NULL;
 }
 
@@ -187,12 +193,12 @@ static bool changes_data(const struct write_set *w)
            (op.code != OP_MAKE && op.code != OP_REAP);
 }
 
-/* Any phase of a prepared transaction counts as if it did. */
-static bool ends_claim(const sdb_db *db, const struct write_set *w, bool is_txn)
+static void note_claims(struct board *board, const struct write_set *w, uint64_t commit)
 {
-    if (db->host->ends_all_claims) return true;
-    if (!is_txn) return db->prepared.is_active && changes_data(w);
-    return ((const sdb_txn *)((const char *)w - offsetof(sdb_txn, writes)))->claims != NULL;
+    const sdb_txn *txn = (const sdb_txn *)((const char *)w - offsetof(sdb_txn, writes));
+
+    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->claim.next)
+        note_commit(&board->claim_commits[claimed->tree.id % BOARD_CLAIMS], commit);
 }
 
 sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w, sdb_durability durability,
@@ -206,7 +212,10 @@ sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w, sdb_durab
     if (host_is_deposed(host)) return sdb__share_fail_deposed(db);
     note_commit(&board->logged, commit);
     if (changes_data(w)) note_commit(&board->last_write, commit);
-    if (ends_claim(db, w, is_txn)) note_commit(&board->last_exclusive, commit);
+    /* Any phase of a prepared transaction may end claims. */
+    if (host->ends_all_claims || (!is_txn && db->prepared.is_active && changes_data(w)))
+        note_commit(&board->last_exclusive, commit);
+    if (is_txn) note_claims(board, w, commit);
     if (is_txn) note_commit(&board->last_txn, commit);
     atomic_store_explicit(&board->lock.holder_syncs,
                           (durability ? durability : db->options.durability) == SDB_DURABILITY_FULL,
@@ -233,7 +242,7 @@ void sdb__host_finished(sdb_db *db, uint64_t lsn)
     if (host->board) note_commit(&host->board->last_finished, lsn);
     if (host->orphans && sdb__clock_now_ns() >= host->next_sweep_ns) {
         host->next_sweep_ns = sdb__clock_now_ns() + ORPHAN_SWEEP_MS * SDB_MS_NS;
-        sdb__host_drop_orphans(host, false);
+        sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
     }
 }
 
@@ -263,6 +272,8 @@ void sdb__share_recovered(sdb_db *db)
     if (board->last_txn > board->last_counted && board->last_counted < commit) board->commits++;
     if (board->last_write > commit) board->last_write = commit; /* that one was never logged */
     if (board->last_exclusive > commit) board->last_exclusive = commit;
+    for (unsigned i = 0; i < BOARD_CLAIMS; i++)
+        if (board->claim_commits[i] > commit) board->claim_commits[i] = commit;
     board->logged = commit;
     board->last_txn = commit;
     board->last_counted = commit;
@@ -276,7 +287,11 @@ void sdb__share_recovered(sdb_db *db)
     inherit_counters(db, board);
     db->last_user_commit = commit;
     for (size_t i = 0; i < db->keyspace_count; i++) {
-        db->keyspaces[i]->last_user_commit = commit;
-        if (!MUTANT(ended_claim_forgotten)) db->keyspaces[i]->claim.ended = board->last_exclusive;
+        sdb_keyspace *keyspace = db->keyspaces[i];
+        const uint64_t own = board->claim_commits[keyspace->tree.id % BOARD_CLAIMS];
+
+        keyspace->last_user_commit = commit;
+        if (!MUTANT(ended_claim_forgotten))
+            keyspace->claim.ended = own > board->last_exclusive ? own : board->last_exclusive;
     }
 }

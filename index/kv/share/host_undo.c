@@ -1,41 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * host_undo.c: the old versions that guests' snapshots need beyond a checkpoint.
- *
- * A checkpoint that is newer than a published snapshot comes with an undo file, NAME-sdbundo0 or 1.
- * Only running processes need it, so it is not synced. If it cannot be written or read, the
- * snapshots end with this owner. So do those that need a dropped keyspace or an old view of an LSM
- * keyspace, which versions do not describe.
- *
- * The file is a series of chunks, from the oldest snapshot to the checkpoint. Each has a head, and
- * then entries as in share_wire.h: keyspace, key, whether it had a value, expiry, value.
- */
+/* host_undo.c: writing the undo file at a checkpoint. See undo_file.h. */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/share/share_host.h"
+#include "index/kv/read/read.h"
+#include "index/kv/share/undo_file.h"
 
 enum { UNDO_CHUNK_BYTES = 256 * 1024 };
-enum { /* offsets of the u64s in a chunk's head */
-    UNDO_DIGEST = 0, /* of the rest of the chunk */
-    UNDO_SIZE = 8,
-    UNDO_SNAPSHOT = 16, /* that reads the entries */
-    UNDO_UNTIL = 24,    /* the next snapshot, or the checkpoint, which does not */
-    UNDO_HEAD = 32
-};
 
-struct undo_file {
-    sdb_db *db;
-    struct io_file *file;
-    struct io_queue *queue;
-    uint64_t offset, until;
-    struct version_walk walk;
-    struct wire_out chunk;
-    struct buffer value, last_key;
-};
-
-static sdb_status open_undo(struct undo_file *u, sdb_db *db, unsigned which, unsigned flags)
+sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which, unsigned flags)
 {
     char path[PATH_MAX];
 
@@ -48,7 +22,7 @@ static sdb_status open_undo(struct undo_file *u, sdb_db *db, unsigned which, uns
     return sdb__io_queue_new(db->io, 1, &u->queue);
 }
 
-static void close_undo(struct undo_file *u)
+void sdb__undo_close(struct undo_file *u)
 {
     sdb__io_queue_free(u->queue);
     sdb__io_close(u->file);
@@ -57,17 +31,9 @@ static void close_undo(struct undo_file *u)
     sdb__buffer_done(u->db->allocator, &u->last_key);
 }
 
-static uint64_t undo_digest(const struct undo_file *u)
+static sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
 {
-    return sdb__digest(u->chunk.buffer.data + UNDO_SIZE, u->chunk.buffer.size - UNDO_SIZE,
-                       host_board(u->db->host)->id + u->offset);
-}
-
-/* ---- writing ------------------------------------------------------------------------------ */
-
-static const sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
-{
-    const sdb_keyspace *found;
+    sdb_keyspace *found;
     size_t low = 0;
 
     (void)pthread_mutex_lock(&db->keyspace_lock);
@@ -82,22 +48,23 @@ static const sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
     return found;
 }
 
+/* The commit before which snapshots would lose the keyspace with this owner, or 0. */
+static uint64_t lost_with_owner(const sdb_keyspace *keyspace)
+{
+    uint64_t commit;
+
+    if (!keyspace->lsm) return 0;
+    (void)pthread_mutex_lock(&keyspace->db->commit_lock);
+    commit = keyspace->dropped ? keyspace->dropped : keyspace->lsm->loaded_at;
+    (void)pthread_mutex_unlock(&keyspace->db->commit_lock);
+    return commit;
+}
+
 bool sdb__host_can_undo(sdb_db *db, uint64_t commit)
 {
-    bool can;
-
-    (void)pthread_mutex_lock(&db->commit_lock);
-    can = db->last_drop <= commit;
-    for (size_t i = 0; can && i < db->keyspace_count; i++) {
-        const sdb_keyspace *keyspace = db->keyspaces[i];
-
-        can = !keyspace->lsm || keyspace->dropped ||
-              !(lsm_is_loaded_since(keyspace->lsm, commit) ||
-                sdb__versions_touched(&db->versions, keyspace->tree.id, (struct bytes){NULL, 0},
-                                      NULL, commit));
-    }
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    return can;
+    for (const sdb_keyspace *k = keyspace_after(db, 0); k; k = keyspace_after(db, k->tree.id))
+        if (lost_with_owner(k) > commit) return false;
+    return true;
 }
 
 static sdb_status write_undo_chunk(struct undo_file *u)
@@ -114,8 +81,29 @@ static sdb_status write_undo_chunk(struct undo_file *u)
     return SDB_OK;
 }
 
+static sdb_status put_undo_entry(struct undo_file *u, struct bytes key, enum undo_kind kind,
+                                 uint64_t number, struct bytes value)
+{
+    sdb__wire_put(&u->chunk, u->walk.keyspace);
+    sdb__wire_put_bytes(&u->chunk, key);
+    sdb__wire_put(&u->chunk, kind);
+    sdb__wire_put(&u->chunk, number);
+    sdb__wire_put_bytes(&u->chunk, value);
+    return u->chunk.status;
+}
+
+/* Ends the walk with SDB_END at a key that has changed in the interval. */
+static sdb_status pause_at_version(void *context, struct bytes key, const struct version *version)
+{
+    struct undo_file *u = context;
+
+    if (!version || version->commit > u->until) return SDB_OK;
+    TRY(sdb__buffer_set(u->db->allocator, &u->last_key, key));
+    return SDB_END;
+}
+
 /* Returns SDB_END when the chunk is full, so that commits do not wait while it is written. */
-static sdb_status put_undo_entry(void *context, struct bytes key, const struct version *version)
+static sdb_status put_undo_version(void *context, struct bytes key, const struct version *version)
 {
     struct undo_file *u = context;
     struct bytes value;
@@ -127,43 +115,80 @@ static sdb_status put_undo_entry(void *context, struct bytes key, const struct v
         TRY(sdb__pager_extent_read(u->db->pager, &version->extent, u->value.data));
         value = (struct bytes){u->value.data, (size_t)version->extent.size};
     }
-    sdb__wire_put(&u->chunk, u->walk.keyspace);
-    sdb__wire_put_bytes(&u->chunk, key);
-    sdb__wire_put(&u->chunk, version->kind != VERSION_ABSENT);
-    sdb__wire_put(&u->chunk, version->expiry);
-    sdb__wire_put_bytes(&u->chunk, value);
-    TRY(u->chunk.status);
-    if (u->chunk.buffer.size < UNDO_CHUNK_BYTES) return SDB_OK;
-    TRY(sdb__buffer_set(u->db->allocator, &u->last_key, key));
-    return SDB_END;
+    TRY(put_undo_entry(u, key, version->kind == VERSION_ABSENT ? UNDO_ABSENT : UNDO_VALUE,
+                       version->expiry, value));
+    return u->chunk.buffer.size < UNDO_CHUNK_BYTES ? SDB_OK : pause_at_version(u, key, version);
+}
+
+/*
+ * A version of an LSM keyspace may refer to older tables, which the checkpoint has merged. So the
+ * value is looked up. A key whose value is in the tree of large values has a tombstone here.
+ */
+static sdb_status put_lsm_version(struct undo_file *u, sdb_keyspace *keyspace)
+{
+    const struct snapshot snapshot = {.commit = u->walk.snapshot};
+    const struct bytes key = view(&u->last_key);
+    sdb_status status = sdb__read_entry(keyspace->lsm->large, key, &snapshot, 0, NULL, NULL);
+    uint64_t expiry = 0;
+
+    if (status == SDB_NOTFOUND) {
+        status = sdb__read_entry(keyspace, key, &snapshot, 0, &u->value, &expiry);
+        if (status == SDB_OK) return put_undo_entry(u, key, UNDO_VALUE, expiry, view(&u->value));
+    }
+    if (status < SDB_OK) return status;
+    return put_undo_entry(u, key, UNDO_VALUE, EXPIRY_DELETED, (struct bytes){NULL, 0});
+}
+
+static sdb_status put_undo_versions(struct undo_file *u, sdb_keyspace *keyspace)
+{
+    const version_fn fn = keyspace->lsm ? pause_at_version : put_undo_version;
+    sdb_status status;
+
+    while ((status = sdb__versions_walk(&u->db->versions, &u->walk, fn, u)) == SDB_END) {
+        if (keyspace->lsm) TRY(put_lsm_version(u, keyspace));
+        if (u->chunk.buffer.size >= UNDO_CHUNK_BYTES) TRY(write_undo_chunk(u));
+        u->walk.start = view(&u->last_key);
+        u->walk.side = START_AFTER_KEY;
+    }
+    return status;
+}
+
+/* Notes a drop or a loss that has happened in the interval. */
+static sdb_status put_undo_catalog(struct undo_file *u, const sdb_keyspace *keyspace)
+{
+    const struct bytes name = {(const uint8_t *)keyspace->name, strlen(keyspace->name)}, none = {0};
+    const uint64_t dropped = keyspace->dropped, checkpoint = u->db->host->cut_commit;
+    uint64_t lost = lost_with_owner(keyspace);
+
+    if (!lost) lost = sdb__host_lost_until(u->db->host, keyspace->tree.id);
+    if (lost > checkpoint) lost = checkpoint; /* it may hide an earlier load */
+    if (name.size && dropped > u->walk.snapshot && dropped <= u->until)
+        TRY(put_undo_entry(u, name, UNDO_DROPPED, dropped, none));
+    if (lost > u->walk.snapshot && lost <= u->until)
+        TRY(put_undo_entry(u, none, UNDO_LOST, lost, none));
+    return SDB_OK;
 }
 
 static sdb_status write_interval(struct undo_file *u, uint64_t snapshot, uint64_t until)
 {
-    const sdb_keyspace *keyspace;
-    sdb_status status;
+    sdb_keyspace *keyspace;
 
     u->until = until;
     u->walk = (struct version_walk){.snapshot = snapshot};
     while ((keyspace = keyspace_after(u->db, u->walk.keyspace)) != NULL) {
         u->walk = (struct version_walk){.keyspace = keyspace->tree.id, .snapshot = snapshot};
-        while ((status = sdb__versions_walk(&u->db->versions, &u->walk, put_undo_entry, u)) ==
-               SDB_END) {
-            TRY(write_undo_chunk(u));
-            u->walk.start = view(&u->last_key);
-            u->walk.side = START_AFTER_KEY;
-        }
-        TRY(status);
+        TRY(put_undo_catalog(u, keyspace));
+        TRY(put_undo_versions(u, keyspace));
     }
     return write_undo_chunk(u);
 }
 
-/* Opens a copy of the first published snapshot in [from, end) that can be saved. */
+/* Opens a copy of the first published snapshot in [from, end) that is open here. */
 static bool copy_published(sdb_db *db, uint64_t from, uint64_t end, struct snapshot *out)
 {
     for (; (from = sdb__share_next_snapshot(db, from)) < end; from++) {
         *out = (struct snapshot){.commit = from};
-        if (sdb__host_can_undo(db, from) && sdb__snapshot_open_at(db, out, false)) return true;
+        if (sdb__snapshot_open_at(db, out, false)) return true;
     }
     return false;
 }
@@ -188,7 +213,7 @@ static sdb_status write_undo(struct host *host, unsigned which, uint64_t checkpo
     host->undo_bytes = 0;
     TRY(set_undo_commit(host, which, 0));
     if (!copy_published(db, 0, checkpoint, &ends[0])) return SDB_OK;
-    status = open_undo(&u, db, which, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW);
+    status = sdb__undo_open(&u, db, which, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW);
     for (unsigned i = 0; has_more; i ^= 1) {
         has_more = copy_published(db, ends[i].commit + 1, checkpoint, &ends[!i]);
         if (status == SDB_OK)
@@ -198,13 +223,14 @@ static sdb_status write_undo(struct host *host, unsigned which, uint64_t checkpo
     if (status == SDB_OK) status = write_interval(&u, checkpoint, checkpoint); /* marks the end */
     if (status != SDB_OK && u.file) (void)!sdb__io_truncate(u.file, 0); /* the disk may be full */
     host->undo_bytes = u.offset;
-    close_undo(&u);
+    sdb__undo_close(&u);
     return status == SDB_OK ? set_undo_commit(host, which, checkpoint) : status;
 }
 
 bool sdb__share_cut(sdb_db *db, struct snapshot *out_cut)
 {
     if (!db->host || !db->host->board) return false;
+    sdb__host_drop_orphans(db->host, ORPHANS_ENDED);
     db->host->cut_commit = db->last_commit;
     *out_cut = (struct snapshot){.commit = db->last_commit};
     return sdb__share_next_snapshot(db, 0) < db->last_commit &&
@@ -216,76 +242,8 @@ void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut)
     const uint64_t previous = sdb__pager_superblock(db->pager)->commit;
     struct host *host = db->host;
 
-    sdb__host_drop_orphans(host, false);
+    sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
     if (cut->commit != previous && !MUTANT(undo_file_not_written))
         ASIDE(write_undo(host, host->board->undo_commits[0] == previous, cut->commit));
     sdb__snapshot_close(db, cut);
-}
-
-/* ---- reading ------------------------------------------------------------------------------ */
-
-static sdb_status read_undo_chunk(struct undo_file *u)
-{
-    struct buffer *chunk = &u->chunk.buffer;
-    uint64_t size;
-
-    TRY(sdb__io_read(u->queue, u->file, chunk->data, UNDO_HEAD, u->offset));
-    size = get_u64(chunk->data + UNDO_SIZE);
-    if (size < UNDO_HEAD || size > MESSAGE_MAX) return SDB_CORRUPT;
-    TRY(sdb__buffer_reserve(u->db->allocator, chunk, (size_t)size));
-    chunk->size = (size_t)size;
-    TRY(sdb__io_read(u->queue, u->file, chunk->data, chunk->size, u->offset));
-    if (get_u64(chunk->data + UNDO_DIGEST) != undo_digest(u)) return SDB_CORRUPT;
-    u->offset += size;
-    return SDB_OK;
-}
-
-static sdb_status add_undo_entries(const struct undo_file *u)
-{
-    const struct buffer *chunk = &u->chunk.buffer;
-    struct wire_in in = {chunk->data + UNDO_HEAD, chunk->data + chunk->size, false};
-
-    while (wire_has_more(&in)) {
-        const uint32_t keyspace = (uint32_t)sdb__wire_get(&in, UINT32_MAX);
-        const struct bytes key = sdb__wire_get_bytes(&in, SDB_KEY_MAX);
-        const bool has_value = sdb__wire_get(&in, 1);
-        struct btree_value value = {.expiry = sdb__wire_get(&in, UINT64_MAX)};
-
-        value.data = sdb__wire_get_bytes(&in, SDB_VALUE_MAX);
-        TRY(sdb__versions_add(u->db, keyspace, key, u->until, has_value ? &value : NULL));
-    }
-    return sdb__wire_finish(&in);
-}
-
-static sdb_status read_undo(struct undo_file *u, sdb_db *db, unsigned which)
-{
-    TRY(open_undo(u, db, which, 0));
-    for (;;) {
-        uint64_t snapshot, until;
-
-        TRY(read_undo_chunk(u));
-        snapshot = get_u64(u->chunk.buffer.data + UNDO_SNAPSHOT);
-        until = get_u64(u->chunk.buffer.data + UNDO_UNTIL);
-        if (until < u->until || until > db->last_commit) return SDB_CORRUPT;
-        if (snapshot == db->last_commit) return until == snapshot ? SDB_OK : SDB_CORRUPT;
-        if (until > u->until) sdb__share_adopt_snapshots(db, snapshot);
-        u->until = until;
-        TRY(add_undo_entries(u));
-    }
-}
-
-void sdb__host_read_undo(struct host *host)
-{
-    const struct board *board = host_board(host);
-    sdb_db *db = host->db;
-    const unsigned which = board->undo_commits[0] != db->last_commit;
-    struct undo_file u;
-    sdb_status status;
-
-    if (board->undo_commits[which] != db->last_commit ||
-        sdb__share_next_snapshot(db, 0) >= db->last_commit)
-        return;
-    ASIDE(status = read_undo(&u, db, which));
-    close_undo(&u);
-    if (status != SDB_OK) sdb__host_drop_orphans(host, true);
 }

@@ -126,6 +126,16 @@ static sdb_status add_receipt(struct request *r, sdb_txn *txn, uint64_t number, 
                            (sdb_slice){value, sizeof value}, 0);
 }
 
+/*
+ * A deposed owner may still append a record to its log. That is harmless once the file no longer
+ * names the log, but a recovery that is deferred for lack of space leaves it in force.
+ */
+static bool old_log_is_void(const struct host *host)
+{
+    return !db_is_deferred(host->db) || !host->board || !host->board->has_deposed ||
+           sdb__recover_store(host->db) == SDB_OK;
+}
+
 /* The request names the slot, because the session of a guest that has taken over has none. */
 sdb_status sdb__serve_receipt(struct request *r)
 {
@@ -144,6 +154,7 @@ sdb_status sdb__serve_receipt(struct request *r)
         return FAIL(SDB_IN_DOUBT, "%s is replicated, and another member may have the commit",
                     r->db->path);
     sdb__wire_put(r->out, get_u64(value));
+    sdb__wire_put(r->out, old_log_is_void(r->session->host));
     return sdb_sync(r->db);
 }
 
@@ -164,7 +175,7 @@ static bool has_died_without_lock(const struct session *session)
     const struct host *host = session->host;
 
     return session->slot && session->member && host->board &&
-           host->board->lock.holder != session->member &&
+           !write_lock_hold(host->board, session->member) &&
            !sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_ALIVE, session->member);
 }
 
@@ -186,7 +197,8 @@ static sdb_status take_commit(struct guest_commit *c)
     uint64_t step;
 
     c->flags = (unsigned)sdb__wire_get(&r->in, COMMIT_FLAGS);
-    r->session->keeps_lock = c->flags & COMMIT_KEEPS_LOCK;
+    r->session->ending_hold = c->flags & COMMIT_KEEPS_LOCK
+                                  ? 0 : write_lock_hold(r->db->host->board, r->session->member);
     txn->durability = (sdb_durability)sdb__wire_get(&r->in, SDB_DURABILITY_NONE);
     c->receipt = sdb__wire_get(&r->in, RECEIPTS_MAX - 1);
     c->nonce = sdb__wire_get(&r->in, UINT64_MAX);

@@ -55,6 +55,8 @@ sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
         *out_version = db->host ? atomic_load(&db->host->guest_commits) : 0;
         return SDB_OK;
     }
+    TRY(sdb__db_alive(db));
+    if (sdb__guest_peek_version(db->guest, out_version)) return SDB_OK;
     TRY(sdb__call_begin(db, NULL, REQUEST_PING, &call));
     TRY(sdb__call_end(&call, sdb__call_run(&call)));
     *out_version = call.foreign;
@@ -65,7 +67,7 @@ bool sdb__share_holds_lock(sdb_db *db)
 {
     const struct member *member = writing_member(db);
 
-    return member && member->board->lock.holder == member->id;
+    return member && write_lock_hold(member->board, member->id);
 }
 
 _Atomic uint32_t *sdb__share_exclusion_hint(const sdb_db *db)

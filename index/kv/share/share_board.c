@@ -156,9 +156,14 @@ void sdb__board_leave(struct member *member, const char *path)
 
 bool sdb__board_needs_log(sdb_db *db)
 {
+    if (db->host) return host_board(db->host) && host_board(db->host)->logged > db->last_commit;
+    return sdb__board_has_others(db);
+}
+
+bool sdb__board_has_others(sdb_db *db)
+{
     struct flock lock;
 
-    if (db->host) return host_board(db->host) && host_board(db->host)->logged > db->last_commit;
     return sdb__io_is_native(db->io) &&
            sdb__range_lock_find(db, LOCKS_BOARDS, LOCK_NUMBERS, &lock) == SDB_OK &&
            lock.l_type != F_UNLCK && lock.l_start >= LOCKS_BOARDS;

@@ -17,6 +17,7 @@
 #include "index/kv/share/file_locks.h"
 
 enum { BOARD_SNAPSHOTS = 1024, BOARD_MODELS = 256, BOARD_SLOTS = 1024, UNDO_FILES = 2 };
+enum { BOARD_CLAIMS = 512 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
 struct seat {
@@ -28,6 +29,7 @@ struct seat {
 struct published_snapshot {
     _Atomic uint64_t ticket; /* 0: the entry is free */
     _Atomic uint64_t commit, now_ms;
+    _Atomic uint64_t is_unserved, begun_ns; /* see host_latest.c */
 };
 
 /* Raise PROTOCOL_VERSION with any change. */
@@ -41,14 +43,14 @@ struct board {
     _Atomic uint64_t undo_commits[UNDO_FILES]; /* the checkpoint that each belongs to, or 0 */
 
     struct {                                   /* write_lock.c */
-        _Alignas(64) _Atomic uint64_t holder;
+        _Alignas(64) _Atomic uint64_t holder; /* a member's id, and above it its generation */
         _Atomic uint32_t has_head, is_wanted, bell, turns, holder_syncs;
     } lock;
 
     /* Numbers of the last commit of each kind. The first four are set before it is logged. */
     _Alignas(64) _Atomic uint64_t logged;
     _Atomic uint64_t last_write;     /* that changed what a transaction can read */
-    _Atomic uint64_t last_exclusive; /* of a transaction that had a claim */
+    _Atomic uint64_t last_exclusive; /* that counts as a claim on every keyspace */
     _Atomic uint64_t last_txn;       /* that `commits` is to count, */
     _Atomic uint64_t last_counted;   /* and that it has counted */
     _Atomic uint64_t last_finished;  /* changes before a commit is acknowledged */
@@ -58,6 +60,7 @@ struct board {
     struct {
         _Atomic uint64_t keyspace, counters[KEYSPACE_COUNTERS];
     } models[BOARD_MODELS];
+    _Atomic uint64_t claim_commits[BOARD_CLAIMS]; /* the last with a claim, by keyspace id */
     _Atomic uint64_t slot_commits[BOARD_SLOTS]; /* each guest's part of `commits` */
     struct published_snapshot snapshots[BOARD_SNAPSHOTS];
 };
@@ -67,6 +70,7 @@ struct member {
     sdb_db *db;
     int fd;                      /* of the database file */
     uint64_t id;                 /* as a holder of the write lock */
+    _Atomic uint64_t generation; /* sessions that it has lost */
     struct board *_Atomic board; /* NULL, or an address that stays when the board is replaced */
     struct descriptor file;
     uint64_t inode;
@@ -85,6 +89,8 @@ int sdb__board_create(struct member *member, const char *path);
 void sdb__board_leave(struct member *member, const char *path);
 /* While `db` is opened: whether other handles may have seen commits after its checkpoint. */
 bool sdb__board_needs_log(sdb_db *db);
+/* Whether another handle uses any board of this file. */
+bool sdb__board_has_others(sdb_db *db);
 
 bool sdb__board_is_deposed(const struct member *member, const struct address *owner);
 /* Finds the lowest seat that was not deposed, other than that of `fd`. */
@@ -94,9 +100,25 @@ bool sdb__board_give_up_on(struct member *member, const struct address *owner);
 /* False if processes of other machines may use the file, whose mappings are not coherent. */
 bool sdb__board_is_coherent(int fd);
 
+/* ---- host_snapshots.c ---- */
+/* NULL if there is no board, or it has no room. */
+struct published_snapshot *sdb__board_publish(struct board *board, uint64_t ticket,
+                                              const struct snapshot *snapshot, bool is_unserved);
+void sdb__board_unpublish(struct published_snapshot *entry, uint64_t ticket);
+
 /* ---- write_lock.c ---- */
 SDB_MUST_USE sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms);
 /* Does nothing unless the member with this id holds it. `board` may be NULL. */
 void sdb__write_lock_release(struct board *board, uint64_t id);
+/* Does nothing if the member has lost its session and taken the lock again since `hold`. */
+void sdb__write_lock_end_hold(struct board *board, uint64_t hold);
+
+/* What identifies this member's hold of the lock, or 0 if it has none. */
+static inline uint64_t write_lock_hold(const struct board *board, uint64_t id)
+{
+    const uint64_t holder = board ? board->lock.holder : 0;
+
+    return holder % LOCK_NUMBERS == id ? holder : 0;
+}
 
 #endif

@@ -62,32 +62,43 @@ static int map(struct channel *channel, int memory, unsigned side)
     return fcntl(channel->socket.fd, F_SETFL, 0) == 0 ? 0 : errno; /* waits block from now on */
 }
 
-int sdb__channel_create(struct channel *channel, struct descriptor *out_memory)
+int sdb__shared_memory_create(const char *name, size_t size, struct descriptor *out_memory)
 {
     int fd, error;
 
     *out_memory = (struct descriptor){.fd = -1};
     sdb__fork_block();
-    fd = sdb__fd_raise(memfd_create("sdb-channel", MFD_CLOEXEC | MFD_ALLOW_SEALING));
+    fd = sdb__fd_raise(memfd_create(name, MFD_CLOEXEC | MFD_ALLOW_SEALING));
     error = errno;
     if (fd >= 0) sdb__descriptor_adopt(out_memory, fd);
     sdb__fork_unblock();
     if (fd < 0) return error;
-    /* Sealed, because a peer that truncated it would kill this process with SIGBUS. */
-    if (ftruncate(fd, sizeof(struct mailbox)) != 0 ||
-        fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
-        return errno;
-    return map(channel, fd, SIDE_OWNER);
+    return ftruncate(fd, (off_t)size) == 0 ? 0 : errno;
 }
 
-int sdb__channel_attach(struct channel *channel, int memory)
+bool sdb__shared_memory_is_sealed(int memory, size_t size)
 {
     const int seals = fcntl(memory, F_GET_SEALS);
     struct stat about;
 
-    if (seals < 0 || !(seals & F_SEAL_SHRINK) || fstat(memory, &about) != 0 ||
-        about.st_size != sizeof(struct mailbox))
-        return EPROTO;
+    return seals >= 0 && (seals & F_SEAL_SHRINK) && fstat(memory, &about) == 0 &&
+           about.st_size == (off_t)size;
+}
+
+int sdb__channel_create(struct channel *channel, struct descriptor *out_memory)
+{
+    const int error = sdb__shared_memory_create("sdb-channel", sizeof(struct mailbox), out_memory);
+
+    if (error) return error;
+    /* Sealed, because a peer that truncated it would kill this process with SIGBUS. */
+    if (fcntl(out_memory->fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0)
+        return errno;
+    return map(channel, out_memory->fd, SIDE_OWNER);
+}
+
+int sdb__channel_attach(struct channel *channel, int memory)
+{
+    if (!sdb__shared_memory_is_sealed(memory, sizeof(struct mailbox))) return EPROTO;
     return map(channel, memory, SIDE_GUEST);
 }
 

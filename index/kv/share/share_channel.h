@@ -37,6 +37,11 @@ struct channel {
     bool (*keep_waiting)(struct channel *channel);
 };
 
+/* Creates a file in memory that can be sealed. Returns 0 or an errno. Close it in any case. */
+int sdb__shared_memory_create(const char *name, size_t size, struct descriptor *out_memory);
+/* Whether it has this size and cannot shrink. */
+bool sdb__shared_memory_is_sealed(int memory, size_t size);
+
 /* The owner creates the memory, and passes `out_memory` to the guest. Returns 0 or an errno. */
 int sdb__channel_create(struct channel *channel, struct descriptor *out_memory);
 int sdb__channel_attach(struct channel *channel, int memory);

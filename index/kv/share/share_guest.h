@@ -21,6 +21,8 @@
 struct ticket {
     uint64_t id, board_id;
     _Atomic unsigned uses;
+    struct read_cache *cache; /* its owner's, or NULL */
+    _Atomic uint64_t seated_until_ns; /* the owner counts as alive until then */
     struct session *local; /* not NULL: the session is in this process */
     sdb_db *engine;        /* outdated, and closed with the ticket; or NULL */
     bool is_reader;        /* its engine only reads, and so serves its transactions to their end */
@@ -66,6 +68,7 @@ struct guest {
     unsigned local_calls;
     uint64_t receipts; /* a bit for each receipt number that is in use */
     uint64_t nonce;
+    struct guest_claim *claims; /* of all transactions */
 
     _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
     _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
@@ -144,8 +147,20 @@ SDB_MUST_USE sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_o
 SDB_MUST_USE sdb_status sdb__call_run(struct call *call);
 /* Returns `status`, or SDB_PEER if that is SDB_OK and the results were malformed. */
 sdb_status sdb__call_end(struct call *call, sdb_status status);
+void sdb__guest_note_visible(sdb_db *db, uint64_t commit);
 /* Returns SDB_CONFLICT for a transaction whose session has ended. */
 SDB_MUST_USE sdb_status sdb__guest_fail_lost(const struct guest *guest);
+
+/* ---- guest_latest.c: false means that the owner must be asked ---- */
+bool sdb__guest_begin_unserved(sdb_txn *txn, struct snapshot *out_snapshot);
+bool sdb__guest_end_unserved(const sdb_txn *txn);
+bool sdb__guest_peek_version(struct guest *guest, uint64_t *out_version);
+
+/* ---- guest_claims.c ---- */
+/* Takes a resumed transaction's claims again. SDB_END: the session was lost meanwhile. */
+SDB_MUST_USE sdb_status sdb__guest_renew_claims(sdb_txn *txn);
+/* Forgets those that were taken since the savepoint. */
+void sdb__guest_forget_claims(const sdb_txn *txn, uint64_t savepoint);
 
 /* ---- guest_txn.c ---- */
 /* Opens the transaction again in the current session. */

@@ -32,8 +32,10 @@ sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
     (void)pthread_mutex_init(&host->mutex, NULL);
     (void)pthread_mutex_init(&host->retire_mutex, NULL);
     (void)pthread_mutex_init(&host->orphan_mutex, NULL);
+    (void)pthread_mutex_init(&host->cache_mutex, NULL);
+    (void)pthread_mutex_init(&host->latest_mutex, NULL);
     host->db = db;
-    host->fd = host->socket.fd = -1;
+    host->fd = host->cache_memory.fd = host->socket.fd = -1;
     host->catalog_base = sdb__random_seed() >> 2;
     host->own_commits = host->catalog_base;
     host->commits = &host->own_commits;
@@ -48,12 +50,18 @@ void sdb__host_free(struct host *host)
     (void)pthread_mutex_destroy(&host->mutex);
     (void)pthread_mutex_destroy(&host->retire_mutex);
     (void)pthread_mutex_destroy(&host->orphan_mutex);
+    (void)pthread_mutex_destroy(&host->cache_mutex);
+    (void)pthread_mutex_destroy(&host->latest_mutex);
+    sdb__read_cache_detach(host->cache);
+    sdb__rendezvous_close(&host->cache_memory);
+    sdb__mem_free(host->db->allocator, host->lost);
     sdb__mem_free(host->db->allocator, host);
 }
 
 static void set_state_locked(struct host *host, enum host_state state)
 {
     atomic_store(&host->state, state);
+    if (state != HOST_READY) sdb__latest_suspend(host);
     (void)pthread_cond_broadcast(&host->changed);
 }
 
@@ -113,7 +121,8 @@ void sdb__session_end(struct session *session)
         sdb__buffer_done(db->allocator, &served->value);
         sdb__mem_free(db->allocator, served);
     }
-    sdb__host_drop_orphans(host, false);
+    sdb__latest_suspend(host);
+    sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
     if (atomic_load(&host->state) == HOST_READY) sdb__attached_recover(db);
     (void)pthread_mutex_lock(&host->mutex);
     while (*link != session) link = &(*link)->next;
@@ -176,6 +185,7 @@ sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn, struct published_
         r->served->txn = txn;
         r->served->is_busy = true;
         r->served->published = published;
+        r->served->is_exclusive = false;
         r->served->commit = txn->has_snapshot ? txn->snapshot.commit : UINT64_MAX;
         session->open_txns++;
         txn->session = session;
@@ -195,6 +205,9 @@ sdb_status sdb__request_find(const struct request *r, uint64_t id, sdb_keyspace 
     (void)pthread_mutex_unlock(&r->db->keyspace_lock);
     if (!keyspace || !keyspace->name[0] || keyspace_is_internal(keyspace))
         return FAIL(SDB_NOTFOUND, "keyspace %" PRIu64 " has been dropped", id);
+    if (r->served && r->served->commit < sdb__host_lost_until(r->session->host, (uint32_t)id))
+        return FAIL(SDB_CONFLICT, "LSM keyspace \"%s\" was dropped or loaded after this "
+                    "transaction began, and the owner has changed: retry it", keyspace->name);
     *out_keyspace = keyspace;
     return SDB_OK;
 }
@@ -253,7 +266,7 @@ static bool enter(struct request *r, uint32_t txn_id)
     if (!(host->is_reader && txn_id) && sdb__host_is_outdated(host)) return false;
     (void)pthread_mutex_lock(&host->mutex);
     while ((state = atomic_load(&host->state)) != HOST_READY && state != HOST_CLOSED &&
-           !(state == HOST_DRAINING && session->open_txns))
+           !(state == HOST_DRAINING && (session->open_txns || txn_id)))
         (void)pthread_cond_wait(&host->changed, &host->mutex);
     if (state != HOST_CLOSED) {
         struct served_txn *served =
@@ -301,6 +314,20 @@ static sdb_status dispatch(struct request *r, unsigned op, uint32_t txn_id)
     return r->out->status;
 }
 
+static sdb_status dispatch_unserved(struct request *r, unsigned op, uint32_t txn_id)
+{
+    sdb_status status;
+
+    if (!(txn_id & TXN_HANDS_OVER) && !request_only_reads(op)) return sdb__wire_fail();
+    TRY(sdb__request_open_unserved(r, txn_id));
+    status = dispatch(r, op, txn_id);
+    if (!(txn_id & TXN_HANDS_OVER)) {
+        sdb_txn_abort(r->served->txn);
+        r->served->txn = NULL;
+    }
+    return status;
+}
+
 static void finish_reply(const struct request *r, unsigned op, sdb_status status)
 {
     struct host *host = r->session->host;
@@ -313,6 +340,7 @@ static void finish_reply(const struct request *r, unsigned op, sdb_status status
     put_u64(head + REPLY_CATALOG, host->catalog_base + atomic_load(&r->db->catalog_version));
     put_u64(head + REPLY_FOREIGN, r->foreign);
     put_u64(head + REPLY_VISIBLE, sdb__snapshot_visible(r->db));
+    put_u32(head + REPLY_TXN, r->new_txn_id);
     if (status == SDB_OK) return;
     out->buffer.size = REPLY_HEAD;
     out->status = SDB_OK;
@@ -339,7 +367,8 @@ bool sdb__host_serve(struct session *session, struct caller *caller, struct byte
                                     false};
         if (!enter(&r, txn_id)) return false;
         sdb__wire_start(reply, REPLY_HEAD);
-        finish_reply(&r, op, dispatch(&r, op, txn_id));
+        finish_reply(&r, op, (txn_id & TXN_UNSERVED ? dispatch_unserved : dispatch)(&r, op,
+                                                                                    txn_id));
         leave(&r);
         if (host_is_deposed(session->host)) return false;
         if (!r.is_deferred) return true;
@@ -362,6 +391,8 @@ static uint64_t oldest_served(struct host *host)
 {
     uint64_t oldest = UINT64_MAX;
 
+    sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
+    if (!host->is_reader && !host->db->replication) return sdb__share_next_snapshot(host->db, 0);
     (void)pthread_mutex_lock(&host->mutex);
     for (const struct session *s = host->sessions; s; s = s->next)
         for (size_t i = 0; s->peers && i < s->txn_count; i++)

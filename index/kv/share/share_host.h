@@ -7,8 +7,8 @@
  * with the thread that serves it. A guest whose own process has taken over has a session without
  * peers, and calls sdb__host_serve directly.
  *
- * Lock order: retire_mutex, the listener's locks, commit_lock, host->mutex, orphan_mutex,
- * snapshot_lock.
+ * Lock order: retire_mutex, the listener's locks, commit_lock, host->mutex, latest_mutex,
+ * orphan_mutex, snapshot_lock.
  */
 #ifndef SDB_INDEX_KV_SHARE_SHARE_HOST_H
 #define SDB_INDEX_KV_SHARE_SHARE_HOST_H
@@ -20,11 +20,13 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/keyspace_survey.h"
 #include "index/kv/read/scan.h"
+#include "index/kv/share/read_cache.h"
 #include "index/kv/share/share_board.h"
 #include "index/kv/share/share_channel.h"
 #include "index/kv/share/share_wire.h"
 
 enum { READER_LEASE_NS = 1000000 }; /* see host_tenure.c */
+enum { SEAT_LEASE_NS = 250000 };    /* see guest_latest.c */
 
 enum host_state {
     HOST_STARTING, /* the engine is being opened */
@@ -55,12 +57,13 @@ struct session {
     uint64_t secret[2];
     uint32_t slot; /* + 1; 0: it stores no receipts */
     bool may_write;
+    bool is_local; /* of the guest that has opened the engine */
     unsigned peers;
     struct served_txn **txns, *free_txns;
     size_t txn_count, txn_capacity;
     unsigned open_txns, fences;
     uint64_t ticket, member;  /* as in struct hello */
-    _Atomic bool keeps_lock;  /* its commit does not release the write lock */
+    _Atomic uint64_t ending_hold; /* of the write lock, which its commit releases; or 0 */
     _Atomic uint64_t *commits, own_commits; /* its part of the host's */
     uint64_t role_epoch; /* the database's; the session ends when that changes */
 };
@@ -88,6 +91,12 @@ struct peer {
     uint64_t prepared_ns;
 };
 
+/* A keyspace that snapshots from before `commit` cannot use any more (undo_file.h). */
+struct lost_keyspace {
+    uint32_t id;
+    uint64_t commit;
+};
+
 struct host {
     struct host *next; /* in the listener's list */
     sdb_db *db;
@@ -110,10 +119,17 @@ struct host {
     uint64_t file_stamp;
     uint64_t ignored_token, ignored_finished; /* of an owner that did not respond, or 0 */
 
+    struct read_cache *_Atomic cache; /* NULL before the first guest */
+    struct descriptor cache_memory;
+    pthread_mutex_t cache_mutex, latest_mutex; /* for adding records; for cache->latest */
+    unsigned announcements_left;               /* under commit_lock */
+
     pthread_mutex_t orphan_mutex;
     struct orphan *_Atomic orphans;
     _Atomic uint64_t next_sweep_ns;
     _Atomic uint64_t cut_commit, undo_bytes; /* of the last checkpoint */
+    struct lost_keyspace *lost;              /* constant once the engine is open */
+    size_t lost_count, lost_capacity;
 
     uint64_t catalog_base; /* random, so that no other host's catalog version is taken for ours */
 
@@ -162,6 +178,7 @@ struct request {
     struct wire_out *out;
     unsigned flags;   /* of the reply */
     uint64_t foreign; /* of the reply */
+    uint32_t new_txn_id; /* of the reply */
     bool is_deferred; /* nothing was done: try it again when the host's state allows */
 };
 
@@ -193,6 +210,19 @@ SDB_MUST_USE sdb_status sdb__request_find(const struct request *r, uint64_t id,
                                           sdb_keyspace **out_keyspace);
 /* True if long work should stop. */
 bool sdb__request_is_abandoned(const struct request *r);
+
+/* ---- host_latest.c, host_cache.c ---- */
+/* Starts announcing commits, unless one is being made. */
+void sdb__latest_request(struct host *host);
+/* Withdraws the announcement, so that every unserved snapshot has an orphan. */
+void sdb__latest_suspend(struct host *host);
+/* Sets r->served for an id with TXN_UNSERVED. */
+SDB_MUST_USE sdb_status sdb__request_open_unserved(struct request *r, uint32_t id);
+/* Creates the cache if necessary. Negative if there is none. */
+int sdb__host_cache_fd(struct host *host);
+/* Offers the cache a value that the request's transaction has read. */
+void sdb__host_cache_value(struct request *r, sdb_keyspace *keyspace, struct bytes key,
+                           struct bytes value);
 
 /* ---- host_lock.c ---- */
 void sdb__host_fence(sdb_txn *txn);
@@ -233,23 +263,31 @@ struct resumption {
     unsigned flags; /* RESUME_ */
     uint64_t commit, now_ms, board_id;
 };
-/* NULL if the board has no room. */
-struct published_snapshot *sdb__host_publish(struct session *session,
-                                             const struct snapshot *snapshot);
 void sdb__host_unpublish(const struct host *host, struct published_snapshot *entry,
                          uint64_t ticket);
 void sdb__host_add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit);
-/* Closes those whose ticket has gone, or all. */
-void sdb__host_drop_orphans(struct host *host, bool all);
+/* Adds one for each unserved snapshot of the last commit. */
+void sdb__host_keep_unserved(struct host *host, uint64_t commit);
+enum orphan_sweep {
+    ORPHANS_ENDED,     /* those whose entry has been freed or handed over */
+    ORPHANS_ABANDONED, /* also those whose ticket has gone, at a system call each */
+    ORPHANS_ALL
+};
+void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which);
+bool sdb__host_copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn);
 /* Gives a new transaction the snapshot that is wanted, if it can. */
 bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_txn *txn);
 /* Under commit_lock, just before a transaction with RESUME_EXCLUSIVE is logged. */
 SDB_MUST_USE sdb_status sdb__host_confirm_exclusive(sdb_txn *txn);
-/* Whether an undo file can describe an open snapshot of this commit. Takes commit_lock. */
+/* Whether an undo file can describe all of a snapshot of this commit. Takes commit_lock. */
 bool sdb__host_can_undo(sdb_db *db, uint64_t commit);
 void sdb__host_read_undo(struct host *host);
+/* The commit before which snapshots have lost this keyspace with an earlier owner, or 0. */
+uint64_t sdb__host_lost_until(const struct host *host, uint32_t keyspace);
 
 /* ---- the requests, in host_read.c, host_write.c and host_admin.c ---- */
+/* The scan of the request's transaction, ready for a seek. */
+struct scan *sdb__request_scan(struct request *r, sdb_keyspace *keyspace);
 sdb_status sdb__serve_catalog(struct request *r);
 sdb_status sdb__serve_begin(struct request *r);
 sdb_status sdb__serve_end(struct request *r);

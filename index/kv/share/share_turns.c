@@ -4,20 +4,28 @@
 #include <sdb/share.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/range_lock.h"
-#include "index/kv/core/sharing.h"
+#include "index/kv/share/share_host.h"
 
 enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 
-sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
+/* Such a handle becomes a guest before any writer can do anything. */
+static bool reads_without_writers(sdb_db *db)
+{
+    return db->host && db->host->is_reader && !db->host->ignored_token && !db_is_guest(db);
+}
+
+static APART sdb_status find_exclusion(sdb_db *db, bool writes)
 {
     const _Atomic uint32_t *hint = db->inherited ? NULL : sdb__share_exclusion_hint(db);
     struct flock lock;
 
     if (!db->inode) return SDB_OK;
     if (hint && !*hint && !writes) return SDB_OK; /* only a reader's exclusion leaves no hint */
+    if (!writes && reads_without_writers(db)) return SDB_OK;
     if (db->turns.was_clear && !db->turns.exclusions && !db->readonly && !sdb__share_has_others(db))
         return SDB_OK;
     TRY(sdb__range_lock_find(db, EXCLUSION_BYTE, 1, &lock));
@@ -25,6 +33,13 @@ sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
     if (lock.l_type == F_UNLCK || (lock.l_type == F_RDLCK && !writes)) return SDB_OK;
     return FAIL(SDB_BUSY, "database is locked; another connection has %s in exclusive locking mode",
                 db->path);
+}
+
+sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
+{
+    const struct board *board = db->host && !db->inherited ? db->host->board : NULL;
+
+    return board && !writes && !board->has_exclusions ? SDB_OK : find_exclusion(db, writes);
 }
 
 /* Overlapping turns would hold the lock forever, so new ones sometimes wait for the rest to end. */

@@ -16,7 +16,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 3 };
+enum { PROTOCOL_VERSION = 4 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -30,7 +30,7 @@ enum request_op {
     REQUEST_COUNT,   /* keyspace, lower, has upper, upper -> count */
     REQUEST_WRITE,   /* log operations, up to the end */
     REQUEST_COMMIT,  /* see host_write.c */
-    REQUEST_RECEIPT, /* slot, receipt number -> the nonce that is stored there, or 0 */
+    REQUEST_RECEIPT, /* slot, receipt number -> the nonce that is stored there or 0, is final */
     REQUEST_CLAIM,   /* enum claim_op, keyspace, savepoint */
     REQUEST_NUMBER,  /* keyspace, highest -> rowid */
     REQUEST_COUNTER, /* keyspace, which, enum counter_op, a, b -> value before */
@@ -40,10 +40,17 @@ enum request_op {
     REQUEST_OPS
 };
 
+/* The id of an unserved transaction (host_latest.c) is its entry on the board, with these. */
+enum {
+    TXN_READ_COUNT = 1 << 20, /* added for each read, so that the eighth sets the next flag */
+    TXN_HANDS_OVER = 1 << 23,
+    TXN_MAY_WRITE = 1 << 24,
+    TXN_UNSERVED = 1 << 25
+};
 enum {
     RESUME_WANTED = 1,       /* the transaction began with an earlier owner */
     RESUME_READS_ITSELF = 2, /* which was the guest, and it still reads its own engine */
-    RESUME_EXCLUSIVE = 4,    /* it may have had a claim or a fence */
+    RESUME_EXCLUSIVE = 4,    /* it may have had a fence, or a claim that it cannot renew */
     RESUME_FLAGS = 7
 };
 enum {
@@ -69,7 +76,8 @@ enum {
     REPLY_CATALOG = 4,  /* u64: version of the catalog */
     REPLY_FOREIGN = 12, /* u64: transactions that other handles have committed */
     REPLY_VISIBLE = 20, /* u64: the newest commit */
-    REPLY_HEAD = 28,
+    REPLY_TXN = 28,     /* u32: the new id after TXN_HANDS_OVER, or 0 */
+    REPLY_HEAD = 32,
     STATUS_BIAS = 64
 };
 enum {
@@ -120,6 +128,11 @@ SDB_MUST_USE sdb_status sdb__wire_fail(void);
 
 /* Frees a buffer that one large message has blown up. */
 void sdb__wire_trim(const sdb_allocator *allocator, struct buffer *buffer);
+
+static inline bool request_only_reads(unsigned op)
+{
+    return op == REQUEST_GET || op == REQUEST_PART || op == REQUEST_SCAN;
+}
 
 static inline void wire_put_bound(struct wire_out *out, struct bytes bound)
 {

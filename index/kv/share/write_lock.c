@@ -2,6 +2,9 @@
 /*
  * write_lock.c: the advisory write lock of sdb/share.h, as a word on the board.
  *
+ * A process that finds the lock taken first yields for as long as a small transaction takes, so
+ * that its processor stays in use. If that fails, it joins the waiters.
+ *
  * Handing the lock over costs context switches that take longer than ten commits. So the running
  * processes may take it again and again for one *quantum*, while the waiters sleep. Only the first
  * waiter, the *head*, watches the lock. After the quantum it asks for it, and the next release
@@ -23,6 +26,7 @@
 
 enum { HOLDER_NONE, HOLDER_RESERVED };
 enum { QUANTUM_MAX_US = 4000, QUANTUM_STEP_US = 1000, STEP_COMMITS_MIN = 2 };
+enum { YIELD_NS = 100000 };
 enum { HEAD_POLL_US = 10000, QUEUE_POLL_US = 200000 };
 
 /* True if it was woken. */
@@ -49,18 +53,24 @@ static void await_running_commit(sdb_db *db)
     ASIDE(sdb__log_state(db, &state)); /* which takes the owner's commit_lock */
 }
 
+static uint64_t new_hold(const struct member *member)
+{
+    return member->id + member->generation * LOCK_NUMBERS;
+}
+
 /* Takes the lock if it is free or reserved, or if its holder has died. */
 static bool seize(const struct member *member)
 {
     struct board *board = member->board;
     uint64_t holder = board->lock.holder;
 
-    if (holder == member->id) return true;
+    if (holder % LOCK_NUMBERS == member->id) return true;
     if (holder > HOLDER_RESERVED &&
-        (sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, holder) ||
+        (sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, holder % LOCK_NUMBERS) ||
          MUTANT(dead_holder_keeps_write_lock)))
         return false;
-    if (!atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id)) return false;
+    if (!atomic_compare_exchange_strong(&board->lock.holder, &holder, new_hold(member)))
+        return false;
     if (holder > HOLDER_RESERVED) await_running_commit(member->db);
     return true;
 }
@@ -121,14 +131,31 @@ static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
     return has_lock;
 }
 
+static bool take_if_free(const struct member *member)
+{
+    uint64_t holder = HOLDER_NONE;
+
+    return atomic_compare_exchange_strong(&member->board->lock.holder, &holder, new_hold(member)) ||
+           holder % LOCK_NUMBERS == member->id;
+}
+
+static bool take_after_yielding(const struct member *member)
+{
+    const uint64_t until_ns = sdb__clock_now_ns() + YIELD_NS;
+
+    while (!member->board->lock.holder_syncs && sdb__clock_now_ns() < until_ns) {
+        (void)sched_yield();
+        if (take_if_free(member)) return true;
+    }
+    return false;
+}
+
 sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms)
 {
     struct board *board = member->board;
-    uint64_t holder = HOLDER_NONE, deadline_ns;
+    uint64_t deadline_ns;
 
-    if (atomic_compare_exchange_strong(&board->lock.holder, &holder, member->id) ||
-        holder == member->id)
-        return SDB_OK;
+    if (take_if_free(member) || (timeout_ms && take_after_yielding(member))) return SDB_OK;
     deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
     if (timeout_ms && become_head(board, deadline_ns) ? wait_as_head(member, deadline_ns)
                                                       : seize(member))
@@ -138,8 +165,13 @@ sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms
 
 void sdb__write_lock_release(struct board *board, uint64_t id)
 {
-    if (!board || board->lock.holder != id ||
-        !atomic_compare_exchange_strong(&board->lock.holder, &id,
+    sdb__write_lock_end_hold(board, write_lock_hold(board, id));
+}
+
+void sdb__write_lock_end_hold(struct board *board, uint64_t hold)
+{
+    if (!hold ||
+        !atomic_compare_exchange_strong(&board->lock.holder, &hold,
                                         board->lock.is_wanted ? HOLDER_RESERVED : HOLDER_NONE) ||
         !board->lock.is_wanted)
         return;

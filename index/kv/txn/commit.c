@@ -26,6 +26,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/latest_commit.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -552,7 +553,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     struct prepared prepared = {0};
     struct outcome room, *merged = NULL;
     uint64_t lsn = 0, keys = 0, misses = 0;
-    bool is_sample, paused;
+    bool is_sample, paused, announces;
     bool keep = false;
     sdb_status status = w->spill ? sdb__db_alive(db) : SDB_OK;
 
@@ -571,6 +572,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     db->commit_ms = sdb__db_now_ms(db);
     if (status == SDB_OK) status = ready(db, w, reads, snapshot, merged, &keys);
     if (snapshot) sdb__snapshot_close(db, snapshot);
+    announces = status == SDB_OK && db->host && sdb__latest_withdraw(db->host, w);
     if (status == SDB_OK && needs_ready(db, w))
         status = sdb__ready_versions(db, w, merged ? &merged->puts : NULL, &keep);
     if (status == SDB_OK) {
@@ -584,6 +586,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
         else if (needs_ready(db, w))
             sdb__snapshot_publish(db, db->last_commit);
     }
+    if (announces) sdb__latest_announce(db->host);
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (status == SDB_OK && with && with->tells_host) sdb__host_committed(db->host, with->session);
     if (paused) sdb__maintenance_unlock(&db->maintenance);

@@ -22,7 +22,10 @@ sdb_sql *share_connect(sdb_db *db);
 void share_run(sdb_sql *sql, const char *text);
 /* The first column of the first row. */
 int64_t share_number(sdb_sql *sql, const char *text);
+/* Revokes the lease of the engine that this handle has opened. */
+void share_depose(sdb_db *db);
 
+TCase *share_snapshot_case(void);
 TCase *share_sql_case(void);
 TCase *share_process_case(void);
 TCase *share_takeover_case(void);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -11,7 +12,7 @@
 #include "tests/index/share/share_fixture.h"
 
 enum { APPEND = SDB_MERGE_USER };
-enum moment { NEVER, BEFORE_LOG, AFTER_LOG };
+enum moment { NEVER, BEFORE_LOG, AFTER_ACCEPT, AFTER_LOG };
 
 /* Set only in the owner: when the first merge makes it send itself a signal. */
 static struct {
@@ -30,7 +31,8 @@ static sdb_status append(void *context, const sdb_slice *old, const sdb_slice *o
 
     (void)context;
     trap.moment = NEVER;
-    if (moment == BEFORE_LOG) (void)raise(trap.signal);
+    if (moment == AFTER_ACCEPT) (void)sdb__channel_accept(&trap.db->host->peers->channel);
+    if (moment == BEFORE_LOG || moment == AFTER_ACCEPT) (void)raise(trap.signal);
     if (moment == AFTER_LOG) { /* this thread will block on the mutex once the commit is visible */
         (void)pthread_mutex_lock(&trap.db->host->mutex);
         trap.commit = trap.db->last_commit + 1;
@@ -124,6 +126,29 @@ START_TEST(commit_of_a_deposed_owner_is_made_once)
     OK(sdb_close(db));
     db = open_with_operator();
     kv_expect(kv_keyspace(db, "k"), "k", "01");
+    end_owner(owner);
+    OK(sdb_close(db));
+}
+END_TEST
+
+/* The stopped owner could still add the commit to the log, which its successor cannot replace. */
+START_TEST(commit_is_in_doubt_while_a_full_disk_keeps_the_old_log)
+{
+    const pid_t owner = start_owner(AFTER_ACCEPT, SIGSTOP);
+    sdb_db *db = open_with_operator();
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    struct rlimit limit;
+    sdb_status status;
+
+    (void)signal(SIGXFSZ, SIG_IGN);
+    ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    (void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){8 * (rlim_t)KIB, limit.rlim_max});
+    status = sdb_merge(NULL, keyspace, APPEND, TEXT("k"), TEXT("1"));
+    ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    SAYS(status, SDB_IO, "may or may not");
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "too full"));
+    OK(append_in_txn(db, keyspace));
+    kv_expect(keyspace, "k", "01");
     end_owner(owner);
     OK(sdb_close(db));
 }
@@ -242,6 +267,7 @@ TCase *share_process_case(void)
     tcase_add_loop_test(tcase, commit_of_a_deposed_owner_is_made_once, 0, 2);
     tcase_add_loop_test(tcase, stopped_owner_gives_a_timeout_with_its_pid, 0,
                         (int)suite_count(1, 2));
+    tcase_add_test(tcase, commit_is_in_doubt_while_a_full_disk_keeps_the_old_log);
     tcase_add_test(tcase, open_transactions_go_on);
     tcase_add_test(tcase, sql_rolls_back_and_goes_on_without_the_owner);
     tcase_add_test(tcase, forked_child_is_a_guest_and_holds_nothing_of_its_parent);

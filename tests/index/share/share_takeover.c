@@ -16,7 +16,7 @@
 enum { ROWS = 60, ROW_BYTES = 9000 };
 enum ending { CLOSES, IS_DEPOSED, ENDINGS };
 
-static void depose(sdb_db *db)
+void share_depose(sdb_db *db)
 {
     const sdb_db *engine = db->guest ? db->guest->hosted : db;
 
@@ -26,7 +26,7 @@ static void depose(sdb_db *db)
 
 static void end_ownership(sdb_db *owner, int ending)
 {
-    if (ending == IS_DEPOSED) depose(owner);
+    if (ending == IS_DEPOSED) share_depose(owner);
     OK(sdb_close(owner));
 }
 
@@ -118,11 +118,12 @@ START_TEST(snapshots_outlast_checkpoints_and_owners)
 }
 END_TEST
 
-/* _i: the undo file is cut short, has a wrong byte, or cannot describe a dropped keyspace. */
+/* _i: the undo file is cut short, has a wrong byte, or cannot describe a dropped LSM keyspace. */
 START_TEST(snapshot_that_cannot_be_restored_fails_as_retryable)
 {
     sdb_db *owner = share_open(0), *guest = share_open(0);
-    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
+    sdb_keyspace *keyspace = _i == 2 ? kv_make(guest, "other", SDB_ENGINE_LSM)
+                                     : kv_keyspace(guest, "k");
     sdb_slice value;
     sdb_txn *txn;
 
@@ -132,7 +133,7 @@ START_TEST(snapshot_that_cannot_be_restored_fails_as_retryable)
     if (_i == 2) OK(sdb_keyspace_drop(kv_keyspace(owner, "other")));
     OK(sdb_checkpoint(owner));
     end_ownership(owner, IS_DEPOSED);
-    for (char name[] = "t.sdb-sdbundo0"; name[13] < '2'; name[13]++) {
+    for (char name[] = "t.sdb-sdbundo0"; _i < 2 && name[13] < '2'; name[13]++) {
         const int fd = open(kv_in(&share_folder, name), O_WRONLY | O_CLOEXEC);
 
         if (fd < 0) continue;
@@ -140,7 +141,8 @@ START_TEST(snapshot_that_cannot_be_restored_fails_as_retryable)
         (void)close(fd);
     }
     SAYS(sdb_get(txn, keyspace, TEXT("\1"), &value), SDB_CONFLICT, "retry");
-    sdb_txn_abort(txn);
+    if (_i == 2) expect_rows(txn, 0);
+    else sdb_txn_abort(txn);
     expect_rows(kv_begin(guest, SDB_TXN_READ), 1);
     OK(sdb_close(guest));
 }
@@ -159,7 +161,7 @@ START_TEST(old_engine_serves_its_transactions_beside_writers)
     OK(sdb_close(first));
     if (!db) db = share_open(flags);
     txn = kv_begin(db, SDB_TXN_READ);
-    if (!flags) depose(db);
+    if (!flags) share_depose(db);
     if (_i == 0) IS(sdb__pager_extent_write(db->pager, "x", 1, &(struct extent){0}), SDB_IO);
     churn_rows(1, 3);
     first = share_open(0);
@@ -204,6 +206,69 @@ START_TEST(backup_and_check_let_writers_in)
     OK(sdb_open(copy, NULL, &db));
     expect_rows(kv_begin(db, SDB_TXN_READ), 0);
     OK(sdb_close(db));
+}
+END_TEST
+
+static int depose_and_churn(void *owner, uint64_t done, uint64_t total)
+{
+    if (sdb__share_is_deposed(owner)) return 0;
+    share_depose(owner);
+    return churn_once(&(bool){false}, done, total);
+}
+
+START_TEST(backup_of_a_deposed_owner_goes_on)
+{
+    char copy[sizeof share_path + 8];
+    sdb_db *db = share_open(0);
+
+    write_rows(db, 0);
+    (void)snprintf(copy, sizeof copy, "%s.copy", share_path);
+    OK(sdb_backup(db, copy, depose_and_churn, db));
+    expect_rows(kv_begin(db, SDB_TXN_READ), 3);
+    OK(sdb_close(db));
+    OK(sdb_open(copy, NULL, &db));
+    expect_rows(kv_begin(db, SDB_TXN_READ), 0);
+    OK(sdb_close(db));
+}
+END_TEST
+
+START_TEST(changes_of_other_tables_outlast_the_owner)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0);
+    sdb_sql *writer = share_connect(guest), *definer = share_connect(guest);
+
+    share_run(definer, "CREATE TABLE t(a); CREATE TABLE u(b); CREATE TABLE gone AS SELECT 7 c");
+    share_run(writer, "BEGIN; INSERT INTO t VALUES (1)");
+    share_run(definer, "DROP TABLE gone; CREATE TABLE gone(c); BEGIN; CREATE INDEX i ON u(b)");
+    OK(sdb_checkpoint(owner));
+    end_ownership(owner, _i);
+    share_run(writer, "INSERT INTO t SELECT c FROM gone; COMMIT");
+    share_run(definer, "INSERT INTO u VALUES (8); COMMIT");
+    ck_assert_int_eq(share_number(writer, "SELECT b FROM u WHERE b = (SELECT sum(a) FROM t)"), 8);
+    sdb_sql_close(writer);
+    sdb_sql_close(definer);
+    kv_check_sound(guest);
+    OK(sdb_close(guest));
+}
+END_TEST
+
+/* The release is that of an owner which was stopped just before it. */
+START_TEST(late_release_leaves_a_newer_write_lock)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0);
+    const struct member *member = &guest->guest->member;
+    uint64_t hold;
+
+    OK(sdb_share_lock(guest, 0));
+    hold = write_lock_hold(member->board, member->id);
+    share_depose(owner);
+    OK(sdb_sync(guest));
+    sdb_share_unlock(guest);
+    OK(sdb_share_lock(guest, 0));
+    sdb__write_lock_end_hold(member->board, hold);
+    IS(sdb_share_lock(owner, 0), SDB_BUSY);
+    OK(sdb_close(owner));
+    OK(sdb_close(guest));
 }
 END_TEST
 
@@ -257,7 +322,7 @@ START_TEST(locked_sql_transaction_commits_under_the_next_owner)
     share_run(sql, "BEGIN; INSERT INTO t VALUES (1); CREATE INDEX i ON t(a); CREATE TABLE u(c);"
                    "INSERT INTO f VALUES ('one word'); SELECT * FROM f('word')");
     (void)sdb__share_counter(counted, 0, COUNTER_ADD, 7);
-    if (db == owner) depose(owner);
+    if (db == owner) share_depose(owner);
     else end_ownership(owner, _i);
     next = share_open(0);
     other = share_connect(next);
@@ -342,7 +407,7 @@ START_TEST(board_may_be_stale_or_deleted)
     OK(sdb_share_lock(guest, 0));
     IS(sdb_share_lock(owner, 0), SDB_BUSY);
     txn = begin_put(guest, "k");
-    depose(owner);
+    share_depose(owner);
     OK(sdb_txn_commit(txn));
     kv_expect(kv_keyspace(owner, "k"), "k", "guest");
     OK(sdb_close(owner));
@@ -403,7 +468,7 @@ START_TEST(outdated_handle_finds_new_keyspaces_and_snapshots)
 
     churn_rows(0, 0);
     db = share_open(_i % 2 ? SDB_OPEN_READONLY : 0);
-    if (_i % 2 == 0) depose(db);
+    if (_i % 2 == 0) share_depose(db);
     next = share_open(0);
     (void)kv_keyspace(next, "new");
     OK(sdb_snapshot_make(next, "s"));
@@ -417,7 +482,7 @@ END_TEST
 static void *depose_and_write(void *owner)
 {
     sdb__clock_sleep_ns(50 * SDB_MS_NS);
-    depose(owner);
+    share_depose(owner);
     churn_rows(1, 1);
     return NULL;
 }
@@ -492,6 +557,9 @@ TCase *share_takeover_case(void)
     tcase_add_loop_test(tcase, locked_sql_transaction_commits_under_the_next_owner, 0, ENDINGS + 1);
     tcase_add_loop_test(tcase, merges_are_replayed_on_the_newest_value, 0, 2);
     tcase_add_test(tcase, reader_passes_a_stopped_owner_and_the_lock_ends_with_it);
+    tcase_add_test(tcase, backup_of_a_deposed_owner_goes_on);
+    tcase_add_loop_test(tcase, changes_of_other_tables_outlast_the_owner, 0, ENDINGS);
+    tcase_add_test(tcase, late_release_leaves_a_newer_write_lock);
     tcase_add_test(tcase, board_may_be_stale_or_deleted);
     tcase_add_loop_test(tcase, new_label_outlasts_an_owner_whose_log_is_optional, 0, 2);
     tcase_add_loop_test(tcase, deleted_file_leaves_its_successors_log_alone, 0, 2);

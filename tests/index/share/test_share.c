@@ -332,20 +332,24 @@ static void *close_db(void *db)
     return NULL;
 }
 
-/* No undo file could describe its snapshot, because an LSM keyspace has changed. */
+/* No undo file could describe its snapshot, because an LSM keyspace was dropped. */
 START_TEST(closing_owner_lets_a_transaction_finish)
 {
     sdb_db *owner = share_open(0), *guest = share_open(0);
     sdb_keyspace *keyspace = kv_make(guest, "k", SDB_ENGINE_LSM);
+    sdb_keyspace *dropped = kv_make(guest, "dropped", SDB_ENGINE_LSM);
     sdb_txn *txn = kv_begin(owner, SDB_TXN_READ);
     pthread_t closer;
 
     SAYS(sdb_close(owner), SDB_BUSY, "1 transactions are still open");
     sdb_txn_abort(txn);
+    kv_put_text(dropped, "k", "old");
     txn = kv_begin(guest, SDB_TXN_WRITE);
     kv_put_text(keyspace, "later", "v");
+    OK(sdb_keyspace_drop(dropped));
     ck_assert_int_eq(pthread_create(&closer, NULL, close_db, owner), 0);
     sdb__clock_sleep_ns(100 * SDB_MS_NS);
+    kv_expect_in(txn, dropped, "k", "old");
     OK(sdb_put(txn, keyspace, TEXT("k"), TEXT("v")));
     OK(sdb_txn_commit(txn));
     kv_expect(keyspace, "k", "v");
@@ -486,6 +490,7 @@ int main(void)
     tcase_add_test(tcase, threads_of_two_guests_go_on_while_the_owner_closes);
     suite_add_tcase(suite, tcase);
     suite_add_tcase(suite, share_access_case());
+    suite_add_tcase(suite, share_snapshot_case());
 #ifndef __SANITIZE_THREAD__ /* which cannot follow a fork() of a process with threads */
     suite_add_tcase(suite, share_sql_case());
     suite_add_tcase(suite, share_process_case());

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * undo_file.h: the old versions that guests' snapshots need beyond a checkpoint.
+ *
+ * A checkpoint that is newer than a published snapshot comes with an undo file, NAME-sdbundo0 or 1.
+ * Only running processes need it, so it is not synced. If it cannot be written or read, the
+ * snapshots end with this owner.
+ *
+ * The file is a series of chunks, from the oldest snapshot to the checkpoint. Each has a head, and
+ * then entries as in share_wire.h: keyspace, key, enum undo_kind, a number, value.
+ *
+ * A dropped B+tree is still in the checkpoint, and only needs its name back. The tables that an LSM
+ * keyspace had before a drop or a bulk load are not, so older snapshots *lose* that keyspace.
+ */
+#ifndef SDB_INDEX_KV_SHARE_UNDO_FILE_H
+#define SDB_INDEX_KV_SHARE_UNDO_FILE_H
+
+#include "index/kv/share/share_host.h"
+
+enum { /* offsets of the u64s in a chunk's head */
+    UNDO_DIGEST = 0, /* of the rest of the chunk */
+    UNDO_SIZE = 8,
+    UNDO_SNAPSHOT = 16, /* that reads the entries */
+    UNDO_UNTIL = 24,    /* the next snapshot, or the checkpoint, which does not */
+    UNDO_HEAD = 32
+};
+
+enum undo_kind {
+    UNDO_ABSENT,
+    UNDO_VALUE,   /* the number is its expiry */
+    UNDO_DROPPED, /* the key is the keyspace's name, and the number the commit of the drop */
+    UNDO_LOST     /* the number is the first commit that can use the keyspace */
+};
+
+struct undo_file {
+    sdb_db *db;
+    struct io_file *file;
+    struct io_queue *queue;
+    uint64_t offset, until;
+    struct version_walk walk;
+    struct wire_out chunk;
+    struct buffer value, last_key;
+};
+
+/* It must be closed in any case. */
+SDB_MUST_USE sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which,
+                                       unsigned flags);
+void sdb__undo_close(struct undo_file *u);
+
+static inline uint64_t undo_digest(const struct undo_file *u)
+{
+    return sdb__digest(u->chunk.buffer.data + UNDO_SIZE, u->chunk.buffer.size - UNDO_SIZE,
+                       host_board(u->db->host)->id + u->offset);
+}
+
+#endif
