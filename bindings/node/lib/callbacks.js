@@ -38,7 +38,7 @@ class Callbacks {
 
   takeThrown() {
     const { thrown } = this;
-    this.thrown = null;
+    if (thrown) this.thrown = null;
     return thrown;
   }
 

@@ -135,8 +135,10 @@ class Connection {
   /** Returns the failure, if it is one. @param {number} kind */
   #readReply(kind) {
     const thrown = this.callbacks.takeThrown();
-    if (this.inTransaction && !reader.inTransaction) this.epoch++;
-    this.inTransaction = reader.inTransaction;
+    if (this.inTransaction !== reader.inTransaction) {
+      if (this.inTransaction) this.epoch++;
+      this.inTransaction = !this.inTransaction;
+    }
     if (kind === Kind.RESULT) return null;
     return thrown ?? { error: errorOf(reader.number(), reader.string()) };
   }
@@ -298,8 +300,9 @@ class Connection {
   }
 
   /** Jobs are rejected with `reason`. @param {unknown} [reason] */
-  close(reason = new TypeError(CLOSED)) {
+  close(reason) {
     if (!this.isOpen) return;
+    if (this.#jobs.length) reason ??= new TypeError(CLOSED);
     for (const clone of this.#clones) clone.close();
     // A clone changes no database, so the outcome of its running job does not matter.
     for (const job of this.#jobs.splice(this.#original ? 0 : 1)) job.reject(reason);

@@ -44,11 +44,10 @@ function readSettings(source, options) {
   };
 }
 
-class Database {
-  #connection;
-  #plans;
-  #transactions;
+// Not private fields, because programs wrap a Database in a Proxy to open it lazily.
+const CONNECTION = Symbol(), PLANS = Symbol(), TRANSACTIONS = Symbol();
 
+class Database {
   /** @param {unknown} [source] @param {unknown} [options] */
   constructor(source, options) {
     const settings = readSettings(source, options), connection = new Connection();
@@ -60,26 +59,29 @@ class Database {
       throw error;
     }
     connection.callbacks.logger = settings.logger;
-    this.#connection = connection;
-    this.#plans = new Plans(connection);
-    this.#transactions = new Transactions(this.#plans);
+    this[CONNECTION] = connection;
+    this[PLANS] = new Plans(connection);
+    this[TRANSACTIONS] = new Transactions(this[PLANS]);
+    for (const key of [CONNECTION, PLANS, TRANSACTIONS]) {
+      Object.defineProperty(this, key, { enumerable: false });
+    }
     this.name = settings.name;
     this.memory = settings.memory;
     this.readonly = settings.readonly;
   }
 
   get open() {
-    return this.#connection.isOpen;
+    return this[CONNECTION].isOpen;
   }
 
   get inTransaction() {
-    return this.#connection.inTransaction;
+    return this[CONNECTION].inTransaction;
   }
 
   close() {
-    this.#connection.checkNotBusy();
-    this.#connection.checkNotIterating();
-    this.#connection.close();
+    this[CONNECTION].checkNotBusy();
+    this[CONNECTION].checkNotIterating();
+    this[CONNECTION].close();
     return this;
   }
 
@@ -87,26 +89,26 @@ class Database {
 
   /** @param {unknown} sql */
   prepare(sql) {
-    return new Statement(this, this.#plans, check.string(sql, 'the SQL'));
+    return new Statement(this, this[PLANS], check.string(sql, 'the SQL'));
   }
 
   /** @param {unknown} sql */
   exec(sql) {
-    this.#connection.checkMayWrite();
-    this.#connection.call(Op.exec, check.string(sql, 'the SQL'));
+    this[CONNECTION].checkMayWrite();
+    this[CONNECTION].call(Op.exec, check.string(sql, 'the SQL'));
     return this;
   }
 
   /** @param {unknown} sql @param {unknown} [signal] */
   async execAsync(sql, signal) {
-    this.#connection.checkMayWrite();
-    await this.#connection.callAsync(Op.exec, [check.string(sql, 'the SQL')], signal);
+    this[CONNECTION].checkMayWrite();
+    await this[CONNECTION].callAsync(Op.exec, [check.string(sql, 'the SQL')], signal);
   }
 
   /** @param {unknown} source @param {unknown} [options] */
   pragma(source, options) {
     const isSimple = check.flag(check.options(options), 'simple');
-    this.#connection.checkMayWrite();
+    this[CONNECTION].checkMayWrite();
     const statement = this.prepare(`PRAGMA ${check.string(source, 'the pragma')}`);
     if (statement.reader) return isSimple ? statement.pluck().get() : statement.all();
     statement.run();
@@ -115,53 +117,53 @@ class Database {
 
   /** @param {unknown} body */
   transaction(body) {
-    this.#connection.checkOpen();
-    return this.#transactions.wrap(this, check.callable(body, 'the transaction'));
+    this[CONNECTION].checkOpen();
+    return this[TRANSACTIONS].wrap(this, check.callable(body, 'the transaction'));
   }
 
   /** @param {unknown} body @param {unknown} [options] */
   runTransaction(body, options) {
     const { timeout = RETRY_TIMEOUT_MS } = check.options(options, ['timeout']);
-    return this.#transactions.runWithRetries(check.callable(body, 'the transaction'),
+    return this[TRANSACTIONS].runWithRetries(check.callable(body, 'the transaction'),
       check.count(timeout, 'the option "timeout"'));
   }
 
   /** @param {unknown} name @param {unknown} options @param {unknown} [fn] */
   function(name, options, fn) {
     if (typeof options === 'function') [options, fn] = [null, options];
-    defineScalar(this.#connection, name, check.options(options),
+    defineScalar(this[CONNECTION], name, check.options(options),
       check.callable(fn, 'the last argument'));
     return this;
   }
 
   /** @param {unknown} name @param {unknown} options */
   aggregate(name, options) {
-    defineAggregate(this.#connection, name, check.options(options));
+    defineAggregate(this[CONNECTION], name, check.options(options));
     return this;
   }
 
   /** @param {unknown} name @param {unknown} definition */
   table(name, definition) {
-    defineTable(this.#connection, name, definition);
+    defineTable(this[CONNECTION], name, definition);
     return this;
   }
 
   /** @param {unknown} file @param {unknown} [entryPoint] */
   loadExtension(file, entryPoint) {
-    this.#connection.checkNotIterating();
-    this.#connection.call(Op.loadExtension, check.string(file, 'the path'),
+    this[CONNECTION].checkNotIterating();
+    this[CONNECTION].call(Op.loadExtension, check.string(file, 'the path'),
       check.optional(check.string, entryPoint, 'the entry point'));
     return this;
   }
 
   defaultSafeIntegers(on = true) {
-    this.#connection.bigints = check.boolean(on, 'the argument');
+    this[CONNECTION].bigints = check.boolean(on, 'the argument');
     return this;
   }
 
   unsafeMode(on = true) {
-    this.#connection.call(Op.allowSchemaWrites, Number(check.boolean(on, 'the argument')));
-    this.#connection.isUnsafe = on;
+    this[CONNECTION].call(Op.allowSchemaWrites, Number(check.boolean(on, 'the argument')));
+    this[CONNECTION].isUnsafe = on;
     return this;
   }
 
@@ -169,52 +171,52 @@ class Database {
 
   /** @param {unknown} destination @param {unknown} [options] */
   backup(destination, options) {
-    return backup(this.#connection, destination, options);
+    return backup(this[CONNECTION], destination, options);
   }
 
   /** @param {unknown} [options] */
   serialize(options) {
     const schema = check.name(check.options(options).attached ?? 'main', 'the option "attached"');
-    this.#connection.checkNotIterating();
-    return this.#connection.call(Op.serialize, schema).value();
+    this[CONNECTION].checkNotIterating();
+    return this[CONNECTION].call(Op.serialize, schema).value();
   }
 
   // ---- other data models
 
   /** @param {unknown} name @param {unknown} [options] */
   keyspace(name, options) {
-    return new Keyspace(this.#connection, name, options);
+    return new Keyspace(this[CONNECTION], name, options);
   }
 
   keyspaceNames() {
-    return keyspaceNames(this.#connection);
+    return keyspaceNames(this[CONNECTION]);
   }
 
   /** @param {unknown} name */
   collection(name) {
-    return new Collection(this.#connection, this.#transactions, name);
+    return new Collection(this[CONNECTION], this[TRANSACTIONS], name);
   }
 
   collectionNames() {
     const tables = this.prepare(VIRTUAL_TABLES).pluck().all().map(String);
-    return tables.filter(table => isCollection(this.#connection, table));
+    return tables.filter(table => isCollection(this[CONNECTION], table));
   }
 
   /** @param {unknown} name @param {unknown} [options] */
   queue(name, options) {
-    return new Queue(this.#connection, name, options);
+    return new Queue(this[CONNECTION], name, options);
   }
 
   /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
   cypher(query, parameters, options) {
     const { graph } = check.options(options, ['graph']);
-    return this.#connection.run(cypherTask(this.#connection, query, parameters, graph));
+    return this[CONNECTION].run(cypherTask(this[CONNECTION], query, parameters, graph));
   }
 
   /** @param {unknown} query @param {unknown} [parameters] @param {unknown} [options] */
   async cypherAsync(query, parameters, options) {
     const { graph, signal } = check.options(options, ['graph', 'signal']);
-    return this.#connection.submit(cypherTask(this.#connection, query, parameters, graph), signal);
+    return this[CONNECTION].submit(cypherTask(this[CONNECTION], query, parameters, graph), signal);
   }
 }
 

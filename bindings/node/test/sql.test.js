@@ -143,3 +143,18 @@ test('functions, windows and tables call JavaScript', async t => {
   throws(() => db.exec('SELECT plus(fail()) FROM upto(2)'), thrown => thrown === error);
   await rejects(db.execAsync('SELECT fail()'), thrown => thrown === error);
 });
+
+test('get() completes a write with RETURNING, and reports a failed commit', t => {
+  const db = open(t);
+  db.exec('CREATE TABLE t(a UNIQUE, b REFERENCES t(a) DEFERRABLE INITIALLY DEFERRED)');
+  const insert = db.prepare('INSERT INTO t VALUES (1, 1), (2, ?) RETURNING a');
+  throws(() => insert.get(3), { code: 'SQLITE_CONSTRAINT_FOREIGNKEY' });
+  deepEqual(insert.get(1), { a: 1 });
+  equal(scalar(open(t, db.name), 'SELECT count(*) FROM t'), 2);
+});
+
+test('a Database can be subclassed or proxied', t => {
+  const db = open(t), Own = class extends Database {};
+  equal(scalar(new Proxy({}, { get: (_, key) => db[key] }), 'SELECT 1'), 1);
+  ok(new Own().close() instanceof Own);
+});

@@ -8,7 +8,7 @@ import type { Keyspace } from '../lib/keyspace.js';
 import type { Queue } from '../lib/queue.js';
 import type { Statement } from '../lib/statement.js';
 
-type Unmatched<A, B> = Exclude<keyof A | keyof B, keyof A & keyof B>;
+type Unmatched<A, B> = Exclude<keyof A | keyof B, (keyof A & keyof B) | symbol>;
 declare const unmatched:
   | Unmatched<Implementation, Database> | Unmatched<Statement, Database.Statement>
   | Unmatched<Keyspace, Database.Keyspace> | Unmatched<Collection, Database.Collection>
