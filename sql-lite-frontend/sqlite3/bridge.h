@@ -20,6 +20,15 @@ void bridge_init(void);
 /* Whether fork() has made the connection unusable. */
 bool bridge_is_inherited(sqlite3 *db);
 
+/* For settings, functions and modules. Reading and writing data needs bridge_call. */
+sdb_sql *bridge_sql(const sqlite3 *db);
+
+/* Records what a call of sdb's API has just returned, and returns its extended result code. */
+int bridge_note(sqlite3 *db, sdb_status status);
+
+/* Opens an independent connection to a database of `db`, which may be in memory. */
+int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out);
+
 /* For reading the current row. Valid until the next step. */
 sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt);
 

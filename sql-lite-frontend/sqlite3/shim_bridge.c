@@ -20,6 +20,24 @@ bool bridge_is_inherited(sqlite3 *db)
     return shim_is_inherited(db);
 }
 
+sdb_sql *bridge_sql(const sqlite3 *db)
+{
+    return db->sql;
+}
+
+int bridge_note(sqlite3 *db, sdb_status status)
+{
+    return shim_note(db, status);
+}
+
+int bridge_clone(sqlite3 *db, const char *schema, sqlite3 **out)
+{
+    const int code = shim_open_private(db, schema, out);
+
+    if (code == SQLITE_OK) (*out)->principal = NULL;
+    return code;
+}
+
 sdb_stmt *bridge_stmt(const sqlite3_stmt *stmt)
 {
     return stmt->stmt;

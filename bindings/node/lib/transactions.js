@@ -4,6 +4,7 @@
 
 const { isAsyncFunction } = require('node:util').types;
 const { SqliteError } = require('./errors');
+const { Op } = require('./native');
 const { Statement } = require('./statement');
 
 const SAVEPOINT = '"sdb transaction"';
@@ -50,14 +51,20 @@ class Transactions {
     }
   }
 
-  /** @param {string} begin @param {Function} body @param {unknown} [self] */
-  run(begin, body, self, /** @type {unknown[]} */ args = []) {
+  /**
+   * @param {string | null} begin null begins a concurrent transaction
+   * @param {Function} body @param {unknown} [self] @param {unknown[]} args
+   */
+  run(begin, body, self, args = []) {
     const { connection } = this.#plans;
     // Refused before it starts, because the code after its first `await` would autocommit.
     if (isAsyncFunction(body)) throw new TypeError(RETURNS_PROMISE);
     connection.ready();
     const isNested = connection.inTransaction;
-    this.#execute(isNested ? `SAVEPOINT ${SAVEPOINT}` : begin);
+    connection.checkMayWrite();
+    if (isNested) this.#execute(`SAVEPOINT ${SAVEPOINT}`);
+    else if (begin) this.#execute(begin);
+    else connection.call(Op.beginConcurrent);
     try {
       const result = this.#callBody(body, self, args);
       this.#execute(isNested ? `RELEASE ${SAVEPOINT}` : 'COMMIT');
@@ -79,7 +86,7 @@ class Transactions {
     for (let attempt = 0; ; attempt++) {
       try {
         // A retry takes the write lock first, so that a slow transaction cannot starve.
-        return this.run(attempt ? 'BEGIN IMMEDIATE' : 'BEGIN', body);
+        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, body);
       } catch (error) {
         const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
         if (!isConflict || isNested || performance.now() >= deadline) throw error;

@@ -280,8 +280,8 @@ static sdb_status clone_session(struct session *s, struct wire_reader *in)
     struct link *clone = !s->is_in_background && id < addon->link_count ? addon->links[id] : NULL;
 
     if (!clone || clone->session.db) return sdb_call_fail(NULL, SDB_INVALID, "no such new link");
-    PROPAGATE(session_check(s, shim_native_clone(s->db, take_string(in), &clone->session.db)));
-    clone->session.sql = shim_native_sql(clone->session.db);
+    PROPAGATE(session_check(s, bridge_clone(s->db, take_string(in), &clone->session.db)));
+    clone->session.sql = bridge_sql(clone->session.db);
     return SDB_OK;
 }
 
@@ -328,8 +328,9 @@ static void close_at_exit(void)
         if (addon->process == getpid()) close_links(addon);
 }
 
-static void register_exit_handler(void)
+static void initialize_process(void)
 {
+    bridge_init();
     (void)atexit(close_at_exit);
 }
 
@@ -413,7 +414,7 @@ static napi_value js_start(napi_env env, napi_callback_info info)
         return fail(env, "cannot initialize the sdb addon");
     }
     addons = addon;
-    (void)pthread_once(&once, register_exit_handler);
+    (void)pthread_once(&once, initialize_process);
     return exports;
 }
 

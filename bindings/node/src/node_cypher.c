@@ -52,20 +52,34 @@ static sdb_status put_result(struct wire_writer *out, sdb_stmt *stmt)
     return status == SDB_END ? SDB_OK : status;
 }
 
+struct cypher_call {
+    struct wire_writer *reply;
+    sdb_stmt *stmt;
+};
+
+static sdb_status execute(const struct bridge_scope *scope, void *context)
+{
+    const struct cypher_call *call = context;
+    const sdb_status status = put_result(call->reply, call->stmt);
+
+    (void)scope;
+    sdb_stmt_reset(call->stmt);
+    return status;
+}
+
 static sdb_status run_cypher(struct session *s, struct wire_reader *in)
 {
-    sdb_stmt *stmt = NULL;
-    sdb_status status = prepare_cypher(s, in, &stmt);
-    const bool writes = status == SDB_OK && !sdb_stmt_reads_only(stmt);
+    struct cypher_call call = {&s->reply, NULL};
+    sdb_status status = prepare_cypher(s, in, &call.stmt);
 
-    if (status == SDB_OK) status = bind_parameters(stmt, in);
-    if (status == SDB_OK) status = session_enter(s, writes);
+    if (status == SDB_OK) status = bind_parameters(call.stmt, in);
     if (status == SDB_OK) {
-        status = session_note(s, put_result(&s->reply, stmt));
-        sdb_stmt_reset(stmt);
-        shim_native_leave(s->db, writes);
+        const enum bridge_use use = sdb_stmt_reads_only(call.stmt) ? BRIDGE_READ : BRIDGE_WRITE;
+        const int code = bridge_call(s->db, use, execute, &call, &status);
+
+        if (code != SQLITE_OK) status = session_check(s, code);
     }
-    sdb_stmt_free(stmt);
+    sdb_stmt_free(call.stmt);
     return status;
 }
 

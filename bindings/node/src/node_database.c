@@ -23,7 +23,7 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
         PROPAGATE(session_check(
             s, sqlite3_deserialize(s->db, "main", (unsigned char *)image.data, (int64_t)image.size,
                                    0, readonly ? SQLITE_DESERIALIZE_READONLY : 0)));
-    s->sql = shim_native_sql(s->db);
+    s->sql = bridge_sql(s->db);
     (void)sqlite3_busy_timeout(s->db, timeout_ms);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, 0);
@@ -37,6 +37,13 @@ static sdb_status allow_schema_writes(struct session *s, struct wire_reader *in)
 {
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, take_flag(in));
     return SDB_OK;
+}
+
+/* Foreign keys, which are on by default, would make it serializable anyway. */
+static sdb_status begin_concurrent(struct session *s, struct wire_reader *in)
+{
+    (void)in;
+    return session_check(s, bridge_begin_concurrent(s->db, true));
 }
 
 /* slot */
@@ -68,7 +75,7 @@ static sdb_status serialize(struct session *s, struct wire_reader *in)
 
     if (sqlite3_db_readonly(s->db, schema) < 0)
         return sdb_call_fail(NULL, SDB_INVALID, "unknown database");
-    (void)shim_native_code(s->db, SDB_OK);
+    (void)bridge_note(s->db, SDB_OK);
     image = sqlite3_serialize(s->db, schema, &size, 0);
     if (!image) {
         PROPAGATE(session_check(s, sqlite3_errcode(s->db)));
@@ -109,6 +116,7 @@ static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
 const struct operation database_operations[] = {
     {"open", open_database, ACCESS_NONE},
     {"allowSchemaWrites", allow_schema_writes, ACCESS_NONE},
+    {"beginConcurrent", begin_concurrent, ACCESS_NONE},
     {"release", release_slot, ACCESS_NONE},
     {"loadExtension", load_extension, ACCESS_NONE},
     {"serialize", serialize, ACCESS_NONE},

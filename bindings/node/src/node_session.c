@@ -2,7 +2,6 @@
 /* node_session.c: what all operations share: errors, locks, transactions, slots and callbacks. */
 #include "bindings/node/src/node_session.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 enum { SLOTS_MAX = 1 << 20, BATCH_BYTES = 32 * 1024, BACKGROUND_BATCH_BYTES = 192 * 1024 };
@@ -29,7 +28,7 @@ sdb_status session_check(struct session *s, int sqlite_code)
 sdb_status session_note(struct session *s, sdb_status status)
 {
     if (status == SDB_OK || s->has_failed) return status;
-    put_failure(s, s->db ? shim_native_code(s->db, status) : SQLITE_MISUSE, sdb_errmsg());
+    put_failure(s, s->db ? bridge_note(s->db, status) : SQLITE_MISUSE, sdb_errmsg());
     return status;
 }
 
@@ -56,66 +55,51 @@ sdb_db *session_database(const struct session *s)
     return db;
 }
 
-/* *out_value, which may be NULL, is the statement's first value. */
-static sdb_status run_helper(struct session *s, enum helper which, int64_t *out_value)
+/* Statements obey PRAGMA query_only by themselves, but keyspaces and queues do not. */
+static sdb_status check_may_write(struct session *s)
 {
-    static const char *const texts[] = {"BEGIN", "COMMIT", "ROLLBACK", "PRAGMA query_only"};
-    sdb_stmt **stmt = &s->helpers[which];
-    sdb_status status;
+    bool is_on;
 
-    if (!*stmt) PROPAGATE(sdb_stmt_prepare(s->sql, texts[which], SDB_SQL_WHOLE, stmt, NULL));
-    status = sdb_stmt_step(*stmt);
-    if (out_value) *out_value = sdb_stmt_int(*stmt, 0);
-    sdb_stmt_reset(*stmt);
-    return status == SDB_END ? SDB_OK : status;
+    if (!s->query_only)
+        PROPAGATE(
+            sdb_stmt_prepare(s->sql, "PRAGMA query_only", SDB_SQL_WHOLE, &s->query_only, NULL));
+    PROPAGATE(sdb_stmt_step(s->query_only));
+    is_on = sdb_stmt_int(s->query_only, 0) != 0;
+    sdb_stmt_reset(s->query_only);
+    return is_on ? sdb_call_fail(NULL, SDB_READONLY, sqlite3_errstr(SQLITE_READONLY)) : SDB_OK;
 }
 
-sdb_status session_enter(struct session *s, bool writes)
-{
-    sdb_status status = session_check(s, shim_native_enter(s->db, writes));
-    int64_t is_query_only = 0;
+struct locked_call {
+    struct session *session;
+    const struct operation *operation;
+    struct wire_reader arguments;
+};
 
-    if (status == SDB_OK && writes) status = run_helper(s, HELPER_QUERY_ONLY, &is_query_only);
-    if (is_query_only) status = sdb_call_fail(NULL, SDB_READONLY, sqlite3_errstr(SQLITE_READONLY));
-    if (status != SDB_OK) shim_native_leave(s->db, false);
-    return status;
-}
-
-/* The transaction is begun in SQL, so that PRAGMA synchronous applies to it. */
-static sdb_status run_and_commit(struct session *s, const struct operation *operation,
-                                 struct wire_reader *in)
+/* A conflict repeats it, so it starts the reply again. */
+static sdb_status attempt(const struct bridge_scope *scope, void *context)
 {
+    struct locked_call call = *(const struct locked_call *)context;
+    struct session *s = call.session;
     sdb_status status;
 
-    PROPAGATE(run_helper(s, HELPER_BEGIN, NULL));
-    s->txn = sdb_sql_txn(s->sql);
-    assert(s->txn);
-    status = session_note(s, operation->run(s, in));
-    if (status == SDB_OK) status = session_note(s, run_helper(s, HELPER_COMMIT, NULL));
-    if (sdb_sql_txn(s->sql)) (void)run_helper(s, HELPER_ROLLBACK, NULL);
+    s->has_failed = false;
+    wire_begin(&s->reply, WIRE_RESULT);
+    s->txn = scope->txn;
+    status = session_note(s, call.operation->run(s, &call.arguments));
+    s->txn = NULL;
     return status;
 }
 
 static sdb_status run_with_locks(struct session *s, const struct operation *operation,
-                                 struct wire_reader *in)
+                                 const struct wire_reader *in)
 {
-    const bool writes = operation->access == ACCESS_WRITE || operation->access == ACCESS_SQL_WRITE;
-    sdb_status status;
+    struct locked_call call = {s, operation, *in};
+    sdb_status status = SDB_OK;
 
-    PROPAGATE(session_enter(s, writes));
-    s->txn = sdb_sql_txn(s->sql);
-    if (!s->txn && operation->access == ACCESS_WRITE) {
-        status = run_and_commit(s, operation, in);
-    } else if (!s->txn && operation->access == ACCESS_READ) {
-        status = sdb_txn_begin(session_database(s), SDB_TXN_READ, &s->txn);
-        if (status == SDB_OK) status = operation->run(s, in);
-        sdb_txn_abort(s->txn);
-    } else {
-        status = operation->run(s, in);
-    }
-    s->txn = NULL;
-    (void)session_note(s, status);
-    shim_native_leave(s->db, writes);
+    if (operation->access == ACCESS_WRITE || operation->access == ACCESS_SQL_WRITE)
+        PROPAGATE(check_may_write(s));
+    PROPAGATE(session_check(
+        s, bridge_call(s->db, (enum bridge_use)operation->access, attempt, &call, &status)));
     return status;
 }
 
@@ -142,7 +126,7 @@ void session_close(struct session *s)
     s->is_closing = true;
     for (size_t i = 0; i < s->slot_count; i++) slot_clear(s, i);
     free(s->slots);
-    for (size_t i = 0; i < HELPER_COUNT; i++) sdb_stmt_free(s->helpers[i]);
+    sdb_stmt_free(s->query_only);
     (void)sqlite3_close_v2(s->db);
     s->db = NULL;
 }

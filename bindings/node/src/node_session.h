@@ -17,7 +17,7 @@
 #include <sdb/function.h>
 
 #include "bindings/node/src/node_wire.h"
-#include "sql-lite-frontend/sqlite3/ext/shim_native.h"
+#include "sql-lite-frontend/sqlite3/bridge.h"
 
 #define PROPAGATE(call)                                                                            \
     do {                                                                                           \
@@ -32,8 +32,6 @@ enum callback {
     CALLBACK_RELEASE
 };
 
-enum helper { HELPER_BEGIN, HELPER_COMMIT, HELPER_ROLLBACK, HELPER_QUERY_ONLY, HELPER_COUNT };
-
 typedef void (*destroy_fn)(void *object);
 
 struct slot {
@@ -45,7 +43,7 @@ struct session {
     sqlite3 *db; /* NULL before it is opened and after it is closed */
     sdb_sql *sql;
     sdb_txn *txn; /* during an operation with ACCESS_READ or ACCESS_WRITE */
-    sdb_stmt *helpers[HELPER_COUNT];
+    sdb_stmt *query_only; /* reads that pragma */
     struct slot *slots;
     size_t slot_count;
     bool is_verbose, is_closing, has_failed;
@@ -57,11 +55,11 @@ struct session {
 };
 
 enum access {
-    ACCESS_NONE, /* the operation takes its own locks */
-    ACCESS_READ, /* it gets the open transaction, or else one of its own */
-    ACCESS_WRITE,
-    ACCESS_SQL_READ, /* it needs only the locks, as a statement does */
-    ACCESS_SQL_WRITE
+    ACCESS_NONE = -1,              /* the operation takes its own locks */
+    ACCESS_READ = BRIDGE_READ_TXN, /* it gets the open transaction, or else one of its own */
+    ACCESS_WRITE = BRIDGE_WRITE_TXN,
+    ACCESS_SQL_READ = BRIDGE_READ, /* it needs only the locks, as a statement does */
+    ACCESS_SQL_WRITE = BRIDGE_WRITE
 };
 
 struct operation {
@@ -88,8 +86,6 @@ sdb_status session_note(struct session *s, sdb_status status);
 sdb_status out_of_memory(void);
 sdb_status fail_missing(const char *kind, const char *name);
 
-/* Takes the locks for sdb's API. If it succeeds, call shim_native_leave afterwards. */
-sdb_status session_enter(struct session *s, bool writes);
 /* Whether a list of results should end here, and continue in the next reply. */
 bool session_reply_is_full(const struct session *s);
 

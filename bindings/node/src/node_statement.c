@@ -74,7 +74,7 @@ static sdb_status prepare(struct session *s, struct wire_reader *in)
     PROPAGATE(prepare_next(s, &text, &statement->stmt));
     put_string(&s->reply, statement->stmt ? text.data : NULL);
     if (!statement->stmt) return SDB_OK;
-    stmt = shim_native_stmt(statement->stmt);
+    stmt = bridge_stmt(statement->stmt);
     put_int(&s->reply, sdb_stmt_columns(stmt));
     put_int(&s->reply, sqlite3_stmt_readonly(statement->stmt));
     for (unsigned i = 1; i <= sdb_stmt_params(stmt); i++)
@@ -97,13 +97,13 @@ static sdb_status bind_value(sdb_stmt *stmt, unsigned number, struct wire_value 
 static sdb_status log_statement(struct session *s, sqlite3_stmt *stmt)
 {
     if (!s->is_verbose) return SDB_OK;
-    put_text(callback_begin(s, CALLBACK_LOG, 0), sdb_stmt_show(shim_native_stmt(stmt)));
+    put_text(callback_begin(s, CALLBACK_LOG, 0), sdb_stmt_show(bridge_stmt(stmt)));
     return callback_send(s, NULL);
 }
 
 static sdb_status start(struct session *s, struct statement *statement, struct wire_reader *in)
 {
-    sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    sdb_stmt *stmt = bridge_stmt(statement->stmt);
 
     statement->has_large_parameters = in->end - in->at > KEPT_PARAMETER_BYTES;
     for (unsigned i = 1; in->at < in->end; i++) PROPAGATE(bind_value(stmt, i, take_value(in)));
@@ -150,7 +150,7 @@ static sdb_status run(struct session *s, struct wire_reader *in)
 /* A step plans the statement again if the schema has changed, which may change its columns. */
 static bool has_same_names(const struct statement *statement)
 {
-    const sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    const sdb_stmt *stmt = bridge_stmt(statement->stmt);
     const char *names = (const char *)statement->names.data;
     size_t at = 0;
 
@@ -164,7 +164,7 @@ static bool has_same_names(const struct statement *statement)
 
 static void put_names(struct session *s, struct statement *statement, bool with_tables)
 {
-    const sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    const sdb_stmt *stmt = bridge_stmt(statement->stmt);
 
     wire_clear(&statement->names);
     for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
@@ -180,7 +180,7 @@ static void put_names(struct session *s, struct statement *statement, bool with_
 static sdb_status put_rows(struct session *s, struct statement *statement, enum fetch fetch,
                            int code)
 {
-    sdb_stmt *stmt = shim_native_stmt(statement->stmt);
+    sdb_stmt *stmt = bridge_stmt(statement->stmt);
     const unsigned columns = sdb_stmt_columns(stmt);
     bool has_more;
 

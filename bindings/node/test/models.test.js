@@ -68,6 +68,18 @@ test('runTransaction() retries a conflict', t => {
   deepEqual([attempts, keys.get('n')], [2, 'bc']);
 });
 
+test('runTransaction() lets others write, and conflicts with what it has read', t => {
+  const db = open(t), mine = db.keyspace('k'), theirs = open(t, db.name).keyspace('k');
+  for (const key of ['c', 'b']) {
+    let attempts = 0;
+    db.runTransaction(() => {
+      mine.put('a', mine.get('b') ?? '');
+      if (attempts++ === 0) theirs.put(key, '');
+    });
+    equal(attempts, key === 'b' ? 2 : 1);
+  }
+});
+
 test('a keyspace is an ordered map', t => {
   const db = open(t), keys = db.keyspace('k', { text: true }), all = numbers(3000);
   db.transaction(() => all.forEach(key => keys.set(key, key)))();
