@@ -24,6 +24,7 @@ struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
     bool checks_nocase; /* this is the first pass, which may find more stale entries */
+    bool is_batched;    /* that pass takes all tables of a database in one transaction */
     const struct statement *statement; /* the REINDEX */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
@@ -150,6 +151,15 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
     return sdb__schema_mark(d->db, txn, schema, m->database, table->id, INDEX_READY);
 }
 
+static sdb_status check_nocase_from(const struct migration *m, const struct schema *schema,
+                                    const struct table *first)
+{
+    for (const struct table *t = first; t; t = m->is_batched ? t->next : NULL)
+        if (t->database == m->database && sdb__nocase_is_unchecked(schema, t))
+            TRY(sdb__nocase_check(m->sql, schema, t));
+    return SDB_OK;
+}
+
 /* Migrates the table in sql->txns, unless another connection has done so or dropped it. */
 static sdb_status migrate_table(const struct migration *m)
 {
@@ -165,7 +175,7 @@ static sdb_status migrate_table(const struct migration *m)
     while (table && (table->database != m->database || table->id != m->table_id))
         table = table->next;
     if (!table || !needs_migration(m, schema, table)) return SDB_OK;
-    if (m->checks_nocase) return sdb__nocase_check(sql, schema, table);
+    if (m->checks_nocase) return check_nocase_from(m, schema, table);
     schema->uses++;
     status = rebuild_table(m, schema, table);
     for (const struct index *i = table->indexes; i && status == SDB_OK; i = i->next)
@@ -226,7 +236,7 @@ static bool ends_statement(sdb_status status)
     return status == SDB_NOMEM || status == SDB_CANCELLED;
 }
 
-/* One table's failure does not stop the others. Returns the last error. */
+/* One table's failure does not stop the others, unless they are batched. Returns the last error. */
 static sdb_status migrate_tables(struct migration *m)
 {
     struct sdb_sql *sql = m->sql;
@@ -252,6 +262,7 @@ static sdb_status migrate_tables(struct migration *m)
                                           : sdb__txn_try(migrate_in_own_txn, m, 0);
         if (m->is_explicit && !session_is_open(sql)) sdb__session_settle(sql);
         if (status != SDB_OK) result = status;
+        if (status != SDB_OK && m->is_batched) break;
     }
     sdb__schema_free(schema, sql->allocator);
     return result;
@@ -262,8 +273,11 @@ static sdb_status migrate_all(struct migration *m)
     struct migration check = *m;
     sdb_status status;
 
-    check.checks_nocase = true;
+    /* Each commit syncs and reloads the schema, so tables go singly only after a failure. */
+    check.checks_nocase = check.is_batched = true;
     status = migrate_tables(&check);
+    check.is_batched = false;
+    if (status != SDB_OK && !ends_statement(status)) status = migrate_tables(&check);
     if (ends_statement(status)) return status;
     TRY(migrate_tables(m));
     if (status == SDB_OK || !m->is_explicit) return status;

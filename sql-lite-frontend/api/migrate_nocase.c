@@ -4,16 +4,18 @@
  *
  * They compared the bytes after a NUL, where SQLite compares only the lengths. Few tables have
  * such texts, so each one that uses NOCASE is read once, and only what is affected is rebuilt.
- * Until then, exec/stored_key.c finds the old keys.
+ * Until then, exec/stored_key.c finds the old keys, and the planner does not rely on their order.
  */
 #include "sql-lite-frontend/api/migrate_nocase.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "engine/value/record.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -147,23 +149,34 @@ static bool may_store_comparisons(const struct table *table)
     return stores_generated_values(table);
 }
 
-/* The entry of an index, or of the table if that is NULL. */
-static const struct made *entry_to_check(const struct schema *schema, const struct table *table,
-                                         const struct index *index)
+static int compare_id_with_entry(const void *id, const void *made)
 {
-    const struct made *made =
-        index ? sdb__lookup_find(schema, table->database, NAME_INDEX, index->name)
-              : sdb__lookup_find(schema, table->database, NAME_TABLE, table->name);
+    const uint32_t a = *(const uint32_t *)id, b = ((const struct made *)made)->entry.id;
 
-    assert(made);
-    return made;
+    return (a > b) - (a < b);
+}
+
+/* The entry of an index, or of the table if that is NULL. NULL: it is not stored. */
+static struct made *entry_to_check(const struct schema *schema, const struct table *table,
+                                   const struct index *index)
+{
+    const struct made_list *list = &schema->made[table->database];
+    const uint32_t id = index ? index->id : table->id;
+
+    if (!list->count) return NULL;
+    return bsearch(&id, list->items, list->count, sizeof *list->items, compare_id_with_entry);
+}
+
+static bool is_unchecked_entry(const struct made *made)
+{
+    return made && made->is_nocase_unchecked;
 }
 
 bool sdb__nocase_is_unchecked(const struct schema *schema, const struct table *table)
 {
     for (const struct index *i = table->indexes; i; i = i->next)
-        if (entry_to_check(schema, table, i)->is_nocase_unchecked) return true;
-    return entry_to_check(schema, table, NULL)->is_nocase_unchecked;
+        if (is_unchecked_entry(entry_to_check(schema, table, i))) return true;
+    return is_unchecked_entry(entry_to_check(schema, table, NULL));
 }
 
 static sdb_status check_nocase_table(struct nocase_check *c, const struct schema *schema)
@@ -188,21 +201,110 @@ static sdb_status check_nocase_table(struct nocase_check *c, const struct schema
                                     has_nul && stores_generated_values(table));
 }
 
+/* Needs c->table. */
+static sdb_status init_nocase_check(struct nocase_check *c, const struct sdb_sql *sql)
+{
+    c->allocator = sql->allocator;
+    c->db = sql->databases[c->table->database].db;
+    c->nulls = sdb__mem_zalloc(c->allocator, c->table->column_count + 1, sizeof *c->nulls);
+    return c->nulls ? SDB_OK : SDB_NOMEM;
+}
+
+static void end_nocase_check(struct nocase_check *c)
+{
+    sdb__mem_free(c->allocator, c->nulls);
+    sdb__buffer_done(c->allocator, &c->key);
+    sdb__buffer_done(c->allocator, &c->scratch);
+}
+
 sdb_status sdb__nocase_check(struct sdb_sql *sql, const struct schema *schema,
                              const struct table *table)
 {
-    const struct database *database = &sql->databases[table->database];
-    struct nocase_check c = {.allocator = sql->allocator, .db = database->db,
-                             .txn = sql->txns[table->database], .table = table};
+    struct nocase_check c = {.txn = sql->txns[table->database], .table = table};
     sdb_status status;
 
-    TRY(sdb__database_may_write(database));
+    TRY(sdb__database_may_write(&sql->databases[table->database]));
     TRY(sdb__txn_claim(c.txn, table->keyspace));
-    c.nulls = sdb__mem_zalloc(c.allocator, table->column_count + 1, sizeof *c.nulls);
-    if (!c.nulls) return SDB_NOMEM;
+    TRY(init_nocase_check(&c, sql));
     status = check_nocase_table(&c, schema);
-    sdb__mem_free(c.allocator, c.nulls);
-    sdb__buffer_done(c.allocator, &c.key);
-    sdb__buffer_done(c.allocator, &c.scratch);
+    end_nocase_check(&c);
     return status;
+}
+
+/* ---- planning before the check ------------------------------------------------------------ */
+
+enum nocase_finding { NOCASE_UNREAD, NOCASE_ABSENT, NOCASE_POSSIBLE };
+
+/* Scans the last commit, which says nothing about a schema of another version. */
+static bool may_find_in_keyspace(struct nocase_check *c, const struct schema *schema,
+                                 sdb_keyspace *keyspace, nocase_visit_fn visit)
+{
+    const bool aside = sdb__status_aside(true);
+    const int database = c->table->database;
+    bool is_found = true;
+    uint64_t version;
+
+    if (init_nocase_check(c, schema->sql) == SDB_OK &&
+        sdb_txn_begin(c->db, SDB_TXN_READ, &c->txn) == SDB_OK) {
+        if (sdb__schema_version(c->db, c->txn, &version) == SDB_OK &&
+            version == schema->versions[database] &&
+            visit_keyspace(c, keyspace, visit, &is_found) != SDB_OK)
+            is_found = true;
+        sdb_txn_abort(c->txn);
+    }
+    end_nocase_check(c);
+    (void)sdb__status_aside(aside);
+    return is_found;
+}
+
+static bool awaits_nocase_check(const struct schema *schema, const struct table *table)
+{
+    return schema->stale_entries && schema->sql && table->keyspace &&
+           sdb__nocase_is_unchecked(schema, table);
+}
+
+/* The index that has a part, or NULL for the primary key. */
+static const struct index *index_with_part(const struct table *table, const struct part *part)
+{
+    for (const struct index *i = table->indexes; i; i = i->next)
+        for (unsigned k = 0; k < i->count; k++)
+            if (part == &i->parts[k]) return i;
+    return NULL;
+}
+
+bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *table,
+                               const struct part *part)
+{
+    struct nocase_check c = {.table = table};
+    const struct index *index;
+    struct made *made;
+
+    if (!is_nocase_part(part) || !awaits_nocase_check(schema, table)) return false;
+    index = index_with_part(table, part);
+    made = entry_to_check(schema, table, index);
+    if (!made || (index ? index->spec : table->spec) ||
+        !select_nocase_parts(&c, index ? index->parts : table->key,
+                             index ? index->count : table->key_count))
+        return false;
+    if (made->old_keys == NOCASE_UNREAD)
+        made->old_keys = may_find_in_keyspace(&c, schema, made->keyspace, find_old_key)
+                             ? NOCASE_POSSIBLE : NOCASE_ABSENT;
+    return made->old_keys == NOCASE_POSSIBLE;
+}
+
+bool sdb__nocase_has_old_results(const struct schema *schema, const struct index *index)
+{
+    const struct table *table = index->table;
+    struct nocase_check c = {.table = table};
+    struct made *made;
+
+    if ((!index->has_expressions && !index->where) || index->spec || table->spec ||
+        !awaits_nocase_check(schema, table))
+        return false;
+    made = entry_to_check(schema, table, NULL);
+    assert(made);
+    if (made->nul_texts == NOCASE_UNREAD)
+        made->nul_texts = may_find_in_keyspace(&c, schema, table->keyspace, find_text_with_nul)
+                              ? NOCASE_POSSIBLE : NOCASE_ABSENT;
+    return made->nul_texts == NOCASE_POSSIBLE;
 }

@@ -3,9 +3,9 @@
 #ifndef SDB_SQL_API_MIGRATE_NOCASE_H
 #define SDB_SQL_API_MIGRATE_NOCASE_H
 
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/schema.h"
 
-/* Did an earlier release define the table or one of its indexes with NOCASE? `schema` is whole. */
+/* Did an earlier release define the table or one of its indexes with NOCASE? */
 bool sdb__nocase_is_unchecked(const struct schema *schema, const struct table *table);
 
 /*
@@ -14,5 +14,16 @@ bool sdb__nocase_is_unchecked(const struct schema *schema, const struct table *t
  */
 SDB_MUST_USE sdb_status sdb__nocase_check(struct sdb_sql *sql, const struct schema *schema,
                                           const struct table *table);
+
+/*
+ * For planning on a table that has not been checked. The first call may scan it, and the answer
+ * stays with the schema. In doubt it is true, which only makes the plan slower.
+ */
+
+/* May a part of one of the table's keys be in the old order? */
+bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *table,
+                               const struct part *part);
+/* May a partial or expression index hold results of the old comparison? */
+bool sdb__nocase_has_old_results(const struct schema *schema, const struct index *index);
 
 #endif

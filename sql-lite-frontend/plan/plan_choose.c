@@ -14,6 +14,7 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/migrate_nocase.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/key_probe.h"
@@ -204,7 +205,8 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
     if (!index) return true;
     if (index->state != INDEX_READY) return false;
     where = index->where ? sdb__from_over(f, source, index->where) : NULL;
-    return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
+    return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where))) &&
+           !sdb__nocase_has_old_results(f->planner->schema, index);
 }
 
 /* Takes bounds on the row's key, which follows the parts of a non-unique index. */

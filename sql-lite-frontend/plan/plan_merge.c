@@ -12,6 +12,7 @@
  */
 #include <math.h>
 
+#include "sql-lite-frontend/api/migrate_nocase.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 /* In rows that are read, as in plan_choose.c. */
@@ -62,7 +63,8 @@ static bool add_key(const struct from *f, unsigned i, const struct part *part, s
 {
     for (unsigned t = 0; t < f->term_count && m->count < PARTS_MOST; t++)
         if (equates(f, i, part, &f->terms[t], &m->keys[m->count]) &&
-            is_in_order(f, m->keys, m->count + 1)) {
+            is_in_order(f, m->keys, m->count + 1) &&
+            !sdb__nocase_has_old_order(f->planner->schema, f->sources[i]->table, part)) {
             m->count++;
             return true;
         }

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/api/migrate_nocase.h"
 #include "sql-lite-frontend/method/table_method.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
@@ -50,8 +51,10 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     } else if ((part->column == source->table->rowid ? ROWID : part->column) != column) {
         return false;
     }
-    return column == ROWID || (int)sdb__collate_part(f->planner->schema, part) ==
-                                  (int)sdb__expr_collation(item->expr, &written);
+    if (column == ROWID) return true;
+    return (int)sdb__collate_part(f->planner->schema, part) ==
+               (int)sdb__expr_collation(item->expr, &written) &&
+           !sdb__nocase_has_old_order(f->planner->schema, source->table, part);
 }
 
 /* Does an item want NULL at the other end from where a key has it? */

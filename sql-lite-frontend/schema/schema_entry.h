@@ -19,6 +19,7 @@ struct made {
     uint8_t data_state;                  /* enum index_state, also for a table */
     bool needs_program;                  /* it calls a name that became built-in only later */
     bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_nocase.c) */
+    uint8_t old_keys, nul_texts;         /* what a scan for that rule found (enum nocase_finding) */
 };
 
 /* Whether it counts among schema->stale_entries. */

@@ -105,10 +105,26 @@ START_TEST(old_nocase_keys_are_migrated)
 }
 END_TEST
 
+START_TEST(old_nocase_keys_give_right_results_without_a_migration)
+{
+    if (_i) options.flags |= SDB_OPEN_READONLY;
+    open_golden("nocase1.sdb");
+    if (!_i) DO("PRAGMA query_only = 1");
+    GIVES("SELECT count(*) FROM t INDEXED BY by_a GROUP BY a ORDER BY a", "2;1");
+    GIVES("SELECT hex(max(a)) FROM t", "61006262");
+    GIVES("SELECT rowid FROM t WHERE a = b", "1");
+    GIVES("SELECT rowid FROM t INDEXED BY same WHERE a = b", "1");
+    GIVES("SELECT v FROM w WHERE n = 1 ORDER BY k", "1;2;3");
+    GIVES("SELECT count(*) FROM (SELECT DISTINCT k FROM clash ORDER BY k)", "1");
+    BALKS("SELECT v FROM clash WHERE k = char(97, 0, 98)", "ordered NOCASE keys with a NUL");
+}
+END_TEST
+
 START_TEST(nocase_keys_that_became_equal_keep_their_rows)
 {
     open_golden("nocase1.sdb");
     GIVES("SELECT b FROM e; SELECT v FROM clash", "b;c;1;2");
+    GIVES("SELECT count(*) FROM clash GROUP BY k; SELECT v FROM clash ORDER BY k, -v", "2;2;1");
     BALKS("REINDEX", "table 'clash' has NOCASE primary keys");
     BALKS("DELETE FROM clash WHERE v = 1; REINDEX", "index 'joined' has duplicate");
     GIVES("DELETE FROM e WHERE b = 'b'; REINDEX; PRAGMA integrity_check", "ok");
@@ -184,6 +200,7 @@ int main(void)
     tcase_add_test(cases, the_newer_form_is_never_without_its_feature);
     tcase_add_test(cases, what_is_refused_now_works_where_it_is_stored);
     tcase_add_loop_test(cases, old_nocase_keys_are_migrated, 0, 3);
+    tcase_add_loop_test(cases, old_nocase_keys_give_right_results_without_a_migration, 0, 2);
     tcase_add_test(cases, nocase_keys_that_became_equal_keep_their_rows);
     tcase_add_test(cases, nocase_keys_without_a_nul_are_checked_once_and_need_no_feature);
     tcase_add_test(cases, collated_keys_and_large_rows_keep_their_encoding);
