@@ -123,6 +123,16 @@ static bool has_null_key(const struct change_table *table)
     return false;
 }
 
+/* Has the row just found exactly the inserted key, not only an equal one such as 'A' for 'a'? */
+static bool found_identical_key(const struct applier *a, const struct change_table *table)
+{
+    const change_field *found = a->target.header->change.new;
+
+    for (size_t i = 0; i < table->columns; i++)
+        if (table->key[i] && !shim_field_equals(table->change.new[i], found[i])) return false;
+    return true;
+}
+
 static int apply_change(struct applier *a, struct change_table *table)
 {
     const struct row_change *change = &table->change;
@@ -138,6 +148,9 @@ static int apply_change(struct applier *a, struct change_table *table)
     if (!conflict) return SQLITE_OK;
     if (inserts || conflict == SQLITE_CHANGESET_NOTFOUND)
         TRY_CODE(shim_table_find(&a->target, change_key_record(change), &found));
+    /* A later change may delete that row, which is a different one to a changeset. */
+    if (found && inserts && a->postpones && !found_identical_key(a, table))
+        return shim_change_encode(&a->postponed, table, change);
     if (found) conflict = inserts ? SQLITE_CHANGESET_CONFLICT : SQLITE_CHANGESET_DATA;
     TRY_CODE(resolve_conflict(a, table, conflict, &replaces));
     if (!replaces) return SQLITE_OK;

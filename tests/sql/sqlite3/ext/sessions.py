@@ -123,6 +123,19 @@ def check_triggers_and_constraints():
             both(f"{edit}, answer {answer}", apply)
 
 
+def check_key_changed_to_an_equal_one():
+    """Without SQLite, which cannot apply its own changeset of this."""
+    db = Database(SDB, ["CREATE TABLE t(k PRIMARY KEY COLLATE NOCASE, v)",
+                        "INSERT INTO t VALUES('a', 1), (2, 2)"])
+    before = db.rows("t")
+    data = db.record(["UPDATE t SET k = iif(v = 1, 'A', 2.0)"])[0]
+    assert db.apply(SDB.invert(data))[:2] == (0, [])
+    assert db.rows("t") == before
+    data = db.record(["INSERT INTO t VALUES('b', 3)"])[0]
+    db.run(["UPDATE t SET k = 'B' WHERE v = 3"])
+    assert [kind for kind, _ in db.apply(data)[1]] == [3]  # still a conflict
+
+
 def main():
     first = int(os.environ.get("SEED", 1))
     for seed in range(first, first + int(sys.argv[2])):
@@ -136,6 +149,7 @@ def main():
         check_merging(start, edits, remote)
         check_diff(start, edits)
     check_triggers_and_constraints()
+    check_key_changed_to_an_equal_one()
 
 
 main()
