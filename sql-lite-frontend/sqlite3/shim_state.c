@@ -88,12 +88,16 @@ sdb_status shim_fail_callback(int code, const char *message)
     return sdb_call_fail(NULL, status, callback_error.message);
 }
 
-/* SQL may have put a position before the callback's message. */
+/* SQL may have put a position before the callback's message, or a full-text query after it. */
 static bool is_callback_error(sdb_status status, const char *message)
 {
-    return status == callback_error.status &&
-           (strcmp(message, callback_error.message) == 0 ||
-            strcmp(shim_skip_location(message), callback_error.message) == 0);
+    char plain[sizeof callback_error.message];
+
+    if (status != callback_error.status) return false;
+    shim_message(message, plain, sizeof plain);
+    return strcmp(message, callback_error.message) == 0 ||
+           strcmp(shim_skip_location(message), callback_error.message) == 0 ||
+           strcmp(plain, callback_error.message) == 0;
 }
 
 int shim_note(sqlite3 *db, sdb_status status)
