@@ -3,8 +3,9 @@
  * catalog_shadow.c: when and how the catalog shows shadow tables.
  *
  * They are computed and read-only, so programs that copy, empty or drop every listed table must
- * not see them. But .dump in SQLite's shell saves a virtual table only through them. It reads
- * sqlite_schema in a transaction with writable_schema on, and that is when they are listed.
+ * not see them. But a shell's .dump saves a virtual table only through them, so they are listed to
+ * it. SQLite's shell reads sqlite_schema in a transaction with writable_schema on. APSW's differs
+ * from other programs only in the text of its queries.
  */
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 
@@ -44,12 +45,26 @@ static const struct shadow_table *shadows_of(struct parse *p, const struct schem
     return list;
 }
 
+static bool is_dump_query(const struct parse *p)
+{
+    static const char *const queries[] = {
+        ("SELECT name,sql FROM sqlite_master WHERE sql NOT NULL AND type IN ('table','view') "
+         "AND tbl_name LIKE ?1"),
+        "SELECT sql FROM sqlite_master WHERE name=?1 AND type='table'"};
+
+    for (size_t i = 0; p->text && i < sizeof queries / sizeof *queries; i++)
+        if (p->end - p->text == (ptrdiff_t)strlen(queries[i]) &&
+            memcmp(p->text, queries[i], strlen(queries[i])) == 0)
+            return true;
+    return false;
+}
+
 const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct schema *schema,
                                               const struct table *owner)
 {
     const struct sdb_sql *sql = schema->sql;
 
-    if (!sql || !sql->bears_mistakes || !session_is_open(sql)) return NULL;
+    if (!sql || !session_is_open(sql) || (!sql->bears_mistakes && !is_dump_query(p))) return NULL;
     return p->statement && p->statement->kind == STATEMENT_SELECT ? shadows_of(p, schema, owner)
                                                                   : NULL;
 }

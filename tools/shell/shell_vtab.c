@@ -64,7 +64,7 @@ bool shell_vtab_is_entry(const char *text)
 {
     const char *values = values_of(text);
 
-    return values && strncasecmp(values, "VALUES('table',", 15) == 0;
+    return values && strncasecmp(values + strspn(values, " "), "VALUES('table',", 15) == 0;
 }
 
 static char *text_of(sdb_stmt *row, unsigned column)

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """habits_shadow.py: SQLite's shell dumps virtual tables through their shadow tables."""
+import importlib.util
 import os
 import random
 import shutil
 import sqlite3
 import subprocess
+import sys
 import tempfile
 import unittest
 
@@ -62,6 +64,16 @@ class Shadows(unittest.TestCase):
         for module in ["rtree(id, low, high)", "fts4(a, content='')"]:
             self.create(module)
             self.assertRegex(self.dump(), r"(?s)copy with \.backup.*ROLLBACK; -- due to errors")
+
+    @unittest.skipUnless(importlib.util.find_spec("apsw"), "APSW is not installed")
+    def test_apsw_dump_is_complete_or_fails(self):
+        db = self.create("fts5(a)")
+        db.executescript("INSERT INTO f(rowid, a) VALUES(7, 'x y')")
+        dump = [sys.executable, "-m", "apsw", self.path, ".dump"]
+        script = run(dump, "") + "SELECT rowid, a FROM f('y');"
+        self.assertEqual(run([os.environ["SDB"], ":memory:"], script), "7|x y\n")
+        db.execute("CREATE VIRTUAL TABLE r USING rtree(id, low, high)")
+        self.assertRaises(subprocess.CalledProcessError, run, dump, "")
 
     def test_other_copies_do_not_see_them(self):
         db = self.create("fts5(a)")
