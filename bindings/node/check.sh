@@ -19,7 +19,9 @@ if [ "$package" = git ]; then
     require git npm autoreconf lemon
     [ -e "$top/.git" ] || { skip "the source tree is not a git checkout"; done_testing; }
     package=git+file://$top#$(git -C "$top" rev-parse HEAD)
+    git -C "$top" archive HEAD:bindings/node test | tar -x
 else
+    cp -R "$source/test" . && chmod -R u+w test
     must "the linters are installed" sh "$source/install-tools.sh" "$build" tools
     quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
         --max-warnings 0
@@ -37,7 +39,6 @@ done
 is "$(find node_modules -name sdb.node -exec nm -D --defined-only -j {} +)" \
     napi_register_module_v1 "the addon exports only its entry point"
 
-cp -R "$source/test" . && chmod -R u+w test
 for file in test/*.test.js; do
     timeout 120 node --expose-gc "$file" >log 2>&1
     is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'
