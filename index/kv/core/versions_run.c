@@ -96,11 +96,13 @@ RARE sdb_status sdb__version_run_add(struct run_builder *b, uint32_t keyspace, s
     const bool is_extent = version->kind == VERSION_EXTENT;
     const struct run_version head = {version->commit, version->expiry, version->kind,
                                      is_extent ? sizeof version->extent : version->size};
+    uint8_t extent[sizeof version->extent] = {0}; /* its padding must not reach the file */
 
+    memcpy(extent, &version->extent, offsetof(struct extent, is_transient) + sizeof(bool));
     TRY(put_run_key(b, keyspace, key, sizeof head + head.size));
     TRY(sdb__buffer_append(b->store->allocator, &b->block, &head, sizeof head));
     TRY(sdb__buffer_append(b->store->allocator, &b->block,
-                           is_extent ? (const void *)&version->extent : version->data, head.size));
+                           is_extent ? extent : version->data, head.size));
     memcpy(b->block.data + b->key_offset + offsetof(struct run_key, end), &b->block.size,
            sizeof b->block.size);
     b->run->count++;
