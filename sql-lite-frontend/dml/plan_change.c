@@ -56,6 +56,7 @@ static void type_assignments(struct parse *p, const struct table *table, const i
 
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column) sdb__type_assigned_literal(p, i->expr, column->strict);
+        if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
         if (column && column->affinity <= AFFINITY_BLOB) sdb__type_as_plain_number(p, &i->expr);
     }

@@ -143,6 +143,7 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
     if (!best) return false;
     c->equal[c->equal_count] = best->equation.expr->right;
     c->equal_by[c->equal_count] = &best->equation;
+    c->is |= (uint32_t)(best->equation.expr->op == OP_IS) << c->equal_count;
     c->lists |= (uint16_t)(1u << c->equal_count);
     return true;
 }

@@ -14,7 +14,8 @@
  * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
  * which are adjacent in byte order. A bound becomes the first or the last of them, and an equality
  * with a constant becomes IN with all of them. Columns of one row, and the keys of groups, compare
- * with ORDERED_TIMESTAMP instead.
+ * with ORDERED_TIMESTAMP instead. So does a column with a subquery or in "IS ?"; op_among.c then
+ * lists the spellings for an index.
  *
  * A refusal happens when the operand is evaluated, so a view that has one can still be listed.
  */
@@ -243,6 +244,14 @@ static void drop_padding(struct parse *p, struct expr **at)
     (*at)->strict = strict_of(STRICT_TIMESTAMP);
 }
 
+/* Makes one use of a stored column ignore trailing zeros. */
+static void collate_time_column(struct parse *p, struct expr **at)
+{
+    *at = sdb__expr_clone(p, *at);
+    (*at)->collation = ORDERED_TIMESTAMP;
+    (*at)->was_computed = false;
+}
+
 static void add_spellings(const struct typing *t, const struct expr *time, struct items *list)
 {
     for (unsigned form = FORM_SHORTEST; form <= FORM_LONGEST && t->p->status == SDB_OK; form++) {
@@ -341,11 +350,9 @@ static bool are_of_one_row(const struct expr *a, const struct expr *b)
     return a->kind == EXPR_COLUMN && b->kind == EXPR_COLUMN && a->source == b->source;
 }
 
-/* Whether both are stored timestamps, and converting one leaves the other's indexes usable. */
 static bool may_differ_in_padding(const struct expr *x)
 {
-    return x->left->strict.flags & x->right->strict.flags & TIME_PADDED &&
-           (is_range_operator(x->op) || (!x->left->select && !x->right->select));
+    return x->left->strict.flags & x->right->strict.flags & TIME_PADDED;
 }
 
 /* Turns an inequality of two columns into "a op bound(b) AND b `mirrored` bound(a)". */
@@ -382,9 +389,11 @@ static void convert_comparison(const struct typing *t, struct expr *x)
         expr_is_null_literal(*other) || is_compared_as_text(*time, *other))
         return;
     if (may_differ_in_padding(x) && are_of_one_row(*time, *other)) {
-        x->left = sdb__expr_clone(t->p, x->left);
-        x->left->collation = ORDERED_TIMESTAMP;
-        x->left->was_computed = false;
+        collate_time_column(t->p, &x->left);
+    } else if (type.flags & TIME_PADDED && may_have_index(*time) && !is_range_operator(op) &&
+               ((*other)->select || (op == OP_IS && !is_literal && is_fixed_time(*other)))) {
+        convert_operand(t, type, op, other);
+        collate_time_column(t->p, time);
     } else if (may_differ_in_padding(x) && is_range_operator(op)) {
         if (may_have_index(*other))
             mirror_inequality(t, x, mirrored[x->op]);
@@ -400,7 +409,7 @@ static void convert_comparison(const struct typing *t, struct expr *x)
         struct expr *stored = *time, *key = *other;
 
         if (op == OP_NE ||
-            (!is_range_operator(op) && (is_literal || strict_is_own((*other)->strict))))
+            (!is_range_operator(op) && (is_fixed_time(key) || strict_is_own(key->strict))))
             drop_padding(t->p, time);
         convert_operand(t, (*time)->strict, op, other);
         if (op != OP_EQ || *time == stored) return;
@@ -419,7 +428,11 @@ static void convert_subquery(const struct typing *t, struct expr **left, struct 
 
     if (column >= select->column_count) return;
     other = select->columns[column].strict;
-    if (have_same_form(own, other)) return;
+    if (own.flags & other.flags & TIME_PADDED && may_have_index(*left)) {
+        collate_time_column(t->p, left);
+        return;
+    }
+    if (have_same_form(own, other) && !(own.flags & TIME_PADDED)) return;
     if (!strict_is_datetime(own)) {
         if ((*left)->kind != EXPR_COLUMN || other.flags & TIME_OF_SERIES)
             convert_operand(t, other, OP_EQ, left);

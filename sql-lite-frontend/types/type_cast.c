@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/decimal_math.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
 
@@ -205,6 +206,40 @@ void sdb__type_promote_assigned(struct parse *p, struct expr *x, struct strict c
     if (!strict_is_own(column)) return;
     if (x->kind == EXPR_CAST || (strict_is_datetime(column) && expr_is_arithmetic(x)))
         sdb__type_promote(&t, x, column);
+}
+
+/* Rounds away the digits that neither a real nor a column with args[1] places would keep. */
+static sdb_status drop_excess_digits(const struct call *call, const struct value *const *args,
+                                     unsigned count, struct value *out)
+{
+    struct decimal d;
+    int places;
+
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_TEXT || !sdb__decimal_read(out->data, out->size, &d)) return SDB_OK;
+    places = (int)d.places - (int)d.count + REAL_EXACT_DIGITS;
+    if (places < args[1]->i) places = (int)args[1]->i;
+    if (places >= (int)d.places) return SDB_OK;
+    (void)sdb__decimal_rescale(&d, places, DECIMAL_HALF_UP); /* fewer places always fit */
+    return sdb__decimal_to_value(call->arena, &d, out);
+}
+
+void sdb__type_assigned_arithmetic(struct parse *p, struct expr **at, struct strict column)
+{
+    static const struct function f = {.name = "drop_excess_digits", 2, 2, PURE, drop_excess_digits};
+    const struct strict type = (*at)->strict;
+    struct expr *call, *places;
+
+    if (column.type != STRICT_DECIMAL || !column.precision || type.type != STRICT_DECIMAL ||
+        !(type.flags & DECIMAL_COMPUTED) || (type.precision && type.places <= column.places))
+        return;
+    call = sdb__expr_internal_call(p, &f, *at, type);
+    places = sdb__expr_constant(p, value_int(column.places));
+    if (p->status != SDB_OK) return;
+    call->list = sdb__parse_add(p, call->list, places, (struct token){0});
+    sdb__expr_set_type(p, call, type);
+    *at = call;
 }
 
 void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column)

@@ -56,6 +56,8 @@ void sdb__type_check_nested_dates(const struct typing *t, struct expr *x,
 void sdb__type_as_plain_number(struct parse *p, struct expr **at);
 /* Drops the "+00" of a TIMESTAMPTZ, which SQLite's date functions cannot read in plain text. */
 void sdb__type_as_plain_time(struct parse *p, struct expr **at);
+/* Lets a DECIMAL column accept an exact result if it would accept the nearest real. */
+void sdb__type_assigned_arithmetic(struct parse *p, struct expr **at, struct strict column);
 /* Keeps all digits of a numeric literal that is assigned to a DECIMAL column, if they fit. */
 void sdb__type_assigned_literal(struct parse *p, struct expr *x, struct strict column);
 

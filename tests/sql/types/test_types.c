@@ -232,6 +232,36 @@ START_TEST(definitions_over_booleans_and_decimals_stay_writable)
 }
 END_TEST
 
+START_TEST(assigned_arithmetic_may_be_as_inexact_as_a_real)
+{
+    DO("CREATE TABLE t(p DECIMAL(30, 2)) STRICT; INSERT INTO t VALUES (3.3), (-30), (0)");
+    GIVES("UPDATE t SET p = p * 0.3333333333333333 RETURNING p", "1.10;-10.00;0.00");
+    BALKS("UPDATE t SET p = p * 0.3333333333333333", "cannot store");
+    GIVES("UPDATE t SET p = p * 1.0 + 100000000000000000 WHERE p > 0 RETURNING p",
+          "100000000000000001.10");
+}
+END_TEST
+
+START_TEST(is_with_a_parameter_ignores_trailing_zeros)
+{
+    static const char time[] = "2024-01-31 10:00:00.50";
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(ts TIMESTAMP UNIQUE) STRICT; INSERT INTO t VALUES (NULL), ('2024-01-31'), "
+       "('2024-01-31 10:00:00.5'), ('2024-01-31 10:00:00.500')");
+    GIVES("SELECT sum(ts IS ?), count(ts IS ?), sum(ts IS NOT ?) FROM t", "1|4|3");
+    GIVES("INSERT INTO t VALUES (NULL); SELECT count(*) FROM t WHERE ts IS ?", "2");
+    ck_assert(!strstr(sql_rows(sql, "EXPLAIN SELECT * FROM t WHERE ts IS ?"), "SCAN"));
+    OK(sdb_stmt_prepare(sql, "SELECT count(*), sum(ts IS NOT ?1) FROM t WHERE ts IS ?1",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_text(stmt, 1, time, strlen(time)));
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 2);
+    ck_assert_int_eq(sdb_stmt_int(stmt, 1), 0);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 START_TEST(a_copy_checks_only_its_typed_columns)
 {
     DO(tables[0]);
@@ -284,6 +314,13 @@ START_TEST(trailing_zeros_of_stored_timestamps_do_not_count)
         "SELECT sum(n) FROM (SELECT n, ifnull(ts, other) x FROM t) GROUP BY x ORDER BY 1",
         "SELECT row_number() OVER w > 0, rank() OVER w FROM t WINDOW w AS (ORDER BY ts) ORDER BY n",
         "SELECT count(*) FROM t WHERE ts >= (SELECT max(other) FROM t)",
+        "SELECT count(*) FROM t WHERE ts = (SELECT min(other) FROM t)",
+        "SELECT count(*) FROM t WHERE (SELECT max(ts) FROM t u WHERE u.k = t.k) IS ts",
+        "WITH c AS MATERIALIZED (FROM t) SELECT sum(n) FROM t WHERE ts = (SELECT max(ts) FROM c)",
+        "SELECT count(*) FROM t WHERE ts IN (SELECT other FROM t WHERE k)",
+        "SELECT count(*) FROM t WHERE ts NOT IN (SELECT other FROM t WHERE k)",
+        "SELECT count(*) FROM t WHERE (ts, k) IN (SELECT other, k FROM t)",
+        "SELECT count(*) FROM t WHERE ifnull(ts, other) IN (SELECT other FROM t)",
         "SELECT count(*) FROM t JOIN t u USING (ts)",
         "SELECT count(*) FROM t LEFT JOIN t u ON t.ts = u.other AND t.k = u.k",
         "SELECT count(*) FROM t JOIN t u ON t.ts BETWEEN u.other AND u.ts",
@@ -360,6 +397,8 @@ int main(void)
     tcase_add_test(cases, assigned_casts_take_the_type_of_the_column);
     tcase_add_test(cases, definitions_that_expect_numbers_get_them);
     tcase_add_test(cases, definitions_over_booleans_and_decimals_stay_writable);
+    tcase_add_test(cases, assigned_arithmetic_may_be_as_inexact_as_a_real);
+    tcase_add_test(cases, is_with_a_parameter_ignores_trailing_zeros);
     tcase_add_test(cases, a_copy_checks_only_its_typed_columns);
     tcase_add_test(cases, recursive_decimals_are_rounded_only_on_request);
     tcase_add_loop_test(cases, trailing_zeros_of_stored_timestamps_do_not_count, 0, 3);
