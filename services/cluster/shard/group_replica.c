@@ -167,6 +167,7 @@ static sdb_status start_member(struct group_replica *replica)
     options.changed = on_changed;
     options.log = on_log;
     options.committed = NULL;
+    options.synced = NULL;
     options.send = sdb__group_send;
     options.context = replica;
     if (!sdb__node_exists(replica->db)) {
