@@ -136,6 +136,7 @@ enum {
     SDB_TOKEN_TEXT = 62,     /* bytes of a token, with the NUL */
     SDB_TOKEN_ID_TEXT = 17,  /* bytes of its public id, with the NUL */
     SDB_TOKEN_NAME_MAX = 100,
+    SDB_TOKEN_SCOPE_MAX = 4096,
     SDB_TOKENS_MAX = 10000
 };
 
@@ -160,6 +161,14 @@ SDB_API sdb_role sdb_role_from_name(const char *name);
 SDB_API SDB_MUST_USE sdb_status sdb_token_create(sdb_db *db, const char *name, sdb_role role,
                                                  uint64_t ttl_ms, char out_token[SDB_TOKEN_TEXT]);
 /*
+ * The same for a token that may use only what `scope` grants, such as "read:table:products
+ * write:keyspace:carts:alice/" (docs/server/scopes.md). Its role is read or write, as the grants
+ * need. SDB_INVALID: the scope is empty or malformed. SDB_LIMIT: it is too long.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_token_create_scoped(sdb_db *db, const char *name,
+                                                        const char *scope, uint64_t ttl_ms,
+                                                        char out_token[SDB_TOKEN_TEXT]);
+/*
  * Deletes a token durably. A running server refuses it from the next request on, and ends the open
  * connections and queries that use it within a second. SDB_NOTFOUND: there is no such id.
  */
@@ -168,6 +177,10 @@ SDB_API SDB_MUST_USE sdb_status sdb_token_revoke(sdb_db *db, const char *id);
 SDB_API SDB_MUST_USE sdb_status sdb_token_list(sdb_db *db,
                                                int (*fn)(void *context, const sdb_token_info *info),
                                                void *context);
+/* The same with each token's scope, which is "" if it has none. */
+typedef int (*sdb_token_scope_fn)(void *context, const sdb_token_info *info, const char *scope);
+SDB_API SDB_MUST_USE sdb_status sdb_token_list_scopes(sdb_db *db, sdb_token_scope_fn fn,
+                                                      void *context);
 
 #ifdef __cplusplus
 }

@@ -2,8 +2,8 @@
 /*
  * api.h: HTTP routes, and the requests that reach their handlers.
  *
- * Before a handler runs, the core has checked Host, Origin, the token, the role, the request rate
- * and the names of the query parameters, and has read the body.
+ * Before a handler runs, the core has checked Host, Origin, the token, its role and scope, the
+ * request rate and the names of the query parameters, and has read the body.
  */
 #ifndef SDB_SERVICES_CORE_API_H
 #define SDB_SERVICES_CORE_API_H
@@ -64,6 +64,19 @@ struct route_content {
     const char *schema; /* JSON Schema; optional */
 };
 
+/* What a route touches. It needs a write grant if its role is write. */
+struct route_scope {
+    enum {
+        SCOPE_UNDECLARED, /* scoped tokens are refused */
+        SCOPE_BY_HANDLER, /* the handler checks or filters whatever data it touches */
+        SCOPE_BY_NAME,    /* all of the object that the first capture names */
+        SCOPE_BY_KEY,     /* its key in the second capture */
+        SCOPE_BY_PREFIX,  /* its keys that begin with the query parameter "prefix" */
+        SCOPE_BY_BODY     /* those of its keys that the handler checks */
+    } rule;
+    enum scope_kind kind;
+};
+
 struct route {
     const char *method; /* a GET route also answers HEAD */
     /* {name} captures one segment that is not empty. A final {name...} captures the rest. */
@@ -87,6 +100,7 @@ struct route {
      * after a read barrier.
      */
     sdb_status (*admit)(struct api_request *request);
+    struct route_scope scope;
 };
 
 /* Valid until `http` is finished. A worker thread may read it. */

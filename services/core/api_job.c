@@ -243,6 +243,7 @@ static sdb_status take_step(struct running_job *running)
     TRY(sdb__api_job_check(job));
     if (running->type->uses_sql && !job->connection) {
         TRY(sdb__sql_take(job->server, job->request->credential.role, &job->connection));
+        TRY(sdb__sql_restrict(job->server, job->connection, job->request->credential));
         sdb_sql_on_progress(job->connection->sql, is_interrupted, job);
     }
     status = running->type->step(job);

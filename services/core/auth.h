@@ -4,16 +4,18 @@
 #define SDB_SERVICES_CORE_AUTH_H
 
 #include "services/core/service.h"
+#include "services/core/token_scope.h"
 
 struct credential {
     sdb_role role;
     uint64_t token_id; /* 0 without a token; compare it in service.revoked */
+    bool is_scoped;    /* each access must also pass sdb__auth_require */
 };
 
 /* The credential of a client that has presented no token. */
 static inline struct credential auth_anonymous(const sdb_server *server)
 {
-    return (struct credential){server->requires_auth ? SDB_ROLE_NONE : SDB_ROLE_ADMIN, 0};
+    return (struct credential){.role = server->requires_auth ? SDB_ROLE_NONE : SDB_ROLE_ADMIN};
 }
 
 /*
@@ -23,6 +25,13 @@ static inline struct credential auth_anonymous(const sdb_server *server)
  */
 sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
                            const struct net_address *peer, struct credential *out_credential);
+
+/* Any thread. Reads the token's scope, which is empty without one. SDB_DENIED: it is gone. */
+sdb_status sdb__auth_scope(const sdb_server *server, struct credential credential,
+                           struct token_scope *out_scope);
+/* Any thread. sdb__auth_scope and then sdb__scope_check. */
+sdb_status sdb__auth_require(const sdb_server *server, struct credential credential,
+                             struct scope_need need);
 
 /* Whether the local database has a token with this id. */
 bool sdb__auth_knows(sdb_server *server, uint64_t token_id);

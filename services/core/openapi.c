@@ -86,6 +86,10 @@ static void write_operation(struct text_writer *out, const struct route_entry *e
                       route->flags & ROUTE_ACCOUNT  ? "{\"account\":[]}"
                       : route->flags & ROUTE_PUBLIC ? ""
                                                     : "{\"token\":[]}");
+    if (route->scope.rule != SCOPE_UNDECLARED)
+        sdb__write_format(out, ",\"x-scope\":\"%s\"",
+                          route->scope.rule == SCOPE_BY_HANDLER
+                              ? "any" : sdb__scope_kind_name(route->scope.kind));
     write_parameters(out, entry);
     if (route->body.type) {
         write_text(out, ",\"requestBody\":{\"required\":true");

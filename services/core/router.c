@@ -2,8 +2,8 @@
 /*
  * router.c: takes each HTTP request through the checks, and to the handler of its route.
  *
- * The order is: Host and Origin, the route, the token, the role, the rate, the query, the body. A
- * client without a valid token therefore cannot make the server buffer a body.
+ * The order is: Host and Origin, the route, the token, the role, the rate, the query, the scope,
+ * the body. A client without a valid token therefore cannot make the server buffer a body.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -282,6 +282,15 @@ static bool decode_captures(struct api_request *request)
     return true;
 }
 
+static bool check_route_scope(struct api_request *request)
+{
+    const sdb_status status =
+        request->credential.is_scoped ? sdb__route_check_scope(request) : SDB_OK;
+
+    if (status != SDB_OK) sdb__api_fail(request, status);
+    return status == SDB_OK;
+}
+
 static bool check_encoding(struct api_request *request)
 {
     const char *encoding = http_request_header(request->http, "content-encoding");
@@ -331,7 +340,8 @@ static void admit_request(struct api_request *request)
 
     if (route->max_body && route->max_body < max_body) max_body = route->max_body;
     if (!check_access(request) || !check_query(request) || !decode_captures(request) ||
-        !check_idempotency_key(request) || !check_fence_support(request))
+        !check_route_scope(request) || !check_idempotency_key(request) ||
+        !check_fence_support(request))
         return;
     if (!route->body.type)
         sdb__api_dispatch(request);

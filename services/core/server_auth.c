@@ -42,8 +42,9 @@ static sdb_status load_record(sdb_server *server, const char *id, struct token_r
         status =
             sdb_keyspace_open(server->db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &auth->tokens);
     if (status == SDB_OK) status = sdb__token_load(auth->tokens, id, out_record);
-    if (status == SDB_NOTFOUND) auth->tokens = NULL; /* it may have been dropped and recreated */
-    return status;
+    if (status != SDB_NOTFOUND) return status;
+    auth->tokens = NULL; /* it may have been dropped and recreated */
+    return sdb__token_find(server->db, true, id, out_record);
 }
 
 static void free_presented(sdb_server *server, struct presented_token *token)
@@ -88,7 +89,7 @@ static sdb_status verify(sdb_server *server, const char *text, size_t size,
     if (CRYPTO_memcmp(hash, record.hash, sizeof hash) != 0 && !MUTANT(server_ignores_secret))
         return SDB_NOTFOUND;
     TRY(remember(server, id));
-    *out_credential = (struct credential){record.info.role, id};
+    *out_credential = (struct credential){record.info.role, id, *record.scope.text != '\0'};
     return SDB_OK;
 }
 
@@ -108,6 +109,32 @@ sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
     SERVER_LOG(server, LEVEL_WARN, "refused a token",
                LOG_TEXT("peer", sdb__address_format(peer, address)));
     return FAIL(SDB_DENIED, "the token is not valid; it may have expired or been revoked");
+}
+
+sdb_status sdb__auth_scope(const sdb_server *server, struct credential credential,
+                           struct token_scope *out_scope)
+{
+    struct token_record record;
+    char id[TOKEN_ID_DIGITS];
+    sdb_status status;
+
+    *out_scope->text = '\0';
+    if (!credential.is_scoped) return SDB_OK;
+    format_id(credential.token_id, id);
+    status = sdb__token_find(server->db, true, id, &record);
+    if (status == SDB_NOTFOUND) return FAIL(SDB_DENIED, "the token has expired or was revoked");
+    TRY(status);
+    memcpy(out_scope->text, record.scope.text, strlen(record.scope.text) + 1);
+    return SDB_OK;
+}
+
+sdb_status sdb__auth_require(const sdb_server *server, struct credential credential,
+                             struct scope_need need)
+{
+    struct token_scope scope;
+
+    TRY(sdb__auth_scope(server, credential, &scope));
+    return sdb__scope_check(&scope, need);
 }
 
 bool sdb__auth_knows(sdb_server *server, uint64_t token_id)
@@ -242,11 +269,12 @@ static sdb_status check_replaceable(const char *path)
                 path);
 }
 
-static int stop_at_first(void *context, const sdb_token_info *info)
+/* Scoped tokens do not count, as for a release that does not know them. */
+static int stop_at_first(void *context, const sdb_token_info *info, const char *scope)
 {
     (void)context;
     (void)info;
-    return 1;
+    return !*scope;
 }
 
 static sdb_status choose_token_file(sdb_server *server)
@@ -271,7 +299,7 @@ static sdb_status choose_token_file(sdb_server *server)
 
 static bool has_tokens(const sdb_server *server, sdb_status *out_status)
 {
-    *out_status = sdb_token_list(server->db, stop_at_first, NULL);
+    *out_status = sdb_token_list_scopes(server->db, stop_at_first, NULL);
     if (*out_status != SDB_CANCELLED) return false;
     *out_status = SDB_OK;
     return true;
@@ -286,7 +314,9 @@ static sdb_status create_token(sdb_server *server)
     TRY(sdb__token_generate(token));
     /* The file comes first: after a crash in between, the next start simply begins again. */
     status = sdb__secret_file_write(server->parts->token_file, token);
-    if (status == SDB_OK) status = sdb__token_store(server->db, token, "admin", SDB_ROLE_ADMIN, 0);
+    if (status == SDB_OK)
+        status = sdb__token_store(server->db, token,
+                                  (struct token_spec){.name = "admin", .role = SDB_ROLE_ADMIN});
     OPENSSL_cleanse(token, sizeof token);
     TRY(status);
     SERVER_LOG(server, LEVEL_INFO, "created an admin token",

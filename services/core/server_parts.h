@@ -240,6 +240,8 @@ sdb_status sdb__reloader_init(sdb_server *server);
 unsigned sdb__route_placement(const struct route *route);
 /* Whether this server has not been the leader at some time since the handler was called. */
 bool sdb__api_lost_leader(const struct api_request *request);
+/* Applies route.scope to a request whose captures are decoded. */
+sdb_status sdb__route_check_scope(const struct api_request *request);
 /* Finishes the request with a 401. */
 void sdb__api_refuse_credentials(struct api_request *request, const char *message);
 

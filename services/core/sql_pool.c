@@ -16,6 +16,7 @@
 #include "engine/base/status.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
+#include "services/core/sql_scope.h"
 
 #define IDLE_NS (60 * NET_SECOND)
 
@@ -66,6 +67,7 @@ static const char *set_prepare(struct sql_connection *connection, const char *id
     char *to = connection->prepare;
 
     if (connection->role < SDB_ROLE_WRITE) return needs_write;
+    if (*connection->scope.text) return SQL_SCOPED_PREPARE;
     if (*to) return prepare_is_last;
     to = stpcpy(to, "PREPARE TRANSACTION '");
     /* One byte past the limit is enough for the statement to report it. */
@@ -94,6 +96,11 @@ static const char *check_two_phase(struct sql_connection *connection, const sdb_
 /* Returns the reason to refuse, or NULL. */
 static const char *check_action(struct sql_connection *connection, const sdb_access *access)
 {
+    const char *denial =
+        *connection->scope.text ? sdb__sql_scope_check_action(connection, access) : NULL;
+
+    if (connection->lacks_scope) return "the token's scope could not be read";
+    if (denial) return denial;
     if (*connection->prepare) return prepare_is_last;
     if (connection->is_interactive && access->action == SDB_SAVEPOINT) return NULL;
     if (connection->is_interactive && access->action == SDB_TRANSACTION)
@@ -212,7 +219,8 @@ static sdb_status set_up(sdb_server *server, struct sql_connection *connection)
                                  "PRAGMA query_only = OFF"));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_ATTACHED, 0));
     TRY(sdb_sql_set_limit(connection->sql, SDB_LIMIT_VALUE_BYTES, sql_options.memory_bytes));
-    sdb_sql_on_access(connection->sql, authorize, connection);
+    connection->guard = (struct use_guard){.authorize = authorize, .context = connection};
+    sdb__use_guard_install(connection->sql, &connection->guard);
     sdb_sql_on_commit(connection->sql, veto_commit, connection);
     return SDB_OK;
 }
@@ -249,11 +257,31 @@ sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enf
     return SDB_OK;
 }
 
+static void apply_connection_scope(struct sql_connection *connection)
+{
+    if (!connection->guard.check && !*connection->scope.text) return;
+    connection->guard.check = *connection->scope.text ? sdb__sql_scope_check_use : NULL;
+    sdb__use_guard_install(connection->sql, &connection->guard);
+}
+
+sdb_status sdb__sql_restrict(const sdb_server *server, struct sql_connection *connection,
+                             struct credential credential)
+{
+    const sdb_status status = sdb__auth_scope(server, credential, &connection->scope);
+
+    connection->lacks_scope = status != SDB_OK;
+    apply_connection_scope(connection);
+    return status;
+}
+
 static sdb_status reset(struct sql_connection *connection, sdb_role role, bool foreign_keys)
 {
     const bool query_only = role < SDB_ROLE_WRITE;
 
     connection->role = role;
+    connection->lacks_scope = false;
+    *connection->scope.text = '\0';
+    apply_connection_scope(connection);
     connection->denial = NULL;
     connection->finishes_prepared = false;
     *connection->prepare = '\0';

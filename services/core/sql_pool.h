@@ -12,7 +12,10 @@
 #include <sdb/prepared.h>
 #include <sdb/sync.h>
 
-#include "services/core/service.h"
+#include "services/core/auth.h"
+#include "sql-lite-frontend/api/use_guard.h"
+
+#define SQL_SCOPED_PREPARE "a scoped token cannot use two-phase commit"
 
 struct sql_connection {
     sdb_sql *sql;
@@ -20,13 +23,16 @@ struct sql_connection {
     bool is_maintenance; /* VACUUM or a checkpoint was prepared; they run outside a transaction */
     /* Outside sdb__sql_begin, a statement tried to commit a change and was rolled back. */
     bool needs_transaction;
+    bool opens_collection; /* that the route has checked, so a scoped token may create it */
     bool has_committed; /* a change */
     bool finishes_prepared; /* the statement is COMMIT PREPARED or ROLLBACK PREPARED */
     char prepare[2 * SDB_PREPARED_ID_MAX + 32]; /* the statement that replaces COMMIT, or empty */
     int64_t resumed_changes; /* the value of changes() until a statement changes a row */
 
     sdb_role role; /* private from here on */
-    bool is_internal, in_transaction, must_close;
+    struct token_scope scope;
+    struct use_guard guard;
+    bool is_internal, in_transaction, must_close, lacks_scope;
     bool query_only, foreign_keys;
     int64_t earlier_changes;
     bool is_interactive; /* sql_session.h: the client begins and ends transactions */
@@ -37,6 +43,10 @@ struct sql_connection {
 sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connection **out_connection);
 /* The caller has freed its statements. An open transaction is rolled back. */
 void sdb__sql_give(sdb_server *server, struct sql_connection *connection);
+
+/* Applies the token's scope until the connection is given. After a failure, it allows no SQL. */
+sdb_status sdb__sql_restrict(const sdb_server *server, struct sql_connection *connection,
+                             struct credential credential);
 
 /* Outside a transaction: overrides the setting sql.foreign_keys until the connection is given. */
 sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce);

@@ -7,10 +7,14 @@
  *
  *     version (1 byte: 1), role (1), created_ms (8), expires_ms (8), SHA-256 of the token, name
  *
+ * A scoped token has version 2, and a NUL and its scope after the name. It is stored in
+ * "sdb/scoped-tokens", where a release without scopes does not look, and so is unknown there.
+ *
  * A secret that is random cannot be guessed from its hash, so a slow password hash adds nothing.
  */
 #include "services/core/token_store.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -27,12 +31,13 @@
 
 enum {
     RECORD_VERSION = 1,
+    SCOPED_RECORD_VERSION = 2,
     ROLE_AT = 1,
     CREATED_AT = 2,
     EXPIRES_AT = 10,
     HASH_AT = 18,
     NAME_AT = HASH_AT + TOKEN_HASH_BYTES,
-    RECORD_MAX = NAME_AT + SDB_TOKEN_NAME_MAX
+    RECORD_MAX = NAME_AT + SDB_TOKEN_NAME_MAX + 1 + SDB_TOKEN_SCOPE_MAX
 };
 
 static const char *const role_names[] = {"none", "read", "write", "admin"};
@@ -114,19 +119,40 @@ sdb_status sdb__token_generate(char out_token[SDB_TOKEN_TEXT])
 
 /* ---- records ------------------------------------------------------------------------------ */
 
+static sdb_status open_token_keyspace(sdb_db *db, bool is_scoped, unsigned flags,
+                                      sdb_keyspace **out_tokens)
+{
+    return sdb_keyspace_open(db, is_scoped ? SCOPED_TOKEN_KEYSPACE : TOKEN_KEYSPACE, flags,
+                             out_tokens);
+}
+
+static bool decode_name_and_scope(const uint8_t *bytes, size_t size, struct token_record *record)
+{
+    const char *name = (const char *)bytes + NAME_AT;
+    const size_t rest = size - NAME_AT, name_size = strnlen(name, rest);
+    const size_t scope_size = name_size < rest ? rest - name_size - 1 : 0;
+
+    if (name_size > SDB_TOKEN_NAME_MAX || scope_size > SDB_TOKEN_SCOPE_MAX) return false;
+    memcpy(record->info.name, name, name_size);
+    record->info.name[name_size] = '\0';
+    memcpy(record->scope.text, name + rest - scope_size, scope_size);
+    record->scope.text[scope_size] = '\0';
+    if (bytes[0] == RECORD_VERSION) return name_size == rest;
+    return bytes[0] == SCOPED_RECORD_VERSION && *record->scope.text &&
+           bytes[ROLE_AT] != SDB_ROLE_ADMIN;
+}
+
 static sdb_status decode_record(sdb_slice key, sdb_slice value, struct token_record *out_record)
 {
     const uint8_t *bytes = value.data;
     sdb_token_info *info = &out_record->info;
 
     if (key.size != TOKEN_ID_DIGITS || value.size < NAME_AT || value.size > RECORD_MAX ||
-        bytes[0] != RECORD_VERSION || bytes[ROLE_AT] < SDB_ROLE_READ ||
-        bytes[ROLE_AT] > SDB_ROLE_ADMIN)
-        return FAIL(SDB_CORRUPT, "a record in " TOKEN_KEYSPACE " is damaged or of a newer version");
+        bytes[ROLE_AT] < SDB_ROLE_READ || bytes[ROLE_AT] > SDB_ROLE_ADMIN ||
+        !decode_name_and_scope(bytes, value.size, out_record))
+        return FAIL(SDB_CORRUPT, "the record of a token is damaged or of a newer version");
     memcpy(info->id, key.data, TOKEN_ID_DIGITS);
     info->id[TOKEN_ID_DIGITS] = '\0';
-    memcpy(info->name, bytes + NAME_AT, value.size - NAME_AT);
-    info->name[value.size - NAME_AT] = '\0';
     info->role = (sdb_role)bytes[ROLE_AT];
     info->created_ms = get_u64(bytes + CREATED_AT);
     info->expires_ms = get_u64(bytes + EXPIRES_AT);
@@ -145,12 +171,19 @@ sdb_status sdb__token_load(sdb_keyspace *tokens, const char *id, struct token_re
     return decode_record(key, (sdb_slice){value, size}, out_record);
 }
 
+sdb_status sdb__token_find(sdb_db *db, bool is_scoped, const char *id,
+                           struct token_record *out_record)
+{
+    sdb_keyspace *tokens;
+
+    TRY(open_token_keyspace(db, is_scoped, SDB_KEYSPACE_MUST_EXIST, &tokens));
+    return sdb__token_load(tokens, id, out_record);
+}
+
 struct token_change {
     sdb_db *db;
     const char *text; /* the token, or its id */
-    const char *name;
-    sdb_role role;
-    uint64_t ttl_ms;
+    struct token_spec spec;
 };
 
 static sdb_status check_name(const char *name)
@@ -167,35 +200,55 @@ static sdb_status check_name(const char *name)
     return SDB_OK;
 }
 
-sdb_status sdb__token_insert(sdb_db *db, sdb_txn *txn, const char *token, const char *name,
-                             sdb_role role, uint64_t ttl_ms)
+/* Creates the keyspace of unscoped tokens in any case, because it marks a database as served. */
+static sdb_status check_token_count(sdb_db *db, sdb_txn *txn, bool adds_scoped)
 {
-    uint8_t record[RECORD_MAX + 1] = {RECORD_VERSION, (uint8_t)role};
-    const uint64_t now_ms = sdb__clock_unix_ms(), expires_ms = ttl_ms ? now_ms + ttl_ms : 0;
+    uint64_t total = 0;
+
+    for (int is_scoped = 0; is_scoped < 2; is_scoped++) {
+        const unsigned flags = is_scoped && !adds_scoped ? SDB_KEYSPACE_MUST_EXIST : 0;
+        sdb_keyspace *tokens;
+        uint64_t count = 0;
+        sdb_status status = open_token_keyspace(db, is_scoped, flags, &tokens);
+
+        if (status == SDB_NOTFOUND) continue;
+        if (status == SDB_OK) status = sdb_count(txn, tokens, NULL, &count);
+        if (status == SDB_NOTFOUND) return FAIL(SDB_CONFLICT, "the keyspace of tokens is new");
+        TRY(status);
+        total += count;
+    }
+    if (total < SDB_TOKENS_MAX) return SDB_OK;
+    return FAIL(SDB_LIMIT, "there are already %d tokens; revoke some", SDB_TOKENS_MAX);
+}
+
+sdb_status sdb__token_insert(sdb_db *db, sdb_txn *txn, const char *token, struct token_spec spec)
+{
+    char record[RECORD_MAX + 1] = {spec.scope ? SCOPED_RECORD_VERSION : RECORD_VERSION,
+                                   (char)spec.role};
+    const uint64_t now_ms = sdb__clock_unix_ms();
+    const uint64_t expires_ms = spec.ttl_ms ? now_ms + spec.ttl_ms : 0;
     struct token_hasher *hasher = NULL;
     sdb_keyspace *tokens;
-    uint64_t count = 0;
     sdb_status status;
+    char *end;
 
-    TRY(check_name(name));
-    if (role < SDB_ROLE_READ || role > SDB_ROLE_ADMIN)
+    assert(!spec.scope || (*spec.scope && strlen(spec.scope) <= SDB_TOKEN_SCOPE_MAX));
+    TRY(check_name(spec.name));
+    if (spec.role < SDB_ROLE_READ || spec.role > SDB_ROLE_ADMIN)
         return FAIL(SDB_INVALID, "a token's role must be read, write or admin");
-    if (ttl_ms > MAX_TTL_MS) return FAIL(SDB_LIMIT, "a token may live at most 100 years");
+    if (spec.ttl_ms > MAX_TTL_MS) return FAIL(SDB_LIMIT, "a token may live at most 100 years");
     put_u64(record + CREATED_AT, now_ms);
     put_u64(record + EXPIRES_AT, expires_ms);
-    memcpy(record + NAME_AT, name, strlen(name) + 1);
+    end = stpcpy(record + NAME_AT, spec.name);
+    if (spec.scope) end = stpcpy(end + 1, spec.scope);
     TRY(sdb__token_hasher_new(&hasher));
-    status = sdb__token_hash(hasher, token, record + HASH_AT);
+    status = sdb__token_hash(hasher, token, (uint8_t *)record + HASH_AT);
     sdb__token_hasher_free(hasher);
     TRY(status);
-    TRY(sdb_keyspace_open(db, TOKEN_KEYSPACE, 0, &tokens));
-    status = sdb_count(txn, tokens, NULL, &count);
-    if (status == SDB_NOTFOUND) return FAIL(SDB_CONFLICT, "the keyspace of tokens is new");
-    TRY(status);
-    if (count >= SDB_TOKENS_MAX)
-        return FAIL(SDB_LIMIT, "there are already %d tokens; revoke some", SDB_TOKENS_MAX);
+    TRY(check_token_count(db, txn, spec.scope != NULL));
+    TRY(open_token_keyspace(db, spec.scope != NULL, 0, &tokens));
     return sdb_put_expiring(txn, tokens, (sdb_slice){token + TOKEN_ID_AT, TOKEN_ID_DIGITS},
-                            (sdb_slice){record, NAME_AT + strlen(name)}, expires_ms);
+                            (sdb_slice){record, (size_t)(end - record)}, expires_ms);
 }
 
 static sdb_status insert_durably(sdb_txn *txn, void *context)
@@ -203,41 +256,61 @@ static sdb_status insert_durably(sdb_txn *txn, void *context)
     const struct token_change *change = context;
 
     sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
-    return sdb__token_insert(change->db, txn, change->text, change->name, change->role,
-                             change->ttl_ms);
+    return sdb__token_insert(change->db, txn, change->text, change->spec);
 }
 
-sdb_status sdb__token_store(sdb_db *db, const char *token, const char *name, sdb_role role,
-                            uint64_t ttl_ms)
+sdb_status sdb__token_store(sdb_db *db, const char *token, struct token_spec spec)
 {
-    struct token_change change = {db, token, name, role, ttl_ms};
+    struct token_change change = {db, token, spec};
 
     return sdb_txn_run(db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, insert_durably, &change, 0);
 }
 
-sdb_status sdb_token_create(sdb_db *db, const char *name, sdb_role role, uint64_t ttl_ms,
-                            char out_token[SDB_TOKEN_TEXT])
+static sdb_status issue_token(sdb_db *db, struct token_spec spec, char out_token[SDB_TOKEN_TEXT])
 {
     char token[SDB_TOKEN_TEXT];
     sdb_status status;
 
-    if (!db || !name || !out_token)
-        return FAIL(SDB_INVALID, "sdb_token_create: an argument is NULL");
     TRY(sdb__token_generate(token));
-    status = sdb__token_store(db, token, name, role, ttl_ms);
+    status = sdb__token_store(db, token, spec);
     if (status == SDB_OK) memcpy(out_token, token, sizeof token);
     OPENSSL_cleanse(token, sizeof token);
     return status;
 }
 
+sdb_status sdb_token_create(sdb_db *db, const char *name, sdb_role role, uint64_t ttl_ms,
+                            char out_token[SDB_TOKEN_TEXT])
+{
+    if (!db || !name || !out_token)
+        return FAIL(SDB_INVALID, "sdb_token_create: an argument is NULL");
+    return issue_token(db, (struct token_spec){name, role, NULL, ttl_ms}, out_token);
+}
+
+sdb_status sdb_token_create_scoped(sdb_db *db, const char *name, const char *scope, uint64_t ttl_ms,
+                                   char out_token[SDB_TOKEN_TEXT])
+{
+    struct token_spec spec = {name, SDB_ROLE_NONE, scope, ttl_ms};
+
+    if (!db || !name || !scope || !out_token)
+        return FAIL(SDB_INVALID, "sdb_token_create_scoped: an argument is NULL");
+    TRY(sdb__scope_validate(scope, &spec.role));
+    return issue_token(db, spec, out_token);
+}
+
+static sdb_status remove_token_record(sdb_db *db, sdb_txn *txn, bool is_scoped, const char *id)
+{
+    sdb_keyspace *tokens;
+
+    if (strlen(id) != TOKEN_ID_DIGITS) return SDB_NOTFOUND;
+    TRY(open_token_keyspace(db, is_scoped, SDB_KEYSPACE_MUST_EXIST, &tokens));
+    return sdb_del(txn, tokens, (sdb_slice){id, TOKEN_ID_DIGITS});
+}
+
 sdb_status sdb__token_remove(sdb_db *db, sdb_txn *txn, const char *id)
 {
-    sdb_keyspace *tokens = NULL;
-    sdb_status status = SDB_NOTFOUND;
+    sdb_status status = remove_token_record(db, txn, false, id);
 
-    if (strlen(id) == TOKEN_ID_DIGITS)
-        status = sdb_keyspace_open(db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &tokens);
-    if (status == SDB_OK) status = sdb_del(txn, tokens, (sdb_slice){id, TOKEN_ID_DIGITS});
+    if (status == SDB_NOTFOUND) status = remove_token_record(db, txn, true, id);
     if (status != SDB_NOTFOUND) return status;
     /* The text is not repeated, because it may be a whole token. */
     return FAIL(SDB_NOTFOUND, "no token has this id; an id is the 16 digits after \"sdb_\"");
@@ -259,16 +332,15 @@ sdb_status sdb_token_revoke(sdb_db *db, const char *id)
     return sdb_txn_run(db, SDB_TXN_WRITE, remove_durably, &change, 0);
 }
 
-sdb_status sdb_token_list(sdb_db *db, int (*fn)(void *context, const sdb_token_info *info),
-                          void *context)
+static sdb_status list_token_records(sdb_db *db, bool is_scoped, sdb_token_scope_fn fn,
+                                     void *context)
 {
     sdb_keyspace *tokens;
     sdb_cursor *cursor = NULL;
     sdb_txn *txn;
     sdb_status status;
 
-    if (!db || !fn) return FAIL(SDB_INVALID, "sdb_token_list: an argument is NULL");
-    status = sdb_keyspace_open(db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &tokens);
+    status = open_token_keyspace(db, is_scoped, SDB_KEYSPACE_MUST_EXIST, &tokens);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(sdb_txn_begin(db, SDB_TXN_READ, &txn));
     status = sdb_cursor_open(txn, tokens, NULL, &cursor);
@@ -278,10 +350,37 @@ sdb_status sdb_token_list(sdb_db *db, int (*fn)(void *context, const sdb_token_i
 
         status = sdb_cursor_next(cursor, &key, &value);
         if (status == SDB_OK) status = decode_record(key, value, &record);
-        if (status == SDB_OK && fn(context, &record.info))
+        if (status == SDB_OK && fn(context, &record.info, record.scope.text))
             status = FAIL(SDB_CANCELLED, "the listing of tokens was stopped");
     }
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
     return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb_token_list_scopes(sdb_db *db, sdb_token_scope_fn fn, void *context)
+{
+    if (!db || !fn) return FAIL(SDB_INVALID, "sdb_token_list_scopes: an argument is NULL");
+    TRY(list_token_records(db, false, fn, context));
+    return list_token_records(db, true, fn, context);
+}
+
+struct token_visitor {
+    int (*fn)(void *context, const sdb_token_info *info);
+    void *context;
+};
+
+static int visit_without_scope(void *context, const sdb_token_info *info, const char *scope)
+{
+    const struct token_visitor *visitor = context;
+
+    (void)scope;
+    return visitor->fn(visitor->context, info);
+}
+
+sdb_status sdb_token_list(sdb_db *db, int (*fn)(void *context, const sdb_token_info *info),
+                          void *context)
+{
+    if (!db || !fn) return FAIL(SDB_INVALID, "sdb_token_list: an argument is NULL");
+    return sdb_token_list_scopes(db, visit_without_scope, &(struct token_visitor){fn, context});
 }

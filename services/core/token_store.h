@@ -6,7 +6,10 @@
 #include <sdb/server.h>
 #include <stdbool.h>
 
+#include "services/core/token_scope.h"
+
 #define TOKEN_KEYSPACE "sdb/tokens"
+#define SCOPED_TOKEN_KEYSPACE "sdb/scoped-tokens"
 
 enum {
     TOKEN_ID_AT = 4,      /* after "sdb_" */
@@ -18,6 +21,14 @@ enum {
 struct token_record {
     sdb_token_info info;
     uint8_t hash[TOKEN_HASH_BYTES];
+    struct token_scope scope;
+};
+
+struct token_spec {
+    const char *name;
+    sdb_role role;
+    const char *scope; /* NULL, or one that sdb__scope_validate has accepted with this role */
+    uint64_t ttl_ms;
 };
 
 /* A SHA-256 context, kept because creating one costs more than a hash. For one thread. */
@@ -34,6 +45,9 @@ bool sdb__token_has_prefix(const char *text, size_t size, uint64_t *out_id);
 
 /* Reads the record for the TOKEN_ID_DIGITS bytes at `id`. Returns SDB_NOTFOUND if there is none. */
 sdb_status sdb__token_load(sdb_keyspace *tokens, const char *id, struct token_record *out_record);
+/* The same in the keyspace of scoped tokens, or in that of the others. */
+sdb_status sdb__token_find(sdb_db *db, bool is_scoped, const char *id,
+                           struct token_record *out_record);
 
 /* sdb_token_revoke in the caller's transaction. */
 sdb_status sdb__token_remove(sdb_db *db, sdb_txn *txn, const char *id);
@@ -41,12 +55,10 @@ sdb_status sdb__token_remove(sdb_db *db, sdb_txn *txn, const char *id);
  * sdb__token_store in the caller's serializable transaction. It may create the keyspace with a
  * blocking commit, and then fails with SDB_CONFLICT.
  */
-sdb_status sdb__token_insert(sdb_db *db, sdb_txn *txn, const char *token, const char *name,
-                             sdb_role role, uint64_t ttl_ms);
+sdb_status sdb__token_insert(sdb_db *db, sdb_txn *txn, const char *token, struct token_spec spec);
 
 /* The two halves of sdb_token_create. */
 sdb_status sdb__token_generate(char out_token[SDB_TOKEN_TEXT]);
-sdb_status sdb__token_store(sdb_db *db, const char *token, const char *name, sdb_role role,
-                            uint64_t ttl_ms);
+sdb_status sdb__token_store(sdb_db *db, const char *token, struct token_spec spec);
 
 #endif

@@ -55,8 +55,8 @@ static sdb_status delete_tokens(struct kind_scope *scope, const char *name)
 }
 
 const struct data_kind sdb__kind_tokens = {
-    KIND_FACTS("tokens"), .keyspaces = KIND_NAMES("sdb/tokens"), .stays_unless_copied = true,
-    .drop = delete_tokens};
+    KIND_FACTS("tokens"), .keyspaces = KIND_NAMES("sdb/tokens", "sdb/scoped-tokens"),
+    .stays_unless_copied = true, .drop = delete_tokens};
 
 const struct data_kind sdb__kind_leaderless = {KIND_FACTS("leaderless-replicas"),
                                                .keyspaces = KIND_NAMES("sdb/leaderless/")};

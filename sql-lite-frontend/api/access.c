@@ -11,6 +11,7 @@
 #include <sdb/access.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/api/session.h"
@@ -479,5 +480,9 @@ static bool ask_statement(const struct resolver *r, const struct statement *s)
 
 bool sdb__ask_statement(const struct resolver *r, const struct statement *statement)
 {
+    if (statement->kind >= STATEMENT_INSERT && statement->kind <= STATEMENT_DELETE) {
+        sdb__use_check_target(r, statement->change->table);
+        if (r->p->status != SDB_OK) return false;
+    }
     return !r->guard || ask_statement(r, statement);
 }

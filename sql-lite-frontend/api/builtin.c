@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 static const struct builtin *find(const char *name, bool is_table)
@@ -85,6 +86,9 @@ static sdb_status run_builtin(sdb_call *call)
     if (!sdb__builtin_txn(call))
         return FAIL(SDB_INVALID, "%s() cannot be used here", builtin->base.function.name);
     if (builtin->access == BUILTIN_WRITES) TRY(sdb__session_may_write(sdb_call_sql(call)));
+    TRY(sdb__use_check(sdb_call_sql(call),
+                       &(struct sql_use){SQL_USES_ARGUMENTS, builtin->base.function.name,
+                                         builtin->access == BUILTIN_WRITES, .call = call}));
     status = builtin->run(call);
     return status == SDB_NOTFOUND || status == SDB_EXISTS ? SDB_INVALID : status;
 }

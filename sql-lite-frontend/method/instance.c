@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/use_guard.h"
 
 /* ---- methods ------------------------------------------------------------------------------ */
 
@@ -571,6 +572,7 @@ sdb_status sdb__method_use(struct run *run, const char *schema, const char *name
     ref.index = sdb__schema_index(run->schema, database, name);
     ref.table = ref.index ? ref.index->table : sdb__schema_table(run->schema, database, name);
     if (!ref.table || !ref_spec(&ref)) return SDB_NOTFOUND;
+    TRY(sdb__use_check_read(run->sql, ref.table));
     TRY(sdb__instance_get(run->sql, &ref, false, &o));
     status = sdb__instance_begin_read(o, instance_txn(&o->instance, run));
     if (status == SDB_OK)

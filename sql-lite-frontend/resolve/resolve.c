@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -251,6 +252,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
             return;
         }
         if (!sdb__resolve_method_call(r, x, core)) sdb__resolve_call(r, x, core);
+        sdb__use_check_call(r, x);
     }
     is_aggregate = x->kind == EXPR_CALL && x->function && !x->function->scalar && !x->window;
     if ((is_aggregate || x->window) && core) core->may_window = false;
@@ -360,6 +362,7 @@ static void resolve_from(struct resolver *r, struct select *core)
 
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
         sdb__resolve_source(r, s, core);
+        sdb__use_check_source(r, s);
         if (s->column_aliases) sdb__resolve_column_aliases(r, s);
         if (s->next && s->match < JOIN_SEMI) continue;
         for (; unjoined != s->next && r->p->status == SDB_OK; unjoined = unjoined->next)
@@ -657,6 +660,7 @@ struct select *sdb__resolve_table(struct resolver *r, struct source *source,
     over->from = (struct sources){source, source, 1};
     over->names = names;
     sdb__resolve_source(r, source, over);
+    sdb__use_check_source(r, source);
     return over;
 }
 

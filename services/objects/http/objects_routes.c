@@ -121,13 +121,19 @@ static sdb_status list_buckets(struct object_call *call)
 {
     sdb_bucket bucket = {0};
     const char *after = "";
+    struct token_scope scope;
     sdb_status status;
 
+    TRY(sdb__auth_scope(call->request->server, call->request->credential, &scope));
     TRY(query_text(call, "after", &after));
     (void)snprintf(bucket.name, sizeof bucket.name, "%s", after);
     write_text(call->out, "{\"buckets\":[");
     while ((status = sdb_bucket_next(DB_AND_TXN(call), &bucket)) == SDB_OK &&
            call->out->buffer.size < API_JOB_PART_BYTES) {
+        /* The entry has the totals of the whole bucket, so a grant for a prefix is not enough. */
+        const struct scope_need need = {SCOPE_BUCKET, .name = scope_name(bucket.name)};
+
+        if (!sdb__scope_allows(&scope, need)) continue;
         if (call->listed++) write_text(call->out, ",");
         TRY(write_bucket(call, &bucket));
     }
@@ -446,12 +452,12 @@ static void handle_put(struct api_request *request)
 const struct route sdb__objects_routes[] = {
     {"GET", "/v1/objects", ON_WORKER(SDB_ROLE_READ, list_buckets), "List buckets",
      QUERY({"after", "string", "Continue after this bucket."}),
-     .reply = {CONTENT_JSON, PAGE("buckets", BUCKET)}},
+     .reply = {CONTENT_JSON, PAGE("buckets", BUCKET)}, .scope = {.rule = SCOPE_BY_HANDLER}},
     {"PUT", BUCKET_PATH, ON_WORKER(SDB_ROLE_WRITE, put_bucket), "Create or configure a bucket",
      .body = {CONTENT_JSON, SCHEMA_OBJECT(SETTINGS FLAG("versioning"))},
-     .reply = {CONTENT_JSON, BUCKET}},
+     .reply = {CONTENT_JSON, BUCKET}, .scope = {SCOPE_BY_NAME, SCOPE_BUCKET}},
     {"DELETE", BUCKET_PATH, ON_WORKER(SDB_ROLE_WRITE, drop_bucket), "Delete an empty bucket",
-     .reply = {CONTENT_JSON, SCHEMA_OBJECT("")}},
+     .reply = {CONTENT_JSON, SCHEMA_OBJECT("")}, .scope = {SCOPE_BY_NAME, SCOPE_BUCKET}},
     {"GET", BUCKET_PATH, ON_WORKER(SDB_ROLE_READ, list_objects), "List the objects of a bucket",
      QUERY({"list", "string", "objects (the default), versions or uploads."},
            {"prefix", "string", "Only keys that begin with this."},
@@ -459,25 +465,27 @@ const struct route sdb__objects_routes[] = {
            {"after", "string", "Continue after this key."},
            {"after_version", "string", "Continue after this version or upload of that key."},
            {"limit", "integer", "At most 1000, which is the default."}),
-     .reply = {CONTENT_JSON, PAGE("objects", OBJECT)}},
+     .reply = {CONTENT_JSON, PAGE("objects", OBJECT)}, .scope = {SCOPE_BY_PREFIX, SCOPE_BUCKET}},
     {"GET", OBJECT_PATH, SDB_ROLE_READ, 0, handle_get, NULL, "Download an object",
      QUERY(VERSION_ID, IF_MATCH, {"offset", "integer", "The first byte."},
            {"length", "integer", "At most this many bytes."},
            {"info", "boolean", "Return its description as JSON instead."}),
-     .reply = {CONTENT_BYTES, NULL}},
+     .reply = {CONTENT_BYTES, NULL}, .scope = {SCOPE_BY_KEY, SCOPE_BUCKET}},
     {"PUT", OBJECT_PATH, SDB_ROLE_WRITE, 0, handle_put, ACTION(put_object),
      "Store an object, or a part of an upload",
      QUERY(ATTRIBUTES, IF_MATCH, UPLOAD_ID, {"part", "integer", "Its number, from 1."}),
-     .body = {CONTENT_BYTES, NULL}, .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT)}},
+     .body = {CONTENT_BYTES, NULL}, .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT)},
+     .scope = {SCOPE_BY_KEY, SCOPE_BUCKET}},
     {"POST", OBJECT_PATH, ON_WORKER(SDB_ROLE_WRITE, post_upload),
      "Begin or complete a multipart upload",
      QUERY(ATTRIBUTES, IF_MATCH, UPLOAD_ID, {"parts", "integer", "The number of parts to join."}),
      /* A follower forwards only a declared body, and the leader must see one to refuse it. */
      .body = {CONTENT_BYTES, "{\"type\":\"string\",\"maxLength\":0}"},
-     .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT STRING("upload"))}},
+     .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT STRING("upload"))},
+     .scope = {SCOPE_BY_KEY, SCOPE_BUCKET}},
     {"DELETE", OBJECT_PATH, ON_WORKER(SDB_ROLE_WRITE, delete_object),
      "Delete an object, a version or an upload", QUERY(VERSION_ID, IF_MATCH, UPLOAD_ID),
-     .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT)}},
+     .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT)}, .scope = {SCOPE_BY_KEY, SCOPE_BUCKET}},
     {"GET", "/v1/object-maintenance", SDB_ROLE_ADMIN, ROUTE_LEADER, sdb__objects_report, NULL,
      "Report on lifecycle rules, garbage collection and scrubbing", .status = 200,
      .reply = {CONTENT_JSON, MAINTENANCE}},

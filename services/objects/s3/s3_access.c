@@ -46,6 +46,30 @@ sdb_status sdb__s3api_check_bucket_acl(struct s3api_request *r)
     return S3_DENY(r, S3_NOT_SIGNED);
 }
 
+static sdb_status require_s3_scope(struct s3api_request *r, struct scope_need need)
+{
+    const sdb_status status = sdb__auth_require(r->service->server, r->credential, need);
+
+    return status == SDB_DENIED ? S3_DENY(r, "the access key's scope does not allow this") : status;
+}
+
+sdb_status sdb__s3api_check_scope(struct s3api_request *r, const sdb_object_name *name, bool writes)
+{
+    return require_s3_scope(r, (struct scope_need){SCOPE_BUCKET, scope_name(name->bucket), writes,
+                                                   .prefix = scope_name(name->key)});
+}
+
+static sdb_status check_operation_scope(struct s3api_request *r)
+{
+    const unsigned flags = r->operation->flags;
+    const char *prefix = flags & S3_LISTS_PREFIX ? s3_query(r, "prefix") : r->name.key;
+
+    if (flags & S3_SERVICE && flags & S3_CHECKS_SCOPE) return SDB_OK;
+    return require_s3_scope(r, (struct scope_need){SCOPE_BUCKET, scope_name(r->name.bucket),
+                                                   r->is_write, scope_name(prefix ? prefix : ""),
+                                                   .is_any_prefix = flags & S3_CHECKS_SCOPE});
+}
+
 static sdb_status load_bucket(struct s3api_request *r)
 {
     const sdb_status status =
@@ -75,6 +99,7 @@ sdb_status sdb__s3api_admit(struct s3api_request *r)
         TRY(sdb__s3api_check_bucket_acl(r));
     if (r->is_write && r->credential.role == SDB_ROLE_READ)
         return S3_DENY(r, "this access key has the role read");
+    TRY(check_operation_scope(r));
     if (!*r->bucket.name && !(r->operation->flags & (S3_SERVICE | S3_NEW_BUCKET)))
         return S3_FAIL(r, 404, "NoSuchBucket", "the bucket does not exist");
     return SDB_OK;

@@ -50,7 +50,10 @@ enum {
     S3_OBJECT_ACL = 1 << 6, /* the operation itself checks anonymous clients */
     S3_UPLOAD = 1 << 7,     /* the body goes to r->writer */
     S3_BATCHED = 1 << 8,    /* `run` is short, and joins a write batch instead of using a worker */
-    S3_COMPLETES = 1 << 9   /* checksum headers describe the object, and not the body */
+    S3_COMPLETES = 1 << 9,  /* checksum headers describe the object, and not the body */
+    /* Without one of these, a scoped token needs the object or the whole bucket in the path. */
+    S3_LISTS_PREFIX = 1 << 10, /* it reads the keys that begin with the parameter "prefix" */
+    S3_CHECKS_SCOPE = 1 << 11  /* it checks or filters any keys or buckets that it touches */
 };
 
 /* A GET or HEAD reads, and any other method writes. The steps are optional. */
@@ -235,6 +238,9 @@ sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *acc
                                struct credential *out_credential, char out_secret[SIGV4_HEX_SIZE]);
 /* Authenticates, finds the operation and the bucket, and authorizes. A preflight has none. */
 sdb_status sdb__s3api_admit(struct s3api_request *r);
+/* Fails unless the token's scope covers the object. */
+sdb_status sdb__s3api_check_scope(struct s3api_request *r, const sdb_object_name *name,
+                                  bool writes);
 /* Fails unless the client has a key, or the bucket's ACL allows the request. */
 sdb_status sdb__s3api_check_bucket_acl(struct s3api_request *r);
 

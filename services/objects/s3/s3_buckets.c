@@ -26,13 +26,16 @@ static sdb_status list_buckets(struct s3api_request *r)
     const char *prefix = s3_query(r, "prefix"), *token = s3_query(r, "continuation-token");
     uint64_t room = BUCKETS_PAGE_MAX;
     sdb_bucket bucket = {0}, last = {0};
+    struct token_scope scope;
     sdb_status status;
 
+    TRY(sdb__auth_scope(r->service->server, r->credential, &scope));
     TRY(sdb__s3api_number(r, "max-buckets", s3_query(r, "max-buckets"), 1, room, &room));
     if (token) (void)snprintf(bucket.name, sizeof bucket.name, "%s", token);
     write_text(&r->out, S3_OWNER "<Buckets>");
     while ((status = sdb_bucket_next(r->db, r->txn, &bucket)) == SDB_OK) {
         if (prefix && !s3_after(bucket.name, prefix)) continue;
+        if (!sdb__scope_lists(&scope, SCOPE_BUCKET, bucket.name)) continue;
         if (!room--) break;
         write_text(&r->out, "<Bucket>");
         sdb__s3api_xml_string(&r->out, "Name", bucket.name);
@@ -100,13 +103,14 @@ static sdb_status put_versioning(struct s3api_request *r)
 }
 
 const struct s3_operation sdb__s3api_bucket_operations[] = {
-    {"GET", "", S3_SERVICE, .reply_root = "ListAllMyBucketsResult", .run = list_buckets},
+    {"GET", "", S3_SERVICE | S3_CHECKS_SCOPE, .reply_root = "ListAllMyBucketsResult",
+     .run = list_buckets},
     {"PUT", "", S3_BUCKET | S3_NEW_BUCKET, .body_root = "CreateBucketConfiguration",
      .prepare = sdb__s3api_read_acl, .run = create_bucket},
     {"DELETE", "", S3_BUCKET, .run = delete_bucket},
-    {"HEAD", "", S3_BUCKET | S3_BUCKET_ACL, .prepare = head_bucket},
-    {"GET", "location", S3_BUCKET | S3_BUCKET_ACL, .reply_root = "LocationConstraint",
-     .run = get_location},
+    {"HEAD", "", S3_BUCKET | S3_BUCKET_ACL | S3_CHECKS_SCOPE, .prepare = head_bucket},
+    {"GET", "location", S3_BUCKET | S3_BUCKET_ACL | S3_CHECKS_SCOPE,
+     .reply_root = "LocationConstraint", .run = get_location},
     {"GET", "versioning", S3_BUCKET, .reply_root = "VersioningConfiguration",
      .run = get_versioning},
     {"PUT", "versioning", S3_BUCKET, .body_root = "VersioningConfiguration", .run = put_versioning},

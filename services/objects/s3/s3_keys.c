@@ -102,12 +102,15 @@ sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *acc
     struct sigv4_result signer; /* its HMAC does not allocate, unlike OpenSSL's */
     struct token_record record;
     char hash[SIGV4_HEX_SIZE];
-    sdb_keyspace *tokens;
+    sdb_status status;
 
     if (strlen(access_key) != TOKEN_ID_DIGITS) return SDB_NOTFOUND;
-    TRY(sdb_keyspace_open(service->server->db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &tokens));
-    TRY(sdb__token_load(tokens, access_key, &record));
-    *out_credential = (struct credential){record.info.role, strtoull(access_key, NULL, 16)};
+    status = sdb__token_find(service->server->db, false, access_key, &record);
+    if (status == SDB_NOTFOUND)
+        status = sdb__token_find(service->server->db, true, access_key, &record);
+    TRY(status);
+    *out_credential = (struct credential){record.info.role, strtoull(access_key, NULL, 16),
+                                          *record.scope.text != '\0'};
     hex_encode(record.hash, SHA256_SIZE, hash);
     memcpy(signer.key, service->master_key, sizeof signer.key);
     sdb__sigv4_sign_next(&signer, hash);

@@ -169,8 +169,10 @@ static sdb_status list_uploads(struct s3api_request *r)
 }
 
 const struct s3_operation sdb__s3api_listing_operations[] = {
-    {"GET", "", S3_BUCKET | S3_BUCKET_ACL, .reply_root = "ListBucketResult", .run = list_objects},
-    {"GET", "versions", S3_BUCKET | S3_BUCKET_ACL, .reply_root = "ListVersionsResult",
-     .run = list_versions},
-    {"GET", "uploads", S3_BUCKET, .reply_root = "ListMultipartUploadsResult", .run = list_uploads},
+    {"GET", "", S3_BUCKET | S3_BUCKET_ACL | S3_LISTS_PREFIX, .reply_root = "ListBucketResult",
+     .run = list_objects},
+    {"GET", "versions", S3_BUCKET | S3_BUCKET_ACL | S3_LISTS_PREFIX,
+     .reply_root = "ListVersionsResult", .run = list_versions},
+    {"GET", "uploads", S3_BUCKET | S3_LISTS_PREFIX, .reply_root = "ListMultipartUploadsResult",
+     .run = list_uploads},
     {0}};

@@ -340,6 +340,7 @@ static sdb_status delete_listed(struct s3api_request *r, const struct xml_node *
     r->name.version = xml_text(node, "VersionId");
     r->options.if_match = s3_unquote(r, xml_text(node, "ETag"));
     if (!r->name.key) return S3_BAD_XML(r, "an Object needs a Key");
+    TRY(sdb__s3api_check_scope(r, &r->name, true));
     if (s3_equals(r->name.version, "")) r->name.version = NULL;
     status = delete_one(r, &result);
     code = status == SDB_CONSTRAINT                       ? "PreconditionFailed"
@@ -387,7 +388,8 @@ const struct s3_operation sdb__s3api_object_operations[] = {
      .stage = stage_copy, .run = copy_object},
     {"DELETE", "", S3_OBJECT | S3_BUCKET_ACL | S3_BATCHED, .prepare = sdb__s3api_read_conditions,
      .run = delete_object},
-    {"POST", "delete", S3_BUCKET | S3_BUCKET_ACL, "Delete", "DeleteResult", .run = delete_objects},
+    {"POST", "delete", S3_BUCKET | S3_BUCKET_ACL | S3_CHECKS_SCOPE, "Delete", "DeleteResult",
+     .run = delete_objects},
     {"GET", "attributes", S3_OBJECT, .reply_root = "GetObjectAttributesResponse",
      .run = get_object_attributes},
     {0}};

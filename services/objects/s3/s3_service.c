@@ -207,7 +207,8 @@ static const struct route routes[] = {
      .reply = {CONTENT_JSON,
                SCHEMA_OBJECT("\"endpoint\":" SCHEMA_STRING ",\"region\":" SCHEMA_STRING
                              ",\"access_key_id\":" SCHEMA_STRING
-                             ",\"secret_access_key\":" SCHEMA_STRING)}},
+                             ",\"secret_access_key\":" SCHEMA_STRING)},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {0}};
 
 const struct service sdb__service_s3 = {

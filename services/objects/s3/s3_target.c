@@ -122,7 +122,7 @@ sdb_status sdb__s3api_parse_copy_source(struct s3api_request *r, sdb_object_name
     split_path(r, path, out_name);
     if (!*out_name->key || (text[size] && !out_name->version))
         return S3_BAD_ARGUMENT(r, "x-amz-copy-source must be BUCKET/KEY[?versionId=ID]");
-    return SDB_OK;
+    return sdb__s3api_check_scope(r, out_name, false);
 }
 
 /* ---- the operation ------------------------------------------------------------------------ */

@@ -198,11 +198,15 @@ static void after_forwarding(void *context, sdb_status status, sdb_slice reply)
     sdb__hrana_call_finish(call, status == SDB_OK ? read_outcome(call, reply) : status);
 }
 
+/* A bit of the role byte. A leader that has no scopes refuses it as an unknown role. */
+enum { CALL_IS_SCOPED = 0x80 };
+
 /* `out` holds the request until the reply arrives. */
 static sdb_status forward_to_leader(struct hrana_call *call)
 {
     uint8_t head[CALL_HEAD_BYTES] = {(uint8_t)call->kind, (uint8_t)call->credential.role};
 
+    if (call->credential.is_scoped) head[1] |= CALL_IS_SCOPED;
     put_u64(head + 2, call->credential.token_id);
     memcpy(head + CALL_TICKET_AT, call->ticket.bytes, HRANA_TICKET_BYTES);
     put_baton(head + CALL_BATON_AT, &call->baton);
@@ -298,10 +302,12 @@ sdb_status sdb__hrana_call_start_for_peer(struct hrana_call *call, sdb_slice req
 {
     const uint8_t *head = request.data;
 
-    if (request.size < CALL_HEAD_BYTES || head[0] > HRANA_CALL_ABANDON || head[1] > SDB_ROLE_ADMIN)
+    if (request.size < CALL_HEAD_BYTES || head[0] > HRANA_CALL_ABANDON ||
+        (head[1] & ~CALL_IS_SCOPED) > SDB_ROLE_ADMIN)
         return FAIL(SDB_INVALID, "the forwarded request is malformed");
     call->is_from_peer = true;
-    call->credential = (struct credential){(sdb_role)head[1], get_u64(head + 2)};
+    call->credential = (struct credential){(sdb_role)(head[1] & ~CALL_IS_SCOPED), get_u64(head + 2),
+                                           .is_scoped = head[1] & CALL_IS_SCOPED};
     memcpy(call->ticket.bytes, head + CALL_TICKET_AT, HRANA_TICKET_BYTES);
     call->baton = get_baton(head + CALL_BATON_AT);
     sdb__hrana_call_start(call, (enum hrana_call_kind)head[0],

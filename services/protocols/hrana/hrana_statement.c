@@ -435,8 +435,9 @@ static sdb_status admit_statement(struct hrana_session *session, sdb_slice sql)
             return fail_too_large(session);
     }
     if (session->connection) return SDB_OK;
-    return sdb__sql_session_resume(session->service->pool, session->credential.role,
-                                   &session->state, &session->connection);
+    TRY(sdb__sql_session_resume(session->service->pool, session->credential.role, &session->state,
+                                &session->connection));
+    return sdb__sql_restrict(session->service->server, session->connection, session->credential);
 }
 
 void sdb__hrana_statement_free(struct hrana_session *session)

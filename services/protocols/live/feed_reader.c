@@ -99,6 +99,16 @@ static bool is_wanted(const struct feed_reader *reader, const char *keyspace)
     return !reader->keyspace_count && !reader->table_count;
 }
 
+static bool is_in_feed_scope(const struct feed_reader *reader, const sdb_change *change)
+{
+    const bool has_key = change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
+                         change->kind == SDB_CHANGE_MERGE;
+
+    return sdb__scope_allows(&reader->scope,
+                             (struct scope_need){SCOPE_KEYSPACE, scope_name(change->keyspace_name),
+                                                 .prefix = change->key, .is_any_prefix = !has_key});
+}
+
 static const char *kind_name(sdb_change_kind kind)
 {
     switch (kind) {
@@ -121,11 +131,16 @@ static void write_member(struct text_writer *out, const char *name, sdb_slice by
     else sdb__write_format(out, "\"%s_size\":%zu", name, bytes.size);
 }
 
-static void write_key_change(struct text_writer *out, const sdb_change *change)
+static void write_key_change(struct feed_reader *reader, const sdb_change *change)
 {
+    const struct scope_need all_keys = {SCOPE_KEYSPACE, .name = scope_name(change->keyspace_name)};
+    struct text_writer *out = &reader->out;
     const uint8_t *value = change->value.data;
     sdb_change_kind kind = change->kind;
 
+    /* The bounds may be keys outside the scope. "load" tells the client to read its keys again. */
+    if (kind == SDB_CHANGE_DEL_RANGE && !sdb__scope_allows(&reader->scope, all_keys))
+        kind = SDB_CHANGE_KEYSPACE_LOAD;
     sdb__write_format(out, "{\"kind\":\"%s\",\"keyspace\":", kind_name(kind));
     write_cstring(out, change->keyspace_name);
     if (kind == SDB_CHANGE_PUT || kind == SDB_CHANGE_DEL || kind == SDB_CHANGE_MERGE)
@@ -189,6 +204,7 @@ static void write_part(struct feed_reader *reader, const sdb_committed *part)
         const struct feed_table *table = table_of(reader, change->keyspace_name);
 
         if (!table && !is_wanted(reader, change->keyspace_name)) continue;
+        if (!table && !is_in_feed_scope(reader, change)) continue;
         if (count && out->buffer.size - start >= MESSAGE_BYTES) {
             end_changes(reader, part, false);
             start = out->buffer.size;
@@ -197,7 +213,7 @@ static void write_part(struct feed_reader *reader, const sdb_committed *part)
         if (count++) write_text(out, ",");
         else begin_changes(reader, part);
         if (table) write_row_change(out, table, change);
-        else write_key_change(out, change);
+        else write_key_change(reader, change);
     }
     if (!count && part->last && reader->is_in_commit) begin_changes(reader, part);
     else if (!count) return;

@@ -6,6 +6,7 @@
 #include <sdb/changes.h>
 
 #include "engine/text/text_writer.h"
+#include "services/core/token_scope.h"
 
 enum { FEED_NAMES_MAX = 64 };
 
@@ -25,6 +26,7 @@ struct feed_reader {
     const char *keyspaces[FEED_NAMES_MAX];
     struct feed_table tables[FEED_NAMES_MAX];
     size_t keyspace_count, table_count;
+    struct token_scope scope; /* filters the changes of keys */
     struct text_writer out; /* messages, each followed by a NUL */
 
     bool has_failed;  /* the last message is an error, and the feed has ended */

@@ -180,6 +180,23 @@ static sdb_status read_names(struct feed *feed, const struct json_field *field,
     return FAIL(SDB_INVALID, "\"%s\" must be an array of one or more names", field->name);
 }
 
+static sdb_status restrict_feed(const struct live_client *client, struct feed_reader *reader)
+{
+    struct scope_need need = {SCOPE_KEYSPACE, .is_any_prefix = true};
+
+    TRY(sdb__auth_scope(client->service->server, client->credential, &reader->scope));
+    for (size_t i = 0; i < reader->keyspace_count; i++) {
+        need.name = scope_name(reader->keyspaces[i]);
+        TRY(sdb__scope_check(&reader->scope, need));
+    }
+    need.kind = SCOPE_TABLE;
+    for (size_t i = 0; i < reader->table_count; i++) {
+        need.name = scope_name(reader->tables[i].name);
+        TRY(sdb__scope_check(&reader->scope, need));
+    }
+    return SDB_OK;
+}
+
 static sdb_status configure(struct feed *feed, const struct json_field *fields)
 {
     struct feed_reader *reader = &feed->reader;
@@ -190,6 +207,7 @@ static sdb_status configure(struct feed *feed, const struct json_field *fields)
     TRY(read_names(feed, &fields[LIVE_KEYSPACES], reader->keyspaces, &reader->keyspace_count));
     TRY(read_names(feed, &fields[LIVE_TABLES], tables, &reader->table_count));
     for (size_t i = 0; i < reader->table_count; i++) reader->tables[i].name = tables[i];
+    TRY(restrict_feed(feed->client, reader));
     for (size_t i = 0; i < reader->keyspace_count; i++)
         if (!sdb__keyspace_is_public(reader->keyspaces[i]))
             return FAIL(SDB_DENIED, "keyspaces named sql/... and sdb/... are private");

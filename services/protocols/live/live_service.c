@@ -37,13 +37,14 @@ static sdb_status ping(struct live_request *request)
 static const struct {
     const char *name;
     sdb_role role;
+    bool honors_scope;
     sdb_status (*run)(struct live_request *request);
-} operations[] = {{"send", SDB_ROLE_WRITE, sdb__live_broadcast},
-                  {"join", SDB_ROLE_READ, sdb__live_join},
-                  {"leave", SDB_ROLE_READ, sdb__live_leave},
-                  {"subscribe", SDB_ROLE_READ, sdb__live_subscribe},
-                  {"unsubscribe", SDB_ROLE_READ, sdb__live_unsubscribe},
-                  {"ping", SDB_ROLE_READ, ping}};
+} operations[] = {{"send", SDB_ROLE_WRITE, false, sdb__live_broadcast},
+                  {"join", SDB_ROLE_READ, false, sdb__live_join},
+                  {"leave", SDB_ROLE_READ, false, sdb__live_leave},
+                  {"subscribe", SDB_ROLE_READ, true, sdb__live_subscribe},
+                  {"unsubscribe", SDB_ROLE_READ, true, sdb__live_unsubscribe},
+                  {"ping", SDB_ROLE_READ, true, ping}};
 
 static sdb_status dispatch(struct live_request *request, const uint8_t *data, size_t size)
 {
@@ -66,6 +67,8 @@ static sdb_status dispatch(struct live_request *request, const uint8_t *data, si
     TRY(sdb__field_text(&fields[LIVE_OP], &request->arena, &name));
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++) {
         if (strcmp(name, operations[i].name) != 0) continue;
+        if (client->credential.is_scoped && !operations[i].honors_scope)
+            return FAIL(SDB_DENIED, "a scoped token cannot use \"%s\"", name);
         if (client->credential.role >= operations[i].role) return operations[i].run(request);
         return FAIL(SDB_DENIED, "\"%s\" needs the %s role", name,
                     sdb_role_name(operations[i].role));
@@ -282,7 +285,7 @@ static const struct route_parameter parameters[] = {
 static const struct route routes[] = {
     {"GET", "/v1/ws", SDB_ROLE_READ, ROUTE_WEBSOCKET | ROUTE_LOCAL, upgrade, NULL,
      .summary = "Open a WebSocket for rooms and the change feed", .query = parameters,
-     .status = 101},
+     .status = 101, .scope = {.rule = SCOPE_BY_HANDLER}},
     {.method = NULL}};
 
 const struct service sdb__service_live = {.name = "ws",

@@ -188,6 +188,11 @@ void sdb__resp_truncate_reply(struct resp_reply *reply, size_t size);
 /* Adds the error reply for a call that has just failed to the service's reply. */
 sdb_status sdb__resp_reply_failure(struct resp_service *service, sdb_status status);
 
+/* resp_scope.c */
+
+/* For a command whose arity fits. SDB_DENIED: the token's scope does not allow it. */
+sdb_status sdb__resp_check_scope(struct resp_call *call);
+
 /* resp_write.c */
 
 extern const struct route sdb__resp_routes[];

@@ -132,6 +132,7 @@ static bool admit(struct resp_call *call, bool is_in_write)
     const struct resp_connection *c = call->connection;
     const struct resp_command *command = call->command;
     struct resp_reply *reply = call->reply;
+    sdb_status status;
     uint64_t wait_ms;
 
     if (!command) {
@@ -144,6 +145,9 @@ static bool admit(struct resp_call *call, bool is_in_write)
                command->flags & (RESP_WRITE | RESP_PUBLISH)) {
         (void)sdb__reply_error(reply, "NOPERM the '%s' command needs a token with the write role",
                                command->name);
+    } else if ((status = sdb__resp_check_scope(call)) != SDB_OK) {
+        (void)sdb__reply_error(reply, "%s %s", status == SDB_DENIED ? "NOPERM" : "ERR",
+                               sdb_errmsg());
     } else if (!c->is_resp3 && resp_subscription_count(c) && !(command->flags & RESP_SUBSCRIBED)) {
         (void)sdb__reply_error(reply, "ERR Can't execute '%s': only (P)SUBSCRIBE / (P)UNSUBSCRIBE "
                                "/ PING / QUIT / RESET are allowed in this context", command->name);

@@ -31,6 +31,8 @@
 
 /* ---- resp_stream_keys.c ------------------------------------------------------------------- */
 
+/* If the streams of the selected keyspace are the topics, returns true and the topic of a key. */
+bool sdb__xstream_names_topic(const struct resp_call *call, sdb_slice key, sdb_slice *out_topic);
 /* If there is no such stream, the log is empty and its topic.id is 0. Refuses other types. */
 sdb_status sdb__xstream_open(struct resp_call *call, sdb_slice key, struct topic_log *out_log);
 /* Creates the stream that sdb__xstream_open did not find. */
@@ -144,6 +146,8 @@ sdb_status sdb__xgroup_walk_pending(struct stream_group *group, struct entry_ran
 
 /* The BLOCK option of XREAD or XREADGROUP. Returns false without one, or after a mistake. */
 bool sdb__xread_blocks(struct resp_call *call, uint64_t *out_timeout_ms);
+/* Finds the range of the arguments that are keys. Returns false after a mistake. */
+bool sdb__xread_find_keys(struct resp_call *call, size_t *out_first, size_t *out_end);
 /* Writes the command itself as the reply, with each "$" replaced by the stream's last id. */
 sdb_status sdb__xread_pin_ids(struct resp_call *call);
 /* For XREADGROUP: replies with a null array if the command would, but changes nothing. */

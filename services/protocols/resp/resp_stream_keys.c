@@ -36,15 +36,31 @@ static sdb_status find_topic(struct resp_call *call, sdb_slice key, struct topic
 }
 
 /* TOPIC/N is a partition of a topic that has several. */
-static sdb_status find_partition(struct resp_call *call, sdb_slice key, struct topic_log *log)
+static bool split_partition_key(sdb_slice key, sdb_slice *out_topic, int64_t *out_number)
 {
     const char *text = key.data, *slash = key.size ? memchr(text, '/', key.size) : NULL;
     const size_t size = slash ? (size_t)(slash - text) : 0;
+
+    *out_topic = (sdb_slice){text, size};
+    return size && sdb__resp_parse_integer((sdb_slice){slash + 1, key.size - size - 1}, out_number);
+}
+
+bool sdb__xstream_names_topic(const struct resp_call *call, sdb_slice key, sdb_slice *out_topic)
+{
     int64_t number;
 
-    if (!size || !sdb__resp_parse_integer((sdb_slice){slash + 1, key.size - size - 1}, &number))
-        return SDB_OK;
-    TRY(find_topic(call, (sdb_slice){text, size}, log));
+    if (strcmp(call->space, SHARED_SPACE) != 0) return false;
+    if (!split_partition_key(key, out_topic, &number)) *out_topic = key;
+    return true;
+}
+
+static sdb_status find_partition(struct resp_call *call, sdb_slice key, struct topic_log *log)
+{
+    sdb_slice topic;
+    int64_t number;
+
+    if (!split_partition_key(key, &topic, &number)) return SDB_OK;
+    TRY(find_topic(call, topic, log));
     if (log->topic.partitions < 2) {
         log->topic = (struct topic_record){0};
         return SDB_OK;

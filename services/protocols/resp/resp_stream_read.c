@@ -188,17 +188,32 @@ static sdb_status xread(struct resp_call *call)
     return sdb__reply_end(reply, reply->is_resp3 ? RESP_MAP : RESP_ARRAY, streams, start);
 }
 
-/* ---- for blocking ------------------------------------------------------------------------- */
+/* ---- for scopes and blocking -------------------------------------------------------------- */
+
+static bool parse_read_quietly(struct resp_call *call, struct stream_read *read)
+{
+    const size_t start = call->reply->bytes.size;
+
+    if (parse_read(call, NULL, read) == SDB_OK) return true;
+    sdb__resp_truncate_reply(call->reply, start);
+    return false;
+}
+
+bool sdb__xread_find_keys(struct resp_call *call, size_t *out_first, size_t *out_end)
+{
+    struct stream_read read;
+
+    if (!parse_read_quietly(call, &read)) return false;
+    *out_first = read.keys_at;
+    *out_end = read.ids_at;
+    return true;
+}
 
 bool sdb__xread_blocks(struct resp_call *call, uint64_t *out_timeout_ms)
 {
-    const size_t start = call->reply->bytes.size;
     struct stream_read read;
 
-    if (parse_read(call, NULL, &read) != SDB_OK) {
-        sdb__resp_truncate_reply(call->reply, start);
-        return false;
-    }
+    if (!parse_read_quietly(call, &read)) return false;
     *out_timeout_ms = read.timeout_ms;
     return read.blocks;
 }

@@ -46,7 +46,9 @@ static sdb_status open_collection(struct api_job *job)
     sdb_status status;
 
     TRY(check_name(job, COLLECTION));
+    job->connection->opens_collection = true;
     status = sdb_collection_open(job->connection->sql, name, call->open_flags, &call->collection);
+    job->connection->opens_collection = false;
     return status == SDB_NOTFOUND ? FAIL(status, "no such collection: %s", name) : status;
 }
 
@@ -307,35 +309,40 @@ static sdb_status step_drop_index(struct api_job *job)
 static const struct route routes[] = {
     {"POST", "/v1/docs/{collection}", SDB_ROLE_WRITE, 0, JOB(step_insert),
      .summary = "Insert a document or an array of them, creating the collection if needed",
-     .body = {CONTENT_JSON, "{\"type\":[\"object\",\"array\"]}"}, .reply = OBJECT(INSERTED)},
+     .body = {CONTENT_JSON, "{\"type\":[\"object\",\"array\"]}"}, .reply = OBJECT(INSERTED),
+     .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/find", SDB_ROLE_READ, ROUTE_READS, JOB(step_find),
      .summary = "Find documents",
      .body = OBJECT(FILTER_AND_HINT "," MEMBER("projection", "object") ","
                     MEMBER("sort", "object") "," MEMBER("skip", "integer") ","
                     MEMBER("limit", "integer") "," OUTPUT_OPTIONS),
-     .reply = OBJECT(MEMBER("documents", "array"))},
+     .reply = OBJECT(MEMBER("documents", "array")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/count", SDB_ROLE_READ, ROUTE_READS, JOB(step_count),
      .summary = "Count documents", .body = OBJECT(MEMBER("filter", "object")),
-     .reply = OBJECT(MEMBER("count", "integer"))},
+     .reply = OBJECT(MEMBER("count", "integer")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/aggregate", SDB_ROLE_READ, ROUTE_READS, JOB(step_aggregate),
      .summary = "Run an aggregation pipeline",
      .body = OBJECT(MEMBER("pipeline", "array") "," MEMBER("hint", "string") "," OUTPUT_OPTIONS),
-     .reply = OBJECT(MEMBER("documents", "array"))},
+     .reply = OBJECT(MEMBER("documents", "array")), .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/update", SDB_ROLE_WRITE, 0, JOB(step_update),
      .summary = "Update the first matching document, or all with many",
      .body = OBJECT(CHANGE_OPTIONS ",\"update\":{\"type\":[\"object\",\"array\"]},"
                     MEMBER("upsert", "boolean")),
-     .reply = OBJECT(MEMBER("matched", "integer") "," MEMBER("modified", "integer") "," INSERTED)},
+     .reply = OBJECT(MEMBER("matched", "integer") "," MEMBER("modified", "integer") "," INSERTED),
+     .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/delete", SDB_ROLE_WRITE, 0, JOB(step_delete),
      .summary = "Delete the first matching document, or all with many",
-     .body = OBJECT(CHANGE_OPTIONS), .reply = OBJECT(MEMBER("deleted", "integer"))},
+     .body = OBJECT(CHANGE_OPTIONS), .reply = OBJECT(MEMBER("deleted", "integer")),
+     .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"GET", "/v1/docs/{collection}/indexes", SDB_ROLE_READ, 0, JOB(step_list_indexes),
-     .summary = "List the indexes of a collection", .reply = OBJECT(MEMBER("indexes", "array"))},
+     .summary = "List the indexes of a collection", .reply = OBJECT(MEMBER("indexes", "array")),
+     .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"POST", "/v1/docs/{collection}/indexes", SDB_ROLE_WRITE, 0, JOB(step_create_index),
      .summary = "Create an index from its definition, such as {\"age\":1}",
-     .body = {CONTENT_JSON, "{\"type\":\"object\"}"}, .status = 204},
+     .body = {CONTENT_JSON, "{\"type\":\"object\"}"}, .status = 204,
+     .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {"DELETE", "/v1/docs/{collection}/indexes/{name}", SDB_ROLE_WRITE, 0, JOB(step_drop_index),
-     .summary = "Drop an index", .status = 204},
+     .summary = "Drop an index", .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_COLLECTION}},
     {.method = NULL},
 };
 

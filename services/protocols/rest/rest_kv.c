@@ -238,14 +238,17 @@ static sdb_status step_keyspaces(struct api_job *job)
 {
     struct listing *listing = job->data;
     char *name = listing->last_name;
+    struct token_scope scope;
 
+    TRY(sdb__auth_scope(job->server, job->request->credential, &scope));
     if (!job->is_streaming) write_text(&job->out, "{\"keyspaces\":[");
     while (!api_job_is_full(job)) {
         const sdb_status status = sdb__keyspace_next_with_sharded(job->server, name);
 
         if (status == SDB_END) write_text(&job->out, "]}\n");
         TRY(status);
-        if (!sdb__keyspace_is_public(name)) continue;
+        if (!sdb__keyspace_is_public(name) || !sdb__scope_lists(&scope, SCOPE_KEYSPACE, name))
+            continue;
         if (listing->count++) write_text(&job->out, ",");
         write_cstring(&job->out, name);
     }
@@ -397,23 +400,28 @@ enum { KEY_WRITE = ROUTE_WRITE_BATCH | ROUTE_SHARDED };
 
 static const struct route routes[] = {
     {"GET", "/v1/kv/{keyspace}/{key...}", SDB_ROLE_READ, ROUTE_SHARDED, get_key, &value_job,
-     .summary = "Read the value of a key", .reply = {CONTENT_BYTES, NULL}},
+     .summary = "Read the value of a key", .reply = {CONTENT_BYTES, NULL},
+     .scope = {SCOPE_BY_KEY, SCOPE_KEYSPACE}},
     {"PUT", "/v1/kv/{keyspace}/{key...}", SDB_ROLE_WRITE, KEY_WRITE, change_key, &put_job,
      .summary = "Set a key, creating the keyspace if needed; If-None-Match: * sets only a new key",
-     .query = put_parameters, .body = {CONTENT_BYTES, NULL}, .status = 204},
+     .query = put_parameters, .body = {CONTENT_BYTES, NULL}, .status = 204,
+     .scope = {SCOPE_BY_KEY, SCOPE_KEYSPACE}},
     {"DELETE", "/v1/kv/{keyspace}/{key...}", SDB_ROLE_WRITE, KEY_WRITE, change_key, NULL,
-     .summary = "Delete a key, if it exists", .status = 204},
+     .summary = "Delete a key, if it exists", .status = 204,
+     .scope = {SCOPE_BY_KEY, SCOPE_KEYSPACE}},
     {"GET", "/v1/kv/{keyspace}", SDB_ROLE_READ, ROUTE_SHARDED, sdb__api_job_handle, &scan_job,
      .summary = "Scan a keyspace in key order", .query = scan_parameters,
-     .reply = {CONTENT_JSON, scan_schema}},
+     .reply = {CONTENT_JSON, scan_schema}, .scope = {SCOPE_BY_PREFIX, SCOPE_KEYSPACE}},
     {"POST", "/v1/kv/{keyspace}", SDB_ROLE_WRITE, 0, sdb__api_job_handle, &sdb__rest_put_batch_job,
      .summary = "Set many keys, all or none; entries are those of a scan", .status = 204,
      .body = {CONTENT_JSON, "{\"type\":\"object\",\"required\":[\"entries\"],\"properties\":{"
-                            "\"entries\":{\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"}},
+                            "\"entries\":{\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"},
+     .scope = {SCOPE_BY_BODY, SCOPE_KEYSPACE}},
     {"GET", "/v1/kv", SDB_ROLE_READ, 0, sdb__api_job_handle, &keyspaces_job,
      .summary = "List the keyspaces",
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"keyspaces\":{"
-                             "\"type\":\"array\",\"items\":{\"type\":\"string\"}}}}"}},
+                             "\"type\":\"array\",\"items\":{\"type\":\"string\"}}}}"},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {.method = NULL},
 };
 

@@ -9,6 +9,7 @@
 struct entry_batch {
     sdb_keyspace *keyspace;
     struct json entries;
+    struct token_scope scope;
 };
 
 /* `forms` are the members NAME and NAME_base64. */
@@ -39,6 +40,9 @@ static sdb_status put_batch_entry(struct api_job *job, struct json entry)
     sdb__arena_reset(&job->arena);
     TRY(sdb__fields_find(entry, fields, FIELDS));
     TRY(read_entry_bytes(&fields[KEY_FORMS], &job->arena, &key));
+    TRY(sdb__scope_check(&batch->scope,
+                         (struct scope_need){SCOPE_KEYSPACE, job->request->captures[0],
+                                             .writes = true, .prefix = key}));
     TRY(read_entry_bytes(&fields[VALUE_FORMS], &job->arena, &value));
     if (!fields[EXPIRES].value.from) return sdb_put(job->txn, batch->keyspace, key, value);
     TRY(sdb__field_number(&fields[EXPIRES], 0, INT64_MAX, &expires_ms));
@@ -67,6 +71,7 @@ static sdb_status step_put_batch(struct api_job *job)
     if (!entries.value.from || *entries.value.from != '[')
         return FAIL(SDB_INVALID, "\"entries\" must be an array");
     batch->entries = entries.value;
+    TRY(sdb__auth_scope(job->server, job->request->credential, &batch->scope));
     TRY(sdb__rest_open_keyspace(job->request, true, &batch->keyspace));
     TRY(sdb__api_job_transaction(job, false, put_batch_entries));
     return SDB_END;

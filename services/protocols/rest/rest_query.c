@@ -532,7 +532,7 @@ static const struct route routes[] = {
     {"POST", "/v1/sql", SDB_ROLE_READ, ROUTE_READS, sdb__api_job_handle, &sql_job,
      .summary = "Run SQL in one transaction; changes need the write role",
      .body = {CONTENT_JSON, REQUEST_SCHEMA("sql", "\"foreign_keys\":{\"type\":\"boolean\"}")},
-     .reply = {CONTENT_JSON, reply_schema}},
+     .reply = {CONTENT_JSON, reply_schema}, .scope = {.rule = SCOPE_BY_HANDLER}},
     {"POST", "/v1/cypher", SDB_ROLE_READ, ROUTE_READS, sdb__api_job_handle, &cypher_job,
      .summary = "Run openCypher in one transaction; changes need the write role",
      .body = {CONTENT_JSON, REQUEST_SCHEMA("query", "\"graph\":{\"type\":\"string\"}")},

@@ -51,16 +51,31 @@ static void get_openapi(struct api_request *request)
     sdb__api_reply(request, 200, &out);
 }
 
+static void write_scope_member(struct text_writer *out, const char *scope)
+{
+    if (!scope || !*scope) return;
+    write_text(out, ",\"scope\":");
+    write_cstring(out, scope);
+}
+
 static void get_whoami(struct api_request *request)
 {
     struct text_writer out = {.allocator = request->server->allocator};
+    struct token_scope scope;
+    const sdb_status status = sdb__auth_scope(request->server, request->credential, &scope);
 
+    if (status != SDB_OK) {
+        sdb__api_fail(request, status);
+        return;
+    }
     sdb__write_format(&out, "{\"role\":\"%s\",\"version\":\"%s\",\"id\":",
                       sdb_role_name(request->credential.role), sdb_version());
     if (request->credential.token_id)
-        sdb__write_format(&out, "\"%016" PRIx64 "\"}", request->credential.token_id);
+        sdb__write_format(&out, "\"%016" PRIx64 "\"", request->credential.token_id);
     else
-        write_text(&out, "null}");
+        write_text(&out, "null");
+    write_scope_member(&out, scope.text);
+    write_text(&out, "}");
     sdb__api_reply(request, 200, &out);
 }
 
@@ -91,7 +106,7 @@ static void cancel_statement(struct api_request *request)
 
 /* ---- tokens ------------------------------------------------------------------------------- */
 
-static int write_token_info(void *context, const sdb_token_info *info)
+static int write_token_info(void *context, const sdb_token_info *info, const char *scope)
 {
     struct api_job *job = context;
     size_t *count = job->data;
@@ -100,6 +115,7 @@ static int write_token_info(void *context, const sdb_token_info *info)
     write_cstring(&job->out, info->id);
     write_text(&job->out, ",\"name\":");
     write_cstring(&job->out, info->name);
+    write_scope_member(&job->out, scope);
     sdb__write_format(&job->out, ",\"role\":\"%s\",\"created_ms\":%" PRIu64 ",\"expires_ms\":",
                       sdb_role_name(info->role), info->created_ms);
     if (info->expires_ms)
@@ -112,14 +128,13 @@ static int write_token_info(void *context, const sdb_token_info *info)
 static sdb_status step_list_tokens(struct api_job *job)
 {
     write_text(&job->out, "{\"tokens\":[");
-    TRY(sdb_token_list(job->server->db, write_token_info, job));
+    TRY(sdb_token_list_scopes(job->server->db, write_token_info, job));
     write_text(&job->out, "\n]}\n");
     return SDB_END;
 }
 
 struct new_token {
-    const char *name, *role;
-    uint64_t ttl_ms;
+    struct token_spec spec;
     char text[SDB_TOKEN_TEXT], id[SDB_TOKEN_ID_TEXT];
 };
 
@@ -132,8 +147,9 @@ static void write_new_token(struct api_job *job, bool shows_secret)
     if (shows_secret) write_cstring(&job->out, token->text);
     else write_text(&job->out, "null");
     sdb__write_format(&job->out, ",\"id\":\"%s\",\"role\":\"%s\",\"name\":", token->id,
-                      token->role);
-    write_cstring(&job->out, token->name);
+                      sdb_role_name(token->spec.role));
+    write_cstring(&job->out, token->spec.name);
+    write_scope_member(&job->out, token->spec.scope);
     write_text(&job->out, "}\n");
 }
 
@@ -142,25 +158,31 @@ static sdb_status insert_token(struct api_job *job)
 {
     const struct new_token *token = job->data;
 
-    TRY(sdb__token_insert(job->server->db, job->txn, token->text, token->name,
-                          sdb_role_from_name(token->role), token->ttl_ms));
+    TRY(sdb__token_insert(job->server->db, job->txn, token->text, token->spec));
     write_new_token(job, false);
     return SDB_OK;
 }
 
 static sdb_status step_create_token(struct api_job *job)
 {
-    enum { NAME, ROLE, TTL, FIELDS };
-    struct json_field fields[FIELDS] = {{.name = "name"}, {.name = "role"}, {.name = "ttl"}};
+    enum { NAME, ROLE, TTL, GRANTS, FIELDS };
+    struct json_field fields[FIELDS] = {
+        {.name = "name"}, {.name = "role"}, {.name = "ttl"}, {.name = "scope"}};
     const struct http_request *http = job->request->http;
     struct new_token *token = job->data;
+    struct token_spec *spec = &token->spec;
+    const char *role = NULL;
 
-    token->name = token->role = "";
+    spec->name = "";
     TRY(sdb__fields_of_body(http->body, http->body_size, fields, FIELDS));
     TRY(sdb__field_require(&fields[NAME]));
-    TRY(sdb__field_text(&fields[NAME], &job->arena, &token->name));
-    TRY(sdb__field_text(&fields[ROLE], &job->arena, &token->role));
-    TRY(sdb__field_duration(&fields[TTL], UINT32_MAX, &token->ttl_ms));
+    TRY(sdb__field_text(&fields[NAME], &job->arena, &spec->name));
+    TRY(sdb__field_text(&fields[ROLE], &job->arena, &role));
+    TRY(sdb__field_duration(&fields[TTL], UINT32_MAX, &spec->ttl_ms));
+    TRY(sdb__field_text(&fields[GRANTS], &job->arena, &spec->scope));
+    if (role && spec->scope) return FAIL(SDB_INVALID, "give either \"role\" or \"scope\"");
+    spec->role = sdb_role_from_name(role);
+    if (spec->scope) TRY(sdb__scope_validate(spec->scope, &spec->role));
     TRY(sdb__token_generate(token->text));
     memcpy(token->id, token->text + TOKEN_ID_AT, TOKEN_ID_DIGITS);
     TRY(sdb__api_job_transaction(job, true, insert_token));
@@ -169,7 +191,8 @@ static sdb_status step_create_token(struct api_job *job)
     TRY(sdb_sync(job->server->db));
     write_new_token(job, true);
     SERVER_LOG(job->server, LEVEL_INFO, "created a token", LOG_TEXT("id", token->id),
-               LOG_TEXT("name", token->name), LOG_TEXT("role", token->role));
+               LOG_TEXT("name", spec->name), LOG_TEXT("role", sdb_role_name(spec->role)),
+               LOG_TEXT("scope", spec->scope ? spec->scope : ""));
     return SDB_END;
 }
 
@@ -206,6 +229,7 @@ static const struct api_job_type create_job = {step_create_token, release_token,
                                                sizeof(struct new_token), false};
 
 #define TOKEN_MEMBERS                                                                              \
+    "\"scope\":{\"type\":\"string\"},"                                                             \
     "\"name\":{\"type\":\"string\"},\"role\":{\"enum\":[\"read\",\"write\",\"admin\"]}"
 
 static const struct route routes[] = {
@@ -220,21 +244,25 @@ static const struct route routes[] = {
     {"GET", "/v1/statements", SDB_ROLE_READ, ROUTE_LOCAL, list_statements, NULL,
      .summary = "List the token's running statements on this node; for an admin, all of them",
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"statements\":{"
-                             "\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"}},
+                             "\"type\":\"array\",\"items\":{\"type\":\"object\"}}}}"},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {"POST", "/v1/statements/{id}/cancel", SDB_ROLE_READ, ROUTE_LOCAL, cancel_statement, NULL,
-     .summary = "Cancel a statement of that list", .status = 204},
+     .summary = "Cancel a statement of that list", .status = 204,
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", "/v1/backup", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &sdb__rest_backup_job,
      .summary = "Download a consistent copy of the database file",
      .reply = {"application/octet-stream", NULL}},
     {"GET", "/metrics", SDB_ROLE_READ, ROUTE_ANY_QUERY | ROUTE_LOCAL, get_metrics, NULL,
      .summary = "Metrics for Prometheus", .reply = {"text/plain", "{\"type\":\"string\"}"}},
     {"GET", "/v1/openapi.json", SDB_ROLE_READ, ROUTE_LOCAL, get_openapi, NULL,
-     .summary = "This description", .reply = {CONTENT_JSON, "{\"type\":\"object\"}"}},
+     .summary = "This description", .reply = {CONTENT_JSON, "{\"type\":\"object\"}"},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", "/v1/whoami", SDB_ROLE_READ, ROUTE_LOCAL, get_whoami, NULL,
-     .summary = "The role and id of the request's token, and the server's version",
+     .summary = "The role, id and scope of the request's token, and the server's version",
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"role\":{\"type\":\"string\"},"
-                             "\"version\":{\"type\":\"string\"},"
-                             "\"id\":{\"type\":[\"string\",\"null\"]}}}"}},
+                             "\"version\":{\"type\":\"string\"},\"scope\":{\"type\":\"string\"},"
+                             "\"id\":{\"type\":[\"string\",\"null\"]}}}"},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", "/v1/tokens", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &list_job,
      .summary = "List the tokens, without their secrets",
      .reply = {CONTENT_JSON,
@@ -243,9 +271,9 @@ static const struct route routes[] = {
                "\"created_ms\":{\"type\":\"integer\"},"
                "\"expires_ms\":{\"type\":[\"integer\",\"null\"]}}}}}}"}},
     {"POST", "/v1/tokens", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &create_job,
-     .summary = "Create a token; the reply has the only copy",
+     .summary = "Create a token with a role or a scope; the reply has the only copy",
      .body = {CONTENT_JSON,
-              "{\"type\":\"object\",\"required\":[\"name\",\"role\"],\"properties\":{" TOKEN_MEMBERS
+              "{\"type\":\"object\",\"required\":[\"name\"],\"properties\":{" TOKEN_MEMBERS
               ",\"ttl\":{\"type\":\"integer\",\"description\":\"Seconds until it expires\"}}}"},
      .status = 201,
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"token\":{\"type\":\"string\"},"

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
 #include "index/model/data_kind.h"
+#include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/method_args.h"
 
@@ -172,6 +173,21 @@ static sdb_status put_new_entry(const struct instance *instance, sdb_keyspace *k
                             expiry.type == VALUE_NULL ? 0 : (uint64_t)expiry.i);
 }
 
+static sdb_status check_changed_keys(const struct instance *instance,
+                                     const struct method_change *change, struct arena *arena)
+{
+    const struct keyspace_table *table = instance->self;
+    struct sql_use use = {SQL_USES_KEYS, table->name, .writes = true};
+
+    if (change->kind != CHANGE_INSERT) {
+        use.prefix = (sdb_slice){change->old_rowid.data, change->old_rowid.size};
+        TRY(sdb__use_check(instance->sql, &use));
+    }
+    if (change->kind == CHANGE_DELETE) return SDB_OK;
+    TRY(entry_bytes(instance, change->values, ENTRY_KEY, arena, &use.prefix));
+    return sdb__use_check(instance->sql, &use);
+}
+
 static sdb_status write_keyspace_entry(struct instance *instance, struct method_change *change)
 {
     const struct keyspace_table *table = instance->self;
@@ -182,11 +198,15 @@ static sdb_status write_keyspace_entry(struct instance *instance, struct method_
     if (!*table->name)
         return FAIL(SDB_INVALID, "the function keyspace only reads; to write, CREATE VIRTUAL TABLE "
                     "t USING keyspace(NAME)");
-    TRY(sdb_keyspace_open(instance->db, table->name,
-                          change->kind == CHANGE_INSERT ? 0 : SDB_KEYSPACE_MUST_EXIST, &keyspace));
-    if (change->kind == CHANGE_DELETE)
-        return delete_old_entry(instance->txn, keyspace, &change->old_rowid);
-    status = put_new_entry(instance, keyspace, change, &arena);
+    status = check_changed_keys(instance, change, &arena);
+    if (status == SDB_OK)
+        status = sdb_keyspace_open(instance->db, table->name,
+                                   change->kind == CHANGE_INSERT ? 0 : SDB_KEYSPACE_MUST_EXIST,
+                                   &keyspace);
+    if (status == SDB_OK)
+        status = change->kind == CHANGE_DELETE
+                     ? delete_old_entry(instance->txn, keyspace, &change->old_rowid)
+                     : put_new_entry(instance, keyspace, change, &arena);
     sdb__arena_done(&arena);
     return status;
 }

@@ -9,6 +9,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/range.h"
+#include "sql-lite-frontend/api/use_guard.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/keyspace/keyspace_table.h"
 
@@ -118,7 +119,7 @@ static sdb_status narrow_by_comparison(struct entry_cursor *c, enum term_op op,
 
     /* Numbers sort before all text, and text before all blobs. */
     if (v->type == VALUE_NULL || (v->type < type && has_upper) || (v->type > type && has_lower))
-        c->keyspace = NULL;
+        return narrow_entries(c, &c->upper, (sdb_slice){"", 0}, false); /* no key is before it */
     if (v->type != type) return SDB_OK;
     if (has_lower) TRY(narrow_entries(c, &c->lower, (sdb_slice){v->data, v->size}, op == TERM_GT));
     if (has_upper) TRY(narrow_entries(c, &c->upper, (sdb_slice){v->data, v->size}, op != TERM_LT));
@@ -141,6 +142,23 @@ static sdb_status narrow_by_glob(struct entry_cursor *c, const struct value *pat
     return SDB_OK;
 }
 
+static bool scans_no_key(const struct entry_cursor *c)
+{
+    return c->has_upper && compare_entry_bounds(&c->lower, &c->upper) >= 0;
+}
+
+/* Returns a prefix of every key in the cursor's range. */
+static sdb_slice scanned_prefix(const struct entry_cursor *c)
+{
+    const uint8_t *lower = c->lower.data, *upper = c->upper.data;
+    size_t size = 0;
+
+    if (!c->has_upper) return (sdb_slice){"", 0};
+    while (size < c->lower.size && size < c->upper.size && lower[size] == upper[size]) size++;
+    if (size < c->lower.size && size + 1 == c->upper.size && lower[size] + 1 == upper[size]) size++;
+    return (sdb_slice){lower, size};
+}
+
 /* A table whose keyspace does not exist is empty. For a function, that is an error. */
 static sdb_status find_scanned_keyspace(struct entry_cursor *c)
 {
@@ -156,6 +174,10 @@ static sdb_status find_scanned_keyspace(struct entry_cursor *c)
                                      term->args[0]->type == VALUE_TEXT ? term->args[0]->size : 0,
                                      name));
     }
+    TRY(sdb__use_check(c->instance->sql,
+                       &(struct sql_use){SQL_USES_KEYS, *table->name ? table->name : name,
+                                         .prefix = scanned_prefix(c),
+                                         .is_empty = scans_no_key(c)}));
     status = sdb_keyspace_open(c->instance->db, *table->name ? table->name : name,
                                SDB_KEYSPACE_MUST_EXIST, &c->keyspace);
     if (status != SDB_NOTFOUND) return status;
@@ -176,7 +198,6 @@ sdb_status sdb__keyspace_table_start(struct instance *instance, const struct met
     c->lower.size = c->upper.size = 0;
     c->has_upper = false;
     c->is_reversed = path->sorted && path->orders[0].descending;
-    TRY(find_scanned_keyspace(c));
     for (unsigned i = 0; i < path->term_count; i++) {
         const struct method_term *term = &path->terms[i];
 
@@ -184,7 +205,7 @@ sdb_status sdb__keyspace_table_start(struct instance *instance, const struct met
         if (term->op == TERM_CALL) TRY(narrow_by_glob(c, term->args[0]));
         else TRY(narrow_by_comparison(c, (enum term_op)term->op, term->args[0]));
     }
-    return SDB_OK;
+    return find_scanned_keyspace(c);
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
@@ -248,8 +269,7 @@ sdb_status sdb__keyspace_table_next(void *cursor, struct method_batch *batch)
     sdb_cursor *entries;
     sdb_status status;
 
-    if (!c->keyspace || (c->has_upper && compare_entry_bounds(&c->lower, &c->upper) >= 0))
-        return SDB_END;
+    if (!c->keyspace || scans_no_key(c)) return SDB_END;
     TRY(run_check(c->scan->run));
     TRY(sdb_cursor_open(c->scan->txn, c->keyspace, &range, &entries));
     status = read_entry_batch(c, entries, batch);

@@ -4,6 +4,7 @@
  *
  *     c  a config file                      r, b  a server's reply to one statement or to a batch
  *     h  a host or origins                  other "METHOD TARGET\nBODY", sent to a running server
+ *     s  a token's scope
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -102,6 +103,22 @@ static void serve_request(char *text, size_t size)
     require(sdb_close(db) == SDB_OK);
 }
 
+/* A stored scope may be damaged, so an invalid one is matched too. */
+static void read_scope(const char *text)
+{
+    struct token_scope scope;
+    sdb_role role;
+    const bool reads_only = sdb__scope_validate(text, &role) == SDB_OK && role == SDB_ROLE_READ;
+
+    (void)snprintf(scope.text, sizeof scope.text, "%s", text);
+    for (enum scope_kind kind = SCOPE_TABLE; kind < SCOPE_KINDS; kind++) {
+        const struct scope_need need = {kind, {"k:", 2}, true, {"a/\0b", 4}, false};
+
+        if (sdb__scope_check(&scope, need) == SDB_OK)
+            require(!reads_only && sdb__scope_lists(&scope, kind, "k:"));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = calloc(1, size + 1);
@@ -112,6 +129,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         read_config(text + 1, size - 1);
     else if (*text == 'r' || *text == 'b')
         read_reply(text + 1, size - 1, *text == 'b');
+    else if (*text == 's')
+        read_scope(text + 1);
     else if (*text == 'h')
         read_names(text + 1);
     else if (*text >= 'A' && *text <= 'Z')

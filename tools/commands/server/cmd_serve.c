@@ -225,7 +225,7 @@ static const struct command server_subcommands[] = {
      "Create a token for the server, and print its only copy",
      TOKEN_DETAILS, ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
     {"token list", "DATABASE",
-     "List tokens: id, role, creation time, expiry and name",
+     "List tokens: id, role or scope, creation time, expiry and name",
      TOKEN_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_token_list},
     {"token revoke", "DATABASE ID",
      "Revoke a token, and end its connections",
@@ -254,6 +254,8 @@ static const struct tool_option server_tool_options[] = {
     {"no-auth", NULL, "serve without tokens; on loopback only",
      .commands = "serve", .after = OPTION_SET},
     {"role", "read|write|admin", "what the token may do",
+     .commands = "token create"},
+    {"scope", "GRANTS", "only this, as in 'read:table:t write:keyspace:k:PREFIX'",
      .commands = "token create"},
     {0},
 };

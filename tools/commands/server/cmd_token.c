@@ -45,13 +45,18 @@ static int copy_token(void *out_token, sdb_stmt *row)
 }
 
 static sdb_status create_remotely(sdb_client *client, const char *name, sdb_role role,
-                                  uint64_t ttl_ms, char out_token[SDB_TOKEN_TEXT])
+                                  const char *scope, uint64_t ttl_ms,
+                                  char out_token[SDB_TOKEN_TEXT])
 {
+    const char *rights = scope ? scope : sdb_role_name(role);
     struct bytebuf body = {0};
     sdb_status status = SDB_NOMEM;
     sdb_slice reply;
 
-    bytebuf_add_format(&body, "{\"role\":\"%s\",\"name\":", sdb_role_name(role));
+    /* A scope goes without a role, so a server that has no scopes refuses the request. */
+    bytebuf_add_format(&body, "{\"%s\":", scope ? "scope" : "role");
+    encode_json(&body, rights, strlen(rights));
+    bytebuf_add_format(&body, ",\"name\":");
     encode_json(&body, name, strlen(name));
     if (ttl_ms) bytebuf_add_format(&body, ",\"ttl\":%" PRIu64, (ttl_ms - 1) / 1000 + 1);
     bytebuf_add_byte(&body, '}');
@@ -66,19 +71,22 @@ static sdb_status create_remotely(sdb_client *client, const char *name, sdb_role
 int cmd_token_create(struct tool *tool, const struct args *args)
 {
     const sdb_role role = sdb_role_from_name(args_value(args, "role"));
-    const char *name = args->operand[1].text;
+    const char *name = args->operand[1].text, *scope = args_value(args, "scope");
     char token[SDB_TOKEN_TEXT] = "";
     struct token_source source;
     uint64_t ttl_ms = 0;
     sdb_status status;
     int done;
 
-    if (!role) return tool_misuse(tool, "--role must be given, as read, write or admin");
+    if (scope && args_given(args, "role")) return tool_misuse(tool, "give --role or --scope");
+    if (!scope && !role)
+        return tool_misuse(tool, "--role must be given, as read, write or admin, or else --scope");
     done = lifetime_option(tool, args, &ttl_ms);
     if (!done) done = open_source(tool, args, TOOL_MAKE, &source);
     if (done) return done;
-    status = source.db ? sdb_token_create(source.db, name, role, ttl_ms, token)
-                       : create_remotely(source.client, name, role, ttl_ms, token);
+    status = !source.db ? create_remotely(source.client, name, role, scope, ttl_ms, token)
+             : scope    ? sdb_token_create_scoped(source.db, name, scope, ttl_ms, token)
+                        : sdb_token_create(source.db, name, role, ttl_ms, token);
     if (status == SDB_OK) (void)(escape_write(stdout, token, strlen(token)) && putchar('\n'));
     return close_source(tool, &source, status);
 }
@@ -94,9 +102,10 @@ static sdb_slice format_time(uint64_t unix_ms, char text[32])
     return (sdb_slice){text, gmtime_r(&seconds, &utc) ? strftime(text, 32, "%FT%TZ", &utc) : 0};
 }
 
-static int print_token(void *render, const sdb_token_info *info)
+/* A scope takes the place of the role. */
+static int print_token(void *render, const sdb_token_info *info, const char *scope)
 {
-    const char *role = sdb_role_name(info->role);
+    const char *role = *scope ? scope : sdb_role_name(info->role);
     char created[32], expires[32];
     const sdb_slice cells[] = {{info->id, strlen(info->id)},
                                {role, strlen(role)},
@@ -111,13 +120,14 @@ static int print_remote_token(void *render, sdb_stmt *row)
 {
     sdb_token_info info = {.created_ms = (uint64_t)sdb_stmt_int(row, 3),
                            .expires_ms = (uint64_t)sdb_stmt_int(row, 4)};
-    char role[8];
+    char role[8], scope[SDB_TOKEN_SCOPE_MAX + 1];
 
     remote_copy_column(info.id, sizeof info.id, row, 0);
     remote_copy_column(info.name, sizeof info.name, row, 1);
     remote_copy_column(role, sizeof role, row, 2);
+    remote_copy_column(scope, sizeof scope, row, 5);
     info.role = sdb_role_from_name(role);
-    return print_token(render, &info);
+    return print_token(render, &info, scope);
 }
 
 static sdb_status list_remotely(sdb_client *client, struct render *render)
@@ -129,7 +139,8 @@ static sdb_status list_remotely(sdb_client *client, struct render *render)
     if (status != SDB_OK) return status;
     return remote_query_reply(reply,
                               "SELECT value ->> 'id', value ->> 'name', value ->> 'role', "
-                              "value ->> 'created_ms', value ->> 'expires_ms' "
+                              "value ->> 'created_ms', value ->> 'expires_ms', "
+                              "coalesce(value ->> 'scope', '') "
                               "FROM json_each(?, '$.tokens')", print_remote_token, render);
 }
 
@@ -146,7 +157,7 @@ int cmd_token_list(struct tool *tool, const struct args *args)
 
     if (open_source(tool, args, TOOL_READ, &source)) return STATUS_FAILED;
     render_begin(&render, mode, columns, sizeof columns / sizeof *columns, NULL, stdout);
-    status = source.db ? sdb_token_list(source.db, print_token, &render)
+    status = source.db ? sdb_token_list_scopes(source.db, print_token, &render)
                        : list_remotely(source.client, &render);
     (void)render_end(&render, false);
     return close_source(tool, &source, status);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* queue_routes.c: /v1/queues. Short writes run on the loop, and scans run on workers. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "engine/base/status.h"
 #include "engine/net/url.h"
@@ -89,8 +90,10 @@ static void write_number(struct text_writer *out, const char *prefix, uint64_t n
     sdb__write_int(out, (int64_t)number);
 }
 
-static sdb_status write_queue(void *out, const sdb_mq_info *info)
+static sdb_status write_queue(void *context, const sdb_mq_info *info)
 {
+    const struct queue_call *call = context;
+    struct text_writer *out = call->out;
     const sdb_mq_options *options = info->options;
 
     sdb__write_format(out, "{\"name\":\"%s\",\"ready\":%" PRIu64 ",\"delayed\":%" PRIu64
@@ -106,8 +109,10 @@ static sdb_status write_queue(void *out, const sdb_mq_info *info)
         write_number(out, ",\"dedupe_ms\":", options->dedupe_ms);
         sdb__write_format(out, ",\"at_most_once\":%s", options->at_most_once ? "true" : "false");
         if (*options->push_url) {
-            write_text(out, ",\"push_url\":");
-            write_cstring(out, options->push_url);
+            if (!call->request->credential.is_scoped) {
+                write_text(out, ",\"push_url\":");
+                write_cstring(out, options->push_url);
+            }
             write_number(out, ",\"push_concurrency\":", options->push_concurrency);
         }
         write_text(out, "}");
@@ -118,7 +123,7 @@ static sdb_status write_queue(void *out, const sdb_mq_info *info)
 
 static sdb_status show_queue(struct mq *mq, void *context)
 {
-    return sdb_mq_list(mq->db, mq->txn, mq->name, write_queue, ((struct queue_call *)context)->out);
+    return sdb_mq_list(mq->db, mq->txn, mq->name, write_queue, context);
 }
 
 static sdb_status list_queue(void *context, const sdb_mq_info *info)
@@ -129,16 +134,29 @@ static sdb_status list_queue(void *context, const sdb_mq_info *info)
     if (job->out.failed) return SDB_NOMEM;
     TRY(sdb__api_job_check(job));
     TRY(sdb__api_job_check_size(job, text->size));
+    if (!sdb__scope_lists(job->data, SCOPE_QUEUE, info->name)) return SDB_OK;
     if (text->data[text->size - 1] != '[') write_text(&job->out, ",\n");
-    return write_queue(&job->out, info);
+    return write_queue(&(struct queue_call){job->request, .out = &job->out}, info);
 }
 
 static sdb_status list_queues(struct api_job *job)
 {
+    TRY(sdb__auth_scope(job->server, job->request->credential, job->data));
     write_text(&job->out, "{\"queues\":[");
     TRY(sdb_mq_list(job->server->db, NULL, NULL, list_queue, job));
     write_text(&job->out, "]}\n");
     return SDB_END;
+}
+
+static sdb_status check_webhook_scope(const struct api_request *request, const struct url *url)
+{
+    char target[sizeof url->host + sizeof "[]:65535"];
+
+    (void)snprintf(target, sizeof target, strchr(url->host, ':') ? "[%s]:%u" : "%s:%u", url->host,
+                   (unsigned)url->port);
+    return sdb__auth_require(
+        request->server, request->credential,
+        (struct scope_need){SCOPE_WEBHOOK, scope_name(target), .writes = true});
 }
 
 static sdb_status put_queue(struct mq *mq, void *context)
@@ -153,6 +171,7 @@ static sdb_status put_queue(struct mq *mq, void *context)
     TRY(sdb__mq_configure(mq, options));
     if (!options.push_url || !*options.push_url) return SDB_OK;
     TRY(sdb__url_parse(options.push_url, &url));
+    TRY(check_webhook_scope(call->request, &url));
     return sdb__outbound_precheck(service->outbound, url.host, url.port);
 }
 
@@ -417,42 +436,51 @@ static const struct route_parameter page[] = {
 
 const struct route sdb__queue_routes[] = {
     {"GET", "/v1/queues", SDB_ROLE_READ, 0, sdb__api_job_handle,
-     &(const struct api_job_type){.step = list_queues}, "List queues and their message counts",
-     .reply = {CONTENT_JSON, SCHEMA_OBJECT("\"queues\":" SCHEMA_ARRAY(INFO))}},
+     &(const struct api_job_type){.step = list_queues, .data_size = sizeof(struct token_scope)},
+     "List queues and their message counts",
+     .reply = {CONTENT_JSON, SCHEMA_OBJECT("\"queues\":" SCHEMA_ARRAY(INFO))},
+     .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", QUEUE, ON_WORKER(SDB_ROLE_READ, show_queue, 0), "Show a queue",
-     .reply = {CONTENT_JSON, INFO}},
+     .reply = {CONTENT_JSON, INFO}, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"PUT", QUEUE, ON_LOOP(put_queue, MQ_CREATE), "Create a queue, or replace its options",
-     .body = {CONTENT_JSON, OPTIONS}, .status = 204},
-    {"DELETE", QUEUE, ON_LOOP(drop_queue), "Delete a queue and its messages", .status = 204},
+     .body = {CONTENT_JSON, OPTIONS}, .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
+    {"DELETE", QUEUE, ON_LOOP(drop_queue), "Delete a queue and its messages", .status = 204,
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/messages", ON_LOOP(send_messages), "Send a message, or an array of them",
      .body = {CONTENT_JSON, ONE_OR_MANY(NEW_MESSAGE)},
      .reply = {CONTENT_JSON,
-               ONE_OR_MANY(SCHEMA_OBJECT("\"duplicate\":" SCHEMA_BOOLEAN INTEGER("id")))}},
+               ONE_OR_MANY(SCHEMA_OBJECT("\"duplicate\":" SCHEMA_BOOLEAN INTEGER("id")))},
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/receive", SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, handle_receive,
      &(const struct queue_action){.run = receive_messages},
      "Lease messages, waiting up to wait_ms for the first",
      .body = {CONTENT_JSON,
               SCHEMA_OBJECT("\"max\":" SCHEMA_INTEGER INTEGER("wait_ms") INTEGER("visibility_ms"))},
-     .reply = {CONTENT_JSON, MESSAGES}},
+     .reply = {CONTENT_JSON, MESSAGES}, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/ack", ON_LOOP(settle_messages, .verb = MQ_ACK), "Acknowledge messages",
-     SETTLES("")},
+     SETTLES(""), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/nack", ON_LOOP(settle_messages, .verb = MQ_NACK), "Report failed attempts",
-     SETTLES(STRING("error") INTEGER("delay_ms"))},
+     SETTLES(STRING("error") INTEGER("delay_ms")), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/reject", ON_LOOP(settle_messages, .verb = MQ_REJECT),
-     "Make leased messages dead letters", SETTLES(STRING("error"))},
+     "Make leased messages dead letters", SETTLES(STRING("error")),
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/extend", ON_LOOP(settle_messages, .verb = MQ_EXTEND), "Renew leases",
-     SETTLES(INTEGER("visibility_ms"))},
+     SETTLES(INTEGER("visibility_ms")), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"GET", QUEUE "/messages", ON_WORKER(SDB_ROLE_READ, peek_messages, 0),
-     "List messages without leasing them", page, .reply = {CONTENT_JSON, MESSAGES}},
-    {"DELETE", QUEUE "/messages", ON_LOOP(purge_messages), "Delete all messages", .status = 204},
+     "List messages without leasing them", page, .reply = {CONTENT_JSON, MESSAGES},
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
+    {"DELETE", QUEUE "/messages", ON_LOOP(purge_messages), "Delete all messages", .status = 204,
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"DELETE", QUEUE "/messages/{id}", ON_LOOP(delete_message, MQ_ALLOW_OUTBOX),
-     "Delete a message in any state", .status = 204},
+     "Delete a message in any state", .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"GET", QUEUE "/dead", ON_WORKER(SDB_ROLE_READ, peek_messages, SDB_MQ_DEAD_ONLY),
-     "List dead letters", page, .reply = {CONTENT_JSON, MESSAGES}},
+     "List dead letters", page, .reply = {CONTENT_JSON, MESSAGES},
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"DELETE", QUEUE "/dead", ON_WORKER(SDB_ROLE_WRITE, purge_messages, SDB_MQ_DEAD_ONLY),
-     "Delete all dead letters", .status = 204},
+     "Delete all dead letters", .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"POST", QUEUE "/redrive", ON_WORKER(SDB_ROLE_WRITE, redrive_messages, 0),
      "Make one dead letter, or all of them, ready again",
      .body = {CONTENT_JSON, SCHEMA_OBJECT("\"id\":" SCHEMA_INTEGER INTEGER("max"))},
-     .reply = {CONTENT_JSON, SCHEMA_OBJECT("\"redriven\":" SCHEMA_INTEGER)}},
+     .reply = {CONTENT_JSON, SCHEMA_OBJECT("\"redriven\":" SCHEMA_INTEGER)},
+     .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {.method = NULL}};

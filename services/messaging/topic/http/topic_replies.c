@@ -51,6 +51,7 @@ struct description {
     struct topic_store *store;
     uint64_t count, limit;
     bool has_more;
+    struct token_scope scope;
 };
 
 static sdb_status write_partition(void *context, const sdb_topic_partition *partition)
@@ -107,6 +108,7 @@ static sdb_status add_item(void *context, const char *name)
 {
     struct description *list = context;
 
+    if (!list->topic && !sdb__scope_lists(&list->scope, SCOPE_TOPIC, name)) return SDB_OK;
     list->has_more = list->count == list->limit || api_job_is_full(list->job);
     if (list->has_more) return SDB_END;
     write_text(&list->job->out, list->count++ ? ",\n" : "\n");
@@ -125,6 +127,7 @@ static sdb_status describe(struct topic_store *store, void *context)
         write_text(&job->out, "\n");
         return SDB_END;
     }
+    TRY(sdb__auth_scope(job->server, job->request->credential, &description->scope));
     TRY(sdb__api_query_bytes(job->request, "after", &job->arena, &after));
     TRY(sdb__api_query_number(job->request, "limit", 1, MAX_LIST, &description->limit));
     write_text(&job->out, description->topic ? "{\"groups\":[" : "{\"topics\":[");

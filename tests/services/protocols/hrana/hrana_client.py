@@ -114,12 +114,13 @@ class HttpStream(Stream):
 class Socket:
     """A refused handshake or a close frame raises a Failure with its number as the code."""
 
-    def __init__(self, address, protocols="hrana3-protobuf, hrana3, hrana2", headers=""):
+    def __init__(self, address, protocols="hrana3-protobuf, hrana3, hrana2", headers="", path="/"):
         self.socket = socket.create_connection(split_address(address), 120)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input, self.ids, self.responses = self.socket.makefile("rb"), itertools.count(-3), {}
         self.socket.sendall(
-            f"GET / HTTP/1.1\r\nHost: {address}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+            f"GET {path} HTTP/1.1\r\nHost: {address}\r\n"
+            "Upgrade: websocket\r\nConnection: Upgrade\r\n"
             f"Sec-WebSocket-Key: {'A' * 22}==\r\nSec-WebSocket-Version: 13\r\n{headers}"
             f"Sec-WebSocket-Protocol: {protocols}\r\n\r\n".encode())
         if not (line := self.input.readline()):

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resp_scope.c: checks the keys of a command against the token's scope. A command that has no key
+ * positions in its table, and is not listed here, is refused. The node that has the client's
+ * connection checks, before it queues or forwards the command.
+ */
+#include "services/protocols/resp/resp_stream.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
+
+static const char commands_without_data[] =
+    "client command discard echo exec info multi ping readonly readwrite time unwatch";
+
+/* Returns the bytes that every match of a glob pattern begins with. */
+static sdb_slice scoped_pattern_prefix(sdb_slice pattern)
+{
+    size_t size = 0;
+
+    while (size < pattern.size && !strchr("*?[\\", ((const char *)pattern.data)[size])) size++;
+    return (sdb_slice){pattern.data, size};
+}
+
+static sdb_slice scoped_scan_pattern(const struct resp_call *call)
+{
+    sdb_slice pattern = {"", 0};
+
+    for (size_t i = 2; i + 1 < call->count; i += 2)
+        if (sdb__resp_is_word(call->args[i], "match")) pattern = call->args[i + 1];
+    return pattern;
+}
+
+static sdb_status check_scoped_key(const struct resp_call *call, const struct token_scope *scope,
+                                   sdb_slice key)
+{
+    struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space),
+                              .writes = call->command->flags & RESP_WRITE, .prefix = key};
+    const bool is_stream_command = call->command->name[0] == 'x';
+
+    if (is_stream_command && sdb__xstream_names_topic(call, key, &need.name))
+        need.kind = SCOPE_TOPIC;
+    return sdb__scope_check(scope, need);
+}
+
+static sdb_status check_scoped_keys(struct resp_call *call, const struct token_scope *scope)
+{
+    const struct resp_command *command = call->command;
+    size_t at = (size_t)command->first_key, end, step = 1;
+
+    if (at) {
+        end = command->last_key < 0 ? call->count : (size_t)command->last_key + 1;
+        step = (size_t)command->key_step;
+    } else if (sdb__words_contain("xread xreadgroup", command->name)) {
+        if (!sdb__xread_find_keys(call, &at, &end)) return FAIL(SDB_INVALID, "syntax error");
+    } else if (sdb__words_contain("xgroup xinfo", command->name) && call->count > 2) {
+        at = 2;
+        end = 3;
+    } else {
+        return FAIL(SDB_DENIED, "a scoped token cannot use the '%s' command", command->name);
+    }
+    for (; at < end; at += step) TRY(check_scoped_key(call, scope, call->args[at]));
+    return SDB_OK;
+}
+
+sdb_status sdb__resp_check_scope(struct resp_call *call)
+{
+    const struct resp_connection *c = call->connection;
+    const char *name = call->command->name;
+    struct token_scope scope;
+
+    if (!c->credential.is_scoped || call->command->flags & RESP_NO_AUTH ||
+        sdb__words_contain(commands_without_data, name))
+        return SDB_OK;
+    /* The commands of a block are checked as they are queued, against the present keyspace. */
+    if (strcmp(name, "select") == 0)
+        return c->in_multi ? FAIL(SDB_DENIED, "a scoped token cannot SELECT inside MULTI") : SDB_OK;
+    TRY(sdb__auth_scope(call->service->server, c->credential, &scope));
+    if (sdb__words_contain("dbsize flushdb", name))
+        return check_scoped_key(call, &scope, (sdb_slice){"", 0});
+    if (strcmp(name, "keys") == 0)
+        return check_scoped_key(call, &scope, scoped_pattern_prefix(call->args[1]));
+    if (strcmp(name, "scan") == 0)
+        return check_scoped_key(call, &scope, scoped_pattern_prefix(scoped_scan_pattern(call)));
+    return check_scoped_keys(call, &scope);
+}

@@ -1,0 +1,266 @@
+# SPDX-License-Identifier: Apache-2.0
+"""scopes.py SDB SCENARIO: what a scoped token can do, and where its scope ends."""
+import os
+import subprocess
+import sys
+
+from cluster_harness import Cluster, free_address, wait_for
+from scopes_fixture import OPTIONS, User, grants, populate, redis_denied, s3_client
+from sdb_server import serve
+
+SDB = sys.argv[1]
+
+
+def token_command(*arguments, status=0):
+    result = subprocess.run([SDB, "token", *arguments], capture_output=True, text=True, check=False,
+                            env={**os.environ, "SDB_TOKEN_FILE": "test.sdb.token"})
+    assert result.returncode == status, result
+    return result.stdout.strip()
+
+
+def lifecycle(admin):
+    scope = "read:table:MINE read:keyspace:a%3Ab:%00"
+    for database in (f"http://{admin.address}", "test.sdb"):
+        user = User(admin.address, admin.resp,
+                    token_command("create", database, "app", "--scope", scope))
+        who = user.call("GET", "/v1/whoami")
+        assert (who["role"], who["scope"]) == ("read", scope)
+        assert user.sql("SELECT v FROM mine") == [["mine"]]
+        assert user.request("GET", "/v1/kv/a:b/%00x").status == 404
+        user.denied("GET", "/v1/kv/a:b/x")
+        assert scope in token_command("list", database)
+        # Releases without scopes accept every token in this keyspace.
+        unscoped = subprocess.check_output([SDB, "kv", "scan", "test.sdb", "sdb/tokens"])
+        assert admin.token.split("_")[1].encode() in unscoped and who["id"].encode() not in unscoped
+        redis = user.redis()
+        token_command("revoke", database, who["id"])
+        assert user.request("GET", "/v1/whoami").status == 401
+        redis.input.read()  # returns when the server has closed the connection
+        token_command("create", database, "app", "--scope", scope, "--role", "admin", status=2)
+    for scope in ("", " ", "read", "read:table:", "admin:table:t", "read:view:t", "read:table:t:p",
+                  "read:table:*", "read:table:a,b", "read:keyspace:k:", "read:keyspace:k:%4",
+                  "read:keyspace:sdb%2Ftokens", "read:table:SQLITE_master", "read:queue:sdb.jobs",
+                  "write:webhook:host", "read:table:\n", "read:table:" + "x" * 4086, None, []):
+        reply = admin.request("POST", "/v1/tokens", {"name": "n", "scope": scope})
+        assert reply.status in (400, 413), (scope, reply)
+    longest = "read:table:" + "x" * 4085
+    assert admin.scoped(longest).call("GET", "/v1/whoami")["scope"] == longest
+    both = {"name": "n", "role": "admin", "scope": "read:table:t"}
+    assert admin.request("POST", "/v1/tokens", both).status == 400
+
+
+def sql(admin):
+    admin.sql("""
+        CREATE VIEW good AS SELECT * FROM mine; CREATE VIEW bad AS SELECT * FROM theirs;
+        CREATE VIEW unnamed AS SELECT 1;
+        CREATE TABLE parent(id INTEGER PRIMARY KEY ON CONFLICT REPLACE);
+        CREATE TABLE child(id REFERENCES parent ON DELETE CASCADE);
+        INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1);
+        CREATE TRIGGER a AFTER DELETE ON child BEGIN UPDATE theirs SET v = 0; END;
+        CREATE TRIGGER b INSTEAD OF INSERT ON good BEGIN SELECT queue_send(new.v, 'x'); END;
+        CREATE TRIGGER c INSTEAD OF DELETE ON good BEGIN DELETE FROM child; END;
+        CREATE VIRTUAL TABLE words USING fts5(v);
+        CREATE VIRTUAL TABLE outside USING fts5(v, content = theirs, content_rowid = id);
+        CREATE VIRTUAL TABLE hidden USING fts5(v);
+        CREATE VIRTUAL TABLE terms USING fts5vocab(hidden, row);
+        CREATE TABLE wide(v INTEGER) ENGINE = COLUMN; CREATE TABLE bucket_list(v);
+        CREATE TABLE cpu(time TIMESTAMP, v REAL) ENGINE = SERIES; ANALYZE""")
+    scope = "write:queue:mine " + " ".join(f"write:table:{name}" for name in (
+        "mine good bad parent child words outside terms wide cpu bucket_list dbstat").split())
+    user = admin.scoped(scope)
+    user.sql("INSERT INTO mine(v) VALUES (uuid()); INSERT INTO good VALUES (1, 'mine');"
+             "INSERT INTO words VALUES ('a b'); INSERT INTO wide VALUES (1);"
+             "INSERT INTO cpu VALUES (now(), 1); INSERT INTO child VALUES (1);"
+             "SELECT date('now'), DATE '2020-01-01' + INTERVAL 1 DAY, 'a' LIKE 'a' FROM range(1);"
+             "SELECT time_bucket('1h', time), avg(v) FROM cpu GROUP BY 1;"
+             "SELECT bm25(words) FROM words WHERE words MATCH 'a' OR v MATCH 'b';"
+             "DESCRIBE mine; SUMMARIZE mine; PRAGMA table_info(mine)")
+    assert user.sql("WITH theirs AS (FROM good) SELECT count(*) FROM theirs, wide, cpu") == [[2]]
+    assert user.sql("SELECT highlight(words, 0, '<', '>') FROM words('a') ORDER BY rank") == [
+        ["<a> b"]]
+    for query in ("FROM bad", "FROM unnamed", "SELECT count(*) FROM main.THEIRS", "FROM outside",
+                  "FROM terms", "FROM hidden_content", "FROM hidden('a')", "SELECT 1 IN unnamed",
+                  "SELECT 1 FROM mine NATURAL JOIN theirs", "EXPLAIN SELECT * FROM theirs",
+                  "WITH mine AS (FROM theirs) FROM mine", "DESCRIBE theirs", "SUMMARIZE theirs",
+                  "FROM (mine JOIN theirs USING (id))", "SHOW TABLES", "FROM sqlite_schema",
+                  "FROM sqlite_sequence", "FROM sqlite_stat1", "FROM dbstat", "FROM bucket_list()",
+                  "FROM pragma_table_info('theirs')", "FROM pragma_foreign_key_check"):
+        admin.sql(query)  # the pooled connection may keep something of it
+        user.sql_denied(query)
+    indirect = ("DELETE FROM child", "DELETE FROM good", "DELETE FROM parent",
+                "INSERT INTO parent VALUES (1)", "INSERT INTO good VALUES (1, 'theirs')")
+    user.sql_denied(
+        *indirect, "INSERT INTO mine SELECT * FROM theirs", "UPDATE mine SET v = 1 FROM theirs",
+        "DELETE FROM mine RETURNING (SELECT v FROM theirs)", "DELETE FROM sqlite_sequence",
+        "INSERT INTO mine VALUES (1, 1) ON CONFLICT DO UPDATE SET v = (SELECT v FROM theirs)",
+        "CREATE TABLE dbstat(v)", "ALTER TABLE mine RENAME TO x", "DROP TABLE mine", "ANALYZE",
+        "CREATE TRIGGER d AFTER INSERT ON mine BEGIN SELECT 1; END", "COMMIT PREPARED 'x'")
+    user.denied("POST", "/v1/sql", {"sql": "DELETE FROM mine", "prepare": "x"})
+    admin.scoped(f"{scope} read:table:theirs").sql_denied(*indirect)
+    admin.scoped("write:table:parent read:table:child").sql_denied("DELETE FROM parent")
+    assert admin.sql("SELECT v FROM theirs, parent") == [["theirs"]]
+    admin.scoped(f"{scope} write:table:theirs").sql("DELETE FROM parent")
+    assert admin.sql("SELECT v FROM theirs") == [[0]]
+
+
+def keys(admin):
+    admin.sql("CREATE VIRTUAL TABLE kv USING keyspace(mine);"
+              "CREATE VIRTUAL TABLE alias USING keyspace(theirs)")
+    user = admin.scoped("write:keyspace:mine:a/ read:keyspace:mine:r/ write:table:alias")
+    assert user.call("GET", "/v1/kv") == {"keyspaces": ["mine"]}
+    assert user.call("GET", "/v1/kv/mine?prefix=a/&from=0&to=z&count=true") == {"count": 1}
+    for rest in ("", "/a", "/b/1", "?prefix=a", "?from=a/", "%00/a/1", "x/a/1"):
+        user.denied("GET", f"/v1/kv/mine{rest}")
+    user.denied("PUT", "/v1/kv/mine/r/1", 1)
+    user.denied("PUT", "/v1/kv/mine/a/1", 1, {"Sdb-External-Fence": "f=9"})
+    entries = [{"key": key, "value": "1"} for key in ("a/2", "r/1")]
+    user.denied("POST", "/v1/kv/mine", {"entries": entries})
+    assert user.sql("SELECT key FROM keyspace(?) WHERE key GLOB 'a/*'", "mine") == [["a/1"]]
+    for key in (None, {"base64": "AA=="}):
+        assert user.sql("SELECT key FROM keyspace('mine') WHERE key = ?", key) == []
+    user.call("POST", "/v1/kv/mine", {"entries": entries[:1]})
+    admin.call("POST", "/v1/kv/mine", {"entries": entries})
+    user.sql("INSERT INTO kv VALUES ('a/3', 1); UPDATE kv SET value = 2 WHERE key = 'a/1';"
+             "DELETE FROM kv WHERE key IN ('a/2', 'a/3', NULL)")
+    user.sql_denied("FROM kv", "FROM alias", "FROM kv WHERE key BETWEEN 'a/' AND 'a0'",
+                    "FROM kv WHERE key IN ('a/1', 'b/1')", "FROM kv WHERE key GLOB 'a*'",
+                    "FROM keyspace_blobs WHERE keyspace = 'theirs'", "DELETE FROM kv",
+                    "INSERT INTO alias VALUES ('a/9', 1)", "DELETE FROM kv WHERE key = 'r/1'",
+                    "UPDATE kv SET key = 'r/9' WHERE key = 'a/1'",
+                    "UPDATE kv SET key = 'a/9' WHERE key = 'r/1'")
+
+    redis = user.redis("mine")
+    assert redis.call("MGET", "a/1", "r/1") == ["2", "1"] and redis.call("KEYS", "a/*") == ["a/1"]
+    assert redis.call("SCAN", 0, "MATCH", "r/*")[1] == ["r/1"]
+    redis_denied(redis, "MGET a/1 b/1", "MSET a/1 1 r/1 1", "RENAME b/1 a/1", "RENAME a/1 b/1",
+                 "KEYS a*", "SCAN 0 MATCH a/* MATCH *", "DBSIZE", "FLUSHDB")
+    redis.call("MULTI")
+    redis_denied(redis, "SELECT theirs", "GET b/1")
+    redis.call("DISCARD")
+    redis.send(("SET", "a/1", 3), ("SELECT", "theirs"), ("GET", "a/1"), ("SET", "a/1", 3))
+    assert [redis.input.readline()[:3] for _ in range(4)] == [b"+OK", b"+OK", b"-NO", b"-NO"]
+
+    feed = user.websocket(op="subscribe")
+    assert feed.read()["type"] == "subscribed"
+    admin.sql("INSERT INTO alias VALUES ('a/x', 1); INSERT INTO kv VALUES ('b/x', 1), ('a/x', 1)")
+    admin.redis("mine").call("FLUSHDB")
+    changes = []
+    while not changes or changes[-1]["kind"] != "load":
+        changes += feed.read().get("changes", [])
+    assert changes[-2:] == [{"kind": "put", "keyspace": "mine", "key": "a/x", "value": "1"},
+                            {"kind": "load", "keyspace": "mine"}], changes
+    assert "theirs" not in str(changes) and "b/" not in str(changes), changes
+    feed.disconnect()
+
+
+def objects(admin):
+    user = admin.scoped("write:bucket:mine:a/")
+    s3 = user.s3()
+    s3("HEAD", "/mine")
+    s3("PUT", "/mine/a/2", x_amz_copy_source="mine/a/1")
+    assert s3("GET", "/mine", query={"prefix": "a/"}).all("Key") == ["a/1", "a/2"]
+    assert len(user.call("GET", "/v1/objects/mine?prefix=a/")["objects"]) == 2
+    assert user.sql("SELECT count(*) FROM object_list('mine', ?)", "a/") == [[2]]
+    upload = s3("POST", "/mine/a/3", query="uploads").one("UploadId")
+    for source in ("mine/b/1", "theirs/a/1"):
+        for query in (None, {"uploadId": upload, "partNumber": 1}):
+            s3("PUT", "/mine/a/3", query=query, x_amz_copy_source=source, expect="AccessDenied")
+        s3.send("GET", s3.presign("GET", f"/{source}"), expect="AccessDenied")
+        user.denied("GET", f"/v1/objects/{source}")
+    upload = admin.s3()("POST", "/mine/b/3", query="uploads").one("UploadId")
+    s3("PUT", "/mine/a/3", "x", {"uploadId": upload, "partNumber": 1}, expect="NoSuchUpload")
+    later = admin.scoped("read:bucket:mine:b/")
+    for kind in ("objects", "versions", "uploads"):
+        page = later.call("GET", f"/v1/objects/mine?list={kind}&prefix=b/&after=0")
+        assert [entry["key"][:2] for entry in page["objects"]] == ["b/"], page
+    s3("GET", "/mine", expect="AccessDenied")
+    s3("PUT", "/mine", query="acl", x_amz_acl="public-read", expect="AccessDenied")
+    delete = "<Delete><Object><Key>a/1</Key></Object><Object><Key>{}</Key></Object></Delete>"
+    s3("POST", "/mine", delete.format("b/1"), "delete", expect="AccessDenied")
+    s3("GET", "/mine/a/1")
+    s3("POST", "/mine", delete.format("a/2"), "delete")
+    for method in ("GET", "PUT", "DELETE"):
+        user.denied(method, "/v1/objects/mine")
+    user.sql_denied("SELECT object_get('mine', 'b/1')", "FROM object_list('mine')",
+                    "SELECT bucket_create('mine', 'a/')")
+    assert admin.s3()("GET", "/mine").all("Key") == ["b/1"]
+
+
+def messaging(admin):
+    user = admin.scoped(grants("write", "mine") + " write:collection:new read:collection:mine_docs")
+    user.call("POST", "/v1/docs/new", {"_id": 1})
+    user.call("POST", "/v1/docs/new/update", {"filter": {}, "update": {"$set": {"n": 1}}})
+    assert user.call("GET", "/v1/docs/new/indexes") == {"indexes": []}
+    for name, attempt in (("mine_docs", user.call), ("theirs_docs", user.denied)):
+        lookup = {"from": name, "localField": "_id", "foreignField": "_id", "as": "x"}
+        attempt("POST", "/v1/docs/new/aggregate", {"pipeline": [{"$lookup": lookup}]})
+        for source in (name, f"doc_find('{name}', '{{}}')", f"doc_aggregate('{name}', '[]')",
+                       f"doc_indexes('{name}')"):
+            attempt("POST", "/v1/sql", {"sql": f"SELECT * FROM {source}"})
+
+    address = free_address()  # reserved for this test, and nothing listens there
+    hook = {"push_url": f"http://{address}/secret", "max_attempts": 1}
+    user.denied("PUT", "/v1/queues/mine", hook)
+    admin.scoped(f"write:queue:mine write:webhook:{address[:-1]}").denied(
+        "PUT", "/v1/queues/mine", hook)
+    user.sql_denied("SELECT queue_create('mine', '{}')", "FROM queue_list()")
+    assert "secret" not in str(admin.call("GET", "/v1/queues"))
+    admin.scoped(f"write:queue:mine write:webhook:{address}").call("PUT", "/v1/queues/mine", hook)
+    assert "secret" in str(admin.call("GET", "/v1/queues"))
+    user.sql("SELECT queue_send(?, 'x')", "mine")
+    wait_for(lambda: user.call("GET", "/v1/queues/mine")["dead"], "the failed delivery")
+    for rest in ("", "/mine", "/mine/dead"):
+        assert "secret" not in str(user.call("GET", f"/v1/queues{rest}"))
+
+    redis = user.redis()
+    redis.call("XADD", "mine", "*", "value", "x")
+    assert user.sql("SELECT count(*) FROM topic_read('mine')") == [[1]]
+    redis_denied(redis, "XREAD STREAMS mine theirs 0 0", "XLEN theirs/0",
+                 "XREADGROUP GROUP streams mine STREAMS theirs >")
+    redis = admin.scoped("write:keyspace:redis").redis()
+    redis_denied(redis, "XLEN theirs")
+    assert redis.call("KEYS", "*") == [] and redis.call("DEL", "theirs") == 0
+
+
+def connect(server):
+    return User(server.address, server.facts["resp"], server.token)
+
+
+def earlier():
+    with serve(SDB, *OPTIONS) as server:
+        user = populate(connect(server)).scoped(grants("write", "mine"))
+        key = user.call("GET", "/v1/s3/credentials")
+    with serve(os.environ["SDB_EARLIER"], *OPTIONS) as server:
+        admin, user.address = connect(server), server.address
+        assert user.request("GET", "/v1/kv").status == 401
+        assert len(admin.call("GET", "/v1/tokens")["tokens"]) == 1
+        s3_client.Client(**{**key, "endpoint": admin.s3().endpoint})(
+            "GET", "/", expect="InvalidAccessKeyId")
+        scoped = {"name": "n", "scope": "read:table:t"}
+        for body in (scoped, {**scoped, "role": "read"}):
+            assert admin.request("POST", "/v1/tokens", body).status == 400
+    with serve(SDB, *OPTIONS) as server:
+        user.address = server.address
+        assert user.call("GET", "/v1/kv") == {"keyspaces": ["mine"]}
+
+
+def mixed_cluster():
+    with Cluster(SDB, (), size=1) as cluster:
+        cluster.sdb = os.environ["SDB_EARLIER"]
+        new, old = cluster.nodes[0], cluster.add()
+        cluster.wait_until_healthy()
+        user = User(new.http, new.resp, cluster.token).scoped("write:keyspace:mine")
+        assert User(old.http, old.resp, user.token).request("GET", "/v1/kv").status == 401
+        new.call("POST", "/v1/cluster/transfer", {})
+        wait_for(lambda: cluster.leader() is old, "the earlier release to lead")
+        assert user.request("POST", "/v1/sql", {"sql": "", "prepare": "x"}).status in (401, 403)
+        assert user.request("PUT", "/v1/kv/mine/k", 1).status == 401
+        redis_denied(user.redis("theirs"), "SET k v")
+
+
+if sys.argv[2] == "earlier":
+    earlier()
+    mixed_cluster()
+else:
+    with serve(SDB, *OPTIONS) as running:
+        globals()[sys.argv[2]](populate(connect(running)))

@@ -1,0 +1,20 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# scopes.sh: scoped tokens. SDB_EARLIER may name the sdb program of a release without them.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+script=tests/services/server/scopes_walk.py
+python_check "every route, command and function refuses another scope" $script alone
+python_check "the same through a follower" $script follower
+script=tests/services/server/scopes.py
+python_check "creating, listing and revoking" $script lifecycle
+python_check "views, triggers, foreign keys and virtual tables" $script sql
+python_check "key prefixes over HTTP, SQL, Redis and the change feed" $script keys
+python_check "object prefixes over HTTP, SQL and S3" $script objects
+python_check "collections, queues, webhooks and topics" $script messaging
+if [ -n "${SDB_EARLIER:-}" ]; then
+    python_check "an earlier release refuses a scoped token" $script earlier
+else
+    skip "SDB_EARLIER is not set"
+fi
+done_testing
