@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
+#include "sql-lite-frontend/api/migrate_nocase.h"
 #include "sql-lite-frontend/method/table_method.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
@@ -55,7 +56,8 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     collation = sdb__expr_collation(item->expr, &written);
     /* In byte order, the spellings of a timestamp are adjacent, but later terms start over. */
     if (collation == ORDERED_TIMESTAMP && !item->next) collation = ORDERED_BYTES;
-    return (int)sdb__collate_part(f->planner->schema, part) == (int)collation;
+    return (int)sdb__collate_part(f->planner->schema, part) == (int)collation &&
+           !sdb__nocase_has_old_order(f->planner->schema, source->table, part);
 }
 
 /* Does an item want NULL at the other end from where a key has it? */

@@ -37,6 +37,7 @@ struct database {
     bool for_readers;     /* read-only although the file may be writable: writers do not join it */
     uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */
     atomic_bool has_moved; /* it has given up its path, and is read-only since */
+    atomic_bool wants_wal; /* a connection has asked for PRAGMA journal_mode = WAL */
     pid_t process;        /* that has opened it: a forked one has no part in it */
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
@@ -46,6 +47,7 @@ struct database {
     pthread_cond_t freed;
     sqlite3 *writer;      /* NULL: nobody writes */
     uint64_t commits;     /* how often somebody has */
+    unsigned committers;  /* concurrent transactions (bridge.h) that are committing */
     const struct database *_Atomic awaited; /* by `writer`, so far in vain; only compared */
 };
 
@@ -55,6 +57,8 @@ struct hold {
     struct database *database;
     bool writes;          /* it is database->writer, which only it changes then */
     bool took;            /* the statement that runs has made it that */
+    bool has_changes;     /* a concurrent transaction has written to it */
+    bool is_committing;   /* it is one of database->committers */
 };
 
 /* A copy of a text, with its NUL. */
@@ -128,6 +132,7 @@ struct sqlite3 {
     bool may_have_committed; /* meanwhile */
     unsigned backups;      /* that read it */
     char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
+    bool is_concurrent;    /* the open transaction takes no write lock (bridge.h) */
     struct hold own, *holds; /* that of `database`; and all */
     int busy_ms;
     int (*busy)(void *, int);
@@ -383,6 +388,9 @@ static inline const char *shim_behind(const char *text)
 
 /* The kind of a statement (shim_txn.c). */
 enum shim_kind shim_kind_of(const char *text);
+void shim_note_journal_mode(const sqlite3 *db, const char *text);
+/* The code for a stale snapshot. Only programs that ask for WAL mode know SQLITE_BUSY_SNAPSHOT. */
+int shim_conflict_code(const sqlite3 *db);
 /*
  * Before it runs: waits until it may write, begins what BEGIN has put off. *out_done: that was all.
  * Not SQLITE_OK: it fails so.
@@ -390,6 +398,15 @@ enum shim_kind shim_kind_of(const char *text);
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
 /* The same for what is no statement. `schema`: what it writes to; NULL: any. */
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema);
+/* The same for reading the main database. */
+int shim_txn_read(sqlite3 *db);
+/*
+ * Before a concurrent transaction commits: waits for the writers of the databases that it changed,
+ * and keeps new ones out until shim_txn_after. Those of other processes are kept out by
+ * SDB_OPEN_TAKE_TURNS, with which files are opened if shim_takes_turns is set.
+ */
+int shim_txn_join_committers(sqlite3 *db);
+extern bool shim_takes_turns;
 /* A database comes to a connection, before its snapshot; and goes. It need not have come. */
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database);
 void shim_txn_leave(sqlite3 *db, struct hold *hold);

@@ -29,7 +29,7 @@ static int code_of(sqlite3 *db, sdb_status status, const char *message)
     case SDB_CORRUPT: return SQLITE_CORRUPT;
     case SDB_FULL: return SQLITE_FULL;
     case SDB_BUSY: return SQLITE_BUSY;
-    case SDB_CONFLICT: return SQLITE_BUSY_SNAPSHOT;
+    case SDB_CONFLICT: return shim_conflict_code(db);
     case SDB_READONLY:
         return db->database && db->database->has_moved ? SQLITE_READONLY_DBMOVED : SQLITE_READONLY;
     case SDB_CANCELLED: return SQLITE_INTERRUPT;
@@ -88,12 +88,16 @@ sdb_status shim_fail_callback(int code, const char *message)
     return sdb_call_fail(NULL, status, callback_error.message);
 }
 
-/* SQL may have put a position before the callback's message. */
+/* SQL may have put a position before the callback's message, or a full-text query after it. */
 static bool is_callback_error(sdb_status status, const char *message)
 {
-    return status == callback_error.status &&
-           (strcmp(message, callback_error.message) == 0 ||
-            strcmp(shim_skip_location(message), callback_error.message) == 0);
+    char plain[sizeof callback_error.message];
+
+    if (status != callback_error.status) return false;
+    shim_message(message, plain, sizeof plain);
+    return strcmp(message, callback_error.message) == 0 ||
+           strcmp(shim_skip_location(message), callback_error.message) == 0 ||
+           strcmp(plain, callback_error.message) == 0;
 }
 
 int shim_note(sqlite3 *db, sdb_status status)

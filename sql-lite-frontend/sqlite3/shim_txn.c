@@ -6,7 +6,7 @@
  *   to wait before they write instead (sqlite3_busy_timeout), so whoever writes holds the
  *   database's `writer` until its transaction ends. BEGIN by itself does nothing in SQLite; here it
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
- *   waited for. Who has read before it writes, while another committed, gets SQLITE_BUSY_SNAPSHOT,
+ *   waited for. Who has read before it writes, while another committed, gets a busy error,
  *   as with SQLite's write-ahead log. A connection becomes the writer of a database when it first
  *   changes it, and of all by BEGIN IMMEDIATE. The writer within the process then takes the lock
  *   that processes take turns with (sdb/locking.h).
@@ -19,10 +19,14 @@
 #include <time.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 
 enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
 enum { EXCLUSION_POLL_NS = 5000000 };
+
+bool shim_takes_turns;
 
 /* ---- what a statement is ------------------------------------------------------------------ */
 
@@ -76,6 +80,24 @@ enum shim_kind shim_kind_of(const char *text)
     if (takes_word(&text, "to")) return KIND_TO_SAVEPOINT;
     text += strcspn(text, " \t\r\n;"); /* the transaction's name */
     return takes_word(&text, "to") ? KIND_TO_SAVEPOINT : KIND_ROLLBACK;
+}
+
+void shim_note_journal_mode(const sqlite3 *db, const char *text)
+{
+    const char *dot;
+
+    if (!takes_word(&text, "pragma")) return;
+    dot = text + strcspn(text, ".=(;");
+    if (*dot == '.') text = dot + 1;
+    if (!takes_word(&text, "journal_mode")) return;
+    text += strspn(text, " \t\r\n=('\"");
+    if (takes_word(&text, "wal")) db->database->wants_wal = true;
+}
+
+int shim_conflict_code(const sqlite3 *db)
+{
+    if (shim_takes_turns) return SQLITE_BUSY_SNAPSHOT; /* the bindings rely on it (bridge.h) */
+    return db->database && db->database->wants_wal ? SQLITE_BUSY_SNAPSHOT : SQLITE_BUSY;
 }
 
 int sqlite3_stmt_isexplain(sqlite3_stmt *stmt)
@@ -196,7 +218,7 @@ static int begin_write(sqlite3 *db, const sdb_db *handle)
 {
     const sdb_status status = sdb_sql_begin_write(locking_connection(db), handle);
 
-    if (status == SDB_CONFLICT) return shim_fail(db, SQLITE_BUSY_SNAPSHOT, "database is locked");
+    if (status == SDB_CONFLICT) return shim_fail(db, shim_conflict_code(db), "database is locked");
     return status == SDB_OK ? SQLITE_OK : shim_note(db, status);
 }
 
@@ -237,6 +259,7 @@ static int take_writer(sqlite3 *db, struct hold *hold)
         if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
     if (code == SQLITE_OK) set_awaited(db, NULL);
     if (code == SQLITE_OK) d->writer = db;
+    while (code == SQLITE_OK && d->committers) (void)pthread_cond_wait(&d->freed, &d->mutex);
     (void)pthread_mutex_unlock(&d->mutex);
     if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
     code = lock_file(db, hold, &wait);
@@ -244,6 +267,32 @@ static int take_writer(sqlite3 *db, struct hold *hold)
     hold->writes = hold->took = code == SQLITE_OK;
     if (code != SQLITE_OK) free_writer(hold, false);
     return code;
+}
+
+static int join_committers(sqlite3 *db, struct hold *hold)
+{
+    struct database *d = hold->database;
+    struct wait wait = {{0, 0}, 0};
+    const int code = await_admission(db, db->sql, d->db, SDB_USE_WRITE, &wait);
+
+    if (code != SQLITE_OK) return code;
+    (void)pthread_mutex_lock(&d->mutex);
+    while (d->writer && wait_for_writer(db, hold, &wait)) continue;
+    hold->is_committing = !d->writer;
+    d->committers += hold->is_committing;
+    (void)pthread_mutex_unlock(&d->mutex);
+    return hold->is_committing ? SQLITE_OK : shim_fail(db, SQLITE_BUSY, "database is locked");
+}
+
+static void leave_committers(struct hold *hold, bool committed)
+{
+    struct database *d = hold->database;
+
+    (void)pthread_mutex_lock(&d->mutex);
+    hold->is_committing = false;
+    d->commits += committed;
+    if (--d->committers == 0 && d->writer) (void)pthread_cond_broadcast(&d->freed);
+    (void)pthread_mutex_unlock(&d->mutex);
 }
 
 static bool is_called(const sqlite3 *db, const struct hold *hold, const char *schema)
@@ -261,8 +310,11 @@ static int lock_for_use(sqlite3 *db, struct hold *hold, sdb_use use)
     struct wait wait = {{0, 0}, 0};
 
     if (use == SDB_USE_NONE) return SQLITE_OK;
-    if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly))
-        return take_writer(db, hold);
+    if (use == SDB_USE_WRITE && !(hold == &db->own && db->readonly)) {
+        if (!db->is_concurrent) return take_writer(db, hold);
+        hold->has_changes = true;
+        return SQLITE_OK;
+    }
     return await_admission(db, locking_connection(db), hold->database->db, SDB_USE_READ, &wait);
 }
 
@@ -274,9 +326,12 @@ void shim_txn_after(sqlite3 *db, bool changed)
     for (struct hold *hold = db->holds; hold; hold = hold->next) {
         if (hold->writes && !db->writing_blobs && (!open || (!changed && hold->took)))
             free_writer(hold, (changed && !open) || db->may_have_committed);
+        if (hold->is_committing) leave_committers(hold, changed);
+        if (!open) hold->has_changes = false;
         hold->took = false;
         writes |= hold->writes;
     }
+    if (!open) db->is_concurrent = false;
     if (!writes) db->may_have_committed = false;
 }
 
@@ -370,12 +425,31 @@ int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
     return lock_and_begin(db, NULL, writes, schema);
 }
 
-int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
+int shim_txn_read(sqlite3 *db)
+{
+    const int code = db->own.writes ? SQLITE_OK : lock_for_use(db, &db->own, SDB_USE_READ);
+
+    return code == SQLITE_OK ? begin_pending(db) : code;
+}
+
+int shim_txn_join_committers(sqlite3 *db)
+{
+    int code = SQLITE_OK;
+
+    set_owner_timeout(db);
+    for (struct hold *hold = db->holds; hold && code == SQLITE_OK; hold = hold->next)
+        if (hold->has_changes && !hold->writes && !hold->is_committing)
+            code = join_committers(db, hold);
+    return code;
+}
+
+static APART int admit_statement(sqlite3_stmt *stmt, bool *out_done)
 {
     sqlite3 *db = stmt->db;
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
 
+    if (shim_check_application_id(stmt) != SQLITE_OK) return db->code;
     *out_done = stmt->kind != KIND_TIMEOUT;
     if (stmt->kind == KIND_TIMEOUT) return SQLITE_OK; /* it needs no snapshot: BEGIN still waits */
     if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
@@ -388,5 +462,15 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
+    if (db->is_concurrent && stmt->kind == KIND_COMMIT) return shim_txn_join_committers(db);
     return lock_and_begin(db, stmt->stmt, writes, NULL);
+}
+
+int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
+{
+    if (stmt->db->pending || !sdb_stmt_is_admitted(stmt->stmt))
+        return admit_statement(stmt, out_done);
+    set_owner_timeout(stmt->db);
+    *out_done = false;
+    return SQLITE_OK;
 }
