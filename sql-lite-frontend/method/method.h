@@ -192,6 +192,9 @@ struct method_change {
     const struct value *old; /* of a table engine: the columns that were read; may be NULL */
     const bool *assigned; /* by column, whether SET or a virtual table's INSERT names it */
     bool keeps_last_rowid; /* set by the method: this INSERT was a command, and added no row */
+    /* A virtual table may replace these with what it stored, for RETURNING. They are `values`. */
+    struct value *returned;
+    struct arena *returned_texts;
 };
 
 /* The rows that an index covers, in rowid order. */

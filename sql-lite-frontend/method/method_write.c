@@ -90,6 +90,8 @@ sdb_status sdb__method_write_row(struct writer *w, struct method_change *change,
     sdb_status status;
 
     change->run = w->eval.run;
+    change->returned = w->row;
+    change->returned_texts = &w->eval.texts;
     change->conflict = (uint8_t)(w->conflict == CONFLICT_DEFAULT ? CONFLICT_ABORT : w->conflict);
     status = write_change(w->method_refs, change);
     if (status == SDB_OK && table_is_virtual(w->table)) sdb__row_hook_virtual(w);

@@ -147,6 +147,31 @@ static sdb_status require_new_key(const struct instance *instance, sdb_keyspace 
     return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: %s.key", instance->name);
 }
 
+/* Makes RETURNING agree with a later SELECT. */
+static sdb_status return_stored_entry(const struct instance *instance, sdb_keyspace *keyspace,
+                                      const struct method_change *change)
+{
+    const struct keyspace_table *table = instance->self;
+    struct value *row = change->returned;
+    uint64_t ttl_ms, expiry_ms;
+    sdb_status status;
+
+    for (unsigned i = ENTRY_KEY; i <= ENTRY_VALUE; i++) {
+        TRY(sdb__value_apply(change->returned_texts, AFFINITY_TEXT, &row[i]));
+        row[i] = table->types[i] == VALUE_BLOB ? value_blob(row[i].data, row[i].size)
+                                               : value_text(row[i].data, row[i].size);
+    }
+    row[ENTRY_KEYSPACE] = value_text(table->name, strlen(table->name));
+    if (change->kind == CHANGE_UPDATE || change->assigned[ENTRY_EXPIRY])
+        return sdb__value_apply(change->returned_texts, AFFINITY_INTEGER, &row[ENTRY_EXPIRY]);
+    TRY(sdb_keyspace_ttl(keyspace, &ttl_ms));
+    if (!ttl_ms) return SDB_OK;
+    status = sdb_expiry_get(instance->txn, keyspace,
+                            (sdb_slice){row[ENTRY_KEY].data, row[ENTRY_KEY].size}, &expiry_ms);
+    if (status == SDB_OK) row[ENTRY_EXPIRY] = entry_expiry_value(expiry_ms);
+    return status == SDB_NOTFOUND ? SDB_OK : status; /* it has expired already */
+}
+
 static sdb_status put_new_entry(const struct instance *instance, sdb_keyspace *keyspace,
                                 const struct method_change *change, struct arena *arena)
 {
@@ -167,9 +192,11 @@ static sdb_status put_new_entry(const struct instance *instance, sdb_keyspace *k
         if (old) TRY(delete_old_entry(instance->txn, keyspace, old));
     }
     if (!old && !change->assigned[ENTRY_EXPIRY])
-        return sdb_put(instance->txn, keyspace, key, value);
-    return sdb_put_expiring(instance->txn, keyspace, key, value,
-                            expiry.type == VALUE_NULL ? 0 : (uint64_t)expiry.i);
+        TRY(sdb_put(instance->txn, keyspace, key, value));
+    else
+        TRY(sdb_put_expiring(instance->txn, keyspace, key, value,
+                             expiry.type == VALUE_NULL ? 0 : (uint64_t)expiry.i));
+    return return_stored_entry(instance, keyspace, change);
 }
 
 static sdb_status write_keyspace_entry(struct instance *instance, struct method_change *change)

@@ -18,6 +18,11 @@ struct keyspace_table {
     uint8_t types[2];                     /* of the key and the value: VALUE_TEXT or VALUE_BLOB */
 };
 
+static inline struct value entry_expiry_value(uint64_t ms)
+{
+    return ms ? value_int(ms > INT64_MAX ? INT64_MAX : (int64_t)ms) : value_null();
+}
+
 /* Copies a name that SQL may use. Internal keyspaces hold tokens and secrets, and are refused. */
 SDB_MUST_USE sdb_status sdb__keyspace_table_name(const void *name, size_t size,
                                                  char out[SDB_KEYSPACE_NAME_MAX + 1]);

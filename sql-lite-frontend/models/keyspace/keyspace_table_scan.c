@@ -212,8 +212,7 @@ static sdb_status put_entry_row(const struct entry_cursor *c, sdb_slice key, sdb
         uint64_t ms;
 
         TRY(sdb_expiry_get(c->scan->txn, c->keyspace, key, &ms));
-        batch->columns[ENTRY_EXPIRY][batch->count] =
-            ms ? value_int(ms > INT64_MAX ? INT64_MAX : (int64_t)ms) : (struct value){0};
+        batch->columns[ENTRY_EXPIRY][batch->count] = entry_expiry_value(ms);
     }
     if (batch->columns[ENTRY_KEYSPACE]) {
         const char *name = sdb_keyspace_name(c->keyspace);

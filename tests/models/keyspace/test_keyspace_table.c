@@ -103,6 +103,18 @@ START_TEST(expiries_are_read_kept_and_set)
 }
 END_TEST
 
+START_TEST(returning_shows_what_was_stored)
+{
+    GIVES("INSERT INTO t VALUES (1, x'32') RETURNING quote(key), quote(value), keyspace, expiry_ms",
+          "'1'|'2'|it's|NULL");
+    GIVES("UPDATE t SET value = value + 1, expiry_ms = 9e12 RETURNING quote(value), expiry_ms",
+          "'3'|9000000000000");
+    OK(sdb_keyspace_set_ttl(viewed(), 100000000));
+    GIVES("INSERT INTO b VALUES ('a', 1), ('b', 2) RETURNING quote(key), expiry_ms > 0",
+          "X'61'|1;X'62'|1");
+}
+END_TEST
+
 /* The unary plus keeps a term from the scan. No operand has an affinity that it would change. */
 static void compare_with_full_scan(const char *table, const char *term, const char *direction)
 {
@@ -178,6 +190,7 @@ int main(void)
     tcase_add_test(cases, writes_obey_constraints_and_transactions);
     tcase_add_test(cases, a_statement_does_not_read_its_own_writes);
     tcase_add_test(cases, expiries_are_read_kept_and_set);
+    tcase_add_test(cases, returning_shows_what_was_stored);
     tcase_add_loop_test(cases, ranges_agree_with_full_scans, 0, 4);
     tcase_add_test(cases, terms_on_the_key_are_pushed_down);
     tcase_add_test(cases, internal_keyspaces_and_bad_arguments_are_refused);
