@@ -56,7 +56,6 @@ struct archive_service {
     struct net_task changed;
     sdb_archive_status seen; /* when the log was last written */
     bool began_as_replica;
-    char refusal[512];
 };
 
 static sdb_archive_status status_of(const sdb_server *server)
@@ -107,16 +106,17 @@ static void on_timer(void *context)
 
 static const char *refusal(void *context)
 {
-    struct archive_service *service = context;
+    static _Thread_local char text[512]; /* the loop and the workers call this */
+    const struct archive_service *service = context;
     const sdb_archive_status status = status_of(service->server);
 
     if (status.role == SDB_ARCHIVE_FENCED)
-        (void)snprintf(service->refusal, sizeof service->refusal, "%s", status.error);
+        (void)snprintf(text, sizeof text, "%s", status.error);
     else
-        (void)snprintf(service->refusal, sizeof service->refusal,
+        (void)snprintf(text, sizeof text,
                        "this server is a read replica of %s; send writes to the writer",
                        status.url);
-    return service->refusal;
+    return text;
 }
 
 static const char *why_archive_is_unready(void *server)
