@@ -9,6 +9,7 @@
  *   columns, keys and what is computed stay, and rows that only have a DEFAULT because they are
  *   older than their column are given it before it changes. I3 all rows, also those of others,
  *   keep a NOT NULL or CHECK that is new: plans rely on that.
+ *   ALTER COLUMN ... TO may also change an affinity, and then rewrites the rows and indexes.
  * Costs: I2 and I3 read the table, if a DEFAULT is another one or a rule is new.
  * Source: sqlite.org/lang_altertable.html, on other kinds of changes. There nothing is judged.
  */
@@ -19,6 +20,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -136,6 +138,7 @@ static sdb_status put(struct sdb_stmt *stmt, int database, const struct entry *e
 struct shape {
     struct parse parse;
     struct table *table;
+    bool converts_rows; /* stored values will be converted to its affinities */
 };
 
 static sdb_status read_shape(struct sdb_stmt *stmt, const char *text, struct shape *out)
@@ -185,7 +188,8 @@ static const char *column_differs(const struct shape *old, const struct shape *n
     const struct column *a = &old->table->columns[number], *b = &new->table->columns[number];
 
     if (sdb__name_compare(a->name, b->name) != 0) return "name or position";
-    if (a->affinity != b->affinity || stored_type_of(a) != stored_type_of(b) ||
+    if ((a->affinity != b->affinity && (!new->converts_rows || a->is_key)) ||
+        stored_type_of(a) != stored_type_of(b) ||
         a->strict.precision != b->strict.precision || a->strict.places != b->strict.places)
         return "type";
     if (sdb__name_compare(column_collation(a), column_collation(b)) != 0) return "collation";
@@ -321,6 +325,46 @@ static sdb_status judge_checks(struct sdb_stmt *stmt, const struct table *table,
     return SDB_OK;
 }
 
+static bool has_same_affinities(const struct table *a, const struct table *b)
+{
+    for (unsigned i = 0; i < a->column_count && i < b->column_count; i++)
+        if (a->columns[i].affinity != b->columns[i].affinity) return false;
+    return true;
+}
+
+static bool is_parent_or_child(const struct schema *schema, const struct table *table)
+{
+    for (const struct table *t = schema->tables; t; t = t->next)
+        for (const struct reference *f = t->references; f; f = f->next)
+            if (t->database == table->database && sdb__name_compare(f->parent, table->name) == 0)
+                return true;
+    return table->references != NULL;
+}
+
+/* Rewrites the rows under the definition that has replaced `old`, and rebuilds the indexes. */
+static sdb_status convert_stored_rows(struct sdb_stmt *stmt, const struct table *old)
+{
+    struct sdb_sql *sql = stmt->sql;
+    const struct table *table;
+    struct schema *schema;
+    sdb_status status;
+
+    TRY(sdb__session_schema(sql, stmt->run.txns));
+    schema = sql->schema;
+    TRY(sdb__schema_parse(schema, NULL));
+    table = sdb__schema_table(schema, old->database, old->name);
+    if (sql->references && is_parent_or_child(schema, table))
+        return FAIL(SDB_INVALID, "changing a column's type could break a foreign key from or to "
+                    "%s; turn foreign keys off, and run PRAGMA foreign_key_check afterwards",
+                    table->name);
+    schema->uses++; /* each rebuilt index reloads the schema */
+    status = sdb__ddl_pass_apart(&stmt->run, schema, STATEMENT_WIDEN, table);
+    for (const struct index *i = table->indexes; i && status == SDB_OK; i = i->next)
+        status = sdb__ddl_reindex(sql, i);
+    sdb__schema_free(schema, sql->allocator);
+    return status;
+}
+
 /* ---- UPDATE ------------------------------------------------------------------------------- */
 
 static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
@@ -336,6 +380,7 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
         return FAIL(SDB_INVALID, "deferred foreign key checks are pending; COMMIT first");
     TRY(read_shape(stmt, table->text, &old));
     TRY(read_shape(stmt, entry->text, &new));
+    new.converts_rows = !sdb__redefine_is_asked(stmt) && !has_same_affinities(old.table, new.table);
     TRY(judge_shape(stmt->sql, &old, &new));
     TRY(sdb__ddl_claim(stmt, table));
     for (unsigned i = 0; i < table->column_count; i++) /* while no plan relies on it */
@@ -346,6 +391,7 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
     if (new.table->autoincrement) TRY(sdb__ddl_sequences(stmt, database));
     TRY(put(stmt, database, entry));
+    if (new.converts_rows) TRY(convert_stored_rows(stmt, table));
     if (!new.table->checks) return SDB_OK;
     TRY(sdb__ddl_judge_rules(stmt, database, table->name));
     return judge_checks(stmt, table, new.table);

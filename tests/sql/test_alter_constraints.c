@@ -70,7 +70,6 @@ START_TEST(a_column_is_redefined_and_keeps_its_values)
     DO("ALTER TABLE t ALTER a TO a CHAR(9) UNIQUE DEFAULT 'x'; INSERT INTO t DEFAULT VALUES");
     BALKS("ALTER TABLE t ALTER a TO a TEXT UNIQUE NOT NULL", "NOT NULL constraint failed: t.a");
     BALKS("ALTER TABLE t ALTER b TO b INT CHECK(b > 1)", "CHECK constraint failed");
-    BALKS("ALTER TABLE t ALTER b TO b TEXT", "cannot change its type");
     BALKS("ALTER TABLE t ALTER b TO c INT", "cannot change its name");
     BALKS("ALTER TABLE t ALTER a TO a TEXT", "UNIQUE constraints cannot be changed");
     BALKS("ALTER TABLE t ALTER z TO z", "no such column: z");
@@ -78,6 +77,48 @@ START_TEST(a_column_is_redefined_and_keeps_its_values)
                       "b BIGINT NOT NULL DEFAULT 2 REFERENCES p)");
     GIVES("SELECT b FROM t NOT INDEXED; PRAGMA integrity_check", "1;2;ok");
     BALKS("PRAGMA foreign_keys = ON; INSERT INTO t VALUES('y', 3)", "FOREIGN KEY");
+}
+END_TEST
+
+START_TEST(a_new_affinity_converts_rows_and_indexes)
+{
+    static const char *const tables[] = {
+        "CREATE TABLE t(k INTEGER PRIMARY KEY, v TEXT UNIQUE, g AS (typeof(v)))",
+        "CREATE TABLE t(k INT PRIMARY KEY, v TEXT UNIQUE, g AS (typeof(v))) WITHOUT ROWID",
+        "BEGIN; CREATE TEMP TABLE t(k INT PRIMARY KEY, v TEXT UNIQUE, g AS (typeof(v)))"};
+    static const char values[] = "SELECT quote(v) FROM t ORDER BY v; PRAGMA integrity_check";
+
+    DO(tables[_i]);
+    DO("INSERT INTO t VALUES(1, '10'), (2, '9'), (3, 'x'), (4, NULL), (5, '09');"
+       "ALTER TABLE t ADD d TEXT DEFAULT '7'; CREATE INDEX whole ON t(v, g, d, k);"
+       "CREATE INDEX part ON t(g) WHERE v < 10;"
+       "CREATE TRIGGER r AFTER UPDATE ON t BEGIN SELECT RAISE(ABORT, 'fired'); END");
+    BALKS("ALTER TABLE t ALTER v TO v INT UNIQUE", "UNIQUE constraint failed: t.v");
+    BALKS("ALTER TABLE t ALTER v TO v INT UNIQUE CHECK(g <> 'integer')", "CHECK constraint failed");
+    BALKS("ALTER TABLE t ALTER k TO k TEXT PRIMARY KEY", "cannot change its type");
+    GIVES(values, "NULL;'09';'10';'9';'x';ok");
+    DO("DELETE FROM t WHERE k = 5; ALTER TABLE t ALTER v TO v INT UNIQUE");
+    GIVES(values, "NULL;9;10;'x';ok");
+    GIVES("SELECT k FROM t WHERE g = 'integer' AND v < 10", "2");
+    DO("SAVEPOINT s; ALTER TABLE t ALTER v TO v REAL UNIQUE");
+    GIVES(values, "NULL;9.0;10.0;'x';ok");
+    DO("ALTER TABLE t ALTER v TO v TEXT UNIQUE");
+    GIVES(values, "NULL;'10.0';'9.0';'x';ok");
+    DO("ROLLBACK TO s; RELEASE s; ALTER TABLE t ALTER d TO d REAL DEFAULT 8");
+    GIVES(values, "NULL;9;10;'x';ok");
+    GIVES("SELECT DISTINCT quote(d) FROM t", "7.0");
+}
+END_TEST
+
+START_TEST(a_new_affinity_is_refused_under_foreign_keys_and_strict)
+{
+    DO("CREATE TABLE p(a TEXT UNIQUE); CREATE TABLE c(a TEXT REFERENCES p(a));"
+       "CREATE TABLE s(a TEXT) STRICT; PRAGMA foreign_keys = ON");
+    BALKS("ALTER TABLE p ALTER a TO a INT UNIQUE", "turn foreign keys off");
+    BALKS("ALTER TABLE c ALTER a TO a INT REFERENCES p(a)", "turn foreign keys off");
+    BALKS("ALTER TABLE s ALTER a TO a INT", "cannot change its type");
+    DO("PRAGMA foreign_keys = OFF; ALTER TABLE p ALTER a TO a INT UNIQUE");
+    BALKS("ALTER TABLE c ALTER a TO a INT CHECK(nope)", "no such column");
 }
 END_TEST
 
@@ -167,6 +208,8 @@ int main(void)
     tcase_add_loop_test(cases, the_definition_is_rewritten_as_in_sqlite, 0, COUNT(rewrites));
     tcase_add_test(cases, constraints_take_effect_and_can_be_dropped);
     tcase_add_test(cases, a_column_is_redefined_and_keeps_its_values);
+    tcase_add_loop_test(cases, a_new_affinity_converts_rows_and_indexes, 0, 3);
+    tcase_add_test(cases, a_new_affinity_is_refused_under_foreign_keys_and_strict);
     tcase_add_test(cases, existing_rows_are_validated);
     tcase_add_test(cases, invalid_statements_change_nothing);
     tcase_add_test(cases, an_unterminated_comment_is_not_stored);

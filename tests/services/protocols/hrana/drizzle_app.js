@@ -9,7 +9,8 @@ const {users, posts} = require("./drizzle_schema.js");
 const [step, authToken, ...urls] = process.argv.slice(2);
 const nodes = urls.map((url) => drizzle(createClient({url, authToken, concurrency: 100})));
 const db = nodes[0];
-const ann = {id: 1, name: "Ann", balance: 100, active: true, photo: Buffer.from([0, 255])};
+const ann = {id: 1, name: "Ann", balance: 100, active: true, score: "7",
+  photo: Buffer.from([0, 255])};
 const isAnn = eq(users.id, ann.id);
 
 async function deposit(tx) {
@@ -39,7 +40,7 @@ async function use() {
 }
 
 async function checkUpgraded() {
-  assert.deepEqual(await db.select().from(users), [{...ann, balance: 161, city: "Oslo"}]);
+  assert.deepEqual(await db.select().from(users), [{...ann, balance: 161, score: 7, city: "Oslo"}]);
   assert.equal(await db.$count(posts), 1);
   await db.delete(users);
   assert.equal(await db.$count(posts), 0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Version 2 alters a column and a foreign key. Version 3 alters more, and adds a column.
-const {blob, integer, sqliteTable, text} = require("drizzle-orm/sqlite-core");
+// Version 2 alters a default, a type and a foreign key. Version 3 alters more, and adds a column.
+const {blob, integer, real, sqliteTable, text} = require("drizzle-orm/sqlite-core");
 
 const version = Number(process.env.SCHEMA_VERSION);
 
@@ -9,6 +9,7 @@ const users = sqliteTable("users", {
   name: text().notNull().unique(),
   balance: integer().notNull().default(version * 100),
   active: integer({mode: "boolean"}),
+  score: [text, integer, real][version - 1](),
   photo: blob({mode: "buffer"}),
   ...(version >= 3 && {city: text().default("Oslo")}),
 });
