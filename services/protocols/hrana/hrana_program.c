@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hrana_program.c: runs the requests of a call in order, on a worker, and frames their results. */
+#include <sdb/connection.h>
+
 #include "engine/base/status.h"
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
@@ -79,23 +81,61 @@ static sdb_status run_conditional_step(struct hrana_session *session, struct hra
     return status;
 }
 
+static void begin_hrana_batch(struct hrana_session *session)
+{
+    const struct sql_connection *connection = session->connection;
+    struct text_writer *out = &session->call->out;
+    /* A rollback resets PRAGMA defer_foreign_keys, so a second attempt would run without it. */
+    const bool may_defer = connection ? connection->must_close : session->state.defers_foreign_keys;
+
+    write_text(out, ",\"result\":{\"step_results\":[");
+    session->program.has_begun_batch = true;
+    session->program.retry = (struct hrana_retry){
+        .is_possible = !hrana_in_transaction(session) && !may_defer,
+        .output_size = out->buffer.size,
+        .last_rowid = connection ? sdb_sql_last_rowid(connection->sql) : session->state.last_rowid};
+}
+
+/*
+ * Call it after each step. Returns true if the batch starts again, because a writer that does not
+ * take the lock has made its commit fail. The client has seen none of its results.
+ */
+static bool rewind_after_conflict(struct hrana_session *session, struct hrana_step *steps,
+                                  sdb_status status)
+{
+    struct hrana_program *program = &session->program;
+    struct hrana_retry *retry = &program->retry;
+
+    if (!retry->is_possible || hrana_in_transaction(session)) return false;
+    retry->is_possible = status == SDB_CONFLICT && program->step > 0 &&
+                         ++retry->conflicts < HRANA_CONFLICT_ATTEMPTS_MAX;
+    if (!retry->is_possible) return false;
+    for (size_t i = 0; i <= program->step; i++) steps[i].outcome = HRANA_SKIPPED;
+    program->step = 0;
+    writer_reset(&program->step_errors);
+    session->call->out.buffer.size = retry->output_size;
+    sdb_sql_set_last_rowid(session->connection->sql, retry->last_rowid);
+    return true;
+}
+
 static sdb_status run_hrana_batch(struct hrana_session *session, const struct hrana_request *batch)
 {
     struct hrana_program *program = &session->program;
     struct text_writer *out = &session->call->out, *errors = &program->step_errors;
 
-    if (!program->has_begun_batch) write_text(out, ",\"result\":{\"step_results\":[");
-    program->has_begun_batch = true;
-    for (; program->step < batch->step_count; program->step++) {
+    if (!program->has_begun_batch) begin_hrana_batch(session);
+    while (program->step < batch->step_count) {
         const sdb_status status = run_conditional_step(session, batch->steps);
         const char *separator = program->step + 1 < batch->step_count ? "," : "";
 
         if (status == SDB_END) return status;
+        if (rewind_after_conflict(session, batch->steps, status)) continue;
         if (status == SDB_OK) write_text(errors, "null");
         else write_failure(program, errors, status);
         if (batch->steps[program->step].outcome != HRANA_SUCCEEDED) write_text(out, "null");
         write_text(out, separator);
         write_text(errors, separator);
+        program->step++;
     }
     write_text(out, "],\"step_errors\":[");
     sdb__write_bytes(out, errors->buffer.data, errors->buffer.size);

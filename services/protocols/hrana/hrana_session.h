@@ -11,7 +11,7 @@
 
 #include "services/protocols/hrana/hrana_stored.h"
 
-enum { HRANA_PART_BYTES = 128 * 1024 };
+enum { HRANA_PART_BYTES = 128 * 1024, HRANA_CONFLICT_ATTEMPTS_MAX = 100 };
 
 enum hrana_interruption {
     HRANA_UNINTERRUPTED,
@@ -42,6 +42,14 @@ struct hrana_statement {
     struct running_statement *listing; /* while it is with a worker */
 };
 
+/* What it takes to run a batch again after a conflict. */
+struct hrana_retry {
+    bool is_possible; /* all steps so far belong to one transaction, which the first one began */
+    unsigned conflicts;
+    size_t output_size; /* before the first result */
+    int64_t last_rowid;
+};
+
 /* The requests of a call, and how far they have run. A cursor's program outlives its call. */
 struct hrana_program {
     struct hrana_body body;
@@ -49,6 +57,7 @@ struct hrana_program {
     size_t offset;                  /* in the text of a sequence */
     bool has_begun_batch;           /* the head of its response has been written */
     struct text_writer step_errors; /* of a batch */
+    struct hrana_retry retry;       /* of a batch */
     const char *error_code;         /* overrides that of the failure's status */
     uint64_t timeout_ms, deadline_ns;
     size_t max_result;

@@ -353,6 +353,7 @@ static void accept_socket(struct api_request *request, struct hrana_socket *sock
         .service = service,
         .peer = request->http->peer,
         .timer = {.run = on_socket_timeout, .context = socket},
+        .max_cursor_bytes = options.max_queue_bytes,
         .input.allocator = server->allocator,
         .stored.service = service,
         .job = {.run = read_incoming, .done = after_reading, .context = socket},

@@ -25,6 +25,7 @@ struct hrana_socket {
     bool is_closing;
     struct net_link streams;
     size_t stream_count, queued_count, queued_bytes;
+    size_t cursor_bytes, max_cursor_bytes; /* of the entries that the streams hold for a fetch */
 
     /* No other message is received while `incoming` is with a worker or waits for a barrier. */
     struct hrana_message *incoming;

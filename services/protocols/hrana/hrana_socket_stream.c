@@ -25,6 +25,7 @@ struct hrana_stream {
     bool has_called; /* for the first request in the queue */
     bool has_failed; /* and a request has been told why */
     size_t fetched;  /* bytes of the cursor entries in the call's output */
+    size_t held;     /* its share of the socket's `cursor_bytes` */
 };
 
 static void dequeue_message(struct hrana_stream *stream)
@@ -43,6 +44,7 @@ static void free_hrana_stream(struct hrana_stream *stream)
     while (!link_is_alone(&stream->queue)) dequeue_message(stream);
     link_remove(&stream->link);
     stream->socket->stream_count--;
+    stream->socket->cursor_bytes -= stream->held;
     writer_done(&stream->call.out);
     sdb__mem_free(stream->call.out.allocator, stream);
 }
@@ -132,6 +134,19 @@ static void respond_on_stream(struct hrana_stream *stream, const struct hrana_me
     }
 }
 
+/* Entries stay here after their session has ended, so the leader's limits do not cover them. */
+static void limit_held_entries(struct hrana_stream *stream)
+{
+    struct hrana_socket *socket = stream->socket;
+
+    socket->cursor_bytes -= stream->held;
+    stream->held = stream->call.out.buffer.size;
+    socket->cursor_bytes += stream->held;
+    if (socket->cursor_bytes > socket->max_cursor_bytes)
+        sdb__hrana_socket_close(socket, WS_POLICY_VIOLATION,
+                                "open cursors hold too much data; fetch and close them");
+}
+
 /* It may free the stream. */
 static void advance_stream(struct hrana_stream *stream)
 {
@@ -144,6 +159,7 @@ static void advance_stream(struct hrana_stream *stream)
         if (!needs_call(stream, message)) {
             respond_on_stream(stream, message);
             dequeue_message(stream);
+            limit_held_entries(stream);
         } else if (sdb__ws_is_full(socket->ws)) {
             return;
         } else {

@@ -18,7 +18,7 @@
 
 #define RESULT_SAVEPOINT "sdb_hrana_result"
 
-enum { RETURNING_ATTEMPTS_MAX = 100, SHORT_ROLLBACK_BYTES = 256 };
+enum { SHORT_ROLLBACK_BYTES = 256 };
 
 static enum hrana_type request_type_of(const struct hrana_session *session)
 {
@@ -341,7 +341,7 @@ static sdb_status write_returned_rows(struct hrana_session *session, const struc
 {
     struct buffer *output = &session->call->out.buffer;
     const size_t start = output->size;
-    const unsigned attempts = hrana_in_transaction(session) ? 1 : RETURNING_ATTEMPTS_MAX;
+    const unsigned attempts = hrana_in_transaction(session) ? 1 : HRANA_CONFLICT_ATTEMPTS_MAX;
     sdb_status status = SDB_CONFLICT;
 
     for (unsigned i = 0; i < attempts && status == SDB_CONFLICT; i++) {

@@ -9,9 +9,11 @@ python_check "values, arguments, counts and error codes" $script statements
 python_check "batches, isolation and foreign keys" $script transactions
 python_check "the reply to every kind of commit waits for a sync" $script durability
 python_check "writers queue in order, and hold no worker" $script writers
+python_check "a batch runs again after a conflict with /v1/sql" $script conflicts
 python_check "cursors stream more than max_result" $script cursors
 python_check "roles, revocation, and no access to files" $script access
 python_check "a request beyond a limit changes nothing" $script limits
+python_check "a WebSocket cannot pile up unfetched cursors" $script unfetched
 python_check "query_timeout ends a query and a wait for the lock" $script timeouts
 python_check "a running statement is listed, and can be cancelled" $script cancel
 python_check "an idle writer gives way, and its stream stays dead" $script idle_writer

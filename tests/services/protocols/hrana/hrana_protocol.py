@@ -9,7 +9,7 @@ from sdb_server import serve
 
 SETTINGS = {"writers": ["workers=1"], "cursors": ["max_result=64K", "max_streams=1"],
             "limits": ["max_result=64K", "libsql.max_streams=3"], "timeouts": ["query_timeout=1s"],
-            "idle_writer": ["libsql.transaction_timeout=20ms"],
+            "unfetched": ["max_result=1M"], "idle_writer": ["libsql.transaction_timeout=20ms"],
             "idle_stream": ["libsql.idle_timeout=20ms"]}
 
 
@@ -120,6 +120,47 @@ def writers(server, connect):
     holder.script("BEGIN; DELETE FROM t").start(ENDLESS)
     holder.disconnect()
     assert connect().rows("UPDATE t SET v = v RETURNING v") == [[19]]
+
+
+def conflicts(server, connect):
+    def await_query():
+        return wait_for(lambda: [r for r in server.request("GET", "/v1/statements")["statements"]
+                                 if pause in r.values()], "the query")[0]
+    # The query runs until it is cancelled, unless its snapshot has the other writer's change.
+    pause = f"SELECT count(*) FROM ({NUMBERS}SELECT i FROM n LIMIT (SELECT -(v < 10) FROM t))"
+    add = "UPDATE t SET v = v + 1 RETURNING v"
+    for earlier, head, code, total in (("", ["BEGIN IMMEDIATE"], None, 11),
+                                       ("", [add, "BEGIN"], "SQLITE_BUSY", 11),
+                                       ("BEGIN", [], "SQLITE_BUSY", 10)):
+        s = connect().script(f"REPLACE INTO t VALUES (1, 0); {earlier}")
+        wait = s.send("batch", batch=batch(*head, add, pause, "COMMIT"))
+        running = await_query()
+        server.sql("UPDATE t SET v = v + 10")
+        server.request("POST", f"/v1/statements/{running['id']}/cancel")
+        results, errors = wait()["result"].values()
+        assert len(results) == len(errors) == len(head) + 3
+        if code:
+            assert errors[-1]["code"] == code
+        else:
+            assert not any(errors) and decode(results[1]["rows"][0][0]) == total
+        assert server.sql("SELECT v FROM t") == [[total]]
+
+
+def unfetched(server, connect):
+    s, large = connect(), "SELECT zeroblob(750000)"
+    if isinstance(s, HttpStream):
+        return
+    def open_cursor(number):
+        SocketStream(shared=s.socket).call("open_cursor", cursor_id=number, batch=batch(large))
+    for number in range(33):
+        open_cursor(number)
+    s.call("close_cursor", cursor_id=0)
+    open_cursor(0)
+    assert s.rows("SELECT 1") == [[1]]
+    with fails(1008, "open cursors"):
+        open_cursor(33)
+        s.execute("SELECT 1")
+    await_metric(server, "streams", 0)
 
 
 def cursors(server, connect):
