@@ -636,8 +636,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     }
     if (c->kind == STATEMENT_CREATE_INDEX)
         hide_other_indexes(planner, change->table, statement->name);
-    /* The indexes may still have the values from before a change of affinity. */
-    if (c->kind == STATEMENT_WIDEN) change->table->not_indexed = true;
+    if (c->kind == STATEMENT_WIDEN) change->table->not_indexed = true; /* indexes may be stale */
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
     c->is_direct = c->kind > STATEMENT_DELETE;
