@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* api.js: requests to the server, with the token of this browser tab. */
+import {fromJson, membersOf, splitJson, toJson} from "./values.js";
 
 const TOKEN_KEY = "sdb-token";
+const MAX_ROWS = 100000;
 const MAX_CHARACTERS = 16 << 20;
 
 /** Stores the token, or forgets it if it is empty. @param {string} token */
@@ -17,11 +19,12 @@ export function setToken(token) {
  * @param {string} path relative, so that the console works under a proxy's prefix
  * @param {object|Blob} [body] a Blob is sent as it is, and anything else as JSON
  * @param {AbortSignal} [signal]
+ * @param {Object<string, string>} [headers]
  * @returns {Promise<Response>}
  */
-export async function request(method, path, body, signal) {
+export async function request(method, path, body, signal, headers = {}) {
   const token = sessionStorage.getItem(TOKEN_KEY);
-  const headers = token ? {Authorization: `Bearer ${token}`} : {};
+  if (token) headers.Authorization = `Bearer ${token}`;
   const isJson = body && !(body instanceof Blob);
   if (isJson) headers["Content-Type"] = "application/json";
   const content = isJson ? JSON.stringify(body) : body;
@@ -43,15 +46,27 @@ export async function getJson(path) {
   return (await request("GET", path)).json();
 }
 
-/**
- * Runs SQL, and stops reading after `maxRows` rows; `truncated` then is true. The server starts
- * each row on a new line, and commits a change before it sends any row.
- * @param {string} sql
- * @param {{params?: Array, maxRows?: number, signal?: AbortSignal}} [options]
- * @returns {Promise<{columns: string[], rows: Array[], changes?: number, truncated?: boolean}>}
- */
-export async function query(sql, {params, maxRows = 100000, signal} = {}) {
-  const response = await request("POST", "v1/sql", {sql, params, tag_integers: true}, signal);
+/** @param {string} path @param {string} json @returns {Promise<object>} */
+export async function postText(path, json) {
+  const reply = await (await request("POST", path, new Blob([json]))).text();
+  return reply ? JSON.parse(reply) : {};
+}
+
+/** @param {string} member @returns {Promise<string[]>} the JSON of each item of that array */
+export async function getItems(member, path) {
+  const text = await (await request("GET", path)).text();
+  parseReply(text);
+  return splitJson(membersOf(text).get(member));
+}
+
+function parseReply(text) {
+  const reply = JSON.parse(text);
+  if (reply.error) throw new Error(reply.error);
+  return reply;
+}
+
+/* The server starts each row on a new line, and commits a change before it sends any row. */
+async function readRows(response, maxRows) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   let rows = 0;
@@ -61,13 +76,36 @@ export async function query(sql, {params, maxRows = 100000, signal} = {}) {
     for (let at; (at = text.indexOf(",\n[", searched)) >= 0; searched = at + 3) {
       if (++rows < maxRows && at < MAX_CHARACTERS) continue;
       await reader.cancel();
-      return Object.assign(JSON.parse(`${text.slice(0, at)}]}`), {truncated: true});
+      return `${text.slice(0, at)}],"truncated":true}`;
     }
   }
-  const result = JSON.parse(text);
-  if (result.error) throw new Error(result.error);
-  return result;
+  return text;
 }
+
+/**
+ * Runs SQL, and stops reading after `maxRows` rows; `truncated` then is true.
+ * @param {string} sql
+ * @param {{params?: Array, maxRows?: number, signal?: AbortSignal}} [options]
+ * @returns {Promise<{columns: string[], rows: Array[], changes?: number, truncated?: boolean}>}
+ */
+export async function query(sql, {params, maxRows = MAX_ROWS, signal} = {}) {
+  const response = await request("POST", "v1/sql", {sql, params, tag_integers: true}, signal);
+  return parseReply(await readRows(response, maxRows));
+}
+
+/**
+ * Like query, for SQL or Cypher, but the rows hold the exact values of values.js.
+ * @param {string} path @param {string} json @param {AbortSignal} [signal]
+ */
+export async function exactQuery(path, json, signal) {
+  const text = await readRows(await request("POST", path, new Blob([json]), signal), MAX_ROWS);
+  return {...parseReply(text),
+    rows: splitJson(membersOf(text).get("rows")).map((row) => splitJson(row).map(fromJson))};
+}
+
+/** @param {string} sql @param {Array} values exact values @returns {string} */
+export const statementJson = (sql, values) =>
+  `{"sql":${toJson(sql)},"params":[${values.map(toJson)}]}`;
 
 /** @param {string} name @returns {string} the name as an SQL identifier */
 export function quoted(name) {

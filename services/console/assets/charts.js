@@ -2,9 +2,11 @@
 /* charts.js: line charts over time, drawn by Chart.js. Times are Unix seconds, shown in UTC. */
 import {element} from "./dom.js";
 
-const COLORS = ["#3a7bd5", "#e08a1e", "#2e9e6b", "#d1495b", "#8e6bbf", "#1aa3b8", "#a67c52",
+export const COLORS = ["#3a7bd5", "#e08a1e", "#2e9e6b", "#d1495b", "#8e6bbf", "#1aa3b8", "#a67c52",
   "#d772b5", "#8a9a2b", "#7f8c99"];
-const TICK_SECONDS = [1, 5, 15, 60, 300, 900, 3600, 3 * 3600, 6 * 3600, 86400, 7 * 86400];
+const TICK_PIXELS = 130;
+const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800,
+  ...[1, 2, 3, 6, 12].map((hours) => hours * 3600)];
 
 export const LINES_MAX = COLORS.length;
 
@@ -14,11 +16,21 @@ function formatTime(seconds, span) {
   return span > 86400 / 2 ? text.slice(5, 16) : text.slice(11, 19);
 }
 
+/* Chart.js would add a tick at the end of the data, however close that is to the one before. */
+function placeTicks(axis) {
+  const least = (axis.max - axis.min) / Math.max(2, axis.chart.width / TICK_PIXELS);
+  const step = TICK_SECONDS.find((size) => size >= least) ?? Math.ceil(least / 86400) * 86400;
+  axis.ticks = [];
+  for (let value = Math.ceil(axis.min / step) * step; value <= axis.max; value += step)
+    axis.ticks.push({value});
+}
+
 /**
  * @param {string} label for screen readers
+ * @param {function(number): string} [format] for values that have a unit
  * @returns {{node: HTMLElement, draw: function({label: string, data: {x, y}[]}[], boolean=)}}
  */
-export function timeChart(label) {
+export function timeChart(label, format) {
   const canvas = element("canvas", {role: "img", ariaLabel: label});
   let chart = null;
   let span = 0;
@@ -32,13 +44,17 @@ export function timeChart(label) {
       maintainAspectRatio: false,
       interaction: {mode: "nearest", axis: "x", intersect: false},
       scales: {
-        x: {type: "linear", bounds: "data",
-          ticks: {includeBounds: false, callback: (x) => formatTime(x, span)}},
-        y: {beginAtZero: fromZero},
+        x: {type: "linear", bounds: "data", afterBuildTicks: placeTicks,
+          ticks: {maxRotation: 0, callback: (x) => formatTime(x, span)}},
+        y: {beginAtZero: fromZero, ticks: format ? {callback: format, precision: 0} : {}},
       },
       plugins: {
         legend: {labels: {boxWidth: 12, boxHeight: 2}},
-        tooltip: {callbacks: {title: ([point]) => new Date(point.parsed.x * 1000).toUTCString()}},
+        tooltip: {callbacks: {
+          title: ([point]) => new Date(point.parsed.x * 1000).toUTCString(),
+          label: ({dataset, parsed, formattedValue}) =>
+            `${dataset.label}: ${format ? format(parsed.y) : formattedValue}`,
+        }},
       },
     }});
   }
@@ -47,7 +63,6 @@ export function timeChart(label) {
     const times = lines.flatMap((line) => line.data.map((point) => point.x));
     chart = chart || create(fromZero);
     span = Math.max(...times) - Math.min(...times);
-    chart.options.scales.x.ticks.stepSize = TICK_SECONDS.find((step) => span / step <= 8);
     chart.data.datasets = lines.map((line, i) => Object.assign({
       borderColor: COLORS[i], backgroundColor: COLORS[i], borderWidth: 1.5,
       pointRadius: line.data.length < 30 ? 2 : 0,

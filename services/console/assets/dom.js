@@ -42,3 +42,21 @@ export function errorLine() {
   };
   return line;
 }
+
+/** @param {string} label @param {function()} action @returns {HTMLElement} */
+export const button = (label, action) =>
+  element("button", {type: "button", onclick: () => action()}, label);
+
+/** @param {string} label @param {Node} control @returns {HTMLElement} */
+export const labelled = (label, control) => element("label", {}, label, control);
+
+/** @param {...Node} children @returns {HTMLElement} */
+export const toolbar = (...children) => element("div", {className: "toolbar"}, ...children);
+
+/** A toolbar that Enter submits. @param {string} label @param {function()} action */
+export function searchBar(label, action, ...children) {
+  return element("form", {className: "toolbar", onsubmit(event) {
+    event.preventDefault();
+    action();
+  }}, ...children, element("button", {className: "primary"}, label));
+}

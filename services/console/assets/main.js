@@ -4,6 +4,8 @@
  *
  * A panel is {id, title, role, create}. create(section) fills the section once, and returns a
  * function that is called whenever the panel is shown. A new service adds its panel to PANELS.
+ * It is listed if the server has a route under /v1/ID, or under its optional `route`, and if its
+ * optional isOn() agrees.
  */
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
@@ -11,9 +13,12 @@ import archive from "./panel_archive.js";
 import balancer from "./panel_balancer.js";
 import chat from "./panel_chat.js";
 import cluster from "./panel_cluster.js";
+import documents from "./panel_documents.js";
 import events from "./panel_events.js";
 import gateway from "./panel_gateway.js";
+import graph from "./panel_graph.js";
 import jobs from "./panel_jobs.js";
+import keys from "./panel_keys.js";
 import links from "./panel_links.js";
 import locks from "./panel_locks.js";
 import metrics from "./panel_metrics.js";
@@ -27,14 +32,15 @@ import series from "./panel_series.js";
 import services from "./panel_services.js";
 import shards from "./panel_shards.js";
 import sql from "./panel_sql.js";
+import statements from "./panel_statements.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
 const PANELS = {
-  Data: [sql, series, search, objects],
+  Data: [sql, keys, documents, graph, series, search, objects],
   Messaging: [queues, topics, events, jobs, sagas, notifications, chat],
   Traffic: [services, balancer, gateway, links],
-  Operations: [metrics, cluster, shards, replication, archive, locks, tokens],
+  Operations: [metrics, statements, cluster, shards, replication, archive, locks, tokens],
 };
 const ROLES = ["read", "write", "admin"];
 
@@ -44,6 +50,7 @@ let tabs = [];
 function showPanel() {
   const chosen = tabs.find((tab) => location.hash === `#${tab.panel.id}`) || tabs[0];
   if (!chosen) return;
+  document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
   for (const tab of tabs) {
     tab.section.hidden = tab !== chosen;
     tab.link.setAttribute("aria-current", tab === chosen ? "page" : "false");
@@ -83,14 +90,24 @@ function signOut(message) {
   showSignIn(message);
 }
 
+async function availablePanels(role) {
+  const {paths} = await getJson("v1/openapi.json");
+  const routes = new Set(Object.keys(paths).map((path) => /^(?:\/v1)?\/([^/]*)/.exec(path)[1]));
+  const panels = Object.values(PANELS).flat().filter((panel) =>
+    ROLES.indexOf(panel.role) <= ROLES.indexOf(role) && routes.has(panel.route ?? panel.id));
+  /* After a failure other than a refusal the panel stays, and shows the error. */
+  const states = await Promise.all(panels.map((panel) =>
+    panel.isOn?.().catch((error) => error.status !== 403) ?? true));
+  return panels.filter((_, i) => states[i]);
+}
+
 async function start() {
   try {
     const me = await getJson("v1/whoami");
     byId("sign-in").hidden = true;
     byId("sign-out").hidden = !me.id;
     byId("identity").textContent = `${me.id ? me.role : "no authentication"} · sdb ${me.version}`;
-    setTabs(Object.values(PANELS).flat()
-      .filter((panel) => ROLES.indexOf(panel.role) <= ROLES.indexOf(me.role)));
+    setTabs(await availablePanels(me.role));
   } catch (error) {
     if (error.status !== 401) showSignIn(error.message);
   }

@@ -2,10 +2,10 @@
 /* panel_archive.js: the state of the S3 archive, with buttons for a checkpoint and a take-over. */
 import {getJson, request} from "./api.js";
 import {element, errorLine} from "./dom.js";
+import {formatBytes} from "./values.js";
 
 const POLL_MS = 1000;
 
-const megabytes = (bytes) => `${(bytes / 1e6).toFixed(1)} MB`;
 const time = (ms) => ms ? `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC` : "-";
 
 function tilesOf(status) {
@@ -14,8 +14,8 @@ function tilesOf(status) {
     ["Role", status.role],
     [isReplica ? "Applied commit" : "Shipped commit", String(status.commit)],
     ["Lag", `${status.lag_ms} ms`],
-    ...isReplica ? [] : [["Backlog", megabytes(status.backlog_bytes)]],
-    [isReplica ? "Downloaded log" : "Uploaded log", megabytes(status.bytes)],
+    ...isReplica ? [] : [["Backlog", formatBytes(status.backlog_bytes)]],
+    [isReplica ? "Downloaded log" : "Uploaded log", formatBytes(status.bytes)],
     ["Checkpoint", time(status.checkpoint_ms)],
   ].map(([title, value]) => element("div", {className: "card"},
     element("span", {className: "muted"}, title), element("output", {}, value)));
@@ -65,4 +65,5 @@ function create(section) {
   };
 }
 
-export default {id: "archive", title: "Archive", role: "read", create};
+export default {id: "archive", title: "Archive", role: "read", create,
+  isOn: async () => Boolean((await getJson("v1/archive")).url)};

@@ -3,15 +3,10 @@
 import {request} from "./api.js";
 import {timeChart} from "./charts.js";
 import {element, errorLine, table} from "./dom.js";
+import {formatBytes} from "./values.js";
 
 const POLL_MS = 1000;
 const HISTORY_SECONDS = 300;
-
-function formatBytes(bytes) {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  const unit = ["B", "KiB", "MiB", "GiB", "TiB"][power];
-  return `${(bytes / 1024 ** power).toFixed(power ? 1 : 0)} ${unit}`;
-}
 
 function formatDuration(seconds) {
   const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([s]) => seconds >= 2 * s) ||
@@ -57,7 +52,8 @@ function create(section) {
   const error = errorLine();
   const tiles = element("div", {className: "tiles"});
   const everything = element("div");
-  const charts = Object.keys(RATES).map((title) => Object.assign(timeChart(title), {title}));
+  const charts = Object.keys(RATES).map((title) =>
+    Object.assign(timeChart(title, title.includes("bytes") ? formatBytes : null), {title}));
   let samples = [];
   let isPolling = false;
 
@@ -73,7 +69,8 @@ function create(section) {
       chart.draw(Object.entries(RATES[chart.title]).filter(([, name]) => values.has(name))
         .map(([label, name]) => ({label, data: rateOf(samples, name)})), true);
     everything.replaceChildren(table(["Metric", "Value"], Array.from(values, ([name, value]) =>
-      [element("td", {}, name), element("td", {className: "number"}, String(value))])));
+      [element("td", {}, name), element("td", {className: "number"},
+        /_bytes(_total)?$/.test(name) ? formatBytes(value) : String(value))])));
   });
 
   section.append(error, tiles,

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_objects.js: browses buckets as folders; uploads, downloads and deletes objects. */
 import {getJson, request} from "./api.js";
-import {element, errorLine, table} from "./dom.js";
+import {element, errorLine, table, toolbar} from "./dom.js";
+import {saveFile} from "./export.js";
+import {formatBytes} from "./values.js";
 
 const PAGE = 100;
 const PART_BYTES = 8 << 20;
 
 const cells = (...contents) => contents.map((content) => element("td", {}, content));
-const toolbar = (...children) => element("div", {className: "toolbar"}, ...children);
 const pathOf = (...names) => `v1/objects/${names.map(encodeURIComponent).join("/")}`;
 const tableOrNote = (headings, rows) =>
   rows.length ? table(headings, rows) : element("p", {}, "None.");
@@ -34,13 +35,7 @@ async function uploadFile(path, file, report) {
   }
 }
 
-/** The neutral type keeps an uploaded page from being shown in the console's origin. */
-async function download(path, name) {
-  const data = await (await request("GET", path)).blob();
-  const href = URL.createObjectURL(data.slice(0, data.size, "application/octet-stream"));
-  element("a", {href, download: name}).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60000);
-}
+const download = async (path, name) => saveFile(name, [await (await request("GET", path)).blob()]);
 
 function create(section) {
   const error = errorLine();
@@ -62,7 +57,7 @@ function create(section) {
     button("Delete", () => confirm(`Delete ${what}?`) && request("DELETE", path));
 
   const bucketRow = (bucket) => cells(bucket.name, bucket.objects.toLocaleString(),
-    bucket.bytes.toLocaleString(), bucket.storage, bucket.versioning,
+    formatBytes(bucket.bytes), bucket.storage, bucket.versioning,
     element("span", {}, button("Browse", () => open(bucket.name)), " ",
       deleteButton(`bucket ${bucket.name}`, pathOf(bucket.name))));
 
@@ -72,7 +67,7 @@ function create(section) {
       return cells(shown, "", "", "", "", button("Open", () => open(place.bucket, key)));
     const path = pathOf(place.bucket, key) + (versions.checked ? `?version=${object.version}` : "");
     const isMarker = object.is_delete_marker;
-    return cells(shown, isMarker ? "delete marker" : object.size.toLocaleString(),
+    return cells(shown, isMarker ? "delete marker" : formatBytes(object.size),
       new Date(object.modified_ms).toISOString().slice(0, 19).replace("T", " "),
       isMarker ? "" : object.storage, object.version === "null" ? "" : object.version,
       element("span", {}, isMarker ? "" : button("Download", () => download(path, shown)), " ",
@@ -85,7 +80,7 @@ function create(section) {
     const buckets = await listBuckets();
     if (asked !== place) return;
     bucketList.replaceChildren(tableOrNote(
-      ["Bucket", "Objects", "Bytes", "Storage", "Versioning", ""], buckets.map(bucketRow)));
+      ["Bucket", "Objects", "Size", "Storage", "Versioning", ""], buckets.map(bucketRow)));
     card.hidden = !buckets.some((each) => each.name === bucket);
     if (card.hidden) return;
     const query = new URLSearchParams({prefix, delimiter: "/", limit: PAGE,
@@ -95,7 +90,7 @@ function create(section) {
     const last = objects[objects.length - 1];
     title.textContent = `${bucket}/${prefix}`;
     objectList.replaceChildren(tableOrNote(
-      ["Name", "Bytes", "Modified (UTC)", "Storage", "Version", ""], objects.map(objectRow)),
+      ["Name", "Size", "Modified (UTC)", "Storage", "Version", ""], objects.map(objectRow)),
     truncated ? button("Next page",
       () => open(bucket, prefix, {after: last.key, after_version: last.version ?? ""})) : "");
   }

@@ -62,4 +62,4 @@ function create(section) {
   return update;
 }
 
-export default {id: "replication", title: "Replication", role: "read", create};
+export default {id: "replication", title: "Replication", role: "read", route: "replica", create};

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_sql.js: the SQL editor, with the schema browser, results and plans. */
-import {query} from "./api.js";
-import {element, errorLine} from "./dom.js";
-import {planTree, resultTable} from "./results.js";
+import {exactQuery} from "./api.js";
+import {element, errorLine, toolbar} from "./dom.js";
+import {exportButtons} from "./export.js";
+import {importButton, importTable} from "./import.js";
+import {planTree, resultTable, summary} from "./results.js";
+import {rowEditor} from "./row_editor.js";
 import {schemaBrowser} from "./schema.js";
 
-const MAX_ROWS = 1000;
 /* A semicolon, or any token that can contain one. */
 const TOKENS = /;|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|--.*|\/\*[^]*?(?:\*\/|$)/g;
 
@@ -21,15 +23,6 @@ function statementAt(text, cursor) {
     start = end + 1;
   }
   return found;
-}
-
-function summary(result, milliseconds) {
-  const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
-  const parts = [];
-  if (result.columns.length)
-    parts.push((result.truncated ? "First " : "") + count(result.rows.length, "row"));
-  if (result.changes !== undefined) parts.push(`${count(result.changes, "row")} changed`);
-  return [...parts, `${Math.round(milliseconds)} ms`].join(" · ");
 }
 
 function create(section) {
@@ -57,9 +50,11 @@ function create(section) {
     error.textContent = "";
     output.replaceChildren();
     try {
-      const result = await query(isPlan ? `EXPLAIN QUERY PLAN ${text}` : text,
-        {maxRows: MAX_ROWS, signal: running.signal});
-      if (result.columns.length) output.append((isPlan ? planTree : resultTable)(result));
+      const result = await exactQuery("v1/sql",
+        JSON.stringify({sql: isPlan ? `EXPLAIN QUERY PLAN ${text}` : text}), running.signal);
+      if (isPlan) output.append(planTree(result));
+      else if (result.columns.length)
+        output.append(toolbar(...exportButtons(result, error)), resultTable(result));
       status.textContent = isPlan ? "Plan" : summary(result, performance.now() - started);
       if (result.changes !== undefined || result.truncated) schema.refresh();
     } catch (failure) {
@@ -74,14 +69,21 @@ function create(section) {
   const schema = schemaBrowser({
     completions,
     run: (text) => execute(text, false),
+    async edit(table) {
+      output.replaceChildren(...await rowEditor(section, table));
+      status.textContent = `Rows of ${table}`;
+    },
     show(text) {
       status.textContent = "Definition";
       output.replaceChildren(element("pre", {}, text));
     },
   });
+  const importer = importButton(section, "Table", async (table, text, file) => {
+    status.textContent = `Rows imported into ${table}: ${await importTable(table, text, file)}`;
+    await schema.refresh();
+  });
   section.append(schema.node, element("div", {className: "workspace"}, holder,
-    element("div", {className: "toolbar"}, runButton, planButton, cancelButton, status),
-    error, output));
+    toolbar(runButton, planButton, cancelButton, importer, status), error, output));
 
   const run = () => execute(editor.getSelection() || editor.getValue(), false);
   const editor = CodeMirror(holder, {

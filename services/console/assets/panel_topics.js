@@ -2,6 +2,7 @@
 /* panel_topics.js: lists topics, and shows the groups and the messages of one. */
 import {getJson, request} from "./api.js";
 import {element, errorLine, setChoices, table} from "./dom.js";
+import {formatBytes} from "./values.js";
 
 const SHOWN_MESSAGES = 20;
 const SHOWN_CHARACTERS = 200;
@@ -63,9 +64,10 @@ function create(section) {
     value.value = "";
   }
 
-  const topics = liveTable(["Topic", "Partitions", "Messages", "Bytes", "Published", ""],
+  const topics = liveTable(["Topic", "Partitions", "Messages", "Size", "Published", ""],
     (topic) => [topic.name, topic.partitions.length,
-      ...["messages", "bytes", "next_offset"].map((name) => sum(topic.partitions, name)),
+      sum(topic.partitions, "messages"), formatBytes(sum(topic.partitions, "bytes")),
+      sum(topic.partitions, "next_offset"),
       button("Inspect", () => inspect(topic))]);
   const groups = liveTable(["Group", "Delivery", "Lag", "Members", ""],
     (group) => [group.name, group.push ? "push" : "pull", sum(group.partitions, "lag"),

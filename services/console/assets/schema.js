@@ -18,12 +18,19 @@ export async function schemaObjects() {
   return result.rows.map(([type, name, table, sql]) => ({type, name, table, sql}));
 }
 
+/** @param {string} module @returns {Promise<string[]>} the tables that use it */
+export async function virtualTables(module) {
+  const pattern = new RegExp(`^CREATE VIRTUAL .*USING\\s+"?${module}"?\\s*(\\(.*\\))?$`, "is");
+  return (await schemaObjects()).filter(({sql}) => pattern.test(sql)).map(({name}) => name);
+}
+
 function note(text) {
   return element("span", {className: "muted"}, ` ${text}`);
 }
 
 /**
- * @param {{run: function(string), show: function(string), completions: object}} editor
+ * @param {{run: function(string), show: function(string), edit: function(string),
+ *   completions: object}} editor
  * @returns {{node: HTMLElement, refresh: function(): Promise}}
  */
 export function schemaBrowser(editor) {
@@ -45,6 +52,8 @@ export function schemaBrowser(editor) {
         element("li", {}, link(other.name, () => editor.show(other.sql)), note(other.type))),
       element("li", {},
         link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)} LIMIT 100;`)), " · ",
+        ...object.type === "table"
+          ? [link("Edit", error.guard(() => editor.edit(object.name))), " · "] : [],
         link("Definition", () => editor.show(object.sql))));
   }
 

@@ -8,9 +8,9 @@ import re
 import shutil
 import sys
 
+from data_panels import MARKUP, use_data_panels
 from sdb_server import serve
 
-MARKUP = "<img src=x onerror=alert(1)>"
 REPORT = """SELECT c.country, count(*) AS orders, round(sum(o.total), 2) AS revenue
 FROM orders o JOIN customers c ON c.id = o.customer
 WHERE o.placed >= '2024-03-01'
@@ -90,6 +90,12 @@ class Page:
                            "return chart ? chart.data.datasets.map(set => set.data.length) : []",
                            f"#panel-{panel} canvas")
 
+    def labels_overlap(self):
+        return self.script("""return Object.values(Chart.instances).some(
+          ({canvas, ctx, scales: {x}}) => canvas.offsetParent && x.ticks.slice(1).some((tick, i) =>
+            x.getPixelForTick(i + 1) - x.getPixelForTick(i) <
+              1.2 * ctx.measureText(tick.label).width))""")
+
     def screenshot(self, name):
         if len(sys.argv) > 3:
             self.driver.save_screenshot(f"{sys.argv[3]}/{name}.png")
@@ -126,6 +132,7 @@ def use_other_panels(page):
     page.screenshot("series")
     page.find("nav a", "Metrics").click()
     page.until(lambda: sum(page.chart_points("metrics")) >= 6)
+    assert not page.labels_overlap()
     page.screenshot("metrics")
     page.find("nav a", "Tokens").click()
     page.find("input[name=name]").send_keys(MARKUP + "\n")
@@ -327,6 +334,7 @@ def use_phone_width(page):
         panel = page.find(f"#panel-{name}")
         page.screenshot(f"phone-{name}")
         page.until(lambda: panel.get_property("scrollWidth") <= 375)  # charts resize later
+        page.until(lambda: not page.labels_overlap())
         assert 0 < link.rect["x"] + link.rect["width"] / 2 < 375, name
     page.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
 
@@ -337,6 +345,8 @@ def use_console(page, server):
     page.find("#sign-in-error", "token")
     page.sign_in(server.token)
     use_sql_panel(page, server)
+    page.driver.refresh()
+    use_data_panels(page, server)
     use_balancer_panel(page, server)
     use_coordination_panels(page, server)
     use_events_panel(page, server)
@@ -356,9 +366,9 @@ def use_console(page, server):
     page.submit("DELETE FROM orders")
     page.find(".error", "role")
     assert page.texts("nav a") == [
-        "SQL", "Series", "Search", "Objects", "Queues", "Topics", "Events", "Jobs", "Sagas",
-        "Notifications", "Services", "Balancer", "Links", "Metrics", "Cluster", "Shards",
-        "Replication", "Archive", "Locks"]
+        "SQL", "Keys", "Documents", "Graph", "Series", "Search", "Objects", "Queues", "Topics",
+        "Events", "Jobs", "Sagas", "Notifications", "Services", "Balancer", "Links", "Metrics",
+        "Statements", "Replication", "Locks"]
     page.find("#sign-out").click()
     page.sign_in(server.token)
     page.find("nav a", "Tokens").click()

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* export.js: saves results as files. */
+import {button, element} from "./dom.js";
+import {toJson, toText} from "./values.js";
+
+/**
+ * The neutral type keeps a stored page from being shown in the console's origin.
+ * @param {string} name @param {Array<string|Blob>} parts
+ */
+export function saveFile(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, {type: "application/octet-stream"}));
+  element("a", {href, download: name}).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
+/** @param {string} name @param {string[]} lines */
+export const saveLines = (name, lines) => saveFile(name, lines.map((line) => `${line}\n`));
+
+/* An apostrophe keeps a spreadsheet from running text as a formula. */
+function csvField(value) {
+  let text = toText(value);
+  if (value === null || /^-?\d/.test(value.json)) return text;
+  if (typeof value !== "string" && !value.json) text = `\\x${text}`;
+  return `"${/^(\s*[=+\-@]|[\t\r])/.test(text) ? "'" : ""}${text.replace(/"/g, '""')}"`;
+}
+
+function jsonLines({columns, rows}) {
+  if (new Set(columns).size < columns.length)
+    throw new Error("JSON needs distinct column names. Rename the columns with AS.");
+  return rows.map((row) => `{${row.map((value, i) => `${toJson(columns[i])}:${toJson(value)}`)}}`);
+}
+
+const csvLines = ({columns, rows}) => [columns, ...rows].map((row) => row.map(csvField).join());
+
+/** @param {object} result @param {HTMLElement} error an errorLine @returns {HTMLElement[]} */
+export function exportButtons(result, error) {
+  return [["CSV", "csv", csvLines], ["JSON Lines", "jsonl", jsonLines]].map(
+    ([title, extension, format]) => button(`Export ${title}`, error.guard(() => {
+      if (result.truncated)
+        throw new Error("The result exceeds 100,000 rows or 16 MiB. Use sdb export URL instead.");
+      saveLines(`result.${extension}`, format(result));
+    })));
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* form.js: a modal form. It stays open, with its input, if an action fails. */
+import {button, element, errorLine, labelled, toolbar} from "./dom.js";
+
+/**
+ * @param {HTMLElement} section @param {string} title
+ * @param {Array[]} fields each a label followed by its controls
+ * @param {Object<string, function(): Promise>} actions by label; the first is the default
+ */
+export function openForm(section, title, fields, actions) {
+  const error = errorLine();
+  const dialog = element("dialog", {ariaLabel: title, onclose: () => dialog.remove()});
+  const controls = element("fieldset");
+  const buttons = Object.keys(actions).map((label, i) =>
+    element("button", {value: label, className: i ? "" : "primary"}, label));
+  const onsubmit = error.guard(async (event) => {
+    const label = event.submitter.value;
+    event.preventDefault();
+    if (label === "Delete" && !confirm("Delete this permanently?")) return;
+    controls.disabled = true;
+    await actions[label]().finally(() => controls.disabled = false);
+    dialog.close();
+  });
+  controls.append(...fields.map((field) => labelled(...field)), error,
+    toolbar(...buttons, button("Close", () => dialog.close())));
+  dialog.append(element("h2", {}, title), element("form", {onsubmit}, controls));
+  section.append(dialog);
+  dialog.showModal();
+}

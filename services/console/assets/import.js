@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* import.js: reads a dropped or chosen file. Each import is one request, and so is atomic. */
+import {postText, quoted, statementJson} from "./api.js";
+import {button, element} from "./dom.js";
+import {openForm} from "./form.js";
+import {checkedJson, fromJson, isInteger, membersOf, splitJson, toText} from "./values.js";
+
+const FILE_BYTES_MAX = 16 << 20;
+const VALUES_MAX = 5e6;
+const STATEMENT_VALUES = 500;
+
+/** @param {string} text JSON or JSON Lines @returns {string[]} the JSON of each object */
+export function readObjects(text) {
+  let items;
+  if (/^\s*\[/.test(text)) items = splitJson(checkedJson(text, "The file"));
+  else if (!/^\s*\{.*\}\s*\{/.test(text.replace(/[\u2028\u2029]/g, "")))
+    items = [checkedJson(text, "The file")];
+  else items = text.split("\n").flatMap((line, i) =>
+    line.trim() ? [checkedJson(line, `Line ${i + 1}`)] : []);
+  const wrong = items.findIndex((item) => item[0] !== "{");
+  if (wrong >= 0) throw new Error(`Item ${wrong + 1} is not an object.`);
+  return items;
+}
+
+/** RFC 4180. @param {string} text @param {string} separator @returns {Array<Array<?string>>} */
+export function readCsv(text, separator) {
+  const field = new RegExp(
+    `(?:"([^"]*(?:""[^"]*)*)"|(?!")([^${separator}\r\n]*))(${separator}|\r\n?|\n|$)`, "y");
+  const rows = [];
+  for (let row = []; field.lastIndex < text.length || row.length;) {
+    const match = field.exec(text);
+    if (!match) throw new Error(`Row ${rows.length + 1} has an unbalanced quote.`);
+    row.push(match[1]?.replace(/""/g, '"') ?? (match[2] || null));
+    if (match[3] === separator) continue;
+    const width = (rows[0] ?? row).length;
+    if (row.length === width) rows.push(row);
+    else if (row.length > 1 || row[0] !== null)
+      throw new Error(`Row ${rows.length + 1} has ${row.length} fields instead of ${width}.`);
+    row = [];
+  }
+  return rows;
+}
+
+/* A column is numeric only if no digit is lost, so 007 stays text. */
+function csvType(values) {
+  const present = values.filter((value) => value !== null);
+  const isReal = (text) => /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) &&
+    (text.length <= 15 || text.includes(".") && String(Number(text)) === text);
+  if (!present.length) return "TEXT";
+  return present.every(isInteger) ? "INTEGER" : present.every(isReal) ? "REAL" : "TEXT";
+}
+
+function readJsonRows(text) {
+  const objects = readObjects(text).map(membersOf);
+  const names = [...new Set(objects.flatMap((object) => [...object.keys()]))];
+  if (names.length * objects.length > VALUES_MAX)
+    throw new Error(`The table would have more than ${VALUES_MAX} values.`);
+  return [names, ...objects.map((object) => names.map((name) => {
+    const value = fromJson(object.get(name) ?? "null");
+    return /^([[{]|-?\d+$)/.test(value?.json) && !isInteger(value.json) ? toText(value) : value;
+  }))];
+}
+
+/** @param {string} table @param {string} text @param {string} file @returns {Promise<number>} */
+export async function importTable(table, text, file) {
+  const isJson = /\.(nd)?jsonl?$/i.test(file);
+  const separator = /\.tsv$/i.test(file) ? "\t" : /^[^,;\n]*;[^,\n]*\n/.test(text) ? ";" : ",";
+  if (!isJson && !/\.[ct]sv$/i.test(file))
+    throw new Error("Choose a .csv, .tsv, .json or .jsonl file, or use sdb import URL.");
+  const [header, ...rows] = isJson ? readJsonRows(text) : readCsv(text, separator);
+  if (!header?.length) throw new Error("The file has no columns.");
+  const names = header.map((name, i) => quoted(name || `column${i + 1}`));
+  if (new Set(names.map((name) => name.toLowerCase())).size < names.length)
+    throw new Error("Two columns of the file have the same name.");
+  const columns = isJson ? names
+    : names.map((name, i) => `${name} ${csvType(rows.map((row) => row[i]))}`);
+  const batch = [statementJson(`CREATE TABLE IF NOT EXISTS ${quoted(table)}(${columns})`, [])];
+  for (let at = 0, step = Math.ceil(STATEMENT_VALUES / names.length); at < rows.length;) {
+    const part = rows.slice(at, at += step);
+    const tuples = part.map((row) => `(${row.map(() => "?")})`);
+    batch.push(
+      statementJson(`INSERT INTO ${quoted(table)}(${names}) VALUES ${tuples}`, part.flat()));
+  }
+  await postText("v1/sql", `{"batch":[${batch}]}`);
+  return rows.length;
+}
+
+async function readText(file) {
+  if (file.size > FILE_BYTES_MAX) throw new Error("The file exceeds 16 MiB. Use sdb import URL.");
+  const bytes = await file.arrayBuffer();
+  try {
+    return new TextDecoder("utf-8", {fatal: true}).decode(bytes);
+  } catch {
+    throw new Error("The file is not UTF-8 text. Use sdb import URL.");
+  }
+}
+
+/**
+ * Makes `section` a drop target, and returns a button that chooses a file.
+ * @param {HTMLElement} section
+ * @param {string} kind of the destination, such as "Table"
+ * @param {function(string, string, string): Promise} load takes destination, text and file name
+ */
+export function importButton(section, kind, load) {
+  const chooser = element("input", {type: "file"});
+  const ask = (files) => Array.from(files).reverse().forEach((file) => {
+    const name = element("input", {required: true, value: file.name.replace(/\.\w+$/, "")});
+    openForm(section, `Import ${file.name}`, [[`${kind} (new or existing)`, name]],
+      {Import: async () => load(name.value, await readText(file), file.name)});
+  });
+  chooser.onchange = () => {
+    ask(chooser.files);
+    chooser.value = "";
+  };
+  for (const type of ["dragover", "dragleave", "drop"])
+    section.addEventListener(type, (event) => {
+      if (!event.dataTransfer.types.includes("Files")) return;
+      event.preventDefault();
+      event.stopPropagation();
+      section.classList.toggle("dropping", type === "dragover");
+      if (type === "drop") ask(event.dataTransfer.files);
+    }, true);
+  return Object.assign(button("Import…", () => chooser.click()), {title: "Or drop a file here"});
+}

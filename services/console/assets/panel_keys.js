@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* panel_keys.js: browses and edits keyspaces. Any byte can be written as \xNN. */
+import {exactQuery, getItems, getJson, postText, request, statementJson} from "./api.js";
+import {button, element, errorLine, labelled, searchBar, setChoices, toolbar} from "./dom.js";
+import {saveLines} from "./export.js";
+import {openForm} from "./form.js";
+import {importButton, readObjects} from "./import.js";
+import {resultTable} from "./results.js";
+import {formatBytes, fromHex, toHex} from "./values.js";
+
+const PAGE = 100;
+const pathOf = (keyspace) => `v1/kv/${encodeURIComponent(keyspace)}`;
+const utf8 = (text) => unescape(encodeURIComponent(text));
+const bytesOf = (entry, name) => name in entry ? utf8(entry[name]) : atob(entry[`${name}_base64`]);
+const parseBytes = (text) => utf8(text).replace(/\\x([\da-fA-F]{2})/g, (_, hex) => fromHex(hex));
+
+function show(entry, name) {
+  const special = name in entry ? /\\(?=x)|[^\n -~\x80-\uffff]/g : /\\(?=x)|[^ -~]/g;
+  return (entry[name] ?? bytesOf(entry, name)).replace(special, (byte) => toHex(byte, "\\x"));
+}
+
+function keyPath(keyspace, key) {
+  if (/^\.\.?$/.test(key)) throw new Error(`A browser cannot put the key "${key}" in a URL.`);
+  return `${pathOf(keyspace)}/${toHex(key, "%")}`;
+}
+
+async function replaceValue(keyspace, entry, value) {
+  const [key, old] = ["key", "value"].map((name) => ({base64: btoa(bytesOf(entry, name))}));
+  const {rows} = await exactQuery("v1/sql", statementJson(
+    "SELECT ifnull(expiry_ms, 0) FROM keyspace_blobs(?) WHERE key = ? AND value = ?",
+    [keyspace, key, old]));
+  if (!rows.length) throw new Error("The key has changed since it was read.");
+  await postText(pathOf(keyspace), `{"entries":[{"key_base64":"${key.base64}",` +
+    `"value_base64":"${btoa(value)}","expires_ms":${rows[0][0].json}}]}`);
+}
+
+function openEntry(section, keyspace, entry, done) {
+  const name = element("input", {value: keyspace, required: true, readOnly: Boolean(entry)});
+  const [key, value] = ["key", "value"].map((part) =>
+    element("textarea", {name: part, value: entry ? show(entry, part) : ""}));
+  const path = () => keyPath(name.value, parseBytes(key.value));
+  const body = () => new Blob([Uint8Array.from(parseBytes(value.value), (c) => c.charCodeAt(0))]);
+  const action = (change) => async () => change().then(() => done(name.value));
+  key.readOnly = Boolean(entry);
+  openForm(section, entry ? "Edit key" : "New key",
+    [["Keyspace", name], ["Key", key], ["Value (\\xNN is a byte)", value]], entry ? {
+      Save: action(() => replaceValue(keyspace, entry, parseBytes(value.value))),
+      Delete: action(() => request("DELETE", path())),
+    } : {Save: action(() => request("PUT", path(), body(), null, {"If-None-Match": "*"}))});
+}
+
+function create(section) {
+  const [error, list] = [errorLine(), element("div")];
+  const [choice, prefix] = [element("select"), element("input", {name: "prefix"})];
+  const scan = (options) => getItems("entries",
+    `${pathOf(choice.value)}?prefix=${toHex(parseBytes(prefix.value), "%")}${options}`);
+  const save = button("Export JSON Lines",
+    error.guard(async () => saveLines(`${choice.value}.jsonl`, await scan(""))));
+  let latest = 0;
+
+  const load = error.guard(async (wanted, after = "") => {
+    const turn = ++latest;
+    setChoices(choice, (await getJson("v1/kv")).keyspaces);
+    const keyspace = choice.value = wanted || choice.value;
+    const items = keyspace ? await scan(`&limit=${PAGE + 1}${after}`) : [];
+    if (turn !== latest) return;
+    const entries = items.slice(0, PAGE).map((item) => JSON.parse(item));
+    const rows = entries.map((entry) => [show(entry, "key"), show(entry, "value"),
+      {json: formatBytes(bytesOf(entry, "value").length)}]);
+    const edit = (i) => openEntry(section, keyspace, entries[i], () => load(keyspace, after));
+    const next = () => load(keyspace, `&after=${toHex(bytesOf(entries[PAGE - 1], "key"), "%")}`);
+    save.disabled = !keyspace;
+    list.replaceChildren(rows.length ? resultTable({columns: ["Key", "Value", "Size"], rows},
+      (i) => button("Edit", () => edit(i))) : "No keys.",
+    items.length > PAGE ? button("Next page", next) : "");
+  });
+
+  choice.onchange = () => load();
+  section.append(searchBar("Find", load, labelled("Keyspace", choice), labelled("Prefix", prefix)),
+    toolbar(button("New key", () => openEntry(section, choice.value, null, load)),
+      importButton(section, "Keyspace", async (name, text) => {
+        await postText(pathOf(name), `{"entries":[${readObjects(text)}]}`);
+        await load(name);
+      }), save), error, list);
+  return load;
+}
+
+export default {id: "keys", title: "Keys", role: "read", route: "kv", create};
