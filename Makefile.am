@@ -38,6 +38,10 @@ $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
 SMALL_FOLDERS = engine/cluster engine/guard engine/io engine/remote engine/sync \
   $(addprefix index/kv/,core db extras prepared recovery replication salvage share upkeep verify)
 $(eval $(addsuffix /%.lo,$(SMALL_FOLDERS)): CFLAGS += $$(SMALL_CFLAGS))
+SMALL_FILES = engine/pager/checkpoint engine/pager/kept wal/wal_archive wal/wal_read \
+  wal/wal_segment index/btree/btree_cut index/btree/btree_repack index/kv/lsm/lsm_catalog \
+  index/kv/lsm/lsm_due index/kv/writeset/spill index/kv/writeset/spill_run
+$(eval $(addsuffix .lo,$(SMALL_FILES)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
 IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))
