@@ -6,7 +6,7 @@
  *   to wait before they write instead (sqlite3_busy_timeout), so whoever writes holds the
  *   database's `writer` until its transaction ends. BEGIN by itself does nothing in SQLite; here it
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
- *   waited for. Who has read before it writes, while another committed, gets a busy error,
+ *   waited for. A transaction that read before a later commit gets a busy error when it writes,
  *   as with SQLite's write-ahead log. A connection becomes the writer of a database when it first
  *   changes it, and of all by BEGIN IMMEDIATE. The writer within the process then takes the lock
  *   that processes take turns with (sdb/locking.h).

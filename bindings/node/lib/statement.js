@@ -12,7 +12,7 @@ const { reader } = require('./wire');
 /** @import { Plan } from './plans' */
 /** @import { Mode } from './rows' */
 
-/** One row and no more; one row for now; as many as fit in a reply. */
+/** Only the first row; the next row; as many rows as fit in a reply. */
 const Fetch = { FIRST: 0, NEXT: 1, BATCH: 2 };
 const ITERATORS_MAX = 65535;
 

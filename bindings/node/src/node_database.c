@@ -101,7 +101,7 @@ static sdb_status back_up(struct session *s, struct wire_reader *in)
     return sdb_backup(session_database(s), take_string(in), report_progress, s);
 }
 
-/* path. Fails unless it is a database that nobody has open, and leaves it without a log. */
+/* path. Fails unless it is a database that no process has open, and leaves it without a log. */
 static sdb_status check_replaceable(struct session *s, struct wire_reader *in)
 {
     sdb_options options = SDB_OPTIONS_INIT;

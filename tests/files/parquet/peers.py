@@ -423,7 +423,7 @@ def reads_duckdb_file(rng, path):
 
 
 def with_microsecond_times(rows, table):
-    """DuckDB drops the nanoseconds of a TIME, whoever wrote the file."""
+    """DuckDB drops the nanoseconds of a TIME in any Parquet file."""
     fine = [i for i, field in enumerate(table.schema) if field.type == pa.time64('ns')]
     return [[x[:15].rstrip('0').rstrip('.') if i in fine and x and '.' in x else x
              for i, x in enumerate(row)] for row in rows]
