@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * column_queries.c: times queries that are read from files, for bench/models/column/column.sh.
+ * column_queries.c: times queries that are read from files, for column.sh and analytics.py.
  *
  *     column_queries DATABASE THREADS MEMORY_MB CACHE_MB RUNS FOLDER FILE...
  *
@@ -25,13 +25,14 @@ static void fail(const char *what, const char *why)
 
 static int write_row(void *file, sdb_stmt *stmt)
 {
+    if (!file) return 0;
     for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
         const sdb_slice text = sdb_stmt_text(stmt, i);
 
-        if (file) (void)fprintf(file, "%s%.*s", i ? "|" : "", (int)text.size,
-                                text.size ? (const char *)text.data : "");
+        (void)fprintf(file, "%s%.*s", i ? "|" : "", (int)text.size,
+                      text.size ? (const char *)text.data : "");
     }
-    if (file) (void)fputc('\n', file);
+    (void)fputc('\n', file);
     return 0;
 }
 
@@ -93,6 +94,7 @@ int main(int argc, char **argv)
 
     if (runs > RUNS_MAX)
         fail("usage", "column_queries DATABASE THREADS MEMORY_MB CACHE_MB RUNS FOLDER FILE...");
+    options.flags |= SDB_OPEN_READONLY;
     options.scan_threads = (unsigned)strtoul(argv[2], NULL, 10);
     sql_options.memory_bytes = strtoull(argv[3], NULL, 10) << 20;
     options.cache_bytes = strtoull(argv[4], NULL, 10) << 20;
