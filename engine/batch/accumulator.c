@@ -88,7 +88,7 @@ static void sum_each(const struct accumulator *a, const struct vector *v, struct
                      uint8_t *const *states)
 {
     const bool has_reals = v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC;
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     for (unsigned i = 0; i < s.count; i++) {
         const unsigned row = s.rows[i];
@@ -130,7 +130,7 @@ static bool has_real(const struct vector *v, struct selection s)
 static void sum_all(struct sum_state *state, const struct vector *v, struct selection s)
 {
     struct sum_state sum = *state;
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     if (v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC) {
         sdb__sum_reals(v->reals, s, &sum.real);
@@ -198,7 +198,7 @@ static bool is_better(const struct accumulator *a, const struct best_state *cand
 static sdb_status offer(const struct accumulator *a, const struct accumulator_input *in,
                         unsigned row, uint8_t *state)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct best_state candidate = {sdb__vector_get(in->vector, row, date), in->morsel};
     struct best_state *best = state_of(a, state);
 
@@ -211,7 +211,7 @@ static sdb_status offer(const struct accumulator *a, const struct accumulator_in
 /* The first position with the best value, in a vector of numbers or dates. */
 static unsigned best_position(bool is_min, const struct vector *v, struct selection s)
 {
-    const bool has_ints = v->type == VECTOR_INT || v->type == VECTOR_DATE;
+    const bool has_ints = vector_has_ints(v);
     unsigned best = s.rows[0];
 
     for (unsigned i = 1; i < s.count; i++) {
@@ -235,7 +235,8 @@ sdb_status sdb__accumulate(const struct accumulator *a, const struct accumulator
         *(int64_t *)state_of(a, state) += s.count;
     else if (a->kind < AGGREGATE_MIN)
         sum_all(state_of(a, state), in->vector, s);
-    else if (in->vector->type >= VECTOR_INT && in->vector->type <= VECTOR_DATE)
+    else if (in->vector->type == VECTOR_REAL || in->vector->type == VECTOR_NUMERIC ||
+             vector_orders_as_ints(in->vector, a->collation))
         return offer(a, in, best_position(a->kind == AGGREGATE_MIN, in->vector, s), state);
     else
         for (unsigned i = 0; i < s.count; i++) TRY(offer(a, in, s.rows[i], state));

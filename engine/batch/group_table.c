@@ -123,7 +123,7 @@ static sdb_status add_group(struct group_table *table, const struct vector *vect
 {
     const struct group_layout *layout = &table->layout;
     struct group_record *group;
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     if (table->count >> GROUP_BLOCK_BITS == table->block_capacity) TRY(add_blocks(table));
     group = group_at(table, table->count);
@@ -154,7 +154,7 @@ static bool has_keys(const struct group_layout *layout, const struct group_recor
     for (unsigned i = 0; i < layout->key_count; i++) {
         const struct vector *v = &vectors[i];
         const struct value *own = &group->values[i];
-        uint8_t date[VECTOR_DATE_SIZE];
+        uint8_t date[VECTOR_TEXT_MAX];
         struct value other;
 
         if (v->type == VECTOR_INT && !v->nulls && own->type == VALUE_INT) {

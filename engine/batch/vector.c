@@ -70,7 +70,7 @@ void sdb__vector_date_format(int64_t days, uint8_t to[VECTOR_DATE_SIZE])
     to[4] = to[7] = '-';
 }
 
-static inline struct value value_at(const struct vector *v, unsigned row, uint8_t *date)
+static inline struct value value_at(const struct vector *v, unsigned row, uint8_t *text)
 {
     if (v->type == VECTOR_MIXED) return v->values[row];
     if (v->nulls && v->nulls[row]) return value_null();
@@ -82,34 +82,39 @@ static inline struct value value_at(const struct vector *v, unsigned row, uint8_
                    ? value_int((int64_t)v->reals[row])
                    : value_real(v->reals[row]);
     case VECTOR_DATE:
-        sdb__vector_date_format(v->ints[row], date);
-        return value_text(date, VECTOR_DATE_SIZE);
+    case VECTOR_TIMESTAMP:
+    case VECTOR_DECIMAL:
+        return value_text(text, sdb__vector_format(v->type, v->scale, v->ints[row], text));
     case VECTOR_DICTIONARY: return v->dictionary->entries[v->codes[row]];
     default: return v->values[row];
     }
 }
 
-struct value sdb__vector_get(const struct vector *v, unsigned row, uint8_t date[VECTOR_DATE_SIZE])
+struct value sdb__vector_get(const struct vector *v, unsigned row, uint8_t text[VECTOR_TEXT_MAX])
 {
-    return value_at(v, row, date);
+    return value_at(v, row, text);
 }
 
 sdb_status sdb__vector_to_values(const struct vector *v, struct selection s, struct arena *texts,
                                  struct value *out)
 {
-    uint8_t unused[VECTOR_DATE_SIZE], *dates = unused;
-    size_t step = 0;
+    const size_t size_max = v->type == VECTOR_DATE ? VECTOR_DATE_SIZE : VECTOR_TEXT_MAX;
+    uint8_t unused[VECTOR_TEXT_MAX], *text;
 
     if (v->type == VECTOR_INT && !v->nulls) {
         for (unsigned i = 0; i < s.count; i++) out[i] = value_int(v->ints[s.rows[i]]);
         return SDB_OK;
     }
-    if (v->type == VECTOR_DATE && s.count) {
-        step = VECTOR_DATE_SIZE;
-        dates = sdb__arena_alloc(texts, s.count * step);
-        if (!dates) return FAIL(SDB_NOMEM, "out of memory");
+    if (!vector_is_coded_text(v) || !s.count) {
+        for (unsigned i = 0; i < s.count; i++) out[i] = value_at(v, s.rows[i], unused);
+        return SDB_OK;
     }
-    for (unsigned i = 0; i < s.count; i++) out[i] = value_at(v, s.rows[i], dates + i * step);
+    text = sdb__arena_alloc(texts, (s.count - 1) * size_max + VECTOR_TEXT_MAX);
+    if (!text) return FAIL(SDB_NOMEM, "out of memory");
+    for (unsigned i = 0; i < s.count; i++) {
+        out[i] = value_at(v, s.rows[i], text);
+        text += out[i].size;
+    }
     return SDB_OK;
 }
 

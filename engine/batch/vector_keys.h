@@ -3,15 +3,16 @@
  * vector_keys.h: 64-bit keys for the values of a vector, for joins and grouping.
  *
  * Values that compare equal get the same key, whatever vector type holds them. An integer or a
- * whole real is its own key, a date's key is its day number, and anything else is hashed. Equal
- * keys prove equal values only between two vectors of KEYS_INT, or two of KEYS_DATE.
+ * whole real is its own key, a date's key is its day number, a timestamp's its microseconds, and
+ * anything else is hashed. Equal keys prove equal values only between two vectors of the same
+ * class, other than KEYS_HASHED.
  */
 #ifndef SDB_ENGINE_BATCH_VECTOR_KEYS_H
 #define SDB_ENGINE_BATCH_VECTOR_KEYS_H
 
 #include "engine/batch/vector.h"
 
-enum key_class { KEYS_HASHED, KEYS_INT, KEYS_DATE };
+enum key_class { KEYS_HASHED, KEYS_INT, KEYS_DATE, KEYS_TIMESTAMP /* plus the form */ };
 
 /* How values are compared. */
 struct key_rule {

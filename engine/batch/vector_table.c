@@ -12,9 +12,6 @@ struct table_batch {
     struct vector vectors[];
 };
 
-/* Whether the elements are 8-byte numbers, which are copied alike whatever they mean. */
-static bool has_words(uint8_t type) { return type >= VECTOR_INT && type <= VECTOR_DATE; }
-
 /* ---- appending ---------------------------------------------------------------------------- */
 
 static sdb_status compact_bytes(struct arena *arena, const uint8_t *from, struct selection s,
@@ -35,7 +32,7 @@ static sdb_status compact_words(struct arena *arena, const struct vector *from, 
 
     if (!to) return SDB_NOMEM;
     for (unsigned i = 0; i < s.count; i++) memcpy(&to[i], &from->ints[s.rows[i]], sizeof *to);
-    *out = (struct vector){.type = from->type, .ints = to};
+    *out = (struct vector){.type = from->type, .scale = from->scale, .ints = to};
     TRY(compact_bytes(arena, from->nulls, s, &out->nulls));
     if (from->type != VECTOR_NUMERIC) return SDB_OK;
     return compact_bytes(arena, from->is_int, s, &out->is_int);
@@ -73,7 +70,7 @@ sdb_status sdb__vector_table_append(struct table_builder *builder, uint64_t mors
     if (!batch) return SDB_NOMEM;
     *batch = (struct table_batch){.morsel = morsel, .count = s.count};
     for (unsigned i = 0; i < width; i++)
-        TRY(has_words(vectors[i].type)
+        TRY(vector_has_words(&vectors[i])
                 ? compact_words(&builder->batches, &vectors[i], s, &batch->vectors[i])
                 : compact_values(builder, &vectors[i], s, &batch->vectors[i]));
     *(builder->last ? &builder->last->next : &builder->first) = batch;
@@ -159,17 +156,17 @@ static sdb_status concatenate_values(const struct concatenation *c, struct table
 
 static sdb_status concatenate(struct concatenation c, struct table_column *out)
 {
-    uint8_t type = c.first ? c.first->vectors[c.column].type : VECTOR_INT;
-
+    out->vector.type = c.first ? c.first->vectors[c.column].type : VECTOR_INT;
+    out->vector.scale = c.first ? c.first->vectors[c.column].scale : 0;
     for (const struct table_batch *batch = c.first; batch; batch = batch->next) {
         const struct vector *v = &batch->vectors[c.column];
 
-        if (v->type != type) type = VECTOR_MIXED;
+        if (!vector_same_form(v, &out->vector)) out->vector = (struct vector){.type = VECTOR_MIXED};
         c.has_nulls |= v->nulls != NULL;
         c.has_is_int |= v->is_int != NULL;
     }
-    out->vector.type = type;
-    return has_words(type) ? concatenate_words(&c, &out->vector) : concatenate_values(&c, out);
+    return vector_has_words(&out->vector) ? concatenate_words(&c, &out->vector)
+                                          : concatenate_values(&c, out);
 }
 
 sdb_status sdb__vector_table_finish(struct table_builder *builders, unsigned count, unsigned width,
@@ -208,7 +205,7 @@ void sdb__vector_gather(const struct vector *from, const uint32_t *rows, struct 
 {
     *out = *from;
     out->ints = buffer->ints;
-    if (has_words(from->type)) {
+    if (vector_has_words(from)) {
         const int64_t *words = from->ints;
 
         for (unsigned i = 0; i < s.count; i++)

@@ -40,7 +40,7 @@ static sdb_status check_values(struct column_check *c, const struct row_group *g
                                const struct segment *segment)
 {
     int64_t rowid = group->first - 1;
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct vector vector;
 
     for (unsigned b = 0; b < block_count(group->rows); b++) {

@@ -65,6 +65,7 @@ static size_t string_bytes(const struct vector *v, unsigned first, unsigned coun
     size_t bytes = 0;
 
     if (v->type == VECTOR_DATE) return (size_t)count * VECTOR_DATE_SIZE;
+    if (vector_is_coded_text(v)) return (size_t)count * VECTOR_TEXT_MAX;
     if (v->type != VECTOR_TEXT && v->type != VECTOR_MIXED && v->type != VECTOR_DICTIONARY) return 0;
     for (unsigned i = first; i < first + count; i++) {
         const struct value *value;
@@ -80,7 +81,7 @@ static void add_vector(struct segment_builder *column, const struct vector *v, u
                        unsigned count)
 {
     struct segment_builder copy = *column; /* which the compiler can keep in registers */
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     if ((v->type == VECTOR_INT || v->type == VECTOR_REAL) && !v->nulls) {
         memset(copy.types + copy.count, v->type == VECTOR_INT ? VALUE_INT : VALUE_REAL, count);

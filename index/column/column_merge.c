@@ -216,7 +216,7 @@ struct rewrite {
     struct vector_buffer *buffers; /* by column; the rowid is last */
     struct vector *vectors;
     struct value *row;
-    uint8_t (*dates)[VECTOR_DATE_SIZE];
+    uint8_t (*dates)[VECTOR_TEXT_MAX];
     struct group_builder builder;
 };
 

@@ -303,7 +303,7 @@ static bool is_identical(const struct value *a, const struct value *b)
 static bool is_patched(const struct column_reader *r, int slot, struct selection s,
                        const struct vector *stored)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     for (unsigned p = 0, i = 0; p < r->row_count; p++) {
         struct value old;

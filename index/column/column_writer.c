@@ -18,7 +18,7 @@ struct column_writer {
     struct model *model;
     unsigned column_count;
     struct value *row;
-    uint8_t (*dates)[VECTOR_DATE_SIZE];
+    uint8_t (*dates)[VECTOR_TEXT_MAX];
     struct output record;
 
     /* The transaction. */

@@ -24,12 +24,12 @@ static double real_at(int64_t number)
 
 static int compare_at(enum vector_type type, int64_t number, const struct value *constant)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct value own = type == VECTOR_REAL ? value_real(real_at(number)) : value_int(number);
 
     if (type == VECTOR_DATE) {
         sdb__vector_date_format(number, date);
-        own = value_text(date, sizeof date);
+        own = value_text(date, VECTOR_DATE_SIZE);
     }
     return sdb__value_compare(&own, constant, ORDERED_BYTES);
 }

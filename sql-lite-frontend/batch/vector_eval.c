@@ -243,7 +243,7 @@ static sdb_status eval_arithmetic(struct worker *w, const struct node *node, str
 static sdb_status eval_into(struct worker *w, const struct node *node, struct selection s,
                             struct value *values)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct vector v;
 
     if (!s.count) return SDB_OK;

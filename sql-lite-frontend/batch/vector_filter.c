@@ -21,7 +21,7 @@ struct selection sdb__selection_minus(struct selection all, struct selection som
 static void filter_by_truth(const struct vector *v, bool wanted, struct selection *s,
                             uint16_t *room)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     unsigned count = 0;
 
     for (unsigned i = 0; i < s->count; i++) {
@@ -147,7 +147,7 @@ static inline bool has_int(const struct value *list, unsigned count, int64_t x)
 static sdb_status filter_in(struct worker *w, const struct node *node, bool wanted,
                             struct selection *s, uint16_t *room)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct selection valid;
     struct vector v;
     unsigned count = 0;
@@ -174,7 +174,7 @@ static sdb_status filter_in(struct worker *w, const struct node *node, bool want
 static sdb_status filter_like(struct worker *w, const struct node *node, bool wanted,
                               struct selection *s, uint16_t *room)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     struct vector v;
     unsigned count = 0;
 

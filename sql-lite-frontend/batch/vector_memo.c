@@ -121,7 +121,7 @@ sdb_status sdb__vector_memo_eval(struct worker *w, const struct node *node, stru
 {
     struct node_state *state = w->states[node->id];
     struct memo *memo = &state->memo;
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     const uint32_t *codes;
     struct selection misses;
 

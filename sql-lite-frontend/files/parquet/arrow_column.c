@@ -242,7 +242,7 @@ static void copy_numbers(struct arrow_column *c, const struct vector *v, struct 
 sdb_status sdb__arrow_column_add_vector(struct arrow_column *c, const struct vector *v,
                                         struct selection s, uint64_t row, bool is_settled)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
 
     if ((c->format == 'l' && v->type == VECTOR_INT) ||
         (c->format == 'D' && v->type == VECTOR_DATE) ||

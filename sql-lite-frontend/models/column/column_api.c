@@ -31,9 +31,10 @@ static void slice_numbers(const sdb_column_array *array, size_t first, unsigned 
     unsigned any = 0;
 
     if (are_reals)
-        *out = (struct vector){VECTOR_REAL, .reals = (const double *)array->values + first};
+        *out = (struct vector){.type = VECTOR_REAL,
+                               .reals = (const double *)array->values + first};
     else
-        *out = (struct vector){VECTOR_INT, .ints = (const int64_t *)array->values + first};
+        *out = (struct vector){.type = VECTOR_INT, .ints = (const int64_t *)array->values + first};
     for (unsigned i = 0; i < count && (are_reals || array->nulls); i++) {
         nulls[i] = (array->nulls && array->nulls[first + i]) ||
                    (are_reals && out->reals[i] != out->reals[i]);

@@ -94,7 +94,7 @@ static bool has_real_operand(const struct predicate *p, const struct vector *v, 
 static unsigned filter(const struct predicate *p, const struct vector *v, struct selection s,
                        uint16_t *out)
 {
-    uint8_t date[VECTOR_DATE_SIZE];
+    uint8_t date[VECTOR_TEXT_MAX];
     unsigned count = 0;
     int64_t n = 0;
     double r = 0;

@@ -225,7 +225,7 @@ static sdb_status series_append(struct instance *instance, const struct vector *
                                 unsigned count, int64_t *out_last_rowid)
 {
     enum { WIDTH_MAX = 1 + SERIES_TAGS_MAX + SERIES_METRICS_MAX };
-    uint8_t dates[WIDTH_MAX][VECTOR_DATE_SIZE];
+    uint8_t dates[WIDTH_MAX][VECTOR_TEXT_MAX];
     struct value row[WIDTH_MAX] = {0};
     struct series_table *t = instance->self;
 

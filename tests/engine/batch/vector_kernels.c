@@ -3,6 +3,7 @@
 #include "engine/batch/group_table.h"
 #include "engine/batch/join_index.h"
 #include "engine/batch/memory_pool.h"
+#include "engine/batch/vector_keys.h"
 #include "tests/engine/batch/vector_tests.h"
 
 /* Dense selections reach the SIMD loops, and sparse ones the portable loops. */
@@ -110,6 +111,74 @@ START_TEST(dates_round_trip_in_text_order)
     sdb__vector_date_format(VECTOR_DATE_MAX, text);
     ck_assert_mem_eq(text, "9999-12-31", sizeof text);
     ck_assert(!sdb__vector_date_parse((const uint8_t *)"1900-02-29", sizeof text, &parsed));
+}
+END_TEST
+
+static int64_t key_of(const struct vector *v, uint8_t collation)
+{
+    static struct vector_keys keys;
+    int64_t key;
+
+    keys = (struct vector_keys){.texts.allocator = &sdb__mem_default};
+    MUST(sdb__vector_keys(v, (struct selection){sdb__vector_all, 1},
+                          (struct key_rule){AFFINITY_NONE, collation}, &keys));
+    key = keys.keys[0];
+    sdb__arena_done(&keys.texts);
+    sdb__buffer_done(&sdb__mem_default, &keys.collated);
+    return key;
+}
+
+/* An element and its text have the same key. A damaged text parses only if it is written so. */
+static void check_coded_text(enum vector_type type, unsigned scale, int64_t n, uint64_t *random)
+{
+    uint8_t text[VECTOR_TEXT_MAX], again[VECTOR_TEXT_MAX];
+    const size_t size = sdb__vector_format(type, scale, n, text);
+    const struct value value = value_text(text, size);
+    const struct vector coded = {.type = (uint8_t)type, .scale = (uint8_t)scale, .ints = &n};
+    const struct vector plain = {.type = VECTOR_TEXT, .values = &value};
+    const size_t cut = random_below(random, 4) ? size : random_below(random, size);
+    int64_t parsed;
+
+    if (!sdb__vector_parse(type, scale, text, size, &parsed) || parsed != n)
+        ck_abort_msg("%lld at scale %u is %.*s", (long long)n, scale, (int)size, text);
+    for (int collation = ORDERED_BYTES; collation <= ORDERED_TIMESTAMP; collation++)
+        if (key_of(&coded, (uint8_t)collation) != key_of(&plain, (uint8_t)collation))
+            ck_abort_msg("%.*s has two keys in collation %d", (int)size, text, collation);
+    text[random_below(random, size)] = (uint8_t)"0019-.+: e"[random_below(random, 10)];
+    for (uint32_t forms = sdb__vector_forms(type, text, cut, &parsed); forms; forms &= forms - 1)
+        if (sdb__vector_format(type, (unsigned)__builtin_ctz(forms), parsed, again) != cut ||
+            memcmp(text, again, cut) != 0)
+            ck_abort_msg("%.*s does not round-trip", (int)cut, text);
+}
+
+START_TEST(timestamps_and_decimals_round_trip)
+{
+    const uint64_t span = (uint64_t)(VECTOR_TIMESTAMP_MAX - VECTOR_TIMESTAMP_MIN);
+    uint64_t random = suite_seed("timestamps_and_decimals_round_trip", 1);
+
+    for (unsigned i = 0; i < suite_count(5000, 1000000); i++) {
+        const unsigned form = i % 16, style = form % TIMESTAMP_ZONED;
+        const unsigned digits = style && style != TIMESTAMP_GROUPED ? style : i / 16 % 7;
+        const int64_t unit = sdb__powers_of_ten[6 - digits];
+        const int64_t number = (int64_t)random_below(&random, UINT64_MAX) >> i / 19 % 64;
+
+        check_coded_text(VECTOR_TIMESTAMP, form,
+                         VECTOR_TIMESTAMP_MIN + (int64_t)random_below(&random, span) / unit * unit,
+                         &random);
+        check_coded_text(VECTOR_DECIMAL, i % 19, i % 5 ? number : random_int(&random), &random);
+    }
+}
+END_TEST
+
+START_TEST(equal_decimals_have_equal_keys)
+{
+    static const char *const texts[] = {"12.5", "+12.50", "1250e-2", "012.5000000000000000000000"};
+    const struct vector coded = {.type = VECTOR_DECIMAL, .scale = 3, .ints = &(int64_t){12500}};
+    const struct value value = value_text(texts[_i], strlen(texts[_i]));
+
+    ck_assert_int_eq(key_of(&coded, ORDERED_DECIMAL),
+                     key_of(&(struct vector){.type = VECTOR_TEXT, .values = &value},
+                            ORDERED_DECIMAL));
 }
 END_TEST
 
@@ -223,6 +292,8 @@ void add_kernel_cases(Suite *suite)
     tcase_add_test(cases, kernels_match_their_definitions);
     tcase_add_test(cases, sums_lose_nothing_to_cancellation);
     tcase_add_test(cases, dates_round_trip_in_text_order);
+    tcase_add_test(cases, timestamps_and_decimals_round_trip);
+    tcase_add_loop_test(cases, equal_decimals_have_equal_keys, 0, 4);
     tcase_add_loop_test(cases, a_join_index_lists_the_rows_of_each_key_in_order, 0, 2);
     tcase_add_loop_test(cases, merged_group_tables_have_each_key_once, 0, 2);
     suite_add_tcase(suite, cases);

@@ -40,7 +40,7 @@ static sdb_status count_check(void *context)
 static void compare(const struct vector *vectors, unsigned count, bool is_nested)
 {
     for (unsigned i = 0; i < count; i++) {
-        uint8_t dates[2][VECTOR_DATE_SIZE];
+        uint8_t dates[2][VECTOR_TEXT_MAX];
         const struct value a = sdb__vector_get(&vectors[0], i, dates[0]);
         const struct value b = sdb__vector_get(&vectors[1], i, dates[1]);
         struct json json;

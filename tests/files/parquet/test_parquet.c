@@ -216,7 +216,7 @@ START_TEST(a_reader_skips_rows_within_and_across_pages)
         MUST(sdb__parquet_reader_read(reader, row, s.count, s, &buffer, &v));
         ck_assert_int_eq(v.type, _i == 2 ? VECTOR_DICTIONARY : VECTOR_TEXT);
         for (unsigned i = 0; i < s.count; i++, row++) {
-            const struct value got = sdb__vector_get(&v, i, (uint8_t[VECTOR_DATE_SIZE]){0});
+            const struct value got = sdb__vector_get(&v, i, (uint8_t[VECTOR_TEXT_MAX]){0});
 
             ck_assert(row % 8 ? sdb__value_integer(&got) == row % modulus : got.type == VALUE_NULL);
         }

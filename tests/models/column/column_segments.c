@@ -99,7 +99,7 @@ static void compare_block(const struct segment_builder *builder, const struct se
         if (!random_below(random, one_in)) rows[s.count++] = (uint16_t)i;
     MUST(sdb__segment_read(segment, block, s, &buffer, &texts, &vector));
     for (unsigned i = 0; i < s.count; i++) {
-        uint8_t date[VECTOR_DATE_SIZE];
+        uint8_t date[VECTOR_TEXT_MAX];
         const struct value want = segment_builder_value(builder, block * VECTOR_ROWS + rows[i]);
         const struct value got = sdb__vector_get(&vector, rows[i], date);
 

@@ -29,7 +29,7 @@ static uint64_t digest_vector(const struct vector *vector, struct selection s, u
                               struct segment_builder *copy)
 {
     for (unsigned i = 0; i < s.count; i++) {
-        uint8_t date[VECTOR_DATE_SIZE];
+        uint8_t date[VECTOR_TEXT_MAX];
         const struct value v = sdb__vector_get(vector, s.rows[i], date);
 
         digest = value_is_bytes(&v) ? sdb__digest(v.data, v.size, digest + v.type)
