@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* s3_access.c: decides who the client is and what it may do, before any of the body is read. */
+/* s3_access.c: decides who the client is and what it may do, before any of its data is read. */
 #include "engine/base/clock.h"
 #include "services/core/server_parts.h"
-#include "services/objects/s3/s3_api.h"
+#include "services/objects/s3/s3_form.h"
 
 static sdb_status authenticate(struct s3api_request *r)
 {
@@ -10,7 +10,7 @@ static sdb_status authenticate(struct s3api_request *r)
     char secret[SIGV4_HEX_SIZE];
     sdb_status status;
 
-    TRY(sdb__s3api_parse_signature(r));
+    TRY(r->form ? sdb__s3api_form_parse_signature(r) : sdb__s3api_parse_signature(r));
     if (!r->signature.access_key) return SDB_OK;
     if (!s3_equals(r->signature.service, "s3"))
         return S3_UNSUPPORTED(r, "the request is signed for a service other than s3");
@@ -19,7 +19,8 @@ static sdb_status authenticate(struct s3api_request *r)
         return S3_FAIL(r, 403, "InvalidAccessKeyId", "the access key is unknown, expired or "
                        "revoked; 'sdb s3 env' prints the key of a token");
     TRY(status);
-    TRY(sdb__s3api_verify_signature(r, secret, sdb__clock_unix_ms()));
+    TRY(r->form ? sdb__s3api_form_verify_signature(r, secret)
+                : sdb__s3api_verify_signature(r, secret, sdb__clock_unix_ms()));
     r->credential = credential;
     return SDB_OK;
 }
@@ -33,17 +34,6 @@ static sdb_status check_origin(struct s3api_request *r, bool is_cors_allowed)
     if (s3_header(r, "origin") && (!is_cors_allowed || s3_header(r, "x-amz-copy-source")))
         return S3_DENY(r, "with authentication off, a web page needs a CORS rule and cannot copy");
     return SDB_OK;
-}
-
-sdb_status sdb__s3api_check_bucket_acl(struct s3api_request *r)
-{
-    const char *acl = "";
-
-    if (r->credential.role) return SDB_OK;
-    if (*r->bucket.name && r->operation->flags & (S3_BUCKET_ACL | S3_OBJECT_ACL))
-        TRY(sdb__s3api_config_get(r, S3_ACL_CONFIG, &acl));
-    if (r->is_write ? s3_equals(acl, "public-read-write") : s3_acl_is_public(acl)) return SDB_OK;
-    return S3_DENY(r, S3_NOT_SIGNED);
 }
 
 static sdb_status require_s3_scope(struct s3api_request *r, struct scope_need need)
@@ -80,6 +70,23 @@ static sdb_status load_bucket(struct s3api_request *r)
     return SDB_OK;
 }
 
+static sdb_status check_rate(struct s3api_request *r)
+{
+    if (!sdb__auth_throttle(r->service->server, r->credential)) return SDB_OK;
+    return S3_FAIL(r, 503, "SlowDown", "too many requests (max_request_rate)");
+}
+
+static sdb_status authorize(struct s3api_request *r)
+{
+    TRY(sdb__s3api_check_permission(r));
+    if (r->is_write && r->credential.role == SDB_ROLE_READ)
+        return S3_DENY(r, "this access key has the role read");
+    TRY(check_operation_scope(r));
+    if (!*r->bucket.name && !(r->operation->flags & (S3_SERVICE | S3_NEW_BUCKET)))
+        return S3_FAIL(r, 404, "NoSuchBucket", "the bucket does not exist");
+    return SDB_OK;
+}
+
 sdb_status sdb__s3api_admit(struct s3api_request *r)
 {
     const sdb_server *server = r->service->server;
@@ -92,15 +99,21 @@ sdb_status sdb__s3api_admit(struct s3api_request *r)
                                : S3_FAIL(r, 403, "AccessForbidden", "no CORS rule allows this");
     r->credential = auth_anonymous(server);
     TRY(server->requires_auth ? authenticate(r) : check_origin(r, is_cors_allowed));
-    if (sdb__auth_throttle(r->service->server, r->credential))
-        return S3_FAIL(r, 503, "SlowDown", "too many requests (max_request_rate)");
+    TRY(check_rate(r));
     TRY(sdb__s3api_find_operation(r));
-    if (!*r->bucket.name || !(r->operation->flags & S3_OBJECT_ACL))
-        TRY(sdb__s3api_check_bucket_acl(r));
-    if (r->is_write && r->credential.role == SDB_ROLE_READ)
-        return S3_DENY(r, "this access key has the role read");
-    TRY(check_operation_scope(r));
-    if (!*r->bucket.name && !(r->operation->flags & (S3_SERVICE | S3_NEW_BUCKET)))
-        return S3_FAIL(r, 404, "NoSuchBucket", "the bucket does not exist");
-    return SDB_OK;
+    if (!(r->operation->flags & S3_FORM)) return authorize(r);
+    if (!r->signature.access_key) return SDB_OK;
+    return S3_BAD_ARGUMENT(r, "the signature of a form must be in its fields");
+}
+
+sdb_status sdb__s3api_admit_form(struct s3api_request *r)
+{
+    TRY(load_bucket(r));
+    TRY(sdb__s3api_form_read_fields(r));
+    if (r->service->server->requires_auth) {
+        TRY(authenticate(r));
+        TRY(check_rate(r));
+    }
+    TRY(authorize(r));
+    return sdb__s3api_form_prepare(r);
 }

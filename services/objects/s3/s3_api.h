@@ -22,13 +22,17 @@
 #define S3_INITIATOR "<Initiator>" S3_ACCOUNT "</Initiator>"
 #define S3_DEFAULT_REGION "us-east-1"
 #define S3_ACL_CONFIG "s3.acl"
-#define S3_NOT_SIGNED "the request is not signed, and no ACL allows it"
+#define S3_NOT_SIGNED "the request is not signed, and no ACL or policy allows it"
+#define S3_V4_ALGORITHM "AWS4-HMAC-SHA256"
+/* From a follower to the leader: "http://" or "https://", and the address of the client. */
+#define S3_CLIENT_HEADER "sdb-forwarded-client"
 
 enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256, S3_MASTER_KEY_BYTES = 32 };
 
 struct s3_service {
     sdb_server *server;
     struct http_server *listener;
+    struct http_server *peer_listener; /* for the writes that followers forward */
     struct net_link requests, forwards;
     const char *region, *domain;
     uint64_t max_put_size, min_part_size, last_request_id;
@@ -53,7 +57,13 @@ enum {
     S3_COMPLETES = 1 << 9,  /* checksum headers describe the object, and not the body */
     /* Without one of these, a scoped token needs the object or the whole bucket in the path. */
     S3_LISTS_PREFIX = 1 << 10, /* it reads the keys that begin with the parameter "prefix" */
-    S3_CHECKS_SCOPE = 1 << 11  /* it checks or filters any keys or buckets that it touches */
+    S3_CHECKS_SCOPE = 1 << 11, /* it checks or filters any keys or buckets that it touches */
+
+    S3_MANY_KEYS = 1 << 12,       /* the body names the keys, and the policy decides for each */
+    S3_SETS_ATTRIBUTES = 1 << 13, /* the headers give the ACL and the tags of a new object */
+    S3_POLICY = 1 << 14,          /* it reads or changes the bucket's policy */
+    S3_JSON_BODY = 1 << 15,       /* the body is collected, but is not XML */
+    S3_FORM = 1 << 16             /* the body is a form, which holds the signature and the key */
 };
 
 /* A GET or HEAD reads, and any other method writes. The steps are optional. */
@@ -71,13 +81,14 @@ struct s3_operation {
 extern const struct s3_operation sdb__s3api_bucket_operations[], sdb__s3api_object_operations[],
     sdb__s3api_listing_operations[], sdb__s3api_multipart_operations[],
     sdb__s3api_attribute_operations[], sdb__s3api_cors_operations[],
-    sdb__s3api_lifecycle_operations[];
+    sdb__s3api_lifecycle_operations[], sdb__s3api_policy_operations[],
+    sdb__s3api_form_operations[];
 
 struct s3_signature {
     const char *access_key; /* NULL for an anonymous request */
     const char *region, *service, *timestamp, *signed_headers, *claimed;
-    uint64_t time_ms, expires_s;
-    bool is_presigned, is_verified;
+    uint64_t time_ms, expires_s; /* in version 2, `expires_s` is a Unix time */
+    bool is_presigned, is_verified, is_v2;
     struct sigv4_result result; /* its signature advances with each signed chunk */
 };
 
@@ -94,7 +105,7 @@ struct s3_chunks {
 /* What the headers promise about the body, and what has arrived. */
 struct s3_payload {
     bool is_chunked, has_md5, has_trailer;
-    uint64_t declared_size, max_size, size;
+    uint64_t declared_size, min_size, max_size, size;
     const char *declared_sha256, *declared_checksum;
     uint8_t md5[16];
     struct s3_checksum sha256, checksum;
@@ -116,13 +127,19 @@ struct s3api_request {
     struct sigv4_pair query[SIGV4_PAIRS_MAX];
     struct http_header *headers; /* with the x-amz-* parameters of the query */
     size_t query_count, header_count;
-    bool is_write, is_virtual_host;
+    size_t query_header_count; /* the first headers are those from the query */
+    struct net_address client; /* its port is 0 if it is unknown */
+    bool is_client_secure;
+    bool is_write, is_virtual_host, is_allowed_by_policy;
+    bool has_document; /* the body has been collected and parsed */
     const struct s3_operation *operation;
     struct s3_signature signature;
     struct credential credential;
     sdb_bucket bucket;
+    struct s3_parsed_policy *policies;
 
     struct s3_payload payload;
+    struct form_parser *form;
     struct xml_node *xml;         /* the body; NULL if it is empty */
     struct object_upload *upload; /* if it is set, it owns the writer */
     sdb_object_writer *writer;
@@ -207,6 +224,8 @@ static inline bool s3_acl_is_public(const char *acl)
 /* Sets the path, the name, the query and the headers. */
 sdb_status sdb__s3api_parse_target(struct s3api_request *r);
 sdb_status sdb__s3api_find_operation(struct s3api_request *r);
+/* Refuses the headers of features that are not supported. */
+sdb_status sdb__s3api_check_headers(struct s3api_request *r);
 /* Percent-decodes UTF-8 text into the arena. */
 sdb_status sdb__s3api_decode(struct s3api_request *r, const char *text, size_t size, bool is_form,
                              const char **out_text);
@@ -227,6 +246,15 @@ sdb_status sdb__s3api_check_children(struct s3api_request *r, const struct xml_n
 sdb_status sdb__s3api_parse_signature(struct s3api_request *r);
 sdb_status sdb__s3api_verify_signature(struct s3api_request *r, const char *secret,
                                        uint64_t now_ms);
+/* Reads KEY/DATE/REGION/SERVICE/aws4_request, and x-amz-date. */
+sdb_status sdb__s3api_parse_credential(struct s3api_request *r, const char *text);
+/* Verifies that the claimed signature is that of `text`. */
+sdb_status sdb__s3api_verify_text(struct s3api_request *r, const char *secret, const char *text);
+/* The same three steps for Signature Version 2. */
+sdb_status sdb__s3api_parse_signature_v2(struct s3api_request *r);
+sdb_status sdb__s3api_verify_signature_v2(struct s3api_request *r, const char *secret,
+                                          uint64_t now_ms);
+sdb_status sdb__s3api_compare_v2(struct s3api_request *r, const char *secret, sdb_slice text);
 /* Verifies the next signature of a chunked body, over the bytes in `hash`. */
 sdb_status sdb__s3api_verify_chunk(struct s3api_request *r, struct s3_checksum *hash,
                                    bool is_trailer, const char *claimed);
@@ -238,17 +266,29 @@ sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *acc
                                struct credential *out_credential, char out_secret[SIGV4_HEX_SIZE]);
 /* Authenticates, finds the operation and the bucket, and authorizes. A preflight has none. */
 sdb_status sdb__s3api_admit(struct s3api_request *r);
+/* A form is authenticated and authorized by this instead, once its fields have arrived. */
+sdb_status sdb__s3api_admit_form(struct s3api_request *r);
 /* Fails unless the token's scope covers the object. */
 sdb_status sdb__s3api_check_scope(struct s3api_request *r, const sdb_object_name *name,
                                   bool writes);
-/* Fails unless the client has a key, or the bucket's ACL allows the request. */
-sdb_status sdb__s3api_check_bucket_acl(struct s3api_request *r);
+
+/* ---- s3_permissions.c --------------------------------------------------------------------- */
+
+/* Fails if the policy denies the request, or if no key, ACL or policy allows it. Needs r->txn. */
+sdb_status sdb__s3api_check_permission(struct s3api_request *r);
+/* The same for deleting r->name. */
+sdb_status sdb__s3api_check_delete(struct s3api_request *r);
+/* The same for the request's object, or the source of a copy. `object` is NULL if it is missing. */
+sdb_status sdb__s3api_check_object(struct s3api_request *r, const sdb_object_name *name,
+                                   const sdb_object *object);
 
 /* ---- s3_payload.c ------------------------------------------------------------------------- */
 
 sdb_status sdb__s3api_payload_init(struct s3api_request *r);
 /* Consumes a prefix of `input`, and returns the object data in it, which may be empty. */
 sdb_status sdb__s3api_payload_next(struct s3api_request *r, sdb_slice *input, sdb_slice *out_data);
+/* Adds to the size of the data, and checks its limit. */
+sdb_status sdb__s3api_payload_count(struct s3api_request *r, size_t size);
 /* Hashes data. It may run on another thread, beside sdb__s3api_payload_next. */
 void sdb__s3api_payload_observe(void *request, const void *data, size_t size);
 /* Checks the size and all digests. For an upload, it sets the checksum in r->options. */
@@ -305,6 +345,8 @@ static inline const char *s3_label(const sdb_object *object)
 sdb_status sdb__s3api_open(struct s3api_request *r, const sdb_object_name *name, unsigned flags);
 sdb_status sdb__s3api_open_source(struct s3api_request *r, unsigned flags,
                                   sdb_object_name *out_name);
+/* Stores r->writer as r->name, and adds the headers that describe the result. */
+sdb_status sdb__s3api_commit_object(struct s3api_request *r, sdb_object_result *out_result);
 /* Copies the range of r->reader to a new r->writer, and finishes that. */
 sdb_status sdb__s3api_copy_data(struct s3api_request *r);
 /* Writes the result of a copy from r->reader. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* s3_dispatch.c: takes a request through admission, its body, its transaction and the sync. */
 #include "services/core/leadership.h"
-#include "services/objects/s3/s3_api.h"
+#include "services/objects/s3/s3_form.h"
 
 struct s3api_request *sdb__s3api_request_new(struct s3_service *service, struct http_request *http)
 {
@@ -12,6 +12,8 @@ struct s3api_request *sdb__s3api_request_new(struct s3_service *service, struct 
     r->service = service;
     r->db = service->server->db;
     r->http = http;
+    r->client = http->peer;
+    r->is_client_secure = http->is_tls;
     r->id = ++service->last_request_id;
     r->is_write = !sdb__s3api_is_listed("GET HEAD OPTIONS", ' ', http->method);
     r->arena.allocator = r->out.allocator = r->reply_headers.allocator = allocator;
@@ -50,7 +52,7 @@ static sdb_status attempt(sdb_txn *txn, void *request)
     r->error_code = NULL;
     r->out.buffer.size = r->reply_headers.buffer.size = 0;
     if (r->is_write) sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
-    TRY(sdb__s3api_check_bucket_acl(r)); /* it may have changed while the body arrived */
+    TRY(sdb__s3api_check_permission(r)); /* it may have changed while the body arrived */
     if (root)
         sdb__write_format(&r->out, XML_DECLARATION
                           "<%s xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">", root);
@@ -74,12 +76,18 @@ static sdb_status read_document(struct s3api_request *r)
     if (r->payload.has_md5 && !EVP_Digest(http->body, http->body_size, md5, NULL, EVP_md5(), NULL))
         return FAIL(SDB_NOMEM, "OpenSSL cannot compute MD5");
     TRY(sdb__s3api_payload_verify(r, md5));
+    r->has_document = true;
     return sdb__s3api_parse_body(r);
+}
+
+static bool takes_document(const struct s3api_request *r)
+{
+    return r->operation->body_root || r->operation->flags & S3_JSON_BODY;
 }
 
 static sdb_status run_steps(struct s3api_request *r)
 {
-    if (r->operation->body_root) TRY(read_document(r));
+    if (takes_document(r)) TRY(read_document(r));
     if (r->operation->stage) TRY(r->operation->stage(r));
     return sdb_txn_run(r->db, r->is_write ? SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE : SDB_TXN_READ,
                        attempt, r, 0);
@@ -132,6 +140,35 @@ static void after_upload(void *request, sdb_status status, sdb_object_writer *wr
     if (status != SDB_OK) reply(r, status);
 }
 
+static sdb_status start_upload(struct s3api_request *r)
+{
+    static const struct object_upload_handler handler = {sdb__s3api_payload_observe, after_upload};
+
+    return sdb__upload_new(r->service->server, r->http, r->options.storage, &handler, r,
+                           &r->upload);
+}
+
+static sdb_status run_in_snapshot(struct s3api_request *r, s3_step *step)
+{
+    sdb_status status;
+
+    TRY(sdb_txn_begin(r->db, SDB_TXN_READ, &r->txn));
+    status = step(r);
+    sdb_txn_abort(r->txn);
+    r->txn = NULL;
+    return status;
+}
+
+/* The upload of a form starts after its fields have been admitted. */
+static sdb_status next_data(struct s3api_request *r, sdb_slice *input, sdb_slice *out_data)
+{
+    if (!r->form) return sdb__s3api_payload_next(r, input, out_data);
+    TRY(sdb__s3api_form_next(r, input, out_data));
+    if (r->upload || !r->form->filename) return SDB_OK;
+    TRY(run_in_snapshot(r, sdb__s3api_admit_form));
+    return start_upload(r);
+}
+
 static void on_piece(struct http_request *http, const uint8_t *bytes, size_t size)
 {
     struct s3api_request *r = http->user;
@@ -139,7 +176,7 @@ static void on_piece(struct http_request *http, const uint8_t *bytes, size_t siz
     sdb_status status = SDB_OK;
 
     metric_add(&r->service->received, (int64_t)size);
-    while (input.size && (status = sdb__s3api_payload_next(r, &input, &data)) == SDB_OK)
+    while (input.size && (status = next_data(r, &input, &data)) == SDB_OK)
         if (data.size) sdb__upload_write(r->upload, data.data, data.size);
     if (status != SDB_OK) reply(r, status);
 }
@@ -149,22 +186,21 @@ static void after_body(struct http_request *http, sdb_status status)
     struct s3api_request *r = http->user;
 
     if (status != SDB_OK) status = S3_FAIL(r, 400, "IncompleteBody", "the body did not arrive");
-    else if (r->upload) sdb__upload_finish(r->upload);
-    else status = submit(r);
+    else if (r->form) status = sdb__s3api_form_end(r);
+    if (status == SDB_OK && r->upload) sdb__upload_finish(r->upload);
+    else if (status == SDB_OK) status = submit(r);
     if (status != SDB_OK) reply(r, status);
 }
 
 /* After SDB_OK the request may be finished already. */
 static sdb_status receive_body(struct s3api_request *r)
 {
-    static const struct object_upload_handler handler = {sdb__s3api_payload_observe, after_upload};
-
-    if (r->operation->body_root) {
+    if (takes_document(r)) {
         sdb__http_read_body(r->http, XML_MAX_BYTES, after_body);
         return SDB_OK;
     }
-    if (!(r->operation->flags & S3_UPLOAD)) return submit(r);
-    TRY(sdb__upload_new(r->service->server, r->http, r->options.storage, &handler, r, &r->upload));
+    if (r->operation->flags & S3_UPLOAD) TRY(start_upload(r));
+    else if (!r->form) return submit(r);
     sdb__http_stream_body(r->http, INT64_MAX, on_piece, after_body);
     return SDB_OK;
 }
@@ -179,7 +215,7 @@ static sdb_status prepare(struct s3api_request *r)
     if (!r->operation) return SDB_OK;
     if (r->is_write && !sdb__server_is_leader(server))
         return sdb__server_forwards(server) ? SDB_END : sdb__server_refuse_write(server);
-    if (r->operation->body_root || r->operation->flags & S3_UPLOAD) TRY(sdb__s3api_payload_init(r));
+    if (takes_document(r) || r->operation->flags & S3_UPLOAD) TRY(sdb__s3api_payload_init(r));
     return r->operation->prepare ? r->operation->prepare(r) : SDB_OK;
 }
 
@@ -187,12 +223,7 @@ static void after_barrier(void *request, sdb_status status)
 {
     struct s3api_request *r = request;
 
-    if (status == SDB_OK) status = sdb_txn_begin(r->db, SDB_TXN_READ, &r->txn);
-    if (status == SDB_OK) {
-        status = prepare(r);
-        sdb_txn_abort(r->txn);
-        r->txn = NULL;
-    }
+    if (status == SDB_OK) status = run_in_snapshot(r, prepare);
     if (status == SDB_OK && r->operation && r->operation->run) {
         status = receive_body(r);
         if (status == SDB_OK) return;

@@ -2,8 +2,8 @@
 /*
  * s3_forward.c: streams a write from a follower to the leader, over a connection between nodes.
  *
- * The head is passed on unchanged, so the leader verifies the signature again. The body is not
- * kept, so nothing is retried here: a failure is a 503, which S3 clients retry.
+ * The head is passed on with the client's address added, and the leader verifies the signature
+ * again. The body is not kept, so nothing is retried: a failure is a 503, which S3 clients retry.
  */
 #include "engine/net/http_parser.h"
 #include "engine/net/http_writer.h"
@@ -153,9 +153,14 @@ static sdb_status start_forward(struct s3api_request *r)
     const struct http_request *http = r->http;
     struct s3_forward *f = sdb__arena_alloc(&r->arena, sizeof *f);
     const struct node_member *leader;
+    char client[NET_ADDRESS_TEXT_MAX];
 
     if (!r->service->listener) return FAIL(SDB_BUSY, "the server is shutting down");
     sdb__write_format(&r->out, "%s %s HTTP/1.1\r\n", http->method, http->target);
+    /* It comes first, so the leader does not read a header of this name from the client. */
+    sdb__write_format(&r->out, S3_CLIENT_HEADER ":%s://%s\r\n",
+                      r->is_client_secure ? "https" : "http",
+                      sdb__address_format(&r->client, client));
     for (size_t i = 0; i < http->header_count; i++)
         sdb__write_format(&r->out, "%s:%s\r\n", http->headers[i].name, http->headers[i].value);
     write_text(&r->out, "\r\n");
@@ -184,7 +189,7 @@ void sdb__s3api_forward(struct s3api_request *r)
 static void on_accepted(void *service, const struct peer_node *from, struct net_stream *stream)
 {
     (void)from;
-    sdb__http_server_adopt(((struct s3_service *)service)->listener, stream);
+    sdb__http_server_adopt(((struct s3_service *)service)->peer_listener, stream);
 }
 
 void sdb__s3api_forwarding_start(struct s3_service *service)

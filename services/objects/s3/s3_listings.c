@@ -125,7 +125,7 @@ static sdb_status list_objects_v2(struct s3api_request *r)
     TRY(write_page(r, &page));
     sdb__s3api_xml_number(&r->out, "KeyCount", page.count);
     write_key(&page, &r->out, "StartAfter", s3_query(r, "start-after"));
-    sdb__s3api_xml_string(&r->out, "ContinuationToken", token);
+    sdb__s3api_xml_string(&r->out, "ContinuationToken", s3_query(r, "continuation-token"));
     if (page.is_truncated)
         sdb__write_format(&r->out, "<NextContinuationToken>1.%s</NextContinuationToken>",
                           s3_checked(r, sdb__s3_encode(&r->arena, page.last_key, false)));

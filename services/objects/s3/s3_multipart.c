@@ -135,10 +135,10 @@ static sdb_status prepare_part_copy(struct s3api_request *r)
     r->length = sdb_object_info(r->reader)->size;
     if (range) {
         at = at && ascii_read_number(&at, &r->offset) ? s3_after(at, "-") : NULL;
-        if (!at || !ascii_read_number(&at, &last) || *at || last < r->offset ||
-            last >= r->length)
-            return S3_BAD_ARGUMENT(r, "x-amz-copy-source-range must be bytes=FIRST-LAST, within "
-                                      "the source's %" PRIu64 " bytes", r->length);
+        if (!at || !ascii_read_number(&at, &last) || *at || last < r->offset)
+            return S3_BAD_ARGUMENT(r, "x-amz-copy-source-range must be bytes=FIRST-LAST");
+        if (last >= r->length)
+            return S3_FAIL(r, 400, "InvalidRange", "the source has %" PRIu64 " bytes", r->length);
         r->length = last - r->offset + 1;
     }
     if (r->length <= r->service->max_put_size) return SDB_OK;
@@ -314,8 +314,9 @@ static sdb_status complete_upload(struct s3api_request *r)
 }
 
 const struct s3_operation sdb__s3api_multipart_operations[] = {
-    {"POST", "uploads", S3_OBJECT | S3_BUCKET_ACL, .reply_root = "InitiateMultipartUploadResult",
-     .prepare = sdb__s3api_read_attributes, .run = create_upload},
+    {"POST", "uploads", S3_OBJECT | S3_BUCKET_ACL | S3_SETS_ATTRIBUTES,
+     .reply_root = "InitiateMultipartUploadResult", .prepare = sdb__s3api_read_attributes,
+     .run = create_upload},
     {"PUT", "uploadId", S3_OBJECT | S3_BUCKET_ACL | S3_UPLOAD | S3_BATCHED, .prepare = prepare_part,
      .run = put_part},
     {"PUT", "uploadId", S3_OBJECT | S3_COPY, .reply_root = "CopyPartResult",

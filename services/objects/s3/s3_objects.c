@@ -7,7 +7,6 @@
 #include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
-/* An anonymous client learns that a key is missing only if it may list the bucket. */
 sdb_status sdb__s3api_open(struct s3api_request *r, const sdb_object_name *name, unsigned flags)
 {
     const sdb_object *object;
@@ -18,11 +17,8 @@ sdb_status sdb__s3api_open(struct s3api_request *r, const sdb_object_name *name,
     status = sdb_object_open(r->db, r->txn, name, flags | SDB_OBJECT_MARKERS, &r->reader);
     if (status != SDB_OK && status != SDB_NOTFOUND) return status;
     object = status == SDB_OK ? sdb_object_info(r->reader) : NULL;
-    if (object && !object->is_delete_marker)
-        return r->credential.role || s3_acl_is_public(object->attributes.acl)
-                   ? SDB_OK
-                   : S3_DENY(r, S3_NOT_SIGNED);
-    TRY(sdb__s3api_check_bucket_acl(r));
+    TRY(sdb__s3api_check_object(r, name, object));
+    if (object && !object->is_delete_marker) return SDB_OK;
     if (object) {
         sdb__s3api_add_header(r, "x-amz-delete-marker", "true");
         sdb__s3api_add_version(r, object->version);
@@ -163,19 +159,42 @@ static sdb_status get_object(struct s3api_request *r)
     return SDB_OK;
 }
 
+static sdb_status write_object_parts(struct s3api_request *r, unsigned count)
+{
+    static const char max_name[] = "x-amz-max-parts", marker_name[] = "x-amz-part-number-marker";
+    uint64_t max = S3_PAGE_MAX, last = 0, offset, size;
+
+    TRY(sdb__s3api_number(r, max_name, s3_header(r, max_name), 0, INT32_MAX, &max));
+    TRY(sdb__s3api_number(r, marker_name, s3_header(r, marker_name), 0, INT32_MAX, &last));
+    if (max > S3_PAGE_MAX) max = S3_PAGE_MAX;
+    write_text(&r->out, "<ObjectParts>");
+    sdb__s3api_xml_number(&r->out, "PartsCount", count);
+    sdb__s3api_xml_number(&r->out, "MaxParts", max);
+    sdb__s3api_xml_number(&r->out, "PartNumberMarker", last);
+    for (; max && last < count; max--) {
+        TRY(sdb_object_part_range(r->reader, (unsigned)++last, &offset, &size));
+        write_text(&r->out, "<Part>");
+        sdb__s3api_xml_number(&r->out, "PartNumber", last);
+        sdb__s3api_xml_number(&r->out, "Size", size);
+        write_text(&r->out, "</Part>");
+    }
+    sdb__s3api_xml_number(&r->out, "NextPartNumberMarker", last);
+    xml_write_flag(&r->out, "IsTruncated", last < count);
+    write_text(&r->out, "</ObjectParts>");
+    return SDB_OK;
+}
+
 static sdb_status get_object_attributes(struct s3api_request *r)
 {
     const sdb_object *object;
 
-    TRY(sdb__s3api_open(r, &r->name, SDB_OBJECT_HEAD));
+    TRY(sdb__s3api_open(r, &r->name, 0));
     object = sdb_object_info(r->reader);
     add_validators(r, object);
     sdb__s3api_xml_string(&r->out, "ETag", object->etag);
     sdb__s3api_xml_string(&r->out, "StorageClass", s3_label(object));
     sdb__s3api_xml_number(&r->out, "ObjectSize", object->size);
-    if (object->parts)
-        sdb__write_format(&r->out, "<ObjectParts><PartsCount>%u</PartsCount></ObjectParts>",
-                          object->parts);
+    if (object->parts) TRY(write_object_parts(r, object->parts));
     write_text(&r->out, "<Checksum>");
     sdb__s3api_add_checksum(r, &r->out, object->attributes.checksum, true);
     write_text(&r->out, "</Checksum>");
@@ -192,15 +211,20 @@ static sdb_status prepare_put(struct s3api_request *r)
     return sdb__s3api_read_attributes(r);
 }
 
+sdb_status sdb__s3api_commit_object(struct s3api_request *r, sdb_object_result *out_result)
+{
+    TRY(sdb_object_writer_commit(r->writer, r->txn, &r->name, &r->options, out_result));
+    sdb__s3api_add_header(r, "ETag", S3_FORMAT(r, "\"%s\"", out_result->etag));
+    sdb__s3api_add_version(r, out_result->version);
+    sdb__s3api_add_checksum(r, NULL, r->options.attributes.checksum, true);
+    return SDB_OK;
+}
+
 static sdb_status put_object(struct s3api_request *r)
 {
     sdb_object_result result;
 
-    TRY(sdb_object_writer_commit(r->writer, r->txn, &r->name, &r->options, &result));
-    sdb__s3api_add_header(r, "ETag", S3_FORMAT(r, "\"%s\"", result.etag));
-    sdb__s3api_add_version(r, result.version);
-    sdb__s3api_add_checksum(r, NULL, r->options.attributes.checksum, true);
-    return SDB_OK;
+    return sdb__s3api_commit_object(r, &result);
 }
 
 sdb_status sdb__s3api_open_source(struct s3api_request *r, unsigned flags,
@@ -209,7 +233,8 @@ sdb_status sdb__s3api_open_source(struct s3api_request *r, unsigned flags,
     sdb_bucket bucket;
 
     TRY(sdb__s3api_parse_copy_source(r, out_name));
-    if (sdb_bucket_get(r->db, r->txn, out_name->bucket, &bucket) == SDB_NOTFOUND)
+    if (r->credential.role &&
+        sdb_bucket_get(r->db, r->txn, out_name->bucket, &bucket) == SDB_NOTFOUND)
         return S3_FAIL(r, 404, "NoSuchBucket", "the source bucket does not exist");
     TRY(sdb__s3api_open(r, out_name, flags));
     if (evaluate_conditions(r, "x-amz-copy-source-if-") == 200) return SDB_OK;
@@ -259,8 +284,13 @@ static sdb_status stage_copy(struct s3api_request *r)
 {
     const sdb_object *object;
     sdb_object_name source;
+    sdb_status status;
 
-    TRY(sdb__s3api_open_source(r, 0, &source));
+    TRY(sdb_txn_begin(r->db, SDB_TXN_READ, &r->txn));
+    status = sdb__s3api_open_source(r, 0, &source);
+    sdb_txn_abort(r->txn);
+    r->txn = NULL;
+    TRY(status);
     object = sdb_object_info(r->reader);
     if (object->storage == r->options.storage || object->size <= SDB_OBJECT_INLINE_MAX)
         return SDB_OK;
@@ -313,8 +343,7 @@ static sdb_status copy_object(struct s3api_request *r)
 
 static sdb_status delete_one(struct s3api_request *r, sdb_object_result *out_result)
 {
-    if (r->name.version && !r->credential.role)
-        return S3_DENY(r, "only a signed request can delete a version");
+    TRY(sdb__s3api_check_delete(r));
     return sdb_object_delete(r->db, r->txn, &r->name, &r->options, out_result);
 }
 
@@ -328,7 +357,7 @@ static sdb_status delete_object(struct s3api_request *r)
     return SDB_OK;
 }
 
-/* A bad key or a failed condition is reported in the result, and the other keys are deleted. */
+/* A bad key, a refusal or a failed condition is reported, and the other keys are deleted. */
 static sdb_status delete_listed(struct s3api_request *r, const struct xml_node *node, bool is_quiet)
 {
     sdb_object_result result;
@@ -343,11 +372,14 @@ static sdb_status delete_listed(struct s3api_request *r, const struct xml_node *
     TRY(sdb__s3api_check_scope(r, &r->name, true));
     if (s3_equals(r->name.version, "")) r->name.version = NULL;
     status = delete_one(r, &result);
-    code = status == SDB_CONSTRAINT                       ? "PreconditionFailed"
+    code = r->error_code                                  ? r->error_code
+           : status == SDB_CONSTRAINT                     ? "PreconditionFailed"
            : status == SDB_NOTFOUND                       ? "NoSuchKey"
            : status == SDB_INVALID || status == SDB_LIMIT ? "InvalidArgument"
                                                           : NULL;
-    if (status == SDB_OK ? is_quiet : !code || r->error_code) return status;
+    r->error_code = NULL;
+    r->http_status = 0;
+    if (status == SDB_OK ? is_quiet : !code) return status;
     write_text(&r->out, code ? "<Error>" : "<Deleted>");
     sdb__s3api_xml_string(&r->out, "Key", r->name.key);
     sdb__s3api_xml_string(&r->out, "VersionId", r->name.version);
@@ -382,14 +414,14 @@ static sdb_status delete_objects(struct s3api_request *r)
 const struct s3_operation sdb__s3api_object_operations[] = {
     {"GET", "", S3_OBJECT | S3_OBJECT_ACL, .prepare = get_object},
     {"HEAD", "", S3_OBJECT | S3_OBJECT_ACL, .prepare = get_object},
-    {"PUT", "", S3_OBJECT | S3_BUCKET_ACL | S3_UPLOAD | S3_BATCHED, .prepare = prepare_put,
-     .run = put_object},
-    {"PUT", "", S3_OBJECT | S3_COPY, .reply_root = "CopyObjectResult", .prepare = prepare_put,
-     .stage = stage_copy, .run = copy_object},
+    {"PUT", "", S3_OBJECT | S3_BUCKET_ACL | S3_SETS_ATTRIBUTES | S3_UPLOAD | S3_BATCHED,
+     .prepare = prepare_put, .run = put_object},
+    {"PUT", "", S3_OBJECT | S3_SETS_ATTRIBUTES | S3_COPY, .reply_root = "CopyObjectResult",
+     .prepare = prepare_put, .stage = stage_copy, .run = copy_object},
     {"DELETE", "", S3_OBJECT | S3_BUCKET_ACL | S3_BATCHED, .prepare = sdb__s3api_read_conditions,
      .run = delete_object},
-    {"POST", "delete", S3_BUCKET | S3_BUCKET_ACL | S3_CHECKS_SCOPE, "Delete", "DeleteResult",
-     .run = delete_objects},
+    {"POST", "delete", S3_BUCKET | S3_BUCKET_ACL | S3_CHECKS_SCOPE | S3_MANY_KEYS, "Delete",
+     "DeleteResult", .run = delete_objects},
     {"GET", "attributes", S3_OBJECT, .reply_root = "GetObjectAttributesResponse",
      .run = get_object_attributes},
     {0}};

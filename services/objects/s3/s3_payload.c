@@ -36,6 +36,19 @@ static sdb_status read_content_hash(struct s3api_request *r)
     return SDB_OK;
 }
 
+/*
+ * When the SDK for JavaScript presigns a URL without a checksum, it adds that of an empty body and
+ * x-amz-sdk-checksum-algorithm. Such a value says nothing about the data that will be sent.
+ */
+static bool is_sdk_placeholder(const struct s3api_request *r, const char *name, const char *value)
+{
+    struct s3_checksum empty = {.algorithm = sdb__s3api_algorithm_find(name)};
+    char text[S3_CHECKSUM_TEXT];
+
+    return empty.algorithm && s3_query(r, "x-amz-sdk-checksum-algorithm") &&
+           sdb__s3api_checksum_text(&empty, text) == SDB_OK && s3_equals(value, text);
+}
+
 static sdb_status read_checksum_headers(struct s3api_request *r)
 {
     struct s3_payload *p = &r->payload;
@@ -46,6 +59,10 @@ static sdb_status read_checksum_headers(struct s3api_request *r)
         const char *name = s3_after(is_trailer ? header->value : header->name, S3_CHECKSUM_HEADER);
 
         if (!name || sdb__s3api_is_listed("algorithm mode type", ' ', name)) continue;
+        if (i < r->query_header_count && is_sdk_placeholder(r, name, header->value)) continue;
+        if (p->checksum.algorithm == sdb__s3api_algorithm_find(name) &&
+            s3_equals(p->declared_checksum, header->value))
+            continue; /* it is both in the query and in a header */
         if (p->checksum.algorithm) return S3_BAD_REQUEST(r, "a request has at most one checksum");
         p->checksum.algorithm = sdb__s3api_algorithm_find(name);
         if (!p->checksum.algorithm)
@@ -67,7 +84,7 @@ sdb_status sdb__s3api_payload_init(struct s3api_request *r)
 {
     static const char length[] = "x-amz-decoded-content-length";
     struct s3_payload *p = &r->payload;
-    const bool is_upload = r->operation->flags & S3_UPLOAD;
+    const bool is_upload = r->operation->flags & (S3_UPLOAD | S3_FORM);
     const char *md5 = s3_header(r, "content-md5");
 
     TRY(read_content_hash(r));
@@ -76,7 +93,7 @@ sdb_status sdb__s3api_payload_init(struct s3api_request *r)
     if (md5 && !sdb__s3api_digest_decode(md5, sizeof p->md5, p->md5))
         return S3_FAIL(r, 400, "InvalidDigest", "Content-MD5 must be 16 bytes in base64");
     p->max_size = is_upload ? r->service->max_put_size : XML_MAX_BYTES;
-    p->declared_size = p->is_chunked ? HTTP_UNKNOWN_LENGTH : r->http->content_length;
+    p->declared_size = p->is_chunked || r->form ? HTTP_UNKNOWN_LENGTH : r->http->content_length;
     if (p->is_chunked) {
         if (!is_upload) return S3_UNSUPPORTED(r, "only objects and parts may be aws-chunked");
         TRY(sdb__s3api_number(r, length, s3_header(r, length), 0, INT64_MAX, &p->declared_size));
@@ -167,8 +184,13 @@ sdb_status sdb__s3api_payload_next(struct s3api_request *r, sdb_slice *input, sd
     }
     *out_data = (sdb_slice){at, size};
     *input = (sdb_slice){at + size, (size_t)(end - at) - size};
-    p->size += size;
-    return check_size(r, p->size);
+    return sdb__s3api_payload_count(r, size);
+}
+
+sdb_status sdb__s3api_payload_count(struct s3api_request *r, size_t size)
+{
+    r->payload.size += size;
+    return check_size(r, r->payload.size);
 }
 
 /* ---- digests ------------------------------------------------------------------------------ */

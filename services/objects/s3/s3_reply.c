@@ -105,6 +105,9 @@ void sdb__s3api_reply(struct s3api_request *r, sdb_status status)
         return;
     }
     sdb_object_close(r->reader);
-    sdb__http_reply(r->http, r->http_status, body->size ? "application/xml" : NULL, body->data,
-                    body->size);
+    sdb__http_reply(r->http, r->http_status,
+                    !body->size          ? NULL
+                    : *body->data == '<' ? "application/xml"
+                                         : "application/json",
+                    body->data, body->size);
 }

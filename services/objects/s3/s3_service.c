@@ -23,6 +23,22 @@ static void on_request(void *service, struct http_request *http)
     else sdb__http_reply_error(http, 503, "out of memory");
 }
 
+/* Policies must see the client, and not the follower. Only peers are trusted to name it. */
+static void on_forwarded_request(void *service, struct http_request *http)
+{
+    const char *client = http_request_header(http, S3_CLIENT_HEADER);
+    const char *address = client ? s3_after(strstr(client, "://"), "://") : NULL;
+    struct s3api_request *r = sdb__s3api_request_new(service, http);
+
+    if (!r) {
+        sdb__http_reply_error(http, 503, "out of memory");
+        return;
+    }
+    r->is_client_secure = s3_after(client, "https:") != NULL;
+    if (!address || sdb__address_parse(address, &r->client) != SDB_OK) r->client.port = 0;
+    sdb__s3api_dispatch(r);
+}
+
 static void on_finish(void *context, const struct http_request *http, int status, uint64_t bytes)
 {
     struct s3_service *service = context;
@@ -100,7 +116,8 @@ static void write_gauges(void *state, struct text_writer *out)
 
     if (service->listener)
         sdb__metric_write(out, METRIC_GAUGE, "sdb_s3_active_requests", "S3 requests in progress.",
-                          sdb__http_server_stats(service->listener).active_requests);
+                          sdb__http_server_stats(service->listener).active_requests +
+                              sdb__http_server_stats(service->peer_listener).active_requests);
 }
 
 static bool is_enabled(const sdb_server *server)
@@ -123,7 +140,10 @@ static sdb_status open_listener(struct s3_service *service)
     TRY(sdb__s3_xml_load());
     TRY(sdb__server_listen_address(server, "s3.listen", &options.address));
     if (server->requires_auth) TRY(sdb__s3api_load_master_key(service));
-    return sdb__http_server_open(server->loop, &options, &service->listener);
+    TRY(sdb__http_server_open(server->loop, &options, &service->listener));
+    options.on_request = on_forwarded_request;
+    options.has_no_listener = true;
+    return sdb__http_server_open(server->loop, &options, &service->peer_listener);
 }
 
 static sdb_status start(sdb_server *server, void **out_state)
@@ -142,6 +162,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     link_init(&service->requests);
     status = open_listener(service);
     if (status != SDB_OK) {
+        sdb__http_server_close(service->listener);
         sdb__mem_free(server->allocator, service);
         return status;
     }
@@ -163,6 +184,8 @@ static void drain(void *state)
 
     sdb__server_hold(service->server);
     sdb__http_server_drain(service->listener, on_drained, service->server);
+    sdb__server_hold(service->server);
+    sdb__http_server_drain(service->peer_listener, on_drained, service->server);
 }
 
 static void stop(void *state)
@@ -171,7 +194,8 @@ static void stop(void *state)
 
     sdb__s3api_forwarding_stop(service);
     sdb__http_server_close(service->listener);
-    service->listener = NULL;
+    sdb__http_server_close(service->peer_listener);
+    service->listener = service->peer_listener = NULL;
 }
 
 /* on_finish is not called for the requests that were cut off at shutdown. */

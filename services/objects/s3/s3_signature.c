@@ -9,7 +9,7 @@
 #include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
-#define ALGORITHM "AWS4-HMAC-SHA256"
+#define ALGORITHM S3_V4_ALGORITHM
 #define EMPTY_SHA256 "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 enum { MAX_SKEW_MS = 15 * 60 * 1000, MAX_EXPIRES_S = 7 * 86400, CREDENTIAL_MAX = 256 };
@@ -67,6 +67,7 @@ sdb_status sdb__s3api_parse_signature(struct s3api_request *r)
     if (!header && !algorithm && !s3_query(r, "AWSAccessKeyId")) return SDB_OK;
     if (header && algorithm)
         return S3_BAD_ARGUMENT(r, "a presigned request cannot have an Authorization header");
+    if (!header && !algorithm) return sdb__s3api_parse_signature_v2(r);
     s->is_presigned = s3_equals(algorithm, ALGORITHM);
     if (s->is_presigned) {
         const char *expires = s3_query(r, "X-Amz-Expires");
@@ -82,16 +83,23 @@ sdb_status sdb__s3api_parse_signature(struct s3api_request *r)
         s->signed_headers = header_field(r, header, "SignedHeaders=");
         s->claimed = header_field(r, header, "Signature=");
     } else {
-        return S3_BAD_REQUEST(r, "only " ALGORITHM " signatures are supported; in boto3, use "
+        return S3_BAD_REQUEST(r, "this request needs an " ALGORITHM " signature; in boto3, use "
                                  "Config(signature_version='s3v4'); for awscli, run "
                                  "'aws configure set s3.signature_version s3v4'");
     }
     if (!credential || !s->signed_headers || !s->claimed)
         return malformed(r, "Credential, SignedHeaders and Signature are required");
+    return sdb__s3api_parse_credential(r, credential);
+}
+
+sdb_status sdb__s3api_parse_credential(struct s3api_request *r, const char *text)
+{
+    struct s3_signature *s = &r->signature;
+
     s->timestamp = s3_header(r, "x-amz-date");
     s->time_ms = parse_timestamp(s->timestamp);
     if (!s->time_ms) return malformed(r, "X-Amz-Date must have the form 20150830T123600Z");
-    return parse_credential(r, credential);
+    return parse_credential(r, text);
 }
 
 static sdb_status check_time(struct s3api_request *r, uint64_t now_ms)
@@ -134,6 +142,7 @@ sdb_status sdb__s3api_verify_signature(struct s3api_request *r, const char *secr
         .payload_hash = s3_header(r, "x-amz-content-sha256"), .timestamp = s->timestamp,
         .region = s->region, .service = s->service};
 
+    if (s->is_v2) return sdb__s3api_verify_signature_v2(r, secret, now_ms);
     TRY(check_time(r, now_ms));
     if (!request.payload_hash && !s->is_presigned && r->http->content_length)
         return S3_BAD_REQUEST(r, "a request with a body needs the header x-amz-content-sha256");
@@ -155,6 +164,18 @@ sdb_status sdb__s3api_verify_signature(struct s3api_request *r, const char *secr
     TRY(compare(r, s->claimed, "request"));
     s->is_verified = true;
     return SDB_OK;
+}
+
+sdb_status sdb__s3api_verify_text(struct s3api_request *r, const char *secret, const char *text)
+{
+    struct s3_signature *s = &r->signature;
+    const struct sigv4_request any = {.method = "POST", .path = "/", .payload_hash = "",
+                                      .timestamp = s->timestamp, .region = s->region,
+                                      .service = s->service};
+
+    TRY(sdb__sigv4_sign(&r->arena, &any, secret, &s->result)); /* derives the key */
+    sdb__sigv4_sign_next(&s->result, text);
+    return compare(r, s->claimed, "form's policy");
 }
 
 sdb_status sdb__s3api_verify_chunk(struct s3api_request *r, struct s3_checksum *hash,

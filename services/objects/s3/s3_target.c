@@ -65,10 +65,14 @@ static void parse_virtual_host(struct s3api_request *r)
     r->name.key = r->path + 1;
 }
 
-/*
- * Presigners move x-amz-* headers into the query. Checksums there are ignored, because the SDK for
- * JavaScript adds that of an empty body.
- */
+/* Presigners move x-amz-* headers into the query. Those of Signature Version 2 move two more. */
+static bool is_moved_header(const struct s3api_request *r, const char *name)
+{
+    return ascii_ncasecmp(name, "x-amz-", 6) == 0 ||
+           (sdb__s3api_is_listed("content-md5 content-type", ' ', name) &&
+            s3_query(r, "AWSAccessKeyId"));
+}
+
 static sdb_status merge_headers(struct s3api_request *r)
 {
     const struct http_request *http = r->http;
@@ -79,13 +83,13 @@ static sdb_status merge_headers(struct s3api_request *r)
     for (size_t i = 0; i < r->query_count; i++) {
         char *name;
 
-        if (ascii_ncasecmp(r->query[i].name, "x-amz-", 6) != 0) continue;
+        if (!is_moved_header(r, r->query[i].name)) continue;
         name = sdb__s3_format(&r->arena, "%s", r->query[i].name);
         if (!name) return SDB_NOMEM;
         for (char *at = name; *at; at++) *at = (char)ascii_to_lower(*at);
-        if (!s3_after(name, S3_CHECKSUM_HEADER))
-            r->headers[r->header_count++] = (struct http_header){name, r->query[i].value};
+        r->headers[r->header_count++] = (struct http_header){name, r->query[i].value};
     }
+    r->query_header_count = r->header_count;
     for (size_t i = 0; i < http->header_count; i++)
         r->headers[r->header_count++] = http->headers[i];
     return SDB_OK;
@@ -133,9 +137,12 @@ static bool is_subresource(const struct s3api_request *r, const char *name)
     if (*r->name.key && !r->is_write) /* links to objects often have parameters of their own */
         return sdb__s3api_is_listed("acl attributes legal-hold retention tagging torrent uploadId",
                                     ' ', name);
-    if (ascii_ncasecmp(name, "x-", 2) == 0) return false;
+    if (ascii_ncasecmp(name, "x-", 2) == 0 || is_moved_header(r, name) ||
+        sdb__s3api_is_listed("AWSAccessKeyId Expires Signature", ' ', name))
+        return false;
     if (r->is_write)
         return !*r->name.key || !sdb__s3api_is_listed("partNumber versionId", ' ', name);
+    if (sdb__s3api_is_listed("bucket key etag", ' ', name)) return false; /* a form's redirect */
     return !sdb__s3api_is_listed("bucket-region continuation-token delimiter encoding-type "
                                  "fetch-owner key-marker list-type marker max-buckets max-keys "
                                  "max-uploads prefix start-after upload-id-marker "
@@ -143,7 +150,7 @@ static bool is_subresource(const struct s3api_request *r, const char *name)
 }
 
 /* To ignore one of these would break a promise to the client. */
-static sdb_status check_headers(struct s3api_request *r)
+sdb_status sdb__s3api_check_headers(struct s3api_request *r)
 {
     static const char *const unsupported[] = {
         "server-side-encryption", "copy-source-server-side-encryption", "object-lock-", "grant-",
@@ -152,6 +159,11 @@ static sdb_status check_headers(struct s3api_request *r)
     for (size_t i = 0; i < r->header_count; i++) {
         const char *name = s3_after(r->headers[i].name, "x-amz-");
 
+        if (s3_equals(name, "expected-bucket-owner") ||
+            s3_equals(name, "source-expected-bucket-owner")) {
+            if (!s3_equals(r->headers[i].value, "sdb"))
+                return S3_DENY(r, "x-amz-%s differs from the owner of all buckets, sdb", name);
+        }
         for (size_t k = 0; name && k < sizeof unsupported / sizeof *unsupported; k++)
             if (s3_after(name, unsupported[k]) && ascii_casecmp(r->headers[i].value, "false") != 0)
                 return S3_UNSUPPORTED(r, "the header x-amz-%s is not supported", name);
@@ -165,12 +177,13 @@ sdb_status sdb__s3api_find_operation(struct s3api_request *r)
         sdb__s3api_object_operations,    sdb__s3api_multipart_operations,
         sdb__s3api_listing_operations,   sdb__s3api_bucket_operations,
         sdb__s3api_attribute_operations, sdb__s3api_cors_operations,
-        sdb__s3api_lifecycle_operations, NULL};
+        sdb__s3api_lifecycle_operations, sdb__s3api_policy_operations,
+        sdb__s3api_form_operations,      NULL};
     const unsigned level = *r->name.key ? S3_OBJECT : *r->name.bucket ? S3_BUCKET : S3_SERVICE;
     const char *method = r->http->method, *subresource = "";
     const bool is_copy = s3_equals(method, "PUT") && s3_header(r, "x-amz-copy-source");
 
-    TRY(check_headers(r));
+    TRY(sdb__s3api_check_headers(r));
     for (size_t i = 0; i < r->query_count; i++) {
         if (!is_subresource(r, r->query[i].name)) continue;
         if (*subresource)
@@ -187,8 +200,6 @@ sdb_status sdb__s3api_find_operation(struct s3api_request *r)
         }
     }
     if (*subresource) return S3_UNSUPPORTED(r, "%s ?%s is not supported", method, subresource);
-    if (level == S3_BUCKET && s3_equals(method, "POST"))
-        return S3_UNSUPPORTED(r, "form uploads are not supported; use a presigned PUT");
     return S3_FAIL(r, 405, "MethodNotAllowed", "%s is not allowed on this resource", method);
 }
 

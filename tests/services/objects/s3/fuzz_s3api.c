@@ -3,12 +3,14 @@
  * fuzz_s3api.c: takes an HTTP request through the S3 parsers and its operation, without a socket.
  *
  * The database has the bucket "box" with the object "a" and an upload, whose id replaces that in
- * the request. The transaction is aborted.
+ * the request. The transaction is aborted. A new policy is also evaluated.
  */
 #include <stdlib.h>
 
 #include "engine/net/http_parser.h"
-#include "services/objects/s3/s3_api.h"
+#include "engine/text/base64.h"
+#include "services/objects/s3/s3_form.h"
+#include "services/objects/s3/s3_policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -53,6 +55,60 @@ static sdb_status receive(struct s3api_request *r)
     return sdb__s3api_payload_verify(r, md5);
 }
 
+/* Parses the form in pieces of `step` bytes, and returns a hash of its file. */
+static sdb_status hash_form(struct s3api_request *r, size_t step, uint64_t *out_hash)
+{
+    const size_t size = r->http->body_size;
+
+    *out_hash = r->payload.size = 0;
+    r->payload.max_size = UINT64_MAX;
+    TRY(r->operation->prepare(r));
+    for (size_t at = 0; at < size; at += step) {
+        sdb_slice input = {r->http->body + at, size - at < step ? size - at : step}, data;
+
+        while (input.size) {
+            TRY(sdb__s3api_form_next(r, &input, &data));
+            for (size_t i = 0; i < data.size; i++)
+                *out_hash = *out_hash * 31 + 1 + ((const uint8_t *)data.data)[i];
+        }
+    }
+    return sdb__s3api_form_end(r);
+}
+
+/* A policy may be plain JSON here, because mutations rarely survive base64. */
+static sdb_status run_form(struct s3api_request *r)
+{
+    uint64_t whole, split;
+    const sdb_status status = hash_form(r, r->http->body_size, &whole);
+
+    if (hash_form(r, 1 + r->http->body_size % 13, &split) != status) abort();
+    TRY(status);
+    if (whole != split) abort();
+    for (size_t i = 0; i < r->form->field_count; i++) {
+        struct http_header *field = &r->form->fields[i];
+        char *encoded = sdb__arena_alloc(&r->arena, BASE64_LENGTH(strlen(field->value)) + 1);
+
+        if (!encoded || !s3_equals(field->name, "policy") || *field->value != '{') continue;
+        sdb__base64_write(field->value, strlen(field->value), encoded);
+        field->value = encoded;
+    }
+    TRY(sdb__s3api_form_read_fields(r));
+    TRY(sdb__s3api_form_parse_signature(r));
+    if (r->signature.access_key && sdb__s3api_form_verify_signature(r, "unknown") == SDB_OK)
+        abort();
+    TRY(sdb__s3api_form_prepare(r));
+    TRY(sdb_object_writer_open(r->db, SDB_STORAGE_DEFAULT, &r->writer));
+    return r->operation->run(r);
+}
+
+static sdb_status evaluate_policy(struct s3api_request *r)
+{
+    const struct s3_question question = {"GetObject", {.bucket = r->name.bucket, .key = "a"}, "a"};
+    enum s3_verdict verdict;
+
+    return sdb__s3api_policy_decide(r, &question, &verdict);
+}
+
 static sdb_status run(struct s3api_request *r)
 {
     TRY(sdb__s3api_parse_target(r));
@@ -65,19 +121,22 @@ static sdb_status run(struct s3api_request *r)
     TRY(sdb__s3api_find_operation(r));
     if (r->operation->flags & S3_NEW_BUCKET) return SDB_OK; /* it needs the server's settings */
     if (*r->name.bucket) TRY(sdb_bucket_get(r->db, r->txn, r->name.bucket, &r->bucket));
+    if (r->operation->flags & S3_FORM) return run_form(r);
+    TRY(sdb__s3api_check_permission(r));
     TRY(sdb__s3api_payload_init(r));
     if (r->operation->prepare) TRY(r->operation->prepare(r));
     if (r->length && r->offset + r->length > sdb_object_info(r->reader)->size) abort();
     TRY(receive(r));
     TRY(sdb__s3api_parse_body(r));
-    return r->operation->run ? r->operation->run(r) : SDB_OK;
+    if (r->operation->run) TRY(r->operation->run(r));
+    return r->operation->flags & S3_POLICY ? evaluate_policy(r) : SDB_OK;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct http_limits limits = {HTTP_DEFAULT_MAX_TARGET, HTTP_DEFAULT_MAX_HEAD};
     struct http_header headers[HTTP_MAX_HEADERS];
-    struct http_request http = {.headers = headers};
+    struct http_request http = {.headers = headers, .peer = {{10, 0, 0, 1}, .port = 1}};
     struct s3api_request *r;
     struct http_head head;
     size_t examined = 0;

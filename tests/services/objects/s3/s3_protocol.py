@@ -52,7 +52,7 @@ def check_buckets(s3):
     assert b"LocationConstraint" in s3("GET", "/tmp", query="location").body
     s3("PUT", "/a", "kept", host="tmp.localhost:1")
     s3("DELETE", "/tmp", expect="BucketNotEmpty")
-    for method, path, query in ("PUT", "/tmp/a", "retention"), ("DELETE", "/tmp", "policy"):
+    for method, path, query in ("PUT", "/tmp/a", "retention"), ("DELETE", "/tmp", "website"):
         s3(method, path, query=query, expect="NotImplemented")
     s3("PUT", "/tmp/a", x_amz_server_side_encryption="AES256", expect="NotImplemented")
     s3("PUT", "/tmp/a", query={"partNumber": 1}, expect="InvalidArgument")
@@ -123,6 +123,14 @@ def check_payloads(s3):
         reply = s3("GET", "/box/sum", x_amz_checksum_mode="ENABLED")
         assert (reply.body, reply.headers[header], reply.headers["Content-Encoding"]) == \
             (DIGITS, b64(value), "gzip")
+        s3.send("PUT", s3.presign("PUT", "/box/bad", **{header: b64(value)}), b"other",
+                expect="BadDigest")
+        for headers in {}, {header: b64(value)}:
+            s3("PUT", "/box/sum", DIGITS, {header: b64(value)}, **headers)
+    empty = {"x-amz-checksum-crc32": "AAAAAA=="}
+    s3.send("PUT", s3.presign("PUT", "/box/bad", **empty), DIGITS, expect="BadDigest")
+    s3.send("PUT", s3.presign("PUT", "/box/sum", **empty,
+                              **{"x-amz-sdk-checksum-algorithm": "CRC32"}), DIGITS)
     s3("PUT", "/box/bad", "a", content_md5=b64("00" * 16), expect="BadDigest")
     s3("PUT", "/box/bad", "a", content_md5="short", expect="InvalidDigest")
     s3("PUT", "/box/bad", LARGE, x_amz_content_sha256="0" * 64, expect="XAmzContentSHA256Mismatch")
@@ -218,6 +226,9 @@ def check_multipart(s3):
         assert (reply.body, reply.headers[header], reply.headers["Content-Type"]) == \
             (DIGITS, value, "m/p")
     assert s3("GET", "/box/m", query={"partNumber": 2}, expect=206).body == DIGITS[4:]
+    reply = s3("GET", "/box/m", query="attributes", x_amz_max_parts=1)
+    assert (reply.all("Part/Size"), reply.one("IsTruncated")) == (["4"], "true")
+    s3("GET", "/box/m", x_amz_expected_bucket_owner="other", expect="AccessDenied")
     s3("POST", "/box/m", query="uploads")
     upload = {"uploadId": s3("GET", "/box", query="uploads").one("UploadId")}
     s3("DELETE", "/box/m", query=upload)
@@ -257,11 +268,14 @@ def check_access(s3, server):
         for query in None, "acl", "tagging", "cors", "lifecycle", "uploads", "versions", "delete":
             for method in "GET", "PUT", "POST", "DELETE":
                 for who in [anonymous] + [reader] * (method != "GET"):
-                    who(method, path, query=query, expect=(403, 405, 501))
+                    is_form = (method, path, query) == ("POST", "/acl", None)  # s3_forms.py
+                    who(method, path, query=query, expect=400 if is_form else (403, 405, 501))
     server.request("DELETE", f"/v1/tokens/{reader.key}")
     reader("GET", "/", expect="InvalidAccessKeyId")
     client(secret="wrong")("GET", "/", expect="SignatureDoesNotMatch")
-    message = s3.send("GET", f"/acl/private?AWSAccessKeyId={s3.key}&Signature=x&Expires=1",
+    s3.send("GET", f"/acl/private?AWSAccessKeyId={s3.key}&Signature=x&Expires=9999999999",
+            expect="SignatureDoesNotMatch")
+    message = s3.send("GET", "/acl/private", headers={"Authorization": f"AWS {s3.key}:x"},
                       expect="InvalidRequest").one("Message")
     assert "signature_version='s3v4'" in message and "aws configure" in message
     client(age=3600)("GET", "/", expect="RequestTimeTooSkewed")

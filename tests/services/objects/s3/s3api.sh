@@ -25,6 +25,15 @@ fi
 script=tests/services/objects/s3/s3_protocol.py
 python_check "operations, signatures, checksums, ACLs, bad input and a restart" $script alone
 python_check "a follower passes writes to the leader, and every node reads them" $script cluster
+policies=tests/services/objects/s3/s3_policies.py forms=tests/services/objects/s3/s3_forms.py
+python_check "bucket policies allow and deny, and survive a backup and a dump" $policies policies
+python_check "every node applies a policy to the client's own address" $policies policy_cluster
+python_check "a form is stored only as its signed policy allows" $forms forms
+if /usr/bin/python3 -c 'import boto3' 2>/dev/null; then
+    python_check "the default presigned URLs and forms of boto3 work" $forms boto3_defaults
+else
+    skip "boto3 is not installed"
+fi
 if grep -q "define HAVE_CURL 1" "$build/config.h"; then
     python_check "sdb archives a database to its own S3 API, and restores it" $script archive
 fi
