@@ -53,10 +53,15 @@ UNFORKED_FOLDERS = $(addprefix engine/,base batch pager) $(addprefix index/,btre
 UNFORKED = $(and $(IS_QUICK_ASAN),\
   $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$(filter-out tests/sql/method/%,$@)),CK_FORK=no; export \
   CK_FORK;)
+# No test, example or benchmark may ask a cloud's services for credentials.
+export AWS_EC2_METADATA_DISABLED = true
+unexport AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_URI
+unexport AWS_WEB_IDENTITY_TOKEN_FILE
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
   CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; $(UNFORKED) \
   ASAN_OPTIONS=handle_sigill=1:$(QUICK_ASAN)$$ASAN_OPTIONS; export ASAN_OPTIONS; \
+  AWS_EC2_METADATA_DISABLED=true; export AWS_EC2_METADATA_DISABLED; \
   UBSAN_OPTIONS=print_stacktrace=1; export UBSAN_OPTIONS; \
   TSAN_OPTIONS=atexit_sleep_ms=50:suppressions=$(abs_top_srcdir)/build-aux/tsan.supp; \
   export TSAN_OPTIONS;

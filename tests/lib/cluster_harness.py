@@ -12,6 +12,9 @@ import threading
 import time
 from typing import NamedTuple
 
+# A test must not ask a cloud's services for credentials.
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+
 FAST_TIMERS = ("--set", "cluster.heartbeat=25ms", "--set", "cluster.election_timeout=250ms",
                "--set", "cluster.request_timeout=10s")
 HELLO_BYTES = 88  # the messages after it may name other nodes

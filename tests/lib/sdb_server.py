@@ -2,9 +2,13 @@
 """Runs `sdb serve` on free loopback ports, for tests and benchmarks in Python."""
 import contextlib
 import json
+import os
 import signal
 import subprocess
 import urllib.request
+
+# A test must not ask a cloud's services for credentials.
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
 
 
 class Server:

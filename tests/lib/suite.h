@@ -82,6 +82,8 @@ static inline int suite_run(Suite *suite)
     SRunner *runner = srunner_create(suite);
     int failed;
 
+    /* A test must not ask a cloud's services for credentials. */
+    if (setenv("AWS_EC2_METADATA_DISABLED", "true", 1) != 0) abort();
     srunner_run_all(runner, CK_ENV);
     failed = srunner_ntests_failed(runner);
     srunner_free(runner);

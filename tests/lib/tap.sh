@@ -25,6 +25,10 @@ broken=0
 planned=no
 LC_ALL=C
 export LC_ALL
+# A test must not ask a cloud's services for credentials.
+export AWS_EC2_METADATA_DISABLED=true
+unset AWS_CONTAINER_CREDENTIALS_FULL_URI AWS_CONTAINER_CREDENTIALS_RELATIVE_URI
+unset AWS_WEB_IDENTITY_TOKEN_FILE
 cd "$work" || exit 1
 
 tap_end()

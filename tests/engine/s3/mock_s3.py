@@ -16,7 +16,7 @@ def environment(endpoint, **more):
     env = {k: v for k, v in os.environ.items()
            if not k.startswith(('AWS_', 'SDB_S3_')) and not k.lower().endswith('_proxy')}
     env.update(HOME=os.getcwd(), AWS_ENDPOINT_URL=endpoint, AWS_ACCESS_KEY_ID='test-id',
-               AWS_SECRET_ACCESS_KEY=SECRET)
+               AWS_SECRET_ACCESS_KEY=SECRET, AWS_EC2_METADATA_DISABLED='true')
     env.update(more)
     return {k: v for k, v in env.items() if v is not None}
 

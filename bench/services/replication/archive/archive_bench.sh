@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # archive_bench.sh SOURCE_TREE: runs archive_bench against a MinIO of its own, in the build folder.
 set -u
+export AWS_EC2_METADATA_DISABLED=true
 servers=$1/build-aux/test-servers.sh
 work=$(mktemp -d "${builddir:?}/archive-bench.XXXXXX") || exit 1
 trap 'sh "$servers" stop s3 "$work"; rm -rf "$work"' EXIT
