@@ -319,6 +319,32 @@ static struct expr *take_term(struct expr *x, struct source *source, unsigned co
     return NULL;
 }
 
+/* The number of another argument that a term of `x` equates with `column`; -1: there is none. */
+static int equal_argument(const struct expr *x, const struct source *source, unsigned column)
+{
+    if (!x || x->kind != EXPR_BINARY) return -1;
+    if (x->op == OP_AND) {
+        const int number = equal_argument(x->left, source, column);
+
+        return number >= 0 ? number : equal_argument(x->right, source, column);
+    }
+    for (unsigned i = source->function->width; x->op == OP_EQ && i < source->column_count; i++)
+        if (i != column &&
+            ((is_column(x->left, source, column) && is_column(x->right, source, i)) ||
+             (is_column(x->right, source, column) && is_column(x->left, source, i))))
+            return (int)(i - source->function->width);
+    return -1;
+}
+
+/* A copy of an earlier argument's value; NULL if it has none, or one that may vary. */
+static struct expr *copy_argument(struct parse *p, const struct source *source, int number)
+{
+    const struct item *item = source->args.first;
+
+    while (item && number--) item = item->next;
+    return item && sdb__expr_is_steady(item->expr, true) ? sdb__expr_copy(p, item->expr) : NULL;
+}
+
 /* Whether `x` limits a column to a set of values, by IN, IS, or = on both sides of an OR. */
 static bool lists_values(struct expr *x, struct source *source, unsigned column)
 {
@@ -379,11 +405,14 @@ void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr
 
     for (unsigned i = source->args.count; arguments && i < f->most; i++) {
         struct expr *given = take_term(on, source, f->width + i);
+        int equal = equal_argument(on, source, f->width + i);
 
+        if (equal < 0) equal = equal_argument(where, source, f->width + i);
         if (!given) given = take_term(where, source, f->width + i);
+        if (!given && equal >= 0) given = copy_argument(p, source, equal);
         if (!given && i < f->least) break;
         /* Filtering the default's rows would be wrong, and a series without a stop never ends. */
-        if (!given && (lists_values(on, source, f->width + i) ||
+        if (!given && (equal >= 0 || lists_values(on, source, f->width + i) ||
                        lists_values(where, source, f->width + i)))
             sdb__parse_fail(p, SDB_INVALID, source->at, "argument \"%s\" of %s() takes one value; "
                             "give it with =, or join a table of values",

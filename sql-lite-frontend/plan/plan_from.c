@@ -663,6 +663,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
                             "ON clause references tables to its right");
     if (f.term_count > 1) sdb__from_propagate_constants(&f);
+    if (f.term_count > 1) sdb__from_imply_arguments(&f);
     if (f.count > 2) sdb__from_conclude(&f);
     if (f.count > 1) sdb__from_imply_bounds(&f);
     sdb__from_judge_indexed(&f, core);

@@ -208,6 +208,8 @@ void sdb__from_conclude(struct from *f);
 void sdb__from_propagate_constants(struct from *f);
 /* a = b AND b > 5 imply a > 5, which an index on a may use. */
 void sdb__from_imply_bounds(struct from *f);
+/* a = 5 AND b = a imply b = 5, which a virtual table needs if b is one of its arguments. */
+void sdb__from_imply_arguments(struct from *f);
 
 /*
  * Does a term say that something of source `i` alone equals something known? *out_mine: that;

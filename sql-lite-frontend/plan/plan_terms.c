@@ -269,6 +269,63 @@ void sdb__from_imply_bounds(struct from *f)
     }
 }
 
+static bool has_equality(const struct from *f, const struct expr *column, const struct expr *value)
+{
+    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+        if (is_op(t->expr, OP_EQ) && sdb__expr_same(t->expr->left, column) &&
+            sdb__expr_same(t->expr->right, value))
+            return true;
+    return false;
+}
+
+/* Term `t` equates `argument` with `other`, of the same source. Gives it the values of `other`. */
+static void imply_argument(struct from *f, unsigned t, struct expr *argument,
+                           const struct expr *other)
+{
+    for (unsigned k = 0; k < f->term_count && f->term_count < EQUAL_MOST; k++)
+        for (int side = 0; side < 2; side++) {
+            const struct term known = f->terms[k];
+            const unsigned count = f->term_count;
+            struct expr *value;
+
+            if (!is_op(known.expr, OP_EQ) || known.only != f->terms[t].only ||
+                !sdb__expr_same(side ? known.expr->right : known.expr->left, other))
+                continue;
+            value = side ? known.expr->left : known.expr->right;
+            if (known.sides[!side] & f->terms[t].needs || !sdb__expr_is_steady(value, true) ||
+                known.runs || has_equality(f, argument, value))
+                continue;
+            value = sdb__parse_binary(f->planner->p, OP_EQ, argument, value);
+            if (f->planner->p->status != SDB_OK) return;
+            sdb__from_say(f, value, known.only);
+            if (f->term_count > count) f->terms[count].is_implied = true;
+        }
+}
+
+void sdb__from_imply_arguments(struct from *f)
+{
+    const unsigned given = f->term_count;
+    unsigned before;
+
+    do {
+        before = f->term_count;
+        for (unsigned t = 0; t < given; t++) {
+            struct expr *x = f->terms[t].expr;
+            const uint64_t needs = f->terms[t].needs;
+            const struct source *source;
+
+            if (!is_op(x, OP_EQ) || x->left->kind != EXPR_COLUMN || x->right->kind != EXPR_COLUMN ||
+                x->left->source != x->right->source || !needs || !are_alike(x->left, x->right))
+                continue;
+            source = f->sources[__builtin_ctzll(needs)];
+            if (source->columns[x->left->column].is_argument)
+                imply_argument(f, t, x->left, x->right);
+            if (source->columns[x->right->column].is_argument)
+                imply_argument(f, t, x->right, x->left);
+        }
+    } while (f->term_count > before);
+}
+
 /* The constant that WHERE says a column equals, or NULL. */
 static struct expr *constant_of(const struct from *f, const struct expr *column)
 {

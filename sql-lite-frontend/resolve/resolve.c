@@ -303,8 +303,8 @@ static bool find_left(const struct select *core, const struct source *right, con
 {
     for (const struct source *s = core->from.first; s != right; s = s->next)
         for (unsigned i = 0; i < s->column_count; i++)
-            if (!s->columns[i].hidden && !s->columns[i].merged &&
-                sdb__name_compare(s->columns[i].name, name) == 0) {
+            if ((!s->columns[i].hidden || (s->columns[i].is_argument && !right->natural)) &&
+                !s->columns[i].merged && sdb__name_compare(s->columns[i].name, name) == 0) {
                 take_column(out, s, i);
                 return true;
             }

@@ -135,6 +135,18 @@ START_TEST(hidden_columns_are_arguments_in_any_join_order)
 }
 END_TEST
 
+START_TEST(one_argument_can_take_its_value_from_another)
+{
+    GIVES("SELECT value FROM generate_series WHERE start = 3 AND stop = start", "3");
+    BALKS("SELECT * FROM generate_series(1) WHERE stop = step AND step = 4", "takes one value");
+    GIVES("SELECT value FROM generate_series(3, 9) WHERE step = start", "3;6;9");
+    GIVES("SELECT id, value FROM t LEFT JOIN generate_series ON start = id AND stop = start",
+          "1|1;2|2;3|3");
+    GIVES("SELECT count(*) FROM generate_series(1, 3) JOIN generate_series USING (start, stop)",
+          "9");
+}
+END_TEST
+
 START_TEST(a_method_overloads_functions_of_its_columns)
 {
     GIVES("SELECT twice(v) FROM b ORDER BY twice(v) DESC LIMIT 2", "8.04;6.03");
@@ -344,6 +356,7 @@ int main(void)
     tcase_add_test(cases, conflict_clauses_apply_to_a_virtual_table);
     tcase_add_test(cases, terms_order_and_limit_are_pushed_down);
     tcase_add_test(cases, hidden_columns_are_arguments_in_any_join_order);
+    tcase_add_test(cases, one_argument_can_take_its_value_from_another);
     tcase_add_test(cases, a_method_overloads_functions_of_its_columns);
     tcase_add_test(cases, an_index_method_follows_its_table);
     tcase_add_test(cases, reindex_repairs_what_the_check_of_a_method_finds);
