@@ -39,6 +39,9 @@ done
 is "$(find node_modules -name sdb.node -exec nm -D --defined-only -j {} +)" \
     napi_register_module_v1 "the addon exports only its entry point"
 
+awk '/^```/ { inside = $0 == "```js"; next } inside' "$top/README.md" >hello.mjs
+is "$(node hello.mjs)" "$(sed -n 's|.*// ||p' hello.mjs)" "the main README's example runs"
+
 for file in test/*.test.js; do
     timeout 120 node --expose-gc "$file" >log 2>&1
     is $? 0 "$file: $(grep -c '^ok ' log) cases" || grep -v '^ok ' log | sed 's/^/# /'

@@ -55,6 +55,9 @@ from_wheel()
     cat lint.log
     install_package /usr/bin/python3 debian "$build"/bindings/python/dist/*.whl
     run_tests debian
+    awk '/^```/ { inside = $0 == "```python"; next } inside' "$top/README.md" >hello.py
+    is "$(debian/bin/python hello.py)" "$(sed -n 's/.*# //p' hello.py)" \
+        "the main README's example runs"
     [ "${SDB_TEST_FULL:-}" = 1 ] || return 0
     peers=${SDB_TEST_PYTHON:-$build/python-peers/bin/python}
     require "$peers"
