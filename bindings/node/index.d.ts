@@ -83,6 +83,8 @@ declare namespace Database {
   interface Options {
     readonly?: boolean;
     fileMustExist?: boolean;
+    /** Whether SQL may use COPY, read_csv and the other file functions; true. */
+    fileAccess?: boolean;
     /** How long a writer waits for another before SQLITE_BUSY; 5 s. */
     timeout?: number;
     /** Called with each SQL statement, with its parameters filled in, before it runs. */

@@ -39,6 +39,7 @@ function readSettings(source, options) {
   return {
     name, file, image, memory, readonly,
     mustExist: check.flag(given, 'fileMustExist'),
+    fileAccess: !('fileAccess' in given) || check.flag(given, 'fileAccess'),
     timeout: check.count(timeout, 'the option "timeout"', 2 ** 31 - 1),
     logger: check.optional(check.callable, given.verbose, 'the option "verbose"'),
   };
@@ -53,7 +54,7 @@ class Database {
     const settings = readSettings(source, options), connection = new Connection();
     try {
       connection.call(Op.open, settings.file, Number(settings.readonly), Number(settings.mustExist),
-        settings.timeout, settings.logger && 1, settings.image);
+        Number(settings.fileAccess), settings.timeout, settings.logger && 1, settings.image);
     } catch (error) {
       connection.close();
       throw error;

@@ -6,11 +6,11 @@
 
 enum { DBCONFIG_LOAD_EXTENSION = 1005 }; /* enables the C call, but not the SQL function */
 
-/* path, readonly, must exist, timeout, verbose, image or NULL. The defaults are better-sqlite3's */
+/* path, readonly, must exist, file access, timeout, verbose, image or NULL */
 static sdb_status open_database(struct session *s, struct wire_reader *in)
 {
     const char *path = take_string(in);
-    const bool readonly = take_flag(in), must_exist = take_flag(in);
+    const bool readonly = take_flag(in), must_exist = take_flag(in), file_access = take_flag(in);
     const int timeout_ms = (int)take_count(in);
     const int writable = SQLITE_OPEN_READWRITE | (must_exist ? 0 : SQLITE_OPEN_CREATE);
     sdb_slice image;
@@ -25,6 +25,8 @@ static sdb_status open_database(struct session *s, struct wire_reader *in)
                                    0, readonly ? SQLITE_DESERIALIZE_READONLY : 0)));
     s->sql = bridge_sql(s->db);
     (void)sqlite3_busy_timeout(s->db, timeout_ms);
+    (void)sdb_sql_feature(s->sql, SDB_FEATURE_FILES, file_access);
+    /* The remaining settings are better-sqlite3's defaults. */
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_QUOTED_STRINGS, 0);
     (void)sdb_sql_feature(s->sql, SDB_FEATURE_SCHEMA_WRITES, 0);
     PROPAGATE(session_check(s, sqlite3_db_config(s->db, DBCONFIG_LOAD_EXTENSION, 1, NULL)));

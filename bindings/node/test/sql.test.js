@@ -158,3 +158,24 @@ test('a Database can be subclassed or proxied', t => {
   equal(scalar(new Proxy({}, { get: (_, key) => db[key] }), 'SELECT 1'), 1);
   ok(new Own().close() instanceof Own);
 });
+
+test('SQL reads and writes files unless fileAccess is off', t => {
+  const db = open(t), file = `${newPath()}.csv`;
+  db.exec(`CREATE TABLE t(n INTEGER); COPY (SELECT 7 AS n UNION ALL SELECT 8) TO '${file}'`);
+  equal(db.prepare(`COPY t FROM '${file}'`).run().changes, 2);
+  equal(scalar(db, `SELECT sum(n) FROM t JOIN '${file}' USING (n)`), 15);
+  const closed = new Database(db.name, { fileAccess: false });
+  throws(() => closed.exec(`SELECT * FROM read_csv('${file}')`), /disabled/);
+  throws(() => closed.exec(`COPY t TO '${file}'`), /disabled/);
+  closed.close();
+});
+
+test('the parameters of a table can be joined, and set from each other', t => {
+  const db = open(t);
+  db.table('total', {
+    columns: ['n'], parameters: ['a', 'b', 'c'], *rows(a, b, c) { yield [a + b + c]; },
+  });
+  equal(scalar(db, 'SELECT n FROM total WHERE c = b AND a = b AND a = 2'), 6);
+  equal(scalar(db, 'SELECT n FROM total(1, 5) WHERE c = b'), 11);
+  equal(scalar(db, 'SELECT y.n FROM total(1, 2, 3) JOIN total y USING (a, b, c)'), 6);
+});

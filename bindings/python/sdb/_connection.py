@@ -64,11 +64,12 @@ class Connection(_native.Connection):
         isolation_level: str | None = "", check_same_thread: bool = True, factory: object = None,
         cached_statements: int = 128, uri: bool = False, *,
         autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
+        file_access: bool = True,
     ) -> None:
         timeout_ms = int(min(max(timeout, 0) * 1000, 2**31 - 1))
         self._open(
             os.fsencode(database), uri, timeout_ms, check_same_thread, cached_statements,
-            detect_types, native_types,
+            detect_types, native_types, file_access,
         )
         self.row_factory = None
         self.text_factory = str
@@ -398,12 +399,14 @@ def connect(
     database: Path, timeout: float = 5.0, detect_types: int = 0, isolation_level: str | None = "",
     check_same_thread: bool = True, factory: Callable[..., Connection] = Connection,
     cached_statements: int = 128, uri: bool = False, *,
-    autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True, **extra: Any,
+    autocommit: int = LEGACY_TRANSACTION_CONTROL, native_types: bool = True,
+    file_access: bool = True, **extra: Any,
 ) -> Connection:
     """Open or create a database file, or ":memory:". The arguments are those of sqlite3.connect.
 
     `timeout` is the seconds to wait for another writer. With `native_types`, results of sdb's
     types, such as the DATE columns of a STRICT table, are Python's dates, Decimals and UUIDs.
+    Without `file_access`, SQL cannot use COPY, read_csv or the other file functions.
     """
     for name, value, default in (
         ("timeout", timeout, 5.0),
@@ -414,6 +417,7 @@ def connect(
         ("uri", uri, False),
         ("autocommit", autocommit, LEGACY_TRANSACTION_CONTROL),
         ("native_types", native_types, True),
+        ("file_access", file_access, True),
     ):
         if value != default:  # a factory need not accept every option
             extra[name] = value

@@ -2,6 +2,8 @@
 /* py_connection.c: the base class of sdb.Connection. */
 #include "bindings/python/src/binding.h"
 
+#include <sdb/connection.h>
+
 int as_connection(PyObject *object, void *out_connection)
 {
     *(PyObject **)out_connection = object;
@@ -51,12 +53,13 @@ static bool lock_and_close(Connection *self)
 static PyObject *connection_open(Connection *self, PyObject *args)
 {
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
-    int is_uri, timeout_ms, checks_thread, code;
+    int is_uri, timeout_ms, checks_thread, has_file_access, code;
     const char *path;
     sqlite3 *db;
 
-    if (!PyArg_ParseTuple(args, "ypipiip:connect", &path, &is_uri, &timeout_ms, &checks_thread,
-                          &self->cache_size, &self->detect_types, &self->native_types) ||
+    if (!PyArg_ParseTuple(args, "ypipiipp:connect", &path, &is_uri, &timeout_ms, &checks_thread,
+                          &self->cache_size, &self->detect_types, &self->native_types,
+                          &has_file_access) ||
         !lock_and_close(self))
         return NULL;
     if (is_uri) flags |= SQLITE_OPEN_URI;
@@ -67,6 +70,7 @@ static PyObject *connection_open(Connection *self, PyObject *args)
         self->timeout_ms = timeout_ms;
         self->creator = checks_thread ? PyThread_get_thread_ident() : 0;
         (void)sqlite3_busy_timeout(db, timeout_ms);
+        (void)sdb_sql_feature(bridge_sql(db), SDB_FEATURE_FILES, has_file_access);
         watch_progress(self);
     } else {
         raise_error(sqlite3_extended_errcode(db), sqlite3_errmsg(db));

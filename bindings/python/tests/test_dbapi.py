@@ -199,6 +199,16 @@ class TypeTest(DatabaseTest):
         self.db.execute("INSERT INTO t VALUES ('soon', 1.5)")
         self.assertEqual(repr(self.db.execute("SELECT * FROM t").fetchone()), "('soon', 1.5)")
 
+    def test_sql_reads_and_writes_files_unless_that_is_off(self):
+        path = os.path.join(self.folder, "rows.csv")
+        self.db.execute(f"COPY (SELECT 7 AS n UNION ALL SELECT 8) TO '{path}'")
+        self.db.execute("CREATE TABLE t(n INTEGER)")
+        self.db.execute(f"COPY t FROM '{path}'")
+        self.assertEqual(self.value(f"SELECT sum(n) FROM t JOIN '{path}' USING (n)"), 15)
+        closed = self.connect(file_access=False)
+        for sql in f"SELECT * FROM read_csv('{path}')", f"COPY t TO '{path}'":
+            self.assertRaisesRegex(sdb.DatabaseError, "disabled", closed.execute, sql)
+
     def test_adapters_and_converters(self):
         sdb.register_adapter(complex, str)
         sdb.register_converter("complex", lambda text: complex(text.decode()))

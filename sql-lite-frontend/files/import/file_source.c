@@ -79,10 +79,10 @@ bool sdb__file_is_function(const struct sdb_sql *sql, const char *name)
     return reads_files(sdb__method_find(sql, name, false));
 }
 
-/* A program that opens attached databases itself, or allows none, has not agreed to file access. */
+/* A program that allows no attached database has not agreed to file access. */
 bool sdb__file_access_is_allowed(const struct sdb_sql *sql)
 {
-    return !sql->options.attach && sql->limits[SDB_LIMIT_ATTACHED] > 0;
+    return session_has(sql, SDB_FEATURE_FILES) && sql->limits[SDB_LIMIT_ATTACHED] > 0;
 }
 
 static const char *function_for(const char *path)
