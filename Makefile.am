@@ -302,6 +302,7 @@ include tests/services/cluster/sim/local.am
 include tests/services/cluster/node/local.am
 include tests/services/cluster/members/local.am
 include tests/services/cluster/shard/local.am
+include tests/services/cluster/operations/local.am
 include tests/services/replication/replica/local.am
 include tests/services/cluster/gossip/local.am
 include tests/services/cluster/locks/local.am

@@ -34,6 +34,9 @@ void sdb__read_barrier(sdb_server *server, struct durable_wait *wait);
 /* False if a barrier would do nothing, so that the caller may skip it. */
 bool sdb__server_needs_barrier(const sdb_server *server);
 
+/* True on a member of a cluster that has no data yet, and so cannot serve even a stale read. */
+bool sdb__server_is_joining(const sdb_server *server);
+
 /* Any thread. Fails with SDB_READONLY and a message that says why this server does not write. */
 sdb_status sdb__server_refuse_write(const sdb_server *server);
 

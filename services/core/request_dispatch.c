@@ -105,6 +105,8 @@ void sdb__api_dispatch(struct api_request *request)
 
     if (placement == ROUTE_READS && *request->http->query)
         status = read_consistency(request, &is_stale);
+    /* A joining node has no data yet, which is not the same as old data. */
+    if (is_stale && sdb__server_is_joining(request->server)) is_stale = false;
     if (status == SDB_OK && is_intercepted(request)) return;
     if (status != SDB_OK) {
         sdb__api_fail(request, status);

@@ -157,11 +157,14 @@ static sdb_slice find_token(const struct api_request *request)
 
 static void admit_request(struct api_request *request);
 
-/* Without a quorum, the token is checked against what this node has. */
+/* Only a token that this node does not know waits, so without a quorum it cannot be judged. */
 static void admit_after_barrier(void *request, sdb_status status)
 {
-    (void)status;
-    admit_request(request);
+    if (status == SDB_OK)
+        admit_request(request);
+    else
+        sdb__api_error(request, 503, SDB_BUSY, "cannot check the credentials, because this node is "
+                       "still joining or cannot reach a majority");
 }
 
 static void wait_for_token(struct api_request *request)

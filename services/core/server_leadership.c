@@ -4,6 +4,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "services/cluster/node/node.h"
 #include "services/core/server_parts.h"
 
 bool sdb__server_is_leader(const sdb_server *server)
@@ -14,6 +15,11 @@ bool sdb__server_is_leader(const sdb_server *server)
 bool sdb__server_needs_barrier(const sdb_server *server)
 {
     return server->parts->leadership.replicator->barrier && !MUTANT(server_skips_read_barrier);
+}
+
+bool sdb__server_is_joining(const sdb_server *server)
+{
+    return server->node && sdb__node_status(server->node)->state == NODE_JOINING;
 }
 
 bool sdb__server_forwards(const sdb_server *server)

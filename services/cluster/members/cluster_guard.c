@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cluster_guard.c: keeps a repeated start command from creating a second cluster.
+ * cluster_guard.c: keeps a start command from creating a second cluster, or a member's twin.
  *
  * Two settings create a cluster: cluster.bootstrap and cluster.force_new. Before either acts, a
  * probe looks for the cluster that exists. A probe is a temporary transport on its own loop. What
  * later starts must know is kept in markers, which are empty files in the Raft log's folder.
  */
 #include <assert.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <sdb/guard.h>
 #include <stdio.h>
@@ -243,6 +244,33 @@ static sdb_status recover_if_needed(struct cluster *cluster, const struct peer_o
     return sdb__node_open(node, &cluster->node);
 }
 
+/* ---- a copy of a member ------------------------------------------------------------------- */
+
+/* A member may move, but not while its id still answers at the old address. */
+static sdb_status check_not_a_copy(struct cluster *cluster, struct peer_options peer)
+{
+    const struct node_status *self = sdb__node_status(cluster->node);
+    const struct peer_node original = {.id = self->id, .address = self->address};
+    char address[NET_ADDRESS_TEXT_MAX];
+    struct peer_connection *dial;
+    struct probe probe = {0};
+
+    if (!original.address.port ||
+        address_equals(&original.address, peer.advertise.port ? &peer.advertise : &peer.listen))
+        return SDB_OK;
+    peer.cluster_id = self->cluster_id;
+    peer.misdirected = NULL;
+    TRY(open_probe(&probe, peer));
+    sdb__peer_open_channel(probe.transport, PEER_CHANNEL_HTTP,
+                           &(struct peer_channel_options){.accepted = refuse_stream});
+    probe.pending = sdb__peer_dial(probe.transport, PEER_CHANNEL_HTTP, &original, note_answer,
+                                   &probe, &dial) == SDB_OK;
+    TRY(finish_probe(&probe, cluster));
+    if (!probe.answers) return SDB_OK;
+    return FAIL(SDB_INVALID, NODE_COPY_MESSAGE, self->id,
+                sdb__address_format(&original.address, address));
+}
+
 /* ---- opening the node --------------------------------------------------------------------- */
 
 sdb_status sdb__cluster_resume_node(struct cluster *cluster, struct node_options *node)
@@ -270,6 +298,7 @@ sdb_status sdb__cluster_resume_node(struct cluster *cluster, struct node_options
 sdb_status sdb__cluster_settle_node(struct cluster *cluster, const struct peer_options *peer,
                                     struct node_options *node)
 {
+    if (cluster->node) TRY(check_not_a_copy(cluster, *peer));
     if (node->force_new_cluster) {
         TRY(recover_if_needed(cluster, peer, node));
         /* A crash before this line repeats the recovery, which no node can have joined yet. */

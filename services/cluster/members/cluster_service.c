@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cluster_service.c: runs the node on the server's loop, and makes it the server's replicator. */
 #include <sdb/archive.h>
+#include <sdb/cluster_admin.h>
 #include <sdb/guard.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
 #include "services/cluster/members/cluster.h"
+#include "services/cluster/node/node_files.h"
 #include "services/core/log.h"
 #include "services/core/readiness.h"
 #include "services/core/server_parts.h"
@@ -131,6 +133,16 @@ static sdb_status commit(void *context, sdb_txn *txn, struct durable_wait *wait)
 static bool is_stalled(void *context)
 {
     return sdb__node_is_applying_large(((struct cluster *)context)->node);
+}
+
+sdb_status sdb_cluster_detach(sdb_db *db, uint64_t *out_commits)
+{
+    uint64_t commits = 0;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_cluster_detach: db is NULL");
+    TRY(sdb__node_exists(db) ? sdb__node_files_detach(db, &commits) : sdb_replication_detach(db));
+    if (out_commits) *out_commits = commits;
+    return SDB_OK;
 }
 
 /* ---- starting ----------------------------------------------------------------------------- */

@@ -35,6 +35,11 @@ enum {
     NODE_MAX_TXN_BYTES = 1024 * 1024 * 1024 /* of one transaction's log record */
 };
 
+/* A format for a member's id and the address at which it runs. */
+#define NODE_COPY_MESSAGE                                                                          \
+    "member %016" PRIx64 " is running at %s, so these files are a copy. To add a node from a "     \
+    "copy, delete its -raft folder and start it with --join"
+
 struct raft_node;
 struct request_table; /* requests.h */
 

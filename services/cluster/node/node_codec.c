@@ -133,7 +133,7 @@ sdb_status sdb__node_metadata_decode(sdb_slice bytes, struct node_metadata *out_
 static bool has_table(enum node_message_type type)
 {
     return type == MESSAGE_JOIN || type == MESSAGE_JOIN_REPLY || type == MESSAGE_ANNOUNCE ||
-           type == MESSAGE_SNAPSHOT_OFFER;
+           type == MESSAGE_SNAPSHOT_OFFER || type == MESSAGE_DUPLICATE;
 }
 
 sdb_status sdb__node_message_encode(const sdb_allocator *allocator,
@@ -158,6 +158,7 @@ static bool is_well_formed(const struct node_message *message, const struct memb
     switch (message->type) {
     case MESSAGE_JOIN:
     case MESSAGE_ANNOUNCE:
+    case MESSAGE_DUPLICATE:
         return message->code <= ANNOUNCE_HINT && table->count == 1 && !message->data.size;
     case MESSAGE_JOIN_REPLY:
         return message->code <= JOIN_ADDRESS_IN_USE && message->id && !message->data.size &&

@@ -56,6 +56,7 @@ enum node_message_type {
     MESSAGE_SNAPSHOT_CHUNK, /* id; offset; data */
     MESSAGE_SNAPSHOT_REPLY, /* code: a snapshot_result; id; offset: where to continue */
     MESSAGE_KEEPALIVE,      /* code: 1 from a leader; id: the term */
+    MESSAGE_DUPLICATE,      /* member: the recorded one of two that run with the receiver's id */
     MESSAGE_TYPE_END
 };
 

@@ -17,6 +17,8 @@
 #include "engine/base/status.h"
 #include "services/cluster/node/node_state.h"
 
+enum { DUPLICATE_ELECTIONS = 2 };
+
 static void send_record(struct raft_node *node, const struct peer_node *to,
                         struct node_message message, const struct member_record *record)
 {
@@ -190,11 +192,20 @@ static bool is_current(const struct raft_node *node, const struct member_record 
            strcmp(node->table.records[i].client_address, record->client_address) == 0;
 }
 
+static bool is_wandering(const struct raft_node *node, uint64_t id)
+{
+    return node->wanderer.id == id && node->wanderer.last_ns > node->wanderer.first_ns &&
+           node_now_ns(node) - node->wanderer.last_ns <=
+               DUPLICATE_ELECTIONS * node_election_ns(node);
+}
+
 static void update_addresses(struct raft_node *node, struct member_record record)
 {
     const uint64_t id = record.peer.id;
 
-    if (!node_lists(node, id) || is_current(node, &record) || !sdb__node_may_change(node)) return;
+    if (!node_lists(node, id) || is_current(node, &record) || !sdb__node_may_change(node) ||
+        is_wandering(node, id))
+        return;
     record.is_permanent_learner = sdb__node_member(node, id)->is_permanent_learner;
     if (sdb__node_change(node, &record, sdb_raft_config_roles(node_core(node).config, id), NULL) ==
         SDB_OK)
@@ -220,8 +231,9 @@ void sdb__node_on_not_member(struct raft_node *node, const struct node_message *
 
 sdb_status sdb__node_removed_error(const struct raft_node *node)
 {
-    return FAIL(SDB_INVALID, "member " NODE_ID " was removed from cluster " NODE_ID "; to join "
-                "again, delete %s", node->status.id, node->status.cluster_id, node->folder);
+    return FAIL(SDB_INVALID, "member " NODE_ID " was removed from cluster " NODE_ID ", or had lost "
+                "writes; to join again, delete %s", node->status.id, node->status.cluster_id,
+                node->folder);
 }
 
 void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
@@ -244,6 +256,39 @@ void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
     reply.code = ANNOUNCE_HINT;
     if (leader && leader->id != node->status.id && leader->id != from->id)
         send_record(node, from, reply, &(struct member_record){.peer = *leader});
+}
+
+/*
+ * A member that has moved changes its address once. If the address keeps changing, two processes
+ * have the id. The transport may pick either, so the message names the one that may stay.
+ */
+void sdb__node_note_move(struct raft_node *node, const struct peer_node *from)
+{
+    const size_t i = sdb__member_table_find(&node->table, from->id);
+    const uint64_t now_ns = node_now_ns(node);
+    const uint64_t span_ns = DUPLICATE_ELECTIONS * node_election_ns(node);
+
+    if (i == node->table.count || node->options.send) return;
+    if (node->wanderer.id != from->id || now_ns - node->wanderer.last_ns > span_ns)
+        node->wanderer.first_ns = now_ns;
+    node->wanderer.id = from->id;
+    node->wanderer.last_ns = now_ns;
+    if (now_ns - node->wanderer.first_ns > span_ns && sdb__node_may_change(node))
+        send_record(node, from, (struct node_message){.type = MESSAGE_DUPLICATE},
+                    &node->table.records[i]);
+}
+
+void sdb__node_on_duplicate(struct raft_node *node, const struct node_message *message)
+{
+    const struct peer_node *recorded = &message->table->records[0].peer;
+    char address[NET_ADDRESS_TEXT_MAX];
+
+    if (recorded->id != node->status.id ||
+        address_equals(&recorded->address, &node->self.peer.address))
+        return;
+    sdb__node_end(node, NODE_FAILED,
+                  FAIL(SDB_INVALID, NODE_COPY_MESSAGE, recorded->id,
+                       sdb__address_format(&recorded->address, address)));
 }
 
 /* The seeds help if all members have moved, or have been replaced at their addresses. */

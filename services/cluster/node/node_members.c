@@ -43,10 +43,12 @@ void sdb__node_learn_route(struct raft_node *node, const struct peer_node *from)
 {
     struct peer_node *route = find_route(node, from->id);
 
-    if (!route)
+    if (!route) {
         route = &node->strangers[node->next_stranger++ % STRANGER_COUNT];
-    else if (!address_equals(&route->address, &from->address))
+    } else if (!address_equals(&route->address, &from->address)) {
         node->has_changed = true;
+        sdb__node_note_move(node, from);
+    }
     *route = (struct peer_node){.id = from->id, .address = from->address};
 }
 

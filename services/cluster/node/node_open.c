@@ -11,9 +11,9 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "services/cluster/node/node_files.h"
 #include "services/cluster/node/node_state.h"
 
-#define FOLDER_SUFFIX "-raft"
 #define LABEL_RECOVERING UINT64_MAX /* a forced recovery has begun, and the old cluster is lost */
 
 enum { MIB = 1024 * 1024, MIN_CHUNK_BYTES = 1024, MAX_TIMER_MS = 3600 * 1000 };
@@ -38,7 +38,7 @@ bool sdb__node_exists(sdb_db *db)
     char folder[4200];
     const struct raft_log_options options = {.io = sdb__db_io(db), .folder = folder};
 
-    (void)snprintf(folder, sizeof folder, "%s" FOLDER_SUFFIX, sdb_path(db));
+    (void)snprintf(folder, sizeof folder, "%s" NODE_FOLDER_SUFFIX, sdb_path(db));
     return options.io && sdb__raft_log_exists(&options);
 }
 
@@ -378,7 +378,7 @@ static void init(struct raft_node *node, const struct node_options *options)
 sdb_status sdb__node_open(const struct node_options *options, struct raft_node **out_node)
 {
     struct node_options filled = *options;
-    const size_t size = strlen(sdb_path(options->db)) + sizeof FOLDER_SUFFIX;
+    const size_t size = strlen(sdb_path(options->db)) + sizeof NODE_FOLDER_SUFFIX;
     const struct node_member *self;
     struct raft_node *node;
     sdb_status status;
@@ -388,7 +388,7 @@ sdb_status sdb__node_open(const struct node_options *options, struct raft_node *
     node = sdb__mem_zalloc(filled.allocator, 1, sizeof *node + size);
     if (!node) return SDB_NOMEM;
     init(node, &filled);
-    (void)snprintf(node->folder, size, "%s" FOLDER_SUFFIX, sdb_path(options->db));
+    (void)snprintf(node->folder, size, "%s" NODE_FOLDER_SUFFIX, sdb_path(options->db));
     status = attach(node);
     if (status != SDB_OK) {
         const bool was_aside = sdb__status_aside(true);
@@ -455,7 +455,8 @@ static sdb_status leave_files(struct raft_node *node)
         return node->replication && !node->join.label ? sdb_replication_detach(node->options.db)
                                                       : SDB_OK;
     /* The owner of a further group deletes its files. After a crash, it learns of this again. */
-    if (node->status.state == NODE_REMOVED && !node->options.send) return record_removal(node);
+    if ((node->status.state == NODE_REMOVED || node->is_rolled_back) && !node->options.send)
+        return record_removal(node);
     return node->status.state == NODE_STOPPED ? sdb__raft_log_seal(node->storage.log) : SDB_OK;
 }
 

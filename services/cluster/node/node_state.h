@@ -142,12 +142,16 @@ struct raft_node {
     struct request_table requests;
     struct node_status status;
     bool is_halted; /* a final state was reached, and the workers are gone */
+    bool is_rolled_back; /* its log lacks entries that it has acknowledged */
 
     struct member_record self;  /* with the addresses of this run */
     struct member_table table;  /* as of the applied index */
     struct node_member members[NODE_MAX_MEMBERS]; /* the same, with the latest peer addresses */
     struct peer_node strangers[4]; /* senders that this member has not yet seen join */
     size_t next_stranger;
+    struct {
+        uint64_t id, first_ns, last_ns;
+    } wanderer; /* the member whose messages have last come from changing addresses */
     uint64_t reported_commit, reported_ns; /* of the last progress message */
     uint64_t elected_ns;                   /* when the current leader became known */
     uint64_t promotion_index;              /* a learner that has this entry has caught up */
@@ -301,6 +305,9 @@ void sdb__node_on_join_reply(struct raft_node *node, const struct node_message *
 void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const char *reason);
 void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message);
+/* A message has come from another address than the sender's last one. */
+void sdb__node_note_move(struct raft_node *node, const struct peer_node *from);
+void sdb__node_on_duplicate(struct raft_node *node, const struct node_message *message);
 void sdb__node_accept_join(struct raft_node *node, const struct peer_node *to);
 /* Tells a node that it is not in the current table, if this member can vouch for that. */
 void sdb__node_send_not_member(struct raft_node *node, const struct peer_node *to);

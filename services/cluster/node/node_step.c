@@ -142,6 +142,20 @@ static void send_or_hold(struct raft_node *node, const sdb_raft_message *message
 
 /* ---- Receiving ---- */
 
+/*
+ * A member that has lost acknowledged entries could elect a leader that lacks them, so its id must
+ * not vote again. The owner of a further group replaces such a replica like a removed one.
+ */
+static void end_rolled_back(struct raft_node *node, uint64_t acknowledged)
+{
+    node->is_rolled_back = true;
+    sdb__node_end(node, node->options.send ? NODE_REMOVED : NODE_FAILED,
+                  FAIL(SDB_INVALID, "these files are an old copy: member " NODE_ID " has confirmed "
+                       "entry %" PRIu64 ", but its log ends at %" PRIu64 ". To join as a new "
+                       "member, delete %s and start with --join", node->status.id, acknowledged,
+                       node_core(node).last_index, node->folder));
+}
+
 static void on_raft(struct raft_node *node, const struct peer_node *from, sdb_slice bytes)
 {
     sdb_raft_message message;
@@ -149,7 +163,14 @@ static void on_raft(struct raft_node *node, const struct peer_node *from, sdb_sl
 
     if (status == SDB_OK && (message.from != from->id || message.type == SDB_RAFT_SNAPSHOT))
         status = FAIL(SDB_INVALID, "it has the wrong sender or channel");
-    if (status == SDB_OK) status = sdb_raft_step(node->raft, node_now_ms(node), &message);
+    if (status == SDB_OK) {
+        status = sdb_raft_step(node->raft, node_now_ms(node), &message);
+        if (status == SDB_INVALID && message.type == SDB_RAFT_HEARTBEAT &&
+            node_core(node).leader == from->id && message.commit > node_core(node).last_index) {
+            end_rolled_back(node, message.commit);
+            return;
+        }
+    }
     if (status != SDB_OK) sdb__node_warn(node, "dropped a Raft message");
 }
 
@@ -193,6 +214,9 @@ static void dispatch(struct raft_node *node, const struct peer_node *from,
         break;
     case MESSAGE_KEEPALIVE:
         on_keepalive(node, from, message);
+        break;
+    case MESSAGE_DUPLICATE:
+        sdb__node_on_duplicate(node, message);
         break;
     default:
         break;

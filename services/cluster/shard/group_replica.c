@@ -2,113 +2,20 @@
 /*
  * group_replica.c: creates, reopens and deletes this node's replicas.
  *
- * A replica is a database and its Raft log, in the folder FILE-shards/CATALOG-GROUP. The first node
- * of a new group founds it. The others join once the catalog has its Raft cluster id, so a group
- * that was founded twice serves only once. A marker file lets a deletion resume after a crash.
+ * A replica is a database and its Raft log. The first node of a new group founds it. The others
+ * join once the catalog has its Raft cluster id, so a group that was founded twice serves once.
  */
 #include <stdio.h>
 
-#include "engine/io/io.h"
-#include "index/kv/core/above.h"
-#include "index/kv/core/database.h"
 #include "services/cluster/shard/host_state.h"
 
-#define DELETION_MARKER ".deleted"
-
-enum { MAX_FOLDER_DEPTH = 3, RETRY_ELECTIONS = 5, LOG_LIMIT_BYTES = 64 * 1024 * 1024 };
-
-/* ---- Files ---- */
-
-static const char *replica_path(const struct shard_host *host, uint32_t group, const char *suffix,
-                                char out_path[REPLICA_PATH_MAX])
-{
-    (void)snprintf(out_path, REPLICA_PATH_MAX, "%s-shards/%016" PRIx64 "-%u%s",
-                   sdb_path(host->main->db), host->catalog->id, group, suffix);
-    return out_path;
-}
-
-static sdb_status find_file(struct io *io, const char *path, unsigned flags)
-{
-    struct io_file *file = NULL;
-
-    TRY(sdb__io_open(io, path, flags, &file));
-    sdb__io_close(file);
-    return SDB_OK;
-}
-
-static sdb_status create_folder(struct io *io, const char *path)
-{
-    const sdb_status status = sdb__io_folder_make(io, path);
-
-    if (status != SDB_EXISTS) TRY(status);
-    return sdb__io_parent_sync(io, path);
-}
-
-static sdb_status append_first_name(void *context, const char *name)
-{
-    char *path = context;
-    const size_t size = strlen(path);
-
-    if (size + strlen(name) + 2 > REPLICA_PATH_MAX) return FAIL(SDB_LIMIT, "a path is too long");
-    (void)snprintf(path + size, REPLICA_PATH_MAX - size, "/%s", name);
-    return SDB_END;
-}
-
-static sdb_status remove_tree(struct io *io, const char *folder, unsigned depth)
-{
-    char path[REPLICA_PATH_MAX];
-    sdb_status status;
-
-    for (;;) {
-        (void)snprintf(path, sizeof path, "%s", folder);
-        status = sdb__io_folder_list(io, folder, append_first_name, path);
-        if (status != SDB_END) break;
-        status = sdb__io_remove(io, path);
-        if (status != SDB_OK && depth < MAX_FOLDER_DEPTH) status = remove_tree(io, path, depth + 1);
-        TRY(status);
-    }
-    TRY(status);
-    TRY(sdb__io_folder_sync(io, folder));
-    return sdb__io_folder_remove(io, folder);
-}
+enum { RETRY_ELECTIONS = 5 };
 
 static sdb_status delete_files(const struct shard_host *host, uint32_t group)
 {
-    struct io *io = sdb__db_io(host->main->db);
-    char folder[REPLICA_PATH_MAX], marker[REPLICA_PATH_MAX];
-    sdb_status status;
-
-    TRY(find_file(io, replica_path(host, group, DELETION_MARKER, marker),
-                  IO_OPEN_WRITE | IO_OPEN_CREATE));
-    TRY(sdb__io_parent_sync(io, marker));
-    status = remove_tree(io, replica_path(host, group, "", folder), 1);
-    if (status != SDB_NOTFOUND) TRY(status);
-    TRY(sdb__io_parent_sync(io, marker));
+    TRY(sdb__group_delete_files(host_files(host, group)));
     host->options.log(host->options.context, NODE_LOG_INFO, group, "deleted this node's replica");
-    return sdb__io_remove(io, marker); /* creating the folder again syncs this */
-}
-
-static sdb_status open_database(struct group_replica *replica)
-{
-    const struct shard_host *host = replica->host;
-    const sdb_options *model = sdb__db_options(host->main->db);
-    struct io *io = sdb__db_io(host->main->db);
-    sdb_options options = SDB_OPTIONS_INIT;
-    char path[REPLICA_PATH_MAX];
-
-    (void)snprintf(path, sizeof path, "%s-shards", sdb_path(host->main->db));
-    TRY(create_folder(io, path));
-    TRY(create_folder(io, replica_path(host, replica->group, "", path)));
-    options.flags = model->flags & SDB_OPEN_NO_THREADS;
-    options.allocator = host->allocator;
-    options.backend = model->backend;
-    options.page_size = model->page_size;
-    options.cache_bytes = host->options.cache_bytes;
-    options.log_limit_bytes =
-        model->log_limit_bytes < LOG_LIMIT_BYTES ? model->log_limit_bytes : LOG_LIMIT_BYTES;
-    (void)replica_path(host, replica->group, "/data.sdb", path);
-    return sdb__io_is_native(io) ? sdb_open(path, &options, &replica->db)
-                                 : sdb__db_open(io, path, &options, &replica->db);
+    return SDB_OK;
 }
 
 /* ---- The Raft member ---- */
@@ -157,7 +64,8 @@ static sdb_status start_member(struct group_replica *replica)
     sdb_keyspace *rows = NULL;
     char node_id[17];
 
-    TRY(open_database(replica));
+    TRY(sdb__group_open_database(host_files(host, replica->group), host->options.cache_bytes,
+                                 &replica->db));
     options.db = replica->db;
     options.group = replica->group;
     options.bootstrap = !group->raft_id;
@@ -240,13 +148,11 @@ static sdb_status open_replica(struct shard_host *host, uint32_t number)
 {
     const struct shard_group *group = &host->catalog->groups[number];
     struct group_slot *slot = &host->slots[number];
-    struct io *io = sdb__db_io(host->main->db);
-    char path[REPLICA_PATH_MAX];
-    sdb_status status = find_file(io, replica_path(host, number, DELETION_MARKER, path), 0);
+    sdb_status status = sdb__group_find_file(host_files(host, number), GROUP_DELETION_MARKER);
 
     if (status != SDB_NOTFOUND) return status == SDB_OK ? delete_files(host, number) : status;
     if (!may_create(host, group)) {
-        status = find_file(io, replica_path(host, number, "/data.sdb", path), 0);
+        status = sdb__group_find_file(host_files(host, number), GROUP_DATABASE);
         slot->has_no_files = status == SDB_NOTFOUND;
         TRY(status);
         if (is_unneeded(host, group)) return delete_files(host, number);
@@ -275,7 +181,7 @@ bool sdb__group_supervise(struct shard_host *host, uint32_t group)
         sdb__group_replica_free(slot->replica);
         if (is_obsolete) status = delete_files(host, group);
     } else {
-        if (host_now_ns(host) < slot->open_ns ||
+        if (host_now_ns(host) < slot->open_ns || group_is_lost(&host->catalog->groups[group]) ||
             (slot->has_no_files && !may_create(host, &host->catalog->groups[group])))
             return false;
         status = open_replica(host, group);

@@ -6,10 +6,11 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
+#include "services/cluster/shard/group_files.h"
 #include "services/cluster/shard/group_store.h"
 #include "services/cluster/shard/shard_host.h"
 
-enum { CALL_BUCKETS = 256, REPLICA_PATH_MAX = 4200 };
+enum { CALL_BUCKETS = 256 };
 
 /* This node's member of one group. */
 struct group_replica {
@@ -100,6 +101,11 @@ static inline uint64_t host_deadline_ns(const struct shard_host *host)
     return host_now_ns(host) + host->main->request_timeout_ms * NET_MS;
 }
 
+static inline struct group_files host_files(const struct shard_host *host, uint32_t group)
+{
+    return (struct group_files){host->main->db, host->catalog->id, group};
+}
+
 /* The running replica of a group, or NULL. */
 static inline struct group_replica *host_replica(const struct shard_host *host, uint32_t group)
 {
@@ -182,6 +188,9 @@ sdb_status sdb__shard_commit_start(struct shard_host *host, sdb_slice groups,
                                    const struct commit_client *client);
 /* Tries once to finish a transaction whose coordinator may have failed. */
 void sdb__shard_commit_recover(void *host, struct txn_id id, sdb_slice groups);
+
+/* shard_adopt.c: founds this node's replicas anew, and edits an inherited catalog to match. */
+sdb_status sdb__shard_adopt(struct shard_host *host, struct shard_catalog *catalog);
 
 /* shard_controller.c */
 void sdb__shard_controller_tick(struct shard_host *host);

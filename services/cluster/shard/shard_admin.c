@@ -67,6 +67,8 @@ sdb_status sdb__shard_place(struct shard_group *group, const struct node_set *no
 {
     struct shard_group placed = {.state = group->state, .raft_id = group->raft_id};
 
+    if (group_is_lost(group))
+        return FAIL(SDB_INVALID, "the data of the group is missing; " GROUP_LOST_ADVICE);
     if (nodes->count < 1 || nodes->count > GROUP_MAX_REPLICAS)
         return FAIL(SDB_INVALID, "a group must have 1 to %d nodes", GROUP_MAX_REPLICAS);
     for (size_t i = 0; i < nodes->count; i++) {
@@ -134,21 +136,55 @@ sdb_status sdb__shard_add_groups(struct shard_catalog *catalog, const struct nod
     return SDB_OK;
 }
 
+bool sdb__shard_can_repair(const struct shard_group *group, const struct node_set *nodes)
+{
+    uint32_t present = 0;
+
+    for (uint32_t i = 0; i < group->replica_count; i++) present += set_has(nodes, group->nodes[i]);
+    return present < group->replica_count && present < nodes->count && !group_is_lost(group);
+}
+
+/* The oldest member founds it, because any other may have kept a replica of the lost group. */
+static void restart_group(const struct shard_catalog *catalog, struct shard_group *group,
+                          const struct node_set *nodes)
+{
+    const uint32_t count = group->replica_count;
+    struct node_set chosen;
+
+    *group = (struct shard_group){.replica_count = 1, .node_count = 1, .nodes = {nodes->ids[0]}};
+    chosen = choose_nodes(catalog, group, nodes, count);
+    ASIDE(sdb__shard_place(group, &chosen));
+}
+
 bool sdb__shard_repair(struct shard_catalog *catalog, const struct node_set *nodes)
 {
     bool has_changed = false;
 
     for (uint32_t g = 1; g <= catalog->group_count; g++) {
         struct shard_group *group = &catalog->groups[g];
-        const struct node_set chosen = choose_nodes(catalog, group, nodes, group->replica_count);
+        struct node_set chosen;
 
-        /* Without a spare node, the place stays open for the next node that joins. */
-        if (chosen.count == group->replica_count &&
-            memcmp(chosen.ids, group->nodes, chosen.count * sizeof *chosen.ids) != 0 &&
-            sdb__shard_place(group, &chosen) == SDB_OK)
+        if (group_is_lost(group) && !sdb__shard_group_has_data(catalog, g)) {
+            restart_group(catalog, group, nodes);
             has_changed = true;
+        }
+        if (!sdb__shard_can_repair(group, nodes)) continue;
+        chosen = choose_nodes(catalog, group, nodes, group->replica_count);
+        /* Without enough spare nodes, a place stays open for the next node that joins. */
+        for (uint32_t i = 0; chosen.count < group->replica_count; i++)
+            if (!set_has(nodes, group->nodes[i])) chosen.ids[chosen.count++] = group->nodes[i];
+        has_changed |= sdb__shard_place(group, &chosen) == SDB_OK;
     }
     return has_changed;
+}
+
+/* A lost group must not get nodes or shards, which would hide that its data is missing. */
+static sdb_status check_none_lost(const struct shard_catalog *catalog)
+{
+    for (uint32_t g = 1; g <= catalog->group_count; g++)
+        if (group_is_lost(&catalog->groups[g]))
+            return FAIL(SDB_INVALID, "the data of group %u is missing; " GROUP_LOST_ADVICE, g);
+    return SDB_OK;
 }
 
 /* Moves the replica of the group's fullest node, if another node has at least 2 fewer. */
@@ -213,6 +249,7 @@ sdb_status sdb__shard_add_keyspace(struct shard_catalog *catalog, const char *na
     struct sharded_keyspace *keyspace;
 
     TRY(check_name(name));
+    TRY(check_none_lost(catalog));
     if (sdb__shard_keyspace_named(catalog, (sdb_slice){name, strlen(name)}))
         return FAIL(SDB_EXISTS, "the sharded keyspace %s already exists", name);
     if (catalog->keyspace_count == CATALOG_MAX_KEYSPACES || catalog->last_keyspace == INT32_MAX)
@@ -244,6 +281,7 @@ sdb_status sdb__shard_move(const struct shard_catalog *catalog, struct shard *sh
         return FAIL(SDB_NOTFOUND, "there is no group %" PRIu64 "; the groups are 1 to %u", group,
                     catalog->group_count);
     if (group == shard_destination(shard)) return SDB_OK;
+    if (group != shard->group) TRY(check_none_lost(catalog));
     if (shard->phase <= SHARD_QUEUED) {
         shard->phase = group == shard->group ? SHARD_STABLE : SHARD_QUEUED;
         shard->other = (uint32_t)group;
@@ -259,6 +297,7 @@ sdb_status sdb__shard_rebalance(struct shard_catalog *catalog, const struct node
 {
     uint32_t groups[SDB_SHARD_MAX_SHARDS];
 
+    TRY(check_none_lost(catalog));
     for (uint32_t k = 0; k < catalog->keyspace_count; k++) {
         const sdb_shard_map *map = &catalog->keyspaces[k].map;
 

@@ -283,6 +283,8 @@ sdb_status sdb__shard_call(struct shard_host *host, struct shard_message request
     struct call *call = NULL;
     sdb_status status;
 
+    if (group_is_lost(&host->catalog->groups[request.group]))
+        return FAIL(SDB_BUSY, "the data of group %u is missing; " GROUP_LOST_ADVICE, request.group);
     request.epoch = host->catalog->epoch;
     sdb__shard_write_message(&out, &request);
     status = out.failed ? SDB_NOMEM : new_call(host, done, context, &call);

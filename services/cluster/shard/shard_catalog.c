@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 
 #define CATALOG_KEY ((sdb_slice){"catalog", 7})
+#define OWNER_KEY ((sdb_slice){"owner", 5})
 #define EPOCH_KEY ((sdb_slice){"epoch", 5})
 
 enum { FORMAT_VERSION = 1, DEFAULT_REPLICAS = 3 };
@@ -144,17 +145,23 @@ sdb_status sdb__shard_catalog_load(const sdb_allocator *allocator, sdb_txn *txn,
                                    sdb_keyspace *store, struct shard_catalog **out_catalog)
 {
     sdb_slice bytes = {NULL, 0};
-    const sdb_status status = sdb_get(txn, store, CATALOG_KEY, &bytes);
+    sdb_status status = sdb_get(txn, store, OWNER_KEY, &bytes);
+    const uint64_t owner = status == SDB_OK && bytes.size == sizeof owner ? get_u64(bytes.data) : 0;
 
     if (status != SDB_NOTFOUND) TRY(status);
-    return sdb__shard_catalog_decode(allocator, bytes, out_catalog);
+    bytes = (sdb_slice){NULL, 0};
+    status = sdb_get(txn, store, CATALOG_KEY, &bytes);
+    if (status != SDB_NOTFOUND) TRY(status);
+    TRY(sdb__shard_catalog_decode(allocator, bytes, out_catalog));
+    (*out_catalog)->owner = owner ? owner : (*out_catalog)->id;
+    return SDB_OK;
 }
 
 sdb_status sdb__shard_catalog_store(struct shard_catalog *catalog, sdb_txn *txn,
                                     sdb_keyspace *store, size_t max_bytes)
 {
     struct text_writer out = {.allocator = catalog->allocator};
-    uint8_t epoch[sizeof catalog->epoch];
+    uint8_t epoch[sizeof catalog->epoch], owner[sizeof catalog->owner];
     sdb_status status = SDB_NOMEM;
 
     put_u64(epoch, ++catalog->epoch);
@@ -165,6 +172,8 @@ sdb_status sdb__shard_catalog_store(struct shard_catalog *catalog, sdb_txn *txn,
         status = sdb_put(txn, store, CATALOG_KEY, written_bytes(&out));
     writer_done(&out);
     TRY(status);
+    put_u64(owner, catalog->owner);
+    if (catalog->owner) TRY(sdb_put(txn, store, OWNER_KEY, (sdb_slice){owner, sizeof owner}));
     return sdb_put(txn, store, EPOCH_KEY, (sdb_slice){epoch, sizeof epoch});
 }
 
@@ -199,6 +208,15 @@ struct shard *sdb__shard_with_id(const sdb_shard_map *map, uint64_t id)
     for (size_t i = 0; i < map->count; i++)
         if (map->shards[i].id == id) return &map->shards[i];
     return NULL;
+}
+
+bool sdb__shard_group_has_data(const struct shard_catalog *catalog, uint32_t group)
+{
+    if (catalog->groups[group].state == GROUP_FORMING) return false;
+    for (uint32_t k = 0; k < catalog->keyspace_count; k++)
+        for (size_t i = 0; i < catalog->keyspaces[k].map.count; i++)
+            if (catalog->keyspaces[k].map.shards[i].group == group) return true;
+    return false;
 }
 
 size_t sdb__shard_catalog_pending(const struct shard_catalog *catalog)

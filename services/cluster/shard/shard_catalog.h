@@ -20,6 +20,11 @@ enum {
     GROUP_MAX_NODES = 16 /* with those that are leaving */
 };
 
+/* No node has this id. A group lists it if the founder of the cluster had no replica of it. */
+#define GROUP_LOST_NODE UINT64_MAX
+#define GROUP_LOST_ADVICE                                                                          \
+    "run 'sdb cluster recover' on the files of all survivors, or drop the keyspaces that use it"
+
 /* The numbers are stored. A group serves requests once it has been GROUP_READY. */
 enum group_state { GROUP_FORMING, GROUP_READY, GROUP_CHANGING };
 
@@ -42,6 +47,7 @@ struct shard_catalog {
     const sdb_allocator *allocator;
     uint64_t epoch;    /* 0 before the first change */
     uint64_t id;       /* the cluster id at the first change; it names the folders of replicas */
+    uint64_t owner;    /* the cluster whose members the groups list: `id`, or a later one */
     uint32_t replicas; /* that a group should have */
     uint32_t group_count, keyspace_count, last_keyspace;
     struct shard_group groups[SDB_SHARD_MAX_GROUPS + 1]; /* from index 1 */
@@ -68,6 +74,11 @@ static inline bool group_wants(const struct shard_group *group, uint64_t node)
     return group_position(group, node) < group->replica_count;
 }
 
+static inline bool group_is_lost(const struct shard_group *group)
+{
+    return group_position(group, GROUP_LOST_NODE) < group->node_count;
+}
+
 /* shard_catalog.c */
 
 /* Empty bytes give an empty catalog. Fails with SDB_CORRUPT or SDB_NOMEM. */
@@ -89,8 +100,13 @@ uint64_t sdb__shard_catalog_epoch(sdb_keyspace *store);
 struct sharded_keyspace *sdb__shard_keyspace(struct shard_catalog *catalog, uint32_t id);
 struct sharded_keyspace *sdb__shard_keyspace_named(struct shard_catalog *catalog, sdb_slice name);
 struct shard *sdb__shard_with_id(const sdb_shard_map *map, uint64_t id);
+/* False if the group has never served a request, or owns no shard. */
+bool sdb__shard_group_has_data(const struct shard_catalog *catalog, uint32_t group);
 /* The number of shards that are moving, and of groups that are not ready. */
 size_t sdb__shard_catalog_pending(const struct shard_catalog *catalog);
+
+/* shard_adopt.c: whether the groups are still those of a cluster that this one has replaced. */
+bool sdb__shard_is_inherited(const struct shard_catalog *catalog, struct raft_node *main_node);
 
 /* shard_admin.c: the edits. They fail with a message for the user. */
 
@@ -107,7 +123,9 @@ sdb_status sdb__shard_move(const struct shard_catalog *catalog, struct shard *sh
                            uint64_t group);
 /* Sets the nodes that a group should have. */
 sdb_status sdb__shard_place(struct shard_group *group, const struct node_set *nodes);
-/* Replaces the nodes that have left the cluster. Returns whether there were any. */
+/* Whether a node that has left the cluster can be replaced in this group. */
+bool sdb__shard_can_repair(const struct shard_group *group, const struct node_set *nodes);
+/* Replaces such nodes, and starts lost groups without shards afresh. Returns whether it did. */
 bool sdb__shard_repair(struct shard_catalog *catalog, const struct node_set *nodes);
 /* Evens out the replicas and leaders of the nodes, and the hash and range shards of the groups. */
 sdb_status sdb__shard_rebalance(struct shard_catalog *catalog, const struct node_set *nodes);

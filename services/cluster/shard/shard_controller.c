@@ -123,10 +123,18 @@ static bool groups_need_update(const struct shard_host *host)
     for (uint32_t g = 1; g <= host->catalog->group_count; g++) {
         const struct shard_group *group = &host->catalog->groups[g];
 
-        if (has_news(host, host->catalog, g)) return true;
-        for (uint32_t i = 0; group->replica_count <= nodes.count && i < group->replica_count; i++)
-            if (!sdb__node_member(host->options.main_node, group->nodes[i])) return true;
+        if (has_news(host, host->catalog, g) || sdb__shard_can_repair(group, &nodes)) return true;
     }
+    return false;
+}
+
+static bool adopt(struct shard_host *host, struct shard_catalog *catalog)
+{
+    const sdb_status status = sdb__shard_adopt(host, catalog);
+
+    if (status == SDB_OK) return true;
+    (void)sdb__status_add(status, "cannot take over the shard groups");
+    host->options.failed(host->options.context, status, sdb_errmsg());
     return false;
 }
 
@@ -239,7 +247,8 @@ static const struct shard *choose_shard(struct shard_host *host)
             const struct shard *shard = &keyspace->map.shards[i];
             const uint64_t distance = ((uint64_t)keyspace->id << 32 | shard->id) - first;
 
-            if (shard->phase == SHARD_STABLE ||
+            if (shard->phase == SHARD_STABLE || group_is_lost(&catalog->groups[shard->group]) ||
+                group_is_lost(&catalog->groups[shard->other]) ||
                 catalog->groups[shard->group].state == GROUP_FORMING ||
                 catalog->groups[shard->other].state == GROUP_FORMING)
                 continue;
@@ -285,6 +294,12 @@ static void advance(struct shard_host *host)
 
     if (!is_in_charge(host) || host->controller.is_calling) return;
     epoch = sdb__shard_host_catalog(host)->epoch;
+    if (sdb__shard_is_inherited(host->catalog, host->options.main_node)) {
+        if (host->is_current &&
+            sdb__shard_eligible_nodes(host->options.main_node).ids[0] == host->id)
+            (void)edit(host, epoch, adopt);
+        return;
+    }
     if (groups_need_update(host) && edit(host, epoch, update_groups)) return;
     shard = choose_shard(host);
     if (shard && shard->phase == SHARD_QUEUED) (void)edit(host, epoch, next_phase);

@@ -70,11 +70,12 @@ static void tick(void *context)
 {
     struct shard_host *host = context;
     const uint32_t count = sdb__shard_host_catalog(host)->group_count;
+    const bool is_inherited = sdb__shard_is_inherited(host->catalog, host->options.main_node);
     bool is_changing = false;
 
     host->tick_count++;
     if (count && !host->is_current) sdb__shard_catch_up(host);
-    for (uint32_t group = 1; group <= count && !host->is_draining; group++) {
+    for (uint32_t group = 1; group <= count && !host->is_draining && !is_inherited; group++) {
         if (!sdb__group_supervise(host, group)) continue;
         sdb__timer_start(host->loop, &host->tick, NET_MS);
         return;

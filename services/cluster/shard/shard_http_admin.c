@@ -85,6 +85,7 @@ static sdb_status drop_keyspace(struct edit *edit)
     TRY(find_keyspace(edit, &keyspace));
     TRY(sdb_del(edit->txn, edit->store, sdb__sharded_name_row(keyspace->name, row)));
     sdb__shard_drop_keyspace(edit->catalog, keyspace);
+    (void)sdb__shard_repair(edit->catalog, &edit->nodes);
     return SDB_OK;
 }
 
@@ -181,6 +182,8 @@ static sdb_status run_edit(struct edit *edit, struct text_writer *out)
     TRY(sdb__write_keyspace(server, SHARDS_KEYSPACE, &edit->store));
     TRY(sdb__shard_catalog_load(server->allocator, edit->txn, edit->store, &edit->catalog));
     if (!edit->catalog->id) edit->catalog->id = sdb__node_status(server->node)->cluster_id;
+    if (sdb__shard_is_inherited(edit->catalog, server->node))
+        return FAIL(SDB_BUSY, "the first node has not yet taken over the shard groups");
     TRY(type->apply(edit));
     TRY(sdb__shard_catalog_store(edit->catalog, edit->txn, edit->store, CATALOG_MAX_BYTES));
     write_text(out, "{");

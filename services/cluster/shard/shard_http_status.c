@@ -30,10 +30,11 @@ static void write_group(struct text_writer *out, const struct survey *survey, ui
 {
     static const char *const states[] = {"forming", "ready", "changing"};
 
-    sdb__write_format(out, "\n{\"id\":%u,\"state\":\"%s\"", number, states[group->state]);
+    sdb__write_format(out, "\n{\"id\":%u,\"state\":\"%s\"", number,
+                      group_is_lost(group) ? "lost" : states[group->state]);
     write_nodes(out, "nodes", group->nodes, group->replica_count);
     write_nodes(out, "leaving", group->nodes + group->replica_count,
-                group->node_count - group->replica_count);
+                group_is_lost(group) ? 0 : group->node_count - group->replica_count);
     if (survey->groups[number].leader)
         sdb__write_format(out, ",\"leader\":\"%016" PRIx64 "\",\"keys\":%" PRIu64 "}",
                           survey->groups[number].leader, survey->groups[number].keys);

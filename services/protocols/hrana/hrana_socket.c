@@ -213,7 +213,8 @@ static void deliver_incoming(void *context, sdb_status barrier_status)
 {
     struct hrana_socket *socket = context;
 
-    (void)barrier_status;
+    if (barrier_status != SDB_OK && !socket->is_closing)
+        sdb__hrana_socket_close(socket, WS_INTERNAL_ERROR, "cannot check the token; try again");
     if (socket->is_closing || !act_on_message(socket, socket->incoming))
         sdb__hrana_message_free(socket->incoming);
     socket->incoming = NULL;

@@ -108,8 +108,8 @@ static bool reads_current_keys(const struct resp_call *call)
     const struct resp_connection *c = call->connection;
     const unsigned flags = call->command->flags;
 
-    if (c->reads_stale || c->credential.role == SDB_ROLE_NONE ||
-        !sdb__server_needs_barrier(call->service->server))
+    if ((c->reads_stale && !sdb__server_is_joining(call->service->server)) ||
+        c->credential.role == SDB_ROLE_NONE || !sdb__server_needs_barrier(call->service->server))
         return false;
     if (c->in_multi) return flags & RESP_MAY_READ && !c->queued_writes;
     return flags & (RESP_READ | RESP_MAY_READ) && !(flags & RESP_WRITE);

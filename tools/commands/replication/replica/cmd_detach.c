@@ -1,13 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_detach.c: `sdb replica detach`, and the table of the replica commands. */
+#include <sdb/cluster_admin.h>
 #include <sdb/replication.h>
 
 #include "tools/commands/replication/replica/replica_tool.h"
 #include "tools/common/tool_feature.h"
 
+static sdb_status detach_file(sdb_db *db)
+{
+#ifdef WITH_SERVER
+    uint64_t commits = 0;
+    const sdb_status status = sdb_cluster_detach(db, &commits);
+
+    if (commits) tool_note("sdb: applied %s commits from the Raft log", tool_number(commits));
+    return status;
+#else
+    return sdb_replication_detach(db);
+#endif
+}
+
 int cmd_replica_detach(struct tool *tool, const struct args *args)
 {
-    sdb_replication_info info = {.size = sizeof info};
     sdb_status status;
     sdb_db *db = NULL;
     int done;
@@ -16,8 +29,7 @@ int cmd_replica_detach(struct tool *tool, const struct args *args)
         return tool_misuse(tool, "detach needs the file of a stopped server, not a URL");
     done = tool_open(tool, args->operand[0].text, TOOL_WRITE, &db);
     if (done) return done;
-    status = sdb_replication_peek(db, &info);
-    if (status != SDB_NOTFOUND) status = sdb_replication_detach(db);
+    status = detach_file(db);
     return tool_close(tool, db, status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status));
 }
 

@@ -17,7 +17,8 @@
     "registers again. It needs an admin token."
 #define REPLICA_DETACH_DETAILS                                                                     \
     "The file of a replica or of a cluster's member refuses writes, and so does a backup of it.\n" \
-    "This makes it an ordinary database. Its server must be stopped, and cannot rejoin with it."
+    "This makes it an ordinary database. Its server must be stopped, and cannot rejoin with it.\n" \
+    "A member's Raft log, FILE-raft, is first applied and then deleted."
 
 int cmd_replica_status(struct tool *tool, const struct args *args);
 int cmd_replica_promote(struct tool *tool, const struct args *args);
