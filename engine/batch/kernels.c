@@ -122,6 +122,53 @@ KERNELS_AVX2 static unsigned ints_avx2(const int64_t *a, const int64_t *b, unsig
     return count;
 }
 
+/* False: some lane overflows or, in a product, has a factor of more than 32 bits. */
+KERNELS_AVX2 static bool compute_ints_avx2(enum arithmetic op, const int64_t *a, const int64_t *b,
+                                           unsigned end, int64_t *out)
+{
+    const __m256i half = _mm256_set1_epi64x(INT64_C(1) << 31);
+    __m256i wide = _mm256_setzero_si256(), signs = wide;
+
+    for (unsigned i = 0; i < end; i += 4) {
+        const __m256i x = load_ints(a + i), y = load_ints(b + i);
+        const __m256i r = op == ARITHMETIC_MUL   ? _mm256_mul_epi32(x, y)
+                          : op == ARITHMETIC_ADD ? _mm256_add_epi64(x, y)
+                                                 : _mm256_sub_epi64(x, y);
+
+        if (op == ARITHMETIC_MUL)
+            wide |= _mm256_add_epi64(x, half) | _mm256_add_epi64(y, half);
+        else
+            signs |= (x ^ r) & (op == ARITHMETIC_ADD ? y ^ r : x ^ y);
+        _mm256_storeu_si256((__m256i_u *)(out + i), r);
+    }
+    wide = _mm256_srli_epi64(wide, 32);
+    return _mm256_testz_si256(wide, wide) && !lane_bits(signs);
+}
+
+/* An integer below 2^51 in magnitude, added to the bits of 1.5 * 2^52, is added to that double. */
+KERNELS_AVX2 static bool ints_to_reals_avx2(const int64_t *values, unsigned end, double *out)
+{
+    const __m256d base = _mm256_set1_pd(0x1.8p52);
+    const __m256i half = _mm256_set1_epi64x(INT64_C(1) << 51);
+    __m256i wide = _mm256_setzero_si256();
+
+    for (unsigned i = 0; i < end; i += 4) {
+        const __m256i x = load_ints(values + i);
+        const __m256i bits = _mm256_add_epi64(x, _mm256_castpd_si256(base));
+
+        wide |= _mm256_add_epi64(x, half);
+        _mm256_storeu_pd(out + i, _mm256_castsi256_pd(bits) - base);
+    }
+    wide = _mm256_srli_epi64(wide, 52);
+    return _mm256_testz_si256(wide, wide);
+}
+
+KERNELS_AVX2 static void divide_reals_avx2(double *values, double divisor, unsigned end)
+{
+    for (unsigned i = 0; i < end; i += 4)
+        _mm256_storeu_pd(values + i, _mm256_loadu_pd(values + i) / _mm256_set1_pd(divisor));
+}
+
 KERNELS_AVX2 static inline __m256d is_small_avx2(__m256d x)
 {
     return _mm256_cmp_pd(_mm256_andnot_pd(_mm256_set1_pd(-0.0), x),
@@ -284,6 +331,11 @@ static INLINE bool compute_ints(enum arithmetic op, const int64_t *a, const int6
 bool sdb__compute_ints(enum arithmetic op, const int64_t *a, const int64_t *b, struct selection s,
                        int64_t *out)
 {
+#ifdef KERNELS_AVX2
+    const unsigned end = op <= ARITHMETIC_MUL ? computed_prefix(s) : 0;
+
+    if (end && compute_ints_avx2(op, a, b, end, out)) s = tail_from(s, end);
+#endif
     switch (op) {
     case ARITHMETIC_ADD: return compute_ints(ARITHMETIC_ADD, a, b, s, out);
     case ARITHMETIC_SUB: return compute_ints(ARITHMETIC_SUB, a, b, s, out);
@@ -291,6 +343,26 @@ bool sdb__compute_ints(enum arithmetic op, const int64_t *a, const int64_t *b, s
     case ARITHMETIC_DIV: return compute_ints(ARITHMETIC_DIV, a, b, s, out);
     default: return compute_ints(ARITHMETIC_REM, a, b, s, out);
     }
+}
+
+bool sdb__scale_ints(const int64_t *values, int64_t factor, struct selection s, int64_t *out)
+{
+    for (unsigned i = 0; i < s.count; i++)
+        if (__builtin_mul_overflow(values[s.rows[i]], factor, &out[s.rows[i]])) return false;
+    return true;
+}
+
+void sdb__divide_reals(double *values, double divisor, struct selection s)
+{
+#ifdef KERNELS_AVX2
+    const unsigned end = computed_prefix(s);
+
+    if (end) {
+        divide_reals_avx2(values, divisor, end);
+        s = tail_from(s, end);
+    }
+#endif
+    for (unsigned i = 0; i < s.count; i++) values[s.rows[i]] /= divisor;
 }
 
 bool sdb__compute_reals(enum arithmetic op, const double *a, const double *b, struct selection s,
@@ -322,6 +394,11 @@ bool sdb__ints_to_reals(const int64_t *values, struct selection s, double *out)
 {
     unsigned is_exact = 1;
 
+#ifdef KERNELS_AVX2
+    const unsigned end = computed_prefix(s);
+
+    if (end && ints_to_reals_avx2(values, end, out)) s = tail_from(s, end);
+#endif
     for (unsigned i = 0; i < s.count; i++) {
         const unsigned row = s.rows[i];
 

@@ -56,6 +56,28 @@ static inline double real_sum_value(struct real_sum s)
     return isfinite(s.sum + s.error) ? s.sum + s.error : s.sum;
 }
 
+/* A positive divisor with its reciprocal, for a loop that divides by it. */
+struct divisor {
+    int64_t value;
+    uint64_t reciprocal;
+};
+
+static inline struct divisor divisor_of(int64_t value)
+{
+    assert(value > 0);
+    return (struct divisor){value, UINT64_MAX / (uint64_t)value};
+}
+
+/* Rounds down. The product with the reciprocal is too small by at most 1. */
+static inline int64_t floor_divide(int64_t n, struct divisor d)
+{
+    const uint64_t sign = (uint64_t)(n >> 63), size = (uint64_t)n ^ sign;
+    uint64_t quotient = (uint64_t)(__extension__(unsigned __int128) size * d.reciprocal >> 64);
+
+    quotient += size - quotient * (uint64_t)d.value >= (uint64_t)d.value;
+    return (int64_t)(quotient ^ sign);
+}
+
 unsigned sdb__select_int_range(const int64_t *values, struct int_range range, struct selection s,
                                uint16_t *out);
 unsigned sdb__select_real_range(const double *values, struct real_range range, struct selection s,
@@ -67,9 +89,16 @@ unsigned sdb__select_reals(const double *a, const double *b, unsigned accept, st
 /* The positions at which `bytes` has `wanted`. */
 unsigned sdb__select_bytes(const uint8_t *bytes, uint8_t wanted, struct selection s, uint16_t *out);
 
-/* False: a result overflows, or a divisor is not positive. `out` is then incomplete. */
+/*
+ * `out` must not be an input. False: a result overflows, or a divisor is not positive. `out` is
+ * then incomplete.
+ */
 bool sdb__compute_ints(enum arithmetic op, const int64_t *a, const int64_t *b, struct selection s,
                        int64_t *out);
+/* Multiplies by a positive factor. False: a result overflows. */
+bool sdb__scale_ints(const int64_t *values, int64_t factor, struct selection s, int64_t *out);
+/* Divides in place. */
+void sdb__divide_reals(double *values, double divisor, struct selection s);
 /*
  * Not for ARITHMETIC_REM. False: some result may be NaN, negative zero, or VECTOR_EXACT_LIMIT or
  * more in magnitude. `out` is complete in any case.

@@ -83,6 +83,7 @@ static inline struct value value_at(const struct vector *v, unsigned row, uint8_
                    : value_real(v->reals[row]);
     case VECTOR_DATE:
     case VECTOR_TIMESTAMP:
+    case VECTOR_INTERVAL:
     case VECTOR_DECIMAL:
         return value_text(text, sdb__vector_format(v->type, v->scale, v->ints[row], text));
     case VECTOR_DICTIONARY: return v->dictionary->entries[v->codes[row]];

@@ -17,7 +17,7 @@
 #include "engine/value/value.h"
 
 enum { VECTOR_ROWS = 1024, VECTOR_DATE_SIZE = 10, VECTOR_SCALE_MAX = 18 };
-enum { VECTOR_TEXT_MAX = 32 }; /* room for the text of a date, a timestamp or a decimal */
+enum { VECTOR_TEXT_MAX = 32 }; /* room for the text that an integer stands for */
 
 /* The range of VECTOR_DATE: 0000-01-01 and 9999-12-31. */
 enum { VECTOR_DATE_MIN = -719528, VECTOR_DATE_MAX = 2932896 };
@@ -26,6 +26,7 @@ enum { VECTOR_DATE_MIN = -719528, VECTOR_DATE_MAX = 2932896 };
 #define VECTOR_DAY_MICROS INT64_C(86400000000)
 #define VECTOR_TIMESTAMP_MIN (VECTOR_DATE_MIN * VECTOR_DAY_MICROS)
 #define VECTOR_TIMESTAMP_MAX ((VECTOR_DATE_MAX + 1) * VECTOR_DAY_MICROS - 1)
+#define VECTOR_INTERVAL_MAX (VECTOR_TIMESTAMP_MAX - VECTOR_TIMESTAMP_MIN) /* in magnitude */
 
 /*
  * The `scale` of a VECTOR_TIMESTAMP is the form of what follows YYYY-MM-DD HH:MM:SS. Forms 1 to 6
@@ -48,6 +49,7 @@ enum vector_type {
     VECTOR_NUMERIC,    /* `reals`, some of which stand for integers: see `is_int` */
     VECTOR_DATE,       /* `ints` are days since 1970-01-01, and stand for the text YYYY-MM-DD */
     VECTOR_TIMESTAMP,  /* `ints` are microseconds since 1970, and stand for text: see `scale` */
+    VECTOR_INTERVAL,   /* `ints` are microseconds, and stand for a difference of timestamps */
     VECTOR_DECIMAL,    /* `ints` / 10^scale, and stand for text with exactly `scale` places */
     VECTOR_DICTIONARY, /* `codes` are indexes into `dictionary` */
     VECTOR_TEXT        /* `values`, all of them text except where `nulls` is set */
@@ -110,6 +112,7 @@ static inline bool vector_same_form(const struct vector *a, const struct vector 
 static inline bool vector_orders_as_ints(const struct vector *v, unsigned collation)
 {
     if (v->type == VECTOR_DECIMAL) return collation == ORDERED_DECIMAL;
+    if (v->type == VECTOR_INTERVAL) return collation == ORDERED_INTERVAL;
     if (v->type != VECTOR_DATE && v->type != VECTOR_TIMESTAMP) return v->type == VECTOR_INT;
     return collation <= ORDERED_RTRIM || collation == ORDERED_TIMESTAMP;
 }
@@ -151,7 +154,14 @@ struct vector_bounds {
     struct value min, max;
     bool has_nulls, has_values; /* false only if it is certain */
     uint64_t distinct;          /* an estimate; 0: unknown */
+    struct value decimal_min, decimal_max; /* by the DECIMAL collation; both or neither are known */
 };
+
+/* The bounds of rows that all have one value. */
+static inline struct vector_bounds vector_bounds_of(struct value v)
+{
+    return (struct vector_bounds){v, v, v.type == VALUE_NULL, v.type != VALUE_NULL, 1, v, v};
+}
 
 /* A number, not 0, that no other call in this process returns. Any thread may call it. */
 uint64_t sdb__vector_dictionary_id(void);
@@ -185,7 +195,7 @@ bool sdb__vector_date_parse(const uint8_t *text, size_t size, int64_t *out_days)
 /* `days` is clamped to the range of VECTOR_DATE. */
 void sdb__vector_date_format(int64_t days, uint8_t to[VECTOR_DATE_SIZE]);
 
-/* ---- coded text: `type` is VECTOR_DATE, VECTOR_TIMESTAMP or VECTOR_DECIMAL ----------------- */
+/* ---- coded text: `type` is one from VECTOR_DATE to VECTOR_DECIMAL ------------------------- */
 
 extern const int64_t sdb__powers_of_ten[VECTOR_SCALE_MAX + 1];
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* vector_text.c: the text of dates, timestamps and decimals that vectors hold as integers. */
+/* vector_text.c: the text of times and decimals that vectors hold as integers. */
 #include "engine/batch/vector.h"
 
 #include "engine/batch/vector_keys.h"
+#include "engine/text/datetime.h"
 
 enum { SECONDS_SIZE = 19, MICRO_DIGITS = 6, ZONE_SIZE = 3 };
 
@@ -73,10 +74,26 @@ static size_t write_decimal(int64_t n, unsigned scale, uint8_t *to)
     return size;
 }
 
+static size_t write_interval(int64_t micros, uint8_t *to)
+{
+    const int64_t clamped = micros < -VECTOR_INTERVAL_MAX  ? -VECTOR_INTERVAL_MAX
+                            : micros > VECTOR_INTERVAL_MAX ? VECTOR_INTERVAL_MAX
+                                                           : micros;
+    char text[INTERVAL_TEXT_MAX];
+    const size_t size = sdb__interval_write(
+        (struct interval){0, (int32_t)(clamped / VECTOR_DAY_MICROS), clamped % VECTOR_DAY_MICROS},
+        text);
+
+    assert(size <= VECTOR_TEXT_MAX);
+    memcpy(to, text, size);
+    return size;
+}
+
 size_t sdb__vector_format(enum vector_type type, unsigned scale, int64_t n,
                           uint8_t to[VECTOR_TEXT_MAX])
 {
     if (type == VECTOR_TIMESTAMP) return write_timestamp(n, scale, to);
+    if (type == VECTOR_INTERVAL) return write_interval(n, to);
     if (type == VECTOR_DECIMAL) return write_decimal(n, scale, to);
     assert(type == VECTOR_DATE);
     sdb__vector_date_format(n, to);
@@ -153,9 +170,23 @@ static uint32_t read_decimal(const uint8_t *text, size_t size, int64_t *out)
     return 1u << scale;
 }
 
+static bool read_interval(const uint8_t *text, size_t size, int64_t *out)
+{
+    enum { DAYS_MAX = VECTOR_DATE_MAX - VECTOR_DATE_MIN };
+    uint8_t written[VECTOR_TEXT_MAX];
+    struct interval span;
+
+    if (!size || size > VECTOR_TEXT_MAX || !sdb__interval_parse(text, size, &span) ||
+        span.days < -DAYS_MAX || span.days > DAYS_MAX || span.micros / VECTOR_DAY_MICROS)
+        return false;
+    *out = span.days * VECTOR_DAY_MICROS + span.micros;
+    return write_interval(*out, written) == size && memcmp(written, text, size) == 0;
+}
+
 uint32_t sdb__vector_forms(enum vector_type type, const uint8_t *text, size_t size, int64_t *out)
 {
     if (type == VECTOR_TIMESTAMP) return read_timestamp(text, size, out);
+    if (type == VECTOR_INTERVAL) return read_interval(text, size, out);
     if (type == VECTOR_DECIMAL) return read_decimal(text, size, out);
     assert(type == VECTOR_DATE);
     return sdb__vector_date_parse(text, size, out);

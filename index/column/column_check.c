@@ -22,6 +22,10 @@ struct column_check {
 static bool is_within(const struct value *v, const struct vector_bounds *bounds)
 {
     if (v->type == VALUE_NULL) return bounds->has_nulls;
+    if (bounds->decimal_min.type != VALUE_NULL &&
+        (sdb__value_compare(v, &bounds->decimal_min, ORDERED_DECIMAL) < 0 ||
+         sdb__value_compare(v, &bounds->decimal_max, ORDERED_DECIMAL) > 0))
+        return false;
     return bounds->has_values && sdb__value_compare(v, &bounds->min, ORDERED_BYTES) >= 0 &&
            (bounds->max.type == VALUE_NULL ||
             sdb__value_compare(v, &bounds->max, ORDERED_BYTES) <= 0);

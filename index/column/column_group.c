@@ -152,11 +152,15 @@ static void describe_segment(struct output *out, unsigned id, size_t size,
     output_varint(out, bounds->distinct);
     output_value(out, &bounds->min);
     output_value(out, &bounds->max);
+    if (summary->kind != SEGMENT_DECIMAL) return;
+    output_value(out, &bounds->decimal_min);
+    output_value(out, &bounds->decimal_max);
 }
 
 /* The segments of a group, from `first_column` on. */
 struct group_encoding {
     const struct group_builder *builder;
+    const struct column_layout *layout;
     int first_column;
     size_t count;
     struct encoded_segment {
@@ -171,10 +175,12 @@ static sdb_status encode_segment(void *context, size_t index, unsigned seat)
     const struct group_encoding *e = context;
     const size_t number = e->count - 1 - index;
     struct encoded_segment *segment = &e->segments[number];
+    const int column = e->first_column + (int)number;
+    struct segment_builder values = e->builder->columns[column];
 
     (void)seat;
-    sdb__segment_write(&segment->bytes, &e->builder->columns[e->first_column + (int)number],
-                       &segment->summary);
+    if (column != COLUMN_ROWID) values.coded_kind = e->layout->columns[column].coded_kind;
+    sdb__segment_write(&segment->bytes, &values, &segment->summary);
     return segment->bytes.status;
 }
 
@@ -222,8 +228,8 @@ sdb_status sdb__group_write(struct model *model, sdb_txn *txn, const struct colu
 {
     const bool has_gaps =
         group_rowid(builder, builder->rows - 1) - group_rowid(builder, 0) >= builder->rows;
-    struct group_encoding e = {builder, has_gaps ? COLUMN_ROWID : 0, layout->count + has_gaps,
-                               NULL};
+    struct group_encoding e = {builder, layout, has_gaps ? COLUMN_ROWID : 0,
+                               layout->count + has_gaps, NULL};
     struct output descriptor = {.allocator = model->allocator};
     sdb_status status;
 
@@ -266,6 +272,12 @@ static struct stored_segment parse_segment_entry(struct input *in, uint32_t rows
     segment.bounds.distinct = input_varint(in, rows);
     segment.bounds.min = input_value(in);
     segment.bounds.max = input_value(in);
+    if (segment.kind == SEGMENT_DECIMAL) {
+        segment.bounds.decimal_min = input_value(in);
+        segment.bounds.decimal_max = input_value(in);
+        (void)input_require(in, segment.bounds.decimal_min.type == VALUE_TEXT &&
+                                    segment.bounds.decimal_max.type == VALUE_TEXT);
+    }
     (void)input_require(in, segment.size && segment.kind < SEGMENT_KIND_COUNT &&
                                 segment.encoding < ENCODING_COUNT &&
                                 flags <= (FLAG_NULLS | FLAG_VALUES));
@@ -276,14 +288,11 @@ static struct stored_segment parse_segment_entry(struct input *in, uint32_t rows
 static void imply_segments(const struct column_layout *layout, struct row_group *group)
 {
     group->segments[COLUMN_ROWID] = (struct stored_segment){
-        .bounds = {value_int(group->first), value_int(group->last), false, true, group->rows}};
-    for (unsigned i = 0; i < layout->count; i++) {
-        const struct value missing = layout->columns[i].missing;
-        const bool is_null = missing.type == VALUE_NULL;
-
+        .bounds = {.min = value_int(group->first), .max = value_int(group->last),
+                   .has_values = true, .distinct = group->rows}};
+    for (unsigned i = 0; i < layout->count; i++)
         group->segments[i] =
-            (struct stored_segment){.bounds = {missing, missing, is_null, !is_null, 1}};
-    }
+            (struct stored_segment){.bounds = vector_bounds_of(layout->columns[i].missing)};
 }
 
 static void parse_segment_entries(struct input *in, const struct column_layout *layout,

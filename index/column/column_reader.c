@@ -66,9 +66,15 @@ static sdb_status load_segment(void *context, sdb_slice key, void **out_value, u
     const struct segment_request *request = context;
     const struct column_reader *r = request->reader;
     struct segment *segment;
+    sdb_status status;
 
     (void)key;
     TRY(sdb__group_load_segment(r->view, r->txn, r->group, request->column, &segment));
+    status = sdb__segment_recode(r->view->model->allocator, &segment);
+    if (status != SDB_OK) {
+        sdb__mem_free(r->view->model->allocator, segment);
+        return status;
+    }
     *out_value = segment;
     *out_bytes = segment->memory_bytes;
     return SDB_OK;
@@ -317,12 +323,16 @@ static bool is_patched(const struct column_reader *r, int slot, struct selection
 }
 
 /* Makes a vector of the values at the selected positions, after patching them. */
-static void patch_values(const struct column_reader *r, int slot, struct selection s,
+static void patch_values(const struct column_reader *r, int column, struct selection s,
                          struct vector_buffer *buffer, struct vector *out)
 {
+    const unsigned kind = r->view->layout.columns[column].coded_kind;
+    const int slot = r->columns[column].slot;
+
     for (unsigned p = 0; p < r->row_count; p++)
         buffer->values[r->rows[p].position] = r->rows[p].values[slot];
     sdb__vector_from_values(buffer->values, s, buffer, out);
+    if (kind) (void)sdb__vector_pack(out, s, segment_coded_type(kind), buffer, out);
 }
 
 sdb_status sdb__column_reader_read(struct column_reader *reader, int column, struct selection s,
@@ -339,7 +349,7 @@ sdb_status sdb__column_reader_read(struct column_reader *reader, int column, str
     if (reader->block == NO_BLOCK || !reader->group->segments[column].size) {
         for (unsigned i = 0; i < s.count; i++)
             buffer->values[s.rows[i]] = reader->view->layout.columns[column].missing;
-        patch_values(reader, own->slot, s, buffer, out);
+        patch_values(reader, column, s, buffer, out);
         return SDB_OK;
     }
     TRY(pin_segment(reader, column, &segment));
@@ -349,7 +359,7 @@ sdb_status sdb__column_reader_read(struct column_reader *reader, int column, str
     if (!values) return SDB_NOMEM;
     TRY(sdb__vector_to_values(out, s, &reader->batch_memory, values));
     for (unsigned i = 0; i < s.count; i++) buffer->values[s.rows[i]] = values[i];
-    patch_values(reader, own->slot, s, buffer, out);
+    patch_values(reader, column, s, buffer, out);
     return SDB_OK;
 }
 

@@ -36,15 +36,21 @@ static sdb_status parse_layout(struct input in, struct arena *arena, struct colu
     const unsigned format = input_byte(&in);
 
     if (format > COLUMN_FORMAT)
-        return FAIL(SDB_INVALID, "a column table has format %u, and this release reads only %d; "
+        return FAIL(SDB_INVALID, "a column table has format %u, and this release reads up to %d; "
                     "upgrade sdb", format, COLUMN_FORMAT);
+    out->format = format;
     out->last_id = (unsigned)input_varint(&in, COLUMN_ID_MAX);
     out->count = (unsigned)input_varint(&in, out->last_id);
     out->columns = sdb__arena_alloc(arena, (out->count + 1) * sizeof *out->columns);
     if (!out->columns) return SDB_NOMEM;
     for (unsigned i = 0; i < out->count && !in.failed; i++) {
+        unsigned kind;
+
         out->columns[i].id = (unsigned)input_varint(&in, out->last_id);
         out->columns[i].missing = input_value(&in);
+        kind = format > COLUMN_FORMAT_FIRST ? input_byte(&in) : 0;
+        out->columns[i].coded_kind = (uint8_t)kind;
+        (void)input_require(&in, !kind || kind == SEGMENT_MICROS || kind == SEGMENT_DECIMAL);
         (void)input_require(&in, out->columns[i].id > (i ? out->columns[i - 1].id : 0));
         TRY(sdb__value_keep(arena, &out->columns[i].missing));
     }
@@ -68,13 +74,17 @@ static sdb_status write_layout(struct model *model, sdb_txn *txn,
                                const struct column_layout *layout)
 {
     struct output out = {.allocator = model->allocator};
+    unsigned format = layout->format;
 
-    output_byte(&out, COLUMN_FORMAT);
+    for (unsigned i = 0; i < layout->count; i++)
+        if (layout->columns[i].coded_kind) format = COLUMN_FORMAT;
+    output_byte(&out, format);
     output_varint(&out, layout->last_id);
     output_varint(&out, layout->count);
     for (unsigned i = 0; i < layout->count; i++) {
         output_varint(&out, layout->columns[i].id);
         output_value(&out, &layout->columns[i].missing);
+        if (format > COLUMN_FORMAT_FIRST) output_byte(&out, layout->columns[i].coded_kind);
     }
     if (out.status == SDB_OK)
         out.status = sdb_put(txn, model->keyspace, layout_key, output_slice(&out));
@@ -82,20 +92,23 @@ static sdb_status write_layout(struct model *model, sdb_txn *txn,
     return out.status;
 }
 
-sdb_status sdb__column_create(struct model *model, sdb_txn *txn, unsigned columns)
+sdb_status sdb__column_create(struct model *model, sdb_txn *txn, const uint8_t *coded_kinds,
+                              unsigned columns)
 {
-    struct column_layout layout = {columns, columns, NULL};
+    struct column_layout layout = {COLUMN_FORMAT_FIRST, columns, columns, NULL};
     sdb_status status;
 
     layout.columns = sdb__mem_zalloc(model->allocator, columns, sizeof *layout.columns);
     if (!layout.columns) return SDB_NOMEM;
-    for (unsigned i = 0; i < columns; i++) layout.columns[i].id = i + 1;
+    for (unsigned i = 0; i < columns; i++)
+        layout.columns[i] = (struct stored_column){.id = i + 1, .coded_kind = coded_kinds[i]};
     status = write_layout(model, txn, &layout);
     sdb__mem_free(model->allocator, layout.columns);
     return status;
 }
 
-sdb_status sdb__column_add(struct model *model, sdb_txn *txn, const struct value *missing)
+sdb_status sdb__column_add(struct model *model, sdb_txn *txn, const struct value *missing,
+                           uint8_t coded_kind)
 {
     struct arena arena = {.allocator = model->allocator};
     struct column_layout layout;
@@ -105,7 +118,8 @@ sdb_status sdb__column_add(struct model *model, sdb_txn *txn, const struct value
         status = FAIL(SDB_LIMIT, "a column table can have %d columns over its life, dropped ones "
                       "included; copy it to a new table", COLUMN_ID_MAX);
     if (status == SDB_OK) {
-        layout.columns[layout.count++] = (struct stored_column){++layout.last_id, *missing};
+        layout.columns[layout.count++] =
+            (struct stored_column){++layout.last_id, *missing, coded_kind};
         status = write_layout(model, txn, &layout);
     }
     sdb__arena_done(&arena);

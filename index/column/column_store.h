@@ -9,7 +9,7 @@
 
 /* ---- keys (docs/format/column.md) --------------------------------------------------------- */
 
-enum { COLUMN_FORMAT = 1 };
+enum { COLUMN_FORMAT_FIRST = 1, COLUMN_FORMAT = 2 };
 
 enum key_prefix {
     KEY_DELTA = 'd',       /* rowid, inverted version: a row, or a tombstone if it is empty */

@@ -23,18 +23,21 @@ enum {
 /* ---- definition (column_store.c) ---------------------------------------------------------- */
 
 struct column_layout {
-    unsigned count, last_id;
+    unsigned format, count, last_id;
     struct stored_column {
         unsigned id;          /* from 1, increasing; never reused */
         struct value missing; /* its value in the rows that are older than the column */
+        uint8_t coded_kind;   /* as in struct segment_builder */
     } *columns;
 };
 
 SDB_MUST_USE sdb_status sdb__column_open(sdb_keyspace *keyspace, struct model **out_model);
-SDB_MUST_USE sdb_status sdb__column_create(struct model *model, sdb_txn *txn, unsigned columns);
+/* A table has format 1, which earlier releases read, until one of its columns has a coded kind. */
+SDB_MUST_USE sdb_status sdb__column_create(struct model *model, sdb_txn *txn,
+                                           const uint8_t *coded_kinds, unsigned columns);
 /* These three need the keyspace locked (sdb__txn_claim), and all writers flushed. */
 SDB_MUST_USE sdb_status sdb__column_add(struct model *model, sdb_txn *txn,
-                                        const struct value *missing);
+                                        const struct value *missing, uint8_t coded_kind);
 SDB_MUST_USE sdb_status sdb__column_drop(struct model *model, sdb_txn *txn, unsigned column);
 SDB_MUST_USE sdb_status sdb__column_truncate(struct model *model, sdb_txn *txn);
 

@@ -97,11 +97,25 @@ void sdb__column_view_close(struct column_view *view)
 
 /* ---- zone maps ---------------------------------------------------------------------------- */
 
+static void widen_decimals(struct vector_bounds *to, const struct vector_bounds *other)
+{
+    if (!to->has_values || other->decimal_min.type == VALUE_NULL) {
+        to->decimal_min = other->decimal_min;
+        to->decimal_max = other->decimal_max;
+    } else if (to->decimal_min.type != VALUE_NULL) {
+        if (sdb__value_compare(&other->decimal_min, &to->decimal_min, ORDERED_DECIMAL) < 0)
+            to->decimal_min = other->decimal_min;
+        if (sdb__value_compare(&other->decimal_max, &to->decimal_max, ORDERED_DECIMAL) > 0)
+            to->decimal_max = other->decimal_max;
+    }
+}
+
 /* An unknown bound stays unknown. */
 static void widen(struct vector_bounds *to, const struct vector_bounds *other)
 {
     to->has_nulls |= other->has_nulls;
     if (!other->has_values) return;
+    widen_decimals(to, other);
     if (!to->has_values || sdb__value_compare(&other->min, &to->min, ORDERED_BYTES) < 0)
         to->min = other->min;
     if (!to->has_values || other->max.type == VALUE_NULL ||
@@ -118,10 +132,10 @@ static sdb_status widen_by_row(struct column_view *view, struct row_group *group
     if (!record.data) return SDB_NOMEM;
     TRY(sdb__column_parse_delta(record, &view->layout, row));
     for (int i = COLUMN_ROWID; i < (int)view->layout.count; i++) {
-        const struct value v = i == COLUMN_ROWID ? value_int(rowid) : row[i];
-        const bool is_null = v.type == VALUE_NULL;
+        const struct vector_bounds own =
+            vector_bounds_of(i == COLUMN_ROWID ? value_int(rowid) : row[i]);
 
-        widen(&group->segments[i].bounds, &(struct vector_bounds){v, v, is_null, !is_null, 1});
+        widen(&group->segments[i].bounds, &own);
     }
     return SDB_OK;
 }

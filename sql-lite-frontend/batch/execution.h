@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/batch/join_index.h"
 #include "engine/batch/memory_pool.h"
+#include "engine/batch/value_interner.h"
 #include "engine/batch/vector_table.h"
 #include "sql-lite-frontend/exec/twin.h"
 #include "sql-lite-frontend/batch/typed_query.h"
@@ -96,26 +97,43 @@ struct scan_filter {
     bool is_off;
 };
 
+/* The results of a node, by the code of its input: see vector_memo.c. */
 struct memo {
     uint64_t dictionary_id;
-    int64_t first_day;
+    uint64_t window; /* the integer that has code 0 */
+    uint32_t code_count;
     uint8_t *states;
-    struct value *values;
-    struct arena texts;
+    int64_t *words;
+    struct vector form; /* VECTOR_DICTIONARY: `words` are interned. VECTOR_MIXED: not decided. */
+    bool has_nulls, has_other_than_text;
+    struct value_interner interner;
+    struct vector_dictionary published; /* the first entries of the interner */
+    uint64_t waiting_rows;              /* that needed later entries */
+    uint64_t rows, misses;
 };
 
 /* A worker's room for one node. */
 struct node_state {
     bool is_filled, is_converted; /* of a constant: `buffer` and `reals` hold it */
     bool is_exact;
-    struct vector constant;
+    struct vector constant, packed; /* the second as coded text in `spare`, unless VECTOR_MIXED */
+    struct vector_buffer *spare;
     struct memo memo;
     struct vector *args;
     struct code *leaves, **leaf_pointers;
-    uint16_t rows[2][VECTOR_ROWS];
+    /* What a comparison with constants accepts in vectors of the form of `bound`. */
+    struct vector bound;
+    struct int_range range;
+    int64_t *list;
+    unsigned list_count;
+    /* Of CASE and coalesce(). */
+    struct selection *chosen;
+    struct vector_dictionary labels;
+    uint16_t rows[3][VECTOR_ROWS];
     uint8_t is_int[VECTOR_ROWS];
     union {
-        double reals[VECTOR_ROWS]; /* the node's result, converted for arithmetic */
+        double reals[VECTOR_ROWS]; /* the node's result, converted for its user */
+        int64_t ints[VECTOR_ROWS];
         uint32_t codes[VECTOR_ROWS];
     };
     struct vector_buffer buffer;
@@ -135,6 +153,7 @@ struct worker {
     struct node_state **states;    /* by node; NULL: not needed yet */
     struct source_column *columns; /* by slot */
     uint64_t work;                 /* a measure of the time spent in filters */
+    bool is_in_memo;               /* only the first row of each distinct input is computed */
     struct vector_keys keys;
     int64_t combined_keys[VECTOR_ROWS];
     /* The current pipeline. */
@@ -199,6 +218,25 @@ SDB_MUST_USE sdb_status sdb__vector_eval_tagged(struct worker *w, const struct n
 const double *sdb__vector_arg_reals(struct worker *w, const struct node *node, unsigned arg,
                                     struct selection s);
 
+/* ---- vector_choice.c ---------------------------------------------------------------------- */
+
+SDB_MUST_USE sdb_status sdb__vector_eval_choice(struct worker *w, const struct node *node,
+                                                struct selection s, struct vector *out);
+
+/* ---- vector_compare.c --------------------------------------------------------------------- */
+
+/* These are sdb__vector_filter for NODE_COMPARE, NODE_RANGE and NODE_IN. */
+SDB_MUST_USE sdb_status sdb__vector_filter_comparison(struct worker *w, const struct node *node,
+                                                      bool wanted, struct selection *s,
+                                                      uint16_t *room);
+SDB_MUST_USE sdb_status sdb__vector_filter_range(struct worker *w, const struct node *node,
+                                                 bool wanted, struct selection *s, uint16_t *room);
+SDB_MUST_USE sdb_status sdb__vector_filter_in(struct worker *w, const struct node *node,
+                                              bool wanted, struct selection *s, uint16_t *room);
+/* Whether a value that is not NULL is in the list of a NODE_IN. */
+SDB_MUST_USE sdb_status sdb__vector_is_listed(struct worker *w, const struct node *node,
+                                              struct value value, bool *out_found);
+
 /* ---- vector_filter.c ---------------------------------------------------------------------- */
 
 /*
@@ -209,13 +247,16 @@ SDB_MUST_USE sdb_status sdb__vector_filter(struct worker *w, const struct node *
                                            struct selection *s, uint16_t *room);
 /* The positions of `all` that are not in its subset `some`. `room` may be all.rows. */
 struct selection sdb__selection_minus(struct selection all, struct selection some, uint16_t *room);
-/* Whether a value that is not NULL is in the list of a NODE_IN. */
-SDB_MUST_USE sdb_status sdb__vector_is_listed(struct worker *w, const struct node *node,
-                                              struct value value, bool *out_found);
+/* The same for a vector of truth values. */
+void sdb__vector_filter_truth(const struct vector *v, bool wanted, struct selection *s,
+                              uint16_t *room);
 
 /* ---- vector_memo.c ------------------------------------------------------------------------ */
 
 SDB_MUST_USE sdb_status sdb__vector_memo_eval(struct worker *w, const struct node *node,
+                                              struct selection s, struct vector *out);
+/* Computes a node from its computed arguments: by its kernel, by the cache, or row by row. */
+SDB_MUST_USE sdb_status sdb__vector_memo_call(struct worker *w, const struct node *node,
                                               struct selection s, struct vector *out);
 SDB_MUST_USE sdb_status sdb__vector_memo_filter(struct worker *w, const struct node *node,
                                                 bool wanted, struct selection *s, uint16_t *room);

@@ -63,14 +63,20 @@ enum node_kind {
     NODE_CASE,       /* args: when, then, ..., and perhaps else */
     NODE_COALESCE,
     NODE_MEMO,       /* args: an expression, and its only column; cached by dictionary code */
-    NODE_TAGGED      /* anything else: the row executor's loop runs on tagged values */
+    NODE_TAGGED      /* anything else: a kernel, or the row executor's loop on tagged values */
 };
 
-/* What a NODE_RANGE accepts in vectors of each type. */
-struct ranges {
-    struct int_range ints, dates;
-    struct real_range reals;
+/* The periods of time within which a call has one result: see vector_periods.c. */
+struct periods {
+    int64_t micros;     /* their length, which divides a day; 1: there are none */
+    bool repeats_daily; /* the day does not matter */
+    bool takes_seconds; /* an integer argument is seconds since 1970 */
 };
+
+struct node;
+struct worker;
+typedef sdb_status (*call_kernel)(struct worker *w, const struct node *node, struct selection s,
+                                  struct vector *out);
 
 struct node {
     struct node *next; /* of all in the query; an argument comes after its user */
@@ -78,6 +84,9 @@ struct node {
     uint8_t kind;      /* enum node_kind */
     bool may_fail;     /* it calls a function that may refuse a value */
     bool has_bounds;   /* a comparison or IN that zone maps can decide */
+    bool is_decimal;   /* by its static type */
+    int varying;       /* the only argument that is not a constant; -1: there is no such one */
+    call_kernel kernel; /* of NODE_TAGGED; may be NULL */
     uint64_t relations;
     struct node **args;
     unsigned arg_count;
@@ -87,11 +96,11 @@ struct node {
     struct code **codes; /* of NODE_IN */
     unsigned code_count;
     /* Set for each run. */
-    struct value value; /* of a constant; of a comparison with bounds, after its affinity */
+    struct value value; /* of a constant; of a comparison with one, after its affinity */
     struct value *list; /* of NODE_IN: sorted, and without NULL */
     unsigned list_count;
     bool is_int_list;
-    struct ranges ranges;
+    struct periods periods;
     struct like_pattern *pattern; /* NULL: it needs the general function */
 };
 

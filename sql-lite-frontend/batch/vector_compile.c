@@ -7,7 +7,7 @@
  */
 #include <string.h>
 
-#include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/batch/vector_calls.h"
 
 static bool is_constant(const struct typed_query *q, const struct expr *x)
 {
@@ -64,10 +64,11 @@ static struct node *new_node(struct typed_query *q, enum node_kind kind, struct 
 
     if (!node || !own) return NULL;
     *node = (struct node){.next = q->nodes, .id = q->node_count++, .kind = (uint8_t)kind,
-                          .args = own, .arg_count = count};
+                          .varying = -1, .args = own, .arg_count = count};
     q->nodes = node;
-    for (unsigned i = 0; i < count; i++) {
+    for (unsigned i = 0, varying_count = 0; i < count; i++) {
         if (!args[i]) return NULL;
+        if (args[i]->kind != NODE_CONSTANT) node->varying = varying_count++ ? -1 : (int)i;
         own[i] = args[i];
         node->relations |= args[i]->relations;
         node->may_fail |= args[i]->may_fail;
@@ -172,10 +173,11 @@ static struct node *compile_comparison(struct typed_query *q, enum expr_op op,
         !compares_as_stored(is_turned ? right : left, &how))
         return node;
     node->has_bounds = true;
-    if (how.collation != ORDERED_BYTES) return node;
     args[0] = compile(q, is_turned ? right : left, false);
     args[1] = node;
-    return new_node(q, NODE_RANGE, args, 2);
+    node = new_node(q, NODE_RANGE, args, 2);
+    if (node) node->tagged = how;
+    return node;
 }
 
 static struct node *new_junction(struct typed_query *q, enum expr_op op, struct node *left,
@@ -191,7 +193,9 @@ bool sdb__vector_merge_ranges(struct typed_query *q, struct node *into, struct n
     if (into->kind == NODE_MEMO) into = into->args[0];
     if (other->kind == NODE_MEMO) other = other->args[0];
     if (into->kind != NODE_RANGE || other->kind != NODE_RANGE ||
-        into->args[0]->slot != other->args[0]->slot)
+        into->args[0]->slot != other->args[0]->slot ||
+        into->tagged.collation != other->tagged.collation ||
+        (into->tagged.affinity == AFFINITY_TEXT) != (other->tagged.affinity == AFFINITY_TEXT))
         return false;
     both = new_junction(q, OP_AND, into->args[1], other->args[1]);
     if (both) into->args[1] = both;
@@ -246,6 +250,8 @@ static struct node *compile_case(struct typed_query *q, const struct expr *x, bo
                           : compile_comparison(q, op, x->left, i->expr, may_memoize);
     }
     if (x->right) args[count++] = compile(q, x->right, may_memoize);
+    if (is_between && args[0] && args[1] && sdb__vector_merge_ranges(q, args[0], args[1]))
+        return args[0];
     return new_node(q, is_between ? NODE_AND : NODE_CASE, args, count);
 }
 
@@ -343,8 +349,11 @@ static struct node *compile(struct typed_query *q, const struct expr *x, bool ma
     if (is_constant(q, x)) return compile_constant(q, x);
     if (x->kind == EXPR_COLUMN) return compile_column(q, x);
     column = may_memoize ? memoizable_column(x) : NULL;
-    if (!column) return compile_operation(q, x, may_memoize);
-    args[0] = compile_operation(q, x, false);
+    args[0] = compile_operation(q, x, may_memoize && !column);
+    if (!args[0]) return NULL;
+    args[0]->is_decimal = x->strict.type == STRICT_DECIMAL;
+    if (args[0]->kind == NODE_TAGGED) args[0]->kernel = sdb__vector_kernel_of(args[0]);
+    if (!column) return args[0];
     args[1] = compile_column(q, column);
     return new_node(q, NODE_MEMO, args, 2);
 }

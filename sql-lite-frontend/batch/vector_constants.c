@@ -1,89 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * vector_constants.c: computes a run's constants, and uses them for ranges, lists and zone maps.
- *
- * A comparison of a column with a constant of any type accepts a range of integers, a range of
- * reals and a range of dates. Each is found by a binary search with the ordinary comparison of
- * values, so no conversion rule is written a second time.
- */
-#include "sql-lite-frontend/batch/execution.h"
-
-/* ---- ranges ------------------------------------------------------------------------------- */
-
-#define INFINITY_BITS INT64_C(0x7ff0000000000000)
-
-/* Reals are numbered in their order: by their bits, negated below zero. */
-static double real_at(int64_t number)
-{
-    const int64_t bits = number < 0 ? -number : number;
-    double r;
-
-    memcpy(&r, &bits, sizeof r);
-    return number < 0 ? -r : r;
-}
-
-static int compare_at(enum vector_type type, int64_t number, const struct value *constant)
-{
-    uint8_t date[VECTOR_TEXT_MAX];
-    struct value own = type == VECTOR_REAL ? value_real(real_at(number)) : value_int(number);
-
-    if (type == VECTOR_DATE) {
-        sdb__vector_date_format(number, date);
-        own = value_text(date, VECTOR_DATE_SIZE);
-    }
-    return sdb__value_compare(&own, constant, ORDERED_BYTES);
-}
-
-/* Removes the numbers below the constant, or above it if `sign` is -1; and the equal ones too. */
-static void cut(struct int_range *range, enum vector_type type, const struct value *constant,
-                int sign, bool cuts_equal)
-{
-    int64_t *moved = sign > 0 ? &range->low : &range->high;
-    int64_t kept = sign > 0 ? range->high : range->low;
-
-    if (range->low > range->high) return;
-    if (sign * compare_at(type, kept, constant) < (int)cuts_equal) {
-        *range = (struct int_range){1, 0};
-        return;
-    }
-    while (*moved != kept) {
-        const uint64_t distance =
-            sign > 0 ? (uint64_t)kept - (uint64_t)*moved : (uint64_t)*moved - (uint64_t)kept;
-        const int64_t middle = *moved + sign * (int64_t)(distance / 2);
-
-        if (sign * compare_at(type, middle, constant) < (int)cuts_equal)
-            *moved = middle + sign;
-        else
-            kept = middle;
-    }
-}
-
-static void narrow_range(struct int_range *range, enum vector_type type, const struct node *node)
-{
-    const uint8_t op = node->tagged.op;
-
-    if (node->kind == NODE_AND) {
-        narrow_range(range, type, node->args[0]);
-        narrow_range(range, type, node->args[1]);
-    } else if (node->value.type == VALUE_NULL) {
-        *range = (struct int_range){1, 0};
-    } else {
-        if (op != OP_LT && op != OP_LE) cut(range, type, &node->value, 1, op == OP_GT);
-        if (op != OP_GT && op != OP_GE) cut(range, type, &node->value, -1, op == OP_LT);
-    }
-}
-
-static void bind_range(struct node *node)
-{
-    struct int_range reals = {-INFINITY_BITS, INFINITY_BITS};
-
-    node->ranges.ints = (struct int_range){INT64_MIN, INT64_MAX};
-    node->ranges.dates = (struct int_range){VECTOR_DATE_MIN, VECTOR_DATE_MAX};
-    narrow_range(&node->ranges.ints, VECTOR_INT, node->args[1]);
-    narrow_range(&node->ranges.dates, VECTOR_DATE, node->args[1]);
-    narrow_range(&reals, VECTOR_REAL, node->args[1]);
-    node->ranges.reals = (struct real_range){real_at(reals.low), real_at(reals.high)};
-}
+/* vector_constants.c: computes a run's constants and lists, and tests them against zone maps. */
+#include "sql-lite-frontend/batch/vector_calls.h"
 
 /* ---- constants and lists ------------------------------------------------------------------ */
 
@@ -147,12 +64,11 @@ sdb_status sdb__vector_bind_constants(struct execution *e)
     }
     for (struct node *node = nodes; node; node = node->next) {
         if (node->kind == NODE_LIKE) TRY(sdb__like_prepare(e, node));
-        if (node->kind != NODE_COMPARE || !node->has_bounds) continue;
+        sdb__vector_bind_periods(node);
+        if (node->kind != NODE_COMPARE || node->args[1]->kind != NODE_CONSTANT) continue;
         node->value = node->args[1]->value;
         TRY(convert_for_comparison(&e->arena, node->tagged.affinity, &node->value));
     }
-    for (struct node *node = nodes; node; node = node->next)
-        if (node->kind == NODE_RANGE) bind_range(node);
     return SDB_OK;
 }
 
@@ -173,12 +89,16 @@ static bool get_bounds(struct zone zone, const struct node *column, struct vecto
 static bool may_compare(const struct vector_bounds *b, uint8_t op, const struct value *constant,
                         enum ordered_text order)
 {
-    const int low = b->min.type == VALUE_NULL ? -1 : sdb__value_compare(&b->min, constant, order);
-    const int high = b->max.type == VALUE_NULL ? 1 : sdb__value_compare(&b->max, constant, order);
+    const bool has_own = order == ORDERED_DECIMAL && b->decimal_min.type != VALUE_NULL;
+    const struct value *min = has_own ? &b->decimal_min : &b->min;
+    const struct value *max = has_own ? &b->decimal_max : &b->max;
+    const int low = min->type == VALUE_NULL ? -1 : sdb__value_compare(min, constant, order);
+    const int high = max->type == VALUE_NULL ? 1 : sdb__value_compare(max, constant, order);
 
     if (!b->has_values || constant->type == VALUE_NULL) return false;
-    /* Bounds are in byte order. They hold in another order only around a single value. */
-    if (order != ORDERED_BYTES && sdb__value_compare(&b->min, &b->max, ORDERED_BYTES)) return true;
+    /* Bounds in byte order hold in another order only around a single value. */
+    if (order != ORDERED_BYTES && !has_own && sdb__value_compare(min, max, ORDERED_BYTES))
+        return true;
     switch (op) {
     case OP_LT: return low < 0;
     case OP_LE: return low <= 0;

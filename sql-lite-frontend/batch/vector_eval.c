@@ -5,7 +5,7 @@
  * A kernel runs if the vectors have types for which it is exact. Otherwise, or if it meets an
  * overflow or a division by zero, the row executor's loop computes the same node on tagged values.
  */
-#include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/batch/vector_calls.h"
 
 enum { TAGGED_WORK = 12, TEXT_WORK = 12 }; /* for each row, relative to a kernel */
 
@@ -18,7 +18,7 @@ sdb_status sdb__vector_new_state(struct worker *w, const struct node *node)
     if (!state || !args) return SDB_NOMEM;
     memset(state, 0, offsetof(struct node_state, rows));
     state->args = args;
-    state->memo.texts.allocator = a;
+    state->memo.interner.texts.allocator = a;
     w->states[node->id] = state;
     return SDB_OK;
 }
@@ -211,6 +211,22 @@ static bool compute_reals(struct worker *w, const struct node *node, enum arithm
     return is_plain || correct_results(op, out, a, b, s, state->buffer.reals);
 }
 
+/* Replaces decimals, and text constants such as decimal literals, by the numbers they count as. */
+static sdb_status read_as_number(struct worker *w, const struct node *node, unsigned arg,
+                                 struct selection s)
+{
+    struct node_state *state = w->states[node->id];
+    struct vector *v = &state->args[arg], number = *v;
+
+    if (vector_is_tagged(v) && node->args[arg]->kind == NODE_CONSTANT)
+        TRY(sdb__vector_coded_arg(w, node, arg, VECTOR_DECIMAL, s, &number));
+    if (number.type == VECTOR_DECIMAL &&
+        sdb__decimal_to_numbers(&number, sdb__vector_drop_nulls(&number, s, state->rows[0]),
+                                w->states[node->args[arg]->id]->reals))
+        *v = number;
+    return SDB_OK;
+}
+
 static sdb_status eval_arithmetic(struct worker *w, const struct node *node, struct selection s,
                                   struct vector *out)
 {
@@ -221,14 +237,9 @@ static sdb_status eval_arithmetic(struct worker *w, const struct node *node, str
 
     static_assert(OP_REM - OP_ADD == ARITHMETIC_REM, "the operators are in the same order");
     TRY(sdb__vector_eval_args(w, node, s));
-    if (vector_is_tagged(a) || vector_is_tagged(b)) return sdb__vector_eval_tagged(w, node, s, out);
-    *out = (struct vector){.type = VECTOR_INT, .ints = state->buffer.ints,
-                           .nulls = a->nulls ? a->nulls : b->nulls};
-    if (a->nulls && b->nulls) {
-        sdb__masks_or(a->nulls, b->nulls, selection_end(s), state->buffer.nulls);
-        out->nulls = state->buffer.nulls;
-    }
-    valid = sdb__vector_drop_nulls(out, s, state->rows[0]);
+    for (unsigned i = 0; i < 2; i++) TRY(read_as_number(w, node, i, s));
+    if (vector_is_tagged(a) || vector_is_tagged(b)) return sdb__vector_memo_call(w, node, s, out);
+    valid = sdb__vector_begin_result(state, a, b, s, out);
     w->work += s.count;
     if (a->type == VECTOR_INT && b->type == VECTOR_INT
             ? sdb__compute_ints(op, a->ints, b->ints, valid, state->buffer.ints)
@@ -254,40 +265,7 @@ static sdb_status eval_into(struct worker *w, const struct node *node, struct se
     TRY(sdb__vector_eval(w, node, s, &v));
     for (unsigned i = 0; i < s.count; i++) {
         values[s.rows[i]] = sdb__vector_get(&v, s.rows[i], date);
-        if (v.type == VECTOR_DATE) TRY(sdb__value_keep(&w->eval.texts, &values[s.rows[i]]));
-    }
-    return SDB_OK;
-}
-
-static sdb_status eval_case(struct worker *w, const struct node *node, struct selection open)
-{
-    struct node_state *state = w->states[node->id];
-    struct value *values = state->buffer.values;
-
-    for (unsigned i = 0; i + 1 < node->arg_count; i += 2) {
-        struct selection taken = open;
-
-        TRY(sdb__vector_filter(w, node->args[i], true, &taken, state->rows[1]));
-        TRY(eval_into(w, node->args[i + 1], taken, values));
-        open = sdb__selection_minus(open, taken, state->rows[0]);
-    }
-    if (node->arg_count % 2) return eval_into(w, node->args[node->arg_count - 1], open, values);
-    for (unsigned i = 0; i < open.count; i++) values[open.rows[i]] = value_null();
-    return SDB_OK;
-}
-
-static sdb_status eval_coalesce(struct worker *w, const struct node *node, struct selection open)
-{
-    struct node_state *state = w->states[node->id];
-
-    for (unsigned arg = 0; arg < node->arg_count; arg++) {
-        unsigned count = 0;
-
-        TRY(eval_into(w, node->args[arg], open, state->buffer.values));
-        for (unsigned i = 0; i < open.count; i++)
-            if (state->buffer.values[open.rows[i]].type == VALUE_NULL)
-                state->rows[0][count++] = open.rows[i];
-        open = (struct selection){state->rows[0], count};
+        if (vector_is_coded_text(&v)) TRY(sdb__value_keep(&w->eval.texts, &values[s.rows[i]]));
     }
     return SDB_OK;
 }
@@ -337,6 +315,25 @@ static sdb_status eval_in(struct worker *w, const struct node *node, struct sele
     return SDB_OK;
 }
 
+/* The value of a predicate that is NULL only where an argument is, from its filter. */
+static sdb_status eval_predicate(struct worker *w, const struct node *node, struct selection s,
+                                 struct vector *out)
+{
+    struct node_state *state = w->states[node->id];
+    struct selection passed = s, valid = s;
+
+    TRY(sdb__vector_filter(w, node, true, &passed, state->rows[2]));
+    for (unsigned i = node->kind == NODE_LIKE; i < node->arg_count; i++)
+        valid = sdb__vector_drop_nulls(&state->args[i], valid, state->rows[0]);
+    *out = (struct vector){.type = VECTOR_INT, .ints = state->buffer.ints};
+    memset(state->buffer.ints, 0, selection_end(s) * sizeof(int64_t));
+    for (unsigned i = 0; i < passed.count; i++) state->buffer.ints[passed.rows[i]] = 1;
+    if (valid.count == s.count) return SDB_OK;
+    out->nulls = memset(state->buffer.nulls, 1, selection_end(s));
+    for (unsigned i = 0; i < valid.count; i++) state->buffer.nulls[valid.rows[i]] = 0;
+    return SDB_OK;
+}
+
 sdb_status sdb__vector_eval(struct worker *w, const struct node *node, struct selection s,
                             struct vector *out)
 {
@@ -350,14 +347,20 @@ sdb_status sdb__vector_eval(struct worker *w, const struct node *node, struct se
     case NODE_ARITHMETIC: return eval_arithmetic(w, node, s, out);
     case NODE_RANGE: return sdb__vector_eval(w, node->args[1], s, out);
     case NODE_MEMO: return sdb__vector_memo_eval(w, node, s, out);
-    case NODE_CASE: TRY(eval_case(w, node, s)); break;
-    case NODE_COALESCE: TRY(eval_coalesce(w, node, s)); break;
+    case NODE_COMPARE: return eval_predicate(w, node, s, out);
+    case NODE_CASE:
+    case NODE_COALESCE: return sdb__vector_eval_choice(w, node, s, out);
     case NODE_AND:
     case NODE_OR: TRY(eval_junction(w, node, s)); break;
-    case NODE_IN: TRY(eval_in(w, node, s)); break;
+    case NODE_IN:
+        if (node->code_count && node->list_count == node->code_count)
+            return eval_predicate(w, node, s, out);
+        TRY(eval_in(w, node, s));
+        break;
     default:
+        if (node->pattern) return eval_predicate(w, node, s, out);
         TRY(sdb__vector_eval_args(w, node, s));
-        return sdb__vector_eval_tagged(w, node, s, out);
+        return sdb__vector_memo_call(w, node, s, out);
     }
     sdb__vector_from_values(state->buffer.values, s, &state->buffer, out);
     return SDB_OK;

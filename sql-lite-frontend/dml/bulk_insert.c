@@ -83,6 +83,10 @@ static bool conforms(const struct vector *v, unsigned count, const struct column
         return column->affinity == AFFINITY_NUMERIC && !strict && !v->is_int &&
                !has_huge_number(v, count);
     case VECTOR_DATE: return !strict || strict == STRICT_TEXT || strict == STRICT_DATE;
+    case VECTOR_TIMESTAMP:
+        return !strict || strict == STRICT_TEXT ||
+               (strict == STRICT_TIMESTAMP && v->scale < TIMESTAMP_ZONED) ||
+               (strict == STRICT_TIMESTAMPTZ && v->scale == TIMESTAMP_ZONED);
     case VECTOR_TEXT:
         return strict ? strict == STRICT_TEXT : column->affinity <= AFFINITY_TEXT;
     default: return false;

@@ -21,6 +21,7 @@
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/batch/vector.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -179,6 +180,16 @@ bool sdb__time_is_respelling(const struct expr *x)
 {
     return x->kind == EXPR_CALL && x->function && x->function->scalar == call_conversion &&
            ((const struct time_conversion *)x->function)->refuses == REFUSES_NOTHING;
+}
+
+int sdb__time_conversion_form(const struct function *f)
+{
+    const enum time_form form =
+        f->scalar == call_conversion ? ((const struct time_conversion *)f)->form : FORM_AS_GIVEN;
+
+    if (form == FORM_SHORTEST) return TIMESTAMP_TRIMMED;
+    if (form == FORM_SERIES) return TIMESTAMP_GROUPED;
+    return form == FORM_ZONED ? TIMESTAMP_ZONED : -1;
 }
 
 bool sdb__time_is_search(const struct expr *x)

@@ -116,6 +116,8 @@ void sdb__type_comparison(const struct typing *t, struct expr *x);
 void sdb__time_resolve(const struct typing *t, struct expr *x);
 /* Whether it is a call that only changes the form of a time, and refuses no value. */
 bool sdb__time_is_respelling(const struct expr *x);
+/* The form of VECTOR_TIMESTAMP in which a function writes every time; -1: it is no such one. */
+int sdb__time_conversion_form(const struct function *f);
 /* Whether it is an IN that lists the spellings of a time, so that an index can find it. */
 bool sdb__time_is_search(const struct expr *x);
 

@@ -7,6 +7,7 @@
  */
 #include "engine/formats/parquet/parquet_reader.h"
 
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_nested.h"
@@ -207,6 +208,57 @@ static void finish_reals(const struct batch *b, bool is_single, struct vector *o
     out->type = VECTOR_REAL;
 }
 
+/* False: a time is out of range, or has a part of a microsecond. */
+static bool finish_times(const struct parquet_type *type, const struct batch *b, struct vector *out)
+{
+    const int64_t factor = type->scale <= 6 ? sdb__powers_of_ten[6 - type->scale] : 1;
+    const int64_t low = VECTOR_TIMESTAMP_MIN / factor, high = VECTOR_TIMESTAMP_MAX / factor;
+    int64_t *ints = b->buffer->ints;
+    bool is_unfit = false;
+
+    assert(type->scale <= 6 || type->scale == 9);
+    for (unsigned i = 0; i < b->rows; i++)
+        is_unfit |= type->scale > 6 ? ints[i] % 1000 != 0 : ints[i] < low || ints[i] > high;
+    if (is_unfit) return false;
+    for (unsigned i = 0; type->scale != 6 && i < b->rows; i++)
+        ints[i] = type->scale > 6 ? ints[i] / 1000 : ints[i] * factor;
+    out->type = VECTOR_TIMESTAMP;
+    out->scale = type->kind == KIND_INSTANT ? TIMESTAMP_ZONED : TIMESTAMP_TRIMMED;
+    return true;
+}
+
+/* A big-endian two's complement number. False: it needs more than 64 bits. */
+static inline bool read_unscaled(struct value bytes, int64_t *out)
+{
+    const uint64_t sign = bytes.size && bytes.data[0] & 0x80 ? UINT64_MAX : 0;
+    uint64_t bits = sign;
+
+    if (bytes.size >= sizeof bits) {
+        for (size_t i = 0; i < bytes.size - sizeof bits; i++)
+            if (bytes.data[i] != (uint8_t)sign) return false;
+        bits = __builtin_bswap64(get_u64(bytes.data + bytes.size - sizeof bits));
+    }
+    for (size_t i = 0; bytes.size < sizeof bits && i < bytes.size; i++)
+        bits = bits << 8 | bytes.data[i];
+    *out = (int64_t)bits;
+    return !((bits ^ sign) >> 63);
+}
+
+/* Decimals that are stored as byte strings. False: one is too large. */
+static bool finish_wide_decimals(const struct parquet_type *type, const struct batch *b,
+                                 struct vector *out)
+{
+    int64_t ints[VECTOR_ROWS];
+
+    if (type->kind != KIND_DECIMAL || type->scale > VECTOR_SCALE_MAX) return false;
+    for (unsigned i = 0; i < b->rows; i++)
+        if (!read_unscaled(b->buffer->values[i], &ints[i])) return false;
+    memcpy(b->buffer->ints, ints, b->rows * sizeof *ints);
+    out->type = VECTOR_DECIMAL;
+    out->scale = type->scale;
+    return true;
+}
+
 /* False: the batch needs a conversion for each value. */
 static bool finish_numbers(const struct parquet_type *type, const struct batch *b,
                            struct vector *out)
@@ -226,6 +278,13 @@ static bool finish_numbers(const struct parquet_type *type, const struct batch *
             is_outside |= ints[i] < VECTOR_DATE_MIN || ints[i] > VECTOR_DATE_MAX;
         out->type = VECTOR_DATE;
         return !is_outside;
+    case KIND_TIMESTAMP:
+    case KIND_INSTANT: return finish_times(type, b, out);
+    case KIND_DECIMAL:
+        if (type->scale > VECTOR_SCALE_MAX) return false;
+        out->type = VECTOR_DECIMAL;
+        out->scale = type->scale;
+        return true;
     case KIND_REAL:
         if (!type->precision) finish_reals(b, type->physical == PHYSICAL_FLOAT, out);
         return !type->precision;
@@ -265,7 +324,8 @@ static bool prefers_codes(const struct parquet_reader *r)
     const enum parquet_kind kind = pages->leaf->type.kind;
 
     return kind != KIND_BOOLEAN && kind != KIND_INTEGER && kind != KIND_UINT32 &&
-           kind != KIND_DATE && kind != KIND_REAL && pages->dictionary_count &&
+           kind != KIND_DATE && kind != KIND_REAL && kind != KIND_TIMESTAMP &&
+           kind != KIND_INSTANT && kind != KIND_DECIMAL && pages->dictionary_count &&
            pages->dictionary_count <= pages->chunk->value_count / 2 &&
            pages->dictionary_page.size <= r->env->value_max;
 }
@@ -292,6 +352,7 @@ static sdb_status read_flat(struct parquet_reader *r, uint64_t skip, unsigned co
     if (b.has_codes) return finish_codes(r, &b, out);
     if (parquet_is_bytes(type)) {
         spread(buffer->values, sizeof *buffer->values, &b);
+        if (finish_wide_decimals(type, &b, out)) return SDB_OK;
     } else {
         spread(buffer->ints, sizeof *buffer->ints, &b);
         if (finish_numbers(type, &b, out)) return SDB_OK;

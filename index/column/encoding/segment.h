@@ -3,7 +3,7 @@
  * segment.h: the values of one column in one row group, compressed.
  *
  * SQL values are dynamically typed, so the values themselves decide a segment's kind, and the
- * declared type plays no part. Every value reads back exactly as it was given.
+ * declared type only permits a coded kind. Every value reads back exactly as it was given.
  */
 #ifndef SDB_INDEX_COLUMN_ENCODING_SEGMENT_H
 #define SDB_INDEX_COLUMN_ENCODING_SEGMENT_H
@@ -20,8 +20,22 @@ enum segment_kind {
     SEGMENT_TIMESTAMP, /* text YYYY-MM-DD HH:MM:SS, as seconds */
     SEGMENT_TEXT,
     SEGMENT_MIXED,     /* anything: a type and a byte string for each value */
+    /* The coded kinds: text of one form, as the integers of a vector. */
+    SEGMENT_MICROS,    /* VECTOR_TIMESTAMP */
+    SEGMENT_DECIMAL,   /* VECTOR_DECIMAL */
     SEGMENT_KIND_COUNT
 };
+
+static inline bool segment_has_strings(unsigned kind)
+{
+    return kind == SEGMENT_TEXT || kind == SEGMENT_MIXED;
+}
+
+static inline enum vector_type segment_coded_type(unsigned kind)
+{
+    assert(kind == SEGMENT_MICROS || kind == SEGMENT_DECIMAL);
+    return kind == SEGMENT_MICROS ? VECTOR_TIMESTAMP : VECTOR_DECIMAL;
+}
 
 enum { TIMESTAMP_SIZE = 19, DAY_SECONDS = 86400, ZONE_TEXT_MAX = 32 };
 
@@ -32,6 +46,7 @@ struct segment_builder {
     uint8_t *types;      /* enum value_type */
     int64_t *words;      /* a number's bits; of a string, its offset in `bytes` << 32 | its size */
     uint32_t count, capacity;
+    uint8_t coded_kind;  /* the coded kind that the segment may have; 0: none */
     struct buffer bytes; /* FSST_SYMBOL_MAX more bytes are allocated */
 };
 
@@ -74,6 +89,9 @@ static inline struct value segment_builder_value(const struct segment_builder *b
 /* Appends the encoding of 1 to SEGMENT_ROWS_MAX values. The result is in out->status. */
 void sdb__segment_write(struct output *out, const struct segment_builder *builder,
                         struct segment_summary *out_summary);
+/* The same only for builder->coded_kind. False, with nothing appended: it does not hold them. */
+bool sdb__segment_write_coded(struct output *out, const struct segment_builder *builder,
+                              struct segment_summary *out_summary);
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
@@ -83,6 +101,8 @@ struct segment {
     uint32_t rows;
     uint8_t kind;
     bool has_nulls;
+    uint8_t scale;              /* of the vectors of a timestamp or a coded kind, */
+    int64_t unit;               /* whose elements are the stored integers times this */
     struct int_sequence nulls;  /* 1 for NULL; of a mixed segment, the types */
     struct real_sequence reals; /* its `ints` also serve the integer kinds */
     struct string_sequence strings;
@@ -92,6 +112,12 @@ struct segment {
 /* Copies and validates. SDB_CORRUPT has no message. Free the result with sdb__mem_free. */
 SDB_MUST_USE sdb_status sdb__segment_open(const sdb_allocator *allocator, sdb_slice stored,
                                           uint32_t rows, struct segment **out);
+/*
+ * Replaces a segment of text that a coded kind can hold by one of that kind, so that its text is
+ * parsed only once. Tables of format 1 store no coded kinds. After a failure *segment is unchanged.
+ */
+SDB_MUST_USE sdb_status sdb__segment_recode(const sdb_allocator *allocator,
+                                            struct segment **segment);
 /*
  * Decodes at least the selected positions of a block. *out points into the segment, `buffer` and
  * `texts`, which is overwritten. Fails only with SDB_NOMEM.

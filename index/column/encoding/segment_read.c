@@ -13,16 +13,33 @@ enum { PADDING = 2 * BITPACK_PADDING };
 
 /* ---- opening ------------------------------------------------------------------------------ */
 
+static bool parse_scale(struct input *in, struct segment *segment)
+{
+    const bool is_time = segment->kind == SEGMENT_MICROS;
+    const unsigned scale = input_byte(in), exponent = input_byte(in);
+
+    if (!input_require(in, is_time ? scale < 2 * TIMESTAMP_ZONED && exponent <= 6
+                                   : scale <= VECTOR_SCALE_MAX && !exponent))
+        return false;
+    segment->scale = (uint8_t)scale;
+    segment->unit = sdb__powers_of_ten[exponent];
+    return true;
+}
+
 static bool parse_numbers(struct input *in, struct segment *segment)
 {
-    const int64_t unit = segment->kind == SEGMENT_DATE ? 1 : DAY_SECONDS;
     struct int_sequence *ints = &segment->reals.ints;
+    int64_t per_day = 1;
 
     if (segment->kind == SEGMENT_REAL || segment->kind == SEGMENT_NUMERIC)
         return sdb__reals_parse(in, segment->rows, &segment->reals);
+    segment->unit = segment->kind == SEGMENT_TIMESTAMP ? VECTOR_DAY_MICROS / DAY_SECONDS : 1;
+    if (segment->kind >= SEGMENT_MICROS && !parse_scale(in, segment)) return false;
     if (!sdb__ints_parse(in, segment->rows, ints)) return false;
-    return segment->kind == SEGMENT_INT ||
-           sdb__ints_are_within(ints, VECTOR_DATE_MIN * unit, (VECTOR_DATE_MAX + 1) * unit - 1);
+    if (segment->kind == SEGMENT_INT || segment->kind == SEGMENT_DECIMAL) return true;
+    if (segment->kind != SEGMENT_DATE) per_day = VECTOR_DAY_MICROS / segment->unit;
+    return sdb__ints_are_within(ints, VECTOR_DATE_MIN * per_day,
+                                (VECTOR_DATE_MAX + 1) * per_day - 1);
 }
 
 static bool parse_segment(struct input in, struct segment *segment)
@@ -40,15 +57,16 @@ static bool parse_segment(struct input in, struct segment *segment)
         (!sdb__ints_parse(&in, segment->rows, &segment->nulls) ||
          !sdb__ints_are_within(&segment->nulls, 0, is_mixed ? VALUE_BLOB : 1)))
         return false;
-    if (segment->kind >= SEGMENT_TEXT ? !sdb__strings_parse(&in, segment->rows, &segment->strings)
-                                      : !parse_numbers(&in, segment))
+    if (segment_has_strings(segment->kind)
+            ? !sdb__strings_parse(&in, segment->rows, &segment->strings)
+            : !parse_numbers(&in, segment))
         return false;
     return input_is_finished(&in);
 }
 
 static bool has_dictionary(const struct segment *segment)
 {
-    return segment->kind >= SEGMENT_TEXT && segment->strings.encoding == ENCODING_DICTIONARY;
+    return segment_has_strings(segment->kind) && segment->strings.encoding == ENCODING_DICTIONARY;
 }
 
 static sdb_status copy_and_parse(const sdb_allocator *allocator, sdb_slice stored, uint32_t rows,
@@ -99,34 +117,13 @@ sdb_status sdb__segment_open(const sdb_allocator *allocator, sdb_slice stored, u
 
 /* ---- decoding ----------------------------------------------------------------------------- */
 
-static void format_timestamp(int64_t seconds, uint8_t to[TIMESTAMP_SIZE])
+static void read_integers(const struct segment *segment, unsigned block, struct selection s,
+                          int64_t *out)
 {
-    const int64_t shifted = seconds - (int64_t)VECTOR_DATE_MIN * DAY_SECONDS;
-    const int64_t time = shifted % DAY_SECONDS, parts[3] = {time / 3600, time / 60 % 60, time % 60};
+    const int64_t unit = segment->unit;
 
-    sdb__vector_date_format(shifted / DAY_SECONDS + VECTOR_DATE_MIN, to);
-    to += VECTOR_DATE_SIZE;
-    for (unsigned i = 0; i < 3; i++, to += 3) {
-        to[0] = i ? ':' : ' ';
-        to[1] = (uint8_t)('0' + parts[i] / 10);
-        to[2] = (uint8_t)('0' + parts[i] % 10);
-    }
-}
-
-static sdb_status read_timestamps(const struct segment *segment, unsigned block, struct selection s,
-                                  struct output *texts, struct value *out)
-{
-    int64_t seconds[VECTOR_ROWS];
-    uint8_t *to;
-
-    output_reset(texts);
-    to = output_extend(texts, (size_t)s.count * TIMESTAMP_SIZE);
-    sdb__ints_read(&segment->reals.ints, block, s, seconds);
-    for (unsigned i = 0; to && i < s.count; i++, to += TIMESTAMP_SIZE) {
-        format_timestamp(seconds[s.rows[i]], to);
-        out[s.rows[i]] = value_text(to, TIMESTAMP_SIZE);
-    }
-    return texts->status;
+    sdb__ints_read(&segment->reals.ints, block, s, out);
+    for (unsigned i = 0; unit > 1 && i < s.count; i++) out[s.rows[i]] *= unit;
 }
 
 /* Only a damaged segment has a number of another size, which then reads as 0. */
@@ -179,21 +176,21 @@ sdb_status sdb__segment_read(const struct segment *segment, unsigned block, stru
                              struct vector_buffer *buffer, struct output *texts, struct vector *out)
 {
     static const uint8_t vector_types[SEGMENT_KIND_COUNT] = {
-        [SEGMENT_INT] = VECTOR_INT,         [SEGMENT_REAL] = VECTOR_REAL,
-        [SEGMENT_NUMERIC] = VECTOR_NUMERIC, [SEGMENT_DATE] = VECTOR_DATE,
-        [SEGMENT_TIMESTAMP] = VECTOR_TEXT,  [SEGMENT_TEXT] = VECTOR_TEXT,
-        [SEGMENT_MIXED] = VECTOR_MIXED};
+        [SEGMENT_INT] = VECTOR_INT,             [SEGMENT_REAL] = VECTOR_REAL,
+        [SEGMENT_NUMERIC] = VECTOR_NUMERIC,     [SEGMENT_DATE] = VECTOR_DATE,
+        [SEGMENT_TIMESTAMP] = VECTOR_TIMESTAMP, [SEGMENT_TEXT] = VECTOR_TEXT,
+        [SEGMENT_MIXED] = VECTOR_MIXED,         [SEGMENT_MICROS] = VECTOR_TIMESTAMP,
+        [SEGMENT_DECIMAL] = VECTOR_DECIMAL};
 
-    *out = (struct vector){.type = vector_types[segment->kind], .ints = buffer->ints};
+    *out = (struct vector){.type = vector_types[segment->kind], .scale = segment->scale,
+                           .ints = buffer->ints};
     if (segment->has_nulls) out->nulls = read_nulls(segment, block, s, buffer->nulls);
     switch (segment->kind) {
-    case SEGMENT_INT:
-    case SEGMENT_DATE: sdb__ints_read(&segment->reals.ints, block, s, buffer->ints); return SDB_OK;
     case SEGMENT_REAL:
     case SEGMENT_NUMERIC: sdb__reals_read(&segment->reals, block, s, buffer); return SDB_OK;
-    case SEGMENT_TIMESTAMP: return read_timestamps(segment, block, s, texts, buffer->values);
     case SEGMENT_MIXED: return read_mixed(segment, block, s, texts, buffer->values);
-    default: break;
+    case SEGMENT_TEXT: break;
+    default: read_integers(segment, block, s, buffer->ints); return SDB_OK;
     }
     if (!has_dictionary(segment))
         return sdb__strings_read(&segment->strings, block, s, texts, buffer->values);

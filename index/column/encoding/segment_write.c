@@ -44,19 +44,10 @@ void sdb__segment_builder_done(const sdb_allocator *allocator, struct segment_bu
 
 static bool parse_timestamp(const struct value *v, int64_t *out_seconds)
 {
-    static const uint8_t limits[3] = {24, 60, 60};
-    const uint8_t *time;
-
-    if (v->size != TIMESTAMP_SIZE) return false;
-    if (!sdb__vector_date_parse(v->data, VECTOR_DATE_SIZE, out_seconds)) return false;
-    time = v->data + VECTOR_DATE_SIZE;
-    for (unsigned i = 0; i < 3; i++, time += 3) {
-        const unsigned tens = time[1] - (unsigned)'0', ones = time[2] - (unsigned)'0';
-
-        if (time[0] != (i ? ':' : ' ') || tens > 9 || ones > 9 || tens * 10 + ones >= limits[i])
-            return false;
-        *out_seconds = *out_seconds * limits[i] + (int64_t)tens * 10 + ones;
-    }
+    if (v->size != TIMESTAMP_SIZE ||
+        !sdb__vector_parse(VECTOR_TIMESTAMP, TIMESTAMP_TRIMMED, v->data, v->size, out_seconds))
+        return false;
+    *out_seconds /= 1000000;
     return true;
 }
 
@@ -218,26 +209,103 @@ static void write_types(struct output *out, const struct segment_builder *b, boo
     sdb__mem_free(out->allocator, types);
 }
 
+static void write_header(struct output *out, const struct segment_builder *b,
+                         enum segment_kind kind, unsigned types, struct segment_summary *summary)
+{
+    struct vector_bounds *bounds = &summary->bounds;
+
+    summary->kind = (uint8_t)kind;
+    bounds->has_nulls = types & 1u << VALUE_NULL;
+    bounds->has_values = types > 1u << VALUE_NULL;
+    output_byte(out, kind);
+    output_byte(out, bounds->has_nulls && kind != SEGMENT_MIXED);
+    if (bounds->has_nulls || kind == SEGMENT_MIXED) write_types(out, b, kind != SEGMENT_MIXED);
+}
+
+static unsigned types_of(const struct segment_builder *b)
+{
+    unsigned types = 0;
+
+    for (uint32_t i = 0; i < b->count; i++) types |= 1u << b->types[i];
+    return types;
+}
+
+/* Fills `words` from text, and returns the scales that all of it has. */
+static uint32_t to_coded_words(const struct segment_builder *b, int64_t *words)
+{
+    const enum vector_type type = segment_coded_type(b->coded_kind);
+    uint32_t forms = UINT32_MAX, first = 0;
+    int64_t word = 0;
+
+    while (b->types[first] == VALUE_NULL) first++;
+    for (uint32_t i = 0; i < b->count && forms; i++) {
+        const struct value v = segment_builder_value(b, i < first ? first : i);
+
+        if (v.type != VALUE_NULL) forms &= sdb__vector_forms(type, v.data, v.size, &word);
+        words[i] = word;
+    }
+    return forms;
+}
+
+/* Divides times by the largest of 10^6, 10^3 and 1 that leaves no rest. Returns its exponent. */
+static unsigned remove_zeros(int64_t *words, uint32_t count)
+{
+    unsigned exponent = 0;
+
+    for (; exponent < 6; exponent += 3) {
+        for (uint32_t i = 0; i < count; i++)
+            if (words[i] % 1000) return exponent;
+        for (uint32_t i = 0; i < count; i++) words[i] /= 1000;
+    }
+    return exponent;
+}
+
+bool sdb__segment_write_coded(struct output *out, const struct segment_builder *builder,
+                              struct segment_summary *out_summary)
+{
+    const unsigned types = types_of(builder);
+    const bool is_text = (types & ~(1u << VALUE_NULL)) == 1u << VALUE_TEXT;
+    int64_t *words = is_text ? output_scratch(out, builder->count, sizeof *words) : NULL;
+    const uint32_t forms = words ? to_coded_words(builder, words) : 0;
+    struct vector_bounds *bounds = &out_summary->bounds;
+
+    if (forms) {
+        *out_summary = (struct segment_summary){0};
+        write_header(out, builder, builder->coded_kind, types, out_summary);
+        output_byte(out, (unsigned)__builtin_ctz(forms));
+        output_byte(out, builder->coded_kind == SEGMENT_MICROS ? remove_zeros(words, builder->count)
+                                                               : 0);
+        out_summary->encoding = (uint8_t)sdb__ints_write(out, words, builder->count);
+        bound_words(builder, words, false, bounds);
+        bounds->distinct = estimate_distinct(words, builder->count);
+    }
+    if (forms && builder->coded_kind == SEGMENT_DECIMAL) {
+        bounds->decimal_min = bounds->min;
+        bounds->decimal_max = bounds->max;
+        bound_values(builder, out_summary);
+    }
+    sdb__mem_free(out->allocator, words);
+    return forms;
+}
+
 void sdb__segment_write(struct output *out, const struct segment_builder *builder,
                         struct segment_summary *out_summary)
 {
     int64_t *words = output_scratch(out, builder->count, sizeof *words);
     struct vector_bounds *bounds = &out_summary->bounds;
+    const unsigned types = types_of(builder);
     enum segment_kind kind;
-    unsigned types = 0;
 
     *out_summary = (struct segment_summary){0};
     if (!words) return;
-    for (uint32_t i = 0; i < builder->count; i++) types |= 1u << builder->types[i];
     kind = choose_kind(builder, types, words);
-    out_summary->kind = (uint8_t)kind;
-    bounds->has_nulls = types & 1u << VALUE_NULL;
-    bounds->has_values = types > 1u << VALUE_NULL;
-    output_byte(out, kind);
-    output_byte(out, bounds->has_nulls && kind != SEGMENT_MIXED);
-    if (bounds->has_nulls || kind == SEGMENT_MIXED)
-        write_types(out, builder, kind != SEGMENT_MIXED);
-    if (kind >= SEGMENT_TEXT) {
+    if (kind == SEGMENT_TEXT && builder->coded_kind &&
+        sdb__segment_write_coded(out, builder, out_summary)) {
+        sdb__mem_free(out->allocator, words);
+        return;
+    }
+    write_header(out, builder, kind, types, out_summary);
+    if (segment_has_strings(kind)) {
         write_strings(out, builder, words, out_summary);
     } else {
         const bool are_reals = kind == SEGMENT_REAL || kind == SEGMENT_NUMERIC;

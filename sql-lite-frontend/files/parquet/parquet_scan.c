@@ -91,13 +91,11 @@ static sdb_status compute_bounds(struct scan *scan, struct morsel *m)
     if (!m->bounds) return SDB_NOMEM;
     for (unsigned i = 0; i < scan->set.column_count; i++) {
         const struct file_column column = file_column_at(m->file, i);
-        const bool is_null = column.constant.type == VALUE_NULL;
         struct vector_bounds *bounds = &m->bounds[scan->places[i]];
 
         if (!scan->needed[i]) continue;
         if (!column.node)
-            *bounds =
-                (struct vector_bounds){column.constant, column.constant, is_null, !is_null, 1};
+            *bounds = vector_bounds_of(column.constant);
         else if (!sdb__parquet_bounds(&m->file->footer, m->group, column.node, &scan->set.arena,
                                       bounds))
             *bounds = (struct vector_bounds){.has_nulls = true, .has_values = true};
@@ -177,7 +175,10 @@ static bool get_bounds(void *scan, uint64_t morsel, int column, struct vector_bo
     enum ordered_text order;
 
     if (!sdb__parquet_scan_bounds(scan, morsel, column, out, &order)) return false;
-    if (order != ORDERED_BYTES) out->min = out->max = value_null();
+    if (order == ORDERED_BYTES) return true;
+    out->decimal_min = out->min;
+    out->decimal_max = out->max;
+    out->min = out->max = value_null();
     return true;
 }
 

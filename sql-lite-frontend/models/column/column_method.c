@@ -2,6 +2,7 @@
 /* column_method.c: opens, alters and writes column tables. */
 #include "sql-lite-frontend/models/column/column_method.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 
@@ -19,6 +20,30 @@ static void column_close(struct instance *instance)
     sdb__mem_free(instance->allocator, instance->self);
 }
 
+/* The declared type says which text is worth storing as integers. */
+static uint8_t coded_kind_for(const struct column *column)
+{
+    const char *declared = column->type ? column->type : "";
+
+    if (column->strict.type == STRICT_DECIMAL) return SEGMENT_DECIMAL;
+    return ascii_ncasecmp(declared, "TIMESTAMP", 9) == 0 ||
+                   ascii_ncasecmp(declared, "DATETIME", 8) == 0
+               ? SEGMENT_MICROS : 0;
+}
+
+static sdb_status create_table(const struct instance *instance, struct model *model)
+{
+    uint8_t *kinds = sdb__mem_alloc(instance->allocator, instance->column_count);
+    sdb_status status;
+
+    if (!kinds) return SDB_NOMEM;
+    for (unsigned i = 0; i < instance->column_count; i++)
+        kinds[i] = coded_kind_for(&instance->definition->columns[i]);
+    status = sdb__column_create(model, instance->txn, kinds, instance->column_count);
+    sdb__mem_free(instance->allocator, kinds);
+    return status;
+}
+
 static sdb_status column_open(struct instance *instance, bool is_new)
 {
     struct column_instance *self;
@@ -27,7 +52,7 @@ static sdb_status column_open(struct instance *instance, bool is_new)
 
     if (instance->arg_count) return FAIL(SDB_INVALID, "ENGINE = COLUMN takes no arguments");
     TRY(sdb__column_open(instance->keyspaces[0], &model));
-    if (is_new) TRY(sdb__column_create(model, instance->txn, instance->column_count));
+    if (is_new) TRY(create_table(instance, model));
     instance->self = self = sdb__mem_zalloc(instance->allocator, 1, sizeof *self);
     if (!self) return SDB_NOMEM;
     self->model = model;
@@ -131,7 +156,8 @@ static sdb_status column_truncate(struct instance *instance, struct run *run, ui
 
 static sdb_status column_add(struct instance *instance, const struct column *column)
 {
-    return sdb__column_add(self_of(instance)->model, instance->txn, &column->missing);
+    return sdb__column_add(self_of(instance)->model, instance->txn, &column->missing,
+                           coded_kind_for(column));
 }
 
 static sdb_status column_drop(struct instance *instance, unsigned column)

@@ -78,8 +78,8 @@ static bool has_int_operand(const struct predicate *p, const struct vector *v, i
 {
     *out = p->operand.i;
     if (v->type == VECTOR_INT) return p->operand.type == VALUE_INT;
-    return v->type == VECTOR_DATE && p->operand.type == VALUE_TEXT &&
-           sdb__vector_date_parse(p->operand.data, p->operand.size, out);
+    return vector_orders_as_ints(v, ORDERED_BYTES) && p->operand.type == VALUE_TEXT &&
+           sdb__vector_parse(v->type, v->scale, p->operand.data, p->operand.size, out);
 }
 
 static bool has_real_operand(const struct predicate *p, const struct vector *v, double *out)

@@ -2,8 +2,8 @@
 /*
  * column_format.c: pins docs/format/column.md, and damages stored tables.
  *
- * format1.txt has a line for each key of a column table: the key and its value, in hexadecimal.
- * GOLDEN_OUTPUT=path writes such a file instead of reading it; add one for each format version.
+ * formatN.txt has a line for each key of a column table: the key and its value, in hexadecimal.
+ * GOLDEN_OUTPUT=path writes the newest instead of reading it; add one for each format version.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/mem.h"
@@ -25,6 +25,17 @@ static void fill_table(const char *name, const char *engine)
                             "UPDATE %s SET a = -2.5 WHERE rowid = 7; UPDATE %s SET b = 'b' WHERE "
                             "rowid = 7; INSERT INTO %s(a, z) VALUES (-1, x'')",
                             name, name, name, name, name, name, name), "");
+}
+
+/* The same for what format 2 adds. */
+static void fill_coded_table(const char *name, const char *engine)
+{
+    expect_rows(sql, format("CREATE TABLE %s(a INT, c DECIMAL(9, 2), d DECIMAL(30, 0), "
+                            "e TIMESTAMP, f TIMESTAMPTZ) STRICT%s", name, engine), "");
+    expect_rows(sql, format("%s INSERT INTO %s SELECT i, nullif(i - 300, 7) * 0.25, i %% 7, "
+                            "strftime('%%Y-%%m-%%d %%H:%%M:%%f', i * 1.5, 'unixepoch'), "
+                            "datetime(i, 'unixepoch') FROM n", NUMBERS(600), name), "");
+    expect_rows(sql, format("UPDATE %s SET c = 9999 WHERE rowid = 70", name), "");
 }
 
 static void write_golden(sdb_keyspace *keyspace, FILE *file)
@@ -64,15 +75,17 @@ static void read_golden(sdb_keyspace *keyspace, FILE *file)
     }
 }
 
-START_TEST(format_1_can_be_read_and_changed)
+START_TEST(each_format_can_be_read_and_changed)
 {
-    const char *output = getenv("GOLDEN_OUTPUT"), *top = getenv("srcdir");
-    FILE *file = output ? fopen(output, "w")
-                        : fopen(format("%s/tests/models/column/format1.txt", top ? top : "."), "r");
+    const char *output = _i == 2 ? getenv("GOLDEN_OUTPUT") : NULL, *top = getenv("srcdir");
+    void (*fill)(const char *, const char *) = _i == 1 ? fill_table : fill_coded_table;
+    FILE *file =
+        output ? fopen(output, "w")
+               : fopen(format("%s/tests/models/column/format%d.txt", top ? top : ".", _i), "r");
 
     ck_assert_ptr_nonnull(file);
-    fill_table("r", "");
-    fill_table("c", "ENGINE = COLUMN");
+    fill("r", "");
+    fill("c", _i == 1 ? "ENGINE = COLUMN" : ", ENGINE = COLUMN");
     (output ? write_golden : read_golden)(keyspace_of("c"), file);
     ck_assert_int_eq(fclose(file), 0);
     reopen_database();
@@ -87,12 +100,36 @@ START_TEST(format_1_can_be_read_and_changed)
 }
 END_TEST
 
+static unsigned stored_format(void)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
+    sdb_slice layout;
+    unsigned number;
+
+    OK(sdb_get(txn, keyspace_of("c"), TEXT("m"), &layout));
+    number = *(const uint8_t *)layout.data;
+    sdb_txn_abort(txn);
+    return number;
+}
+
+/* Descriptors keep their entries of a dropped column, so the format does not go back. */
+START_TEST(only_coded_columns_need_format_2)
+{
+    expect_rows(sql, "CREATE TABLE c(a TEXT, b DATE) STRICT, ENGINE = COLUMN", "");
+    ck_assert_uint_eq(stored_format(), 1);
+    expect_rows(sql, "ALTER TABLE c ADD price DECIMAL(9, 2)", "");
+    ck_assert_uint_eq(stored_format(), 2);
+    expect_rows(sql, "ALTER TABLE c DROP price", "");
+    ck_assert_uint_eq(stored_format(), 2);
+}
+END_TEST
+
 START_TEST(a_newer_format_is_refused)
 {
     expect_rows(sql, "CREATE TABLE c(a) ENGINE = COLUMN", "");
-    OK(sdb_put(NULL, keyspace_of("c"), TEXT("m"), TEXT("\2")));
-    expect_error(sql, "SELECT * FROM c", "format 2");
-    expect_error(sql, "INSERT INTO c VALUES (1)", "format 2");
+    OK(sdb_put(NULL, keyspace_of("c"), TEXT("m"), TEXT("\3")));
+    expect_error(sql, "SELECT * FROM c", "format 3");
+    expect_error(sql, "INSERT INTO c VALUES (1)", "format 3");
     expect_rows(sql, "DROP TABLE c", "");
 }
 END_TEST
@@ -142,7 +179,8 @@ void add_format_cases(Suite *suite)
 {
     TCase *cases = new_case(suite, "format");
 
-    tcase_add_test(cases, format_1_can_be_read_and_changed);
+    tcase_add_loop_test(cases, each_format_can_be_read_and_changed, 1, 3);
+    tcase_add_test(cases, only_coded_columns_need_format_2);
     tcase_add_test(cases, a_newer_format_is_refused);
     tcase_add_test(cases, damage_is_reported);
 }

@@ -8,7 +8,7 @@
 enum shape {
     SHAPE_INTS, SHAPE_RISING, SHAPE_RUNS, SHAPE_FEW_INTS, SHAPE_DECIMALS, SHAPE_NUMERIC,
     SHAPE_DOUBLES, SHAPE_DATES, SHAPE_TIMESTAMPS, SHAPE_FEW_TEXTS, SHAPE_WORDS, SHAPE_BYTES,
-    SHAPE_COUNT
+    SHAPE_MICROS, SHAPE_DECIMAL_TEXTS, SHAPE_COUNT
 };
 
 struct generator {
@@ -27,6 +27,16 @@ static struct value random_text(struct generator *g, enum shape shape)
     static const char *const words[] = {"", "a", "the ", "column", "\xff\xff", "segments of ", "é"};
     size_t size = 0;
 
+    if (shape == SHAPE_MICROS) {
+        const int64_t ticks = (int64_t)((g->base + random_bits(g)) % 200000000000);
+
+        return value_text(g->text,
+                          sdb__vector_format(VECTOR_TIMESTAMP, g->width % 16,
+                                             ticks * sdb__powers_of_ten[g->base % 7], g->text));
+    }
+    if (shape == SHAPE_DECIMAL_TEXTS)
+        return value_text(g->text, sdb__vector_format(VECTOR_DECIMAL, g->width % 19,
+                                                      (int64_t)(random_bits(g) - 99), g->text));
     if (shape == SHAPE_DATES || shape == SHAPE_TIMESTAMPS) {
         sdb__vector_date_format(VECTOR_DATE_MIN + (int64_t)((g->base + random_bits(g)) % 3652425),
                                 g->text);
@@ -76,6 +86,8 @@ static void fill_builder(struct generator *g, struct segment_builder *builder, u
 
     g->base = random_next(&g->random) >> random_below(&g->random, 64);
     g->width = (unsigned)random_below(&g->random, 65);
+    if (random_below(&g->random, 2))
+        builder->coded_kind = shape == SHAPE_DECIMAL_TEXTS ? SEGMENT_DECIMAL : SEGMENT_MICROS;
     for (uint32_t i = 0; i < rows; i++) {
         const struct value v = random_below(&g->random, 10) < null_share ? value_null()
                                : random_value(g, is_mixed && i % 97 == 5 ? other : shape);
@@ -110,6 +122,10 @@ static void compare_block(const struct segment_builder *builder, const struct se
             : !bounds->has_values || sdb__value_compare(&want, &bounds->min, ORDERED_BYTES) < 0 ||
               (bounds->max.type && sdb__value_compare(&want, &bounds->max, ORDERED_BYTES) > 0))
             ck_abort_msg("kind %u, row %u is outside the zone map", segment->kind, rows[i]);
+        if (want.type != VALUE_NULL && bounds->decimal_min.type != VALUE_NULL &&
+            (sdb__value_compare(&want, &bounds->decimal_min, ORDERED_DECIMAL) < 0 ||
+             sdb__value_compare(&want, &bounds->decimal_max, ORDERED_DECIMAL) > 0))
+            ck_abort_msg("row %u is outside the decimal bounds", rows[i]);
     }
     sdb__buffer_done(&sdb__mem_default, &texts.buffer);
 }
@@ -118,7 +134,7 @@ START_TEST(values_read_back_exactly)
 {
     static const uint32_t sizes[] = {1, 2, 9, 700, 1023, 1024, 1025, 2500};
     struct generator g = {.random = suite_seed("column_segments", 1)};
-    unsigned kinds = 0, encodings = 0;
+    unsigned kinds = 0, encodings = 0, recoded = 0;
 
     for (unsigned round = 0; round < suite_count(400, 8000); round++) {
         const uint32_t rows = round % 200 ? sizes[round % 8] : SEGMENT_ROWS_MAX;
@@ -131,6 +147,8 @@ START_TEST(values_read_back_exactly)
         sdb__segment_write(&out, &builder, &summary);
         MUST(out.status);
         MUST(sdb__segment_open(&sdb__mem_default, output_slice(&out), rows, &segment));
+        if (round % 3) MUST(sdb__segment_recode(&sdb__mem_default, &segment));
+        recoded += segment->kind != summary.kind;
         for (unsigned b = 0; b < block_count(rows); b++)
             compare_block(&builder, segment, &summary.bounds, b, &g.random);
         sdb__mem_free(&sdb__mem_default, segment);
@@ -141,6 +159,7 @@ START_TEST(values_read_back_exactly)
         sdb__buffer_done(&sdb__mem_default, &out.buffer);
         sdb__segment_builder_done(&sdb__mem_default, &builder);
     }
+    ck_assert_uint_gt(recoded, 0);
     ck_assert_uint_eq(kinds, (1u << SEGMENT_KIND_COUNT) - 1);
     ck_assert_uint_eq(encodings, (1u << ENCODING_COUNT) - 1);
 }

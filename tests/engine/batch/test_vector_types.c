@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_vector_types.c: random expressions over times, decimals and text must give the same results
+ * on column tables, where kernels and caches compute them, as on row tables with the same rows.
+ */
+#include "engine/base/bytes.h"
+#include "tests/engine/batch/vector_tests.h"
+
+#define ANY_OF(g, list) ((list)[random_below(&(g)->random, sizeof(list) / sizeof *(list))])
+
+struct typed_generator {
+    uint64_t random;
+    char text[QUERY_SIZE_MAX];
+    size_t size;
+};
+
+/*
+ * In a template, @ and a letter stand for an expression: T a timestamp, D a date, M a decimal, I an
+ * integer, R a real, S text, V an interval, P a predicate. Others are a unit (U), a format (F), a
+ * modifier (O), a comparison (C), a bucket width (W) and a small number (N).
+ */
+static const char *const time_leaves[] = {"t", "t", "ms", "z", "loose", "wide",
+                                          "TIMESTAMP '2024-02-29 12:00:00.25'"};
+static const char *const time_forms[] = {
+    "date_trunc(@U, @T)", "date_trunc(@U, @D)", "(@T + @V)", "(@T - @V)", "(@D + @V)",
+    "@T::TIMESTAMP", "@T::TIMESTAMPTZ", "@D::TIMESTAMP", "time_bucket(@W, @T)",
+    "time_bucket(@W, @T, '2024-01-01 00:07:00')", "date_add(@T, @V)", "datetime(@T)",
+    "datetime(@T, @O)", "datetime(i * 9973, 'unixepoch', @O)", "to_timestamp(@I)", "epoch_ms(@I)",
+    "make_timestamp(@I)", "(@T AT TIME ZONE 'Europe/Berlin')", "coalesce(@T, @T)",
+    "CASE WHEN @P THEN @T ELSE @T END"};
+static const char *const date_leaves[] = {"d", "d", "DATE '2024-03-01'"};
+static const char *const date_forms[] = {
+    "@T::DATE", "(@D + @I)", "(@D - @N)", "last_day(@T)", "date(@T)", "date(@T, @O, @O)",
+    "date(i * 86399, 'unixepoch')", "CASE WHEN @P THEN @D END"};
+static const char *const decimal_leaves[] = {"p", "p", "q", "whole", "huge"};
+static const char *const decimal_forms[] = {
+    "(@M + @M)", "(@M - @M)", "(@M * @M)", "(@M * 1.05)", "(1 - @M)", "(@M * @I)", "(@M % @N)",
+    "(@M % 0.7)", "(- @M)", "abs(@M)", "round(@M, @N)", "round(@M)", "floor(@M)", "ceil(@M)",
+    "trunc(@M)", "@M::DECIMAL(12, 1)", "@M::DECIMAL(20, 6)", "try_cast(@M AS DECIMAL(4, 2))",
+    "@I::DECIMAL(18, 3)", "@R::DECIMAL(18, 2)", "coalesce(@M, 0)",
+    "CASE WHEN @P THEN @M ELSE 0 END", "CASE WHEN @P THEN @M WHEN @P THEN @M END"};
+static const char *const integer_leaves[] = {"i", "i", "id", "@N"};
+static const char *const integer_forms[] = {
+    "date_part(@U, @T)", "date_part(@U, @D)", "date_part('dow', @T)", "date_part('doy', @T)",
+    "date_diff(@U, @T, @T)", "date_diff(@U, @D, @T)", "(@D - @D)", "unixepoch(@T)", "epoch_us(@T)",
+    "epoch_ms(@T)", "length(@S)", "octet_length(@S)", "@M::INTEGER", "@R::INTEGER",
+    "CAST(@R AS INTEGER)", "(@I + @I)", "(@I * @I)", "(@I - @I)", "(- @I)", "abs(@I)", "(@I & 5)",
+    "(@P)", "(@P)", "coalesce(@I, @I)", "CASE WHEN @P THEN @I ELSE @N END", "instr(@S, 'e')"};
+static const char *const real_leaves[] = {"r", "r", "2.5e0"};
+static const char *const real_forms[] = {
+    "(@M / @M)", "(@M / 3)", "(@R * @M)", "(@R + 0.5)", "@M::REAL", "@I::REAL", "epoch(@T)",
+    "epoch(@T - @T)", "julianday(@T)", "floor(@R)", "ceil(@R)", "abs(@R)", "(- @R)",
+    "CASE WHEN @P THEN @R ELSE 0 END"};
+static const char *const text_leaves[] = {"label", "label", "s", "s", "version"};
+static const char *const text_forms[] = {
+    "strftime(@F, @T)", "strftime(@T, @F)", "strftime(@F, @D)", "strftime(@F, @T, @O)",
+    "strftime(@F, i * 1777, 'unixepoch')", "dayname(@T)", "monthname(@D)", "time(@T)",
+    "substr(@T, 1, 9 + @N)", "substr(@T, 6 + @N, 5)", "left(@T, 9 + @N)", "substr(@S, @N)",
+    "substr(@S, @N, @N)", "lower(@S)", "upper(@S)", "(@S || @S)", "(@S || '-' || @I)", "(@M || '')",
+    "CAST(@S AS TEXT)", "@T::TEXT", "nullif(@S, 'red')", "regexp_replace(@S, '[a-e]+', 'x')",
+    "split_part(@S, ' ', 2)", "coalesce(@S, 'none')", "CASE WHEN @P THEN 'a' WHEN @P THEN 'b' END",
+    "CASE WHEN @P THEN 'a' ELSE 'c' END", "CASE @I WHEN 1 THEN @S ELSE @I END"};
+static const char *const interval_leaves[] = {
+    "INTERVAL '90 minutes'", "INTERVAL '1 month'", "INTERVAL '-3 days 0.5 seconds'",
+    "INTERVAL '7000 years'", "INTERVAL '40 days'"};
+static const char *const interval_forms[] = {"(@T - @T)", "(@T - @D)"};
+static const char *const predicate_leaves[] = {
+    "t @C '2024-03-01 10:00'", "ms @C '2024-01-01 00:10:00.5'", "z @C '2024-01-20 03:00:00+02'",
+    "t BETWEEN '2024-01-02' AND '2024-01-03 12:30:00'", "loose @C '2024-01-01 01:00:00.50'",
+    "p @C 12.5", "p @C '-3.755'", "q NOT BETWEEN 0.02 AND 0.065", "whole @C 7.5", "p > 1e3",
+    "q IN (0.05, 0.1, '0.070', 3)", "whole NOT IN (1, 2.0, 3.5)", "p @C 260",
+    "d IN ('2024-01-05', '2024-02-29')", "t IN ('2024-01-01 00:00:00', '2024-01-01 00:37:01')",
+    "version @C '1.50'", "version IN ('1.25', '1.5')", "s @C ''", "s LIKE '%e 1%'"};
+static const char *const predicate_forms[] = {
+    "@T @C @T", "@D @C @T", "@D @C @D", "@M @C @M", "@M @C @I", "@M @C @R", "@M @C 4.20",
+    "@I @C @I", "@I @C @N", "@R @C 3", "@S @C @S", "@S @C 'green'", "@V @C @V", "@T IS NULL",
+    "@M IS NOT NULL", "@S LIKE '%E%'", "@T LIKE '2024-01%'", "@I IN (1, 3, 2024)",
+    "@M IN (1, 2.5, NULL)", "(@P) AND (@P)", "(@P) OR (@P)", "NOT (@P)"};
+static const char *const units[] = {"'microsecond'", "'millisecond'", "'second'", "'minute'",
+                                    "'hour'", "'day'", "'week'", "'month'", "'quarter'", "'year'"};
+static const char *const formats[] = {"'%Y-%m'", "'%H'", "'%H:%M'", "'%Y-%m-%d %H:00'", "'%w %j'",
+                                      "'%F %T'", "'%a %-d %b'", "'%d %H:%M'", "'%p %%'", "'%f'"};
+static const char *const modifiers[] = {
+    "'start of month'", "'start of day'", "'+1 day'", "'-5 hours'", "'+90 minutes'", "'weekday 1'",
+    "'+1.5 days'", "'+1 month'", "'+30 seconds'"};
+static const char *const operators[] = {"=", "<>", "<", "<=", ">", ">="};
+static const char *const widths[] = {"'5 minutes'", "INTERVAL '1 day'", "'1 month'", "'7d'", "90",
+                                     "'250ms'"};
+static const char *const small_numbers[] = {"0", "1", "2", "3", "4", "5", "7", "8"};
+
+static const char *template_of(struct typed_generator *g, char kind, bool is_leaf)
+{
+    switch (kind) {
+    case 'T': return is_leaf ? ANY_OF(g, time_leaves) : ANY_OF(g, time_forms);
+    case 'D': return is_leaf ? ANY_OF(g, date_leaves) : ANY_OF(g, date_forms);
+    case 'M': return is_leaf ? ANY_OF(g, decimal_leaves) : ANY_OF(g, decimal_forms);
+    case 'I': return is_leaf ? ANY_OF(g, integer_leaves) : ANY_OF(g, integer_forms);
+    case 'R': return is_leaf ? ANY_OF(g, real_leaves) : ANY_OF(g, real_forms);
+    case 'S': return is_leaf ? ANY_OF(g, text_leaves) : ANY_OF(g, text_forms);
+    case 'V': return is_leaf ? ANY_OF(g, interval_leaves) : ANY_OF(g, interval_forms);
+    case 'P': return is_leaf ? ANY_OF(g, predicate_leaves) : ANY_OF(g, predicate_forms);
+    case 'U': return ANY_OF(g, units);
+    case 'F': return ANY_OF(g, formats);
+    case 'O': return ANY_OF(g, modifiers);
+    case 'C': return ANY_OF(g, operators);
+    case 'W': return ANY_OF(g, widths);
+    default: return ANY_OF(g, small_numbers);
+    }
+}
+
+/* The first expansion is never a leaf. */
+static void expand(struct typed_generator *g, const char *at, unsigned depth)
+{
+    for (; *at; at++) {
+        if (*at == '@')
+            expand(g, template_of(g, *++at, depth > 2 || (depth && random_below(&g->random, 3))),
+                   depth + 1);
+        else if (g->size + 1 < sizeof g->text)
+            g->text[g->size++] = *at;
+        else
+            ck_abort_msg("the query is too long");
+    }
+    g->text[g->size] = '\0';
+}
+
+/* ---- the tables --------------------------------------------------------------------------- */
+
+static struct typed_side {
+    sdb_db *db;
+    sdb_sql *sql;
+} both[2];
+
+static void run_on_each(const char *text)
+{
+    for (int i = 0; i < 2; i++) OK(sdb_sql_exec(both[i].sql, text, NULL, NULL));
+}
+
+/* The second group has NULLs, times before 1970, and numbers that overflow. */
+static void add_typed_rows(unsigned first, unsigned count, bool is_odd)
+{
+    char text[2048];
+
+    (void)snprintf(
+        text, sizeof text,
+        "WITH g(v, h, odd) AS (SELECT value, value * 2654435761 %% 1000003, %d "
+        "FROM generate_series(%u, %u)), n AS (SELECT *, iif(odd AND h %% 11 = 0, NULL, h) AS x, "
+        "iif(odd AND h %% 13 = 0, NULL, h) AS y FROM g) "
+        "INSERT INTO e SELECT v, x %% 50 - 9, y / 64.0 - 99, "
+        "datetime(1704067200 + v * 2221 + x * 0, 'unixepoch'), "
+        "strftime('%%F %%H:%%M:%%f', 1704067200 + v * 0.75 + y * 0, 'unixepoch'), "
+        "to_timestamp(1704067200 + x * 3.000125), "
+        "strftime('%%F %%H:%%M:%%S', 1704067200 + y / 90, 'unixepoch') || "
+        "iif(odd, '.' || (y %% 200), ''), "
+        "make_timestamp((x - 300000) * iif(odd, 99999999977, 1000000)), "
+        "date('2024-01-01', (y %% 400) || ' days'), (x %% 30000 - 4000) * 0.01, (y %% 11) * 0.01, "
+        "x %% 12, (y - 500000) * iif(odd, 18446744073709, 7) || '.25', "
+        "CASE x %% 5 WHEN 0 THEN 'red' WHEN 1 THEN 'green' WHEN 2 THEN 'Gr\303\274n Blue' "
+        "WHEN 3 THEN '' WHEN 4 THEN 'SEA 2024' END, "
+        "iif(y %% 9, 'The page ' || y || iif(y %% 7, '', ' \303\251t\303\251'), ''), "
+        "'1.' || (10 + x %% 90) FROM n",
+        is_odd, first, first + count - 1);
+    run_on_each(text);
+}
+
+static void open_typed_tables(bool is_strict)
+{
+    for (int i = 0; i < 2; i++) {
+        sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
+        sdb_options options = SDB_OPTIONS_INIT;
+        char text[512];
+
+        options.scan_threads = 2;
+        sql_options.morsel_rows = i ? 0 : 64;
+        OK(sdb_open(":memory:", &options, &both[i].db));
+        OK(sdb_sql_open(both[i].db, &sql_options, &both[i].sql));
+        (void)snprintf(text, sizeof text,
+                       "CREATE TABLE e(id INTEGER, i INTEGER, r REAL, t %1$s, ms %1$s, z %2$s, "
+                       "loose %1$s, wide %1$s, d %3$s, p DECIMAL(9, 2), q DECIMAL(4, 3), "
+                       "whole DECIMAL(9, 0), huge DECIMAL(30, 2), label TEXT, s TEXT, version TEXT)"
+                       "%4$s%5$s",
+                       is_strict ? "TIMESTAMP" : "TEXT", is_strict ? "TIMESTAMPTZ" : "TEXT",
+                       is_strict ? "DATE" : "TEXT", is_strict ? " STRICT" : "",
+                       i ? "" : is_strict ? ", ENGINE = COLUMN" : " ENGINE = COLUMN");
+        OK(sdb_sql_exec(both[i].sql, text, NULL, NULL));
+    }
+    add_typed_rows(0, 1100, false);
+    add_typed_rows(1100, 600, true);
+    add_typed_rows(1700, 20, true);
+    run_on_each("UPDATE e SET p = 260, t = '2024-03-01 10:00:00' WHERE id = 1050");
+}
+
+static void close_typed_tables(void)
+{
+    for (int i = 0; i < 2; i++) {
+        sdb_sql_close(both[i].sql);
+        OK(sdb_close(both[i].db));
+    }
+}
+
+/* ---- the comparison ----------------------------------------------------------------------- */
+
+static int digest_typed_row(void *context, sdb_stmt *stmt)
+{
+    uint64_t digest = 0;
+
+    for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
+        const sdb_type type = sdb_stmt_type(stmt, i);
+        const double r = type == SDB_REAL ? sdb_stmt_real(stmt, i) : 0;
+        const sdb_slice text =
+            type == SDB_REAL ? (sdb_slice){&r, sizeof r} : sdb_stmt_text(stmt, i);
+
+        digest = sdb__digest(text.size ? text.data : "", text.size, digest + (uint64_t)type);
+    }
+    *(uint64_t *)context += digest;
+    return 0;
+}
+
+/* False: both refuse it. */
+static bool agrees(const char *query)
+{
+    uint64_t digests[2] = {0};
+    sdb_status statuses[2];
+
+    for (int i = 0; i < 2; i++)
+        statuses[i] = sdb_sql_exec(both[i].sql, query, digest_typed_row, &digests[i]);
+    if (statuses[0] != statuses[1] || (statuses[0] == SDB_OK && digests[0] != digests[1]))
+        ck_abort_msg("the results differ (%d, %d): %s", statuses[0], statuses[1], query);
+    return statuses[0] == SDB_OK;
+}
+
+/* With _i, the table is not STRICT, and its times are text that looks like them. */
+START_TEST(expressions_agree_with_row_tables)
+{
+    static const char *const queries[] = {
+        "SELECT id, min(@T) FROM e GROUP BY id", "SELECT id, min(@D) FROM e GROUP BY id",
+        "SELECT id, min(@M) FROM e GROUP BY id", "SELECT id, min(@I) FROM e GROUP BY id",
+        "SELECT id, min(@R) FROM e GROUP BY id", "SELECT id, min(@S) FROM e GROUP BY id",
+        "SELECT id, min(@V) FROM e GROUP BY id", "SELECT id FROM e WHERE @P",
+        "SELECT id, @T, @M FROM e WHERE (@P) OR id % 3 = 0",
+        "SELECT count(*), min(id) FROM e GROUP BY @T",
+        "SELECT count(*), min(id) FROM e GROUP BY @M",
+        "SELECT count(*), min(id) FROM e GROUP BY @S",
+        "SELECT count(*), sum(id - n) FROM e, (SELECT id n, @M k FROM e LIMIT 40) WHERE k = p",
+        "SELECT count(*), sum(a.id - b.id) FROM e a JOIN e b ON a.ms = b.loose AND a.i < @N"};
+    static struct typed_generator g;
+    const unsigned count = suite_counts(60, 350, 20000);
+    unsigned accepted = 0;
+
+    g.random = suite_seed("expressions_agree_with_row_tables", 1);
+    open_typed_tables(!_i);
+    for (unsigned i = 0; i < count; i++) {
+        g.size = 0;
+        expand(&g, queries[i % (sizeof queries / sizeof *queries)], 0);
+        accepted += agrees(g.text);
+    }
+    ck_assert_uint_gt(accepted, count / 2);
+    close_typed_tables();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("vector_types");
+    TCase *cases = tcase_create("types");
+
+    tcase_set_timeout(cases, 600);
+    tcase_add_loop_test(cases, expressions_agree_with_row_tables, 0, 2);
+    suite_add_tcase(suite, cases);
+    return kv_main(suite);
+}
