@@ -202,3 +202,8 @@ void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive)
         d->exclusion = NULL;
     }
 }
+
+int sdb_sql_is_query_only(const sdb_sql *sql)
+{
+    return sql && sql->query_only;
+}

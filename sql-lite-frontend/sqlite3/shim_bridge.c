@@ -2,6 +2,8 @@
 /* shim_bridge.c: the calls of language bindings (bridge.h). */
 #include "sql-lite-frontend/sqlite3/bridge.h"
 
+#include <sdb/locking.h>
+
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 struct bridged_call {
@@ -115,6 +117,9 @@ static int run_writing_call(sqlite3 *db, bool needs_txn, struct bridged_call *ca
     int code;
 
     if (db->readonly) return shim_fail(db, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
+    if (sdb_sql_is_query_only(db->sql))
+        return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database; set PRAGMA "
+                         "query_only = OFF to allow writes");
     if (commits) { /* first without the write lock, so that threads share their syncs */
         db->own.has_changes = true;
         code = shim_txn_join_committers(db);

@@ -55,20 +55,6 @@ sdb_db *session_database(const struct session *s)
     return db;
 }
 
-/* Statements obey PRAGMA query_only by themselves, but keyspaces and queues do not. */
-static sdb_status check_may_write(struct session *s)
-{
-    bool is_on;
-
-    if (!s->query_only)
-        PROPAGATE(
-            sdb_stmt_prepare(s->sql, "PRAGMA query_only", SDB_SQL_WHOLE, &s->query_only, NULL));
-    PROPAGATE(sdb_stmt_step(s->query_only));
-    is_on = sdb_stmt_int(s->query_only, 0) != 0;
-    sdb_stmt_reset(s->query_only);
-    return is_on ? sdb_call_fail(NULL, SDB_READONLY, sqlite3_errstr(SQLITE_READONLY)) : SDB_OK;
-}
-
 struct locked_call {
     struct session *session;
     const struct operation *operation;
@@ -96,8 +82,6 @@ static sdb_status run_with_locks(struct session *s, const struct operation *oper
     struct locked_call call = {s, operation, *in};
     sdb_status status = SDB_OK;
 
-    if (operation->access == ACCESS_WRITE || operation->access == ACCESS_SQL_WRITE)
-        PROPAGATE(check_may_write(s));
     PROPAGATE(session_check(
         s, bridge_call(s->db, (enum bridge_use)operation->access, attempt, &call, &status)));
     return status;
@@ -126,7 +110,6 @@ void session_close(struct session *s)
     s->is_closing = true;
     for (size_t i = 0; i < s->slot_count; i++) slot_clear(s, i);
     free(s->slots);
-    sdb_stmt_free(s->query_only);
     (void)sqlite3_close_v2(s->db);
     s->db = NULL;
 }

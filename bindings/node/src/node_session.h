@@ -43,7 +43,6 @@ struct session {
     sqlite3 *db; /* NULL before it is opened and after it is closed */
     sdb_sql *sql;
     sdb_txn *txn; /* during an operation with ACCESS_READ or ACCESS_WRITE */
-    sdb_stmt *query_only; /* reads that pragma */
     struct slot *slots;
     size_t slot_count;
     bool is_verbose, is_closing, has_failed;

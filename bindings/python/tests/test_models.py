@@ -11,6 +11,27 @@ import sdb
 from support import DatabaseTest, in_threads
 
 
+class QueryOnlyTest(DatabaseTest):
+    def test_no_model_writes(self):
+        space, queue, books = self.db.keyspace("k"), self.db.queue("q"), self.db.collection("c")
+        space["a"] = "1"
+        queue.send("m")
+        writes = [
+            lambda: space.put("a", "2"), space.clear, space.drop, lambda: self.db.keyspace("new"),
+            lambda: queue.send("n"), queue.receive, queue.purge, lambda: books.insert_one({}),
+            lambda: self.db.cypher("CREATE (:A)"),
+        ]
+        self.db.execute("PRAGMA query_only = ON")
+        for write in writes:
+            self.assertRaisesRegex(sdb.OperationalError, "query_only", write)
+            with self.db.transaction():
+                self.assertRaisesRegex(sdb.OperationalError, "query_only", write)
+        self.assertEqual((dict(self.db.keyspace("k")), self.db.queue("q").stats().ready),
+                         ({b"a": b"1"}, 1))
+        self.db.execute("PRAGMA query_only = OFF")
+        self.assertTrue(space.delete("a"))
+
+
 class KeyspaceTest(DatabaseTest):
     def test_is_a_mapping(self):
         space = self.db.keyspace("k", text=True)
