@@ -95,7 +95,9 @@ enum {
     /* If there is no such table, create a STRICT one with the stream's columns. */
     SDB_ARROW_CREATE = 1 << 0,
     /* The same with ENGINE = COLUMN. */
-    SDB_ARROW_CREATE_COLUMN = 1 << 1
+    SDB_ARROW_CREATE_COLUMN = 1 << 1,
+    /* A duration is an INTERVAL, instead of an INTEGER in the duration's own unit. */
+    SDB_ARROW_DURATIONS_AS_INTERVALS = 1 << 2
 };
 
 /*

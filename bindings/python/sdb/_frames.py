@@ -3,9 +3,13 @@
 
 import sys
 from importlib import import_module
+from types import SimpleNamespace
 from typing import Any
 
-from ._native import Cursor
+from ._errors import DataError
+from ._native import Cursor, arrow_calendar_column
+
+_MIN_INFERRED_PRECISION = 18
 
 
 def to_arrow(cursor: Cursor) -> Any:
@@ -13,7 +17,11 @@ def to_arrow(cursor: Cursor) -> Any:
 
 
 def to_polars(cursor: Cursor) -> Any:
-    return import_module("polars").DataFrame(cursor)
+    polars = import_module("polars")
+    stream = cursor.__arrow_c_stream__()
+    if (column := arrow_calendar_column(stream)) is not None:  # on which Polars panics
+        raise DataError(f"Polars cannot hold the months in column {column}; cast it to TEXT")
+    return polars.DataFrame(SimpleNamespace(__arrow_c_stream__=lambda *_, **__: stream))
 
 
 def to_pandas(cursor: Cursor) -> Any:
@@ -26,12 +34,28 @@ def to_pandas(cursor: Cursor) -> Any:
     return frame
 
 
+def _from_pandas(frame: Any) -> Any:
+    pyarrow = import_module("pyarrow")
+    is_named = any(name is not None for name in frame.index.names)
+    table = pyarrow.Table.from_pandas(frame, preserve_index=is_named)
+    for position, field in enumerate(table.schema):
+        if getattr(field.type, "extension_name", None) == "pandas.period":
+            raise TypeError(f"SQL has no type for the periods in column {field.name}; "
+                            "convert them with to_timestamp() or astype(str)")
+        # The precision of Decimal objects is that of the longest, which later rows may exceed.
+        is_inferred = position >= frame.shape[1] or frame.dtypes.iloc[position] == object
+        if (pyarrow.types.is_decimal128(field.type) and is_inferred
+                and field.type.precision < _MIN_INFERRED_PRECISION):
+            wider = pyarrow.decimal128(_MIN_INFERRED_PRECISION, field.type.scale)
+            table = table.set_column(position, field.name, table.column(position).cast(wider))
+    return table
+
+
 def stream_of(data: Any) -> object:
     """Return the capsule of an Arrow stream."""
     pandas = sys.modules.get("pandas")
     if pandas and isinstance(data, pandas.DataFrame):
-        is_named = any(name is not None for name in data.index.names)
-        data = import_module("pyarrow").Table.from_pandas(data, preserve_index=is_named)
+        data = _from_pandas(data)
     if not hasattr(data, "__arrow_c_stream__"):
         raise TypeError(
             f"expected a DataFrame or an object with __arrow_c_stream__, got {type(data).__name__}"

@@ -124,8 +124,9 @@ static int drain(struct ArrowArrayStream *source, struct result *result)
 static sdb_status read_result(const struct bridge_scope *Py_UNUSED(scope), void *context)
 {
     const struct export *export = context;
+    const unsigned flags = SDB_ARROW_INFER_FROM_ALL | SDB_ARROW_INTERVALS_AS_DURATIONS;
     struct ArrowArrayStream source;
-    sdb_status status = sdb_stmt_arrow_resume(export->stmt, 0, &source);
+    sdb_status status = sdb_stmt_arrow_resume(export->stmt, 0, flags, &source);
     int error;
 
     if (status != SDB_OK) return status;
@@ -156,6 +157,22 @@ PyObject *arrow_export(Connection *c, sqlite3_stmt *stmt)
     return capsule;
 }
 
+/* Returns the name of the first month_day_nano column of an exported stream, or None. */
+static PyObject *arrow_calendar_column(PyObject *Py_UNUSED(self), PyObject *capsule)
+{
+    const struct ArrowArrayStream *stream = PyCapsule_GetPointer(capsule, capsule_name);
+    const struct result *result;
+
+    if (!stream) return NULL;
+    if (stream->release != result_release)
+        return PyErr_Format(PyExc_ValueError, "expected an unread Arrow stream of a cursor");
+    result = stream->private_data;
+    for (int64_t i = 0; i < result->schema.n_children; i++)
+        if (strcmp(result->schema.children[i]->format, "tin") == 0)
+            return PyUnicode_FromString(result->schema.children[i]->name);
+    Py_RETURN_NONE;
+}
+
 /* ---- import -------------------------------------------------------------------------------- */
 
 struct import {
@@ -181,7 +198,7 @@ static sdb_status insert_stream(const struct bridge_scope *scope, void *context)
 static PyObject *arrow_insert(PyObject *Py_UNUSED(self), PyObject *args)
 {
     struct ArrowArrayStream *stream;
-    struct import import = {0};
+    struct import import = {.flags = SDB_ARROW_DURATIONS_AS_INTERVALS};
     int creates, is_columnar;
     PyObject *capsule;
     sdb_status status;
@@ -192,7 +209,7 @@ static PyObject *arrow_insert(PyObject *Py_UNUSED(self), PyObject *args)
     stream = PyCapsule_GetPointer(capsule, capsule_name);
     if (!stream) return NULL;
     if (!stream->release) return PyErr_Format(PyExc_ValueError, "the Arrow stream was consumed");
-    if (creates) import.flags = is_columnar ? SDB_ARROW_CREATE_COLUMN : SDB_ARROW_CREATE;
+    if (creates) import.flags |= is_columnar ? SDB_ARROW_CREATE_COLUMN : SDB_ARROW_CREATE;
     import.stream = *stream;
     stream->release = NULL; /* no other thread may read it meanwhile */
     status = connection_call(import.connection, BRIDGE_WRITE, insert_stream, &import);
@@ -200,4 +217,8 @@ static PyObject *arrow_insert(PyObject *Py_UNUSED(self), PyObject *args)
     return status < 0 ? NULL : PyLong_FromUnsignedLongLong(import.rows);
 }
 
-PyMethodDef arrow_functions[] = {{"arrow_insert", arrow_insert, METH_VARARGS, NULL}, {0}};
+PyMethodDef arrow_functions[] = {
+    {"arrow_calendar_column", arrow_calendar_column, METH_O, NULL},
+    {"arrow_insert", arrow_insert, METH_VARARGS, NULL},
+    {0},
+};

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 import warnings
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from decimal import Decimal
 
 import sdb
@@ -9,7 +9,7 @@ from support import IS_FULL, DatabaseTest, needs
 COLUMNS = {
     "n": [2**63 - 1, None], "x": [0.1, None], "s": ["é", None], "b": [b"\xff", None],
     "flag": [True, None], "day": [date(2026, 1, 2), None], "price": [Decimal("19.99"), None],
-    "at": [datetime(2026, 1, 2, 3, 4, 5, 6), None],
+    "at": [datetime(2026, 1, 2, 3, 4, 5, 6), None], "span": [timedelta(-2, 3, 4), None],
 }
 
 
@@ -29,6 +29,27 @@ class CapsuleTest(DatabaseTest):
         self.assertEqual(self.value("SELECT count(*) FROM t"), 2)
         self.db.rollback()
         self.assertEqual(self.value("SELECT count(*) FROM t"), 0)
+
+    def test_types_follow_all_rows(self):
+        cursor = self.db.execute("""
+            SELECT iif(value > 140000, value, NULL) AS late,
+                   iif(value > 140000, 0.5, value) AS mixed,
+                   iif(value % 70000, NULL, 'x' || value) AS sparse,
+                   iif(value > 140000, '2026-01-02 03:04:05.000000006',
+                       '2026-01-02')::TIMESTAMP AS at
+            FROM generate_series(1, 140001)""")
+        self.db.insert_arrow("t", cursor)
+        self.assertEqual(
+            self.db.execute("SELECT max(late), sum(mixed), group_concat(sparse), max(at)::TEXT "
+                            "FROM t").fetchone(),
+            (140001, sum(range(140001)) + 0.5, "x70000,x140000", "2026-01-02 03:04:05.000000006"))
+
+    def test_intervals_keep_their_values(self):
+        for table, last in ("plain", timedelta(0)), ("calendar", sdb.Interval(14, timedelta(1))):
+            spans = [timedelta(-2, 3, 4), None, timedelta(400_000), last]
+            cursor = self.db.execute(" UNION ALL ".join(["SELECT ?::INTERVAL AS v"] * 4), spans)
+            self.db.insert_arrow(table, cursor)
+            self.assertEqual([v for v, in self.db.execute(f"SELECT v FROM {table}")], spans)
 
     def test_errors(self):
         self.assertRaises(TypeError, self.db.insert_arrow, "t", [1])
@@ -78,6 +99,8 @@ class FrameTest(DatabaseTest):
         for data in frame, frame.clear():
             result = self.stored(data).to_polars()
             self.assertEqual((result.schema, result.rows()), (data.schema, data.rows()))
+        with self.assertRaisesRegex(sdb.DataError, "months in column wait"):
+            self.db.execute("SELECT INTERVAL '1 month' AS wait").to_polars()
 
     @needs("pandas", "pyarrow")
     def test_pandas(self):
@@ -88,6 +111,18 @@ class FrameTest(DatabaseTest):
         pandas.testing.assert_frame_equal(self.stored(large).to_pandas(),
                                           large.reset_index(drop=True))
         self.assertIn("key", self.stored(frame.rename_axis("key")).to_pandas())
+
+    @needs("pandas", "pyarrow")
+    def test_appended_frames_may_have_other_units_and_digits(self):
+        import pandas
+
+        for unit, price in ("s", "1.10"), ("ns", "1200.50"):
+            span = pandas.to_timedelta(["90s"]).as_unit(unit)
+            self.db.insert_arrow("t", pandas.DataFrame({"span": span, "price": [Decimal(price)]}))
+        self.assertEqual(self.db.execute("SELECT sum(span), sum(price) FROM t").fetchone(),
+                         (timedelta(minutes=3), Decimal("1201.60")))
+        with self.assertRaisesRegex(TypeError, "periods in column month"):
+            self.stored(pandas.DataFrame({"month": pandas.period_range("2026-01", "2026-02")}))
 
     @needs("pandas", "pyarrow")
     def test_pandas_through_dbapi(self):

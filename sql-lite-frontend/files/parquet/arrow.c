@@ -13,6 +13,7 @@
  */
 #include <sdb/arrow_resume.h>
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,6 +28,7 @@
 #include "sql-lite-frontend/batch/vector_plan.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
+enum { GROWN_ROWS_MAX = 1 << 30 };
 enum { DECIMAL128_MOST = 38 }; /* digits */
 
 static const sdb_allocator *const memory = &sdb__mem_default;
@@ -34,6 +36,8 @@ static const sdb_allocator *const memory = &sdb__mem_default;
 struct reader {
     sdb_stmt *stmt;
     uint64_t rows, bytes; /* a batch ends at so many rows, or after so many bytes of text */
+    uint64_t capacity;    /* rows of the current batch; more than `rows` if it has grown */
+    unsigned flags;       /* of sdb_stmt_arrow_resume */
     struct arrow_column *columns;
     unsigned count;
     struct ArrowArray first; /* read ahead, for the types */
@@ -75,7 +79,7 @@ static sdb_status read_vectors(struct reader *r, bool settled, uint64_t *row)
     if (!stmt->rows || stmt->kept || stmt->row + 1 < stmt->rows->count) return SDB_OK;
     stmt->steps = true;
     stmt->sql->running++;
-    while (status == SDB_OK && r->rows - *row > VECTOR_ROWS && !is_full(r) &&
+    while (status == SDB_OK && r->capacity - *row > VECTOR_ROWS && !is_full(r) &&
            (status = sdb__op_next_vectors(stmt->rows, &vectors, &s)) == SDB_OK) {
         for (unsigned i = 0; i < r->count && status == SDB_OK; i++)
             status = sdb__arrow_column_add_vector(&r->columns[i], &vectors[i], s, *row, settled);
@@ -89,6 +93,22 @@ static sdb_status read_vectors(struct reader *r, bool settled, uint64_t *row)
     return status;
 }
 
+/* Doubles a first batch that has no room left, if later rows could still change a type. */
+static sdb_status grow_first_batch(struct reader *r)
+{
+    const uint64_t rows = r->capacity;
+    bool is_inferred = false;
+
+    assert(!r->has_first);
+    for (unsigned i = 0; i < r->count; i++)
+        is_inferred |= sdb__arrow_column_is_inferred(&r->columns[i]);
+    if (!is_inferred || rows >= GROWN_ROWS_MAX) return SDB_OK;
+    r->capacity = 2 * rows < GROWN_ROWS_MAX ? 2 * rows : GROWN_ROWS_MAX;
+    for (unsigned i = 0; i < r->count; i++)
+        TRY(sdb__arrow_column_grow(&r->columns[i], rows, r->capacity));
+    return SDB_OK;
+}
+
 /* Reads rows into the columns. */
 static sdb_status read_rows(struct reader *r, bool settled, uint64_t *out_rows)
 {
@@ -98,12 +118,15 @@ static sdb_status read_rows(struct reader *r, bool settled, uint64_t *out_rows)
     if (r->stmt->state == STMT_READY || r->stmt->run.runs != r->run)
         return FAIL(SDB_INVALID, "the statement was reset while its Arrow stream was being read");
     for (unsigned i = 0; i < r->count; i++) TRY(sdb__arrow_column_begin(&r->columns[i], r->rows));
-    while (row < r->rows && (status = next_row(r)) == SDB_OK) {
+    r->capacity = r->rows;
+    while (row < r->capacity && (status = next_row(r)) == SDB_OK) {
         for (unsigned i = 0; i < r->count; i++)
             TRY(sdb__arrow_column_add(&r->columns[i], *sdb__method_column(r->stmt, i), row,
                                       settled));
         row++;
         if (is_full(r)) break;
+        if (row == r->capacity && !settled && r->flags & SDB_ARROW_INFER_FROM_ALL)
+            TRY(grow_first_batch(r));
         TRY(read_vectors(r, settled, &row));
     }
     r->is_over = status == SDB_END;
@@ -168,8 +191,12 @@ static sdb_status read_batch(struct reader *r, bool settled, struct ArrowArray *
     sdb_status status = r->is_over ? SDB_OK : read_rows(r, settled, &rows);
 
     *out = (struct ArrowArray){0};
-    for (unsigned i = 0; i < r->count; i++)
-        if (!r->columns[i].format && status == SDB_OK) r->columns[i].format = 'u';
+    for (unsigned i = 0; i < r->count && status == SDB_OK; i++) {
+        struct arrow_column *c = &r->columns[i];
+
+        if (!c->format) c->format = 'u';
+        if (c->is_duration) status = sdb__arrow_column_to_durations(c, rows, settled);
+    }
     if (status == SDB_OK && rows) {
         status = begin_array(out, rows, 1, r->count);
         for (unsigned i = 0; i < r->count && status == SDB_OK; i++)
@@ -234,7 +261,7 @@ static int get_schema(struct ArrowArrayStream *stream, struct ArrowSchema *out)
         if (c->format == 'd')
             (void)snprintf(own, sizeof own, "d:%d,%d", c->strict.precision, c->strict.places);
         if (c->format == 'D') (void)snprintf(own, sizeof own, "tdD");
-        if (c->format == 'i') (void)snprintf(own, sizeof own, "tin");
+        if (c->format == 'i') (void)snprintf(own, sizeof own, c->is_duration ? "tDu" : "tin");
         if (c->format == 'T') (void)snprintf(own, sizeof own, c->has_nanos ? "ttn" : "ttu");
         if (c->format == 't')
             (void)snprintf(own, sizeof own, "ts%c:%s", c->has_nanos ? 'n' : 'u',
@@ -328,6 +355,8 @@ static sdb_status begin(struct reader *r, bool resumes)
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
         r->columns[i].is_declared = r->columns[i].format != 0;
+        r->columns[i].is_duration =
+            r->columns[i].format == 'i' && r->flags & SDB_ARROW_INTERVALS_AS_DURATIONS;
         if (!r->columns[i].name) return SDB_NOMEM;
         if (!sdb__parquet_is_utf8(r->columns[i].name, strlen(r->columns[i].name)))
             return FAIL(SDB_INVALID, "the name of column %u is not valid UTF-8; rename it with AS",
@@ -361,7 +390,7 @@ const struct arrow_column *sdb__arrow_columns(const struct ArrowArrayStream *str
 }
 
 static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t bytes, bool resumes,
-                                    struct ArrowArrayStream *out_stream)
+                                    unsigned flags, struct ArrowArrayStream *out_stream)
 {
     struct reader *r;
     sdb_status status;
@@ -374,7 +403,8 @@ static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t byte
     r = sdb__mem_zalloc(memory, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
     if (!resumes) sdb_stmt_reset(stmt);
-    *r = (struct reader){.stmt = stmt, .rows = rows ? rows : BATCH_ROWS, .bytes = bytes};
+    *r = (struct reader){.stmt = stmt, .rows = rows ? rows : BATCH_ROWS, .bytes = bytes,
+                         .flags = flags};
     status = begin(r, resumes);
     if (status != SDB_OK) {
         sdb_stmt_reset(stmt);
@@ -389,11 +419,14 @@ static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t byte
 sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
                            struct ArrowArrayStream *out_stream)
 {
-    return open_arrow_stream(stmt, rows, bytes, false, out_stream);
+    return open_arrow_stream(stmt, rows, bytes, false, 0, out_stream);
 }
 
-sdb_status sdb_stmt_arrow_resume(sdb_stmt *stmt, uint64_t rows, struct ArrowArrayStream *out_stream)
+sdb_status sdb_stmt_arrow_resume(sdb_stmt *stmt, uint64_t rows, unsigned flags,
+                                 struct ArrowArrayStream *out_stream)
 {
+    if (flags & ~(unsigned)(SDB_ARROW_INFER_FROM_ALL | SDB_ARROW_INTERVALS_AS_DURATIONS))
+        return FAIL(SDB_INVALID, "sdb_stmt_arrow_resume: unknown flags %#x", flags);
     if (stmt) TRY(session_check_process(stmt->sql));
-    return open_arrow_stream(stmt, rows, TEXT_MOST, true, out_stream);
+    return open_arrow_stream(stmt, rows, TEXT_MOST, true, flags, out_stream);
 }

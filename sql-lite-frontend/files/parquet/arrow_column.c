@@ -2,6 +2,8 @@
 /* arrow_column.c: SQL values and typed vectors in Arrow's layout. */
 #include "sql-lite-frontend/files/parquet/arrow_column.h"
 
+#include <assert.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
@@ -20,24 +22,64 @@ void sdb__arrow_column_clear(struct arrow_column *c)
     sdb__mem_free(memory, c->bytes);
     if (c->texts.allocator) sdb__arena_done(&c->texts);
     *c = (struct arrow_column){.format = c->format, .strict = c->strict, .name = c->name,
-                               .is_declared = c->is_declared, .has_nanos = c->has_nanos};
+                               .is_declared = c->is_declared, .has_nanos = c->has_nanos,
+                               .is_duration = c->is_duration};
 }
 
 static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' || c->format == 'z'; }
 
+struct buffer_sizes {
+    size_t validity, numbers, ends;
+};
+
 /* A column whose type is still unknown gets the buffers of both layouts. */
-sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows)
+static struct buffer_sizes buffer_sizes_for(const struct arrow_column *c, uint64_t rows)
 {
     const bool may_have_bytes = !c->format || has_bytes(c);
-    const bool is_wide = c->format == 'd' || c->format == 'i';
+    const size_t width = c->format == 'd' || c->format == 'i' ? sizeof(int128) : sizeof(int64_t);
 
-    c->there = sdb__mem_zalloc(memory, rows / 8 + 1, 1);
-    c->numbers = sdb__mem_zalloc(memory, has_bytes(c) ? 1 : rows + 1,
-                                 is_wide ? sizeof(int128) : sizeof *c->numbers);
-    c->ends = sdb__mem_zalloc(memory, may_have_bytes ? rows + 2 : 1, sizeof *c->ends);
+    return (struct buffer_sizes){rows / 8 + 1, (has_bytes(c) ? 1 : rows + 1) * width,
+                                 (may_have_bytes ? rows + 2 : 1) * sizeof *c->ends};
+}
+
+sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows)
+{
+    const struct buffer_sizes sizes = buffer_sizes_for(c, rows);
+
+    c->there = sdb__mem_zalloc(memory, sizes.validity, 1);
+    c->numbers = sdb__mem_zalloc(memory, sizes.numbers, 1);
+    c->ends = sdb__mem_zalloc(memory, sizes.ends, 1);
     c->texts.allocator = memory;
     if (!c->there || !c->numbers || !c->ends) return SDB_NOMEM;
     return sdb__mem_reserve(memory, (void *)&c->bytes, &c->capacity, 64, 1);
+}
+
+/* Frees `old`, also after a failure. The new bytes are zero. */
+static void *enlarge_buffer(void *old, size_t used, size_t size)
+{
+    void *larger = sdb__mem_zalloc(memory, size, 1);
+
+    assert(used <= size);
+    if (larger) memcpy(larger, old, used);
+    sdb__mem_free(memory, old);
+    return larger;
+}
+
+sdb_status sdb__arrow_column_grow(struct arrow_column *c, uint64_t rows, uint64_t capacity)
+{
+    const struct buffer_sizes used = buffer_sizes_for(c, rows);
+    const struct buffer_sizes sizes = buffer_sizes_for(c, capacity);
+
+    c->there = enlarge_buffer(c->there, used.validity, sizes.validity);
+    c->numbers = enlarge_buffer(c->numbers, used.numbers, sizes.numbers);
+    c->ends = enlarge_buffer(c->ends, used.ends, sizes.ends);
+    return c->there && c->numbers && c->ends ? SDB_OK : SDB_NOMEM;
+}
+
+bool sdb__arrow_column_is_inferred(const struct arrow_column *c)
+{
+    if (c->format == 't' || c->format == 'T') return !c->has_nanos;
+    return !c->format || (c->format == 'l' && !c->is_declared) || c->is_duration;
 }
 
 static sdb_status fail_inexact(const struct arrow_column *c)
@@ -131,6 +173,29 @@ static sdb_status put_month_day_nano(struct arrow_column *c, const struct value 
     memcpy(&c->numbers[2 * row], (int32_t[]){span.months, span.days}, sizeof *c->numbers);
     return __builtin_mul_overflow(span.micros, 1000, &c->numbers[2 * row + 1]) ? fail_inexact(c)
                                                                                : SDB_OK;
+}
+
+static struct interval interval_at(const struct arrow_column *c, uint64_t row)
+{
+    int32_t counts[2];
+
+    memcpy(counts, &c->numbers[2 * row], sizeof counts);
+    return (struct interval){counts[0], counts[1], c->numbers[2 * row + 1] / 1000};
+}
+
+sdb_status sdb__arrow_column_to_durations(struct arrow_column *c, uint64_t rows, bool is_settled)
+{
+    assert(c->format == 'i' && c->is_duration);
+    for (uint64_t i = 0; !is_settled && c->is_duration && i < rows; i++)
+        c->is_duration = !interval_at(c, i).months;
+    for (uint64_t i = 0; c->is_duration && i < rows; i++) {
+        const struct interval span = interval_at(c, i);
+        const int128 micros = (int128)span.days * DATETIME_DAY_US + span.micros;
+
+        c->numbers[i] = (int64_t)micros;
+        if (span.months || c->numbers[i] != micros) return fail_inexact(c);
+    }
+    return SDB_OK;
 }
 
 /* False: the text is not in the form that the type stores, with exactly its digits and places. */

@@ -23,6 +23,7 @@ struct arrow_column {
     struct strict strict; /* if the values have one of sdb's own types */
     bool is_declared;     /* `format` comes from the column's declaration */
     bool has_nanos;
+    bool is_duration;     /* intervals are handed over as microseconds */
     char *name;
     uint8_t *there;       /* the validity bitmap */
     int64_t *numbers;     /* or reals, bits, days; two for a decimal or an interval */
@@ -35,6 +36,9 @@ struct arrow_column {
 
 /* Allocates the buffers for a batch. Clear the column afterwards, also after a failure. */
 SDB_MUST_USE sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows);
+/* Enlarges the buffers of a batch that has `rows` rows, to hold `capacity`. */
+SDB_MUST_USE sdb_status sdb__arrow_column_grow(struct arrow_column *c, uint64_t rows,
+                                               uint64_t capacity);
 /* Frees the buffers that have not been taken, and keeps the name and type. */
 void sdb__arrow_column_clear(struct arrow_column *c);
 
@@ -44,6 +48,15 @@ SDB_MUST_USE sdb_status sdb__arrow_column_add(struct arrow_column *c, struct val
 SDB_MUST_USE sdb_status sdb__arrow_column_add_vector(struct arrow_column *c, const struct vector *v,
                                                      struct selection s, uint64_t row,
                                                      bool is_settled);
+
+/* Whether a further value in the first batch could change the column's Arrow type. */
+bool sdb__arrow_column_is_inferred(const struct arrow_column *c);
+/*
+ * Converts a finished batch of intervals to microseconds. A first batch with months is left as it
+ * is, and clears `is_duration`; in a later one they are SDB_INVALID.
+ */
+SDB_MUST_USE sdb_status sdb__arrow_column_to_durations(struct arrow_column *c, uint64_t rows,
+                                                       bool is_settled);
 
 /* ---- api/arrow.c -------------------------------------------------------------------------- */
 

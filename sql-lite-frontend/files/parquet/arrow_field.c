@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 enum { VIEW_SIZE = 16, VIEW_INLINE_MAX = 12, DECIMAL_SIZE_MAX = 32, DAY_MILLIS = 86400000 };
 
@@ -50,9 +51,10 @@ static const struct format {
     {"tsu:", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_TIMESTAMP, 6},
     {"tsn:", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_TIMESTAMP, 9},
     {"tDs", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 0},
-    {"tDm", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 0},
-    {"tDu", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 0},
-    {"tDn", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 0},
+    {"tDm", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 3},
+    {"tDu", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 6},
+    {"tDn", LAYOUT_SIGNED, 8, PHYSICAL_INT64, KIND_INTEGER, 9},
+    {"tin", LAYOUT_FIXED, 16, PHYSICAL_FIXED, KIND_INTERVAL, 9},
     {"+l", LAYOUT_LIST, 4, 0, 0, 0},
     {"+L", LAYOUT_LIST, 8, 0, 0, 0},
     {"+w:", LAYOUT_FIXED_LIST, 0, 0, 0, 0},
@@ -84,6 +86,7 @@ static bool parse_format(const char *text, struct arrow_field *out)
     out->layout = f->layout;
     out->size = f->size;
     out->type = (struct parquet_type){f->physical, f->kind, 0, f->scale, 0};
+    out->is_duration = strncmp(text, "tD", 2) == 0;
     if (f->kind == KIND_TIMESTAMP && text[size]) out->type.kind = KIND_INSTANT;
     if (f->size || text[size - 1] != ':') return true;
     count = read_parameters(text + size, numbers);
@@ -122,6 +125,16 @@ sdb_status sdb__arrow_field_parse(struct arena *arena, const struct ArrowSchema 
     if (!schema->dictionary) return SDB_OK;
     out->dictionary = out->children;
     return sdb__arrow_field_parse(arena, schema->dictionary, depth + 1, out->dictionary);
+}
+
+void sdb__arrow_field_use_intervals(struct arrow_field *field)
+{
+    if (field->dictionary)
+        sdb__arrow_field_use_intervals(field->dictionary);
+    else if (field->is_duration)
+        field->type.kind = KIND_INTERVAL;
+    for (unsigned i = 0; i < field->child_count; i++)
+        sdb__arrow_field_use_intervals(&field->children[i]);
 }
 
 const struct parquet_type *sdb__arrow_field_type(const struct arrow_field *field)
@@ -265,6 +278,30 @@ static sdb_status read_raw(struct arrow_cell c, uint8_t scratch[DECIMAL_SIZE_MAX
     return SDB_OK;
 }
 
+/* The text of a duration, or of months, days and nanoseconds, in a cell that is not NULL. */
+static sdb_status read_interval(struct arrow_cell c, struct arena *texts, struct value *out)
+{
+    const uint8_t *slot = slot_of(c);
+    int64_t ticks = (int64_t)get_u64(c.field->is_duration ? slot : slot + 8), per_second = 1;
+    struct interval span = {0};
+
+    for (unsigned i = 0; i < c.field->type.scale; i++) per_second *= 10;
+    if (c.field->is_duration) {
+        const int64_t days = ticks / per_second / DATETIME_DAY_S;
+
+        if (days < INT32_MIN || days > INT32_MAX)
+            return FAIL(SDB_INVALID, "a duration is too long for an INTERVAL");
+        span.days = (int32_t)days;
+        ticks %= per_second * DATETIME_DAY_S;
+    } else {
+        span = (struct interval){(int32_t)get_u32(slot), (int32_t)get_u32(slot + 4), 0};
+    }
+    if (per_second > 1000000 && ticks % 1000)
+        return FAIL(SDB_INVALID, "an INTERVAL cannot hold nanoseconds; round to microseconds");
+    span.micros = per_second > 1000000 ? ticks / 1000 : ticks * (1000000 / per_second);
+    return sdb__interval_to_value(texts, span, out);
+}
+
 /* ---- nested values ------------------------------------------------------------------------ */
 
 static sdb_status add_json(struct json_writer *w, struct arrow_cell c);
@@ -308,6 +345,11 @@ static sdb_status add_json(struct json_writer *w, struct arrow_cell c)
     TRY(resolve(&c));
     if (is_null(c)) return sdb__parquet_json_add(w, "null", 4);
     if (c.field->layout >= LAYOUT_LIST) return add_container(w, c);
+    if (c.field->type.kind == KIND_INTERVAL) {
+        sdb__arena_reset(&w->scratch);
+        TRY(read_interval(c, &w->scratch, &raw));
+        return sdb__parquet_json_string(w, raw.data, raw.size);
+    }
     TRY(read_raw(c, scratch, &raw));
     return sdb__parquet_json_value(w, &c.field->type, raw);
 }
@@ -321,6 +363,7 @@ static sdb_status read_value(struct arrow_reading *reading, struct arrow_cell c,
     TRY(resolve(&c));
     *out = value_null();
     if (is_null(c)) return SDB_OK;
+    if (c.field->type.kind == KIND_INTERVAL) return read_interval(c, &reading->texts, out);
     if (c.field->layout < LAYOUT_LIST) {
         TRY(read_raw(c, scratch, out));
         return sdb__parquet_convert(&c.field->type, &reading->texts, out);

@@ -24,6 +24,7 @@ struct arrow_field {
     uint8_t layout;   /* enum arrow_layout; of the indexes, if there is a dictionary */
     uint32_t size;    /* bytes of a value or an offset; items of a fixed-size list */
     struct parquet_type type;
+    bool is_duration; /* `type.scale` is its unit */
     struct arrow_field *children, *dictionary;
     unsigned child_count;
 };
@@ -32,6 +33,8 @@ struct arrow_field {
 SDB_MUST_USE sdb_status sdb__arrow_field_parse(struct arena *arena,
                                                const struct ArrowSchema *schema, unsigned depth,
                                                struct arrow_field *out);
+/* Makes the durations in a field, at any depth, read as intervals instead of integers. */
+void sdb__arrow_field_use_intervals(struct arrow_field *field);
 /* The type of the field's values; NULL if they are nested. */
 const struct parquet_type *sdb__arrow_field_type(const struct arrow_field *field);
 

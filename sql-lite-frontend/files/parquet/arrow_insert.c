@@ -9,6 +9,8 @@
 
 #define SAVEPOINT_NAME "sdb_arrow_insert"
 
+enum { CREATE_FLAGS = SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN };
+
 struct feeder {
     struct ArrowArrayStream *stream;
     struct ArrowSchema schema;
@@ -117,6 +119,7 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     TRY(check_stream(f->stream, f->stream->get_schema(f->stream, &schema)));
     f->schema = schema;
     TRY(sdb__arrow_field_parse(&f->arena, &f->schema, 0, &f->root));
+    if (flags & SDB_ARROW_DURATIONS_AS_INTERVALS) sdb__arrow_field_use_intervals(&f->root);
     count = f->root.child_count;
     if (f->root.layout != LAYOUT_STRUCT || !count)
         return FAIL(SDB_INVALID, "an Arrow stream must have struct arrays with at least one field");
@@ -128,8 +131,8 @@ static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *tabl
     for (unsigned i = 0; i < count; i++) names[i] = f->root.children[i].name;
     insert.columns = names;
     insert.column_count = count;
-    return flags ? create_and_insert(sql, &insert, flags, out_rows)
-                 : sdb__bulk_insert(sql, &insert, out_rows);
+    return flags & CREATE_FLAGS ? create_and_insert(sql, &insert, flags, out_rows)
+                                : sdb__bulk_insert(sql, &insert, out_rows);
 }
 
 sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArrayStream *stream,
@@ -142,7 +145,7 @@ sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArraySt
     if (!sql || !table || !stream || !stream->release)
         return FAIL(SDB_INVALID,
                     "sdb_arrow_insert: an argument is NULL, or the stream is released");
-    if (flags & ~(unsigned)(SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN))
+    if (flags & ~(unsigned)(CREATE_FLAGS | SDB_ARROW_DURATIONS_AS_INTERVALS))
         return FAIL(SDB_INVALID, "sdb_arrow_insert: unknown flags %#x", flags);
     sdb__parquet_env_init(&f.env, sql->allocator, sql->options.memory_bytes);
     f.env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* arrow_streams.c: sdb_arrow_insert, and Arrow output of typed vectors. peers.py adds pyarrow. */
 #include <errno.h>
-#include <sdb/arrow.h>
+#include <sdb/arrow_resume.h>
 
 #include "tests/files/parquet/parquet_test.h"
 
@@ -109,6 +109,64 @@ START_TEST(layouts_and_offsets_are_followed)
 }
 END_TEST
 
+START_TEST(durations_become_intervals_on_request)
+{
+    static const int64_t ticks[] = {90000000000, -3000, INT64_MIN};
+    static const void *durations[] = {NULL, ticks};
+    const unsigned flags =
+        SDB_ARROW_DURATIONS_AS_INTERVALS | (_i ? SDB_ARROW_CREATE_COLUMN : SDB_ARROW_CREATE);
+    struct one_batch b = batch_of("tDu", 2, 2), list = batch_of("+l", 1, 2);
+
+    b.column.buffers = durations;
+    expect_rows(b, SDB_ARROW_CREATE, "90000000000;-3000");
+    expect_rows(b, flags, "1 day 01:00:00;-00:00:00.003");
+    b.field.format = "tDn";
+    expect_rows(b, flags, "00:01:30;-00:00:00.000003");
+    SAYS(insert(b, SDB_ARROW_DURATIONS_AS_INTERVALS), SDB_INVALID, "no such table");
+    b.fields = &b.field;
+    b.columns = &b.column;
+    list.field.n_children = list.column.n_children = 1;
+    list.field.children = &b.fields;
+    list.column.children = &b.columns;
+    expect_rows(list, flags, "[\"00:01:30\"]");
+    b.rows = b.column.length = 3;
+    SAYS(insert(b, flags), SDB_INVALID, "cannot hold nanoseconds");
+    b.field.format = "tDs";
+    SAYS(insert(b, flags), SDB_INVALID, "too long for an INTERVAL");
+}
+END_TEST
+
+/* The first batch starts with 3 rows, and only the last row shows the types. */
+START_TEST(types_can_be_inferred_from_all_rows)
+{
+    static const char *const formats[] = {"l", "g", "u", "tDu", "tin"};
+    const unsigned flags = SDB_ARROW_INFER_FROM_ALL | SDB_ARROW_INTERVALS_AS_DURATIONS;
+    struct ArrowArrayStream stream;
+    struct ArrowSchema schema;
+    sdb_stmt *stmt;
+
+    DO(_i ? "CREATE TABLE s(n INTEGER) ENGINE = COLUMN" : "CREATE TABLE s(n INTEGER)");
+    DO("INSERT INTO s SELECT value FROM generate_series(1, 9000)");
+    OK(sdb_stmt_prepare(sql,
+                        "SELECT iif(n < 9000, NULL, n) a, iif(n < 9000, n, 0.5) b, "
+                        "iif(n % 3000, NULL, 'x' || n) c, INTERVAL '1 hour' * n d, "
+                        "INTERVAL '1 month' * (n / 9000) e FROM s",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_step(stmt));
+    SAYS(sdb_stmt_arrow_resume(stmt, 3, 1u << 9, &stream), SDB_INVALID, "unknown flags");
+    OK(sdb_stmt_arrow_resume(stmt, 3, flags, &stream));
+    ck_assert_int_eq(stream.get_schema(&stream, &schema), 0);
+    for (unsigned i = 0; i < 5; i++) ck_assert_str_eq(schema.children[i]->format, formats[i]);
+    schema.release(&schema);
+    OK(sdb_arrow_insert(sql, "t", &stream, SDB_ARROW_CREATE | SDB_ARROW_DURATIONS_AS_INTERVALS,
+                        NULL));
+    stream.release(&stream);
+    sdb_stmt_free(stmt);
+    GIVES("SELECT count(*), sum(a), sum(b), group_concat(c), max(d), sum(e) FROM t",
+          "9000|9000|40495500.5|x3000,x6000,x9000|375 days|1 month");
+}
+END_TEST
+
 START_TEST(a_failed_insert_changes_nothing)
 {
     struct one_batch failing = batch_of("i", 5, 2);
@@ -166,6 +224,8 @@ void add_arrow_tests(Suite *suite)
     TCase *tests = parquet_case(suite, "arrow");
 
     tcase_add_loop_test(tests, layouts_and_offsets_are_followed, 0, 2);
+    tcase_add_loop_test(tests, durations_become_intervals_on_request, 0, 2);
+    tcase_add_loop_test(tests, types_can_be_inferred_from_all_rows, 0, 2);
     tcase_add_test(tests, a_failed_insert_changes_nothing);
     tcase_add_loop_test(tests, a_column_table_passes_through_a_stream, 0, 2);
 }
