@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, Literal, NoReturn, TypeAlias, TypeVar, overload
 
-from . import _errors, _frames, _native
+from . import _ddl, _errors, _frames, _native
 from ._blob import Blob
 from ._collection import Collection
 from ._extended_json import encode
@@ -287,8 +287,8 @@ class Connection(_native.Connection):
             "SELECT CAST(name AS BLOB), CAST(sql AS BLOB) FROM main.sqlite_schema "
             "WHERE sql LIKE 'CREATE VIRTUAL TABLE%' ORDER BY name"
         )
-        using = re.compile(rb"\bUSING\W+collection\W*$", re.I)
-        return [name.decode() for name, sql in tables if using.search(sql)]
+        return [name.decode() for name, sql in tables
+                if _ddl.method(sql.decode(errors="replace")) == "collection"]
 
     def cypher(
         self, query: str, parameters: Mapping[str, Any] | None = None, *, graph: str | None = None

@@ -165,13 +165,14 @@ converters: dict[str, Callable[[bytes], Any]] = {
 }
 
 
-def _parse(column: str, kind: str, value: Any) -> Any:
+def parse(column: str | None, kind: str, value: Any) -> Any:
+    """Convert a stored value to Python's type for an SQL type."""
     try:
         return _PARSERS[kind](value)
     except (ArithmeticError, KeyError, TypeError, ValueError) as error:
+        place = "" if column is None else f" in column {column}"
         raise DataError(
-            f"cannot convert {value!r} in column {column} to Python's type for {kind}; "
-            "cast it to TEXT"
+            f"cannot convert {value!r}{place} to Python's type for {kind}; cast it to TEXT"
         ) from error
 
 
@@ -183,9 +184,9 @@ def _find_converter(name: str, declared: str, static: str | None, flags: int) ->
     if flags & PARSE_DECLTYPES and declared in converters:
         return converters[declared], True
     if static in _PARSERS:
-        return partial(_parse, name, static), False
+        return partial(parse, name, static), False
     if flags & PARSE_SQLTYPES and declared in _PARSERS:
-        return partial(_parse, name, declared), False
+        return partial(parse, name, declared), False
     return None
 
 

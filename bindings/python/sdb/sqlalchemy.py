@@ -2,16 +2,22 @@
 # mypy: allow-subclassing-any
 """The dialect for SQLAlchemy 1.4 and 2: create_engine("sdb:///app.sdb")."""
 
+import re
 from collections.abc import Callable
 from decimal import Decimal
 from types import ModuleType
 from typing import Any
 
-from sqlalchemy import pool, types
+from sqlalchemy import Index, Table, pool, types
 from sqlalchemy.dialects import registry
+from sqlalchemy.dialects.sqlite.base import SQLiteDDLCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import sdb
+
+from . import _ddl, _values
+
+_HAS_SQLITE_STRICT = "strict" in dict(SQLiteDialect_pysqlite.construct_arguments)[Table]
 
 
 class _Numeric(types.Numeric):
@@ -31,6 +37,65 @@ class _Numeric(types.Numeric):
         return convert
 
 
+class _NativeType(types.UserDefinedType):
+    """A type of STRICT and TYPED tables that SQLite lacks. The driver binds its values itself."""
+
+    def get_col_spec(self, **_: Any) -> str:
+        return type(self).__name__
+
+    def result_processor(self, dialect: Any, coltype: Any) -> Callable[[Any], Any]:
+        kind = self.get_col_spec()
+        # A plain table can also have numbers in such a column.
+        return lambda value: (
+            _values.parse(None, kind, value) if isinstance(value, (str, bytes)) else value
+        )
+
+
+class INTERVAL(_NativeType):
+    """A timedelta, or an sdb.Interval if it has months."""
+
+    cache_ok = True
+
+
+class TIMESTAMPTZ(_NativeType):
+    """A datetime, which is returned in UTC."""
+
+    cache_ok = True
+
+
+class UUID(_NativeType):
+    """A uuid.UUID."""
+
+    cache_ok = True
+
+
+class _DDLCompiler(SQLiteDDLCompiler):
+    def post_create_table(self, table: Any) -> str:
+        standard: str = super().post_create_table(table)
+        own = table.dialect_options["sdb"]["options"]
+        return f"{standard}{',' if standard else ''} {own}" if own else standard
+
+    def visit_primary_key_constraint(self, constraint: Any, **keywords: Any) -> str | None:
+        # The key of a time series is its tags and its time, and cannot be declared.
+        table = constraint.table
+        options = table.dialect_options["sdb"]["options"] or ""
+        if re.search(r"\bENGINE\s*=\s*SERIES\b", options, re.I):
+            key = [c for c in table.columns if isinstance(c.type, (types.String, types.DateTime))]
+            if set(key) == set(constraint.columns):
+                return None
+        clause: str = super().visit_primary_key_constraint(constraint, **keywords)
+        return clause
+
+    def visit_create_index(self, create: Any, *arguments: Any, **keywords: Any) -> str:
+        head, keys, tail = _ddl.split(super().visit_create_index(create, *arguments, **keywords))
+        options = create.element.dialect_options["sdb"]
+        if options["using"]:
+            head += f"USING {self.preparer.quote(options['using'])} "
+        if options["with"]:
+            keys += f" WITH ({options['with']})"
+        return head + keys + tail
+
+
 class Dialect(SQLiteDialect_pysqlite):
     """SQLite's dialect on sdb. It keeps the name "sqlite", by which Alembic and others know it."""
 
@@ -39,6 +104,13 @@ class Dialect(SQLiteDialect_pysqlite):
     colspecs = {
         **SQLiteDialect_pysqlite.colspecs, types.Numeric: _Numeric, types.Float: types.Float
     }
+    ischema_names = {
+        **SQLiteDialect_pysqlite.ischema_names, "INTERVAL": INTERVAL, "UUID": UUID,
+        "TIMESTAMPTZ": TIMESTAMPTZ, "TIMESTAMP WITH TIME ZONE": TIMESTAMPTZ,
+    }
+    ddl_compiler = _DDLCompiler
+    # The arguments that begin with sdb_. Those with sqlite_ stay with SQLite's dialect.
+    construct_arguments = [(Table, {"options": None}), (Index, {"using": None, "with": None})]
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:
@@ -62,6 +134,73 @@ class Dialect(SQLiteDialect_pysqlite):
         if not driver.in_transaction and driver.isolation_level is not None:
             driver.execute("BEGIN")
         super().do_savepoint(connection, name)
+
+    # ---- reflection ----
+    # Alembic's batch mode rebuilds a table from its reflection, and loses whatever that omits.
+
+    def _definitions(
+        self, connection: Any, schema: str | None, condition: str, *parameters: str
+    ) -> dict[str, str]:
+        """Return the SQL of the matching objects by name. A temporary one hides its namesake."""
+        catalogs = ["sqlite_master", "sqlite_temp_master"]
+        if schema:
+            catalogs = [f"{self.identifier_preparer.quote_identifier(schema)}.sqlite_master"]
+        return {
+            name: sql
+            for catalog in catalogs
+            for name, sql in connection.exec_driver_sql(
+                f"SELECT name, sql FROM {catalog} WHERE sql IS NOT NULL AND {condition}", parameters
+            )
+        }
+
+    def get_table_names(self, connection: Any, schema: str | None = None, **kw: Any) -> list[str]:
+        """Omit collections and graphs, which a migration would drop as unknown tables."""
+        names: list[str] = super().get_table_names(connection, schema=schema, **kw)
+        if kw.get("sqlite_include_internal"):
+            return names
+        virtual = self._definitions(connection, schema, "sql LIKE 'CREATE VIRTUAL TABLE%'")
+        hidden = {
+            name for name, sql in virtual.items() if _ddl.method(sql) in ("collection", "graph")
+        }
+        return [name for name in names if name not in hidden]
+
+    def _get_table_sql(self, *arguments: Any, **keywords: Any) -> str | None:
+        # SQLite's dialect fails on table options that it does not know.
+        sql: str | None = super()._get_table_sql(*arguments, **keywords)
+        return "".join(_ddl.split(sql)[:2]) if sql and sql.startswith("CREATE TABLE") else sql
+
+    def get_table_options(
+        self, connection: Any, table_name: str, schema: str | None = None, **kw: Any
+    ) -> dict[str, Any]:
+        sql = super()._get_table_sql(connection, table_name, schema=schema, **kw) or ""
+        options: dict[str, Any] = {}
+        own = []
+        for option in _ddl.table_options(sql) if sql.startswith("CREATE TABLE") else []:
+            if option.upper().split() == ["WITHOUT", "ROWID"]:
+                options["sqlite_with_rowid"] = False
+            elif option.upper() == "STRICT" and _HAS_SQLITE_STRICT:
+                options["sqlite_strict"] = True
+            else:
+                own.append(option)
+        return {**options, "sdb_options": ", ".join(own)} if own else options
+
+    def get_indexes(
+        self, connection: Any, table_name: str, schema: str | None = None, **kw: Any
+    ) -> list[dict[str, Any]]:
+        indexes = super().get_indexes(connection, table_name, schema=schema, **kw)
+        definitions = self._definitions(
+            connection, schema, "type = 'index' AND tbl_name = ? COLLATE NOCASE", table_name
+        )
+        return [_with_method(index, definitions.get(index["name"], "")) for index in indexes]
+
+
+def _with_method(index: dict[str, Any], sql: str) -> dict[str, Any]:
+    if not (method := _ddl.method(sql)):
+        return index
+    options = {**index.get("dialect_options", {}), "sdb_using": method}
+    if parameters := _ddl.index_parameters(sql):
+        options["sdb_with"] = parameters
+    return {**index, "dialect_options": options}
 
 
 # An installed wheel also declares these as entry points.

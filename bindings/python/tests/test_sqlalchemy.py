@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
+import random
 import unittest
-from datetime import date, datetime
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
+from uuid import UUID
 
 from support import IS_FULL, DatabaseTest, has, in_threads, needs
 
@@ -10,6 +12,8 @@ if not has("sqlalchemy"):
 
 import sqlalchemy as sa
 from sqlalchemy import orm
+
+from sdb import _ddl
 
 Base = orm.declarative_base()
 
@@ -88,6 +92,82 @@ class DialectTest(DatabaseTest):
         keys = sa.inspect(self.engine).get_foreign_keys("post")
         self.assertEqual([key["referred_table"] for key in keys], ["author"])
 
+    def test_reflection_has_the_types_that_sqlite_lacks(self):
+        self.db.execute("CREATE TABLE t(at TIMESTAMP WITH TIME ZONE, id UUID, gap INTERVAL) STRICT")
+        table = sa.Table("t", sa.MetaData(), autoload_with=self.engine)
+        zone = timezone(timedelta(hours=2))
+        row = datetime(2026, 1, 2, 3, tzinfo=zone), UUID(int=7), timedelta(-1, 2, 3)
+        with self.engine.begin() as connection:
+            table.drop(connection)
+            table.create(connection)
+            connection.execute(table.insert().values([row, (None, None, None)]))
+            self.assertEqual(connection.execute(table.select()).all(), [row, (None, None, None)])
+            query = sa.select(table.c.id).where(table.c.at == row[0], table.c.gap < timedelta(0))
+            self.assertEqual(connection.scalar(query), row[1])
+
+    def create_tables_with_options(self):
+        self.db.executescript("""
+            CREATE TABLE fact(price DECIMAL(8, 2), spare TEXT) STRICT, ENGINE = COLUMN;
+            CREATE TABLE "a) b"(day DATE, spare TEXT) /* , */ TYPED;
+            CREATE TABLE cpu(time TIMESTAMP, host TEXT, spare REAL, v REAL)
+                ENGINE = SERIES(retention = '30d');
+            CREATE TABLE pair(k TEXT PRIMARY KEY, spare TEXT) ENGINE = LSM, WITHOUT ROWID;
+            CREATE TABLE note(id INTEGER PRIMARY KEY, body TEXT, spare TEXT);
+            CREATE INDEX "words (" ON note USING fulltext(body) WITH (tokenize = 'english');
+        """)
+        return "fact", "a) b", "cpu", "pair", "note"
+
+    def check_tables_with_options(self):
+        self.db.executescript("""
+            INSERT INTO fact(price) VALUES (1.1);
+            INSERT INTO "a) b"(day) VALUES ('2026-01-31');
+            INSERT INTO cpu(time, v) VALUES ('2026-01-31', 1);
+            INSERT INTO note(body) VALUES ('brewed');
+        """)
+        self.assertEqual(self.value("SELECT price * 3 FROM fact"), Decimal("3.30"))
+        self.assertEqual(self.value('SELECT day + 1 FROM "a) b"'), date(2026, 2, 1))
+        self.assertEqual(self.value("SELECT count(*) FROM note WHERE note MATCH 'brewing'"), 1)
+        sql = dict(self.db.execute("SELECT name, sql FROM sqlite_schema"))
+        self.assertRegex(sql["fact"], r"STRICT, ENGINE = COLUMN$")
+        self.assertRegex(sql["cpu"], r"ENGINE = SERIES\(retention = '30d'\)$")
+        self.assertRegex(sql["pair"], r"WITHOUT ROWID, ENGINE = LSM$")
+
+    def test_reflection_keeps_table_options_and_index_methods(self):
+        metadata = sa.MetaData()
+        metadata.reflect(self.engine, only=self.create_tables_with_options())
+        metadata.drop_all(self.engine)
+        metadata.create_all(self.engine)
+        self.check_tables_with_options()
+
+    def test_generated_column_is_reflected_beside_table_options(self):
+        self.db.execute("CREATE TABLE t(day DATE, due DATE GENERATED ALWAYS AS (day + 1)) TYPED")
+        due = sa.inspect(self.engine).get_columns("t")[1]
+        self.assertIn("day + 1", due["computed"]["sqltext"])
+
+    def test_collections_and_graphs_are_not_listed_as_tables(self):
+        self.db.collection("books").insert_one({})
+        self.db.cypher("CREATE (:Reader)")
+        self.db.execute("CREATE VIRTUAL TABLE collection USING keyspace(graph)")
+        self.assertEqual(sa.inspect(self.engine).get_table_names(),
+                         ["author", "collection", "post"])
+        self.assertIn("doc", sa.Table("books", sa.MetaData(), autoload_with=self.engine).c)
+
+    def test_definitions_are_split_outside_quotes_and_comments(self):
+        generator = random.Random(1)
+        pieces = [*"(),'\"`[]\n x", "--", "/*", "*/", "USING", "WITH"]
+        for _ in range(100_000 if IS_FULL else 2000):
+            noise = "".join(generator.choices(pieces, k=generator.randrange(12)))
+            self.assertEqual("".join(_ddl.split(noise)), noise)
+            for function in _ddl.method, _ddl.index_parameters, _ddl.table_options:
+                function(noise)
+            name, text = (mark + noise.replace(mark, 2 * mark) + mark for mark in "\"'")
+            comment = "/*" + noise.replace("*", "") + "*/"
+            index = f"CREATE INDEX {name} ON t {comment} USING m({name}) WITH (o = {text}) WHERE 1"
+            self.assertEqual((_ddl.method(index), _ddl.index_parameters(index)),
+                             ("m", f"o = {text}"))
+            table = f"CREATE TABLE {name}(a DEFAULT ({text})) TYPED{comment}, ENGINE = E(1, {text})"
+            self.assertEqual(_ddl.table_options(table), ["TYPED", f"ENGINE = E(1, {text})"])
+
     def test_released_savepoint_can_be_rolled_back(self):
         with orm.Session(self.engine) as session:
             with session.begin_nested():
@@ -96,9 +176,21 @@ class DialectTest(DatabaseTest):
         self.assertEqual(self.value("SELECT count(*) FROM author"), 0)
 
     @needs("alembic")
+    def test_batch_migration_keeps_table_options_and_index_methods(self):
+        from alembic import migration, operations
+
+        for table in self.create_tables_with_options():
+            with self.engine.begin() as connection:
+                operation = operations.Operations(migration.MigrationContext.configure(connection))
+                with operation.batch_alter_table(table) as batch:
+                    batch.drop_column("spare")
+        self.check_tables_with_options()
+
+    @needs("alembic")
     def test_alembic(self):
         from alembic import autogenerate, migration, operations
 
+        self.db.collection("books").insert_one({})
         with self.engine.begin() as connection:
             context = migration.MigrationContext.configure(connection)
             self.assertEqual(autogenerate.compare_metadata(context, Base.metadata), [])

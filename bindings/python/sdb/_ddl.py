@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the clauses of the CREATE statements in sqlite_schema, which no PRAGMA reports."""
+
+import re
+from collections.abc import Iterator
+
+_TOKEN = re.compile(
+    r"""(?P<comment>--[^\n]*|/\*.*?(?:\*/|\Z))
+      | (?:'[^']*'?)+ | (?:"[^"]*"?)+ | (?:`[^`]*`?)+ | \[[^]]*]? | [\w$\x80-\U0010ffff]+ | \S""",
+    re.DOTALL | re.VERBOSE,
+)
+
+
+def _outer_tokens(sql: str) -> Iterator[re.Match[str]]:
+    """Yield the tokens outside parentheses, and the outermost parentheses themselves."""
+    depth = 0
+    for token in _TOKEN.finditer(sql):
+        depth -= token[0] == ")"
+        if depth == 0 and not token["comment"]:
+            yield token
+        depth += token[0] == "("
+
+
+def split(sql: str) -> tuple[str, str, str]:
+    """Return the text before the first list in parentheses, that list, and the text after it."""
+    start = 0
+    for token in _outer_tokens(sql):
+        if token[0] == "(":
+            start = token.start()
+        elif token[0] == ")":
+            return sql[:start], sql[start : token.end()], sql[token.end() :]
+    return sql, "", ""
+
+
+def method(sql: str) -> str | None:
+    """Return the name after USING, in lowercase: an index's method, or a virtual table's module."""
+    words = [token[0].lower() for token in _outer_tokens(split(sql)[0])]
+    return words[-1].strip("\"'`[]") if words[-2:-1] == ["using"] else None
+
+
+def index_parameters(sql: str) -> str | None:
+    """Return the text within the parentheses of an index's WITH clause."""
+    keyword, parameters, _ = split(split(sql)[2])
+    is_with = [token[0].upper() for token in _outer_tokens(keyword)] == ["WITH"]
+    return parameters[1:-1] if is_with else None
+
+
+def table_options(sql: str) -> list[str]:
+    """Return the options that follow a table's columns, without comments."""
+    tail = _TOKEN.sub(lambda token: " " if token["comment"] else token[0], split(sql)[2])
+    commas = [token.start() for token in _outer_tokens(tail) if token[0] == ","]
+    options = (tail[start + 1 : end] for start, end in zip([-1, *commas], [*commas, len(tail)]))
+    return [option.strip() for option in options if option.strip()]
