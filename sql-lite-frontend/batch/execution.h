@@ -23,7 +23,7 @@
 #include "sql-lite-frontend/exec/twin.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 
-enum { WORKERS_MAX = 64, JOIN_KEYS_MAX = 4, TABLE_MORSEL_ROWS = 16 * VECTOR_ROWS };
+enum { WORKERS_MAX = STREAM_SEATS_MAX, JOIN_KEYS_MAX = 4, TABLE_MORSEL_ROWS = 16 * VECTOR_ROWS };
 
 /* The rows of a loaded relation, indexed by one key or by a hash of several. */
 struct build_side {
@@ -41,6 +41,7 @@ struct input {
     const struct vector_source *source;
     struct vector_request request;
     struct vector_scan_info info;
+    uint64_t unsized_rows; /* plus 1, of a stream that cannot be sampled; info.rows is 0 then */
     struct opened *opened;
     void *scan;
     bool is_loaded;
@@ -49,6 +50,11 @@ struct input {
     struct key_filter *key_filters;
     double estimate; /* rows that pass its filters; negative: unknown */
 };
+
+static inline uint64_t input_rows(const struct input *input)
+{
+    return input->is_loaded ? input->table.rows : input->info.rows + input->unsized_rows;
+}
 
 struct node_list {
     const struct node **items;
@@ -178,10 +184,12 @@ struct execution {
     struct input inputs[RELATIONS_MAX];
     struct worker *workers[WORKERS_MAX];
     unsigned worker_count;
+    unsigned reader_count;          /* the first so many workers are readers of the result */
     sdb_workers *threads;           /* the pool; NULL until a pipeline is shared */
     struct table_builder *builders; /* by worker */
     bool is_shared;                 /* several threads are running a pipeline */
     bool is_empty;                  /* a relation that every result needs has no rows */
+    bool is_streaming;              /* it needs no more memory that grows with the data */
     bool may_stop_early;            /* there is a LIMIT above */
     struct pipeline main;
 };
@@ -310,6 +318,10 @@ SDB_MUST_USE sdb_status sdb__vector_next(struct worker *w);
 
 /* Creates the worker of the connection's thread. */
 SDB_MUST_USE sdb_status sdb__vector_first_worker(struct execution *e);
+/* Creates a worker for another thread. SDB_END: the transactions cannot be copied. */
+SDB_MUST_USE sdb_status sdb__vector_add_helper(struct execution *e);
+/* Whether several threads could run a pipeline. */
+bool sdb__vector_may_share(const struct pipeline *p);
 /* Ends the other workers' transactions. Their memory stays. */
 void sdb__vector_end_workers(struct execution *e);
 struct pipeline sdb__vector_pipeline(struct execution *e, unsigned relation);
@@ -324,6 +336,8 @@ SDB_MUST_USE sdb_status sdb__vector_run_tasks(struct execution *e, size_t count,
 SDB_MUST_USE sdb_status sdb__vector_check(struct worker *w);
 /* Adds the pool's memory to the statement's, and sets the pool's limit from what is left. */
 void sdb__vector_count_memory(struct execution *e);
+/* The error for a failed allocation from a pool: SDB_LIMIT if it was over the budget. */
+sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool *pool);
 /* Records a failure of a row operator or of ordinary code, and returns it. */
 sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status);
 
@@ -337,5 +351,10 @@ SDB_MUST_USE sdb_status sdb__vector_prepare_joins(struct execution *e);
 /* Runs e->main, and lists the groups in no particular order. */
 SDB_MUST_USE sdb_status sdb__vector_aggregate(struct execution *e, struct group_record ***out,
                                               size_t *out_count);
+
+/* ---- vector_groups.c ---------------------------------------------------------------------- */
+
+/* Aggregates and applies HAVING. The groups are in key order, unless the query is_unordered. */
+SDB_MUST_USE sdb_status sdb__vector_make_groups(struct execution *e, struct vector_stream *out);
 
 #endif

@@ -15,7 +15,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
-#include "sql-lite-frontend/batch/vector_source.h"
+#include "sql-lite-frontend/batch/vector_stream.h"
 
 enum { RELATIONS_MAX = 32 };
 
@@ -153,6 +153,7 @@ struct key_filter {
 
 struct typed_query {
     struct planner *planner;
+    struct typed_query *root; /* itself, unless it is a stage above another (vector_results.c) */
     const struct select *original;
     struct select *core; /* the copy */
     struct from from;    /* source i is relation i */
@@ -169,9 +170,12 @@ struct typed_query {
     bool has_row_filter;             /* a row operator checks some conjuncts afterwards */
     bool reads_clock, reads_cte;
     bool is_in_write;                /* all tables must be read before the first row is returned */
+    bool is_drained;                 /* an operator above reads all its rows when it is opened */
+    bool is_unordered;               /* the order of its groups does not matter */
     /* Set for each run. */
     struct key_filter *parent_filters; /* from the query that has this one as a child */
-    bool may_retry;                    /* it has failed, and the standby plan might not */
+    bool has_failed;                   /* of a root: a typed operator has failed */
+    bool has_broken_cte;               /* of a root: the standby plan must not run */
 };
 
 static inline uint64_t relation_bit(unsigned relation) { return UINT64_C(1) << relation; }
@@ -187,6 +191,8 @@ static inline int only_relation(uint64_t set)
 /* NULL: the source is not a table that has one. */
 const struct vector_source *sdb__vector_source_of(const struct planner *planner,
                                                   const struct source *source);
+/* Whether a source is a subquery that has one in its FROM, directly or in a further subquery. */
+bool sdb__vector_reads_source(const struct planner *planner, const struct source *source);
 bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
 
 /* ---- vector_unnest.c ---------------------------------------------------------------------- */
@@ -207,6 +213,24 @@ bool sdb__vector_merge_ranges(struct typed_query *query, struct node *into, stru
 
 /* Lists the stored columns of each relation, once all nodes exist. False: planner->p has failed. */
 bool sdb__vector_plan_storage(struct typed_query *query);
+
+/* Gives an operator `width` columns with room for a batch of rows. False: planner->p has failed. */
+bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned width);
+
+/* ---- vector_results.c --------------------------------------------------------------------- */
+
+/*
+ * A stream operator that computes expressions over the columns of `input`, which is root->op or a
+ * stream operator above it, and must have no other user. NULL: planner->p has failed, or an
+ * expression cannot be compiled; then `input` is unchanged.
+ */
+struct op *sdb__vector_project(struct typed_query *root, struct op *input,
+                               struct expr *const *exprs, unsigned count);
+
+/* ---- vector_standby.c --------------------------------------------------------------------- */
+
+/* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
+void sdb__vector_ignore_order(struct op *op);
 
 /* ---- op_vector.c -------------------------------------------------------------------------- */
 

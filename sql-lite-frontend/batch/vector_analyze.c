@@ -27,10 +27,20 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
     return method ? method->vectors : NULL;
 }
 
+bool sdb__vector_reads_source(const struct planner *planner, const struct source *source)
+{
+    if (source->is_call || source->among || (source->with && with_is_kept(source->with)))
+        return false;
+    for (const struct select *s = source->with ? source->with->select : source->select; s;
+         s = s->before)
+        if (sdb__vector_has_source(planner, s)) return true;
+    return false;
+}
+
 bool sdb__vector_has_source(const struct planner *planner, const struct select *core)
 {
     for (const struct source *s = core->from.first; s; s = s->next)
-        if (sdb__vector_source_of(planner, s)) return true;
+        if (sdb__vector_source_of(planner, s) || sdb__vector_reads_source(planner, s)) return true;
     return false;
 }
 
@@ -164,7 +174,7 @@ static bool prefers_search(struct typed_query *q)
     struct table *table = q->from.sources[0]->table;
     struct choice best = {0};
 
-    if (q->from.count > 1) return false;
+    if (q->from.count > 1 || !q->relations[0].vectors) return false;
     best.rows = best.cost = (double)table->rows;
     table->method->consider(&q->from, 0, &best);
     if (best.is_required || best.cost * SEARCH_ADVANTAGE < (double)table->rows) return true;
@@ -204,6 +214,7 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     q = sdb__plan_alloc(planner, 1, sizeof *q);
     if (!q) return NULL;
     q->planner = planner;
+    q->root = q;
     q->original = core;
     q->is_in_write = may_write(planner);
     q->from = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,

@@ -2,8 +2,9 @@
 /*
  * vector_build.c: builds the relations, conditions, outputs and aggregates of a typed query.
  *
- * A relation without a vector source is planned by the row planner, together with the conjuncts
- * that concern it alone. Conjuncts that cannot be compiled go to a row filter above the operator.
+ * A relation without a vector source is planned by the row planner. Unless it is a typed subquery,
+ * so are the conjuncts that concern it alone. Conjuncts that cannot be compiled go to a row filter
+ * above the operator.
  */
 #include <string.h>
 
@@ -24,6 +25,7 @@ static bool plan_row_input(struct typed_query *q, unsigned i)
     struct relation *r = &q->relations[i];
     struct select *core = sdb__plan_alloc(planner, 1, sizeof *core);
     struct source *source = sdb__plan_alloc(planner, 1, sizeof *source);
+    const bool is_typed = !r->is_decorrelated && sdb__vector_reads_source(planner, r->source);
     bool is_ordered;
 
     if (!core || !source) return false;
@@ -33,6 +35,7 @@ static bool plan_row_input(struct typed_query *q, unsigned i)
     core->from = (struct sources){source, source, 1};
     for (struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++) {
         if (t->done || local_relation(q, t) != (int)i) continue;
+        if (is_typed && sdb__vector_can_compile(q, t->expr)) continue;
         core->where =
             core->where ? sdb__parse_binary(planner->p, OP_AND, core->where, t->expr) : t->expr;
         t->done = true;
@@ -41,6 +44,7 @@ static bool plan_row_input(struct typed_query *q, unsigned i)
     r->rows = sdb__plan_from(planner, core, q->from.cells, &is_ordered);
     if (r->is_decorrelated) r->child = sdb__vector_query_of(planner, source->select);
     if (r->child && !r->child->aggregation) r->child = NULL;
+    if (r->rows && r->role >= ROLE_SEMI) sdb__vector_ignore_order(r->rows);
     return r->rows != NULL;
 }
 
@@ -100,7 +104,7 @@ static bool plan_conditions(struct typed_query *q)
 
 /* ---- outputs ------------------------------------------------------------------------------ */
 
-static bool give_columns(struct planner *planner, struct op *op, unsigned width)
+bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned width)
 {
     op->width = width;
     op->bindings = sdb__plan_alloc(planner, width, sizeof *op->bindings);
@@ -148,7 +152,7 @@ static bool plan_outputs(struct typed_query *q)
         return false;
     for (const struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++)
         if (!t->done && !sdb__expr_walk_deep(t->expr, add_output, &search)) return false;
-    if (!give_columns(q->planner, q->op, search.count)) return false;
+    if (!sdb__vector_give_columns(q->planner, q->op, search.count)) return false;
     for (unsigned i = 0; i < search.count; i++) {
         const struct slot *slot = q->outputs[i]->slot;
 
@@ -272,6 +276,13 @@ static const struct aggregation_input *plan_input(struct typed_query *q, struct 
     return input;
 }
 
+static bool depends_on_order(const struct group_exprs *e)
+{
+    for (unsigned i = 0; i < e->by->count; i++)
+        if ((unsigned)kind_of(e->calls[i]->function) > AGGREGATE_MAX) return true;
+    return e->by->bare_count > 0;
+}
+
 struct op *sdb__vector_group(struct typed_query *q, const struct group_exprs *e)
 {
     const struct grouping *by = e->by;
@@ -299,13 +310,16 @@ struct op *sdb__vector_group(struct typed_query *q, const struct group_exprs *e)
         if (!input) return NULL;
         result->offset = input->accumulator.offset;
     }
-    if (!give_columns(planner, q->op, value_count + by->count)) return NULL;
+    if (!sdb__vector_give_columns(planner, q->op, value_count + by->count)) return NULL;
     for (unsigned i = 0; i < q->op->width; i++) {
         q->op->bindings[i].source = e->number;
         q->op->bindings[i].column = (int)i;
     }
     q->op->rows = by->key_count ? q->op->rows / 10 + 1 : 1;
     q->aggregation = a;
+    if (!depends_on_order(e))
+        for (unsigned i = 0; i < q->from.count; i++)
+            if (q->relations[i].rows) sdb__vector_ignore_order(q->relations[i].rows);
     return q->op;
 }
 

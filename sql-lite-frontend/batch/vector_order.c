@@ -217,12 +217,14 @@ static sdb_status should_load_driver(struct execution *e, unsigned relation, boo
 {
     const struct typed_query *q = e->query;
     const struct input *input = &e->inputs[relation];
+    const bool is_drained = q->aggregation || q->is_drained;
     bool filters_others = false;
 
-    *out = !input->relation->vectors || (q->is_in_write && !q->aggregation);
+    *out = (input->source == &sdb__row_source && q->from.count > 1) ||
+           (q->is_in_write && !is_drained);
     for (unsigned i = 0; i < 2 * q->condition_count; i++)
         filters_others |= filter_target(e, &q->conditions[i / 2], i % 2, relation) >= 0;
-    if (*out || (!filters_others && (q->aggregation || e->may_stop_early))) return SDB_OK;
+    if (*out || (!filters_others && (is_drained || e->may_stop_early))) return SDB_OK;
     /* Rows are returned by one thread, so a selective scan gains from being run in advance. */
     TRY(estimate(e, relation));
     *out = input->estimate * (filters_others ? 2 : SELECTIVE_SHARE) < (double)input->info.rows ||

@@ -2,9 +2,8 @@
 /*
  * vector_plan.h: what the planner and EXPLAIN need of typed pipelines.
  *
- * A SELECT that qualifies is planned twice: from a copy with a typed operator for FROM, WHERE and
- * perhaps GROUP BY, and from the original with row operators only. The second plan is the standby.
- * It runs if the first exceeds the memory budget, since row operators can spill to the file.
+ * A SELECT that qualifies is planned twice: from a copy with typed operators, and from the original
+ * with row operators only. The second plan is the standby (vector_standby.c).
  */
 #ifndef SDB_SQL_BATCH_VECTOR_PLAN_H
 #define SDB_SQL_BATCH_VECTOR_PLAN_H
@@ -35,6 +34,13 @@ struct op *sdb__vector_group(struct typed_query *query, const struct group_exprs
 /* Has the operator of sdb__vector_group apply HAVING. False: there is no such operator. */
 bool sdb__vector_having(struct typed_query *query, struct code *having);
 
+/*
+ * Plans the results, DISTINCT and ORDER BY over `input`. `collations` are those of DISTINCT. NULL:
+ * row operators must do it, or planner->p has failed.
+ */
+struct op *sdb__vector_results(struct typed_query *query, struct op *input,
+                               const uint8_t *collations);
+
 /* Operators that are planned until sdb__group_end form a standby plan. */
 struct group *sdb__vector_begin_standby(struct planner *planner);
 /* Whether a group is part of a standby plan. */
@@ -45,8 +51,8 @@ struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struc
 /*
  * Reads the next rows of an open operator as op->width vectors, which are valid until the next
  * call, or returns SDB_END. It continues after the rows that op_next has returned. SDB_NOTFOUND,
- * without a message: use op_next, because the operator is not a typed pipeline whose results are
- * plain columns, or has not returned a row yet.
+ * without a message: use op_next, because the operator is not the result of typed operators, or has
+ * not returned a row yet.
  */
 SDB_MUST_USE sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
                                              struct selection *out);

@@ -11,49 +11,6 @@
 
 enum { REORDER_BATCHES = 8, KEY_FILTER_TRIAL_ROWS = 2 * VECTOR_ROWS };
 
-/* ---- row operators as a source ------------------------------------------------------------ */
-
-static sdb_status rows_open_reader(void *scan, sdb_txn *txn, void **out_reader)
-{
-    (void)txn;
-    *out_reader = scan;
-    return SDB_OK;
-}
-
-static void rows_close(void *scan) { (void)scan; }
-
-static sdb_status rows_seek(void *reader, uint64_t morsel)
-{
-    const struct input *input = reader;
-
-    (void)morsel;
-    input->relation->rows->most = 0;
-    return op_open(input->relation->rows);
-}
-
-static sdb_status rows_next(void *reader, struct selection *out)
-{
-    struct op *op = ((const struct input *)reader)->relation->rows;
-
-    TRY(op_drain(op));
-    *out = (struct selection){sdb__vector_all, op->count};
-    return SDB_OK;
-}
-
-static sdb_status rows_read(void *reader, int column, struct selection s,
-                            struct vector_buffer *buffer, struct vector *out)
-{
-    const struct binding *b = &((const struct input *)reader)->relation->rows->bindings[column];
-
-    for (unsigned i = 0; !b->mask && i < s.count; i++) buffer->values[s.rows[i]] = *b->values;
-    sdb__vector_from_values(b->mask ? b->values : buffer->values, s, buffer, out);
-    return SDB_OK;
-}
-
-static const struct vector_source row_source = {
-    .close = rows_close, .open_reader = rows_open_reader, .close_reader = rows_close,
-    .seek = rows_seek,   .next = rows_next,               .read = rows_read};
-
 /* ---- inputs ------------------------------------------------------------------------------- */
 
 static sdb_status compute_args(struct execution *e, const struct relation *r,
@@ -75,6 +32,27 @@ static sdb_status compute_args(struct execution *e, const struct relation *r,
     return SDB_OK;
 }
 
+/* A subquery that takes join filters is opened only when it is read. */
+static sdb_status open_subquery(struct execution *e, struct input *input)
+{
+    const struct relation *r = input->relation;
+    struct vector_stream stream = sdb__stream_of_rows(r->rows);
+    const sdb_status status = r->child ? SDB_OK : sdb__stream_open(r->rows, &stream);
+
+    /* The input of a stage is a typed operator of the same SELECT, which knows what failed. */
+    if (status != SDB_OK)
+        return e->query == e->query->root ? sdb__vector_nested_failure(e, status) : status;
+    input->source = stream.source;
+    input->scan = stream.scan;
+    input->info = stream.info;
+    if (!stream.is_sized) {
+        input->unsized_rows = stream.info.rows + 1;
+        input->info.rows = 0;
+    }
+    sdb__vector_count_memory(e);
+    return SDB_OK;
+}
+
 sdb_status sdb__vector_open_input(struct execution *e, unsigned relation)
 {
     struct relation *r = &e->query->relations[relation];
@@ -83,12 +61,7 @@ sdb_status sdb__vector_open_input(struct execution *e, unsigned relation)
     void *scan = NULL;
 
     *input = (struct input){.relation = r, .source = r->vectors, .estimate = -1};
-    if (!r->vectors) {
-        input->source = &row_source;
-        input->scan = input;
-        input->info.morsel_count = 1;
-        return SDB_OK;
-    }
+    if (!r->vectors) return open_subquery(e, input);
     input->request = (struct vector_request){.run = e->run, .table = table,
                                              .txn = table_txn(e->run, table), .needed = r->needed,
                                              .needs_rowids = r->needs_rowids};
@@ -109,7 +82,9 @@ void sdb__vector_close_input(struct execution *e, unsigned relation)
 {
     struct input *input = &e->inputs[relation];
 
-    if (input->scan) input->source->close(input->scan);
+    if (input->scan && input->relation->vectors) input->source->close(input->scan);
+    else if (input->scan && sdb__op_has_vectors(input->relation->rows))
+        op_close(input->relation->rows);
     if (input->opened) sdb__instance_put(input->opened);
     input->scan = NULL;
     input->opened = NULL;
@@ -171,7 +146,7 @@ void sdb__vector_end_scan(struct worker *w)
 /* A row operator runs outside the pool's limit, and may have changed what is left for it. */
 static sdb_status after_source(struct worker *w, const struct input *input, sdb_status status)
 {
-    if (input->source != &row_source) return status;
+    if (input->source != &sdb__row_source) return status;
     sdb__vector_count_memory(w->execution);
     return status < SDB_OK ? sdb__vector_nested_failure(w->execution, status) : status;
 }

@@ -12,8 +12,8 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/batch/execution.h"
 
-/* A pipeline is shared if it has this many times the rows after which a row scan is. */
-enum { PARALLEL_FACTOR = 4 };
+/* What a pipeline may allocate beyond the budget once it is too late for the standby plan. */
+enum { STREAMING_SLACK_BYTES = 32 << 20 };
 
 void sdb__vector_count_memory(struct execution *e)
 {
@@ -24,12 +24,27 @@ void sdb__vector_count_memory(struct execution *e)
     run->memory = others + e->counted;
     /* A quarter is left for the operators above, such as a sort, which can spill. */
     e->pool.max_bytes = others < run->memory_most ? (run->memory_most - others) / 4 * 3 : 0;
+    if (e->is_streaming &&
+        __builtin_add_overflow(run->memory_most, STREAMING_SLACK_BYTES, &e->pool.max_bytes))
+        e->pool.max_bytes = UINT64_MAX;
+}
+
+sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool *pool)
+{
+    bool was_exceeded;
+
+    (void)pthread_mutex_lock(&pool->lock);
+    was_exceeded = pool->was_exceeded;
+    (void)pthread_mutex_unlock(&pool->lock);
+    if (!was_exceeded) return SDB_NOMEM;
+    return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; raise "
+                "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)run->memory_most);
 }
 
 sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status)
 {
     /* The standby plan shares the rows of a CTE, which the failure may have left incomplete. */
-    if (e->query->reads_cte) e->query->may_retry = false;
+    if (e->query->reads_cte) e->query->root->has_broken_cte = true;
     return status;
 }
 
@@ -77,8 +92,7 @@ sdb_status sdb__vector_first_worker(struct execution *e)
     return e->builders ? add_worker(e, NULL) : SDB_NOMEM;
 }
 
-/* SDB_END: the transactions cannot be copied. */
-static sdb_status add_helper(struct execution *e)
+sdb_status sdb__vector_add_helper(struct execution *e)
 {
     struct twin *twin = execution_alloc(e, 1, sizeof *twin);
     sdb_status status;
@@ -129,21 +143,28 @@ static sdb_status run_morsel(void *context, size_t morsel, unsigned seat)
     return status == SDB_END ? SDB_OK : status;
 }
 
+bool sdb__vector_may_share(const struct pipeline *p)
+{
+    const struct input *input = &p->execution->inputs[p->relation];
+
+    return p->morsel_count > 1 && (input->is_loaded || input->info.is_parallel) &&
+           !p->execution->query->is_in_write;
+}
+
 /* Sets fan->most_at_once to the number of workers that a pipeline gets, and creates them. */
 static sdb_status find_workers(const struct pipeline *p, sdb_fan *fan)
 {
     struct execution *e = p->execution;
-    const struct input *input = &e->inputs[p->relation];
-    const uint64_t rows = input->is_loaded ? input->table.rows : input->info.rows;
-    sdb_status status = SDB_END;
+    sdb_workers *threads = NULL;
+    sdb_status status = SDB_OK;
     unsigned seats = 1;
 
-    if (p->morsel_count > 1 && (input->is_loaded || input->info.is_parallel) &&
-        rows / PARALLEL_FACTOR >= e->run->morsel_work && !e->query->is_in_write)
-        status = sdb__db_scanners(e->run->sql->databases[DATABASE_MAIN].db, &e->threads);
+    if (sdb__vector_may_share(p))
+        TRY(sdb__stream_threads(e->run, input_rows(&e->inputs[p->relation]), &threads));
+    if (threads) e->threads = threads;
     fan->most_at_once = WORKERS_MAX;
-    if (status == SDB_OK) seats = sdb_fan_seats(e->threads, fan);
-    while (status == SDB_OK && e->worker_count < seats) status = add_helper(e);
+    if (threads) seats = sdb_fan_seats(e->threads, fan);
+    while (status == SDB_OK && e->worker_count < seats) status = sdb__vector_add_helper(e);
     fan->most_at_once = seats < e->worker_count ? seats : e->worker_count;
     return status == SDB_END ? SDB_OK : status;
 }
@@ -161,8 +182,12 @@ sdb_status sdb__vector_run(struct pipeline *p)
     fan.context = p;
     sdb__vector_count_memory(e);
     TRY(find_workers(p, &fan));
-    for (unsigned i = 0; i < fan.most_at_once && status == SDB_OK; i++)
+    for (unsigned i = 0; i < fan.most_at_once && status == SDB_OK; i++) {
         status = sdb__vector_begin_pipeline(e->workers[i], p);
+        if (status != SDB_END) continue;
+        fan.most_at_once = i; /* a stream has no further reader */
+        status = SDB_OK;
+    }
     e->is_shared = fan.most_at_once > 1;
     if (status == SDB_OK && e->is_shared) status = sdb_fan_run(e->threads, &fan);
     e->is_shared = false;

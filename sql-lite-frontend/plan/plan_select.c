@@ -404,7 +404,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     struct scope scope;
     struct code *having = NULL, **filters;
     struct group_stage stage = {0};
-    struct op *op;
+    struct op *op, *top;
     bool ordered = false;
 
     EACH_FEATURE(feature)
@@ -431,7 +431,10 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
         if (!op) return NULL;
         scope = (struct scope){op->bindings, op->width, cells};
     }
-    if (!op || !plan_results_of(planner, core, op->rows, &scope, &r)) return NULL;
+    if (op && typed && (top = sdb__vector_results(typed, op, collations_of(planner, core, true))))
+        return top;
+    if (!op || planner->p->status != SDB_OK) return NULL;
+    if (!plan_results_of(planner, core, op->rows, &scope, &r)) return NULL;
     op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
     if (out_ordered) *out_ordered = ordered;
     if (out_ordered && !ordered) return op;

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_results.c: plans the result columns, DISTINCT and ORDER BY of a typed query.
+ *
+ * Expressions over the rows of FROM become outputs of the query itself. Those over groups or
+ * windows are computed by a stage: a further typed query, whose only relation is that stream.
+ */
+#include "sql-lite-frontend/batch/typed_query.h"
+
+/* ---- projection --------------------------------------------------------------------------- */
+
+static bool set_outputs(struct typed_query *q, struct expr *const *exprs, unsigned count)
+{
+    q->outputs = sdb__plan_alloc(q->planner, count, sizeof(struct node *));
+    for (unsigned i = 0; q->outputs && i < count; i++)
+        q->outputs[i] = sdb__vector_compile(q, exprs[i]);
+    return sdb__vector_give_columns(q->planner, q->op, count);
+}
+
+static bool can_compile_all(const struct typed_query *q, struct expr *const *exprs, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (!sdb__vector_can_compile(q, exprs[i])) return false;
+    return true;
+}
+
+static bool move_to_stage(void *context, struct expr *x)
+{
+    const struct relation *r = context;
+
+    for (unsigned i = 0; x->kind == EXPR_COLUMN && i < r->rows->width; i++) {
+        if (r->rows->bindings[i].source != x->source || r->rows->bindings[i].column != x->column)
+            continue;
+        x->source = r->source->number;
+        x->column = (int)i;
+        break;
+    }
+    return true;
+}
+
+/* A query without outputs, whose relation has the columns of `input` as those of one new source. */
+static struct typed_query *new_stage(struct typed_query *root, struct op *input)
+{
+    struct planner *planner = root->planner;
+    struct typed_query *q = sdb__plan_alloc(planner, 1, sizeof *q);
+    struct source *source = sdb__plan_alloc(planner, 1, sizeof *source);
+    struct fact *columns = sdb__plan_alloc(planner, input->width, sizeof *columns);
+
+    if (!q || !source || !columns) return NULL;
+    for (unsigned i = 0; i < input->width; i++) columns[i] = (struct fact){.name = "", .used = true};
+    *source = (struct source){.number = planner->next_source++, .columns = columns,
+                              .column_count = input->width};
+    q->planner = planner;
+    q->root = root;
+    q->core = root->core;
+    q->reads_cte = root->reads_cte;
+    q->is_drained = true;
+    q->from = (struct from){.planner = planner, .cells = root->from.cells, .count = 1, .named = 1,
+                            .sources = {source}};
+    q->relations[0] = (struct relation){.source = source, .rows = input};
+    return q;
+}
+
+struct op *sdb__vector_project(struct typed_query *root, struct op *input,
+                               struct expr *const *exprs, unsigned count)
+{
+    struct planner *planner = root->planner;
+    struct typed_query *q;
+    struct expr **moved;
+
+    if (input == root->op && !root->aggregation)
+        return can_compile_all(root, exprs, count) && set_outputs(root, exprs, count) ? input : NULL;
+    q = new_stage(root, input);
+    moved = sdb__plan_alloc(planner, count, sizeof(struct expr *));
+    for (unsigned i = 0; q && moved && i < count && planner->p->status == SDB_OK; i++) {
+        moved[i] = sdb__expr_copy(planner->p, exprs[i]);
+        if (planner->p->status == SDB_OK)
+            (void)sdb__expr_walk_deep(moved[i], move_to_stage, q->relations);
+    }
+    if (!q || !moved || planner->p->status != SDB_OK || !can_compile_all(q, moved, count))
+        return NULL;
+    for (unsigned i = 0; i < input->width; i++) {
+        input->bindings[i].source = q->relations->source->number;
+        input->bindings[i].column = (int)i;
+    }
+    q->op = sdb__op_vector(q);
+    if (!q->op || !set_outputs(q, moved, count) || !sdb__vector_plan_storage(q)) return NULL;
+    q->op->rows = input->rows;
+    return q->op;
+}
+
+/* ---- the clauses after FROM and GROUP BY -------------------------------------------------- */
+
+/* The result columns, and after them the further ones that the sort needs. */
+struct result_list {
+    struct expr **exprs;
+    struct order *orders;
+    unsigned count, order_count;
+};
+
+static unsigned find_or_add_result(struct result_list *list, struct expr *x)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (list->exprs[i] == x || sdb__expr_same(list->exprs[i], x)) return i;
+    list->exprs[list->count] = x;
+    return list->count++;
+}
+
+static bool list_results(struct typed_query *q, struct result_list *list)
+{
+    const struct select *core = q->core;
+    const unsigned keys = q->aggregation ? q->aggregation->layout.key_count : 0;
+    bool is_written;
+
+    list->exprs = sdb__plan_alloc(q->planner, core->result.count + core->order.count + keys,
+                                  sizeof(struct expr *));
+    list->orders = sdb__plan_alloc(q->planner, core->order.count + keys, sizeof *list->orders);
+    if (!list->exprs || !list->orders) return false;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        list->exprs[list->count++] = i->expr;
+    for (const struct item *i = core->order.first; i && !core->before; i = i->next)
+        list->orders[list->order_count++] = (struct order){
+            find_or_add_result(list, i->expr), (uint8_t)sdb__expr_collation(i->expr, &is_written),
+            i->descending, i->nulls_last, i->nulls_first};
+    return true;
+}
+
+struct op *sdb__vector_results(struct typed_query *q, struct op *input, const uint8_t *collations)
+{
+    const struct select *core = q->core;
+    struct result_list list = {0};
+    struct op *op;
+
+    /* Row operators compute results only for the rows that a LIMIT lets through. */
+    if (!op_is_stream(input) || (core->limit && !core->order.count && !core->distinct))
+        return NULL;
+    if (!list_results(q, &list)) return NULL;
+    op = sdb__vector_project(q, input, list.exprs, list.count);
+    if (!op) return NULL;
+    if (core->distinct)
+        op = sdb__op_distinct(q->planner, op, core->result.count, collations, false);
+    if (list.order_count)
+        op = sdb__op_sort(q->planner, op, list.orders, list.order_count, 0, core->result.count);
+    return op;
+}

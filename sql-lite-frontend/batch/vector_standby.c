@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_standby.c: the operator that switches from a typed plan to its standby of row operators.
+ *
+ * A typed plan that exceeds the memory budget does so before it returns a row, so the standby can
+ * start from the beginning. It is also tried after an error in an expression, because typed
+ * pipelines may compute one for rows that the row executor would have skipped.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+
+static const char standby_title[] = "RETRY WITH ROW OPERATORS";
+
+struct group *sdb__vector_begin_standby(struct planner *planner)
+{
+    struct group *group = sdb__group_begin(planner, "", "");
+
+    if (group) group->text = standby_title;
+    return group;
+}
+
+bool sdb__vector_is_standby(const struct group *group)
+{
+    while (group && group->text != standby_title) group = group->within;
+    return group != NULL;
+}
+
+struct retry_op {
+    struct op op;
+    struct typed_query *query;
+    struct op *typed, *standby, *current;
+    bool has_returned;
+};
+
+/* Whether the standby plan should run after this result of the typed one. If so, switches to it. */
+static bool should_retry(struct retry_op *r, sdb_status status)
+{
+    if ((status != SDB_LIMIT && status != SDB_INVALID) || r->current != r->typed ||
+        r->has_returned || r->query->has_broken_cte)
+        return false;
+    /* The failure of a row operator above the typed ones would only be repeated. */
+    if (!r->query->has_failed && !op_is_stream(r->typed)) return false;
+    op_close(r->typed);
+    r->current = r->standby;
+    r->standby->most = r->op.most;
+    return true;
+}
+
+static sdb_status open_typed(struct retry_op *r)
+{
+    r->current = r->typed;
+    r->has_returned = r->query->has_failed = r->query->has_broken_cte = false;
+    r->typed->most = r->op.most;
+    return op_open(r->typed);
+}
+
+static sdb_status retry_open(struct op *op)
+{
+    struct retry_op *r = (struct retry_op *)op;
+    const sdb_status status = open_typed(r);
+
+    return should_retry(r, status) ? op_open(r->standby) : status;
+}
+
+static sdb_status retry_next(struct op *op, unsigned want)
+{
+    struct retry_op *r = (struct retry_op *)op;
+    sdb_status status = op_next(r->current, want);
+
+    if (should_retry(r, status)) {
+        TRY(op_open(r->standby));
+        status = op_next(r->standby, want);
+    }
+    TRY(status);
+    r->has_returned = true;
+    sdb__op_copy(op, r->current);
+    return SDB_OK;
+}
+
+static void retry_close(struct op *op) { op_close(((struct retry_op *)op)->typed); }
+
+static const struct op_kind retry_kind = {.name = "vector retry", retry_open, retry_next,
+                                          retry_close};
+
+struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struct op *standby)
+{
+    struct retry_op *r;
+
+    if (!typed || !standby || !sdb__vector_plan_storage(query)) return NULL;
+    r = sdb__op_new(query->planner, &retry_kind, sizeof *r, typed->width, true);
+    if (!r) return NULL;
+    r->query = query;
+    r->typed = typed;
+    r->standby = standby;
+    r->op.rows = standby->rows;
+    return &r->op;
+}
+
+bool sdb__op_has_vectors(const struct op *op)
+{
+    return op_is_stream(op->kind == &retry_kind ? ((const struct retry_op *)op)->typed : op);
+}
+
+void sdb__vector_ignore_order(struct op *op)
+{
+    const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
+
+    if (r && op_is_stream(r->typed) && !r->query->core->windowed && !r->query->core->distinct)
+        r->query->is_unordered = true;
+}
+
+sdb_status sdb__stream_open(struct op *op, struct vector_stream *out)
+{
+    struct retry_op *r = op->kind == &retry_kind ? (struct retry_op *)op : NULL;
+    sdb_status status;
+
+    *out = sdb__stream_of_rows(op);
+    if (!sdb__op_has_vectors(op)) return SDB_OK;
+    op->most = 0;
+    status = r ? open_typed(r) : op_open(op);
+    if (status == SDB_OK) *out = ((const struct stream_op *)(r ? r->typed : op))->stream;
+    if (!r || !should_retry(r, status)) return status;
+    *out = sdb__stream_of_rows(r->standby);
+    return SDB_OK;
+}
+
+sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
+                                struct selection *out)
+{
+    const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
+
+    if (!r || !op_is_stream(r->typed) || r->current != r->typed || !r->has_returned)
+        return SDB_NOTFOUND;
+    return sdb__stream_next_vectors(r->typed, out_columns, out);
+}
