@@ -169,7 +169,7 @@ struct typed_query {
     struct aggregation *aggregation; /* NULL: it does not */
     bool has_row_filter;             /* a row operator checks some conjuncts afterwards */
     bool reads_clock, reads_cte;
-    bool is_in_write;                /* all tables must be read before the first row is returned */
+    bool is_in_write;                /* its transaction cannot be shared with other threads */
     bool is_drained;                 /* an operator above reads all its rows when it is opened */
     bool is_unordered;               /* the order of its groups does not matter */
     /* Set for each run. */
@@ -221,11 +221,12 @@ bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned w
 
 /*
  * A stream operator that computes expressions over the columns of `input`, which is root->op or a
- * stream operator above it, and must have no other user. NULL: planner->p has failed, or an
- * expression cannot be compiled; then `input` is unchanged.
+ * stream operator above it, and must have no other user. Only rows that pass `filter` are returned;
+ * it may be NULL. NULL: planner->p has failed, or an expression cannot be compiled; then `input` is
+ * unchanged.
  */
 struct op *sdb__vector_project(struct typed_query *root, struct op *input,
-                               struct expr *const *exprs, unsigned count);
+                               struct expr *const *exprs, unsigned count, struct expr *filter);
 
 /* ---- vector_standby.c --------------------------------------------------------------------- */
 

@@ -89,6 +89,15 @@ static bool may_write(const struct planner *planner)
     return !planner->p->statement || planner->p->statement->kind != STATEMENT_SELECT;
 }
 
+/* Such a statement reads all rows before its first write, if it reads the table that it writes. */
+static bool only_inserts(const struct planner *planner)
+{
+    const struct statement *statement = planner->p->statement;
+
+    return statement &&
+           (statement->kind == STATEMENT_INSERT || statement->kind == STATEMENT_CREATE_TABLE);
+}
+
 static bool select_qualifies(struct planner *planner, const struct select *core,
                              struct cells *cells)
 {
@@ -96,10 +105,11 @@ static bool select_qualifies(struct planner *planner, const struct select *core,
     struct expr whole = {.kind = EXPR_EXISTS, .select = &alone};
 
     alone.before = NULL;
-    if (planner->live || planner->firing || core->windowed || core->from.count > RELATIONS_MAX ||
+    if (planner->live || planner->firing || core->from.count > RELATIONS_MAX ||
         sdb__vector_is_standby(planner->group))
         return false;
-    if (may_write(planner) && !core->aggregates && !core->group.count) return false;
+    if (may_write(planner) && !only_inserts(planner) && !core->aggregates && !core->group.count)
+        return false;
     return sdb__expr_is_steady(&whole, true) && sdb__expr_walk_deep(&whole, is_not_outer, cells) &&
            sources_qualify(planner, core);
 }

@@ -220,8 +220,7 @@ static sdb_status should_load_driver(struct execution *e, unsigned relation, boo
     const bool is_drained = q->aggregation || q->is_drained;
     bool filters_others = false;
 
-    *out = (input->source == &sdb__row_source && q->from.count > 1) ||
-           (q->is_in_write && !is_drained);
+    *out = input->source == &sdb__row_source && q->from.count > 1;
     for (unsigned i = 0; i < 2 * q->condition_count; i++)
         filters_others |= filter_target(e, &q->conditions[i / 2], i % 2, relation) >= 0;
     if (*out || (!filters_others && (is_drained || e->may_stop_early))) return SDB_OK;

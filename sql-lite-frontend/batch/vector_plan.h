@@ -11,6 +11,7 @@
 #include "engine/batch/vector.h"
 #include "sql-lite-frontend/exec/op.h"
 
+struct gathering;
 struct typed_query;
 
 /*
@@ -34,6 +35,12 @@ struct op *sdb__vector_group(struct typed_query *query, const struct group_exprs
 /* Has the operator of sdb__vector_group apply HAVING. False: there is no such operator. */
 bool sdb__vector_having(struct typed_query *query, struct code *having);
 
+/* In place of sdb__plan_windows. NULL: that must do it, or planner->p has failed. */
+struct op *sdb__vector_windows(struct typed_query *query, const struct gathering *calls,
+                               struct op *input);
+/* As sdb__op_sort, which it calls unless `child` produces vectors. `child` may be NULL. */
+struct op *sdb__vector_sort(struct planner *planner, struct op *child, const struct order *orders,
+                            unsigned count, unsigned width);
 /*
  * Plans the results, DISTINCT and ORDER BY over `input`. `collations` are those of DISTINCT. NULL:
  * row operators must do it, or planner->p has failed.

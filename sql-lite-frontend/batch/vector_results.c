@@ -61,30 +61,54 @@ static struct typed_query *new_stage(struct typed_query *root, struct op *input)
     return q;
 }
 
+/* A copy of an expression that reads the stage's relation. NULL: there is none, or no memory. */
+static struct expr *copy_to_stage(struct typed_query *q, const struct expr *x)
+{
+    struct parse *p = q->planner->p;
+    struct expr *copy = x && p->status == SDB_OK ? sdb__expr_copy(p, x) : NULL;
+
+    if (p->status != SDB_OK) return NULL;
+    (void)sdb__expr_walk_deep(copy, move_to_stage, q->relations);
+    return copy;
+}
+
+static bool set_filter(struct typed_query *q, const struct expr *filter)
+{
+    q->conditions = sdb__plan_alloc(q->planner, 1, sizeof *q->conditions);
+    if (!q->conditions) return false;
+    q->conditions[q->condition_count++] = (struct condition){
+        .node = sdb__vector_compile(q, filter), .needs = 1, .owner = -1, .local = 0};
+    return q->conditions->node != NULL;
+}
+
 struct op *sdb__vector_project(struct typed_query *root, struct op *input,
-                               struct expr *const *exprs, unsigned count)
+                               struct expr *const *exprs, unsigned count, struct expr *filter)
 {
     struct planner *planner = root->planner;
     struct typed_query *q;
     struct expr **moved;
 
-    if (input == root->op && !root->aggregation)
-        return can_compile_all(root, exprs, count) && set_outputs(root, exprs, count) ? input : NULL;
+    if (input == root->op && !root->aggregation && !filter) {
+        const bool is_done = can_compile_all(root, exprs, count) && set_outputs(root, exprs, count);
+
+        return is_done ? input : NULL;
+    }
     q = new_stage(root, input);
     moved = sdb__plan_alloc(planner, count, sizeof(struct expr *));
-    for (unsigned i = 0; q && moved && i < count && planner->p->status == SDB_OK; i++) {
-        moved[i] = sdb__expr_copy(planner->p, exprs[i]);
-        if (planner->p->status == SDB_OK)
-            (void)sdb__expr_walk_deep(moved[i], move_to_stage, q->relations);
-    }
-    if (!q || !moved || planner->p->status != SDB_OK || !can_compile_all(q, moved, count))
+    if (!q || !moved) return NULL;
+    for (unsigned i = 0; i < count; i++) moved[i] = copy_to_stage(q, exprs[i]);
+    filter = copy_to_stage(q, filter);
+    if (planner->p->status != SDB_OK || !can_compile_all(q, moved, count) ||
+        !sdb__vector_can_compile(q, filter))
         return NULL;
     for (unsigned i = 0; i < input->width; i++) {
         input->bindings[i].source = q->relations->source->number;
         input->bindings[i].column = (int)i;
     }
     q->op = sdb__op_vector(q);
-    if (!q->op || !set_outputs(q, moved, count) || !sdb__vector_plan_storage(q)) return NULL;
+    if (!q->op || (filter && !set_filter(q, filter)) || !set_outputs(q, moved, count) ||
+        !sdb__vector_plan_storage(q))
+        return NULL;
     q->op->rows = input->rows;
     return q->op;
 }
@@ -125,21 +149,46 @@ static bool list_results(struct typed_query *q, struct result_list *list)
     return true;
 }
 
+/* Groups that tie are in the order of their keys. As terms, the keys replace a sort by them. */
+static bool order_by_group_keys(struct typed_query *q, struct result_list *list)
+{
+    const struct group_layout *layout = &q->aggregation->layout;
+    struct expr *keys = sdb__plan_alloc(q->planner, layout->key_count, sizeof *keys);
+
+    for (unsigned i = 0; keys && i < layout->key_count; i++) {
+        struct order order = {.collation = layout->collations[i]};
+        bool is_known = false;
+
+        keys[i] = (struct expr){.kind = EXPR_COLUMN, .source = q->op->bindings[i].source,
+                                .column = q->op->bindings[i].column};
+        order.column = find_or_add_result(list, &keys[i]);
+        for (const struct order *o = list->orders; o < list->orders + list->order_count; o++)
+            is_known |= o->column == order.column && o->collation == order.collation;
+        if (!is_known) list->orders[list->order_count++] = order;
+    }
+    return keys != NULL;
+}
+
 struct op *sdb__vector_results(struct typed_query *q, struct op *input, const uint8_t *collations)
 {
     const struct select *core = q->core;
     struct result_list list = {0};
+    bool sorts_groups;
     struct op *op;
 
     /* Row operators compute results only for the rows that a LIMIT lets through. */
     if (!op_is_stream(input) || (core->limit && !core->order.count && !core->distinct))
         return NULL;
     if (!list_results(q, &list)) return NULL;
-    op = sdb__vector_project(q, input, list.exprs, list.count);
+    sorts_groups = list.order_count && q->aggregation && input == q->op && !core->distinct;
+    if (sorts_groups && !order_by_group_keys(q, &list)) return NULL;
+    op = sdb__vector_project(q, input, list.exprs, list.count, NULL);
     if (!op) return NULL;
+    q->is_unordered |= sorts_groups;
+    q->is_drained |= list.order_count > 0;
     if (core->distinct)
         op = sdb__op_distinct(q->planner, op, core->result.count, collations, false);
     if (list.order_count)
-        op = sdb__op_sort(q->planner, op, list.orders, list.order_count, 0, core->result.count);
+        op = sdb__vector_sort(q->planner, op, list.orders, list.order_count, core->result.count);
     return op;
 }

@@ -13,8 +13,9 @@
  * must still support ordinary scans, for the statements that typed pipelines do not run. Values
  * must already have the affinity of their column.
  *
- * Buffered writes are flushed before `open`. A statement that writes closes its scans before its
- * first write, but another statement may write in the same transaction between two calls of `next`.
+ * Buffered writes are flushed before `open`. A statement closes its scans of a table before it
+ * writes to that table. But between two calls of `next` it may write to others, and another
+ * statement of the same transaction may write to any.
  */
 #ifndef SDB_SQL_BATCH_VECTOR_SOURCE_H
 #define SDB_SQL_BATCH_VECTOR_SOURCE_H

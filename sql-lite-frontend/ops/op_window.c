@@ -50,7 +50,7 @@ static size_t moved(size_t at, int64_t by, const struct frame *within)
 }
 
 /* What a value of ORDER BY is, `offset` further on. */
-static struct value shifted(const struct value *v, const struct value *offset, bool back)
+struct value sdb__window_shifted(const struct value *v, const struct value *offset, bool back)
 {
     double by = sdb__value_double(offset);
     int64_t whole;
@@ -86,7 +86,7 @@ static size_t range_edge(struct window_op *w, const struct windowing *window,
     struct value edge;
 
     if (!value_is_number(own)) return grid_start(&w->grid, grid_group(&w->grid, at) + end);
-    edge = shifted(own, offset, preceding != o->descending);
+    edge = sdb__window_shifted(own, offset, preceding != o->descending);
     while (place > part->all.from && !is_before(w, o, place - 1, &edge, end)) place--;
     while (place < part->all.to && is_before(w, o, place, &edge, end)) place++;
     return w->edges[end] = place;
@@ -251,14 +251,14 @@ static sdb_status run_aggregate(struct window_op *w, const struct windowing *win
 
 /* ---- functions of windows only ------------------------------------------------------------ */
 
-static sdb_status positive(const struct value *v, const char *what, int64_t *out)
+sdb_status sdb__window_positive(const struct value *v, const char *what, int64_t *out)
 {
     *out = sdb__value_integer(v);
     return *out > 0 ? SDB_OK : FAIL(SDB_INVALID, "%s must be a positive integer", what);
 }
 
 /* A value if it is a whole number, also as a text; otherwise nothing. */
-static struct value whole_of(struct value v)
+struct value sdb__window_whole_number(struct value v)
 {
     struct value number;
 
@@ -270,7 +270,7 @@ static struct value whole_of(struct value v)
 }
 
 /* Which part of n nearly equal ones a row is in: the first ones have one more. */
-static int64_t tile_of(size_t at, size_t count, int64_t tiles)
+int64_t sdb__window_tile(size_t at, size_t count, int64_t tiles)
 {
     size_t size = count / (uint64_t)tiles, more = count % (uint64_t)tiles;
 
@@ -322,7 +322,7 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
         *out = value_real((double)(grid_start(s, group + 1) - part->all.from) / (double)count);
         return SDB_OK;
     case WINDOW_LAG: case WINDOW_LEAD:
-        which = c->arg_count > 1 ? whole_of(args[1]) : value_int(1);
+        which = c->arg_count > 1 ? sdb__window_whole_number(args[1]) : value_int(1);
         n = which.i;
         if (n == INT64_MIN) n++;
         if (c->function->window == WINDOW_LAG) n = -n;
@@ -335,8 +335,8 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
     case WINDOW_FIRST_VALUE: from = nth(w, window, part, at, 1); break;
     case WINDOW_LAST_VALUE: from = nth(w, window, part, at, -1); break;
     default:
-        which = whole_of(args[1]);
-        TRY(positive(&which, "second argument to nth_value", &n));
+        which = sdb__window_whole_number(args[1]);
+        TRY(sdb__window_positive(&which, "second argument to nth_value", &n));
         from = nth(w, window, part, at, n);
     }
     if (from != SIZE_MAX) *out = grid_row(&w->grid, from)[c->first];
@@ -345,20 +345,20 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
 
 /* ---- the operator ------------------------------------------------------------------------- */
 
-static sdb_status offset_of(struct window_op *w, struct code *code, const struct windowing *window,
-                            const char *which, struct value *out)
+sdb_status sdb__window_offset(struct code *code, struct eval *eval, uint8_t unit, const char *which,
+                              struct value *out)
 {
     const struct value *v;
 
     if (!code) return SDB_OK;
-    TRY(sdb__code_value(code, &w->op.eval, &v));
+    TRY(sdb__code_value(code, eval, &v));
     *out = *v;
-    TRY(sdb__value_apply(&w->op.eval.texts, AFFINITY_NUMERIC, out));
-    if (window->unit == FRAME_RANGE ? value_is_number(out) && sdb__value_double(out) >= 0
-                                    : out->type == VALUE_INT && out->i >= 0)
+    TRY(sdb__value_apply(&eval->texts, AFFINITY_NUMERIC, out));
+    if (unit == FRAME_RANGE ? value_is_number(out) && sdb__value_double(out) >= 0
+                            : out->type == VALUE_INT && out->i >= 0)
         return SDB_OK;
     return FAIL(SDB_INVALID, "frame %s offset must be a non-negative %s", which,
-                window->unit == FRAME_RANGE ? "number" : "integer");
+                unit == FRAME_RANGE ? "number" : "integer");
 }
 
 /* The number of tiles is the argument's value in the first row of the partition. */
@@ -369,9 +369,9 @@ static sdb_status run_ntile(struct window_op *w, const struct section *part, uns
     int64_t tiles;
 
     TRY(w->grid.status);
-    TRY(positive(argument, "argument of ntile", &tiles));
+    TRY(sdb__window_positive(argument, "argument of ntile", &tiles));
     for (size_t i = 0; i < count; i++) {
-        const struct value tile = value_int(tile_of(i, count, tiles));
+        const struct value tile = value_int(sdb__window_tile(i, count, tiles));
 
         TRY(sdb__grid_put(&w->grid, first + i, number, &tile));
     }
@@ -399,8 +399,9 @@ static sdb_status run_window(struct window_op *w, unsigned number)
     struct section part;
 
     if (!w->grid.count) return SDB_OK; /* nor is there a frame that could be wrong */
-    TRY(offset_of(w, window->from_offset, window, "starting", &w->from_offset));
-    TRY(offset_of(w, window->to_offset, window, "ending", &w->to_offset));
+    TRY(sdb__window_offset(window->from_offset, &w->op.eval, window->unit, "starting",
+                           &w->from_offset));
+    TRY(sdb__window_offset(window->to_offset, &w->op.eval, window->unit, "ending", &w->to_offset));
     TRY(sdb__grid_order(&w->grid, number));
     for (unsigned i = 0; i < w->by->call_count; i++)
         if (w->by->calls[i].window == number && w->by->calls[i].function->step)

@@ -52,4 +52,27 @@ struct op *sdb__plan_windows_from(const struct gathering *g, struct cells *cells
 /* Has them be columns of such an operator. */
 struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct cells *cells);
 
+/* Whether two windows have the same keys; and also the same frame. */
+bool sdb__windows_sort_alike(const struct window *a, const struct window *b);
+bool sdb__windows_are_same(const struct window *a, const struct window *b);
+/* Whether all calls can be computed as rows are read, in the order in which they come. */
+bool sdb__windows_need_no_sort(const struct gathering *g);
+
+/* ---- rules that the row operator shares with typed pipelines ------------------------------- */
+
+/* A number plus a RANGE offset, or minus it if `back` is set. */
+struct value sdb__window_shifted(const struct value *v, const struct value *offset, bool back);
+/* Computes and checks a frame's offset, unless `code` is NULL. `which` is for the message. */
+SDB_MUST_USE sdb_status sdb__window_offset(struct code *code, struct eval *eval, uint8_t unit,
+                                           const char *which, struct value *out);
+/* SDB_INVALID, with a message about `what`: the value is not a positive integer. */
+SDB_MUST_USE sdb_status sdb__window_positive(const struct value *v, const char *what, int64_t *out);
+/* The value as an integer if it is a whole number, and otherwise NULL. */
+struct value sdb__window_whole_number(struct value v);
+/* The result of ntile for row `at`, from 0, of `count` rows. */
+int64_t sdb__window_tile(size_t at, size_t count, int64_t tiles);
+/* The form of a built-in aggregate for a moving frame without EXCLUDE; NULL: it has none. */
+struct moving_aggregate;
+const struct moving_aggregate *sdb__moving_form(const struct function *function);
+
 #endif

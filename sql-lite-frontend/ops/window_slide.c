@@ -236,6 +236,11 @@ static const struct moving_aggregate *find_moving(const char *name)
     return NULL;
 }
 
+const struct moving_aggregate *sdb__moving_form(const struct function *function)
+{
+    return function->merge ? &sdb__moving_merge : find_moving(function->name);
+}
+
 sdb_status sdb__slider_new(struct grid *grid, const struct windowed *call, struct slider **out)
 {
     const struct windowing *window = &grid->by->windows[call->window];

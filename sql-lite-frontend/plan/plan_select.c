@@ -427,7 +427,9 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
             op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
     }
     if (core->windowed) {
-        op = op ? sdb__plan_windows(&calls, op, cells) : NULL;
+        top = op && typed ? sdb__vector_windows(typed, &calls, op) : NULL;
+        op = top || !op || planner->p->status != SDB_OK ? top
+                                                        : sdb__plan_windows(&calls, op, cells);
         if (!op) return NULL;
         scope = (struct scope){op->bindings, op->width, cells};
     }
@@ -668,7 +670,7 @@ struct op *sdb__plan_select(struct planner *planner, struct select *select, stru
         firsts = (struct firsts){orders, select->order.count, select->limit, select->offset, false};
     if (select->before && select->limit && !orders) limit_arms(select);
     op = plan_chain(planner, select, cells, firsts);
-    if (op && orders) op = sdb__op_sort(planner, op, orders, select->order.count, 0, op->width);
+    if (op && orders) op = sdb__vector_sort(planner, op, orders, select->order.count, op->width);
     op = sdb__plan_limit(planner, op, select, cells);
     for (unsigned i = 0; op && i < op->width; i++) {
         op->bindings[i].source = number;

@@ -81,9 +81,14 @@ static bool same_items(const struct items *a, const struct items *b)
     return !x && !y;
 }
 
-static bool same_window(const struct window *a, const struct window *b)
+bool sdb__windows_sort_alike(const struct window *a, const struct window *b)
 {
-    return same_items(&a->partition, &b->partition) && same_items(&a->order, &b->order) &&
+    return same_items(&a->partition, &b->partition) && same_items(&a->order, &b->order);
+}
+
+bool sdb__windows_are_same(const struct window *a, const struct window *b)
+{
+    return sdb__windows_sort_alike(a, b) &&
            a->unit == b->unit && a->exclude == b->exclude && a->from.kind == b->from.kind &&
            a->to.kind == b->to.kind &&
            (!a->from.offset || sdb__expr_same(a->from.offset, b->from.offset)) &&
@@ -113,6 +118,13 @@ static const struct items *running_order(const struct gathering *g)
             !same_items(&g->found[i]->window->order, &g->found[0]->window->order))
             return NULL;
     return g->count ? &g->found[0]->window->order : &none;
+}
+
+bool sdb__windows_need_no_sort(const struct gathering *g)
+{
+    const struct items *order = running_order(g);
+
+    return order && !order->count;
 }
 
 struct op *sdb__plan_windows_from(const struct gathering *g, struct cells *cells, bool *out_ordered)
@@ -284,7 +296,8 @@ struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct
     for (unsigned i = 0; i < g->count && planner->p->status == SDB_OK; i++) {
         unsigned same = 0;
 
-        while (same < i && !same_window(g->found[same]->window, g->found[i]->window)) same++;
+        while (same < i && !sdb__windows_are_same(g->found[same]->window, g->found[i]->window))
+            same++;
         if (same == i) add_window(&b, g->found[i]->window);
         add_call(&b, g->found[i], same == i ? by->window_count - 1 : by->calls[same].window);
     }

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op_vector_sort.c: the operator that sorts a stream, and may compute window functions over it.
+ *
+ * Its result is a stream too. Columns are gathered from the unsorted table when they are read. If
+ * all rows are in memory, several threads may read them; otherwise each slice is one morsel.
+ */
+#include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/batch/vector_window.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+
+struct vector_sort_op {
+    struct stream_op base;
+    struct op *child;
+    struct sort_plan plan;
+    struct window_plan *window; /* NULL: it only sorts */
+    unsigned passed;            /* its first columns are the child's; the others are the calls' */
+    struct vector_sorter sorter;
+    struct window_results results;
+    uint64_t returned;          /* rows of earlier slices */
+};
+
+struct sorted_reader {
+    struct vector_sort_op *op;
+    uint32_t first, next, end; /* of the batch, after the batch, and after the morsel */
+};
+
+static sdb_status sort_status(struct vector_sort_op *s, sdb_status status)
+{
+    return status == SDB_NOMEM ? sdb__vector_memory_failure(s->sorter.run, &s->sorter.pool)
+                               : status;
+}
+
+static sdb_status use_slice(struct vector_sort_op *s)
+{
+    if (s->window) TRY(sdb__window_compute(s->window, &s->sorter, &s->results));
+    sdb__vector_sorter_count(&s->sorter);
+    return SDB_OK;
+}
+
+/* ---- the stream --------------------------------------------------------------------------- */
+
+static sdb_status sorted_open_reader(void *scan, sdb_txn *txn, void **out_reader)
+{
+    struct vector_sort_op *s = scan;
+    struct sorted_reader *reader = sdb__mem_zalloc(s->sorter.run->allocator, 1, sizeof *reader);
+
+    (void)txn;
+    if (!reader) return SDB_NOMEM;
+    reader->op = s;
+    *out_reader = reader;
+    return SDB_OK;
+}
+
+static void sorted_close_reader(void *reader)
+{
+    sdb__mem_free(((struct sorted_reader *)reader)->op->base.op.eval.run->allocator, reader);
+}
+
+static sdb_status sorted_seek(void *reader, uint64_t morsel)
+{
+    struct sorted_reader *r = reader;
+    struct vector_sort_op *s = r->op;
+    const struct sorted_rows *slice = &s->sorter.slice;
+
+    if (!s->sorter.slice_count) {
+        r->next = (uint32_t)(morsel * TABLE_MORSEL_ROWS);
+        r->end = slice->count - r->next < TABLE_MORSEL_ROWS ? slice->count
+                                                            : r->next + TABLE_MORSEL_ROWS;
+        return SDB_OK;
+    }
+    if (s->sorter.most && s->returned >= s->sorter.most) return SDB_END;
+    sdb__window_results_done(&s->results);
+    TRY(sort_status(s, sdb__sorter_read_slice(&s->sorter, (size_t)morsel)));
+    s->returned += slice->count;
+    r->next = 0;
+    r->end = slice->count;
+    return sort_status(s, use_slice(s));
+}
+
+static sdb_status sorted_next(void *reader, struct selection *out)
+{
+    struct sorted_reader *r = reader;
+
+    if (r->next == r->end) return SDB_END;
+    r->first = r->next;
+    r->next = r->end - r->first < VECTOR_ROWS ? r->end : r->first + VECTOR_ROWS;
+    *out = (struct selection){sdb__vector_all, r->next - r->first};
+    return SDB_OK;
+}
+
+static sdb_status sorted_read(void *reader, int column, struct selection s,
+                              struct vector_buffer *buffer, struct vector *out)
+{
+    const struct sorted_reader *r = reader;
+    const struct sorted_rows *slice = &r->op->sorter.slice;
+
+    if ((unsigned)column < r->op->passed)
+        sdb__row_table_gather(&slice->table.columns[column], slice->rows + r->first, s, buffer, out);
+    else
+        sdb__window_read(&r->op->results.items[(unsigned)column - r->op->passed], r->first, s,
+                         buffer, out);
+    return SDB_OK;
+}
+
+/* ---- the operator ------------------------------------------------------------------------- */
+
+static void vector_sort_close(struct op *op)
+{
+    struct vector_sort_op *s = (struct vector_sort_op *)op;
+
+    sdb__stream_op_close(op);
+    s->results = (struct window_results){.count = 0}; /* its memory is in the sorter's pool */
+    sdb__vector_sorter_done(&s->sorter);
+}
+
+static sdb_status sort_child(struct vector_sort_op *s)
+{
+    static const struct vector_source source = {
+        .open_reader = sorted_open_reader, .close_reader = sorted_close_reader,
+        .seek = sorted_seek,               .next = sorted_next,  .read = sorted_read};
+    struct vector_sorter *sorter = &s->sorter;
+    uint64_t rows;
+
+    if (s->window) TRY(sdb__window_bind(s->window, &s->base.op.eval));
+    TRY(sdb__vector_sorter_load(sorter, &s->plan, s->child, s->window ? 0 : s->base.op.most));
+    s->returned = 0;
+    if (sorter->slice_count) {
+        sdb__vector_sorter_count(sorter);
+        s->base.stream =
+            (struct vector_stream){&source, s, {sorter->slice_count, sorter->rows, false}, false};
+        return SDB_OK;
+    }
+    rows = sorter->slice.count;
+    s->base.stream = (struct vector_stream){
+        &source, s, {(rows + TABLE_MORSEL_ROWS - 1) / TABLE_MORSEL_ROWS, rows, true}, true};
+    return use_slice(s);
+}
+
+static sdb_status vector_sort_open(struct op *op)
+{
+    struct vector_sort_op *s = (struct vector_sort_op *)op;
+    sdb_status status;
+
+    vector_sort_close(op);
+    status = sort_child(s);
+    return sdb__stream_op_end(op, s->sorter.run ? sort_status(s, status) : status);
+}
+
+static void vector_sort_describe(const struct op *op, struct sql_text *to)
+{
+    sdb__text_add(to, ((const struct vector_sort_op *)op)->window ? "VECTOR SORT FOR WINDOWS"
+                                                                  : "VECTOR SORT FOR ORDER BY");
+}
+
+static struct vector_sort_op *new_sort(struct planner *planner, struct op *child,
+                                       const struct order *orders, unsigned count, unsigned width)
+{
+    static const struct op_kind kind = {.name = "vector sort", vector_sort_open,
+                                        sdb__stream_next_rows, vector_sort_close,
+                                        vector_sort_describe};
+    struct sort_term *terms = sdb__plan_alloc(planner, count + 1, sizeof *terms);
+    struct vector_sort_op *s = terms ? sdb__op_new(planner, &kind, sizeof *s, width, true) : NULL;
+
+    if (!s) return NULL;
+    for (unsigned i = 0; i < count; i++) {
+        const struct order *o = &orders[i];
+
+        assert(!collation_is_own(o->collation));
+        terms[i] = (struct sort_term){o->column, o->collation, o->descending,
+                                      o->nulls_last || (o->descending && !o->nulls_first)};
+    }
+    terms[count] = (struct sort_term){.column = child->width};
+    s->child = child;
+    s->plan = (struct sort_plan){.order = {terms, count, 0, 0}, .width = child->width};
+    s->base.op.rows = child->rows;
+    s->base.root = op_is_stream(child) ? ((struct stream_op *)child)->root : NULL;
+    return s;
+}
+
+struct op *sdb__vector_sort(struct planner *planner, struct op *child, const struct order *orders,
+                            unsigned count, unsigned width)
+{
+    bool is_typed = child && sdb__op_has_vectors(child);
+    struct vector_sort_op *s;
+
+    for (unsigned i = 0; i < count; i++) is_typed &= !collation_is_own(orders[i].collation);
+    if (!is_typed) return sdb__op_sort(planner, child, orders, count, 0, width);
+    s = new_sort(planner, child, orders, count, width);
+    if (!s) return NULL;
+    s->passed = width;
+    sdb__op_name(&s->base.op, child);
+    return &s->base.op;
+}
+
+struct op *sdb__op_vector_window(struct planner *planner, struct op *child,
+                                 struct window_plan *window)
+{
+    const unsigned count = window->partition_count + window->order_count;
+    struct vector_sort_op *s =
+        new_sort(planner, child, window->orders, count, child->width + window->call_count);
+
+    if (!s) return NULL;
+    s->window = window;
+    s->passed = child->width;
+    s->plan.order.partition_count = window->partition_count;
+    s->plan.order.peer_count = count;
+    s->plan.has_partitions = true;
+    s->plan.extra_row_bytes = WINDOW_WORK_BYTES + window->call_count * WINDOW_RESULT_BYTES;
+    return &s->base.op;
+}

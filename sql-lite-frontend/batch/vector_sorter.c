@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* vector_sorter.c: collects the rows of a stream, and sorts them in memory. */
+#include "sql-lite-frontend/batch/vector_sorter.h"
+
+#include "index/kv/extras/spill_file.h"
+#include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/exec/spool.h"
+#include "sql-lite-frontend/schema/connection.h"
+
+enum {
+    SORT_ROW_BYTES = 18,   /* what the radix sort needs for a row */
+    SORT_ENTRY_BYTES = 22, /* and for ranking a dictionary entry */
+    SEAT_BYTES_MIN = 256 << 10,
+    SORTER_SLACK_BYTES = 32 << 20, /* beyond the budget, for buffers and for rows that are large */
+    TOP_SPARE_ROWS = 512
+};
+
+void sdb__sorted_rows_done(struct sorted_rows *sorted)
+{
+    if (sorted->table.allocator) {
+        sdb__mem_free(sorted->table.allocator, sorted->rows);
+        sdb__mem_free(sorted->table.allocator, sorted->breaks);
+    }
+    sdb__row_table_done(&sorted->table);
+    *sorted = (struct sorted_rows){.count = 0};
+}
+
+sdb_status sdb__sort_buffers(const struct vector_sorter *sorter, struct row_buffer *const *buffers,
+                             unsigned count, bool is_numbered, sdb_workers *threads,
+                             struct sorted_rows *out)
+{
+    struct sort_order order = sorter->plan->order;
+
+    *out = (struct sorted_rows){.count = 0};
+    order.count += is_numbered;
+    TRY(sdb__row_table_make(buffers, count, is_numbered, threads, &out->table));
+    if (sorter->plan->has_partitions &&
+        !(out->breaks = sdb__mem_alloc(out->table.allocator, (size_t)out->table.rows + 1)))
+        return SDB_NOMEM;
+    TRY(sdb__table_sort(&out->table, &order, threads, out->breaks, &out->rows));
+    out->count = sorter->most && sorter->most < out->table.rows ? (uint32_t)sorter->most
+                                                                : out->table.rows;
+    return SDB_OK;
+}
+
+sdb_status sdb__sorted_key(const struct sort_plan *plan, const struct sorted_rows *sorted,
+                           uint32_t position, struct arena *texts, struct value *key)
+{
+    uint8_t text[VECTOR_TEXT_MAX];
+
+    for (unsigned i = 0; i <= plan->order.count; i++) {
+        key[i] = sdb__vector_get(&sorted->table.columns[plan->order.terms[i].column].vector,
+                                 sorted->rows[position], text);
+        TRY(sdb__value_keep(texts, &key[i]));
+    }
+    return SDB_OK;
+}
+
+void sdb__sorted_gather(const struct sorted_rows *sorted, uint32_t first, unsigned count,
+                        struct vector_buffer *buffers, struct vector *out)
+{
+    for (unsigned i = 0; i < sorted->table.width; i++) {
+        const struct row_column *column = &sorted->table.columns[i];
+
+        sdb__row_table_gather(column, sorted->rows + first,
+                              (struct selection){sdb__vector_all, count}, &buffers[i], &out[i]);
+    }
+}
+
+/* ---- collecting --------------------------------------------------------------------------- */
+
+void sdb__vector_sorter_count(struct vector_sorter *sorter)
+{
+    sorter->run->memory += sorter->pool.used_bytes - sorter->counted;
+    sorter->counted = sorter->pool.used_bytes;
+}
+
+/* The most that a buffer's rows take while they become a table, are sorted, and are used. */
+static uint64_t peak_bytes(const struct vector_sorter *sorter, const struct row_buffer *b)
+{
+    const uint64_t extra = sorter->plan->extra_row_bytes;
+    const uint64_t work = b->rows * (extra > SORT_ROW_BYTES - 5 ? extra + 5 : SORT_ROW_BYTES) +
+                          b->entries * SORT_ENTRY_BYTES;
+
+    return b->texts.bytes + b->arrays.bytes + b->rows * sizeof(int64_t) +
+           (work > b->arrays.bytes ? work : b->arrays.bytes);
+}
+
+static sdb_status begin_seats(void *context, unsigned count)
+{
+    struct vector_sorter *sorter = context;
+    const sdb_allocator *a = &sorter->pool.allocator;
+    const unsigned width = sorter->plan->width;
+
+    for (; sorter->seat_count < count; sorter->seat_count++) {
+        struct sorter_seat *seat = sdb__mem_zalloc(a, 1, sizeof *seat);
+
+        if (!seat) return SDB_NOMEM;
+        sorter->seats[sorter->seat_count] = seat;
+        sdb__row_buffer_init(&seat->buffer, a, width);
+        seat->arena.allocator = seat->threshold_texts.allocator = a;
+        seat->vectors = sdb__mem_zalloc(a, width + 1, sizeof *seat->vectors);
+        seat->is_read = sdb__mem_zalloc(a, width + 1, sizeof *seat->is_read);
+        if (!seat->vectors || !seat->is_read) return SDB_NOMEM;
+    }
+    return SDB_OK;
+}
+
+static bool is_seat_full(const struct vector_sorter *sorter, const struct row_buffer *buffer)
+{
+    const uint64_t bytes = peak_bytes(sorter, buffer);
+
+    return (bytes > SEAT_BYTES_MIN && bytes > sorter->max_bytes / sorter->seat_count) ||
+           buffer->rows > ROW_TABLE_ROWS_MAX / STREAM_SEATS_MAX * 8;
+}
+
+static sdb_status take_batch(void *context, struct stream_batch *batch)
+{
+    struct vector_sorter *sorter = context;
+    struct sorter_seat *seat = sorter->seats[batch->seat];
+    const uint64_t first = batch->morsel << SEQUENCE_ROW_BITS | seat->rows_read;
+    const unsigned width = sorter->plan->width;
+
+    seat->rows_read += batch->selection.count;
+    memset(seat->is_read, 0, width * sizeof *seat->is_read);
+    if (sorter->most) TRY(sdb__top_narrow(sorter, batch, first));
+    if (!batch->selection.count) return SDB_OK;
+    for (unsigned i = 0; i < width; i++)
+        if (!seat->is_read[i]) TRY(stream_read(batch, i, &seat->vectors[i]));
+    TRY(sdb__row_buffer_append(&seat->buffer, seat->vectors, batch->selection, first, NULL));
+    if (sorter->most && seat->buffer.rows >= sorter->most &&
+        (!seat->threshold || seat->buffer.rows - sorter->most >= sorter->most + TOP_SPARE_ROWS))
+        TRY(sdb__top_compact(sorter, batch->seat));
+    if (sorter->file && is_seat_full(sorter, &seat->buffer))
+        TRY(sdb__sorter_write_run(sorter, batch->seat));
+    if (sorter->seat_count == 1) sdb__vector_sorter_count(sorter); /* row operators may need it */
+    return SDB_OK;
+}
+
+static uint64_t memory_left(const struct vector_sorter *sorter)
+{
+    const struct run *run = sorter->run;
+    const uint64_t others = run->memory - sorter->counted;
+
+    return others < run->memory_most ? run->memory_most - others : 0;
+}
+
+static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector_stream *input)
+{
+    const struct sdb_sql *sql = sorter->run->sql;
+    const struct sort_plan *plan = sorter->plan;
+    struct stream_sink sink = {sorter, plan->width, take_batch, begin_seats, NULL, NULL};
+    const uint64_t left = memory_left(sorter);
+    uint64_t *morsels = NULL;
+
+    if (input->info.morsel_count >> (63 - SEQUENCE_ROW_BITS))
+        return FAIL(SDB_LIMIT, "a sort cannot read more than 2^%d morsels", 63 - SEQUENCE_ROW_BITS);
+    sorter->input = input;
+    sorter->max_bytes = left / 8 * 5;
+    sorter->pool.max_bytes = left;
+    /* A window without PARTITION BY is one partition, which no slice can divide. */
+    if (sdb__run_has_file(sorter->run) && (!plan->has_partitions || plan->order.partition_count)) {
+        TRY(sdb__spill_file_new(sql->databases[DATABASE_MAIN].db, sql->options.file_bytes,
+                                &sorter->file));
+        if (left < UINT64_MAX - SORTER_SLACK_BYTES) sorter->pool.max_bytes += SORTER_SLACK_BYTES;
+    } else if (sorter->most && left < UINT64_MAX - SEAT_BYTES_MIN) {
+        sorter->pool.max_bytes += SEAT_BYTES_MIN;
+    }
+    if (sorter->most && plan->order.count && input->source->bounds) {
+        TRY(sdb__top_order_morsels(sorter, &morsels));
+        sink.morsels = morsels;
+        sink.skips = sdb__top_skips;
+    }
+    return sdb__stream_drain(sorter->run, input, &sink);
+}
+
+static sdb_status write_last_run(void *context, size_t seat, unsigned thread)
+{
+    (void)thread;
+    return sdb__sorter_write_run(context, (unsigned)seat);
+}
+
+static sdb_status sort_collected(struct vector_sorter *sorter)
+{
+    struct row_buffer *buffers[STREAM_SEATS_MAX];
+    sdb_fan fan = SDB_FAN_INIT;
+    uint64_t buffered = 0;
+    bool has_runs = false;
+
+    for (unsigned i = 0; i < sorter->seat_count; i++) {
+        buffers[i] = &sorter->seats[i]->buffer;
+        buffered += buffers[i]->rows;
+        sorter->rows += sorter->seats[i]->rows_read;
+        has_runs |= sorter->seats[i]->runs != NULL;
+    }
+    TRY(run_check(sorter->run));
+    TRY(sdb__stream_threads(sorter->run, has_runs ? sorter->rows : buffered, &sorter->threads));
+    if (!has_runs)
+        return sdb__sort_buffers(sorter, buffers, sorter->seat_count, sorter->most != 0,
+                                 sorter->threads, &sorter->slice);
+    fan.count = sorter->seat_count;
+    fan.part = write_last_run;
+    fan.context = sorter;
+    TRY(sdb_fan_run(sorter->threads, &fan));
+    return sdb__sorter_plan_slices(sorter);
+}
+
+sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter, const struct sort_plan *plan,
+                                   struct op *child, uint64_t most)
+{
+    struct vector_stream input;
+    sdb_status status;
+
+    *sorter = (struct vector_sorter){.plan = plan, .run = child->eval.run, .most = most};
+    sdb__memory_pool_init(&sorter->pool, sorter->run->allocator, 0);
+    status = sdb__stream_open(child, &input);
+    if (status == SDB_OK) status = collect_rows(sorter, &input);
+    sorter->input = NULL;
+    op_close(child);
+    if (status != SDB_OK) return status;
+    if (!sorter->file && memory_left(sorter) > sorter->pool.max_bytes)
+        sorter->pool.max_bytes = memory_left(sorter);
+    return sort_collected(sorter);
+}
+
+void sdb__vector_sorter_done(struct vector_sorter *sorter)
+{
+    if (!sorter->run) return;
+    sdb__spill_file_free(sorter->file);
+    sorter->run->memory -= sorter->counted;
+    sdb__memory_pool_done(&sorter->pool);
+    sorter->run = NULL;
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_window.h: window functions over sorted rows (vector_sorter.h).
+ *
+ * The calls that have the same PARTITION BY and ORDER BY share one sort. Each call is computed for
+ * a whole slice, by position, and threads take different partitions. A function that returns one of
+ * its arguments, such as lag or max, stores only the number of that row.
+ */
+#ifndef SDB_SQL_BATCH_VECTOR_WINDOW_H
+#define SDB_SQL_BATCH_VECTOR_WINDOW_H
+
+#include "sql-lite-frontend/batch/vector_sorter.h"
+
+/* For each row: while one call is computed, and for the result of each. */
+enum { WINDOW_WORK_BYTES = 9, WINDOW_RESULT_BYTES = 9 };
+
+/* A column of the sorted table, or a literal. */
+struct window_arg {
+    int column; /* -1: it is `value` */
+    struct value value;
+};
+
+enum window_kernel {
+    KERNEL_RANKING,  /* row_number to ntile */
+    KERNEL_SHIFT,    /* lag and lead */
+    KERNEL_NTH,      /* first_value, last_value and nth_value */
+    KERNEL_COUNT,
+    KERNEL_SUM,      /* sum, total, avg and decimal_sum */
+    KERNEL_EXTREME,  /* min and max */
+    KERNEL_AGGREGATE /* any other: its own functions run on tagged values */
+};
+
+struct window_call {
+    const struct function *function;
+    uint8_t kernel;    /* enum window_kernel */
+    uint8_t collation;
+    struct window_arg *args;
+    unsigned arg_count;
+    int filter;        /* its column; -1: there is none */
+    uint8_t unit;      /* enum frame_unit */
+    uint8_t bounds[2]; /* enum bound_kind: where the frame starts and ends */
+    uint8_t offset_unit; /* as written, even if the function ignores its frame */
+    struct code *offset_codes[2];
+    struct value offsets[2]; /* set for each run */
+};
+
+struct window_plan {
+    struct order *orders; /* those of PARTITION BY, and then those of ORDER BY */
+    unsigned partition_count, order_count;
+    struct window_call *calls;
+    unsigned call_count;
+};
+
+/* The values of one call for a slice. */
+struct window_result {
+    const struct window_call *call;
+    const struct sorted_rows *sorted;
+    struct vector vector; /* by position, unless there are picks */
+    uint32_t *picks;      /* by position: the row whose first argument it is, or ROW_NONE */
+    struct arena texts;
+};
+
+struct window_results {
+    const sdb_allocator *allocator;
+    struct window_result *items;
+    unsigned count;
+};
+
+static inline struct value window_arg_at(const struct sorted_rows *sorted,
+                                         const struct window_arg *arg, uint32_t position,
+                                         uint8_t text[VECTOR_TEXT_MAX])
+{
+    return arg->column < 0 ? arg->value
+                           : sdb__vector_get(&sorted->table.columns[arg->column].vector,
+                                             sorted->rows[position], text);
+}
+
+/* ---- vector_window_frame.c ---------------------------------------------------------------- */
+
+/* Steps through whole partitions, a block of positions at a time. All ends are exclusive. */
+struct frame_cursor {
+    const struct window_call *call;
+    const struct sorted_rows *sorted;
+    const struct sort_term *term; /* the first of ORDER BY */
+    uint32_t first, count, limit; /* the block, and the end of the last one */
+    /* The partition and the peers of the last position. */
+    uint32_t start, end, peers_start, peers_end, group;
+    struct frame_edge {
+        uint32_t at, group;
+    } edges[2];
+    /* By position in the block. */
+    uint32_t starts[VECTOR_ROWS], ends[VECTOR_ROWS];
+    uint32_t from[VECTOR_ROWS], to[VECTOR_ROWS]; /* the frame; of a ranking function, the peers */
+};
+
+/* Covers the partitions that begin at positions from `first` to before `end`. */
+void sdb__frames_begin(struct frame_cursor *c, const struct window_call *call,
+                       const struct vector_sorter *sorter, uint32_t first, uint32_t end);
+/* Moves to the next block. False: there is none. */
+bool sdb__frames_next(struct frame_cursor *c);
+
+/* ---- vector_window.c ---------------------------------------------------------------------- */
+
+/* One call while it is computed. */
+struct window_work {
+    const struct window_call *call;
+    struct vector_sorter *sorter;
+    const struct sorted_rows *sorted;
+    struct window_result *result;
+    void *context;
+    /* Computes the results of the cursor's positions, on any thread. */
+    sdb_status (*compute)(const struct window_work *work, struct frame_cursor *c);
+};
+
+/* Runs work->compute over all partitions, on several threads if the sorter has them. */
+SDB_MUST_USE sdb_status sdb__window_run(struct window_work *work);
+/* Gives the result an array for a vector of that type, and returns it; NULL: no memory. */
+void *sdb__window_new_vector(const struct window_work *work, enum vector_type type, bool has_nulls);
+
+/* Computes and checks the frame offsets of a run. */
+SDB_MUST_USE sdb_status sdb__window_bind(struct window_plan *plan, struct eval *eval);
+/* Computes all calls for sorter->slice, in the sorter's memory. */
+SDB_MUST_USE sdb_status sdb__window_compute(const struct window_plan *plan,
+                                            struct vector_sorter *sorter,
+                                            struct window_results *out);
+void sdb__window_results_done(struct window_results *results);
+/* Makes *out a vector that has the result for position first + i at each selected position i. */
+void sdb__window_read(const struct window_result *result, uint32_t first, struct selection s,
+                      struct vector_buffer *buffer, struct vector *out);
+
+/* ---- vector_window_aggregate.c ------------------------------------------------------------ */
+
+/* Computes a call whose kernel is KERNEL_COUNT or a later one. */
+SDB_MUST_USE sdb_status sdb__window_aggregate(struct window_work *work);
+
+/* ---- op_vector_sort.c --------------------------------------------------------------------- */
+
+/* Returns the columns of `child`, and then the calls, in the window's order. */
+struct op *sdb__op_vector_window(struct planner *planner, struct op *child,
+                                 struct window_plan *window);
+
+#endif

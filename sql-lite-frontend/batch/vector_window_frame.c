@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_window_frame.c: finds the partition, the peers and the frame of each position.
+ *
+ * The sort has marked where partitions and peer groups begin. The edges of GROUPS and RANGE frames
+ * are found by moving them on from those of the row before.
+ */
+#include "sql-lite-frontend/batch/vector_window.h"
+#include "sql-lite-frontend/ops/window.h"
+
+/* The first position from `at` on that begins a partition, or else the number of rows. */
+static uint32_t next_partition(const struct sorted_rows *sorted, uint32_t at)
+{
+    const uint8_t *found;
+
+    if (at >= sorted->count) return sorted->count;
+    if (sorted->breaks[at] == BREAK_PARTITION) return at;
+    found = memchr(sorted->breaks + at, BREAK_PARTITION, sorted->count - at);
+    return found ? (uint32_t)(found - sorted->breaks) : sorted->count;
+}
+
+static uint32_t end_of_peers(const struct frame_cursor *c, uint32_t at)
+{
+    for (at++; at < c->end && c->sorted->breaks[at] == BREAK_NONE;) at++;
+    return at;
+}
+
+void sdb__frames_begin(struct frame_cursor *c, const struct window_call *call,
+                       const struct vector_sorter *sorter, uint32_t first, uint32_t end)
+{
+    const struct sorted_rows *sorted = &sorter->slice;
+    const uint8_t *found = memchr(sorted->breaks + first, BREAK_PARTITION, end - first);
+
+    c->call = call;
+    c->sorted = sorted;
+    c->term = &sorter->plan->order.terms[sorter->plan->order.partition_count];
+    c->first = c->end = found ? (uint32_t)(found - sorted->breaks) : end;
+    c->limit = found ? next_partition(sorted, end) : end;
+    c->count = 0;
+}
+
+/* Whether a row comes before a value of ORDER BY; for the end of a frame, also if it is equal. */
+static bool is_before_edge(const struct frame_cursor *c, uint32_t position,
+                           const struct value *edge, bool is_end)
+{
+    const struct vector *v = &c->sorted->table.columns[c->term->column].vector;
+    const uint32_t row = c->sorted->rows[position];
+    uint8_t text[VECTOR_TEXT_MAX];
+    int order;
+
+    if (v->type == VECTOR_INT && !v->nulls && edge->type == VALUE_INT) {
+        order = (v->ints[row] > edge->i) - (v->ints[row] < edge->i);
+    } else {
+        const struct value value = sdb__vector_get(v, row, text);
+
+        if (value.type == VALUE_NULL) return !c->term->nulls_last;
+        order = sdb__value_compare(&value, edge, ORDERED_BYTES);
+    }
+    return order ? (order < 0) != c->term->descending : is_end;
+}
+
+static uint32_t find_range_edge(struct frame_cursor *c, uint32_t at, bool is_end)
+{
+    const bool is_preceding = c->call->bounds[is_end] == BOUND_PRECEDING;
+    const struct window_arg key = {.column = (int)c->term->column};
+    uint32_t place = c->edges[is_end].at;
+    uint8_t text[VECTOR_TEXT_MAX];
+    const struct value own = window_arg_at(c->sorted, &key, at, text);
+    struct value edge;
+
+    if (!value_is_number(&own)) return is_end ? c->peers_end : c->peers_start;
+    edge = sdb__window_shifted(&own, &c->call->offsets[is_end], is_preceding != c->term->descending);
+    while (place > c->start && !is_before_edge(c, place - 1, &edge, is_end)) place--;
+    while (place < c->end && is_before_edge(c, place, &edge, is_end)) place++;
+    return c->edges[is_end].at = place;
+}
+
+static uint32_t find_offset_edge(struct frame_cursor *c, uint32_t at, bool is_end)
+{
+    const struct window_call *call = c->call;
+    const bool is_preceding = call->bounds[is_end] == BOUND_PRECEDING;
+    const uint64_t own = call->unit == FRAME_ROWS ? at - c->start : c->group;
+    struct frame_edge *edge = &c->edges[is_end];
+    uint64_t offset, target;
+
+    if (call->unit == FRAME_RANGE) return find_range_edge(c, at, is_end);
+    offset = (uint64_t)call->offsets[is_end].i;
+    if (is_preceding && offset > own) return c->start;
+    target = (is_preceding ? own - offset : own + offset) + is_end;
+    if (call->unit == FRAME_ROWS)
+        return target < c->end - c->start ? c->start + (uint32_t)target : c->end;
+    for (; edge->group < target && edge->at < c->end; edge->group++)
+        edge->at = end_of_peers(c, edge->at);
+    return edge->at;
+}
+
+static inline uint32_t find_frame_edge(struct frame_cursor *c, uint32_t at, bool is_end)
+{
+    switch (c->call->bounds[is_end]) {
+    case BOUND_FIRST: return c->start;
+    case BOUND_LAST: return c->end;
+    case BOUND_CURRENT:
+        if (c->call->unit == FRAME_ROWS) return at + is_end;
+        return is_end ? c->peers_end : c->peers_start;
+    default: return find_offset_edge(c, at, is_end);
+    }
+}
+
+bool sdb__frames_next(struct frame_cursor *c)
+{
+    const bool has_peers = c->call->unit != FRAME_ROWS;
+
+    c->first += c->count;
+    c->count = c->limit - c->first < VECTOR_ROWS ? c->limit - c->first : VECTOR_ROWS;
+    for (uint32_t i = 0, at = c->first; i < c->count; i++, at++) {
+        if (at == c->end) {
+            c->start = c->peers_end = at;
+            c->end = next_partition(c->sorted, at + 1);
+            c->edges[0] = c->edges[1] = (struct frame_edge){at, 0};
+        }
+        if (has_peers && at == c->peers_end) {
+            c->group = at == c->start ? 0 : c->group + 1;
+            c->peers_start = at;
+            c->peers_end = end_of_peers(c, at);
+        }
+        c->starts[i] = c->start;
+        c->ends[i] = c->end;
+        c->from[i] = find_frame_edge(c, at, false);
+        c->to[i] = find_frame_edge(c, at, true);
+        if (c->to[i] < c->from[i]) c->to[i] = c->from[i];
+    }
+    return c->count > 0;
+}

@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_vector_order.c: sorts, LIMITs, windows and subqueries must give the same rows in the same
+ * order on column tables as on row tables, in memory and when they spill.
+ */
+#include <stdarg.h>
+
+#include "engine/base/bytes.h"
+#include "tests/engine/batch/vector_tests.h"
+#include "tests/lib/scratch.h"
+
+#define PICK(list) ((list)[random_below(&seed, sizeof(list) / sizeof *(list))])
+
+enum { TYPED, ROWS_ONLY, SMALL_BUDGET = 1200 << 10 };
+
+static sdb_db *dbs[2];
+static sdb_sql *sides[2], *small;
+static uint64_t seed;
+static struct random_query query;
+
+static sdb_sql *open_connection(sdb_db *db, uint64_t memory_bytes)
+{
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+    sdb_sql *sql;
+
+    options.morsel_rows = db == dbs[TYPED] ? 64 : 0;
+    options.memory_bytes = memory_bytes;
+    OK(sdb_sql_open(db, &options, &sql));
+    return sql;
+}
+
+static void open_sides(void)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    options.scan_threads = 3;
+    OK(sdb_open(scratch_path("columns.sdb"), &options, &dbs[TYPED]));
+    OK(sdb_open(":memory:", NULL, &dbs[ROWS_ONLY]));
+    for (int i = 0; i < 2; i++) sides[i] = open_connection(dbs[i], 0);
+    small = open_connection(dbs[TYPED], SMALL_BUDGET);
+}
+
+static void close_sides(void)
+{
+    sdb_sql_close(small);
+    for (int i = 0; i < 2; i++) {
+        sdb_sql_close(sides[i]);
+        OK(sdb_close(dbs[i]));
+    }
+}
+
+static void run_on_both(const char *text)
+{
+    for (int i = 0; i < 2; i++) MUST(sdb_sql_exec(sides[i], text, NULL, NULL));
+}
+
+static void create_table(const char *definition, bool is_strict)
+{
+    for (int i = 0; i < 2; i++) {
+        char text[400];
+
+        (void)snprintf(text, sizeof text, "CREATE TABLE %s %s%s", definition,
+                       is_strict ? "STRICT " : "", i == TYPED ? "ENGINE = COLUMN" : "");
+        MUST(sdb_sql_exec(sides[i], text, NULL, NULL));
+    }
+}
+
+/* ---- comparing ---------------------------------------------------------------------------- */
+
+struct digests {
+    uint64_t *rows;
+    size_t count, capacity;
+};
+
+static int digest_row(void *context, sdb_stmt *stmt)
+{
+    struct digests *d = context;
+    uint64_t digest = 0;
+
+    for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
+        const sdb_type type = sdb_stmt_type(stmt, i);
+        /* Sums may differ in their last bit. The factor moves round numbers away from ties. */
+        const float real = type == SDB_REAL ? (float)(sdb_stmt_real(stmt, i) * (1 + 3.7e-13)) : 0;
+        const sdb_slice bytes =
+            type == SDB_REAL ? (sdb_slice){&real, sizeof real} : sdb_stmt_text(stmt, i);
+
+        digest = sdb__digest(bytes.size ? bytes.data : "", bytes.size, digest + (uint64_t)type);
+    }
+    if (sdb__mem_reserve(&sdb__mem_default, (void *)&d->rows, &d->capacity, d->count + 1,
+                         sizeof digest) != SDB_OK)
+        return 1;
+    d->rows[d->count++] = digest;
+    return 0;
+}
+
+/* False: an integer sum overflows, which depends on the order of the rows. */
+static bool agrees(sdb_sql *typed, const char *text)
+{
+    struct digests got[2] = {{0}, {0}};
+    bool overflows = false;
+    size_t same = 0;
+
+    for (int i = 0; i < 2; i++) {
+        const sdb_status status = sdb_sql_exec(i ? sides[ROWS_ONLY] : typed, text, digest_row, &got[i]);
+
+        if (status == SDB_LIMIT && strstr(sdb_errmsg(), "integer overflow"))
+            overflows = true;
+        else if (status != SDB_OK)
+            ck_abort_msg("%s: %s: %s", i ? "rows" : "typed", sdb_errmsg(), text);
+    }
+    while (same < got[0].count && same < got[1].count && got[0].rows[same] == got[1].rows[same])
+        same++;
+    ck_assert_msg(overflows || (same == got[0].count && same == got[1].count),
+                  "row %zu of %zu and %zu differs: %s", same, got[0].count, got[1].count, text);
+    for (int i = 0; i < 2; i++) sdb__mem_free(&sdb__mem_default, got[i].rows);
+    return !overflows;
+}
+
+static const char *plan_of(sdb_sql *sql, const char *how, const char *text)
+{
+    static char explain[QUERY_SIZE_MAX + 32];
+
+    (void)snprintf(explain, sizeof explain, "EXPLAIN %s %s", how, text);
+    return sql_rows(sql, explain);
+}
+
+/* The query agrees with row tables, and runs on typed operators from start to end. */
+static void check_typed(sdb_sql *sql, const char *text)
+{
+    const char *plan = plan_of(sql, "ANALYZE", text);
+
+    ck_assert_msg(strstr(plan, "VECTOR SORT") && !strstr(plan, "RETRY"), "%s\n%s", text, plan);
+    ck_assert(agrees(sql, text));
+}
+
+/* ---- random queries ----------------------------------------------------------------------- */
+
+__attribute__((format(printf, 1, 2))) static void put(const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    query.size +=
+        (size_t)vsnprintf(query.text + query.size, sizeof query.text - query.size, format, args);
+    va_end(args);
+    if (query.size >= sizeof query.text) ck_abort_msg("the query is too long");
+}
+
+static const char *const terms[] = {
+    "i", "k", "b", "r", "n", "d", "s", "w", "c", "m", "i", "s", "-k", "i % 3", "r * n",
+    "s COLLATE NOCASE", "m COLLATE RTRIM", "c || i", "nullif(i, 2)", "iif(k % 50, r, 1e300)"};
+
+static void put_terms(unsigned count)
+{
+    static const char *const directions[] = {"", "", " DESC", " DESC", " NULLS LAST",
+                                             " DESC NULLS FIRST"};
+
+    for (unsigned i = 0; i < count; i++) {
+        put("%s%s", i ? ", " : "", PICK(terms));
+        put("%s", PICK(directions));
+    }
+}
+
+static void put_frame(unsigned order_count)
+{
+    static const char *const units[] = {"ROWS", "GROUPS", "RANGE"};
+    static const char *const frames[] = {
+        "UNBOUNDED PRECEDING AND CURRENT ROW", "UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING",
+        "CURRENT ROW AND UNBOUNDED FOLLOWING", "CURRENT ROW AND CURRENT ROW",
+        "3 PRECEDING AND CURRENT ROW",         "2 PRECEDING AND 5 FOLLOWING",
+        "4 PRECEDING AND 1 PRECEDING",         "1 FOLLOWING AND 2 FOLLOWING",
+        "1 PRECEDING AND 3 PRECEDING",         "UNBOUNDED PRECEDING AND 1 PRECEDING",
+        "0 PRECEDING AND 9223372036854775807 FOLLOWING"};
+    const unsigned unit = (unsigned)random_below(&seed, 3);
+
+    put(" %s BETWEEN %s", units[unit],
+        unit == 2 && order_count != 1 ? frames[random_below(&seed, 4)] : PICK(frames));
+}
+
+static void put_window_call(void)
+{
+    static const char *const calls[] = {
+        "row_number()", "rank()", "dense_rank()", "percent_rank()", "cume_dist()", "ntile(7)",
+        "lag(@)", "lead(@, 2)", "lag(@, i, 'none')", "lead(@, 1, d)", "first_value(@)",
+        "last_value(@)", "nth_value(@, 3)", "count(*)", "count(@)", "sum(@)", "sum(n)", "sum(r)",
+        "avg(@)", "total(@)", "min(@)", "max(@)", "sum(i) FILTER (WHERE @ > 2)",
+        "max(@) FILTER (WHERE i > 2)", "median(k)", "sum(iif(k % 50, r, 1e300))"};
+    const unsigned order_count = (unsigned)random_below(&seed, 3);
+
+    for (const char *at = PICK(calls); *at; at++)
+        if (*at == '@')
+            put("%s", PICK(terms));
+        else
+            put("%c", *at);
+    put(" OVER (");
+    for (unsigned i = 0, count = (unsigned)random_below(&seed, 3); i < count; i++)
+        put("%s%s", i ? ", " : "PARTITION BY ", PICK(terms));
+    if (order_count) put(" ORDER BY ");
+    put_terms(order_count);
+    if (random_below(&seed, 3)) put_frame(order_count);
+    put(")");
+}
+
+static void make_query(void)
+{
+    static const char *const sources[] = {
+        "t", "t", "t", "t WHERE i > 0", "t WHERE k % 40 = 1", "t WHERE k < 0",
+        "t GROUP BY k", "t GROUP BY i, s", "(SELECT * FROM t GROUP BY k) WHERE i <> 3",
+        "(SELECT * FROM t ORDER BY r DESC LIMIT 2000)",
+        "(SELECT *, rank() OVER (PARTITION BY s ORDER BY r) AS place FROM t) WHERE place < 200"};
+    static const char *const limits[] = {"", "", " LIMIT 1", " LIMIT 10", " LIMIT 30 OFFSET 250",
+                                         " LIMIT 1500"};
+    const unsigned calls = (unsigned)random_below(&seed, 4);
+
+    query.size = 0;
+    put("SELECT k, %s", PICK(terms));
+    for (unsigned i = 0; i < calls; i++) {
+        put(", ");
+        put_window_call();
+    }
+    put(" FROM %s", PICK(sources));
+    if (calls && !random_below(&seed, 6)) put(" QUALIFY rank() OVER (PARTITION BY i ORDER BY d) < 9");
+    if (calls && random_below(&seed, 3)) return;
+    put(" ORDER BY ");
+    put_terms(1 + (unsigned)random_below(&seed, 3));
+    put("%s", PICK(limits));
+}
+
+/* Each flavor becomes a row group, with encodings of its own. */
+static void insert_flavor(unsigned first, unsigned count, unsigned flavor)
+{
+    run_on_both("BEGIN");
+    for (unsigned row = first; row < first + count; row += 20) {
+        query.size = 0;
+        put("INSERT INTO t VALUES ");
+        for (unsigned i = 0; i < 20; i++) {
+            if (i) put(",");
+            random_row(&query, &seed, row + i, flavor);
+        }
+        run_on_both(query.text);
+    }
+    run_on_both("COMMIT");
+}
+
+START_TEST(random_sorts_and_windows_agree_with_row_tables)
+{
+    const unsigned count = suite_counts(24, 160, 4000);
+    unsigned compared = 0, typed = 0;
+
+    seed = suite_seed("random_sorts_and_windows_agree_with_row_tables", 1);
+    create_table("t" RANDOM_COLUMNS, false);
+    insert_flavor(0, 1100, 0);
+    insert_flavor(1100, 1100, 4);
+    for (unsigned i = 0; i < count; i++) {
+        if (i == count / 4) insert_flavor(600, 1100, 2);
+        if (i == count / 2) {
+            insert_flavor(2200, 520, 1);
+            insert_flavor(2720, 520, 3);
+            run_on_both("DELETE FROM t WHERE k % 7 = 3; UPDATE t SET i = 99 WHERE k % 200 = 1");
+        }
+        make_query();
+        compared += agrees(i % 3 ? sides[TYPED] : small, query.text);
+        typed += strstr(plan_of(sides[TYPED], "QUERY PLAN", query.text), "VECTOR SORT") != NULL;
+    }
+    ck_assert_uint_gt(compared, count - count / 4);
+    ck_assert_uint_gt(typed, count - count / 6);
+}
+END_TEST
+
+/* ---- larger tables ------------------------------------------------------------------------ */
+
+/* Four row groups, in the order of `id` and `at`. */
+static void fill_log(unsigned rows)
+{
+    create_table("log(id INTEGER, at TIMESTAMP, day DATE, who INTEGER, path TEXT, cost REAL, "
+                 "price DECIMAL(18, 2))", true);
+    for (unsigned part = 0; part < 4; part++) {
+        query.size = 0;
+        put("WITH RECURSIVE n(i) AS (SELECT %u UNION ALL SELECT i + 1 FROM n WHERE i + 1 < %u) "
+            "INSERT INTO log SELECT i, datetime(1700000000 + i / 2 * 61, 'unixepoch'), "
+            "date(1700000000 + i * 7919 %% 400 * 86400, 'unixepoch'), i * 7919 %% 211, "
+            "'/a/long/common/prefix/' || (i * 104729 %% 5003) || substr('xxxxxxxxx', 1, i %% 9), "
+            "iif(i %% 97, (i * 15485863 %% 100003 - 30000) / 100.0, NULL), "
+            "iif(i %% 10, printf('%%d.%%02d', i * 31 %% 500, i %% 100), NULL) FROM n",
+            rows / 4 * part, rows / 4 * (part + 1));
+        run_on_both(query.text);
+    }
+}
+
+static const char *const log_queries[] = {
+    "SELECT id, cost FROM log ORDER BY cost",
+    "SELECT id FROM log ORDER BY path DESC, day",
+    "SELECT id, price FROM log ORDER BY who % 2, price DESC, at DESC",
+    "SELECT * FROM log ORDER BY at DESC LIMIT 7",
+    "SELECT * FROM log ORDER BY who DESC, day LIMIT 9000 OFFSET 11",
+    "SELECT id, rank() OVER w, lag(at, 1, at) OVER w, sum(price) OVER w, avg(cost) OVER (w ROWS 9 "
+    "PRECEDING) FROM log WINDOW w AS (PARTITION BY who ORDER BY day)",
+    "SELECT id, max(path) OVER (PARTITION BY day ORDER BY cost RANGE 50.5 PRECEDING), "
+    "stddev(cost) OVER (PARTITION BY who ORDER BY id ROWS 5 PRECEDING) FROM log",
+    "SELECT count(*), sum(id) FROM (SELECT id, row_number() OVER (PARTITION BY path ORDER BY at "
+    "DESC) AS n FROM log) WHERE n = 1"};
+
+START_TEST(large_sorts_and_windows_agree_in_memory_and_spilled)
+{
+    sdb_stats before = {.size = sizeof before}, after = before;
+
+    fill_log(suite_counts(20000, 36000, 200000));
+    for (size_t i = 0; i < sizeof log_queries / sizeof *log_queries; i++) {
+        check_typed(sides[TYPED], log_queries[i]);
+        OK(sdb_stat(dbs[TYPED], &before));
+        check_typed(small, log_queries[i]);
+        OK(sdb_stat(dbs[TYPED], &after));
+        if (!strstr(log_queries[i], "LIMIT 7"))
+            ck_assert_msg(after.spilled_bytes > before.spilled_bytes, "%s", log_queries[i]);
+    }
+    check_typed(sides[TYPED], "SELECT id, sum(cost) OVER (ORDER BY at) FROM log");
+    ck_assert(agrees(small, "SELECT id, sum(cost) OVER (ORDER BY at) FROM log"));
+}
+END_TEST
+
+START_TEST(limit_skips_row_groups_and_keeps_ties_in_order)
+{
+    fill_log(8000);
+    ck_assert_ptr_null(strstr(plan_of(sides[TYPED], "ANALYZE",
+                                      "SELECT * FROM log ORDER BY id DESC LIMIT 3"),
+                              "VECTOR SCAN log (rows=8000"));
+    check_typed(sides[TYPED], "SELECT id FROM log ORDER BY id / 1000 % 2 DESC LIMIT 5");
+    check_typed(sides[TYPED], "SELECT path, count(*) FROM log GROUP BY 1 ORDER BY 2 DESC LIMIT 10");
+    check_typed(sides[TYPED], "SELECT day, sum(sum(cost)) OVER (ORDER BY day) FROM log GROUP BY 1");
+    check_typed(sides[TYPED], "WITH top AS (SELECT who, count(*) AS n FROM log GROUP BY 1) SELECT "
+                              "id, n FROM log JOIN top USING (who) ORDER BY n, id DESC LIMIT 20");
+}
+END_TEST
+
+START_TEST(insert_and_create_read_typed_queries)
+{
+    static const char insert[] = "INSERT INTO copy SELECT id + 1, path FROM log WHERE who < 100";
+
+    fill_log(8000);
+    create_table("copy(id INTEGER, path TEXT)", true);
+    ck_assert_ptr_nonnull(strstr(plan_of(sides[TYPED], "QUERY PLAN", insert), "VECTOR SCAN log"));
+    run_on_both(insert);
+    run_on_both("INSERT INTO copy SELECT -id, path FROM copy WHERE id % 2");
+    run_on_both("CREATE TABLE ranked AS SELECT id, rank() OVER (ORDER BY path) FROM copy");
+    ck_assert(agrees(sides[TYPED], "SELECT * FROM copy"));
+    ck_assert(agrees(sides[TYPED], "SELECT * FROM ranked"));
+}
+END_TEST
+
+START_TEST(window_errors_are_those_of_row_tables)
+{
+    static const char *const queries[] = {
+        "SELECT ntile(who) OVER (ORDER BY id) FROM log",
+        "SELECT nth_value(id, 0) OVER (ORDER BY id) FROM log",
+        "SELECT sum(id) OVER (ORDER BY id ROWS -1 PRECEDING) FROM log",
+        "SELECT sum(id) OVER (ORDER BY id, who RANGE 1 PRECEDING) FROM log",
+        "SELECT sum(9223372036854775807 - id) OVER (ORDER BY id ROWS 1 PRECEDING) FROM log"};
+
+    fill_log(400);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        const sdb_status expected = sdb_sql_exec(sides[ROWS_ONLY], queries[i], NULL, NULL);
+        char message[200];
+
+        (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+        ck_assert_int_lt(expected, SDB_OK);
+        ck_assert_int_eq(sdb_sql_exec(sides[TYPED], queries[i], NULL, NULL), expected);
+        ck_assert_str_eq(sdb_errmsg(), message);
+    }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("vector_order");
+    TCase *random = tcase_create("random"), *sql = tcase_create("sql");
+
+    tcase_add_test(random, random_sorts_and_windows_agree_with_row_tables);
+    tcase_add_test(sql, large_sorts_and_windows_agree_in_memory_and_spilled);
+    tcase_add_test(sql, limit_skips_row_groups_and_keeps_ties_in_order);
+    tcase_add_test(sql, insert_and_create_read_typed_queries);
+    tcase_add_test(sql, window_errors_are_those_of_row_tables);
+    for (int i = 0; i < 2; i++) {
+        TCase *cases = i ? sql : random;
+
+        tcase_set_timeout(cases, 600);
+        tcase_add_checked_fixture(cases, open_sides, close_sides);
+        suite_add_tcase(suite, cases);
+    }
+    return suite_run(suite);
+}
