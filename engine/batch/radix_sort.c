@@ -227,7 +227,8 @@ static sdb_status scatter_stripe(void *context, size_t stripe, unsigned seat)
     const unsigned shift = s->shift;
 
     (void)seat;
-    for (size_t i = 0; i < r.count; i++) to[next[r.items[i] >> shift & (DIGITS - 1)]++] = r.items[i];
+    for (size_t i = 0; i < r.count; i++)
+        to[next[r.items[i] >> shift & (DIGITS - 1)]++] = r.items[i];
     return SDB_OK;
 }
 

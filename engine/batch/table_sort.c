@@ -236,7 +236,8 @@ static uint64_t fill_fields(const void *context, struct radix_range r, unsigned 
         for (size_t i = 0; f->has_nulls && f->first >= r.position && i < r.count; i++) {
             const bool is_null = ordinal_is_null(&f->ordinals, (uint32_t)(r.items[i] & row_mask));
 
-            r.items[i] |= (uint64_t)(is_null == f->term->nulls_last) << 63 >> (f->first - r.position);
+            r.items[i] |=
+                (uint64_t)(is_null == f->term->nulls_last) << 63 >> (f->first - r.position);
         }
         if (f->bits && first < end && first + f->bits > r.position)
             fill_field(f, r, (int)((int64_t)first - (int64_t)r.position), row_mask);

@@ -25,7 +25,8 @@ static inline int sort_term_compare(const struct sort_term *term, const struct v
     const int a_is_null = a->type == VALUE_NULL, b_is_null = b->type == VALUE_NULL;
     int order;
 
-    if (a_is_null || b_is_null) return term->nulls_last ? a_is_null - b_is_null : b_is_null - a_is_null;
+    if (a_is_null || b_is_null)
+        return term->nulls_last ? a_is_null - b_is_null : b_is_null - a_is_null;
     order = sdb__value_compare(a, b, (enum ordered_text)term->collation);
     return term->descending ? (order < 0) - (order > 0) : (order > 0) - (order < 0);
 }

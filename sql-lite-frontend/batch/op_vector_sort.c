@@ -96,7 +96,8 @@ static sdb_status sorted_read(void *reader, int column, struct selection s,
     const struct sorted_rows *slice = &r->op->sorter.slice;
 
     if ((unsigned)column < r->op->passed)
-        sdb__row_table_gather(&slice->table.columns[column], slice->rows + r->first, s, buffer, out);
+        sdb__row_table_gather(&slice->table.columns[column], slice->rows + r->first, s, buffer,
+                              out);
     else
         sdb__window_read(&r->op->results.items[(unsigned)column - r->op->passed], r->first, s,
                          buffer, out);

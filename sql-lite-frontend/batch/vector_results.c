@@ -47,7 +47,8 @@ static struct typed_query *new_stage(struct typed_query *root, struct op *input)
     struct fact *columns = sdb__plan_alloc(planner, input->width, sizeof *columns);
 
     if (!q || !source || !columns) return NULL;
-    for (unsigned i = 0; i < input->width; i++) columns[i] = (struct fact){.name = "", .used = true};
+    for (unsigned i = 0; i < input->width; i++)
+        columns[i] = (struct fact){.name = "", .used = true};
     *source = (struct source){.number = planner->next_source++, .columns = columns,
                               .column_count = input->width};
     q->planner = planner;

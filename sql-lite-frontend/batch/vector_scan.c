@@ -37,7 +37,7 @@ static sdb_status open_subquery(struct execution *e, struct input *input)
 {
     const struct relation *r = input->relation;
     struct vector_stream stream = sdb__stream_of_rows(r->rows);
-    const sdb_status status = r->child ? SDB_OK : sdb__stream_open(r->rows, &stream);
+    const sdb_status status = r->child ? SDB_OK : sdb__open_stream(r->rows, &stream);
 
     /* The input of a stage is a typed operator of the same SELECT, which knows what failed. */
     if (status != SDB_OK)

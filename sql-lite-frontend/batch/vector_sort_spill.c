@@ -51,7 +51,8 @@ static sdb_status write_blocks(struct vector_sorter *sorter, struct sorter_seat 
                                struct buffer *bytes)
 {
     const size_t row_bytes = slice_row_bytes(sorter, &sorted->table);
-    const size_t size = sizeof(struct run_block) + (sorter->plan->order.count + 1) * sizeof(struct value);
+    const size_t size =
+        sizeof(struct run_block) + (sorter->plan->order.count + 1) * sizeof(struct value);
     uint64_t most = sorter->max_bytes / sorter->seat_count / BLOCKS_PER_RUN_MIN;
     struct run_block **link = &seat->runs->block;
 
@@ -202,9 +203,10 @@ static sdb_status read_run(struct vector_sorter *sorter, struct sorter_seat *sea
                   ? count
                   : find_cut(sorter->plan, seat->vectors, run->row, count, end);
         if (cut > run->row)
-            TRY(sdb__row_buffer_append(&seat->buffer, seat->vectors,
-                                       (struct selection){sdb__vector_all + run->row, cut - run->row},
-                                       0, seat->vectors[width].ints));
+            TRY(sdb__row_buffer_append(
+                &seat->buffer, seat->vectors,
+                (struct selection){sdb__vector_all + run->row, cut - run->row}, 0,
+                seat->vectors[width].ints));
         run->row = cut;
         if (cut < count) break;
         sdb__spill_file_discard(sorter->file, run->block->id);

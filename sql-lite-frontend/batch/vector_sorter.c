@@ -111,7 +111,7 @@ static bool is_seat_full(const struct vector_sorter *sorter, const struct row_bu
     const uint64_t bytes = peak_bytes(sorter, buffer);
 
     return (bytes > SEAT_BYTES_MIN && bytes > sorter->max_bytes / sorter->seat_count) ||
-           buffer->rows > ROW_TABLE_ROWS_MAX / STREAM_SEATS_MAX * 8;
+           buffer->rows + VECTOR_ROWS > ROW_TABLE_ROWS_MAX / sorter->seat_count;
 }
 
 static sdb_status take_batch(void *context, struct stream_batch *batch)
@@ -213,7 +213,7 @@ sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter, const struct so
 
     *sorter = (struct vector_sorter){.plan = plan, .run = child->eval.run, .most = most};
     sdb__memory_pool_init(&sorter->pool, sorter->run->allocator, 0);
-    status = sdb__stream_open(child, &input);
+    status = sdb__open_stream(child, &input);
     if (status == SDB_OK) status = collect_rows(sorter, &input);
     sorter->input = NULL;
     op_close(child);

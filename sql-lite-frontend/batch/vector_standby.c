@@ -109,7 +109,7 @@ void sdb__vector_ignore_order(struct op *op)
         r->query->is_unordered = true;
 }
 
-sdb_status sdb__stream_open(struct op *op, struct vector_stream *out)
+sdb_status sdb__open_stream(struct op *op, struct vector_stream *out)
 {
     struct retry_op *r = op->kind == &retry_kind ? (struct retry_op *)op : NULL;
     sdb_status status;

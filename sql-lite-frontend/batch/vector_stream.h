@@ -60,7 +60,7 @@ static inline bool op_is_stream(const struct op *op)
 /* Whether an operator is planned to produce vectors. Its standby plan may still produce rows. */
 bool sdb__op_has_vectors(const struct op *op);
 /* Opens any operator as a stream. The caller closes its readers, and then the operator. */
-SDB_MUST_USE sdb_status sdb__stream_open(struct op *op, struct vector_stream *out);
+SDB_MUST_USE sdb_status sdb__open_stream(struct op *op, struct vector_stream *out);
 /* A stream of one morsel, whose `seek` opens the operator and whose batches are its rows. */
 struct vector_stream sdb__stream_of_rows(struct op *op);
 extern const struct vector_source sdb__row_source;

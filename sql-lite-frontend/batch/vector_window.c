@@ -103,7 +103,8 @@ static sdb_status run_ranking(struct window_work *work)
     const bool is_share = kind == WINDOW_PERCENT_RANK || kind == WINDOW_CUME_DIST;
 
     work->context = sdb__window_new_vector(work, is_share ? VECTOR_REAL : VECTOR_INT, false);
-    work->compute = is_share ? compute_shares : kind == WINDOW_NTILE ? compute_tiles : compute_ranks;
+    work->compute =
+        is_share ? compute_shares : kind == WINDOW_NTILE ? compute_tiles : compute_ranks;
     return work->context ? sdb__window_run(work) : SDB_NOMEM;
 }
 

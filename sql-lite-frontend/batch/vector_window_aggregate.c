@@ -237,13 +237,15 @@ static sdb_status run_sums(struct window_work *work, struct operands *o)
     enum vector_type type = VECTOR_INT;
 
     if (call->kernel == KERNEL_SUM) {
-        const struct vector *v = o->vector = &work->sorted->table.columns[call->args->column].vector;
+        const struct vector *v = &work->sorted->table.columns[call->args->column].vector;
 
+        o->vector = v;
         if (is_decimal ? v->type != VECTOR_DECIMAL : v->type > VECTOR_NUMERIC) return SDB_END;
         o->result = strcmp(name, "avg") == 0     ? SUM_AVG
                     : strcmp(name, "total") == 0 ? SUM_TOTAL
                                                  : SUM_SUM;
-        type = o->result != SUM_SUM ? VECTOR_REAL : v->type == VECTOR_NUMERIC ? VECTOR_MIXED : v->type;
+        type = v->type == VECTOR_NUMERIC ? VECTOR_MIXED : v->type;
+        if (o->result != SUM_SUM) type = VECTOR_REAL;
     }
     TRY(make_operands(o));
     if (!find_unit(o) && !MUTANT(window_sum_loses_bits)) return SDB_END;

@@ -69,7 +69,8 @@ static uint32_t find_range_edge(struct frame_cursor *c, uint32_t at, bool is_end
     struct value edge;
 
     if (!value_is_number(&own)) return is_end ? c->peers_end : c->peers_start;
-    edge = sdb__window_shifted(&own, &c->call->offsets[is_end], is_preceding != c->term->descending);
+    edge =
+        sdb__window_shifted(&own, &c->call->offsets[is_end], is_preceding != c->term->descending);
     while (place > c->start && !is_before_edge(c, place - 1, &edge, is_end)) place--;
     while (place < c->end && is_before_edge(c, place, &edge, is_end)) place++;
     return c->edges[is_end].at = place;

@@ -153,7 +153,8 @@ static bool plan_call(struct window_planning *p, const struct expr *x, struct wi
     if (x->list.first)
         call->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &is_written);
     for (unsigned i = 0; i < 2; i++)
-        if (offsets[i] && sdb__compile(planner, offsets[i], &scope, &call->offset_codes[i]) != SDB_OK)
+        if (offsets[i] &&
+            sdb__compile(planner, offsets[i], &scope, &call->offset_codes[i]) != SDB_OK)
             return false;
     call->offset_unit = w->unit;
     if (call->kernel > KERNEL_SHIFT) return true;

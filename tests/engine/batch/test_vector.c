@@ -66,7 +66,7 @@ START_TEST(explain_shows_which_operators_run)
     PLAN_HAS("SELECT group_concat(name) FROM f", "|AGGREGATE");
     PLAN_HAS("SELECT 1 FROM f WHERE id > (SELECT max(id) FROM d WHERE d.id < f.d)", "CORRELATED");
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM d", "VECTOR"));
-    ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT rank() OVER () FROM f", "VECTOR"));
+    ck_assert(plan_has("EXPLAIN QUERY PLAN SELECT rank() OVER () FROM f", "VECTOR SORT"));
     add_facts(2001, 10000);
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM f WHERE rowid = 5", "VECTOR"));
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM f ORDER BY rowid LIMIT 5", "VECTOR"));

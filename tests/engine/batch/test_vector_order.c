@@ -7,12 +7,12 @@
 
 #include "engine/base/bytes.h"
 #include "tests/engine/batch/vector_tests.h"
-#include "tests/lib/scratch.h"
 
 #define PICK(list) ((list)[random_below(&seed, sizeof(list) / sizeof *(list))])
 
 enum { TYPED, ROWS_ONLY, SMALL_BUDGET = 1200 << 10 };
 
+static struct kv_folder folder;
 static sdb_db *dbs[2];
 static sdb_sql *sides[2], *small;
 static uint64_t seed;
@@ -34,7 +34,8 @@ static void open_sides(void)
     sdb_options options = SDB_OPTIONS_INIT;
 
     options.scan_threads = 3;
-    OK(sdb_open(scratch_path("columns.sdb"), &options, &dbs[TYPED]));
+    kv_folder_make(&folder);
+    OK(sdb_open(kv_in(&folder, "columns.sdb"), &options, &dbs[TYPED]));
     OK(sdb_open(":memory:", NULL, &dbs[ROWS_ONLY]));
     for (int i = 0; i < 2; i++) sides[i] = open_connection(dbs[i], 0);
     small = open_connection(dbs[TYPED], SMALL_BUDGET);
@@ -47,6 +48,7 @@ static void close_sides(void)
         sdb_sql_close(sides[i]);
         OK(sdb_close(dbs[i]));
     }
+    kv_folder_remove(&folder);
 }
 
 static void run_on_both(const char *text)
@@ -59,8 +61,9 @@ static void create_table(const char *definition, bool is_strict)
     for (int i = 0; i < 2; i++) {
         char text[400];
 
-        (void)snprintf(text, sizeof text, "CREATE TABLE %s %s%s", definition,
-                       is_strict ? "STRICT " : "", i == TYPED ? "ENGINE = COLUMN" : "");
+        (void)snprintf(text, sizeof text, "CREATE TABLE %s %s%s%s", definition,
+                       is_strict ? "STRICT" : "", is_strict && i == TYPED ? ", " : "",
+                       i == TYPED ? "ENGINE = COLUMN" : "");
         MUST(sdb_sql_exec(sides[i], text, NULL, NULL));
     }
 }
@@ -101,7 +104,8 @@ static bool agrees(sdb_sql *typed, const char *text)
     size_t same = 0;
 
     for (int i = 0; i < 2; i++) {
-        const sdb_status status = sdb_sql_exec(i ? sides[ROWS_ONLY] : typed, text, digest_row, &got[i]);
+        const sdb_status status =
+            sdb_sql_exec(i ? sides[ROWS_ONLY] : typed, text, digest_row, &got[i]);
 
         if (status == SDB_LIMIT && strstr(sdb_errmsg(), "integer overflow"))
             overflows = true;
@@ -184,7 +188,7 @@ static void put_window_call(void)
         "lag(@)", "lead(@, 2)", "lag(@, i, 'none')", "lead(@, 1, d)", "first_value(@)",
         "last_value(@)", "nth_value(@, 3)", "count(*)", "count(@)", "sum(@)", "sum(n)", "sum(r)",
         "avg(@)", "total(@)", "min(@)", "max(@)", "sum(i) FILTER (WHERE @ > 2)",
-        "max(@) FILTER (WHERE i > 2)", "median(k)", "sum(iif(k % 50, r, 1e300))"};
+        "max(@) FILTER (WHERE i > 2)", "median(k + 0)", "sum(iif(k % 50, r, 1e300))"};
     const unsigned order_count = (unsigned)random_below(&seed, 3);
 
     for (const char *at = PICK(calls); *at; at++)
@@ -219,7 +223,8 @@ static void make_query(void)
         put_window_call();
     }
     put(" FROM %s", PICK(sources));
-    if (calls && !random_below(&seed, 6)) put(" QUALIFY rank() OVER (PARTITION BY i ORDER BY d) < 9");
+    if (calls && !random_below(&seed, 6))
+        put(" QUALIFY rank() OVER (PARTITION BY i ORDER BY d) < 9");
     if (calls && random_below(&seed, 3)) return;
     put(" ORDER BY ");
     put_terms(1 + (unsigned)random_below(&seed, 3));
@@ -320,10 +325,14 @@ END_TEST
 
 START_TEST(limit_skips_row_groups_and_keeps_ties_in_order)
 {
+    sdb_sql *one_thread;
+
     fill_log(8000);
-    ck_assert_ptr_null(strstr(plan_of(sides[TYPED], "ANALYZE",
-                                      "SELECT * FROM log ORDER BY id DESC LIMIT 3"),
-                              "VECTOR SCAN log (rows=8000"));
+    OK(sdb_sql_open(dbs[TYPED], NULL, &one_thread));
+    ck_assert_ptr_nonnull(
+        strstr(plan_of(one_thread, "ANALYZE", "SELECT * FROM log ORDER BY id DESC LIMIT 3"),
+               "VECTOR SCAN log (rows=2000"));
+    sdb_sql_close(one_thread);
     check_typed(sides[TYPED], "SELECT id FROM log ORDER BY id / 1000 % 2 DESC LIMIT 5");
     check_typed(sides[TYPED], "SELECT path, count(*) FROM log GROUP BY 1 ORDER BY 2 DESC LIMIT 10");
     check_typed(sides[TYPED], "SELECT day, sum(sum(cost)) OVER (ORDER BY day) FROM log GROUP BY 1");
@@ -386,5 +395,5 @@ int main(void)
         tcase_add_checked_fixture(cases, open_sides, close_sides);
         suite_add_tcase(suite, cases);
     }
-    return suite_run(suite);
+    return kv_main(suite);
 }
