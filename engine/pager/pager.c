@@ -7,6 +7,7 @@
  * Costs: opening reads the page map. Not here: frames (frames.c), what the pages mean.
  */
 #include "engine/pager/optimistic.h"
+#include "engine/pager/pager_context.h"
 #include "engine/pager/pool.h"
 
 #include <stdlib.h>
@@ -352,4 +353,9 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
         s.misses += atomic_load(&p->counters[i].misses);
     }
     *out_stats = s;
+}
+
+void *sdb__pager_context(const struct pager *pager)
+{
+    return pager->options.floor ? pager->options.packing_context : NULL;
 }

@@ -14,7 +14,7 @@ struct remote_txn {
     struct ticket *ticket; /* of that session; NULL: no owner knows the transaction */
     uint64_t foreign;  /* sdb_share_version when it began */
     uint64_t failures; /* calls of sdb__guest_fail_all by then */
-    bool has_claims, has_fence;
+    bool has_claims, has_fence, has_rowids;
     bool has_prepared, is_replicated; /* the database, when it began */
 };
 
@@ -39,6 +39,7 @@ struct sdb_txn {
     struct gaps *snapshot_gaps; /* ranges in which the snapshot has no entry (writeset/gaps.h) */
     struct remote_txn remote;
     struct session *session; /* of the guest that it is served for, or NULL */
+    struct published_snapshot *published; /* its entry on the board of a shared file, or NULL */
     bool has_fence;
     uint64_t fenced_after; /* 1 + the snapshot in which a fence was last set; never reset */
 };

@@ -96,13 +96,14 @@ static sdb_status lock_op(void *context, const struct kv_op *op)
     if (!k) return SDB_NOMEM;
     if (op->superseded) return SDB_OK;
     p->info.changes++;
+    *(op_is_sequence(op) ? &k->has_raises : &k->has_edits) = true;
     if (op->code == OP_DELRANGE)
         add_range(&p->write_locks, op->keyspace, op->key, op->value);
     else
         reads_add_key(&p->write_locks, op->keyspace, op->key);
     /* A guest assigns some rowids itself, so they are read from the keys. Only tables use them. */
     if (op->code == OP_PUT && op->key.size == sizeof(uint64_t)) {
-        const int64_t rowid = (int64_t)(be64toh(get_u64(op->key.data)) ^ UINT64_C(1) << 63);
+        const int64_t rowid = rowid_of_key(op->key);
 
         if (rowid > k->last_rowid && rowid < INT64_MAX) k->last_rowid = rowid;
     }
@@ -135,6 +136,15 @@ static sdb_status derive_locks(struct prepared_txn *p, const sdb_txn *txn)
         add_range(&p->write_locks, k->label, none, none);
     }
     TRY(sdb__commit_each_op(&p->original, lock_op, p));
+    for (size_t i = 0; i < p->keyspace_count; i++) {
+        const struct prepared_keyspace *k = &p->keyspaces[i];
+
+        /* Merges beside edits are not redirected, so no other row may appear (sequence_rows.h). */
+        if (k->has_raises && (k->has_edits || k->is_claimed))
+            add_range(&p->write_locks, k->label, none, none);
+        else if (k->has_raises)
+            reads_add_key(&p->read_locks, k->label, RAISES_ONLY_KEY);
+    }
     TRY(lock_reads(p, &txn->reads));
     return lock_reads(p, txn->reads.guards);
 }

@@ -9,9 +9,11 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_state.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/sequence_rows.h"
 
 struct lock_check {
     sdb_db *db;
@@ -40,6 +42,37 @@ static sdb_status check_range(const struct lock_check *c, bool writes, uint32_t 
     return SDB_OK;
 }
 
+static bool locks_key(const struct read_set *locks, uint32_t id, struct bytes key)
+{
+    return sdb__reads_overlap(locks, id, key, READ_WITH, key);
+}
+
+/* A range that only happens to contain the key also contains the next one. */
+static bool only_raises(const struct prepared_txn *p, uint32_t id)
+{
+    static const uint8_t next[2];
+
+    return locks_key(&p->read_locks, id, RAISES_ONLY_KEY) &&
+           !locks_key(&p->read_locks, id, (struct bytes){next, sizeof next});
+}
+
+/* Outside the slots, two new rows with the same rowid may be those of different tables. */
+static bool commutes_with_raises(const struct kv_op *op)
+{
+    return op_is_sequence(op) && op->key.size == sizeof(uint64_t) &&
+           (!op_creates_sequence(op) || rowid_of_key(op->key) / SEQUENCE_SLOTS == 1);
+}
+
+static sdb_status check_raise(const struct lock_check *c, const struct kv_op *op)
+{
+    for (const struct prepared_txn *p = c->db->prepared.first; p; p = p->next)
+        if (p->holds_locks && (locks_key(&p->read_locks, op->keyspace, op->key) ||
+                               (locks_key(&p->write_locks, op->keyspace, op->key) &&
+                                !only_raises(p, op->keyspace))))
+            return fail_locked(c, p, op->keyspace);
+    return SDB_OK;
+}
+
 static sdb_status check_op(void *context, const struct kv_op *op)
 {
     const struct lock_check *c = context;
@@ -47,6 +80,8 @@ static sdb_status check_op(void *context, const struct kv_op *op)
     const struct bytes none = {NULL, 0};
 
     if (!keyspace || keyspace_is_internal(keyspace)) return SDB_OK;
+    if (op_is_sequence(op) && op->superseded) return SDB_OK; /* its key was not redirected */
+    if (commutes_with_raises(op)) return check_raise(c, op);
     switch (op->code) {
     case OP_PUT:
     case OP_DEL:
@@ -138,6 +173,15 @@ sdb_status sdb__prepared_check_claim(const sdb_keyspace *keyspace)
 
     TRY(sdb__prepared_refresh(c.db));
     return check_range(&c, true, keyspace->tree.id, none, READ_TO_END, none);
+}
+
+void sdb__prepared_each_claim(const sdb_db *db, const struct write_set *writes,
+                              void (*fn)(const sdb_keyspace *keyspace))
+{
+    const struct prepared_txn *p = sdb__prepared_running(db, writes);
+
+    for (size_t i = 0; p && p->phase != PHASE_PREPARE && i < p->keyspace_count; i++)
+        if (p->keyspaces[i].is_claimed && p->keyspaces[i].keyspace) fn(p->keyspaces[i].keyspace);
 }
 
 /* Other members could not apply a commit that exceeds the limit, so a leader observes it. */

@@ -343,10 +343,15 @@ sdb_status sdb__phase_finish(sdb_db *db, struct phase_request request, sdb_durab
 
 static sdb_status before_prepare(sdb_txn *txn, const char *id)
 {
+    sdb_keyspace *records;
+
     if (!txn || !id) return FAIL(SDB_INVALID, "sdb_txn_prepare: an argument is NULL");
     TRY(sdb__db_alive(txn->db));
     if (!(txn->flags & SDB_TXN_WRITE) || !txn->has_snapshot)
         return FAIL(SDB_INVALID, "a read-only transaction or a batch cannot be prepared");
+    /* From the existence of this keyspace, data models know that they are not alone. */
+    if (txn->hooks && !db_is_guest(txn->db) && !db_is_follower(txn->db))
+        TRY(sdb__keyspace_prepared(txn->db, &records));
     TRY(sdb__txn_before_commit(txn));
     return txn->cursors ? FAIL(SDB_INVALID, "the transaction has open cursors, and was aborted: "
                                             "close them before preparing it") : SDB_OK;

@@ -3,6 +3,9 @@
 #ifndef SDB_INDEX_KV_PREPARED_PREPARED_TXN_H
 #define SDB_INDEX_KV_PREPARED_PREPARED_TXN_H
 
+#include <endian.h>
+
+#include "engine/base/bytes.h"
 #include "index/kv/core/two_phase.h"
 
 /* The first byte of a record's key. */
@@ -13,6 +16,7 @@ struct prepared_keyspace {
     uint32_t label;         /* its id in the database that prepared the transaction */
     sdb_keyspace *keyspace; /* NULL: it does not exist here */
     bool is_claimed;
+    bool has_raises, has_edits; /* MERGE_SEQUENCE, and other operations; only while it prepares */
     int64_t last_rowid;
     uint64_t counters[KEYSPACE_COUNTERS];
 };
@@ -38,9 +42,21 @@ struct prepared_txn {
     struct write_set original; /* its own changes, during PHASE_PREPARE */
 };
 
+/*
+ * A read lock on exactly this key, which is no rowid, says that the transaction's only changes in
+ * the keyspace are MERGE_SEQUENCE. Those commute, so other such merges may pass its write locks.
+ */
+#define RAISES_ONLY_KEY ((struct bytes){(const uint8_t *)"", 1})
+
 static inline struct bytes bytes_of_text(const char *text)
 {
     return (struct bytes){(const uint8_t *)text, strlen(text)};
+}
+
+/* The key has 8 bytes. */
+static inline int64_t rowid_of_key(struct bytes key)
+{
+    return (int64_t)(be64toh(get_u64(key.data)) ^ UINT64_C(1) << 63);
 }
 
 /* ---- prepared_header.c ---- */

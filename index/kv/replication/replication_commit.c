@@ -12,6 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/commit_steps.h"
 
 enum { SETS_MAX = 5, PIECES_MAX = 16 };
@@ -174,6 +175,9 @@ static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct s
         for (struct write_chunk *chunk = c->data->first; chunk; chunk = chunk->next)
             sdb__merge_hide(chunk->data, chunk->used);
     db->commit_ms = c->time_ms ? c->time_ms : sdb__db_now_ms(db);
+    if (status == SDB_OK && db->host)
+        status = sdb__host_before_log(db, c->data ? c->data : list->sets[0],
+                                      SDB_DURABILITY_DEFAULT, c->with && c->with->tells_host);
     if (status == SDB_OK) status = append(db, list, &c->lsn);
     if (status != SDB_OK) {
         if (may_leave_many) sdb__snapshot_publish(db, db->last_commit);

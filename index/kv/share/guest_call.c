@@ -110,18 +110,26 @@ static sdb_status prepare(struct caller *caller, bool prepares)
     return call->prepared;
 }
 
+static bool is_repeatable(unsigned op)
+{
+    return request_only_reads(op) || op == REQUEST_BEGIN || op == REQUEST_END ||
+           op == REQUEST_PING || op == REQUEST_CATALOG || op == REQUEST_COUNT;
+}
+
 static enum channel_result serve_here(struct call *call, struct session *session)
 {
     const struct buffer *request = &call->out->buffer;
     struct wire_out *reply = &call->lane->reply;
     const struct write_lease *lease = &session->host->db->io->lease;
     struct guest *guest = call->guest;
-    bool is_served = sdb__write_lease_enter(lease); /* so that its outcome is never in doubt */
+    /* A section keeps the outcome from being in doubt. Without one, the call can be repeated. */
+    const bool has_section = !is_repeatable(*request->data);
+    bool is_served = !has_section || sdb__write_lease_enter(lease);
 
     if (is_served) {
         is_served = sdb__host_serve(session, &call->caller,
                                     (struct bytes){request->data, request->size}, reply);
-        sdb__write_lease_leave(lease);
+        if (has_section) sdb__write_lease_leave(lease);
     }
     (void)pthread_mutex_lock(&guest->mutex);
     if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
@@ -185,6 +193,9 @@ static sdb_status read_reply(struct call *call)
     sdb__guest_note_visible(db, get_u64(head + REPLY_VISIBLE));
     if (call->txn && get_u32(head + REPLY_TXN))
         call->txn->remote.id = get_u32(head + REPLY_TXN) % TXN_READ_COUNT;
+    /* After a failed hand-over, the entry that its id names may become another transaction's. */
+    else if (call->txn && (call->txn->remote.id & TXN_HANDS_OVER))
+        sdb__guest_disconnect(call->guest, call->epoch);
     if (call->has_prepared && call->prepared != SDB_OK) return call->prepared;
     if (status == SDB_OK)
         call->in = (struct wire_in){head + REPLY_HEAD, head + reply->size, false};

@@ -47,6 +47,27 @@ static bool remember_claim(struct guest *guest, struct guest_claim *claim)
     return is_new;
 }
 
+/* txn->claims begins with the newest, so each is put in front of the others. */
+sdb_status sdb__guest_adopt_claims(sdb_txn *txn)
+{
+    struct guest *guest = txn->db->guest;
+
+    txn->remote.has_claims = true;
+    while (txn->claims) {
+        sdb_keyspace *keyspace = txn->claims;
+        struct guest_claim *claim = sdb__mem_alloc(txn->db->allocator, sizeof *claim);
+
+        if (!claim) return SDB_NOMEM;
+        (void)pthread_mutex_lock(&guest->mutex);
+        *claim = (struct guest_claim){guest->claims, txn, keyspace->tree.id,
+                                      keyspace->claim.savepoint};
+        guest->claims = claim;
+        (void)pthread_mutex_unlock(&guest->mutex);
+        txn->claims = keyspace->claim.next; /* the old engine makes no more commits */
+    }
+    return SDB_OK;
+}
+
 void sdb__guest_forget_claims(const sdb_txn *txn, uint64_t savepoint)
 {
     struct guest *guest = txn->db->guest;

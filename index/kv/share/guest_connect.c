@@ -451,7 +451,7 @@ static sdb_status note_owner(struct guest *guest, const struct welcome *welcome)
     const sdb_db *db = guest->db;
     char *path;
 
-    if (db->archive && !db->readonly && !welcome->archives)
+    if (db->options.archive_folder && !db->shipper && !db->readonly && !welcome->archives)
         return FAIL(SDB_BUSY, "%s is open in a process that does not archive its log: give every "
                     "process the same archive folder", db->path);
     path = sdb__mem_strdup(db->allocator, welcome->path);

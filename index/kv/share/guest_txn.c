@@ -93,8 +93,9 @@ static sdb_status reopen_remote(sdb_txn *txn)
     unsigned resume = RESUME_WANTED;
     sdb_status status = SDB_CONFLICT;
 
-    if (!txn->snapshot.is_remote) resume |= RESUME_READS_ITSELF | RESUME_EXCLUSIVE;
-    if (txn->remote.has_fence) resume |= RESUME_EXCLUSIVE;
+    if (!txn->snapshot.is_remote) resume |= RESUME_READS_ITSELF;
+    if (txn->has_fence || txn->remote.has_fence) resume |= RESUME_FENCED;
+    if (txn->numbers || txn->remote.has_rowids) resume |= RESUME_HAS_ROWIDS;
     /* A maintenance step relies on what only its owner knew of other steps. */
     if (txn->remote.failures == atomic_load(&guest->failures) && !txn->remote.step &&
         (txn->snapshot.is_remote || !maintenance_in_step(&txn->db->maintenance)))
@@ -106,6 +107,7 @@ sdb_status sdb__guest_resume(sdb_txn *txn)
 {
     sdb_status status = SDB_END;
 
+    if (txn->claims) TRY(sdb__guest_adopt_claims(txn));
     for (unsigned i = 0; status == SDB_END && i < COMMIT_TRIES_MAX; i++) {
         status = reopen_remote(txn);
         if (!txn->remote.has_claims) return status;
@@ -398,7 +400,9 @@ int64_t sdb__guest_number(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 {
     int64_t next = highest;
 
-    if (txn->remote.id && (!sdb__share_holds_lock(txn->db) || txn->remote.has_prepared))
+    if (txn->has_snapshot && (!sdb__share_holds_lock(txn->db) || txn->remote.has_prepared)) {
         ASIDE(ask_number(txn, keyspace, highest, &next));
+        txn->remote.has_rowids = true;
+    }
     return next > highest ? next : highest + 1;
 }

@@ -39,6 +39,8 @@ void sdb__host_fence(sdb_txn *txn)
 
     if (txn->has_fence) return;
     txn->has_fence = true;
+    if (txn->published) txn->published->holds |= HOLDS_FENCE;
+    else if (host->board) host->board->lacks_counters = true;
     (void)pthread_mutex_lock(&host->mutex);
     host->fences++;
     session_of(txn)->fences++;
@@ -62,6 +64,8 @@ bool sdb__host_is_fenced(sdb_txn *txn)
     struct host *host = txn->db->host;
     bool is_fenced;
 
+    /* First, because a resumed transaction sets its fence before its orphan ends. */
+    if (sdb__host_has_fenced_orphan(host)) return true;
     (void)pthread_mutex_lock(&host->mutex);
     is_fenced = host->fences > session_of(txn)->fences ||
                 (host->has_had_guests && host->fence_ended > txn->snapshot.commit);
@@ -82,56 +86,52 @@ sdb_status sdb__serve_fence(struct request *r)
 
 /* ---- counters ----------------------------------------------------------------------------- */
 
-static uint64_t raise_counter(_Atomic uint64_t *counter, uint64_t floor)
-{
-    uint64_t before = atomic_load(counter);
-
-    while (before < floor && !atomic_compare_exchange_weak(counter, &before, floor)) continue;
-    return before;
-}
-
 void sdb__host_note_schema(struct host *host, uint64_t version)
 {
     if (host->board) (void)raise_counter(&host->board->schema, version);
 }
 
-/* The copy that the next owner starts from, because open transactions may use the numbers. */
-static _Atomic uint64_t *board_counter(const sdb_keyspace *keyspace, unsigned which)
+/* NULL if the keyspace has no entry on the board, and gets none. */
+static _Atomic uint64_t *board_counter(const sdb_keyspace *keyspace, unsigned which, bool creates)
 {
     const struct host *host = keyspace->db->host;
     struct board *board = host ? host->board : NULL;
 
-    if (!board || board->lacks_counters) return NULL;
+    if (!board) return NULL;
     for (unsigned i = 0; i < BOARD_MODELS; i++) {
         uint64_t id = board->models[i].keyspace;
 
+        if (!id && !creates) return NULL;
         if (!id &&
             atomic_compare_exchange_strong(&board->models[i].keyspace, &id, keyspace->tree.id))
             id = keyspace->tree.id;
         if (id == keyspace->tree.id) return &board->models[i].counters[which];
     }
-    board->lacks_counters = true;
+    if (creates) board->lacks_counters = true;
     return NULL;
 }
 
+/*
+ * The counter on the board is the one that counts, because an open transaction of a deposed owner
+ * takes numbers beside the next owner until its handle notices. The keyspace keeps an upper bound.
+ */
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,
                                uint64_t a, uint64_t b)
 {
-    _Atomic uint64_t *counter = &keyspace->counters[which], *copy;
+    _Atomic uint64_t *own = &keyspace->counters[which], *counter;
     uint64_t before = a;
 
     /* A follower does not see the leader's counters, so any number may be in use. */
     if (op == COUNTER_ADD && !a && atomic_load(&keyspace->db->is_follower))
         return UINT64_C(1) << 60;
-    copy = a || *counter ? board_counter(keyspace, which) : NULL;
-    /* A deposed owner's open transaction goes on taking numbers until the handle notices. */
-    if (copy && keyspace->db->host->board->has_deposed) (void)raise_counter(counter, *copy);
+    counter = board_counter(keyspace, which, a || b);
+    if (!counter) counter = own;
     if (op == COUNTER_ADD && !a) return atomic_load(counter);
-    if (op != COUNTER_SWAP)
+    if (op == COUNTER_SWAP)
+        (void)atomic_compare_exchange_strong(counter, &before, b);
+    else
         before = op == COUNTER_ADD ? atomic_fetch_add(counter, a) : raise_counter(counter, a);
-    else if (atomic_compare_exchange_strong(counter, &before, b) && copy)
-        (void)atomic_compare_exchange_strong(copy, &a, b);
-    if (copy) (void)raise_counter(copy, *counter);
+    if (counter != own) (void)raise_counter(own, *counter);
     return before;
 }
 

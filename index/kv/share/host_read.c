@@ -115,8 +115,7 @@ sdb_status sdb__serve_begin(struct request *r)
         sdb_txn_abort(txn);
         return status;
     }
-    r->served->is_exclusive = (wanted.flags & RESUME_EXCLUSIVE) && txn->flags != SDB_TXN_READ;
-    if (r->served->is_exclusive) sdb__host_fence(txn);
+    if (txn->flags != SDB_TXN_READ) sdb__host_renew_holds(txn, wanted.flags);
     if (atomic_load(&r->db->prepared.count)) r->flags |= REPLY_HAS_PREPARED;
     if (atomic_load(&r->db->replication)) r->flags |= REPLY_IS_REPLICATED;
     sdb__wire_put(r->out, r->served->id);

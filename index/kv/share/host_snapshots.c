@@ -6,6 +6,9 @@
  * owner opens them again as *orphans* while it replays the log, so the replay leaves the versions
  * that they need. Those that are older than the checkpoint come from an undo file (host_undo.c).
  * A guest resumes its transaction from a copy of the orphan, which lasts as long as the ticket.
+ * Until then the orphan stands in for the transaction's fence and rowids.
+ *
+ * The owner publishes the writers of its own handle too, under its member id: it may be deposed.
  */
 #include <assert.h>
 
@@ -13,7 +16,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/replicating.h"
-#include "index/kv/core/txn_state.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/share/share_host.h"
 
 struct orphan {
@@ -21,6 +24,7 @@ struct orphan {
     struct published_snapshot *entry;
     uint64_t ticket;
     bool is_unserved; /* it ends when this owner starts to serve the transaction */
+    bool has_rowids;  /* it counts in db->numbering */
     struct snapshot snapshot;
 };
 
@@ -45,6 +49,7 @@ struct published_snapshot *sdb__board_publish(struct board *board, uint64_t tick
             continue;
         atomic_store_explicit(&entry->now_ms, snapshot->now_ms, memory_order_relaxed);
         atomic_store_explicit(&entry->is_unserved, is_unserved, memory_order_relaxed);
+        atomic_store_explicit(&entry->holds, 0, memory_order_relaxed);
         entry->commit = snapshot->commit;
         return entry;
     }
@@ -74,6 +79,45 @@ uint64_t sdb__share_next_snapshot(const sdb_db *db, uint64_t from)
     return next;
 }
 
+/* ---- writers ------------------------------------------------------------------------------ */
+
+void sdb__host_publish_writer(sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+    const struct host *host = db->host;
+
+    assert(!txn->published);
+    if (!host->standby || db->guest || sdb__worker_is_engine_thread() ||
+        maintenance_in_step(&db->maintenance))
+        return;
+    for (;;) {
+        txn->published = sdb__board_publish(host->board, host->member->id, &txn->snapshot, false);
+        if (!txn->published) return;
+        /* Otherwise it has missed the undo file of a checkpoint, or the next owner's recovery. */
+        if (txn->snapshot.commit >= host->cut_commit && !host_is_deposed(host)) return;
+        sdb__host_unpublish_writer(txn);
+        if (db_is_guest(db) || host_is_deposed(host)) return;
+        sdb__snapshot_close(db, &txn->snapshot);
+        sdb__snapshot_open(db, &txn->snapshot);
+    }
+}
+
+/* The entry of a guest's transaction belongs to its session. */
+void sdb__host_unpublish_writer(sdb_txn *txn)
+{
+    if (!txn->session) sdb__board_unpublish(txn->published, txn->db->host->member->id);
+    txn->published = NULL;
+}
+
+void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t rowid)
+{
+    struct board_keyspace *shared = board_keyspace(txn->db->host->board, keyspace->tree.id);
+
+    if (!(txn->published->holds & HOLDS_ROWIDS)) txn->published->holds |= HOLDS_ROWIDS;
+    atomic_store_explicit(&shared->rowid_id, keyspace->tree.id, memory_order_relaxed);
+    atomic_store_explicit(&shared->rowid, rowid, memory_order_relaxed);
+}
+
 /* ---- orphans ------------------------------------------------------------------------------ */
 
 static void add_orphan(struct host *host, struct published_snapshot *entry, uint64_t commit,
@@ -83,7 +127,9 @@ static void add_orphan(struct host *host, struct published_snapshot *entry, uint
 
     if (!orphan) return; /* its transaction fails as retryable */
     *orphan = (struct orphan){.entry = entry, .ticket = entry->ticket, .is_unserved = is_unserved,
+                              .has_rowids = entry->holds & HOLDS_ROWIDS,
                               .snapshot = {.commit = commit, .now_ms = entry->now_ms}};
+    if (orphan->has_rowids && !MUTANT(orphan_rowids_reused)) host->db->numbering++;
     (void)sdb__snapshot_open_at(host->db, &orphan->snapshot, true);
     (void)pthread_mutex_lock(&host->orphan_mutex);
     orphan->next = host->orphans;
@@ -142,11 +188,25 @@ void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which)
             kept = orphan;
             continue;
         }
+        if (orphan->has_rowids && !MUTANT(orphan_rowids_reused)) host->db->numbering--;
         sdb__snapshot_close(host->db, &orphan->snapshot);
         sdb__mem_free(host->db->allocator, orphan);
     }
     host->orphans = kept;
     (void)pthread_mutex_unlock(&host->orphan_mutex);
+}
+
+bool sdb__host_has_fenced_orphan(struct host *host)
+{
+    const struct orphan *orphan;
+
+    if (!host->orphans || MUTANT(orphan_fence_ignored)) return false;
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    for (orphan = host->orphans; orphan; orphan = orphan->next)
+        if ((orphan->entry->holds & HOLDS_FENCE) && keeps_orphan(host, orphan, ORPHANS_ABANDONED))
+            break;
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+    return orphan != NULL;
 }
 
 void sdb__share_loaded(sdb_db *db)
@@ -193,6 +253,7 @@ bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_tx
     assert(txn->has_snapshot);
     if (txn->flags != SDB_TXN_READ && (!knows_past || board->lacks_counters)) return false;
     if (sdb__host_copy_orphan(host, wanted, txn)) return true;
+    if (wanted->flags & RESUME_FENCED) return false; /* no orphan has stood in for it */
     /* Otherwise the newest snapshot must show the same data. A writer was not expected. */
     if (!(wanted->flags & RESUME_READS_ITSELF) &&
         (wanted->now_ms || txn->snapshot.now_ms || txn->flags != SDB_TXN_READ))
@@ -202,15 +263,12 @@ bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_tx
             wanted->commit < txn->snapshot.commit);
 }
 
-/* A claim or a fence did not hold between the owners, so it counts for the whole database. */
-sdb_status sdb__host_confirm_exclusive(sdb_txn *txn)
+void sdb__host_renew_holds(sdb_txn *txn, unsigned resume_flags)
 {
-    sdb_db *db = txn->db;
-    struct board *board = db->host->board;
-
-    if (board->last_write > txn->snapshot.commit)
-        return FAIL(SDB_CONFLICT, "%s has a new owner, and another transaction has committed since "
-                    "this one began: retry it", db->path);
-    db->host->ends_all_claims = true;
-    return SDB_OK;
+    if (resume_flags & RESUME_FENCED) sdb__host_fence(txn);
+    if (!(resume_flags & RESUME_HAS_ROWIDS)) return;
+    assert(!txn->numbers);
+    txn->numbers = true;
+    txn->db->numbering++;
+    if (txn->published) txn->published->holds |= HOLDS_ROWIDS;
 }

@@ -18,9 +18,10 @@
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/pager_context.h"
 #include "index/kv/share/share_guest.h"
+#include "index/kv/writeset/spill_move.h"
 
-enum { ORPHAN_SWEEP_MS = 100 };
 /* The next owner replays the log while the guests wait. */
 enum { TAKEOVER_LOG_BYTES = 32 * 1024 * 1024 };
 
@@ -73,6 +74,28 @@ void sdb__host_vacate(struct host *host)
     host->has_place = false;
 }
 
+/* Under retire_mutex. */
+static void open_spill_pager(struct guest *standby)
+{
+    if (!standby->scratch_io) ASIDE(sdb__guest_open_scratch(standby, &standby->spill_pager));
+}
+
+struct pager *sdb__spill_successor(const struct pager *pager)
+{
+    sdb_db *db = sdb__pager_context(pager);
+    struct host *host = db ? db->host : NULL;
+    struct pager *successor;
+
+    if (!host || !host->standby || !host_is_deposed(host) || sdb__worker_is_engine_thread() ||
+        maintenance_in_step(&db->maintenance))
+        return NULL;
+    (void)pthread_mutex_lock(&host->retire_mutex);
+    open_spill_pager(host->standby);
+    successor = host->standby->spill_pager;
+    (void)pthread_mutex_unlock(&host->retire_mutex);
+    return successor;
+}
+
 static void retire(sdb_db *db)
 {
     struct host *host = db->host;
@@ -83,7 +106,7 @@ static void retire(sdb_db *db)
         sdb__host_shut(host);
         sdb__listener_remove(host);
         sdb__workers_stop(db);
-        ASIDE(sdb__guest_open_scratch(host->standby, &host->standby->spill_pager));
+        open_spill_pager(host->standby);
         db->guest = host->standby;
     }
     (void)pthread_mutex_lock(&db->snapshot_lock);
@@ -176,122 +199,4 @@ bool sdb__share_wants_checkpoint(const sdb_db *db, uint64_t log_bytes)
 {
     return log_bytes >= TAKEOVER_LOG_BYTES && db->host->has_had_guests &&
            log_bytes >= db->host->undo_bytes && !atomic_load(&db->replication);
-}
-
-static void note_commit(_Atomic uint64_t *last, uint64_t commit)
-{
-    atomic_store_explicit(last, commit, memory_order_release);
-}
-
-/* Creating a keyspace and removing expired values are commits of their own. */
-static bool changes_data(const struct write_set *w)
-{
-    struct kv_op op;
-
-    return w->indexed || w->spill || !w->first ||
-           !sdb__op_read(w->first->data, w->first->data + w->first->used, &op) ||
-           (op.code != OP_MAKE && op.code != OP_REAP);
-}
-
-static void note_claims(struct board *board, const struct write_set *w, uint64_t commit)
-{
-    const sdb_txn *txn = (const sdb_txn *)((const char *)w - offsetof(sdb_txn, writes));
-
-    for (const sdb_keyspace *claimed = txn->claims; claimed; claimed = claimed->claim.next)
-        note_commit(&board->claim_commits[claimed->tree.id % BOARD_CLAIMS], commit);
-}
-
-sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w, sdb_durability durability,
-                                bool is_txn)
-{
-    const uint64_t commit = db->last_commit + 1;
-    struct host *host = db->host;
-    struct board *board = host->board;
-
-    if (!board) return SDB_OK;
-    if (host_is_deposed(host)) return sdb__share_fail_deposed(db);
-    note_commit(&board->logged, commit);
-    if (changes_data(w)) note_commit(&board->last_write, commit);
-    /* Any phase of a prepared transaction may end claims. */
-    if (host->ends_all_claims || (!is_txn && db->prepared.is_active && changes_data(w)))
-        note_commit(&board->last_exclusive, commit);
-    if (is_txn) note_claims(board, w, commit);
-    if (is_txn) note_commit(&board->last_txn, commit);
-    atomic_store_explicit(&board->lock.holder_syncs,
-                          (durability ? durability : db->options.durability) == SDB_DURABILITY_FULL,
-                          memory_order_relaxed);
-    return SDB_OK;
-}
-
-/* Without a section, a commit is applied only when every successor is sure to find its record. */
-sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn)
-{
-    for (size_t i = 0; db->host->ends_all_claims && i < db->keyspace_count; i++)
-        db->keyspaces[i]->claim.ended = db->last_commit + 1;
-    db->host->ends_all_claims = false;
-    if (!db->host->board || !sdb__worker_is_engine_thread()) return SDB_OK;
-    if (sdb__wal_flush(atomic_load(&db->wal), lsn) != SDB_OK) return SDB_IO;
-    atomic_fetch_add(&db->io->lease.state->gate, 0); /* orders the record before the test */
-    return host_is_deposed(db->host) ? sdb__share_fail_deposed(db) : SDB_OK;
-}
-
-void sdb__host_finished(sdb_db *db, uint64_t lsn)
-{
-    struct host *host = db->host;
-
-    if (host->board) note_commit(&host->board->last_finished, lsn);
-    if (host->orphans && sdb__clock_now_ns() >= host->next_sweep_ns) {
-        host->next_sweep_ns = sdb__clock_now_ns() + ORPHAN_SWEEP_MS * SDB_MS_NS;
-        sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
-    }
-}
-
-/* ---- what it takes from the owners before it ---------------------------------------------- */
-
-static void inherit_counters(sdb_db *db, const struct board *board)
-{
-    for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++) {
-        sdb_keyspace *keyspace = sdb__keyspace_by_id(db, (uint32_t)board->models[i].keyspace);
-
-        for (unsigned k = 0; keyspace && k < KEYSPACE_COUNTERS && !MUTANT(counters_forgotten); k++)
-            keyspace->counters[k] = board->models[i].counters[k];
-    }
-}
-
-void sdb__share_recovered(sdb_db *db)
-{
-    struct board *board = db->host ? db->host->board : NULL;
-    const uint64_t commit = db->last_commit;
-
-    if (!board) return;
-    if (board->logged < commit) { /* a handle that does not use this board has committed */
-        board->last_write = commit;
-        board->last_exclusive = commit;
-        board->last_txn = commit;
-    }
-    if (board->last_txn > board->last_counted && board->last_counted < commit) board->commits++;
-    if (board->last_write > commit) board->last_write = commit; /* that one was never logged */
-    if (board->last_exclusive > commit) board->last_exclusive = commit;
-    for (unsigned i = 0; i < BOARD_CLAIMS; i++)
-        if (board->claim_commits[i] > commit) board->claim_commits[i] = commit;
-    board->logged = commit;
-    board->last_txn = commit;
-    board->last_counted = commit;
-    db->sql_schema = board->schema;
-    if (!sdb__host_has_writers(db->host)) { /* so no transaction has numbers of an earlier owner */
-        for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++)
-            memset(&board->models[i], 0, sizeof board->models[i]);
-        board->lacks_counters = false;
-        return;
-    }
-    inherit_counters(db, board);
-    db->last_user_commit = commit;
-    for (size_t i = 0; i < db->keyspace_count; i++) {
-        sdb_keyspace *keyspace = db->keyspaces[i];
-        const uint64_t own = board->claim_commits[keyspace->tree.id % BOARD_CLAIMS];
-
-        keyspace->last_user_commit = commit;
-        if (!MUTANT(ended_claim_forgotten))
-            keyspace->claim.ended = own > board->last_exclusive ? own : board->last_exclusive;
-    }
 }

@@ -48,25 +48,6 @@ static sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
     return found;
 }
 
-/* The commit before which snapshots would lose the keyspace with this owner, or 0. */
-static uint64_t lost_with_owner(const sdb_keyspace *keyspace)
-{
-    uint64_t commit;
-
-    if (!keyspace->lsm) return 0;
-    (void)pthread_mutex_lock(&keyspace->db->commit_lock);
-    commit = keyspace->dropped ? keyspace->dropped : keyspace->lsm->loaded_at;
-    (void)pthread_mutex_unlock(&keyspace->db->commit_lock);
-    return commit;
-}
-
-bool sdb__host_can_undo(sdb_db *db, uint64_t commit)
-{
-    for (const sdb_keyspace *k = keyspace_after(db, 0); k; k = keyspace_after(db, k->tree.id))
-        if (lost_with_owner(k) > commit) return false;
-    return true;
-}
-
 static sdb_status write_undo_chunk(struct undo_file *u)
 {
     struct buffer *chunk = &u->chunk.buffer;
@@ -120,17 +101,25 @@ static sdb_status put_undo_version(void *context, struct bytes key, const struct
     return u->chunk.buffer.size < UNDO_CHUNK_BYTES ? SDB_OK : pause_at_version(u, key, version);
 }
 
+/* Whether the checkpoint has the keyspace as a dropped one. */
+static bool is_dropped_at_cut(const sdb_keyspace *keyspace)
+{
+    return keyspace->dropped && keyspace->dropped <= keyspace->db->host->cut_commit;
+}
+
 /*
  * A version of an LSM keyspace may refer to older tables, which the checkpoint has merged. So the
- * value is looked up. A key whose value is in the tree of large values has a tombstone here.
+ * value is looked up. A key whose value is in the tree of large values has a tombstone here, unless
+ * the next owner will not have that tree.
  */
-static sdb_status put_lsm_version(struct undo_file *u, sdb_keyspace *keyspace)
+static sdb_status put_lsm_version(struct undo_file *u, sdb_keyspace *keyspace, struct bytes key)
 {
     const struct snapshot snapshot = {.commit = u->walk.snapshot};
-    const struct bytes key = view(&u->last_key);
-    sdb_status status = sdb__read_entry(keyspace->lsm->large, key, &snapshot, 0, NULL, NULL);
+    sdb_status status = SDB_NOTFOUND;
     uint64_t expiry = 0;
 
+    if (!is_dropped_at_cut(keyspace))
+        status = sdb__read_entry(keyspace->lsm->large, key, &snapshot, 0, NULL, NULL);
     if (status == SDB_NOTFOUND) {
         status = sdb__read_entry(keyspace, key, &snapshot, 0, &u->value, &expiry);
         if (status == SDB_OK) return put_undo_entry(u, key, UNDO_VALUE, expiry, view(&u->value));
@@ -145,7 +134,7 @@ static sdb_status put_undo_versions(struct undo_file *u, sdb_keyspace *keyspace)
     sdb_status status;
 
     while ((status = sdb__versions_walk(&u->db->versions, &u->walk, fn, u)) == SDB_END) {
-        if (keyspace->lsm) TRY(put_lsm_version(u, keyspace));
+        if (keyspace->lsm) TRY(put_lsm_version(u, keyspace, view(&u->last_key)));
         if (u->chunk.buffer.size >= UNDO_CHUNK_BYTES) TRY(write_undo_chunk(u));
         u->walk.start = view(&u->last_key);
         u->walk.side = START_AFTER_KEY;
@@ -153,20 +142,82 @@ static sdb_status put_undo_versions(struct undo_file *u, sdb_keyspace *keyspace)
     return status;
 }
 
-/* Notes a drop or a loss that has happened in the interval. */
+/* ---- changes of an LSM keyspace that leave no versions: drops and bulk loads -------------- */
+
+struct lsm_comparison {
+    struct undo_file *u;
+    sdb_keyspace *keyspace;
+    struct snapshot before, after;
+    bool is_dropped_after;
+    struct buffer later_value;
+};
+
+/* SDB_OK if the key, which one of the two snapshots has, is the same in both. SDB_END if not. */
+static sdb_status compare_lsm_key(struct lsm_comparison *c, struct bytes key, bool is_from_before)
+{
+    uint64_t expiries[2] = {0, 0};
+    sdb_status status;
+
+    if (c->is_dropped_after) return SDB_END;
+    status = sdb__read_entry(c->keyspace, key, &c->before, 0, is_from_before ? &c->u->value : NULL,
+                             &expiries[0]);
+    if (status == SDB_OK && !is_from_before) return SDB_OK; /* the other scan has compared it */
+    if (status == SDB_OK)
+        status = sdb__read_entry(c->keyspace, key, &c->after, 0, &c->later_value, &expiries[1]);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_END : status;
+    return expiries[0] == expiries[1] && !compare_keys(view(&c->u->value), view(&c->later_value))
+               ? SDB_OK : SDB_END;
+}
+
+static sdb_status put_differing_keys(struct lsm_comparison *c, const struct snapshot *scanned)
+{
+    struct scan scan;
+    sdb_status status;
+
+    sdb__scan_init(&scan, c->keyspace, scanned);
+    status = sdb__scan_seek(&scan, (struct bytes){NULL, 0}, false);
+    while (status == SDB_OK) {
+        status = compare_lsm_key(c, view(&scan.key), scanned == &c->before);
+        if (status == SDB_END) status = put_lsm_version(c->u, c->keyspace, view(&scan.key));
+        if (status == SDB_OK && c->u->chunk.buffer.size >= UNDO_CHUNK_BYTES)
+            status = write_undo_chunk(c->u);
+        if (status == SDB_OK) status = sdb__scan_next(&scan);
+    }
+    sdb__scan_done(&scan);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status put_lsm_differences(struct undo_file *u, sdb_keyspace *keyspace)
+{
+    const bool is_dropped = is_dropped_at_cut(keyspace);
+    struct lsm_comparison c = {.u = u, .keyspace = keyspace, .before = {.commit = u->walk.snapshot},
+                               .after = {.commit = u->until},
+                               .is_dropped_after = is_dropped && keyspace->dropped <= u->until};
+    sdb_status status;
+    bool is_needed;
+
+    (void)pthread_mutex_lock(&u->db->commit_lock);
+    is_needed = is_dropped ? keyspace->dropped > c.before.commit
+                           : lsm_is_loaded_since(keyspace->lsm, c.before.commit);
+    (void)pthread_mutex_unlock(&u->db->commit_lock);
+    if (!is_needed || c.before.commit == c.after.commit || MUTANT(lsm_differences_not_undone))
+        return SDB_OK;
+    status = put_differing_keys(&c, &c.before);
+    if (status == SDB_OK && !c.is_dropped_after) status = put_differing_keys(&c, &c.after);
+    sdb__buffer_done(u->db->allocator, &c.later_value);
+    return status;
+}
+
+/* ---- the file ----------------------------------------------------------------------------- */
+
+/* Notes a drop that has happened in the interval. */
 static sdb_status put_undo_catalog(struct undo_file *u, const sdb_keyspace *keyspace)
 {
     const struct bytes name = {(const uint8_t *)keyspace->name, strlen(keyspace->name)}, none = {0};
-    const uint64_t dropped = keyspace->dropped, checkpoint = u->db->host->cut_commit;
-    uint64_t lost = lost_with_owner(keyspace);
+    const uint64_t dropped = keyspace->dropped;
 
-    if (!lost) lost = sdb__host_lost_until(u->db->host, keyspace->tree.id);
-    if (lost > checkpoint) lost = checkpoint; /* it may hide an earlier load */
-    if (name.size && dropped > u->walk.snapshot && dropped <= u->until)
-        TRY(put_undo_entry(u, name, UNDO_DROPPED, dropped, none));
-    if (lost > u->walk.snapshot && lost <= u->until)
-        TRY(put_undo_entry(u, none, UNDO_LOST, lost, none));
-    return SDB_OK;
+    if (!name.size || dropped <= u->walk.snapshot || dropped > u->until) return SDB_OK;
+    return put_undo_entry(u, name, UNDO_DROPPED, dropped, none);
 }
 
 static sdb_status write_interval(struct undo_file *u, uint64_t snapshot, uint64_t until)
@@ -179,6 +230,7 @@ static sdb_status write_interval(struct undo_file *u, uint64_t snapshot, uint64_
         u->walk = (struct version_walk){.keyspace = keyspace->tree.id, .snapshot = snapshot};
         TRY(put_undo_catalog(u, keyspace));
         TRY(put_undo_versions(u, keyspace));
+        if (keyspace->lsm) TRY(put_lsm_differences(u, keyspace));
     }
     return write_undo_chunk(u);
 }

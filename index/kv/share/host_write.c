@@ -185,7 +185,6 @@ static sdb_status confirm(void *context)
 
     if (has_died_without_lock(c->r->session))
         return FAIL(SDB_CANCELLED, "the process that sent the commit has ended");
-    if (c->r->served->is_exclusive) TRY(sdb__host_confirm_exclusive(c->txn));
     return c->r->caller->confirm(c->r->caller, c->flags & COMMIT_PREPARES);
 }
 

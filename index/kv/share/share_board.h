@@ -17,7 +17,7 @@
 #include "index/kv/share/file_locks.h"
 
 enum { BOARD_SNAPSHOTS = 1024, BOARD_MODELS = 256, BOARD_SLOTS = 1024, UNDO_FILES = 2 };
-enum { BOARD_CLAIMS = 512 };
+enum { BOARD_KEYSPACES = 512 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
 struct seat {
@@ -25,11 +25,25 @@ struct seat {
     _Atomic uint64_t token; /* of the process whose lease that is; 0: none */
 };
 
-/* A snapshot of a guest. */
+/* What a transaction has besides its snapshot, and keeps under the next owner. */
+enum { HOLDS_FENCE = 1, HOLDS_ROWIDS = 2 };
+
+/* A snapshot of a guest, or of a writer of the owner's own handle. */
 struct published_snapshot {
     _Atomic uint64_t ticket; /* 0: the entry is free */
     _Atomic uint64_t commit, now_ms;
-    _Atomic uint64_t is_unserved, begun_ns; /* see host_latest.c */
+    _Atomic uint64_t begun_ns;    /* this and the next: see host_latest.c */
+    _Atomic uint32_t is_unserved;
+    _Atomic uint32_t holds;       /* HOLDS_ flags */
+};
+
+/* Shared by the keyspaces whose ids are equal modulo BOARD_KEYSPACES. */
+struct board_keyspace {
+    _Atomic uint64_t claim_commit; /* the last commit with a claim */
+    _Atomic uint64_t user_commit;  /* the last other than a step, once board.has_steps is set */
+    _Atomic int64_t rowid;         /* the last that was taken, */
+    _Atomic uint32_t rowid_id;     /* and in which keyspace */
+    _Atomic uint32_t step_id;      /* the last keyspace with a maintenance step */
 };
 
 /* Raise PROTOCOL_VERSION with any change. */
@@ -37,7 +51,8 @@ struct board {
     uint64_t version, id;
     _Atomic uint32_t has_deposed;    /* a guest has tried to depose an owner */
     _Atomic uint32_t has_exclusions; /* a connection has used exclusive locking mode */
-    _Atomic uint32_t lacks_counters; /* `models` was full */
+    _Atomic uint32_t lacks_counters; /* `models` was full, or a fence has no entry */
+    _Atomic uint32_t has_steps;      /* a maintenance step has been committed */
     _Atomic uint32_t snapshot_end;   /* no entry from here on has been used */
     _Atomic uint64_t schema;         /* the last version that SQL was given */
     _Atomic uint64_t undo_commits[UNDO_FILES]; /* the checkpoint that each belongs to, or 0 */
@@ -55,15 +70,30 @@ struct board {
     _Atomic uint64_t last_counted;   /* and that it has counted */
     _Atomic uint64_t last_finished;  /* changes before a commit is acknowledged */
     _Atomic uint64_t commits;        /* for sdb_share_version */
+    _Atomic uint64_t shipper;        /* not a commit: the member that ships the log, or 0 */
 
     _Alignas(64) struct seat seats[SEATS_MAX];
     struct {
         _Atomic uint64_t keyspace, counters[KEYSPACE_COUNTERS];
     } models[BOARD_MODELS];
-    _Atomic uint64_t claim_commits[BOARD_CLAIMS]; /* the last with a claim, by keyspace id */
+    struct board_keyspace keyspaces[BOARD_KEYSPACES];
     _Atomic uint64_t slot_commits[BOARD_SLOTS]; /* each guest's part of `commits` */
     struct published_snapshot snapshots[BOARD_SNAPSHOTS];
 };
+
+static inline struct board_keyspace *board_keyspace(struct board *board, uint32_t id)
+{
+    return &board->keyspaces[id % BOARD_KEYSPACES];
+}
+
+/* Returns the value before. */
+static inline uint64_t raise_counter(_Atomic uint64_t *counter, uint64_t floor)
+{
+    uint64_t before = atomic_load(counter);
+
+    while (before < floor && !atomic_compare_exchange_weak(counter, &before, floor)) continue;
+    return before;
+}
 
 /* A handle's access to the board. An engine that a guest has opened uses the guest's. */
 struct member {

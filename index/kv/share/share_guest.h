@@ -112,6 +112,14 @@ struct call {
 SDB_MUST_USE sdb_status sdb__guest_open_scratch(struct guest *guest, struct pager **out_pager);
 /* Sets guest->hosted. SDB_EXISTS if another process was first, or the file was replaced. */
 SDB_MUST_USE sdb_status sdb__guest_open_engine(struct guest *guest, const char *path);
+/* Opens the file of `like` with its options and shipper, and deposes any owner to do so. */
+SDB_MUST_USE sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine);
+/* False for an owner whose place no other process could take. */
+bool sdb__share_may_be_deposed(const sdb_db *db);
+
+/* ---- share_shipping.c ---- */
+/* Gives a new owner the archive folder of a shipper that has been deposed. */
+SDB_MUST_USE sdb_status sdb__share_archive_for_shipper(sdb_db *db);
 
 /* ---- guest_connect.c ---- */
 SDB_MUST_USE sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest);
@@ -157,6 +165,8 @@ bool sdb__guest_end_unserved(const sdb_txn *txn);
 bool sdb__guest_peek_version(struct guest *guest, uint64_t *out_version);
 
 /* ---- guest_claims.c ---- */
+/* Remembers the claims that a transaction has taken in its own engine, which was deposed. */
+SDB_MUST_USE sdb_status sdb__guest_adopt_claims(sdb_txn *txn);
 /* Takes a resumed transaction's claims again. SDB_END: the session was lost meanwhile. */
 SDB_MUST_USE sdb_status sdb__guest_renew_claims(sdb_txn *txn);
 /* Forgets those that were taken since the savepoint. */

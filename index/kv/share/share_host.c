@@ -17,8 +17,8 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_state.h"
 
-/* A closing owner waits this long for snapshots that would end with it, and then for the rest. */
-enum { LINGER_MS = 5000, DRAIN_MS = 50, DRAIN_POLL_MS = 5 };
+/* A closing owner waits this long for transactions, which saves them a resumption. */
+enum { DRAIN_MS = 50 };
 
 sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
 {
@@ -54,7 +54,6 @@ void sdb__host_free(struct host *host)
     (void)pthread_mutex_destroy(&host->latest_mutex);
     sdb__read_cache_detach(host->cache);
     sdb__rendezvous_close(&host->cache_memory);
-    sdb__mem_free(host->db->allocator, host->lost);
     sdb__mem_free(host->db->allocator, host);
 }
 
@@ -113,7 +112,7 @@ void sdb__session_end(struct session *session)
         struct served_txn *served = session->txns[i];
 
         if (served->has_scan) sdb__scan_done(&served->scan);
-        if (served->txn && db->replication)
+        if (served->txn && session->role_epoch != db->role_epoch)
             sdb__host_unpublish(host, served->published, session->ticket);
         else if (served->txn && served->published) /* the guest may resume it, here or elsewhere */
             sdb__host_add_orphan(host, served->published, served->commit);
@@ -185,10 +184,10 @@ sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn, struct published_
         r->served->txn = txn;
         r->served->is_busy = true;
         r->served->published = published;
-        r->served->is_exclusive = false;
         r->served->commit = txn->has_snapshot ? txn->snapshot.commit : UINT64_MAX;
         session->open_txns++;
         txn->session = session;
+        txn->published = published;
     }
     (void)pthread_mutex_unlock(&session->host->mutex);
     return status;
@@ -205,9 +204,6 @@ sdb_status sdb__request_find(const struct request *r, uint64_t id, sdb_keyspace 
     (void)pthread_mutex_unlock(&r->db->keyspace_lock);
     if (!keyspace || !keyspace->name[0] || keyspace_is_internal(keyspace))
         return FAIL(SDB_NOTFOUND, "keyspace %" PRIu64 " has been dropped", id);
-    if (r->served && r->served->commit < sdb__host_lost_until(r->session->host, (uint32_t)id))
-        return FAIL(SDB_CONFLICT, "LSM keyspace \"%s\" was dropped or loaded after this "
-                    "transaction began, and the owner has changed: retry it", keyspace->name);
     *out_keyspace = keyspace;
     return SDB_OK;
 }
@@ -386,42 +382,13 @@ static uint64_t count_guest_txns(const struct host *host)
     return count;
 }
 
-/* The commit of the oldest snapshot of a guest, or UINT64_MAX. */
-static uint64_t oldest_served(struct host *host)
-{
-    uint64_t oldest = UINT64_MAX;
-
-    sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
-    if (!host->is_reader && !host->db->replication) return sdb__share_next_snapshot(host->db, 0);
-    (void)pthread_mutex_lock(&host->mutex);
-    for (const struct session *s = host->sessions; s; s = s->next)
-        for (size_t i = 0; s->peers && i < s->txn_count; i++)
-            if (s->txns[i]->commit < oldest) oldest = s->txns[i]->commit;
-    (void)pthread_mutex_unlock(&host->mutex);
-    return oldest;
-}
-
-/* Goes on serving everyone while a transaction from before could not be handed on. */
-static void linger(struct host *host)
-{
-    const uint64_t newest = sdb__snapshot_visible(host->db);
-
-    for (unsigned ms = 0; ms < LINGER_MS && !MUTANT(owner_does_not_drain); ms += DRAIN_POLL_MS) {
-        const uint64_t oldest = oldest_served(host);
-
-        if (oldest > newest || (!host->db->replication && sdb__host_can_undo(host->db, oldest)))
-            return;
-        sdb__clock_sleep_ns(DRAIN_POLL_MS * SDB_MS_NS);
-    }
-}
-
 /* Lets short transactions finish, while new ones wait. Under host->mutex. */
 static void drain(struct host *host)
 {
     const uint64_t deadline_ns = sdb__clock_now_ns() + DRAIN_MS * SDB_MS_NS;
 
     set_state_locked(host, HOST_DRAINING);
-    while (count_guest_txns(host) && !MUTANT(owner_does_not_drain) &&
+    while (count_guest_txns(host) &&
            sdb__cond_wait_until(&host->changed, &host->mutex, deadline_ns))
         continue;
 }
@@ -445,7 +412,6 @@ sdb_status sdb__share_close(sdb_db *db)
         return sdb__db_check_unused(db, 0);
     }
     if (host->standby) sdb__write_lock_release(host->board, host->member->id);
-    linger(host);
     (void)pthread_mutex_lock(&host->mutex);
     drain(host);
     pause_requests(host);

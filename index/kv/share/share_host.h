@@ -42,8 +42,7 @@ struct served_txn {
     uint32_t id;
     bool is_busy; /* a request is using it */
     bool has_scan;
-    bool is_exclusive; /* RESUME_EXCLUSIVE */
-    uint64_t commit;   /* of its snapshot; UINT64_MAX for a batch */
+    uint64_t commit; /* of its snapshot; UINT64_MAX for a batch */
     struct published_snapshot *published; /* or NULL */
     struct served_txn *next_free;
     struct scan scan;
@@ -91,12 +90,6 @@ struct peer {
     uint64_t prepared_ns;
 };
 
-/* A keyspace that snapshots from before `commit` cannot use any more (undo_file.h). */
-struct lost_keyspace {
-    uint32_t id;
-    uint64_t commit;
-};
-
 struct host {
     struct host *next; /* in the listener's list */
     sdb_db *db;
@@ -128,8 +121,6 @@ struct host {
     struct orphan *_Atomic orphans;
     _Atomic uint64_t next_sweep_ns;
     _Atomic uint64_t cut_commit, undo_bytes; /* of the last checkpoint */
-    struct lost_keyspace *lost;              /* constant once the engine is open */
-    size_t lost_count, lost_capacity;
 
     uint64_t catalog_base; /* random, so that no other host's catalog version is taken for ours */
 
@@ -144,7 +135,6 @@ struct host {
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
     _Atomic bool has_had_guests;
-    bool ends_all_claims; /* the next commit counts as a claim on everything; under commit_lock */
     /* Of transactions, on the board if there is one. A guest's are counted under the mutex. */
     _Atomic uint64_t *commits, own_commits;
     _Atomic uint64_t guest_commits;
@@ -277,13 +267,11 @@ void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which);
 bool sdb__host_copy_orphan(struct host *host, const struct resumption *wanted, sdb_txn *txn);
 /* Gives a new transaction the snapshot that is wanted, if it can. */
 bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_txn *txn);
-/* Under commit_lock, just before a transaction with RESUME_EXCLUSIVE is logged. */
-SDB_MUST_USE sdb_status sdb__host_confirm_exclusive(sdb_txn *txn);
-/* Whether an undo file can describe all of a snapshot of this commit. Takes commit_lock. */
-bool sdb__host_can_undo(sdb_db *db, uint64_t commit);
+/* Takes the fence and the rowids of a resumed transaction again, once it has an entry. */
+void sdb__host_renew_holds(sdb_txn *txn, unsigned resume_flags);
+/* Whether a transaction that has not been resumed yet has a fence. */
+bool sdb__host_has_fenced_orphan(struct host *host);
 void sdb__host_read_undo(struct host *host);
-/* The commit before which snapshots have lost this keyspace with an earlier owner, or 0. */
-uint64_t sdb__host_lost_until(const struct host *host, uint32_t keyspace);
 
 /* ---- the requests, in host_read.c, host_write.c and host_admin.c ---- */
 /* The scan of the request's transaction, ready for a seek. */

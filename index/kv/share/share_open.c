@@ -19,12 +19,15 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/share/share_guest.h"
 
 enum { SCRATCH_CACHE_BYTES = 1024 * 1024, PAUSE_NS = 500000, ELECTIONS_MAX = 200 };
 
 /* Set while a guest that takes over opens its engine. */
 static _Thread_local struct guest *opening_guest;
+/* Set while a shipper takes the file back. */
+static _Thread_local bool deposes_owner;
 /* The owner that a reader has given up on, while its open starts again to replay the log. */
 static _Thread_local uint64_t silent_owner;
 
@@ -184,7 +187,7 @@ static sdb_status become_host(sdb_db *db, struct guest *guest)
     if (!error) {
         sdb__file_lock_show_pid(fd, lock_type);
         db->host->has_place = true;
-        return SDB_OK;
+        return sdb__share_archive_for_shipper(db);
     }
     sdb__file_lock_vacate(fd);
     if (error != EAGAIN) return sdb__db_lock_file(db);
@@ -202,10 +205,13 @@ static sdb_status find_role(sdb_db *db, struct guest *guest)
         sdb_status status = SDB_END;
 
         sdb__board_find(&guest->member, db->real_path);
-        if (sdb__guest_sees_owner(guest, &owner)) status = become_guest(db, guest);
+        if (sdb__guest_sees_owner(guest, &owner)) {
+            if (!deposes_owner) status = become_guest(db, guest);
+            else (void)sdb__board_give_up_on(&guest->member, &owner);
+        }
         if (status == SDB_END) status = become_host(db, guest);
         if (status != SDB_END) return status;
-        if (sdb__guest_sees_owner(guest, &owner)) lost = 0;
+        if (!deposes_owner && sdb__guest_sees_owner(guest, &owner)) lost = 0;
         else sdb__clock_sleep_ns(PAUSE_NS + sdb__random_seed() % PAUSE_NS);
     }
     return FAIL(SDB_BUSY, "%s is locked by another program, or by %d stopped processes", db->path,
@@ -233,18 +239,36 @@ sdb_status sdb__share_join(sdb_db *db)
     return status;
 }
 
-sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
+static sdb_options engine_options(const sdb_db *handle)
 {
-    sdb_options options = guest->db->options;
-    sdb_status status;
+    sdb_options options = handle->options;
 
     options.flags &= SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS | SDB_OPEN_KEEP_SPACE |
                      SDB_OPEN_SQLITE_NAMES;
     options.flags |= SDB_OPEN_SHARED | SDB_OPEN_MUST_EXIST | SDB_OPEN_EMPTY_OK;
     options.progress = NULL;
+    return options;
+}
+
+sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
+{
+    const sdb_options options = engine_options(guest->db);
+    sdb_status status;
+
     opening_guest = guest;
     status = sdb_open(path, &options, &guest->hosted);
     opening_guest = NULL;
+    return status;
+}
+
+sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine)
+{
+    const sdb_options options = engine_options(like);
+    sdb_status status;
+
+    deposes_owner = true;
+    status = sdb__db_open_shipped(like->real_path, &options, like->shipper, out_engine);
+    deposes_owner = false;
     return status;
 }
 
@@ -252,6 +276,11 @@ bool sdb__share_was_overtaken(const sdb_db *db)
 {
     return db->host && db->host->is_reader &&
            sdb__host_file_stamp(db->host) != db->host->file_stamp;
+}
+
+bool sdb__share_may_be_deposed(const sdb_db *db)
+{
+    return db->host->board && !db->recovers_in_memory && sdb__board_is_coherent(db->host->fd);
 }
 
 void sdb__share_ready(sdb_db *db)
@@ -263,9 +292,8 @@ void sdb__share_ready(sdb_db *db)
         sdb__hold_narrow(db->file);
         host->member->silent_token = silent_owner = 0; /* next time it is asked again */
     }
-    /* No other process could go on with these, so their section stays open. */
-    if (host->board && !db->shipper && !db->recovers_in_memory && sdb__board_is_coherent(host->fd))
-        sdb__write_lease_leave(&db->io->lease);
+    /* A shipper ends the section of the open itself (shipping_owner.h). */
+    if (!db->shipper && sdb__share_may_be_deposed(db)) sdb__write_lease_leave(&db->io->lease);
     sdb__host_set_state(host, HOST_READY);
 }
 

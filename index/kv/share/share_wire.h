@@ -16,7 +16,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 4 };
+enum { PROTOCOL_VERSION = 5 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -50,8 +50,9 @@ enum {
 enum {
     RESUME_WANTED = 1,       /* the transaction began with an earlier owner */
     RESUME_READS_ITSELF = 2, /* which was the guest, and it still reads its own engine */
-    RESUME_EXCLUSIVE = 4,    /* it may have had a fence, or a claim that it cannot renew */
-    RESUME_FLAGS = 7
+    RESUME_FENCED = 4,       /* it has a fence */
+    RESUME_HAS_ROWIDS = 8,   /* it has taken rowids */
+    RESUME_FLAGS = 15
 };
 enum {
     COMMIT_PREPARES = 1, /* send REPLY_PREPARED before the commit is logged */

@@ -9,8 +9,9 @@
  * The file is a series of chunks, from the oldest snapshot to the checkpoint. Each has a head, and
  * then entries as in share_wire.h: keyspace, key, enum undo_kind, a number, value.
  *
- * A dropped B+tree is still in the checkpoint, and only needs its name back. The tables that an LSM
- * keyspace had before a drop or a bulk load are not, so older snapshots *lose* that keyspace.
+ * A dropped B+tree is still in the checkpoint, and only needs its name back. Of a dropped LSM
+ * keyspace only the top tree is, so the file has all its values. After a bulk load it has those
+ * that differ, which takes a scan of the keyspace at both ends of an interval.
  */
 #ifndef SDB_INDEX_KV_SHARE_UNDO_FILE_H
 #define SDB_INDEX_KV_SHARE_UNDO_FILE_H
@@ -27,9 +28,8 @@ enum { /* offsets of the u64s in a chunk's head */
 
 enum undo_kind {
     UNDO_ABSENT,
-    UNDO_VALUE,   /* the number is its expiry */
-    UNDO_DROPPED, /* the key is the keyspace's name, and the number the commit of the drop */
-    UNDO_LOST     /* the number is the first commit that can use the keyspace */
+    UNDO_VALUE,  /* the number is its expiry */
+    UNDO_DROPPED /* the key is the keyspace's name, and the number the commit of the drop */
 };
 
 struct undo_file {

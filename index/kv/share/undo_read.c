@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undo_read.c: a new owner restores old versions from the undo file. See undo_file.h. */
 #include "engine/base/status.h"
+#include "index/kv/lsm/lsm.h"
 #include "index/kv/share/undo_file.h"
 
 static sdb_status read_undo_chunk(struct undo_file *u)
@@ -34,20 +35,12 @@ static sdb_status restore_dropped(sdb_db *db, uint32_t id, struct bytes name, ui
     return SDB_OK;
 }
 
-static sdb_status add_lost_keyspace(struct host *host, struct lost_keyspace lost)
+/* Reads skip a tree of large values that is empty in the checkpoint, and with it its versions. */
+static void expect_large_values(sdb_db *db, uint32_t large_id)
 {
-    if (lost.commit > host->db->last_commit) return SDB_CORRUPT;
-    TRY(sdb__mem_reserve(host->db->allocator, &host->lost, &host->lost_capacity,
-                         host->lost_count + 1, sizeof *host->lost));
-    host->lost[host->lost_count++] = lost;
-    return SDB_OK;
-}
+    const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, large_id & ~LSM_LARGE);
 
-uint64_t sdb__host_lost_until(const struct host *host, uint32_t keyspace)
-{
-    for (size_t i = 0; i < host->lost_count; i++)
-        if (host->lost[i].id == keyspace) return host->lost[i].commit;
-    return 0;
+    if (keyspace && keyspace->lsm) keyspace->lsm->has_large = true;
 }
 
 static sdb_status add_undo_entries(const struct undo_file *u)
@@ -58,16 +51,15 @@ static sdb_status add_undo_entries(const struct undo_file *u)
     while (wire_has_more(&in)) {
         const uint32_t keyspace = (uint32_t)sdb__wire_get(&in, UINT32_MAX);
         const struct bytes key = sdb__wire_get_bytes(&in, SDB_KEY_MAX);
-        const enum undo_kind kind = (enum undo_kind)sdb__wire_get(&in, UNDO_LOST);
+        const enum undo_kind kind = (enum undo_kind)sdb__wire_get(&in, UNDO_DROPPED);
         const uint64_t number = sdb__wire_get(&in, UINT64_MAX);
         const struct btree_value value = {.data = sdb__wire_get_bytes(&in, SDB_VALUE_MAX),
                                           .expiry = number};
 
         if (in.is_bad) break;
+        if (keyspace & LSM_LARGE) expect_large_values(u->db, keyspace);
         if (kind == UNDO_DROPPED)
             TRY(restore_dropped(u->db, keyspace, key, number));
-        else if (kind == UNDO_LOST)
-            TRY(add_lost_keyspace(u->db->host, (struct lost_keyspace){keyspace, number}));
         else
             TRY(sdb__versions_add(u->db, keyspace, key, u->until,
                                   kind == UNDO_VALUE ? &value : NULL));

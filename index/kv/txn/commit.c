@@ -34,6 +34,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/sequence_rows.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/write_probe.h"
 #include "index/kv/core/log_folder.h"
@@ -214,6 +215,7 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX};
 
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
+    if (w->merges && (v.snapshot || !snapshot)) TRY(sdb__sequence_redirect(db, w, snapshot));
     if (v.snapshot && reads && reads->active) TRY(validate_reads(db, reads, snapshot->commit));
     if (v.snapshot && reads && reads->guards)
         TRY(validate_reads(db, reads->guards, snapshot->commit));

@@ -15,6 +15,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/txn/txn.h"
 
 void sdb__numbers_end_locked(sdb_txn *txn)
@@ -42,12 +43,14 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
     txn->numbers = true;
     if (is_alone(txn) || MUTANT(numbers_taken_twice)) {
         atomic_store_explicit(&keyspace->number, next, memory_order_relaxed);
-        return next;
+    } else {
+        last = atomic_load(&keyspace->number);
+        do
+            next = last > highest && (uint64_t)last - (uint64_t)highest < FAR ? last + 1
+                                                                              : highest + 1;
+        while (!atomic_compare_exchange_weak(&keyspace->number, &last, next));
     }
-    last = atomic_load(&keyspace->number);
-    do
-        next = last > highest && (uint64_t)last - (uint64_t)highest < FAR ? last + 1 : highest + 1;
-    while (!atomic_compare_exchange_weak(&keyspace->number, &last, next));
+    if (txn->published) sdb__host_note_rowid(txn, keyspace, next);
     return next;
 }
 

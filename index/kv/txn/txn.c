@@ -39,6 +39,7 @@
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/core/txn_base.h"
 #include "index/kv/txn/txn.h"
@@ -114,8 +115,9 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     bool kept = false;
     uint64_t limit = 0;
 
-    if (txn->remote.ticket) sdb__guest_end(txn, false);
+    if (txn->remote.ticket || txn->remote.has_claims) sdb__guest_end(txn, false);
     if (txn->has_fence) sdb__host_unfence(txn);
+    if (txn->published) sdb__host_unpublish_writer(txn);
     txn->session = NULL;
     if (txn->has_turn) sdb__turn_end(db, &txn->has_turn);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
@@ -170,6 +172,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     txn->hooks = NULL;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     begin_reads(txn);
+    if (db->host && flags && txn->has_snapshot) sdb__host_publish_writer(txn);
     status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;
     if (status == SDB_OK)
         *out_txn = txn;

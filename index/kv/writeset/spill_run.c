@@ -17,6 +17,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/btree/btree.h"
+#include "index/kv/writeset/spill_move.h"
 
 /* Memory of a block that is kept for the next one. */
 enum { KEEP_MOST = 1024 * 1024 };
@@ -36,6 +37,17 @@ static sdb_status write_parts(struct spill *s, const uint8_t *bytes, size_t size
     status = sdb__pager_extent_write(s->pager, bytes + first, size - first, &block->more);
     if (status != SDB_OK) sdb__pager_extent_discard(s->pager, &block->extent);
     return status;
+}
+
+static sdb_status write_or_move(struct spill_writer *w, const uint8_t *bytes, size_t size,
+                                struct spill_block *block)
+{
+    const sdb_status status = write_parts(w->s, bytes, size, block);
+    struct pager *successor = status == SDB_OK ? NULL : sdb__spill_successor(w->s->pager);
+
+    if (!successor) return status;
+    TRY(sdb__spill_move(w->s, w->run, successor));
+    return write_parts(w->s, bytes, size, block);
 }
 
 /* The shortest key > the one before and <= `key`; or `key`, if they are the same. */
@@ -77,7 +89,7 @@ static sdb_status add_block(struct spill_writer *w, const uint8_t *bytes, size_t
         w->before_keyspace = last->keyspace;
         w->begun = true;
     }
-    TRY(write_parts(s, bytes, size, &block));
+    TRY(write_or_move(w, bytes, size, &block));
     run->blocks[run->count++] = block;
     s->bytes += size;
     atomic_fetch_add_explicit(s->written, size, memory_order_relaxed);

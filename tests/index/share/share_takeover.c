@@ -3,6 +3,7 @@
  * share_takeover.c: what goes on when the owner changes. Most cases revoke the lease of an owner in
  * this process, as a guest would if it were stopped.
  */
+#include <sdb/load.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -55,22 +56,30 @@ static void write_rows(sdb_db *db, unsigned generation)
 }
 
 /* Ends the transaction. */
-static void expect_rows(sdb_txn *txn, unsigned generation)
+static void expect_rows_in(sdb_txn *txn, sdb_keyspace *keyspace, unsigned generation)
 {
     uint8_t value[ROW_BYTES];
     sdb_cursor *cursor;
     sdb_slice k, v;
 
-    OK(sdb_cursor_open(txn, kv_keyspace(txn->db, "k"), NULL, &cursor));
+    OK(sdb_cursor_open(txn, keyspace, NULL, &cursor));
     for (uint8_t key = 0; key < (uint8_t)ROWS; key++) {
         const size_t size = make_row(key, generation, value);
 
         if (size) MUST(sdb_cursor_next(cursor, &k, &v));
-        if (size) ck_assert(v.size == size && memcmp(v.data, value, size) == 0);
+        if (size)
+            ck_assert_msg(v.size == size && memcmp(v.data, value, size) == 0,
+                          "generation %u, key %u: %zu bytes at key %u", generation, key, v.size,
+                          *(const uint8_t *)k.data);
     }
     IS(sdb_cursor_next(cursor, &k, &v), SDB_END);
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
+}
+
+static void expect_rows(sdb_txn *txn, unsigned generation)
+{
+    expect_rows_in(txn, kv_keyspace(txn->db, "k"), generation);
 }
 
 /* Other handles come, overwrite all rows, make the file as small as they can, and go. */
@@ -118,22 +127,58 @@ START_TEST(snapshots_outlast_checkpoints_and_owners)
 }
 END_TEST
 
-/* _i: the undo file is cut short, has a wrong byte, or cannot describe a dropped LSM keyspace. */
+static void load_rows(sdb_db *db)
+{
+    sdb_load *load;
+
+    OK(sdb_load_begin(kv_keyspace(db, "k"), &load));
+    for (uint8_t key = 0; key < 2 * (uint8_t)ROWS; key++)
+        MUST(sdb_load_put(load, (sdb_slice){&key, 1}, TEXT("loaded")));
+    OK(sdb_load_commit(load));
+}
+
+/* _i: the ending; and whether a load or a drop follows the snapshots. */
+START_TEST(snapshots_outlast_lsm_loads_and_drops)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0);
+    sdb_keyspace *keyspace = kv_make(guest, "k", SDB_ENGINE_LSM);
+    sdb_txn *txns[3];
+
+    for (unsigned i = 0; i < 3; i++) {
+        write_rows(owner, i);
+        OK(sdb_compact(kv_keyspace(owner, "k"), 0, NULL, NULL));
+        txns[i] = kv_begin(guest, SDB_TXN_READ);
+    }
+    if (_i / ENDINGS) write_rows(owner, 3);
+    load_rows(owner);
+    if (_i / ENDINGS) OK(sdb_keyspace_drop(kv_keyspace(owner, "k")));
+    for (unsigned i = 0; i < 2; i++) {
+        kv_put_text(kv_keyspace(owner, "other"), "k", "v");
+        OK(sdb_checkpoint(owner));
+        end_ownership(owner, _i % ENDINGS);
+        owner = share_open(0);
+    }
+    for (unsigned i = 0; i < 3; i++) expect_rows_in(txns[i], keyspace, i);
+    kv_check_sound(guest);
+    OK(sdb_close(owner));
+    OK(sdb_close(guest));
+}
+END_TEST
+
+/* _i: the undo file is cut short, or has a wrong byte. */
 START_TEST(snapshot_that_cannot_be_restored_fails_as_retryable)
 {
     sdb_db *owner = share_open(0), *guest = share_open(0);
-    sdb_keyspace *keyspace = _i == 2 ? kv_make(guest, "other", SDB_ENGINE_LSM)
-                                     : kv_keyspace(guest, "k");
+    sdb_keyspace *keyspace = kv_keyspace(guest, "k");
     sdb_slice value;
     sdb_txn *txn;
 
     write_rows(owner, 0);
     txn = kv_begin(guest, SDB_TXN_READ);
     write_rows(owner, 1);
-    if (_i == 2) OK(sdb_keyspace_drop(kv_keyspace(owner, "other")));
     OK(sdb_checkpoint(owner));
     end_ownership(owner, IS_DEPOSED);
-    for (char name[] = "t.sdb-sdbundo0"; _i < 2 && name[13] < '2'; name[13]++) {
+    for (char name[] = "t.sdb-sdbundo0"; name[13] < '2'; name[13]++) {
         const int fd = open(kv_in(&share_folder, name), O_WRONLY | O_CLOEXEC);
 
         if (fd < 0) continue;
@@ -141,8 +186,7 @@ START_TEST(snapshot_that_cannot_be_restored_fails_as_retryable)
         (void)close(fd);
     }
     SAYS(sdb_get(txn, keyspace, TEXT("\1"), &value), SDB_CONFLICT, "retry");
-    if (_i == 2) expect_rows(txn, 0);
-    else sdb_txn_abort(txn);
+    sdb_txn_abort(txn);
     expect_rows(kv_begin(guest, SDB_TXN_READ), 1);
     OK(sdb_close(guest));
 }
@@ -550,7 +594,8 @@ TCase *share_takeover_case(void)
     TCase *tcase = share_case("takeover");
 
     tcase_add_loop_test(tcase, snapshots_outlast_checkpoints_and_owners, 0, 3 * ENDINGS);
-    tcase_add_loop_test(tcase, snapshot_that_cannot_be_restored_fails_as_retryable, 0, 3);
+    tcase_add_loop_test(tcase, snapshot_that_cannot_be_restored_fails_as_retryable, 0, 2);
+    tcase_add_loop_test(tcase, snapshots_outlast_lsm_loads_and_drops, 0, 2 * ENDINGS);
     tcase_add_loop_test(tcase, old_engine_serves_its_transactions_beside_writers, 0, 4);
     tcase_add_test(tcase, backup_and_check_let_writers_in);
     tcase_add_loop_test(tcase, resumed_writers_meet_the_same_conflicts, 0, ENDINGS);

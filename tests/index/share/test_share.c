@@ -332,7 +332,6 @@ static void *close_db(void *db)
     return NULL;
 }
 
-/* No undo file could describe its snapshot, because an LSM keyspace was dropped. */
 START_TEST(closing_owner_lets_a_transaction_finish)
 {
     sdb_db *owner = share_open(0), *guest = share_open(0);
@@ -496,6 +495,7 @@ int main(void)
     suite_add_tcase(suite, share_process_case());
     suite_add_tcase(suite, share_takeover_case());
     suite_add_tcase(suite, share_transfer_case());
+    suite_add_tcase(suite, share_writer_case());
 #endif
     return kv_main(suite);
 }

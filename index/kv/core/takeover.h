@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * takeover.h: what an owner records so that open writers can commit under the next owner.
+ * See index/kv/share/README.md.
+ */
+#ifndef SDB_INDEX_KV_CORE_TAKEOVER_H
+#define SDB_INDEX_KV_CORE_TAKEOVER_H
+
+#include "index/kv/core/txn_state.h"
+
+/* Publishes the snapshot of a new writer of the owner's own handle. It may take a newer one. */
+void sdb__host_publish_writer(sdb_txn *txn);
+/* Called when a transaction with txn->published ends. */
+void sdb__host_unpublish_writer(sdb_txn *txn);
+/* A transaction with txn->published has taken a new rowid. */
+void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t rowid);
+
+/*
+ * If `writes` finishes a prepared transaction, calls `fn` for each keyspace that this has claimed
+ * (prepared_locks.c). Under commit_lock.
+ */
+void sdb__prepared_each_claim(const sdb_db *db, const struct write_set *writes,
+                              void (*fn)(const sdb_keyspace *keyspace));
+
+#endif

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sequence_rows.c: see sequence_rows.h. */
+#include "index/kv/txn/sequence_rows.h"
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/merge.h"
+#include "index/kv/core/replicating.h"
+#include "index/kv/read/scan.h"
+#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/txn.h"
+#include "index/kv/writeset/spill_move.h"
+
+enum { SEQUENCE_KEY_SIZE = 8 };
+
+struct redirection {
+    sdb_db *db;
+    const struct write_set *writes;
+    const struct snapshot *snapshot;
+    struct buffer large, merged;
+};
+
+/* The operator refuses the row of another table. SDB_END: it would. */
+static sdb_status match_sequence_row(struct redirection *r, struct scan *scan,
+                                     const struct kv_op *op)
+{
+    struct bytes row;
+    sdb_status status;
+
+    if (scan->key.size != SEQUENCE_KEY_SIZE) return SDB_END;
+    TRY(sdb__scan_value(scan, &r->large, &row));
+    ASIDE(status = sdb__merge_evaluate(r->db, &row, op->value, &r->merged));
+    return status == SDB_OK || status == SDB_NOMEM ? status : SDB_END;
+}
+
+/* Searches from `start` on. SDB_END: the table has no committed row there. */
+static sdb_status seek_sequence_row(struct redirection *r, struct scan *scan, struct bytes start,
+                                    const struct kv_op *op)
+{
+    TRY(sdb__scan_seek(scan, start, false));
+    for (;;) {
+        const sdb_status status = match_sequence_row(r, scan, op);
+
+        if (status != SDB_END) return status;
+        TRY(sdb__scan_next(scan));
+    }
+}
+
+static sdb_status find_committed_row(struct redirection *r, sdb_keyspace *keyspace,
+                                     const struct kv_op *op, uint8_t out_key[SEQUENCE_KEY_SIZE])
+{
+    const struct snapshot newest = {.commit = r->db->last_commit};
+    struct gaps *gaps = NULL;
+    struct scan scan;
+    sdb_status status;
+
+    sdb__scan_init(&scan, keyspace, &newest);
+    scan.gaps = &gaps;
+    status = seek_sequence_row(r, &scan, op->key, op); /* usually the first that it meets */
+    if (status == SDB_END) status = seek_sequence_row(r, &scan, (struct bytes){NULL, 0}, op);
+    if (status == SDB_OK) memcpy(out_key, scan.key.data, SEQUENCE_KEY_SIZE);
+    sdb__scan_done(&scan);
+    sdb__gaps_clear(&gaps);
+    return status;
+}
+
+static sdb_status stop_at_edit(void *keyspace, const struct kv_op *op)
+{
+    return op->keyspace == ((const sdb_keyspace *)keyspace)->tree.id && !op->superseded &&
+                   !op_is_sequence(op) ? SDB_EXISTS : SDB_OK;
+}
+
+static sdb_status redirect_op(struct redirection *r, const struct kv_op *op, uint8_t *key,
+                              bool *has_changed)
+{
+    sdb_keyspace *keyspace = sdb__keyspace_by_id(r->db, op->keyspace);
+    uint8_t found[SEQUENCE_KEY_SIZE];
+    sdb_status status;
+
+    if (!keyspace || keyspace->dropped || op->key.size != sizeof found) return SDB_OK;
+    status = find_committed_row(r, keyspace, op, found);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (memcmp(found, key, sizeof found) == 0) return SDB_OK;
+    status = sdb__commit_each_op(r->writes, stop_at_edit, keyspace);
+    /* A transaction that edits the table may have seen that row, and removed it. */
+    if (status == SDB_EXISTS)
+        return r->snapshot && sdb__versions_changed(&r->db->versions, op->keyspace,
+                                                    (struct bytes){found, sizeof found},
+                                                    r->snapshot->commit)
+                   ? sdb__keyspace_conflict(keyspace) : SDB_OK;
+    TRY(status);
+    memcpy(key, found, sizeof found);
+    *has_changed = true;
+    return SDB_OK;
+}
+
+static sdb_status redirect_piece(struct redirection *r, const struct write_walk *walk, uint8_t *ops,
+                                 size_t size)
+{
+    bool has_changed = false;
+
+    for (size_t at = 0; at < size;) {
+        struct kv_op op = {0};
+
+        at += sdb__op_read(ops + at, ops + size, &op);
+        if (!op.superseded && op_creates_sequence(&op))
+            TRY(redirect_op(r, &op, ops + (op.key.data - ops), &has_changed));
+    }
+    if (!has_changed || !r->writes->spill) return SDB_OK;
+    return sdb__spill_replace_last(r->writes->spill, walk->block - 1, (struct bytes){ops, size});
+}
+
+sdb_status sdb__sequence_redirect(sdb_db *db, const struct write_set *w,
+                                  const struct snapshot *snapshot)
+{
+    struct redirection r = {.db = db, .writes = w, .snapshot = snapshot};
+    struct write_walk walk = {.w = w};
+    sdb_status status;
+    uint8_t *ops;
+    size_t size;
+
+    if (MUTANT(sequence_row_not_redirected)) return SDB_OK;
+    while ((status = sdb__writes_next(&walk, &ops, &size)) == SDB_OK &&
+           (status = redirect_piece(&r, &walk, ops, size)) == SDB_OK)
+        continue;
+    sdb__writes_walk_done(&walk);
+    sdb__buffer_done(db->allocator, &r.large);
+    sdb__buffer_done(db->allocator, &r.merged);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__sequence_is_own(sdb_txn *txn, const sdb_keyspace *keyspace, sdb_slice key,
+                                bool *out_is_own)
+{
+    struct kv_op op;
+    sdb_status status;
+
+    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
+    *out_is_own = status == SDB_OK && op_creates_sequence(&op);
+    return status < SDB_OK ? status : SDB_OK;
+}
+
+bool sdb__txn_meets_prepared(const sdb_txn *txn)
+{
+    return txn->db->guest ? txn->remote.has_prepared : txn->db->prepared.count != 0;
+}
+
+bool sdb__txn_is_replicated(const sdb_txn *txn)
+{
+    return txn->db->guest ? txn->remote.is_replicated : db_is_replicated(txn->db);
+}
