@@ -7,9 +7,9 @@
  * one that needs it: programs read it, and scripts that restore a database write it.
  *
  * Where writers may be concurrent, they raise a table's row with a merge, which does not conflict.
- * If there is none yet, they all create it in the table's *slot*, a rowid that follows from its id.
- * Other writers put the row, and append a new one as SQLite does. Each kind guards the place where
- * the other would create it, so a table never gets two rows.
+ * A writer that has the write lock, or is alone, appends a new row as SQLite does. Others create
+ * it in the table's *slot*, a rowid that follows from its id. The later of two merges is redirected
+ * to the row of the earlier (sequence_rows.h), so a table never gets two rows.
  */
 #include <string.h>
 
@@ -17,6 +17,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/txn/sequence_rows.h"
 #include "index/model/model.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -25,20 +27,27 @@
 
 /* ---- sqlite_sequence ---------------------------------------------------------------------- */
 
-#define SEQUENCE_SLOTS (INT64_C(1) << 48) /* the first; they end before twice that */
-
 static int64_t sequence_slot(const struct writer *w)
 {
     return SEQUENCE_SLOTS + ((int64_t)w->table->id << 8);
 }
 
-/* A put is faster. A statement that meets an unexpected writer is retried. */
-static bool expects_other_writers(const struct writer *w)
+/* Whether a new row goes to the slot, because another writer may be appending one. */
+static bool creates_in_slot(const struct writer *w)
 {
     const struct sdb_sql *sql = w->eval.run->sql;
+    sdb_db *db = sql->databases[w->table->database].db;
 
-    if (sql->locking.is_used || w->table->database == DATABASE_TEMP) return false;
-    return sql->is_explicit || sdb__db_count_sql(sql->databases[w->table->database].db, 0) > 1;
+    if (sdb__txn_meets_prepared(writer_txn(w))) return true;
+    return !sql->locking.is_used &&
+           (sql->is_explicit || sdb__db_count_sql(db, 0) > 1 || sdb__share_has_others(db));
+}
+
+/* A put is faster. An autocommit statement that meets an unexpected writer is retried. */
+static bool expects_other_writers(const struct writer *w)
+{
+    return w->table->database != DATABASE_TEMP &&
+           (w->eval.run->sql->is_explicit || creates_in_slot(w));
 }
 
 /* A row of it; false: it is damaged, or for another table. */
@@ -89,15 +98,19 @@ static sdb_status find_sequence_row(struct writer *w)
 
 static sdb_status place_sequence_row(struct writer *w)
 {
+    const bool uses_slot = w->merges_sequence && creates_in_slot(w);
     uint8_t first[ROW_NUMBER_SIZE], last[ROW_NUMBER_SIZE];
 
     if (w->sequence_row == INT64_MAX)
         return FAIL(SDB_FULL, "database or disk is full; sqlite_sequence has no rowid left for "
                     "table \"%s\"", w->table->name);
-    put_row_number(first, w->merges_sequence ? w->sequence_row + 1 : sequence_slot(w));
-    put_row_number(last, w->merges_sequence ? SEQUENCE_SLOTS : sequence_slot(w));
-    w->sequence_row = w->merges_sequence ? sequence_slot(w) : w->sequence_row + 1;
-    if (MUTANT(sequence_row_unguarded)) return SDB_OK;
+    put_row_number(first, uses_slot ? w->sequence_row + 1 : sequence_slot(w));
+    put_row_number(last, uses_slot ? SEQUENCE_SLOTS : sequence_slot(w));
+    w->sequence_row = uses_slot ? sequence_slot(w) : w->sequence_row + 1;
+    /* A put is not redirected, and a leader's pending commits are not searched. */
+    if ((w->merges_sequence && !sdb__txn_is_replicated(writer_txn(w))) ||
+        MUTANT(sequence_row_unguarded))
+        return SDB_OK;
     return sdb__model_guard(writer_txn(w), w->sequences->keyspace, (sdb_slice){first, sizeof first},
                             (sdb_slice){last, sizeof last});
 }
@@ -125,13 +138,17 @@ static sdb_status write_sequence(struct writer *w, int64_t number)
 {
     const char *name = w->table->name;
     const struct value row[] = {value_text(name, strlen(name)), value_int(number)};
-    const uint8_t must_exist = w->sequence_row != sequence_slot(w);
+    bool creates = w->sequence == -1 || w->sequence_row == sequence_slot(w);
     uint8_t key[ROW_NUMBER_SIZE];
 
+    w->sequence = number;
     put_row_number(key, w->sequence_row);
     w->record.size = 0;
+    if (w->merges_sequence && !creates)
+        TRY(sdb__sequence_is_own(writer_txn(w), w->sequences->keyspace,
+                                 (sdb_slice){key, sizeof key}, &creates));
     if (w->merges_sequence)
-        TRY(sdb__buffer_append(w->eval.run->allocator, &w->record, &must_exist, 1));
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->record, &(uint8_t){!creates}, 1));
     TRY(sdb__record_put(w->eval.run->allocator, &w->record, row, 2));
     return (w->merges_sequence ? sdb__sequence_raise : sdb_put)(
         writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
@@ -229,6 +246,5 @@ sdb_status sdb__number_use(struct writer *w, int64_t number)
     if (!w->knows_last) TRY(find_last(w));
     if (number <= w->sequence) return SDB_OK;
     if (number > w->last_number) w->last_number = number;
-    w->sequence = number;
     return write_sequence(w, number);
 }

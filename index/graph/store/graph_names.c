@@ -6,10 +6,10 @@
  * stores the names up to the highest that it used, unless they are known to be stored. Each entry
  * has a suffix unique to its commit, so two transactions that introduce a name do not conflict.
  *
- * Processes that share the database would give the same number to different names. There, a new
- * name is committed at once as a maintenance step, and a process that finds names of another
- * reloads the dictionary. If a step is not possible, as in a graph that is not committed yet, the
- * name waits for its commit. All suffixes are 0 then, so two uses of one number conflict.
+ * Other processes, leaders and prepared transactions would give the same number to different names.
+ * There, a new name is committed at once as a maintenance step, and a process that finds names of
+ * another reloads the dictionary. If a step is not possible, as in a graph that is not committed
+ * yet, the name waits for its commit. All suffixes are 0 then, so two uses of one number conflict.
  */
 #include <sdb/table.h>
 
@@ -231,20 +231,69 @@ static sdb_status store_new_name(struct model *model, sdb_txn *txn, void *contex
     return sdb_put(txn, model->keyspace, key_slice(&key), name->text);
 }
 
-static sdb_status commit_new_name(struct graph *graph, sdb_slice text)
+struct unstored_names {
+    const struct graph *graph;
+    uint32_t last; /* that the step has stored, or 0 */
+};
+
+/* Stores the names that have waited, unless another process has used their numbers. */
+static sdb_status store_unstored_names(struct model *model, sdb_txn *txn, void *context)
 {
-    const struct graph_names *names = graph->shared->names;
-    struct new_name name = {graph, text, 0};
+    struct unstored_names *unstored = context;
+    const struct graph_names *names = unstored->graph->shared->names;
+    const uint32_t committed = names->committed, count = names->count;
+    struct short_key key;
+    uint64_t stored;
+
+    unstored->last = 0;
+    TRY(sdb__graph_read_header(txn, model->keyspace));
+    TRY(read_last_number(txn, model->keyspace, &stored));
+    if (stored != committed) return SDB_OK;
+    TRY(guard_names(txn, model->keyspace));
+    for (uint32_t name = committed + 1; name <= count; name++) {
+        key_init(&key, PREFIX_NAME);
+        key_add_number(&key, name);
+        key_add_number(&key, 0);
+        TRY(sdb_put(txn, model->keyspace, key_slice(&key), sdb__graph_name(unstored->graph, name)));
+    }
+    unstored->last = count;
+    return SDB_OK;
+}
+
+static void raise_committed(struct graph_names *names, uint32_t last)
+{
+    uint32_t seen = names->committed;
+
+    while (seen < last && !atomic_compare_exchange_weak(&names->committed, &seen, last)) continue;
+}
+
+/* SDB_END if this thread cannot commit a step, or some names stay unstored. */
+static sdb_status commit_unstored_names(struct graph *graph)
+{
+    struct graph_names *names = graph->shared->names;
+    struct unstored_names unstored = {graph, 0};
     struct model *model = graph->model;
     bool has_unstored;
 
+    if (!sdb__replication_may_block(model->db) || maintenance_in_step(&model->db->maintenance))
+        return SDB_END;
+    TRY(sdb__model_may_write(model, graph->txn));
     (void)pthread_mutex_lock(&model->lock);
     has_unstored = names->count != names->committed;
     (void)pthread_mutex_unlock(&model->lock);
-    if (has_unstored || text.size > GRAPH_NAME_BYTES_MAX || db_is_replicated(model->db))
-        return SDB_END;
-    TRY(sdb__model_may_write(model, graph->txn));
-    TRY(sdb__model_run_as_step(model, store_new_name, &name));
+    if (!has_unstored) return SDB_OK;
+    TRY(sdb__model_run_as_step(model, store_unstored_names, &unstored));
+    raise_committed(names, unstored.last);
+    return unstored.last ? SDB_OK : SDB_END;
+}
+
+static sdb_status commit_new_name(struct graph *graph, sdb_slice text)
+{
+    struct new_name name = {graph, text, 0};
+
+    if (text.size > GRAPH_NAME_BYTES_MAX) return SDB_END;
+    TRY(commit_unstored_names(graph));
+    TRY(sdb__model_run_as_step(graph->model, store_new_name, &name));
     return name.number ? adopt_name(graph, name.number, text) : SDB_OK;
 }
 
@@ -286,10 +335,14 @@ sdb_status sdb__graph_use_name(struct graph *graph, uint32_t name)
 
 sdb_status sdb__graph_names_store(struct graph *graph)
 {
-    const uint32_t committed = graph->shared->names->committed;
     const bool is_shared = sdb__model_is_shared(graph->model);
+    uint32_t committed = graph->shared->names->committed;
     struct short_key key;
 
+    if (committed < graph->highest_name && is_shared) {
+        ASIDE(commit_unstored_names(graph));
+        committed = graph->shared->names->committed;
+    }
     if (committed < graph->highest_name && is_shared) TRY(guard_names(graph->txn, graph->keyspace));
     for (uint32_t name = committed + 1; name <= graph->highest_name; name++) {
         key_init(&key, PREFIX_NAME);
@@ -302,10 +355,5 @@ sdb_status sdb__graph_names_store(struct graph *graph)
 
 void sdb__graph_names_committed(struct graph *graph)
 {
-    struct graph_names *names = graph->shared->names;
-    uint32_t seen = names->committed;
-
-    while (seen < graph->highest_name &&
-           !atomic_compare_exchange_weak(&names->committed, &seen, graph->highest_name))
-        continue;
+    raise_committed(graph->shared->names, graph->highest_name);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_bookkeeping.c: concurrent writers share AUTOINCREMENT counters and a graph's names. */
 #include <sdb/locking.h>
+#include <sdb/replication.h>
 #include <stdarg.h>
 
 #include "engine/base/clock.h"
@@ -99,15 +100,111 @@ START_TEST(random_writers_all_commit)
 }
 END_TEST
 
+/* _i: which commits first; and whether the write sets spill. */
 START_TEST(a_table_gets_one_row_from_both_kinds_of_writer)
+{
+    const int rows = _i / 2 ? 3000 : 2;
+
+    create_tables(sqls[0]);
+    sdb_sql_use_locks(sqls[0]);
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < 2; i++)
+            run(sqls[i], "BEGIN; INSERT INTO t%u(a) VALUES (1); INSERT INTO t0(a) VALUES (1);"
+                         "INSERT INTO t0(a) SELECT 1 FROM generate_series(2, %d)", 1 + i, rows);
+        run(sqls[_i % 2], "COMMIT");
+        run(sqls[1 - _i % 2], "COMMIT");
+        ck_assert_int_eq(counter_of(sqls[0], 0), (int64_t)2 * rows * (round + 1));
+        ck_assert_int_eq(run(sqls[0], "SELECT count(*) FROM sqlite_sequence"), 3);
+    }
+}
+END_TEST
+
+/* _i: whether the second writer edits the table too, so that its row cannot be redirected. */
+START_TEST(row_that_was_put_is_not_doubled)
 {
     create_tables(sqls[0]);
     sdb_sql_use_locks(sqls[0]);
-    for (unsigned i = 0; i < 2; i++) run(sqls[i], "BEGIN; INSERT INTO t0(a) VALUES (1)");
-    run(sqls[_i], "COMMIT");
-    IS(sdb_sql_exec(sqls[!_i], "COMMIT", NULL, NULL), SDB_CONFLICT);
-    run(sqls[!_i], "INSERT INTO t0 VALUES (7, 1)");
+    run(sqls[1], "BEGIN; INSERT INTO t0(a) VALUES (1)");
+    if (_i) run(sqls[1], "INSERT INTO sqlite_sequence(rowid, name, seq) VALUES (9, 't1', 5)");
+    run(sqls[0], "INSERT INTO t0 VALUES (7, 1)");
+    IS(sdb_sql_exec(sqls[1], "COMMIT", NULL, NULL), _i ? SDB_CONFLICT : SDB_OK);
     ck_assert_int_eq(counter_of(sqls[0], 0), 7);
+}
+END_TEST
+
+/* The autocommit statement stays open while the other connection commits. */
+START_TEST(put_of_a_new_row_meets_a_row_in_the_slot)
+{
+    sdb_stmt *stmt;
+
+    create_tables(sqls[0]);
+    sdb_sql_use_locks(sqls[0]);
+    OK(sdb_stmt_prepare(sqls[0], "INSERT INTO t0(a) VALUES (1), (2) RETURNING id", SDB_SQL_WHOLE,
+                        &stmt, NULL));
+    OK(sdb_stmt_step(stmt));
+    run(sqls[1], "INSERT INTO t0 VALUES (7, 1)");
+    while (sdb_stmt_step(stmt) == SDB_OK) continue;
+    sdb_stmt_free(stmt);
+    ck_assert_int_eq(counter_of(sqls[1], 0), 7);
+}
+END_TEST
+
+/* _i: which of the two uses the write lock, if any; and whether the table has a row already. */
+START_TEST(prepared_insert_lets_other_rows_in)
+{
+    create_tables(sqls[0]);
+    if (_i % 3 < 2) sdb_sql_use_locks(sqls[_i % 3]);
+    if (_i / 3) run(sqls[0], "INSERT INTO t0(a) VALUES (1)");
+    run(sqls[0], "BEGIN; INSERT INTO t0(a) VALUES (1); PREPARE TRANSACTION 'first'");
+    run(sqls[1], "BEGIN; INSERT INTO t0(a) VALUES (1); PREPARE TRANSACTION 'second'");
+    run(sqls[1], "INSERT INTO t1(a) VALUES (1); INSERT INTO t0(a) VALUES (1)");
+    if (_i / 3)
+        SAYS(sdb_sql_exec(sqls[2], "BEGIN; DELETE FROM sqlite_sequence; COMMIT", NULL, NULL),
+             SDB_CONFLICT, "prepared");
+    run(sqls[0], "COMMIT PREPARED 'second'; COMMIT PREPARED 'first'");
+    ck_assert_int_eq(run(sqls[1], "SELECT count(*) FROM t0"), 3 + _i / 3);
+    ck_assert_int_eq(counter_of(sqls[1], 0), 3 + _i / 3);
+    ck_assert_int_eq(counter_of(sqls[1], 1), 1);
+}
+END_TEST
+
+START_TEST(prepared_edit_of_a_counter_keeps_inserts_out)
+{
+    create_tables(sqls[0]);
+    run(sqls[0], "INSERT INTO t0(a) VALUES (1); BEGIN; UPDATE sqlite_sequence SET seq = 50;"
+                 "PREPARE TRANSACTION 'p'");
+    SAYS(sdb_sql_exec(sqls[1], "BEGIN; INSERT INTO t0 VALUES (99, 1); COMMIT", NULL, NULL),
+         SDB_CONFLICT, "prepared");
+}
+END_TEST
+
+static void add_label(sdb_sql *sql, unsigned name)
+{
+    run(sql, "BEGIN; INSERT INTO g(kind, labels, properties) VALUES ('node', '[\"L%u\"]', "
+             "'{\"n\": %u}')", name, name);
+}
+
+/* _i: the database is a primary; or it is not shared, and the first writer is prepared. */
+START_TEST(new_labels_do_not_conflict)
+{
+    const sdb_replication_options options = {.size = sizeof options, .is_primary = 1};
+    sdb_replication *replication;
+    sdb_sql *two[2];
+    sdb_db *db;
+
+    OK(sdb_open(kv_in(&folder, "b"), NULL, &db));
+    if (!_i) OK(sdb_replication_open(db, &options, &replication));
+    for (unsigned i = 0; i < 2; i++) OK(sdb_sql_open(db, NULL, &two[i]));
+    run(two[0], "CREATE VIRTUAL TABLE g USING graph");
+    add_label(two[0], 0);
+    if (_i) run(two[0], "PREPARE TRANSACTION 'p'");
+    add_label(two[1], 1);
+    run(two[1], "COMMIT");
+    run(two[0], _i ? "COMMIT PREPARED 'p'" : "COMMIT");
+    ck_assert_int_eq(run(two[1], "SELECT sum(labels ->> 0 IS 'L' || (properties ->> 'n')) FROM g"),
+                     2);
+    for (unsigned i = 0; i < 2; i++) sdb_sql_close(two[i]);
+    OK(sdb_close(db));
 }
 END_TEST
 
@@ -155,7 +252,12 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, random_writers_all_commit);
-    tcase_add_loop_test(tcase, a_table_gets_one_row_from_both_kinds_of_writer, 0, 2);
+    tcase_add_loop_test(tcase, a_table_gets_one_row_from_both_kinds_of_writer, 0, 4);
+    tcase_add_loop_test(tcase, row_that_was_put_is_not_doubled, 0, 2);
+    tcase_add_loop_test(tcase, prepared_insert_lets_other_rows_in, 0, 6);
+    tcase_add_test(tcase, prepared_edit_of_a_counter_keeps_inserts_out);
+    tcase_add_test(tcase, put_of_a_new_row_meets_a_row_in_the_slot);
+    tcase_add_loop_test(tcase, new_labels_do_not_conflict, 0, 2);
     tcase_add_loop_test(tcase, edits_of_the_counters_are_respected, 0, 2);
     tcase_add_test(tcase, recovery_repeats_the_merges);
     suite_add_tcase(suite, tcase);
