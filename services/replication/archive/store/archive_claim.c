@@ -20,6 +20,8 @@
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
 #include "services/replication/archive/store/archive_restore.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/core/shipping_owner.h"
 #include "index/kv/core/two_phase.h"
 
 #define REPLACE_HINT "continue the archive with this file (archive.mode=replace)"
@@ -73,8 +75,7 @@ sdb_status sdb__archive_fence(struct archive *archive, struct bucket *bucket,
 
 /* ---- may this file write? ----------------------------------------------------------------- */
 
-/* The end of the file's log. No commit is admitted, so it stays there. */
-static struct log_position file_position(sdb_db *db)
+struct log_position sdb__archive_file_position(sdb_db *db)
 {
     struct log_position position = {0};
     struct wal *wal;
@@ -210,6 +211,17 @@ static sdb_status join_archive(struct archive *archive, struct bucket *bucket,
     return start_history(archive, bucket, head, file);
 }
 
+/* After a gap, the upkeep thread uploads the checkpoint of the new history. */
+sdb_status sdb__archive_rejoin(struct archive *archive, struct bucket *bucket)
+{
+    struct archive_head head;
+
+    TRY(sdb__bucket_head(bucket, &head));
+    TRY(join_archive(archive, bucket, &head.header, &archive->start));
+    if (sdb__share_is_deposed(archive->db)) return SDB_OK; /* the folder may have new logs */
+    return sdb__local_folder_clean(archive->io, archive->folder.text);
+}
+
 /* Makes the file of a replica an ordinary database, which may take a commit. */
 static sdb_status detach(struct archive *archive)
 {
@@ -231,7 +243,7 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
     TRY(sdb__log_writer_init(archive));
     if (archive->state.role == LOCAL_PROMOTED) TRY(detach(archive));
     TRY(sdb_sync(archive->db));
-    file = file_position(archive->db);
+    file = sdb__archive_file_position(archive->db); /* no commit is admitted, so it stays there */
     archive->shipper.needed_lsn = file.lsn;
     TRY(sdb__bucket_head(bucket, &head));
     archive_lock(archive);
@@ -267,6 +279,7 @@ sdb_status sdb__archive_become_writer(struct archive *archive, struct bucket *bu
     status = sdb__archive_thread_start(archive, &archive->ship_thread, sdb__archive_ship_thread);
     if (status == SDB_OK) {
         sdb__attached_recover(archive->db); /* its commits were refused during the open */
+        sdb__shipping_begin(archive->handle, archive->handle);
         return sdb__archive_thread_start(archive, &archive->upkeep_thread,
                                          sdb__archive_upkeep_thread);
     }

@@ -8,6 +8,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/sharing.h"
 
 enum { BACKOFF_MAX_MS = 2000, BACKOFF_DOUBLINGS_MAX = 8, CANCEL_POLL_MS = 50 };
 
@@ -193,7 +194,11 @@ sdb_status sdb__archive_admit(struct log_shipper *shipper, sdb_db *db)
 
     switch (atomic_load(&archive->role)) {
     case SDB_ARCHIVE_WRITER:
-        if (backlog_bytes(archive, db) < archive->options.backlog_bytes) return SDB_OK;
+        if (sdb__share_is_deposed(db)) return SDB_OK; /* the owner admits it */
+        sdb__archive_note_start(archive, db);
+        if (backlog_bytes(archive, db) < archive->options.backlog_bytes ||
+            archive->promoting_thread == thread_self())
+            return SDB_OK;
         return wait_for_backlog(archive, db);
     case SDB_ARCHIVE_REPLICA: return SDB_OK; /* replication refuses all but its own commits */
     case SDB_ARCHIVE_FENCED: return refuse_fenced(archive);
@@ -250,11 +255,15 @@ sdb_status sdb_archive_flush(sdb_db *db, unsigned timeout_ms)
 {
     const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * ARCHIVE_MS_NS;
     struct archive *archive = archive_of(db);
+    struct log_state log;
 
     TRY(require_archive(db, "sdb_archive_flush"));
     if (archive->role == SDB_ARCHIVE_REPLICA) return wait_for_replica(archive, deadline_ns);
     if (archive->role != SDB_ARCHIVE_WRITER) return sdb__archive_admit(&archive->shipper, db);
-    return sdb__archive_wait_shipped(archive, sdb__archive_log_end(db), deadline_ns, NULL);
+    if (!db_is_guest(db))
+        return sdb__archive_wait_shipped(archive, sdb__archive_log_end(db), deadline_ns, NULL);
+    TRY(sdb__log_state(db, &log));
+    return sdb__archive_wait_shipped(archive, log.end_lsn, deadline_ns, NULL);
 }
 
 sdb_status sdb_archive_checkpoint(sdb_db *db)

@@ -2,7 +2,8 @@
 /*
  * archive_handle.h: the archive of an open database, and what its threads share.
  *
- * Locks, in this order: `control`, the database's locks, `lock`. No request is sent under `lock`.
+ * Locks, in this order: `control`, `start_lock`, the database's locks, `lock`. No request is sent
+ * under `lock`.
  */
 #ifndef SDB_SERVICES_REPLICATION_ARCHIVE_STORE_ARCHIVE_HANDLE_H
 #define SDB_SERVICES_REPLICATION_ARCHIVE_STORE_ARCHIVE_HANDLE_H
@@ -52,7 +53,8 @@ struct archive {
     struct io *io; /* for FILE-archive */
     char *path;    /* resolved */
     struct file_path folder, checkpoint_path;
-    sdb_db *db;
+    sdb_db *handle; /* the caller's */
+    sdb_db *db;     /* the same, or an engine in its place; changed under `control` and `lock` */
 
     pthread_mutex_t control; /* one take-over, checkpoint or expiry at a time */
     _Atomic sdb_archive_role role;      /* changed under `lock` */
@@ -64,8 +66,15 @@ struct archive {
     struct archive_thread ship_thread, upkeep_thread;
     _Atomic uint64_t close_deadline_ns; /* 0 until sdb_close */
     _Atomic uint64_t request_ns;        /* when the log's pending request was first sent, or 0 */
-    bool has_swept_uploads;             /* under `control` */
     uint64_t handover_ns;               /* the writer before has noticed its fence by then */
+    bool has_swept_uploads;             /* under `control` */
+
+    /* For a writer that was deposed as the owner of a shared file (archive_reclaim.c). */
+    _Atomic bool must_rejoin;  /* the archive has not reached `start` */
+    _Atomic bool awaits_start; /* the new engine has admitted no commit */
+    bool is_closing;           /* under `control` */
+    pthread_mutex_t start_lock;
+    struct log_position start; /* of the new engine's log */
 
     /* A replica's. */
     sdb_replication *replication;
@@ -163,9 +172,24 @@ SDB_MUST_USE sdb_status sdb__archive_fence(struct archive *archive, struct bucke
                                            const struct log_position *position);
 /* Makes the open database the writer, if it may be, and starts its threads. */
 SDB_MUST_USE sdb_status sdb__archive_become_writer(struct archive *archive, struct bucket *bucket);
+/* The end of the file's log. */
+struct log_position sdb__archive_file_position(sdb_db *db);
+/* Makes the archive of a running writer end at archive->start. Under `control`. */
+SDB_MUST_USE sdb_status sdb__archive_rejoin(struct archive *archive, struct bucket *bucket);
+
+/* ---- archive_reclaim.c -------------------------------------------------------------------- */
+
+/* For the ship thread: takes the file back if another process owns it, and ships what that left. */
+SDB_MUST_USE sdb_status sdb__archive_keep_file(struct archive *archive);
+/* Before each commit of an engine that is the owner. */
+void sdb__archive_note_start(struct archive *archive, sdb_db *db);
+/* sdb__share_close for the engine of a deposed handle, which it first waits for. */
+SDB_MUST_USE sdb_status sdb__archive_close_engine(struct archive *archive);
 
 /* ---- archive_ship.c ----------------------------------------------------------------------- */
 
+/* Reports the current error, `status`, and refuses all commits from now on. Returns `status`. */
+sdb_status sdb__archive_set_fenced(struct archive *archive, sdb_status status);
 /* Allocates the buffers, unless it has them. */
 SDB_MUST_USE sdb_status sdb__log_writer_init(struct archive *archive);
 void sdb__log_writer_done(struct archive *archive);

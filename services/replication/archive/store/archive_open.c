@@ -8,6 +8,7 @@
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/shipping_owner.h"
 
 #define HOUR_MS UINT64_C(3600000)
 
@@ -27,16 +28,17 @@ static void free_archive(struct archive *archive)
     (void)pthread_cond_destroy(&archive->changed);
     (void)pthread_mutex_destroy(&archive->lock);
     (void)pthread_mutex_destroy(&archive->control);
+    (void)pthread_mutex_destroy(&archive->start_lock);
     sdb__mem_free(&allocator, archive);
 }
 
 /* Waits for as long as uploads succeed. The ship thread moves the deadline after each one. */
 static sdb_status ship_rest(struct archive *archive)
 {
-    const uint64_t end_lsn = sdb__archive_log_end(archive->db);
-    uint64_t deadline_ns, left;
+    uint64_t end_lsn = sdb__archive_log_end(archive->db), deadline_ns, left;
     sdb_status status;
 
+    if (end_lsn < archive->start.lsn) end_lsn = archive->start.lsn;
     archive->close_deadline_ns =
         sdb__clock_now_ns() + archive->options.close_timeout_ms * ARCHIVE_MS_NS;
     do {
@@ -57,8 +59,12 @@ static sdb_status shut_down(struct archive *archive)
     sdb_status status = SDB_OK, finished;
 
     sdb__archive_thread_stop(archive, &archive->upkeep_thread);
+    if (sdb__share_is_deposed(archive->handle)) status = sdb__archive_close_engine(archive);
+    sdb__shipping_end(archive->handle);
     sdb__workers_stop(archive->db); /* they may commit */
-    if (archive->ship_thread.is_running)
+    if (status != SDB_OK)
+        sdb__archive_thread_stop(archive, &archive->ship_thread);
+    else if (archive->ship_thread.is_running)
         status = ship_rest(archive);
     else if (archive->replication && archive->reader.db)
         status = sdb__archive_save_cursor(archive);
@@ -66,6 +72,7 @@ static sdb_status shut_down(struct archive *archive)
     sdb__log_writer_done(archive);
     sdb_replication_close(archive->replication);
     sdb__io_inherit_access(archive->io, NULL);
+    if (archive->db != archive->handle) ASIDE(sdb__db_finish(archive->handle));
     finished = sdb__db_finish(archive->db);
     free_archive(archive);
     return status == SDB_OK || finished != SDB_OK ? finished : FAIL(status, "%s", message);
@@ -78,7 +85,7 @@ static sdb_status close_archive(struct log_shipper *shipper)
     sdb_status status;
 
     sdb__archive_thread_stop(archive, &archive->follow_thread);
-    status = sdb__share_close(archive->db);
+    status = sdb__share_close(archive->handle);
     if (status == SDB_OK) return shut_down(archive);
     if (was_following)
         TRY(sdb__archive_thread_start(archive, &archive->follow_thread,
@@ -138,6 +145,7 @@ static sdb_status new_archive(const sdb_allocator *allocator, struct archive **o
     }
     (void)pthread_mutex_init(&archive->lock, NULL);
     (void)pthread_mutex_init(&archive->control, NULL);
+    (void)pthread_mutex_init(&archive->start_lock, NULL);
     archive->shipper.admit = sdb__archive_admit;
     archive->shipper.close = close_archive;
     archive->allocator = *allocator;
@@ -238,7 +246,7 @@ static sdb_status open_database(struct archive *archive, const char *path, sdb_o
     sdb__bucket_watch(&watched, archive->store, options->progress, options->progress_context);
     TRY(sdb__io_new(SDB_BACKEND_POSIX, &archive->allocator, &archive->io));
     TRY(sdb__io_resolve(archive->io, &archive->allocator, path, IO_RESOLVE_LINK, &archive->path));
-    TRY(sdb__path_join(&archive->folder, archive->path, "-archive", ""));
+    TRY(sdb__path_join(&archive->folder, archive->path, SHIPPER_FOLDER_SUFFIX, ""));
     TRY(sdb__path_join(&archive->checkpoint_path, archive->folder.text, "/checkpoint", ""));
     archive->current_ms = sdb__clock_unix_ms();
     TRY(sdb__bucket_head(&watched.bucket, &head));
@@ -246,7 +254,8 @@ static sdb_status open_database(struct archive *archive, const char *path, sdb_o
         TRY(sdb__object_store_probe(archive->store, &watched.bucket.cancel));
     TRY(create_missing_file(archive, &watched.bucket, &head.header, options));
     options->archive_folder = archive->folder.text;
-    TRY(sdb__db_open_shipped(path, options, &archive->shipper, &archive->db));
+    TRY(sdb__db_open_shipped(path, options, &archive->shipper, &archive->handle));
+    archive->db = archive->handle;
     return start_role(archive, &watched.bucket, &head.header);
 }
 
@@ -273,9 +282,9 @@ sdb_status sdb__archive_open(struct object_store *store, const char *path,
     if (status == SDB_OK && !store) status = open_store(archive);
     if (status == SDB_OK) status = open_database(archive, path, &filled);
     if (status == SDB_OK) {
-        *out_db = archive->db;
-    } else if (archive->db) {
-        ASIDE(sdb_close(archive->db));
+        *out_db = archive->handle;
+    } else if (archive->handle) {
+        ASIDE(sdb_close(archive->handle));
     } else {
         free_archive(archive);
     }

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
+#include "index/kv/core/sharing.h"
 #include "wal/wal_archive.h"
 
 enum { BLOCK_BYTES = 256 * 1024 }; /* a block ends with the frame that reaches this size */
@@ -102,16 +103,22 @@ static bool is_next_commit(const struct log_writer *writer, const struct wal_par
            (part->size >= BODY_HEAD && get_u64(part->bytes) == writer->header.end.commit + 1);
 }
 
+sdb_status sdb__archive_set_fenced(struct archive *archive, sdb_status status)
+{
+    (void)sdb__share_hold_quietly(archive->db); /* for good: another owner would accept commits */
+    sdb__archive_report(archive, WORK_LOG, status);
+    sdb__archive_set_role(archive, SDB_ARCHIVE_FENCED);
+    return status;
+}
+
 static sdb_status become_fenced(struct archive *archive, const struct archive_header *rival)
 {
     const sdb_status status =
         FAIL(SDB_READONLY, "this writer is fenced: another one took over %s after commit %" PRIu64
              ", so %s accepts no more commits", archive->store->url, rival->end.commit,
-             archive->db->path);
+             archive->handle->path);
 
-    sdb__archive_report(archive, WORK_LOG, status);
-    sdb__archive_set_role(archive, SDB_ARCHIVE_FENCED);
-    return status;
+    return sdb__archive_set_fenced(archive, status);
 }
 
 /* Does nothing if the object is empty. After an error, the same bytes are sent again. */
@@ -226,7 +233,7 @@ static sdb_status pack_log(struct archive *archive, struct bucket *bucket, uint6
     struct log_writer *writer = &archive->writer;
     sdb_db *db = archive->db;
 
-    if (!writer->stream)
+    if (!writer->stream && writer->header.end.lsn < end_lsn)
         TRY(sdb__wal_stream_open(atomic_load(&db->wal), writer->header.end.lsn, ARCHIVE_PART_BYTES,
                                  &writer->stream));
     while (writer->header.end.lsn < end_lsn) {
@@ -235,6 +242,8 @@ static sdb_status pack_log(struct archive *archive, struct bucket *bucket, uint6
 
         if (must_be_sent(writer)) TRY(send_object(archive, bucket));
         status = sdb__wal_stream_next(writer->stream, &streamed);
+        /* The next owner may not have recovered what was read from here on. */
+        if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
         if (status == SDB_END) break;
         TRY(status);
         if (!is_next_commit(writer, &streamed.part)) {
@@ -320,9 +329,10 @@ void *sdb__archive_ship_thread(void *context)
         if (archive->ship_thread.is_stopping || archive->role != SDB_ARCHIVE_WRITER) break;
         begun_ns = sdb__clock_now_ns();
         if (is_urgent) due_ns = begun_ns;
-        if (begun_ns < due_ns)
+        status = sdb__archive_keep_file(archive);
+        if (status == SDB_OK && begun_ns < due_ns)
             status = sdb__archive_check_fence(archive, &bucket);
-        else if ((status = ship_backlog(archive, &bucket)) == SDB_OK)
+        else if (status == SDB_OK && (status = ship_backlog(archive, &bucket)) == SDB_OK)
             due_ns = begun_ns + interval_ns;
         is_busy = status == SDB_OK && archive->shipper.needed_lsn - shipped_lsn > BLOCK_BYTES;
         if (status == SDB_CANCELLED && !archive->writer.is_sealed) continue;

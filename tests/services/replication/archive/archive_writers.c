@@ -5,6 +5,8 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/prepared/prepared_txn.h"
+#include "index/kv/share/share_guest.h"
+#include "services/replication/archive/store/archive_handle.h"
 #include "tests/services/replication/archive/archive_fixture.h"
 
 enum { LARGE = 700 * 1000 }; /* a commit in several frames */
@@ -466,6 +468,84 @@ START_TEST(backup_during_an_attached_commit_rolls_forward)
 }
 END_TEST
 
+/* Deposes the writer's engine as a guest would. Its threads stay away until `control` is free. */
+static struct archive *stop_writer(const struct machine *writer)
+{
+    struct archive *archive = (struct archive *)writer->db->shipper;
+
+    for (;;) {
+        (void)pthread_mutex_lock(&archive->control);
+        archive->db->host->board->has_deposed = true;
+        if (sdb__write_lease_revoke(archive->db->io->lease.state)) return archive;
+        (void)pthread_mutex_unlock(&archive->control);
+        sdb__clock_sleep_ns(SDB_MS_NS);
+    }
+}
+
+static void start_shared_writer(struct machine *writer)
+{
+    machine_init(writer, "a");
+    writer->options.flags = SDB_OPEN_SHARED;
+    MUST(machine_open(writer, SDB_ARCHIVE_WRITE));
+}
+
+/* _i: whether the other process also has a log to hand on at a close. */
+START_TEST(stopped_writer_is_deposed_and_ships_the_rest_later)
+{
+    struct machine writer, copy;
+    struct archive *archive;
+    sdb_db *other;
+
+    start_shared_writer(&writer);
+    MUST(sdb_open(writer.path, &writer.options, &other));
+    for (unsigned round = 0; round < 3; round++) {
+        add_steps(other, 2, round == 1 ? LARGE : 100);
+        archive = stop_writer(&writer);
+        add_steps(other, 3, 100);
+        MUST(sdb_checkpoint(other));
+        if (_i) MUST(sdb_close(other));
+        if (_i) MUST(sdb_open(writer.path, &writer.options, &other));
+        add_steps(other, 1, 100);
+        (void)pthread_mutex_unlock(&archive->control);
+        add_steps(other, 2, 100);
+        add_steps(writer.db, 2, 100);
+        MUST(sdb_archive_flush(writer.db, PATIENCE_MS));
+        ck_assert_uint_eq(restored_steps(NULL), (uintmax_t)10 * (round + 1));
+        ck_assert(!machine_status(&writer).has_gap);
+    }
+    archive = stop_writer(&writer);
+    add_steps(other, 1, 100);
+    (void)pthread_mutex_unlock(&archive->control);
+    MUST(machine_close(&writer));
+    add_steps(other, 1, 100);
+    MUST(sdb_close(other));
+    machine_init(&copy, "b");
+    MUST(machine_restore(&copy, NULL));
+    MUST(sdb_open(copy.path, NULL, &copy.db));
+    ck_assert_uint_eq(steps_in(copy.db), 31);
+    MUST(machine_close(&copy));
+}
+END_TEST
+
+START_TEST(deposed_writer_finds_that_it_is_fenced)
+{
+    struct machine writer, standby;
+    struct archive *archive;
+
+    start_shared_writer(&writer);
+    ship_steps(&writer, 2);
+    archive = stop_writer(&writer);
+    machine_start(&standby, "b", SDB_ARCHIVE_TAKE_OVER);
+    ship_steps(&standby, 1);
+    (void)pthread_mutex_unlock(&archive->control);
+    (void)machine_await(&writer, is_fenced);
+    EXPECT(try_step(writer.db, 100), SDB_READONLY, "fenced");
+    MUST(machine_close(&writer));
+    MUST(machine_close(&standby));
+    ck_assert_uint_eq(restored_steps(NULL), 3);
+}
+END_TEST
+
 void add_writer_tests(Suite *suite)
 {
     TCase *shipping = archive_case(suite, "shipping"), *fencing = archive_case(suite, "fencing");
@@ -476,6 +556,7 @@ void add_writer_tests(Suite *suite)
     tcase_add_test(attached, backup_during_an_attached_commit_rolls_forward);
     tcase_add_test(shipping, close_flushes_and_reopen_continues);
     tcase_add_test(shipping, bulk_load_is_shipped);
+    tcase_add_loop_test(shipping, stopped_writer_is_deposed_and_ships_the_rest_later, 0, 2);
     tcase_add_test(shipping, commits_go_on_during_an_outage_up_to_the_backlog);
     tcase_add_test(shipping, unshipped_commits_survive_a_close_and_a_crash);
     tcase_add_test(shipping, lost_reply_is_not_a_rival);
@@ -487,5 +568,6 @@ void add_writer_tests(Suite *suite)
     tcase_add_test(fencing, only_a_file_that_continues_the_archive_may_write);
     tcase_add_test(fencing, store_that_ignores_create_only_is_refused);
     tcase_add_test(fencing, old_writer_is_fenced_however_long_it_was_away);
+    tcase_add_test(fencing, deposed_writer_finds_that_it_is_fenced);
     tcase_add_test(fencing, two_writers_race_and_one_wins);
 }
