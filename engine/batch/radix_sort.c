@@ -9,7 +9,7 @@
 
 #include "engine/base/status.h"
 
-enum { DIGIT_BITS = 11, DIGITS = 1 << DIGIT_BITS, INSERTION_ITEMS = 24 };
+enum { DIGIT_BITS = 11, DIGITS = 1 << DIGIT_BITS, INSERTION_ITEMS = 24, AHEAD_ITEMS = 32 };
 /* A range is shared if it has over a LARGE_SHARE-th of all items, and at least SHARED_ITEMS_MIN. */
 enum { LARGE_SHARE = 8, SHARED_ITEMS_MIN = 4096, STRIPES = 16, DIGITS_PER_TASK = 8 };
 
@@ -117,11 +117,23 @@ static void mark_break(const struct radix_sort *s, const uint64_t *item, uint64_
 
 static void sort_ties(const struct radix_sort *s, struct radix_range r);
 
+/* Prefetches the next windows of the items from *ahead to before `end` that have ties. */
+static void prefetch_ties(const struct radix_sort *s, const uint64_t *items, size_t *ahead,
+                          size_t end, uint64_t position)
+{
+    const uint64_t row_mask = (UINT64_C(1) << s->row_bits) - 1;
+
+    for (size_t at = *ahead; at + 1 < end; *ahead = ++at)
+        if ((items[at] ^ items[at + 1]) <= row_mask || (items[at] ^ items[at - 1]) <= row_mask)
+            s->keys->prefetch(s->keys->context, items[at] & row_mask, position);
+}
+
 /* Sorts filled items, and their ties except for the largest run, which it returns. */
 static struct radix_range sort_filled(const struct radix_sort *s, struct radix_range r,
                                       uint64_t next_position)
 {
     struct radix_range largest = {r.items, 1, next_position};
+    size_t ahead = 1;
 
     sort_windows(r.items, s->scratch + (r.items - s->items), r.count, s->row_bits);
     for (size_t first = 0, end; first < r.count; first = end) {
@@ -132,6 +144,11 @@ static struct radix_range sort_filled(const struct radix_sort *s, struct radix_r
             if ((difference = r.items[end] ^ r.items[first]) >> s->row_bits) break;
         if (s->breaks && end < r.count) mark_break(s, &r.items[end], r.position, difference);
         run.count = end - first;
+        if (run.count > 1 && run.count < AHEAD_ITEMS) {
+            if (ahead < end) ahead = end;
+            prefetch_ties(s, r.items, &ahead,
+                          r.count - end > AHEAD_ITEMS ? end + AHEAD_ITEMS : r.count, next_position);
+        }
         if (run.count > largest.count) {
             const struct radix_range smaller = largest;
 

@@ -31,6 +31,8 @@ struct radix_keys {
     bool (*skip)(const void *context, struct radix_range *r, unsigned row_bits);
     /* Sets the windows that start at r.position, and returns the position after them. */
     uint64_t (*fill)(const void *context, struct radix_range r, unsigned row_bits);
+    /* Starts to load what the window at `position` of one row's key is made of. */
+    void (*prefetch)(const void *context, uint64_t row, uint64_t position);
     /* Keys that differ before these bit positions are in other partitions, or are not peers. */
     uint64_t partition_end, peers_end;
 };

@@ -477,6 +477,7 @@ void sdb__row_table_gather(const struct row_column *column, const uint32_t *rows
 {
     if (!column->has_numbers) {
         sdb__vector_gather(&column->vector, rows, s, buffer, out);
+        if (out->type == VECTOR_DICTIONARY) sdb__vector_prefetch_entries(out, s);
         return;
     }
     for (unsigned i = 0; i < s.count; i++)

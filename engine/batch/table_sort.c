@@ -2,7 +2,8 @@
 /* table_sort.c: the two kinds of keys of the radix sort: byte strings, and fields of ordinals. */
 #include "engine/batch/table_sort.h"
 
-#include "engine/base/bytes.h"
+#include <math.h>
+
 #include "engine/base/status.h"
 
 /* ---- byte strings ------------------------------------------------------------------------- */
@@ -13,6 +14,13 @@ enum { LENGTH_BITS = 3, PREFETCH_ITEMS = 8 };
 static size_t size_from(const struct value *string, uint64_t position)
 {
     return string->size > position ? string->size - (size_t)position : 0;
+}
+
+static void prefetch_bytes(const void *context, uint64_t row, uint64_t position)
+{
+    const struct value *string = (const struct value *)context + row;
+
+    if (string->size > position) __builtin_prefetch(string->data + position);
 }
 
 static bool skip_common_bytes(const void *context, struct radix_range *r, unsigned row_bits)
@@ -29,6 +37,8 @@ static bool skip_common_bytes(const void *context, struct radix_range *r, unsign
         const size_t size = size_from(string, at), most = size < common ? size : common;
         size_t same = 0;
 
+        if (i + PREFETCH_ITEMS < r->count)
+            prefetch_bytes(strings, r->items[i + PREFETCH_ITEMS] & mask, at);
         if (most && memcmp(string->data + at, first->data + at, most) == 0) same = most;
         while (same < most && string->data[at + same] == first->data[at + same]) same++;
         are_equal &= size == first_size && same == size;
@@ -50,8 +60,10 @@ static uint64_t fill_bytes(const void *context, struct radix_range r, unsigned r
         const size_t size = left < bytes ? left : bytes;
         uint64_t window = 0;
 
-        if (i + PREFETCH_ITEMS < r.count)
-            __builtin_prefetch(&strings[r.items[i + PREFETCH_ITEMS] & mask]);
+        if (i + PREFETCH_ITEMS + PREFETCH_ITEMS < r.count) {
+            __builtin_prefetch(&strings[r.items[i + PREFETCH_ITEMS + PREFETCH_ITEMS] & mask]);
+            prefetch_bytes(strings, r.items[i + PREFETCH_ITEMS] & mask, r.position);
+        }
         for (size_t k = 0; k < size; k++)
             window |= (uint64_t)strings[row].data[r.position + k] << (56 - 8 * k);
         r.items[i] = window | (uint64_t)size << (64 - 8 * bytes - LENGTH_BITS) | row;
@@ -99,7 +111,8 @@ static bool sorts_by_bytes(const struct vector *v, unsigned collation)
 static sdb_status rank_strings(const sdb_allocator *a, sdb_workers *threads,
                                const struct value *strings, uint32_t count, uint32_t **out)
 {
-    const struct radix_keys keys = {strings, skip_common_bytes, fill_bytes, 0, UINT64_MAX};
+    const struct radix_keys keys = {strings, skip_common_bytes, fill_bytes, prefetch_bytes, 0,
+                                    UINT64_MAX};
     uint8_t *breaks = sdb__mem_alloc(a, (size_t)count + 1);
     uint32_t *order = NULL, rank = 0;
     sdb_status status = breaks ? sdb__radix_sort(a, threads, &keys, count, breaks, &order)
@@ -127,7 +140,7 @@ sdb_status sdb__ordinals_make(const struct row_table *table, unsigned column, un
     struct value *strings = NULL;
     sdb_status status = SDB_OK;
 
-    *out = (struct ordinals){v, NULL, v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC};
+    *out = (struct ordinals){v, NULL, v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC, 0};
     if (out->is_real || vector_orders_as_ints(v, collation)) return SDB_OK;
     if (!sorts_by_bytes(v, collation)) {
         strings = sdb__mem_alloc(a, ((size_t)count + 1) * sizeof *strings);
@@ -144,6 +157,8 @@ sdb_status sdb__ordinals_make(const struct row_table *table, unsigned column, un
 }
 
 /* ---- fields ------------------------------------------------------------------------------- */
+
+enum { SCALED_PLACES_MAX = 6 };
 
 /* The bits of one term: one for NULL if there is any, then ((ordinal ^ flip) - low) >> shift. */
 struct key_field {
@@ -162,23 +177,49 @@ struct key_fields {
     uint64_t bits;
 };
 
+static bool has_decimal_scale(const struct vector *v, uint32_t rows, uint32_t step, double scale)
+{
+    for (uint32_t row = 0; row < rows; row += step) {
+        const double real = v->reals[row];
+
+        if (v->nulls && v->nulls[row]) continue;
+        if (!(fabs(real * scale) < 0x1p50) || (double)scale_real(real, scale) / scale != real)
+            return false;
+    }
+    return true;
+}
+
+/* Reals with few decimal places, such as prices, need far fewer bits as scaled integers. */
+static double find_decimal_scale(const struct vector *v, uint32_t rows)
+{
+    for (int places = 0; rows >= VECTOR_ROWS && places <= SCALED_PLACES_MAX; places++) {
+        const double scale = (double)sdb__powers_of_ten[places];
+
+        if (has_decimal_scale(v, rows, rows / 256, scale))
+            return has_decimal_scale(v, rows, 1, scale) ? scale : 0;
+    }
+    return 0;
+}
+
 static sdb_status measure_field(void *context, size_t index, unsigned seat)
 {
     const struct key_fields *fields = context;
     struct key_field *f = &fields->items[index];
-    const struct ordinals o = f->ordinals;
+    struct ordinals o = f->ordinals;
     const uint64_t flip = f->term->descending ? UINT64_MAX : 0;
     uint64_t low = UINT64_MAX, high = 0, any = 0, all = UINT64_MAX;
     bool has_nulls = false;
 
     (void)seat;
+    if (o.is_real) f->ordinals.scale = o.scale = find_decimal_scale(o.vector, fields->table->rows);
     for (uint32_t row = 0, rows = fields->table->rows; row < rows; row++) {
-        const uint64_t n = ordinal_at(&o, row) ^ flip;
+        uint64_t n;
 
         if (ordinal_is_null(&o, row)) {
             has_nulls = true;
             continue;
         }
+        n = ordinal_at(&o, row) ^ flip;
         low = n < low ? n : low;
         high = n > high ? n : high;
         any |= n;
@@ -206,7 +247,7 @@ static void fill_field(const struct key_field *field, struct radix_range r, int 
     const struct key_field f = *field;
     const unsigned left = 64 - f.bits + (offset < 0 ? (unsigned)-offset : 0);
     const unsigned right = offset > 0 ? (unsigned)offset : 0;
-    const bool is_plain = !f.has_nulls && !f.ordinals.ranks;
+    const bool is_plain = !f.has_nulls && !f.ordinals.ranks && f.ordinals.scale == 0;
     const int64_t *words = f.ordinals.vector->ints;
 
     for (size_t i = 0; is_plain && i < r.count; i++) {
@@ -216,10 +257,10 @@ static void fill_field(const struct key_field *field, struct radix_range r, int 
     }
     for (size_t i = 0; !is_plain && i < r.count; i++) {
         const uint32_t row = (uint32_t)(r.items[i] & row_mask);
-        const uint64_t n = ((ordinal_at(&f.ordinals, row) ^ f.flip) - f.low) >> f.shift;
 
-        if (!f.has_nulls || !ordinal_is_null(&f.ordinals, row))
-            r.items[i] |= n << left >> right & ~row_mask;
+        if (f.has_nulls && ordinal_is_null(&f.ordinals, row)) continue;
+        r.items[i] |= ((ordinal_at(&f.ordinals, row) ^ f.flip) - f.low) >> f.shift << left >>
+                          right & ~row_mask;
     }
 }
 
@@ -243,6 +284,20 @@ static uint64_t fill_fields(const void *context, struct radix_range r, unsigned 
             fill_field(f, r, (int)((int64_t)first - (int64_t)r.position), row_mask);
     }
     return end;
+}
+
+static void prefetch_fields(const void *context, uint64_t row, uint64_t position)
+{
+    const struct key_fields *fields = context;
+
+    for (const struct key_field *f = fields->items; f < fields->items + fields->count; f++) {
+        const struct vector *v = f->ordinals.vector;
+
+        if (f->first >= position + 32) break;
+        if (f[1].first <= position) continue;
+        __builtin_prefetch(v->type == VECTOR_DICTIONARY ? (const void *)&v->codes[row]
+                                                        : &v->ints[row]);
+    }
 }
 
 static sdb_status make_fields(struct key_fields *fields, const struct sort_order *order,
@@ -280,7 +335,7 @@ sdb_status sdb__table_sort(const struct row_table *table, const struct sort_orde
     if (!fields.items) return SDB_NOMEM;
     status = make_fields(&fields, order, threads);
     if (status == SDB_OK) {
-        const struct radix_keys keys = {&fields, skip_no_bits, fill_fields,
+        const struct radix_keys keys = {&fields, skip_no_bits, fill_fields, prefetch_fields,
                                         fields.items[order->partition_count].first,
                                         fields.items[order->peer_count].first};
 

@@ -36,6 +36,7 @@ struct ordinals {
     const struct vector *vector;
     uint32_t *ranks; /* by dictionary code, or else by row; 0 is NULL. NULL: the words are used */
     bool is_real;
+    double scale;    /* not 0: the reals are integers divided by this, which are used instead */
 };
 
 SDB_MUST_USE sdb_status sdb__ordinals_make(const struct row_table *table, unsigned column,
@@ -52,9 +53,17 @@ static inline uint64_t ordinal_of_word(const void *word, bool is_real)
     return bits & sign ? sign - (bits ^ sign) : bits ^ sign; /* both zeros give `sign` */
 }
 
-/* That of a NULL may be anything. */
+/* The integer nearest to the product, which must fit. */
+static inline int64_t scale_real(double real, double scale)
+{
+    return (int64_t)(real * scale + (real < 0 ? -0.5 : 0.5));
+}
+
+/* That of a NULL may be anything. With a scale, the row must not be NULL. */
 static inline uint64_t ordinal_at(const struct ordinals *o, uint32_t row)
 {
+    if (o->scale != 0)
+        return (uint64_t)scale_real(o->vector->reals[row], o->scale) ^ UINT64_C(1) << 63;
     if (!o->ranks) return ordinal_of_word(&o->vector->ints[row], o->is_real);
     return o->ranks[o->vector->type == VECTOR_DICTIONARY ? o->vector->codes[row] : row];
 }

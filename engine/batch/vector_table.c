@@ -222,12 +222,23 @@ void sdb__vector_gather(const struct vector *from, const uint32_t *rows, struct 
         out->is_int = gather_bytes(from->is_int, rows, s, buffer->is_int);
 }
 
+void sdb__vector_prefetch_entries(const struct vector *v, struct selection s)
+{
+    enum { CACHED_ENTRIES = 16384 };
+    const struct value *entries = v->dictionary->entries;
+
+    if (v->dictionary->count <= CACHED_ENTRIES) return;
+    for (unsigned i = 0; i < s.count; i++) __builtin_prefetch(&entries[v->codes[s.rows[i]]]);
+    for (unsigned i = 0; i < s.count; i++) __builtin_prefetch(entries[v->codes[s.rows[i]]].data);
+}
+
 void sdb__vector_table_gather(const struct table_column *column, const uint32_t *rows,
                               struct selection s, struct vector_buffer *buffer, struct vector *out)
 {
     if (column->dictionary.id) {
         *out = (struct vector){.type = VECTOR_DICTIONARY, .codes = rows,
                                .dictionary = &column->dictionary};
+        sdb__vector_prefetch_entries(out, s);
         return;
     }
     sdb__vector_gather(&column->vector, rows, s, buffer, out);

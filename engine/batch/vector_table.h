@@ -47,7 +47,9 @@ SDB_MUST_USE sdb_status sdb__vector_table_finish(struct table_builder *builders,
 /* Makes *out a vector that has element rows[i] of `from` at each selected position i. */
 void sdb__vector_gather(const struct vector *from, const uint32_t *rows, struct selection s,
                         struct vector_buffer *buffer, struct vector *out);
-/* The same for a table. Text comes as a dictionary whose codes are `rows` itself. */
+/* Starts to load the selected entries of a large dictionary, and their text, into the cache. */
+void sdb__vector_prefetch_entries(const struct vector *v, struct selection s);
+/* Gathers from a table. Text comes as a dictionary whose codes are `rows` itself. */
 void sdb__vector_table_gather(const struct table_column *column, const uint32_t *rows,
                               struct selection s, struct vector_buffer *buffer, struct vector *out);
 

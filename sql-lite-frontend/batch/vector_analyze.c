@@ -27,10 +27,18 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
     return method ? method->vectors : NULL;
 }
 
+static bool has_no_vectors(void *planner, struct source *source)
+{
+    return !sdb__vector_source_of(planner, source);
+}
+
 bool sdb__vector_reads_source(const struct planner *planner, const struct source *source)
 {
-    if (source->is_call || source->among || (source->with && with_is_kept(source->with)))
-        return false;
+    if (source->is_call || source->among) return false;
+    /* The walk visits each CTE once, however many others read it. */
+    if (source->with && with_is_kept(source->with))
+        return !source->with->recursive && !source->with->reaches &&
+               !sdb__select_walk(source->with->select, has_no_vectors, NULL, (void *)planner);
     for (const struct select *s = source->with ? source->with->select : source->select; s;
          s = s->before)
         if (sdb__vector_has_source(planner, s)) return true;

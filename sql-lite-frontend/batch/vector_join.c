@@ -8,6 +8,9 @@
  */
 #include "sql-lite-frontend/batch/execution.h"
 
+enum known_match { MATCH_UNKNOWN, MATCH_NONE, MATCH_FIRST_ROW };
+enum { KNOWN_CODES_MAX = 1 << 16 };
+
 struct step_state {
     struct batch *input, *output; /* the same unless the step expands */
     bool has_input, is_exact;
@@ -17,6 +20,9 @@ struct step_state {
     /* By position: its candidates are index->rows[cursors[i]] to before index->rows[ends[i]]. */
     uint32_t cursors[VECTOR_ROWS], ends[VECTOR_ROWS];
     uint8_t is_matched[VECTOR_ROWS];
+    /* By code of one dictionary of probe keys: enum known_match, or the matching row above that. */
+    uint32_t *known, codes[VECTOR_ROWS];
+    uint64_t dictionary_id;
 };
 
 /* ---- keys and indexes --------------------------------------------------------------------- */
@@ -220,6 +226,62 @@ static sdb_status mark_first_matches(struct worker *w, const struct join_step *s
     return SDB_OK;
 }
 
+/* Sets state->codes if the only key comes as dictionary codes. SDB_END: it does not. */
+static sdb_status find_probe_codes(struct worker *w, const struct join_step *step,
+                                   struct step_state *state)
+{
+    const struct selection s = w->batch->selection;
+    struct vector v;
+
+    if (step->build->key_count != 1 || step->build->key_class != KEYS_HASHED ||
+        step->residuals.count || step->role == ROLE_NOT_IN)
+        return SDB_END;
+    TRY(sdb__vector_eval(w, step->probes->node, s, &v));
+    if (v.type != VECTOR_DICTIONARY || v.dictionary->count >= KNOWN_CODES_MAX) return SDB_END;
+    if (!state->known)
+        state->known = sdb__mem_alloc(w->arena.allocator, KNOWN_CODES_MAX * sizeof *state->known);
+    if (!state->known) return SDB_NOMEM;
+    if (state->dictionary_id != v.dictionary->id)
+        memset(state->known, 0, (v.dictionary->count + 1) * sizeof *state->known);
+    state->dictionary_id = v.dictionary->id;
+    for (unsigned i = 0; i < s.count; i++)
+        state->codes[s.rows[i]] =
+            v.nulls && v.nulls[s.rows[i]] ? v.dictionary->count : v.codes[s.rows[i]];
+    return SDB_OK;
+}
+
+/* Hashes and compares only the first row of each code, and gives its match to the others. */
+static sdb_status match_by_codes(struct worker *w, const struct join_step *step,
+                                 struct step_state *state)
+{
+    const struct selection s = w->batch->selection;
+    uint32_t *rows = w->batch->rows[step->relation], *known = state->known;
+    uint16_t *misses = state->parents;
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < s.count; i++) {
+        if (known[state->codes[s.rows[i]]] != MATCH_UNKNOWN) continue;
+        known[state->codes[s.rows[i]]] = MATCH_NONE;
+        misses[count++] = s.rows[i];
+    }
+    if (count) {
+        w->batch->selection = (struct selection){misses, count};
+        TRY(probe(w, step, state));
+        TRY(mark_first_matches(w, step, state));
+        w->batch->selection = s;
+    }
+    for (unsigned i = 0; i < count; i++)
+        if (state->is_matched[misses[i]])
+            known[state->codes[misses[i]]] = rows[misses[i]] + MATCH_FIRST_ROW;
+    for (unsigned i = 0; i < s.count; i++) {
+        const uint32_t match = known[state->codes[s.rows[i]]];
+
+        state->is_matched[s.rows[i]] = match != MATCH_NONE;
+        rows[s.rows[i]] = match - MATCH_FIRST_ROW;
+    }
+    return SDB_OK;
+}
+
 static sdb_status join_in_place(struct worker *w, const struct join_step *step,
                                 struct step_state *state)
 {
@@ -227,6 +289,7 @@ static sdb_status join_in_place(struct worker *w, const struct join_step *step,
     const bool keeps_matches = step->role == ROLE_INNER || step->role == ROLE_SEMI;
     struct batch *batch = w->batch;
     uint32_t *rows = batch->rows[step->relation];
+    sdb_status status;
     uint16_t *room;
 
     /* NOT IN is true of everything if there are no rows, and of nothing if one of them is NULL. */
@@ -235,15 +298,20 @@ static sdb_status join_in_place(struct worker *w, const struct join_step *step,
         batch->selection.count = 0;
         return SDB_OK;
     }
-    TRY(probe(w, step, state));
-    if (keeps_matches) set_selection(batch, state->found);
-    if (step->role == ROLE_NOT_IN) set_selection(batch, w->keys.selection);
-    if (keeps_matches && !needs_check(step, state)) {
-        for (unsigned i = 0; step->role == ROLE_INNER && i < state->found.count; i++)
-            rows[state->found_rows[i]] = index->rows[state->cursors[state->found_rows[i]]];
-        return SDB_OK;
+    status = find_probe_codes(w, step, state);
+    if (status == SDB_END) {
+        TRY(probe(w, step, state));
+        if (keeps_matches) set_selection(batch, state->found);
+        if (step->role == ROLE_NOT_IN) set_selection(batch, w->keys.selection);
+        if (keeps_matches && !needs_check(step, state)) {
+            for (unsigned i = 0; step->role == ROLE_INNER && i < state->found.count; i++)
+                rows[state->found_rows[i]] = index->rows[state->cursors[state->found_rows[i]]];
+            return SDB_OK;
+        }
+        TRY(mark_first_matches(w, step, state));
+    } else {
+        TRY(status == SDB_OK ? match_by_codes(w, step, state) : status);
     }
-    TRY(mark_first_matches(w, step, state));
     if (step->role == ROLE_LEFT) {
         for (unsigned i = 0; i < batch->selection.count; i++)
             if (!state->is_matched[batch->selection.rows[i]])

@@ -13,6 +13,7 @@
 
 struct gathering;
 struct typed_query;
+struct vector_cte;
 
 /*
  * Decides whether typed pipelines run a SELECT whose views have been flattened. If so, *out_copy is
@@ -48,6 +49,11 @@ struct op *sdb__vector_sort(struct planner *planner, struct op *child, const str
 struct op *sdb__vector_results(struct typed_query *query, struct op *input,
                                const uint8_t *collations);
 
+/* Whether an operator is planned to produce vectors. Its standby plan may still produce rows. */
+bool sdb__op_has_vectors(const struct op *op);
+/* One use of a materialized CTE whose `select` does. *cte is NULL at first, and shared by all. */
+struct op *sdb__op_vector_cte(struct planner *planner, struct op *select, struct vector_cte **cte);
+
 /* Operators that are planned until sdb__group_end form a standby plan. */
 struct group *sdb__vector_begin_standby(struct planner *planner);
 /* Whether a group is part of a standby plan. */
@@ -63,5 +69,7 @@ struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struc
  */
 SDB_MUST_USE sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
                                              struct selection *out);
+/* Whether sdb__op_next_vectors would read from the operator now. */
+bool sdb__op_gives_vectors(const struct op *op);
 
 #endif

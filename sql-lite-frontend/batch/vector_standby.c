@@ -124,12 +124,18 @@ sdb_status sdb__open_stream(struct op *op, struct vector_stream *out)
     return SDB_OK;
 }
 
-sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
-                                struct selection *out)
+bool sdb__op_gives_vectors(const struct op *op)
 {
     const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
 
-    if (!r || !op_is_stream(r->typed) || r->current != r->typed || !r->has_returned)
-        return SDB_NOTFOUND;
-    return sdb__stream_next_vectors(r->typed, out_columns, out);
+    return r ? op_is_stream(r->typed) && r->current == r->typed && r->has_returned
+             : op_is_stream(op);
+}
+
+sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
+                                struct selection *out)
+{
+    if (!sdb__op_gives_vectors(op)) return SDB_NOTFOUND;
+    return sdb__stream_next_vectors(op_is_stream(op) ? op : ((struct retry_op *)op)->typed,
+                                    out_columns, out);
 }

@@ -16,7 +16,7 @@
 
 #include <sdb/sync.h>
 
-#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/batch/vector_source.h"
 
 enum { STREAM_SEATS_MAX = 64 };
@@ -57,8 +57,6 @@ static inline bool op_is_stream(const struct op *op)
 
 /* ---- consumers ---------------------------------------------------------------------------- */
 
-/* Whether an operator is planned to produce vectors. Its standby plan may still produce rows. */
-bool sdb__op_has_vectors(const struct op *op);
 /* Opens any operator as a stream. The caller closes its readers, and then the operator. */
 SDB_MUST_USE sdb_status sdb__open_stream(struct op *op, struct vector_stream *out);
 /* A stream of one morsel, whose `seek` opens the operator and whose batches are its rows. */

@@ -13,7 +13,9 @@
 #include <math.h>
 
 #include "engine/base/status.h"
+#include "engine/batch/vector_table.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/method/instance.h"
 
@@ -210,6 +212,47 @@ sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *changer)
         TRY(status == SDB_END ? insert_batch(bulk, changer, columns, count) : status);
     }
     return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status append_selected(struct bulk_run *bulk, struct changer *c)
+{
+    const unsigned width = c->target_count;
+    struct vector_buffer *buffers = sdb__arena_alloc(&bulk->arrays, width * sizeof *buffers);
+    struct vector *dense = sdb__arena_alloc(&bulk->arrays, width * sizeof *dense);
+    const struct vector *columns;
+    uint32_t rows[VECTOR_ROWS];
+    struct selection s;
+    sdb_status status;
+
+    if (!buffers || !dense) return SDB_NOMEM;
+    TRY(allocate_batch(bulk, width));
+    while ((status = sdb__op_next_vectors(c->rows, &columns, &s)) == SDB_OK) {
+        TRY(run_check(c->writer->eval.run));
+        sdb__arena_reset(&bulk->texts);
+        for (unsigned i = 0; i < s.count; i++) rows[i] = s.rows[i];
+        for (unsigned i = 0; i < width; i++)
+            sdb__vector_gather(&columns[i], rows, (struct selection){sdb__vector_all, s.count},
+                               &buffers[i], &dense[i]);
+        status = append_batch(bulk, c, dense, s.count);
+        TRY(status == SDB_END ? insert_batch(bulk, c, dense, s.count) : status);
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__bulk_drain(struct changer *changer)
+{
+    const sdb_allocator *a = changer->writer->eval.run->allocator;
+    struct bulk_run bulk = {.arrays.allocator = a, .texts.allocator = a};
+    sdb_status status;
+
+    if (!sdb__op_gives_vectors(changer->rows) || changer->is_view || changer->returning ||
+        changer->upsert_count || changer->writer->conflict != CONFLICT_DEFAULT ||
+        !can_append(changer))
+        return SDB_NOTFOUND;
+    status = append_selected(&bulk, changer);
+    sdb__arena_done(&bulk.arrays);
+    sdb__arena_done(&bulk.texts);
+    return status;
 }
 
 static sdb_status prepare_insert(sdb_sql *sql, const struct bulk_insert *insert, sdb_stmt **out)

@@ -300,10 +300,13 @@ static sdb_status run_direct(struct changer *c, struct rowlist *returned)
     sdb_status status;
 
     TRY(op_open(c->rows));
-    while ((status = op_next(c->rows, ROWS)) == SDB_OK)
+    while ((status = op_next(c->rows, ROWS)) == SDB_OK) {
         for (unsigned row = 0; row < c->rows->count; row++)
             TRY(c->kind == STATEMENT_INSERT ? insert_row(c, c->rows->bindings, row, returned)
                                             : enter_row(c, row));
+        if (c->kind == STATEMENT_INSERT && (status = sdb__bulk_drain(c)) != SDB_NOTFOUND)
+            return status;
+    }
     if (status != SDB_END) return status;
     return c->kind == STATEMENT_VERIFY ? sdb__writer_verified(c->writer) : SDB_OK;
 }

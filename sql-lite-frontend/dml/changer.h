@@ -50,5 +50,10 @@ SDB_MUST_USE sdb_status sdb__change_insert(struct changer *changer, const struct
 struct bulk_run;
 bool sdb__bulk_is_for(const struct bulk_run *bulk, const struct changer *changer);
 SDB_MUST_USE sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *changer);
+/*
+ * Appends the remaining rows of an INSERT ... SELECT as whole vectors. SDB_NOTFOUND, without a
+ * message: the statement or its SELECT does not allow that, and nothing was read.
+ */
+SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
 #endif

@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/ops/recursion.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/rowfile.h"
@@ -38,6 +39,7 @@ struct shared {
     uint64_t run_in;          /* the value of *epoch for which the rows were made */
     const uint64_t *epoch;    /* run.runs, unless it is pinned (sdb__with_pin) */
     unsigned readers;         /* uses from outside; one that is opened again counts twice */
+    struct vector_cte *vectors; /* not NULL: it has the rows instead, as vectors */
     bool begun, done, busy;
     bool forgot;              /* the first rows are gone */
 };
@@ -358,6 +360,27 @@ void sdb__with_pin(struct with *with, const uint64_t *epoch)
     if (s) s->epoch = epoch;
 }
 
+/* Only a SELECT keeps vectors: in other statements, triggers can make the rows stale meanwhile. */
+static bool keeps_vectors(const struct planner *planner, const struct shared *s)
+{
+    const struct statement *statement = planner->p->statement;
+
+    return statement && statement->kind == STATEMENT_SELECT && s->first && !s->again && !s->cells &&
+           sdb__op_has_vectors(s->first);
+}
+
+static struct op *read_vectors(struct planner *planner, struct shared *s, int number)
+{
+    struct op *op = sdb__op_vector_cte(planner, s->first, &s->vectors);
+
+    for (unsigned i = 0; op && i < op->width; i++) {
+        op->bindings[i].source = number;
+        op->bindings[i].column = (int)i;
+    }
+    if (op) op->rows = 100;
+    return op;
+}
+
 struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
                         struct cells *outer)
 {
@@ -373,6 +396,8 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
         with->busy = false;
         sdb__group_end(planner, group);
     }
+    if (!inner && keeps_vectors(planner, with->shared))
+        return read_vectors(planner, with->shared, number);
     w = sdb__op_new(planner, &kind, sizeof *w, with->fact_count, true);
     if (!w) return NULL;
     for (unsigned i = 0; i < with->fact_count; i++) {

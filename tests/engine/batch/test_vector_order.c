@@ -294,7 +294,10 @@ static void fill_log(unsigned rows)
 
 static const char *const log_queries[] = {
     "SELECT id, cost FROM log ORDER BY cost",
+    "SELECT id FROM log ORDER BY cost / 3 DESC, day",
     "SELECT id FROM log ORDER BY path DESC, day",
+    "WITH c AS (SELECT id, at, path, price FROM log WHERE who > 3) SELECT *, (SELECT max(path) "
+    "FROM c) FROM c WHERE id % 500 = 0 ORDER BY price",
     "SELECT id, price FROM log ORDER BY who % 2, price DESC, at DESC",
     "SELECT * FROM log ORDER BY at DESC LIMIT 7",
     "SELECT * FROM log ORDER BY who DESC, day LIMIT 9000 OFFSET 11",
@@ -325,14 +328,20 @@ END_TEST
 
 START_TEST(limit_skips_row_groups_and_keeps_ties_in_order)
 {
-    sdb_sql *one_thread;
+    static const char last[] = "SELECT n FROM many ORDER BY n DESC LIMIT 2";
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+    sdb_sql *sql;
 
+    /* One thread reads more rows than a group can have, however the groups are merged. */
+    options.morsel_rows = 1 << 30;
+    OK(sdb_sql_open(dbs[TYPED], &options, &sql));
+    DO("CREATE TABLE many(n INTEGER) ENGINE = COLUMN; "
+       "INSERT INTO many SELECT value FROM generate_series(1, 132000)");
+    GIVES(last, "132000;131999");
+    ck_assert_ptr_nonnull(strstr(plan_of(sql, "ANALYZE", last), "VECTOR SCAN many (rows="));
+    ck_assert_ptr_null(strstr(plan_of(sql, "ANALYZE", last), "VECTOR SCAN many (rows=132000"));
+    sdb_sql_close(sql);
     fill_log(8000);
-    OK(sdb_sql_open(dbs[TYPED], NULL, &one_thread));
-    ck_assert_ptr_nonnull(
-        strstr(plan_of(one_thread, "ANALYZE", "SELECT * FROM log ORDER BY id DESC LIMIT 3"),
-               "VECTOR SCAN log (rows=2000"));
-    sdb_sql_close(one_thread);
     check_typed(sides[TYPED], "SELECT id FROM log ORDER BY id / 1000 % 2 DESC LIMIT 5");
     check_typed(sides[TYPED], "SELECT path, count(*) FROM log GROUP BY 1 ORDER BY 2 DESC LIMIT 10");
     check_typed(sides[TYPED], "SELECT day, sum(sum(cost)) OVER (ORDER BY day) FROM log GROUP BY 1");
@@ -351,6 +360,11 @@ START_TEST(insert_and_create_read_typed_queries)
     run_on_both(insert);
     run_on_both("INSERT INTO copy SELECT -id, path FROM copy WHERE id % 2");
     run_on_both("CREATE TABLE ranked AS SELECT id, rank() OVER (ORDER BY path) FROM copy");
+    create_table("costs(at TIMESTAMP, price DECIMAL(9, 3), cost REAL NOT NULL)", true);
+    run_on_both("INSERT INTO costs(cost, at, price) SELECT who, day, price FROM log WHERE id % 3");
+    SAYS(sdb_sql_exec(sides[TYPED], "INSERT INTO costs SELECT at, price, nullif(id, 7000) FROM log",
+                      NULL, NULL), SDB_CONSTRAINT, "NOT NULL");
+    ck_assert(agrees(sides[TYPED], "SELECT * FROM costs"));
     ck_assert(agrees(sides[TYPED], "SELECT * FROM copy"));
     ck_assert(agrees(sides[TYPED], "SELECT * FROM ranked"));
 }
