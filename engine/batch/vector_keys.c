@@ -35,7 +35,7 @@ static inline int64_t real_key(double r)
     return bits;
 }
 
-static inline int64_t bytes_key(const uint8_t *data, size_t size)
+int64_t sdb__bytes_key(const uint8_t *data, size_t size)
 {
     int64_t time;
 
@@ -87,7 +87,7 @@ static sdb_status value_key(struct vector_keys *k, struct value v, struct key_ru
     }
     *out = v.type == VALUE_INT    ? v.i
            : v.type == VALUE_REAL ? real_key(v.r)
-                                  : bytes_key(v.data, v.size);
+                                  : sdb__bytes_key(v.data, v.size);
     return SDB_OK;
 }
 

@@ -44,6 +44,9 @@ struct vector_keys {
 SDB_MUST_USE sdb_status sdb__vector_keys(const struct vector *v, struct selection s,
                                          struct key_rule rule, struct vector_keys *out);
 
+/* The key of a text in the BINARY collation, or of a blob. */
+int64_t sdb__bytes_key(const uint8_t *data, size_t size);
+
 /* The value at a position of a vector of tagged values or dictionary codes. */
 static inline const struct value *vector_tagged_at(const struct vector *v, unsigned row)
 {

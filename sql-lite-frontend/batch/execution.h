@@ -233,6 +233,8 @@ SDB_MUST_USE sdb_status sdb__vector_eval_choice(struct worker *w, const struct n
 
 /* ---- vector_compare.c --------------------------------------------------------------------- */
 
+/* The orderings that make a NODE_COMPARE true. */
+unsigned sdb__vector_accepted(const struct node *comparison);
 /* These are sdb__vector_filter for NODE_COMPARE, NODE_RANGE and NODE_IN. */
 SDB_MUST_USE sdb_status sdb__vector_filter_comparison(struct worker *w, const struct node *node,
                                                       bool wanted, struct selection *s,
@@ -269,6 +271,11 @@ SDB_MUST_USE sdb_status sdb__vector_memo_call(struct worker *w, const struct nod
 SDB_MUST_USE sdb_status sdb__vector_memo_filter(struct worker *w, const struct node *node,
                                                 bool wanted, struct selection *s, uint16_t *room);
 
+/* ---- vector_row.c ------------------------------------------------------------------------- */
+
+SDB_MUST_USE sdb_status sdb__vector_eval_row(struct worker *w, const struct node *node,
+                                             struct selection s, struct vector *out);
+
 /* ---- vector_like.c ------------------------------------------------------------------------ */
 
 /* Sets node->pattern, or leaves it NULL. */
@@ -279,6 +286,9 @@ bool sdb__like_matches(const struct like_pattern *pattern, const uint8_t *text, 
 
 /* Computes the constants of a run, and what depends on them. */
 SDB_MUST_USE sdb_status sdb__vector_bind_constants(struct execution *e);
+/* Gives a request the simple comparisons among the filters of a relation's scan. */
+SDB_MUST_USE sdb_status sdb__vector_list_hints(struct execution *e, unsigned relation,
+                                               struct vector_request *request);
 /* False: the zone maps show that no row of the morsel passes the scan's filters. */
 bool sdb__vector_morsel_may_match(const struct execution *e, unsigned relation, uint64_t morsel);
 

@@ -63,6 +63,7 @@ enum node_kind {
     NODE_CASE,       /* args: when, then, ..., and perhaps else */
     NODE_COALESCE,
     NODE_MEMO,       /* args: an expression, and its only column; cached by dictionary code */
+    NODE_ROW,        /* args: the columns of an expression that only ordinary code can compute */
     NODE_TAGGED      /* anything else: a kernel, or the row executor's loop on tagged values */
 };
 
@@ -92,7 +93,8 @@ struct node {
     unsigned arg_count;
     struct slot *slot;
     struct code tagged;  /* op, affinity, collation, data and loop, as in the row executor */
-    struct code *code;   /* of NODE_CONSTANT */
+    struct code *code;   /* of NODE_CONSTANT and NODE_ROW */
+    struct binding *bindings; /* of NODE_ROW: where its code reads each argument */
     struct code **codes; /* of NODE_IN */
     unsigned code_count;
     /* Set for each run. */
@@ -172,6 +174,7 @@ struct typed_query {
     bool is_in_write;                /* its transaction cannot be shared with other threads */
     bool is_drained;                 /* an operator above reads all its rows when it is opened */
     bool is_unordered;               /* the order of its groups does not matter */
+    bool has_row_code;               /* it has a NODE_ROW, which only one thread may compute */
     /* Set for each run. */
     struct key_filter *parent_filters; /* from the query that has this one as a child */
     bool has_failed;                   /* of a root: a typed operator has failed */
@@ -194,6 +197,13 @@ const struct vector_source *sdb__vector_source_of(const struct planner *planner,
 /* Whether a source is a subquery that has one in its FROM, directly or in a further subquery. */
 bool sdb__vector_reads_source(const struct planner *planner, const struct source *source);
 bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
+/* Whether an operator reads all rows of FROM: to group, sort, remove duplicates or for a window. */
+bool sdb__vector_feeds_operator(const struct select *core);
+
+/* ---- vector_explain.c --------------------------------------------------------------------- */
+
+/* Adds a line to EXPLAIN that says why row operators do a part. Both strings must last. */
+void sdb__vector_explain_rows(struct planner *planner, const char *part, const char *reason);
 
 /* ---- vector_unnest.c ---------------------------------------------------------------------- */
 
@@ -202,7 +212,10 @@ void sdb__vector_add_where(struct typed_query *query, struct expr *where);
 
 /* ---- vector_compile.c --------------------------------------------------------------------- */
 
+/* Whether an expression compiles without a NODE_ROW. */
 bool sdb__vector_can_compile(const struct typed_query *query, const struct expr *x);
+/* Whether it compiles at all, and its values can be compared without the connection. */
+bool sdb__vector_can_evaluate(const struct expr *x);
 /* These return NULL if planner->p has failed. */
 struct node *sdb__vector_compile(struct typed_query *query, const struct expr *x);
 struct node *sdb__vector_column(struct typed_query *query, unsigned relation, int column);

@@ -74,22 +74,27 @@ static bool has_method_index(const struct table *table)
     return false;
 }
 
-static bool sources_qualify(struct planner *planner, const struct select *core)
+/* These return why row operators run the SELECT, or NULL. */
+static const char *obstacle_in_sources(struct planner *planner, const struct select *core)
 {
     uint64_t vector_rows = 0, other_rows = 0;
 
     for (const struct source *s = core->from.first; s; s = s->next) {
         const bool has_vectors = sdb__vector_source_of(planner, s) != NULL;
 
-        if (s->join & JOIN_RIGHT || s->lateral || s->is_call) return false;
+        if (s->join & JOIN_RIGHT) return "a RIGHT or FULL JOIN";
+        if (s->lateral || s->is_call) return "a LATERAL join or a table-valued function";
         /* A recursion may be endless, if only a LIMIT stops it. */
-        if (s->with && (s->with->busy || (s->with->recursive && core->limit))) return false;
+        if (s->with && (s->with->busy || (s->with->recursive && core->limit)))
+            return "a recursive CTE";
         if (!s->table) continue;
         /* An access method may need a join condition, such as MATCH, to produce its rows. */
-        if (!has_vectors && (s->table->spec || has_method_index(s->table))) return false;
+        if (!has_vectors && (s->table->spec || has_method_index(s->table)))
+            return "a join with a virtual table or a table with a special index";
         *(has_vectors ? &vector_rows : &other_rows) += sdb__estimate_rows(s->table);
     }
-    return other_rows <= SMALL_ROW_TABLES || other_rows <= vector_rows / ROW_TABLE_SHARE;
+    return other_rows <= SMALL_ROW_TABLES || other_rows <= vector_rows / ROW_TABLE_SHARE
+               ? NULL : "a join with large row tables";
 }
 
 static bool may_write(const struct planner *planner)
@@ -106,20 +111,39 @@ static bool only_inserts(const struct planner *planner)
            (statement->kind == STATEMENT_INSERT || statement->kind == STATEMENT_CREATE_TABLE);
 }
 
-static bool select_qualifies(struct planner *planner, const struct select *core,
-                             struct cells *cells)
+static const char *obstacle_in_select(struct planner *planner, const struct select *core,
+                                      struct cells *cells)
 {
     struct select alone = *core;
     struct expr whole = {.kind = EXPR_EXISTS, .select = &alone};
 
     alone.before = NULL;
-    if (planner->live || planner->firing || core->from.count > RELATIONS_MAX ||
-        sdb__vector_is_standby(planner->group))
-        return false;
+    if (planner->live || planner->firing) return "a trigger or a correlated write";
+    if (core->from.count > RELATIONS_MAX) return "a join of more than 32 tables";
     if (may_write(planner) && !only_inserts(planner) && !core->aggregates && !core->group.count)
-        return false;
-    return sdb__expr_is_steady(&whole, true) && sdb__expr_walk_deep(&whole, is_not_outer, cells) &&
-           sources_qualify(planner, core);
+        return "part of an UPDATE or DELETE";
+    if (!sdb__expr_is_steady(&whole, true)) return "a function that is not deterministic";
+    if (!sdb__expr_walk_deep(&whole, is_not_outer, cells)) return "a correlated subquery";
+    return obstacle_in_sources(planner, core);
+}
+
+bool sdb__vector_feeds_operator(const struct select *core)
+{
+    return core->aggregates || core->group.count || core->windowed || core->distinct ||
+           (core->order.count && !core->before);
+}
+
+static bool has_own_plan(struct planner *planner, struct select *core)
+{
+    const struct vector_source *source =
+        core->from.count == 1 ? sdb__vector_source_of(planner, core->from.first) : NULL;
+
+    return source && source->has_own_plan && source->has_own_plan(planner, core);
+}
+
+bool sdb__vector_skips_rewrite(const struct typed_query *q)
+{
+    return q->from.named == 1 && q->relations->vectors && q->relations->vectors->has_own_plan;
 }
 
 /* ---- table-valued functions --------------------------------------------------------------- */
@@ -226,9 +250,13 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
 {
     struct select *before = core->before;
     struct typed_query *q;
+    const char *obstacle;
 
-    if (!sdb__vector_has_source(planner, core) || !select_qualifies(planner, core, cells))
+    if (!sdb__vector_has_source(planner, core) || sdb__vector_is_standby(planner->group))
         return NULL;
+    obstacle = obstacle_in_select(planner, core, cells);
+    if (obstacle) sdb__vector_explain_rows(planner, "SELECT", obstacle);
+    if (obstacle || has_own_plan(planner, core)) return NULL;
     q = sdb__plan_alloc(planner, 1, sizeof *q);
     if (!q) return NULL;
     q->planner = planner;
@@ -247,7 +275,12 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     if (planner->p->status != SDB_OK || prefers_search(q)) return NULL;
     for (unsigned i = 0; i < q->from.count; i++)
         if (q->relations[i].vectors) take_arguments(q, i);
-    if (planner->p->status != SDB_OK || !terms_qualify(q)) return NULL;
+    if (planner->p->status != SDB_OK) return NULL;
+    if (!terms_qualify(q)) {
+        sdb__vector_explain_rows(planner, "SELECT", "a hidden column, or a LEFT JOIN on a subquery "
+                                                    "or a user-defined function");
+        return NULL;
+    }
     q->core->before = before;
     *out_copy = q->core;
     return q;

@@ -3,8 +3,8 @@
  * vector_build.c: builds the relations, conditions, outputs and aggregates of a typed query.
  *
  * A relation without a vector source is planned by the row planner. Unless it is a typed subquery,
- * so are the conjuncts that concern it alone. Conjuncts that cannot be compiled go to a row filter
- * above the operator.
+ * so are the conjuncts that concern it alone. A conjunct that needs ordinary code goes to a row
+ * filter above the operator, unless that would come between it and another typed operator.
  */
 #include <string.h>
 
@@ -89,15 +89,36 @@ static bool add_condition(struct typed_query *q, const struct term *t)
     return true;
 }
 
+/* Ordinary code is costly, so it sees only the rows that all joins have left. */
+static bool add_row_condition(struct typed_query *q, const struct term *t)
+{
+    const bool is_join = q->from.named > 1;
+    const struct condition c = {.node = sdb__vector_compile(q, t->expr),
+                                .needs = is_join ? relation_bit(q->from.named) - 1 : t->needs,
+                                .owner = -1, .local = is_join ? -1 : 0};
+
+    assert(t->only < 0);
+    q->conditions[q->condition_count++] = c;
+    return c.node != NULL;
+}
+
 static bool plan_conditions(struct typed_query *q)
 {
+    const bool feeds_operator = sdb__vector_feeds_operator(q->core);
+
     q->conditions = sdb__plan_alloc(q->planner, q->from.term_count, sizeof *q->conditions);
     if (!q->conditions) return false;
     for (struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++) {
         if (t->done) continue;
-        t->done = sdb__vector_can_compile(q, t->expr);
-        q->has_row_filter |= !t->done;
-        if (t->done && !add_condition(q, t)) return false;
+        if (sdb__vector_can_compile(q, t->expr)) {
+            if (!add_condition(q, t)) return false;
+        } else if (!feeds_operator) {
+            q->has_row_filter = true;
+            continue;
+        } else if (!add_row_condition(q, t)) {
+            return false;
+        }
+        t->done = true;
     }
     return true;
 }
@@ -222,17 +243,17 @@ static bool can_aggregate(const struct typed_query *q, const struct group_exprs 
 
     if (q->has_row_filter || q->core->rolled) return false;
     for (unsigned i = 0; i < by->key_count; i++)
-        if (!sdb__vector_can_compile(q, e->keys[i])) return false;
+        if (!sdb__vector_can_evaluate(e->keys[i])) return false;
     for (unsigned i = 0; i < by->bare_count; i++)
-        if (!sdb__vector_can_compile(q, e->bare[i])) return false;
+        if (!sdb__vector_can_evaluate(e->bare[i])) return false;
     for (unsigned i = 0; i < by->count; i++) {
         const struct expr *call = e->calls[i];
         const int kind = kind_of(call->function);
 
         /* With min or max, bare columns come from the row that has that value. */
         if (kind < 0 || call->sorted || (kind >= AGGREGATE_MIN && by->bare_count)) return false;
-        if (!sdb__vector_can_compile(q, argument_of(call)) ||
-            !sdb__vector_can_compile(q, call->filter))
+        if (!sdb__vector_can_evaluate(argument_of(call)) ||
+            !sdb__vector_can_evaluate(call->filter))
             return false;
     }
     return true;

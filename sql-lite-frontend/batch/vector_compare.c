@@ -142,9 +142,9 @@ sdb_status sdb__vector_filter_range(struct worker *w, const struct node *node, b
 
 /* ---- two vectors -------------------------------------------------------------------------- */
 
-static unsigned accepted_by(enum expr_op op)
+unsigned sdb__vector_accepted(const struct node *comparison)
 {
-    switch (op) {
+    switch (comparison->tagged.op) {
     case OP_EQ: return ACCEPT_EQUAL;
     case OP_NE: return ACCEPT_LESS | ACCEPT_GREATER;
     case OP_LT: return ACCEPT_LESS;
@@ -235,7 +235,7 @@ static void compare_texts(struct node_state *state, unsigned accept, struct sele
 sdb_status sdb__vector_filter_comparison(struct worker *w, const struct node *node, bool wanted,
                                          struct selection *s, uint16_t *room)
 {
-    const unsigned accept = accepted_by((enum expr_op)node->tagged.op) ^ (wanted ? 0 : ACCEPT_ALL);
+    const unsigned accept = sdb__vector_accepted(node) ^ (wanted ? 0 : ACCEPT_ALL);
     struct node_state *state = w->states[node->id];
     const struct vector *a = &state->args[0], *b = &state->args[1];
     struct vector result;

@@ -358,7 +358,69 @@ static struct node *compile(struct typed_query *q, const struct expr *x, bool ma
     return new_node(q, NODE_MEMO, args, 2);
 }
 
+/* ---- ordinary code ------------------------------------------------------------------------ */
+
+struct row_columns {
+    struct typed_query *query;
+    struct node **nodes;
+    struct binding *bindings;
+    unsigned count;
+};
+
+static bool add_row_column(void *context, struct expr *x)
+{
+    struct row_columns *c = context;
+
+    if (x->kind != EXPR_COLUMN || is_constant(c->query, x)) return true;
+    for (unsigned i = 0; i < c->count; i++)
+        if (c->bindings[i].source == x->source && c->bindings[i].column == x->column) return true;
+    c->nodes[c->count] = compile_column(c->query, x);
+    c->bindings[c->count] = (struct binding){
+        .source = x->source, .column = x->column, .mask = UINT32_MAX,
+        .values = sdb__plan_alloc(c->query->planner, ROWS, sizeof(struct value))};
+    return c->bindings[c->count++].values != NULL;
+}
+
+static struct node *compile_row(struct typed_query *q, const struct expr *x)
+{
+    struct planner *planner = q->planner;
+    struct row_columns c = {.query = q};
+    const double runs = planner->runs;
+    struct expr root = *x; /* which is only read */
+    size_t most = 0;
+    struct node *node;
+
+    for (unsigned i = 0; i < q->from.count; i++) {
+        most += q->from.sources[i]->column_count + 1;
+        if (q->relations[i].vectors)
+            planner->runs = fmax(planner->runs,
+                                 (double)sdb__estimate_rows(q->from.sources[i]->table));
+    }
+    c.nodes = sdb__plan_alloc(planner, most, sizeof(struct node *));
+    c.bindings = sdb__plan_alloc(planner, most, sizeof *c.bindings);
+    node = c.nodes && c.bindings && sdb__expr_walk_deep(&root, add_row_column, &c)
+               ? new_node(q, NODE_ROW, c.nodes, c.count) : NULL;
+    if (node && sdb__compile(planner, x, &(struct scope){c.bindings, c.count, q->from.cells},
+                             &node->code) != SDB_OK)
+        node = NULL;
+    planner->runs = runs;
+    if (!node) return NULL;
+    node->bindings = c.bindings;
+    if (!q->has_row_code)
+        sdb__vector_explain_rows(planner, "EXPRESSION, ON ONE THREAD",
+                                 "a subquery, row value, or user-defined function or collation");
+    node->may_fail = q->has_row_code = true;
+    return node;
+}
+
+bool sdb__vector_can_evaluate(const struct expr *x)
+{
+    bool is_written;
+
+    return !x || (x->kind != EXPR_ROW && !collation_is_own(sdb__expr_collation(x, &is_written)));
+}
+
 struct node *sdb__vector_compile(struct typed_query *q, const struct expr *x)
 {
-    return compile(q, x, true);
+    return sdb__vector_can_compile(q, x) ? compile(q, x, true) : compile_row(q, x);
 }

@@ -72,6 +72,33 @@ sdb_status sdb__vector_bind_constants(struct execution *e)
     return SDB_OK;
 }
 
+/* ---- hints for a source ------------------------------------------------------------------- */
+
+enum { HINTS_MAX = 16 };
+
+static void add_hints(const struct node *node, struct vector_hint *hints, unsigned *count)
+{
+    if (node->kind == NODE_MEMO || node->kind == NODE_AND) add_hints(node->args[0], hints, count);
+    if (node->kind == NODE_RANGE || node->kind == NODE_AND) add_hints(node->args[1], hints, count);
+    if (node->kind == NODE_COMPARE && node->has_bounds &&
+        node->tagged.collation == ORDERED_BYTES && *count < HINTS_MAX)
+        hints[(*count)++] = (struct vector_hint){node->args[0]->slot->source_column,
+                                                 (uint8_t)sdb__vector_accepted(node), node->value};
+}
+
+sdb_status sdb__vector_list_hints(struct execution *e, unsigned relation,
+                                  struct vector_request *request)
+{
+    const struct typed_query *q = e->query;
+    struct vector_hint *hints = execution_alloc(e, HINTS_MAX, sizeof *hints);
+
+    if (!hints) return SDB_NOMEM;
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
+        if (c->local == (int)relation) add_hints(c->node, hints, &request->hint_count);
+    request->hints = hints;
+    return SDB_OK;
+}
+
 /* ---- zone maps ---------------------------------------------------------------------------- */
 
 struct zone {
@@ -132,6 +159,18 @@ static bool may_be_true(struct zone zone, const struct node *node)
     return false;
 }
 
+/* For a morsel with one text in the key column, such as the tag of a series. */
+static bool has_text_key(const struct key_filter *filter, const struct value *text)
+{
+    const int64_t key = sdb__bytes_key(text->data, text->size);
+    uint16_t row;
+
+    if (filter->key.rule.collation != ORDERED_BYTES || filter->key.rule.affinity > AFFINITY_TEXT)
+        return true;
+    return sdb__join_index_find(filter->index, &key, (struct selection){sdb__vector_all, 1}, &row,
+                                NULL) != 0;
+}
+
 /* Only integer keys are in the order of their values. */
 static bool may_have_key(struct zone zone, const struct key_filter *filter)
 {
@@ -140,8 +179,10 @@ static bool may_have_key(struct zone zone, const struct key_filter *filter)
     struct vector_bounds b;
 
     if (!filter->index->count) return false;
-    if (!filter->is_of_ints || !filter->key.node->slot || !get_bounds(zone, filter->key.node, &b))
-        return true;
+    if (!filter->key.node->slot || !get_bounds(zone, filter->key.node, &b)) return true;
+    if (b.min.type == VALUE_TEXT && !sdb__value_compare(&b.min, &b.max, ORDERED_BYTES))
+        return has_text_key(filter, &b.min);
+    if (!filter->is_of_ints) return true;
     if (!value_is_number(&b.min) || !value_is_number(&b.max)) return b.has_values;
     return may_compare(&b, OP_GE, &low, ORDERED_BYTES) &&
            may_compare(&b, OP_LE, &high, ORDERED_BYTES);

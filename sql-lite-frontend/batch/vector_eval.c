@@ -346,6 +346,7 @@ sdb_status sdb__vector_eval(struct worker *w, const struct node *node, struct se
     case NODE_CONSTANT: eval_constant(node, state, out); return SDB_OK;
     case NODE_ARITHMETIC: return eval_arithmetic(w, node, s, out);
     case NODE_RANGE: return sdb__vector_eval(w, node->args[1], s, out);
+    case NODE_ROW: return sdb__vector_eval_row(w, node, s, out);
     case NODE_MEMO: return sdb__vector_memo_eval(w, node, s, out);
     case NODE_COMPARE: return eval_predicate(w, node, s, out);
     case NODE_CASE:

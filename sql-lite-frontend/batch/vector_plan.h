@@ -17,10 +17,13 @@ struct vector_cte;
 
 /*
  * Decides whether typed pipelines run a SELECT whose views have been flattened. If so, *out_copy is
- * the copy to plan. NULL: they do not, or planner->p has failed. Creates no operator.
+ * the copy to plan. NULL: they do not, or planner->p has failed. Its only operator is a line of
+ * EXPLAIN that gives the reason.
  */
 struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *core,
                                         struct cells *cells, struct select **out_copy);
+/* Whether the features must not rewrite the copy: see has_own_plan in vector_source.h. */
+bool sdb__vector_skips_rewrite(const struct typed_query *query);
 /* In place of sdb__plan_from. */
 struct op *sdb__vector_from(struct typed_query *query);
 

@@ -20,7 +20,9 @@ static bool set_outputs(struct typed_query *q, struct expr *const *exprs, unsign
 static bool can_compile_all(const struct typed_query *q, struct expr *const *exprs, unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
-        if (!sdb__vector_can_compile(q, exprs[i])) return false;
+        if (sdb__vector_feeds_operator(q->core) ? !sdb__vector_can_evaluate(exprs[i])
+                                                : !sdb__vector_can_compile(q, exprs[i]))
+            return false;
     return true;
 }
 

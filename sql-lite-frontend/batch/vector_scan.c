@@ -66,6 +66,7 @@ sdb_status sdb__vector_open_input(struct execution *e, unsigned relation)
                                              .txn = table_txn(e->run, table), .needed = r->needed,
                                              .needs_rowids = r->needs_rowids};
     TRY(compute_args(e, r, &input->request));
+    TRY(sdb__vector_list_hints(e, relation, &input->request));
     if (table->spec) {
         TRY(sdb__instance_get(e->run->sql, &r->ref, false, &input->opened));
         input->request.instance = &input->opened->instance;

@@ -6,7 +6,7 @@
  * reader steps through one morsel in batches, and decodes a column only when it is asked for, and
  * only at the positions that earlier filters and joins have left (late materialization).
  *
- * The source evaluates no predicates. The executor skips morsels by their bounds, and filters on
+ * A source need not evaluate predicates. The executor skips morsels by their bounds, and filters on
  * dictionary codes and typed values. Rows come in the table's order: morsel by morsel.
  *
  * A table has a source if `vectors` is set in its struct table_method or its struct method. It
@@ -25,8 +25,17 @@
 #include "engine/batch/vector.h"
 
 struct instance;
+struct planner;
 struct run;
+struct select;
 struct table;
+
+/* A comparison of a column with a constant, in the BINARY collation, that every result passes. */
+struct vector_hint {
+    int column;
+    uint8_t accept; /* of kernels.h: equality, or one of the four inequalities */
+    struct value value;
+};
 
 /* It stays valid until the scan is closed. Columns are numbered as declared. */
 struct vector_request {
@@ -38,6 +47,8 @@ struct vector_request {
     bool needs_rowids;         /* they may also be called for ROWID (-1) */
     const struct value *args;  /* FROM t(a, b): the values of the first hidden columns */
     unsigned arg_count;
+    const struct vector_hint *hints; /* the source may leave out the rows that fail one */
+    unsigned hint_count;
 };
 
 struct vector_scan_info {
@@ -77,6 +88,11 @@ struct vector_source {
      */
     sdb_status (*read)(void *reader, int column, struct selection s, struct vector_buffer *buffer,
                        struct vector *out);
+    /*
+     * Whether its feature rewrites a SELECT of this table alone, for row operators. If not, that
+     * rewrite is not applied to the typed plan either. May be NULL.
+     */
+    bool (*has_own_plan)(struct planner *planner, struct select *core);
 };
 
 #endif

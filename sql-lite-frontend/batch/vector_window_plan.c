@@ -260,7 +260,11 @@ struct op *sdb__vector_windows(struct typed_query *q, const struct gathering *g,
     for (unsigned i = 0; i < g->count; i++) {
         const struct expr *x = g->found[i];
 
-        if (!can_vectorize_call(x)) return NULL;
+        if (!can_vectorize_call(x)) {
+            sdb__vector_explain_rows(planner, "WINDOW", "EXCLUDE, DISTINCT, ORDER BY in a call, or "
+                                     "a function or collation without a typed form");
+            return NULL;
+        }
         most += x->list.count + 1 + x->window->partition.count + x->window->order.count;
     }
     p.exprs = sdb__plan_alloc(planner, most, sizeof(struct expr *));

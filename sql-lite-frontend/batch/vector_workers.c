@@ -148,7 +148,7 @@ bool sdb__vector_may_share(const struct pipeline *p)
     const struct input *input = &p->execution->inputs[p->relation];
 
     return p->morsel_count > 1 && (input->is_loaded || input->info.is_parallel) &&
-           !p->execution->query->is_in_write;
+           !p->execution->query->is_in_write && !p->execution->query->has_row_code;
 }
 
 /* Sets fan->most_at_once to the number of workers that a pipeline gets, and creates them. */

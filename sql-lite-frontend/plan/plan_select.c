@@ -408,7 +408,9 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     bool ordered = false;
 
     EACH_FEATURE(feature)
-        if ((*feature)->rewrite && !(*feature)->rewrite(planner, core, &stage)) return NULL;
+        if ((*feature)->rewrite && !(typed && sdb__vector_skips_rewrite(typed)) &&
+            !(*feature)->rewrite(planner, core, &stage))
+            return NULL;
     if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
     op = typed            ? sdb__vector_from(typed)
          : core->windowed ? sdb__plan_window_input(&calls, cells, &ordered)

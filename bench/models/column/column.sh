@@ -11,6 +11,7 @@
 #   TABLES   a folder with other tables, of any scale, as dbgen writes them
 #   RUNS     of each query (5)
 #   THREADS  for the queries of both (the number of processors)
+#   DECIMAL  1: sdb's tables are STRICT, so prices are exact decimals as in DuckDB; 0: reals (1)
 #   MEMORY   in MB, half for the page cache and half for each statement (256)
 set -u
 LC_ALL=C
@@ -20,6 +21,8 @@ folder=$(cd "${2:?usage: column.sh BUILD FOLDER}" && pwd) || exit 1
 runs=${RUNS:-5}
 threads=${THREADS:-$(nproc)}
 memory=${MEMORY:-256}
+options='STRICT, ENGINE = COLUMN' prices='DECIMAL on both sides'
+[ "${DECIMAL:-1}" != 0 ] || options='ENGINE = COLUMN' prices='reals in sdb'
 tables=${TABLES:+$(cd "$TABLES" && pwd)} || exit 1
 names='region nation part supplier partsupp customer orders lineitem'
 temp=$(mktemp -d "${DB:-${TMPDIR:-/tmp}}/sdb-column.XXXXXX") || exit 1
@@ -78,7 +81,7 @@ agree()
 
 {
     sed -e 's/ PRIMARY KEY,/ NOT NULL,/' -e 's/, PRIMARY KEY([a-z_,]*)//' \
-        -e 's/);$/) ENGINE = COLUMN;/' schema_sqlite.sql
+        -e "s/);\$/) $options;/" schema_sqlite.sql
     imports
 } >load.sql
 load=$(seconds "$build/sdb" column.sdb <load.sql) || exit 1
@@ -133,7 +136,7 @@ for number in $(seq 22); do
     echo "$name $verdict"
 done >verdicts
 
-echo "TPC-H, scale $scale, no indexes, $threads threads; ms, medians of $runs runs."
+echo "TPC-H, scale $scale, no indexes, $prices, $threads threads; ms, medians of $runs runs."
 echo "Answers are compared with $reference. Above 1, the ratio favours sdb."
 echo
 awk -v load="$load $their_load" -v size="$size $their_size" -v memory="$memory" '

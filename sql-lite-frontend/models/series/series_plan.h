@@ -14,6 +14,9 @@ struct gapfill;
 bool sdb__series_rewrite(struct planner *planner, struct select *core,
                          struct gapfill **out_gapfill);
 
+/* Whether that would change the query, or the query only lists rows. */
+bool sdb__series_has_own_plan(struct planner *planner, struct select *core);
+
 /* Adds the missing buckets to the groups, before HAVING. NULL: planning has failed. */
 struct op *sdb__series_gapfill(struct planner *planner, const struct gapfill *gapfill,
                                struct op *groups, struct cells *cells);

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
+#include "sql-lite-frontend/plan/plan_from.h"
 
 /* The planner offers a method only so many terms, and the scan must get all on the time. */
 enum { CONJUNCTS_MAX = 16 };
@@ -301,4 +302,20 @@ bool sdb__series_rewrite(struct planner *planner, struct select *core, struct ga
     else if (core->limit)
         push_limit(&w);
     return w.p->status == SDB_OK;
+}
+
+bool sdb__series_has_own_plan(struct planner *planner, struct select *core)
+{
+    struct select *before = core->before, *copy;
+    struct gapfill *gapfill;
+    const struct expr *where;
+
+    if (!core->order.count && select_keeps_rows(core)) return true;
+    core->before = NULL;
+    copy = sdb__select_copy(planner->p, core);
+    core->before = before;
+    if (planner->p->status != SDB_OK) return true;
+    copy->before = before;
+    where = copy->where;
+    return !sdb__series_rewrite(planner, copy, &gapfill) || gapfill || copy->where != where;
 }

@@ -379,6 +379,7 @@ static sdb_status series_check(struct instance *instance, struct run *run, struc
 const struct method sdb__method_series = {
     .name = "series",
     .is_engine = true,
+    .vectors = &sdb__series_vectors,
     .define = sdb__series_define,
     .open = series_open,
     .close = series_close,

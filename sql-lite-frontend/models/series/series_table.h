@@ -86,6 +86,7 @@ sdb_status sdb__series_start(struct instance *instance, const struct method_scan
                              void **cursor);
 sdb_status sdb__series_next(void *cursor, struct method_batch *batch);
 void sdb__series_close_cursor(void *cursor);
+extern const struct vector_source sdb__series_vectors; /* series_vectors.c */
 
 /*
  * Terms that only series_rewrite.c adds to a query, to change what its scan returns:

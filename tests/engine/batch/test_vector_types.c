@@ -3,6 +3,8 @@
  * test_vector_types.c: random expressions over times, decimals and text must give the same results
  * on column tables, where kernels and caches compute them, as on row tables with the same rows.
  */
+#include <sdb/function.h>
+
 #include "engine/base/bytes.h"
 #include "tests/engine/batch/vector_tests.h"
 
@@ -162,17 +164,25 @@ static void add_typed_rows(unsigned first, unsigned count, bool is_odd)
     run_on_each(text);
 }
 
-static void open_typed_tables(bool is_strict)
+static void open_both(void)
 {
     for (int i = 0; i < 2; i++) {
         sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
         sdb_options options = SDB_OPTIONS_INIT;
-        char text[512];
 
         options.scan_threads = 2;
         sql_options.morsel_rows = i ? 0 : 64;
         OK(sdb_open(":memory:", &options, &both[i].db));
         OK(sdb_sql_open(both[i].db, &sql_options, &both[i].sql));
+    }
+}
+
+static void open_typed_tables(bool is_strict)
+{
+    open_both();
+    for (int i = 0; i < 2; i++) {
+        char text[512];
+
         (void)snprintf(text, sizeof text,
                        "CREATE TABLE e(id INTEGER, i INTEGER, r REAL, t %1$s, ms %1$s, z %2$s, "
                        "loose %1$s, wide %1$s, d %3$s, p DECIMAL(9, 2), q DECIMAL(4, 3), "
@@ -258,6 +268,92 @@ START_TEST(expressions_agree_with_row_tables)
 }
 END_TEST
 
+static void expect_plan(const char *query, const char *line)
+{
+    char text[1024];
+    const char *plan;
+
+    (void)snprintf(text, sizeof text, "EXPLAIN ANALYZE %s", query);
+    plan = sql_rows(both[0].sql, text);
+    ck_assert_msg(strstr(plan, line) && !strstr(plan, "RETRY"), "%s: %s", query, plan);
+}
+
+static pthread_t test_thread;
+
+static sdb_status third(sdb_call *call)
+{
+    if (!pthread_equal(pthread_self(), test_thread)) return SDB_INVALID;
+    sdb_give_int(call, sdb_arg_int(call, 0) / 3);
+    return SDB_OK;
+}
+
+START_TEST(ordinary_code_runs_inside_the_pipeline)
+{
+    static const char *const cases[][2] = {
+        {"SELECT label, sum(i) FROM e WHERE third(id) % 5 = 1 GROUP BY 1", "VECTOR HASH FOR GROUP"},
+        {"SELECT third(i), max(third(id) + p) FROM e GROUP BY 1", "VECTOR HASH FOR GROUP"},
+        {"SELECT count(*) FROM e a JOIN e b ON a.id = b.i WHERE third(a.id + b.id) % 2",
+         "VECTOR HASH JOIN, AGGREGATE"},
+        {"SELECT count(b.id) FROM e a LEFT JOIN e b ON a.i = b.id WHERE third(b.id) < 4",
+         "VECTOR HASH JOIN, AGGREGATE"},
+        {"SELECT sum((SELECT max(n) FROM k WHERE n < e.i)) FROM e", "VECTOR AGGREGATE"},
+        {"SELECT count(*) FROM e WHERE (i, whole) IN (SELECT n, n FROM k)", "VECTOR AGGREGATE"},
+        {"SELECT id, (SELECT min(n) || s FROM k WHERE n > i) FROM e ORDER BY 2, 1 LIMIT 200",
+         "ROW BY ROW EXPRESSION"}};
+    const sdb_function function = {.size = sizeof function, .name = "third", .args = 1,
+                                   .flags = SDB_FUNCTION_PURE, .each = third};
+
+    test_thread = pthread_self();
+    open_typed_tables(true);
+    run_on_each("CREATE TABLE k(n INTEGER); INSERT INTO k VALUES (1), (4), (9), (30)");
+    for (int i = 0; i < 2; i++) OK(sdb_sql_define(both[i].sql, &function));
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        ck_assert_msg(agrees(cases[i][0]), "%s", cases[i][0]);
+        expect_plan(cases[i][0], cases[i][1]);
+    }
+    expect_plan("SELECT count(*) FROM e WHERE random() > 0", "not deterministic");
+    expect_plan("SELECT count(*) FROM k FULL JOIN e ON n = id", "ROW BY ROW SELECT: a RIGHT or");
+    close_typed_tables();
+}
+END_TEST
+
+/* With _i there are so few series that each is divided by time. Some rows stay pending. */
+START_TEST(series_tables_agree_with_row_tables)
+{
+    static const char *const queries[] = {
+        "SELECT * FROM m WHERE n % 97 = 3 ORDER BY n",
+        "SELECT hour(t), count(*), sum(n * v) FROM m GROUP BY 1",
+        "SELECT host, count(v), max(t) FROM m WHERE t >= '2024-01-01 03:00' AND v < 9 GROUP BY 1",
+        "SELECT sum(n) FROM m WHERE t BETWEEN '2024' AND '2024-01-01 01:00' AND host > 'h2' AND n",
+        "SELECT upper(host), median(n) FROM m WHERE host IS NULL OR n < 900 GROUP BY 1",
+        "SELECT name, sum(n) FROM m JOIN hosts USING (host) GROUP BY 1",
+        "SELECT sum(step) FROM (SELECT n - lag(n) OVER (PARTITION BY host ORDER BY t) step FROM m)",
+        "SELECT t, n FROM m ORDER BY v DESC, n LIMIT 5"};
+    char text[512];
+
+    open_both();
+    OK(sdb_sql_exec(both[0].sql, "CREATE TABLE m(t TIMESTAMP, host TEXT, v REAL, n INTEGER) "
+                                 "ENGINE = SERIES", NULL, NULL));
+    OK(sdb_sql_exec(both[1].sql, "CREATE TABLE m(t TIMESTAMP, host TEXT, v REAL, n INTEGER) STRICT",
+                    NULL, NULL));
+    (void)snprintf(text, sizeof text,
+                   "INSERT INTO m SELECT datetime(1704067200 + value, 'unixepoch'), "
+                   "nullif('h' || (value %% %d), 'h0'), nullif(value %% 41, 7) / 4.0, value "
+                   "FROM generate_series(1, %d); VACUUM", _i ? 2 : 9, _i ? 140000 : 9000);
+    run_on_each(text);
+    run_on_each("INSERT INTO m VALUES ('2023-06-01 00:00:00.000000001', 'h1', 1, 3), "
+                "('2025-01-01 00:00:00.250', 'h1', 2, 100), ('2024-01-01', 'new', 3, 197);"
+                "DELETE FROM m WHERE n = 294; CREATE TABLE hosts(host TEXT, name TEXT);"
+                "INSERT INTO hosts VALUES ('h1', 'one'), ('new', 'two'), ('none', 'three')");
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i += _i ? 2 : 1) {
+        ck_assert_msg(agrees(queries[i]), "%s", queries[i]);
+        expect_plan(queries[i], "VECTOR SCAN m");
+    }
+    expect_plan("SELECT host, avg(v) FROM m GROUP BY 1", "aggregates");
+    close_typed_tables();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("vector_types");
@@ -265,6 +361,9 @@ int main(void)
 
     tcase_set_timeout(cases, 600);
     tcase_add_loop_test(cases, expressions_agree_with_row_tables, 0, 2);
+    tcase_add_test(cases, ordinary_code_runs_inside_the_pipeline);
+    tcase_add_loop_test(cases, series_tables_agree_with_row_tables, 0,
+                        suite_runs_large_cases() ? 2 : 1);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

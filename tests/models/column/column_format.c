@@ -124,6 +124,19 @@ START_TEST(only_coded_columns_need_format_2)
 }
 END_TEST
 
+/* Without its segments, a group can only be skipped. An update widens its zone map. */
+START_TEST(zone_maps_skip_decimals_and_timestamps)
+{
+    fill_coded_table("c", ", ENGINE = COLUMN");
+    OK(sdb_del_range(NULL, keyspace_of("c"), &(sdb_range){.prefix = TEXT("s")}));
+    reopen_database();
+    expect_rows(sql, "SELECT count(*) FROM c WHERE c < -74.75 OR c > 9999 OR d IN (7, 10)", "0");
+    expect_rows(sql, "SELECT count(*) FROM c WHERE e > '1970-01-01 00:15' OR f < '1969'", "0");
+    expect_error(sql, "SELECT count(*) FROM c WHERE c <= -74.5", "missing or corrupt segment");
+    expect_error(sql, "SELECT count(*) FROM c WHERE c >= 9999", "missing or corrupt segment");
+}
+END_TEST
+
 START_TEST(a_newer_format_is_refused)
 {
     expect_rows(sql, "CREATE TABLE c(a) ENGINE = COLUMN", "");
@@ -181,6 +194,7 @@ void add_format_cases(Suite *suite)
 
     tcase_add_loop_test(cases, each_format_can_be_read_and_changed, 1, 3);
     tcase_add_test(cases, only_coded_columns_need_format_2);
+    tcase_add_test(cases, zone_maps_skip_decimals_and_timestamps);
     tcase_add_test(cases, a_newer_format_is_refused);
     tcase_add_test(cases, damage_is_reported);
 }

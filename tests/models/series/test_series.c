@@ -303,8 +303,8 @@ START_TEST(the_scan_takes_filters_aggregates_and_limits)
         {"time_bucket('1h', time), avg(usage) FROM cpu GROUP BY 1", "(all series, aggregates)"},
         {"DISTINCT host FROM cpu", "aggregates"},
         {"* FROM cpu ORDER BY time DESC LIMIT 1", "limit"},
-        {"avg(usage) FROM cpu WHERE usage > 1", "(all series)"},
-        {"time, max(usage) FROM cpu", "(all series)"}};
+        {"avg(usage) FROM cpu WHERE usage > 1", "VECTOR SCAN cpu"},
+        {"time, max(usage) FROM cpu", "VECTOR SCAN cpu"}};
 
     RUN(CPU);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
