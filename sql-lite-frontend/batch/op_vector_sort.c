@@ -17,6 +17,7 @@ struct vector_sort_op {
     unsigned passed;            /* its first columns are the child's; the others are the calls' */
     struct vector_sorter sorter;
     struct window_results results;
+    struct window_split split;
     uint64_t returned;          /* rows of earlier slices */
 };
 
@@ -33,7 +34,9 @@ static sdb_status sort_status(struct vector_sort_op *s, sdb_status status)
 
 static sdb_status use_slice(struct vector_sort_op *s)
 {
-    if (s->window) TRY(sdb__window_compute(s->window, &s->sorter, &s->results));
+    if (s->window)
+        TRY(sdb__window_compute(s->window, &s->sorter, s->sorter.is_split ? &s->split : NULL,
+                                &s->results));
     sdb__vector_sorter_count(&s->sorter);
     return SDB_OK;
 }
@@ -71,10 +74,12 @@ static sdb_status sorted_seek(void *reader, uint64_t morsel)
     }
     if (s->sorter.most && s->returned >= s->sorter.most) return SDB_END;
     sdb__window_results_done(&s->results);
-    TRY(sort_status(s, sdb__sorter_read_slice(&s->sorter, (size_t)morsel)));
+    TRY(sort_status(s, s->sorter.is_split
+                           ? sdb__window_read_slice(&s->split, &s->sorter, (size_t)morsel)
+                           : sdb__sorter_read_slice(&s->sorter, (size_t)morsel)));
     s->returned += slice->count;
-    r->next = 0;
-    r->end = slice->count;
+    r->next = s->sorter.is_split ? s->split.first : 0;
+    r->end = s->sorter.is_split ? s->split.end : slice->count;
     return sort_status(s, use_slice(s));
 }
 
@@ -123,10 +128,14 @@ static sdb_status sort_child(struct vector_sort_op *s)
     struct vector_sorter *sorter = &s->sorter;
     uint64_t rows;
 
-    if (s->window) TRY(sdb__window_bind(s->window, &s->base.op.eval));
+    if (s->window) {
+        TRY(sdb__window_bind(s->window, &s->base.op.eval));
+        s->plan.split_count = sdb__window_plan_split(s->window, &s->split);
+    }
     TRY(sdb__vector_sorter_load(sorter, &s->plan, s->child, s->window ? 0 : s->base.op.most));
     s->returned = 0;
     if (sorter->slice_count) {
+        if (sorter->is_split) TRY(sdb__window_begin_split(&s->split, sorter));
         sdb__vector_sorter_count(sorter);
         s->base.stream =
             (struct vector_stream){&source, s, {sorter->slice_count, sorter->rows, false}, false};

@@ -96,6 +96,7 @@ sdb_status sdb__sorter_write_run(struct vector_sorter *sorter, unsigned number)
     seat->runs = run;
     TRY(sdb__sort_buffers(sorter, &buffer, 1, true, NULL, &sorted));
     TRY(write_blocks(sorter, seat, &sorted, buffers, &bytes));
+    run->first = run->block;
     sdb__sorted_rows_done(&sorted);
     sdb__buffer_done(a, &bytes);
     sdb__mem_free(a, buffers);
@@ -104,18 +105,12 @@ sdb_status sdb__sorter_write_run(struct vector_sorter *sorter, unsigned number)
 
 /* ---- slices ------------------------------------------------------------------------------- */
 
-/* The leading terms in which the rows of different slices differ. */
-static unsigned cut_terms(const struct sort_plan *plan)
-{
-    return plan->has_partitions ? plan->order.partition_count : plan->order.count + 1;
-}
-
 static int compare_last_keys(const struct run_block *a, const struct run_block *b)
 {
     const struct sort_plan *plan = a->sorter->plan;
     int order = 0;
 
-    for (unsigned i = 0; !order && i < cut_terms(plan); i++)
+    for (unsigned i = 0; !order && i < a->sorter->cut_count; i++)
         order = sort_term_compare(&plan->order.terms[i], &a->last[i], &b->last[i]);
     return order;
 }
@@ -126,8 +121,31 @@ static int compare_blocks(const void *a, const void *b)
                              *(const struct run_block *const *)b);
 }
 
+/* Moves *at past the blocks whose last keys tie with its own, and returns their size. */
+static uint64_t pass_ties(const struct run_block *const *blocks, size_t count, size_t *at)
+{
+    const struct run_block *first = blocks[*at];
+    uint64_t bytes = 0;
+
+    while (*at < count && !compare_last_keys(first, blocks[*at])) bytes += blocks[(*at)++]->bytes;
+    return bytes;
+}
+
+static uint64_t largest_tie_bytes(const struct run_block *const *blocks, size_t count)
+{
+    uint64_t largest = 0;
+
+    for (size_t at = 0; at < count;) {
+        const uint64_t bytes = pass_ties(blocks, count, &at);
+
+        if (bytes > largest) largest = bytes;
+    }
+    return largest;
+}
+
 sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter)
 {
+    const struct sort_plan *plan = sorter->plan;
     const struct run *run = sorter->run;
     const uint64_t others = run->memory - sorter->counted;
     const uint64_t left = others < run->memory_most ? run->memory_most - others : 0;
@@ -144,21 +162,23 @@ sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter)
     for (unsigned i = 0; i < sorter->seat_count; i++)
         for (const struct sorted_run *r = sorter->seats[i]->runs; r; r = r->next)
             for (const struct run_block *b = r->block; b; b = b->next) blocks[count++] = b;
+    sorter->cut_count = plan->order.count + 1;
     qsort((void *)blocks, count, sizeof(struct run_block *), compare_blocks);
+    if (plan->has_partitions) sorter->cut_count = plan->order.partition_count;
+    sorter->is_split = plan->split_count && largest_tie_bytes(blocks, count) > target;
+    if (sorter->is_split) sorter->cut_count = plan->split_count;
+    if (plan->has_partitions && largest_tie_bytes(blocks, count) > (left > target ? left : target))
+        return FAIL(SDB_LIMIT, "a window partition needs more than %llu bytes of memory; raise "
+                    "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)left);
     sorter->slice_ends = blocks; /* the list of ends overwrites entries that have been passed */
     for (size_t first = 0, end = 0; first < count; first = end) {
-        uint64_t equal_bytes = 0;
+        const uint64_t tied_bytes = pass_ties(blocks, count, &end);
 
-        while (end < count && !compare_last_keys(blocks[first], blocks[end]))
-            equal_bytes += blocks[end++]->bytes;
-        if (sorter->plan->has_partitions && equal_bytes > left && equal_bytes > target)
-            return FAIL(SDB_LIMIT, "a window partition needs more than %llu bytes of memory; raise "
-                        "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)left);
-        if (bytes && bytes + equal_bytes > target) {
+        if (bytes && bytes + tied_bytes > target) {
             blocks[sorter->slice_count++] = blocks[first - 1];
             bytes = 0;
         }
-        bytes += equal_bytes;
+        bytes += tied_bytes;
     }
     blocks[sorter->slice_count++] = blocks[count - 1];
     return SDB_OK;
@@ -174,7 +194,7 @@ static unsigned find_cut(const struct sort_plan *plan, const struct vector *vect
         const unsigned middle = (low + count) / 2;
         int order = 0;
 
-        for (unsigned i = 0; !order && i < cut_terms(plan); i++) {
+        for (unsigned i = 0; !order && i < end->sorter->cut_count; i++) {
             const struct sort_term *term = &plan->order.terms[i];
             const struct value value = sdb__vector_get(&vectors[term->column], middle, text);
 
@@ -209,7 +229,7 @@ static sdb_status read_run(struct vector_sorter *sorter, struct sorter_seat *sea
                 seat->vectors[width].ints));
         run->row = cut;
         if (cut < count) break;
-        sdb__spill_file_discard(sorter->file, run->block->id);
+        if (!sorter->keeps_blocks) sdb__spill_file_discard(sorter->file, run->block->id);
         run->block = run->block->next;
         run->row = 0;
     }
@@ -250,4 +270,13 @@ sdb_status sdb__sorter_read_slice(struct vector_sorter *sorter, size_t number)
     for (unsigned i = 0; i < sorter->seat_count; i++) buffers[i] = &sorter->seats[i]->buffer;
     return sdb__sort_buffers(sorter, buffers, sorter->seat_count, true, sorter->threads,
                              &sorter->slice);
+}
+
+void sdb__sorter_rewind(struct vector_sorter *sorter)
+{
+    assert(sorter->keeps_blocks);
+    sorter->keeps_blocks = false;
+    for (unsigned i = 0; i < sorter->seat_count; i++)
+        for (struct sorted_run *run = sorter->seats[i]->runs; run; run = run->next)
+            *run = (struct sorted_run){run->next, run->first, run->first, 0};
 }

@@ -67,6 +67,26 @@ void sdb__sorted_gather(const struct sorted_rows *sorted, uint32_t first, unsign
     }
 }
 
+sdb_status sdb__sorted_append(const struct sorted_rows *sorted, uint32_t first, uint32_t end,
+                              struct sorter_seat *seat)
+{
+    const sdb_allocator *a = seat->arena.allocator;
+    const unsigned width = seat->buffer.width;
+    struct vector_buffer *buffers = sdb__mem_alloc(a, (width + 1) * sizeof *buffers);
+    sdb_status status = buffers ? SDB_OK : SDB_NOMEM;
+
+    for (; first < end && status == SDB_OK; first += VECTOR_ROWS) {
+        const uint32_t count = end - first < VECTOR_ROWS ? end - first : VECTOR_ROWS;
+
+        sdb__sorted_gather(sorted, first, count, buffers, seat->vectors);
+        status = sdb__row_buffer_append(&seat->buffer, seat->vectors,
+                                        (struct selection){sdb__vector_all, count}, 0,
+                                        seat->vectors[width].ints);
+    }
+    sdb__mem_free(a, buffers);
+    return status;
+}
+
 /* ---- collecting --------------------------------------------------------------------------- */
 
 void sdb__vector_sorter_count(struct vector_sorter *sorter)
@@ -158,8 +178,9 @@ static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector
     sorter->input = input;
     sorter->max_bytes = left / 8 * 5;
     sorter->pool.max_bytes = left;
-    /* A window without PARTITION BY is one partition, which no slice can divide. */
-    if (sdb__run_has_file(sorter->run) && (!plan->has_partitions || plan->order.partition_count)) {
+    /* A window without PARTITION BY is one partition, which slices may be unable to divide. */
+    if (sdb__run_has_file(sorter->run) &&
+        (!plan->has_partitions || plan->order.partition_count || plan->split_count)) {
         TRY(sdb__spill_file_new(sql->databases[DATABASE_MAIN].db, sql->options.file_bytes,
                                 &sorter->file));
         if (left < UINT64_MAX - SORTER_SLACK_BYTES) sorter->pool.max_bytes += SORTER_SLACK_BYTES;

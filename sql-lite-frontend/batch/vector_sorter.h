@@ -5,7 +5,8 @@
  * Each thread collects rows in a buffer. If all fit, they become one table, which all threads sort.
  * Otherwise a thread sorts its full buffer and writes it to the database file as a run. The result
  * then comes in slices: each is a range of keys, which is read from all runs and sorted in memory
- * again. So rows are never merged one by one. A slice never divides a partition.
+ * again. So rows are never merged one by one. A slice divides a window's partition only if
+ * that is too large, and the plan allows it.
  *
  * Rows that tie stay in the order of the input. Where that is lost, in runs and under a LIMIT, the
  * rows carry their sequence numbers as one more column and term.
@@ -23,7 +24,8 @@ enum { SEQUENCE_ROW_BITS = 40 };
 struct sort_plan {
     struct sort_order order; /* `terms` has one more, for the sequence numbers */
     unsigned width;
-    bool has_partitions;     /* of a window: breaks are needed, and slices end only between them */
+    bool has_partitions;     /* of a window: breaks are needed */
+    unsigned split_count;    /* slices may end between rows that differ in so many terms; 0: no */
     size_t extra_row_bytes;  /* what the user of a slice allocates for each row */
 };
 
@@ -44,6 +46,7 @@ struct run_block {
 
 struct sorted_run {
     struct sorted_run *next;
+    struct run_block *first;
     struct run_block *block; /* the first that has rows left */
     unsigned row;            /* the first of those */
 };
@@ -78,6 +81,9 @@ struct vector_sorter {
     /* After it has spilled: the last block of each slice. */
     const struct run_block **slice_ends;
     size_t slice_count;
+    unsigned cut_count;      /* rows of different slices differ in so many leading terms */
+    bool is_split;           /* those are more than the terms of the partitions */
+    bool keeps_blocks;       /* the slices will be read again */
     struct sorted_rows slice;
 };
 
@@ -103,6 +109,9 @@ void sdb__sorted_rows_done(struct sorted_rows *sorted);
 SDB_MUST_USE sdb_status sdb__sorted_key(const struct sort_plan *plan,
                                         const struct sorted_rows *sorted, uint32_t position,
                                         struct arena *texts, struct value *key);
+/* Copies positions from `first` to before `end`, which have numbers, into a seat's buffer. */
+SDB_MUST_USE sdb_status sdb__sorted_append(const struct sorted_rows *sorted, uint32_t first,
+                                           uint32_t end, struct sorter_seat *seat);
 /* Sets a vector for each column of the table to `count` positions, from `first` on. */
 void sdb__sorted_gather(const struct sorted_rows *sorted, uint32_t first, unsigned count,
                         struct vector_buffer *buffers, struct vector *out);
@@ -113,8 +122,10 @@ void sdb__sorted_gather(const struct sorted_rows *sorted, uint32_t first, unsign
 SDB_MUST_USE sdb_status sdb__sorter_write_run(struct vector_sorter *sorter, unsigned seat);
 /* Divides the runs into slices. SDB_LIMIT: a partition does not fit into memory. */
 SDB_MUST_USE sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter);
-/* Replaces sorter->slice, which may become empty. Slices are read once, in their order. */
+/* Replaces sorter->slice, which may become empty. Slices are read in their order. */
 SDB_MUST_USE sdb_status sdb__sorter_read_slice(struct vector_sorter *sorter, size_t number);
+/* Starts the last reading, after one with keeps_blocks. */
+void sdb__sorter_rewind(struct vector_sorter *sorter);
 
 /* ---- vector_top.c: a sort with a LIMIT ---------------------------------------------------- */
 

@@ -186,26 +186,17 @@ sdb_status sdb__top_compact(struct vector_sorter *sorter, unsigned number)
     const struct sort_plan *plan = sorter->plan;
     struct sorter_seat *seat = sorter->seats[number];
     struct row_buffer *buffer = &seat->buffer;
-    struct vector_buffer *buffers = sdb__mem_alloc(a, (plan->width + 1) * sizeof *buffers);
     struct sorted_rows sorted;
 
     if (!seat->threshold)
         seat->threshold = sdb__mem_alloc(a, (plan->order.count + 1) * sizeof *seat->threshold);
-    if (!buffers || !seat->threshold) return SDB_NOMEM;
+    if (!seat->threshold) return SDB_NOMEM;
     TRY(sdb__sort_buffers(sorter, &buffer, 1, true, NULL, &sorted));
     assert(sorted.count == sorter->most);
     sdb__arena_reset(&seat->threshold_texts);
     TRY(sdb__sorted_key(plan, &sorted, sorted.count - 1, &seat->threshold_texts, seat->threshold));
-    for (uint32_t first = 0; first < sorted.count; first += VECTOR_ROWS) {
-        const uint32_t left = sorted.count - first, count = left < VECTOR_ROWS ? left : VECTOR_ROWS;
-
-        sdb__sorted_gather(&sorted, first, count, buffers, seat->vectors);
-        TRY(sdb__row_buffer_append(buffer, seat->vectors,
-                                   (struct selection){sdb__vector_all, count}, 0,
-                                   seat->vectors[plan->width].ints));
-    }
+    TRY(sdb__sorted_append(&sorted, 0, sorted.count, seat));
     sdb__sorted_rows_done(&sorted);
-    sdb__mem_free(a, buffers);
     return SDB_OK;
 }
 

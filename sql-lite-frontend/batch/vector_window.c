@@ -257,10 +257,12 @@ sdb_status sdb__window_bind(struct window_plan *plan, struct eval *eval)
     return SDB_OK;
 }
 
-static sdb_status compute_call(struct window_work *work)
+static sdb_status compute_call(struct window_work *work, struct window_split *split)
 {
     const uint8_t kernel = work->call->kernel;
+    const sdb_status status = split ? sdb__window_carry(work, split) : SDB_END;
 
+    if (status != SDB_END) return status;
     if (kernel == KERNEL_RANKING) return run_ranking(work);
     if (kernel >= KERNEL_COUNT) return sdb__window_aggregate(work);
     work->result->picks =
@@ -272,7 +274,7 @@ static sdb_status compute_call(struct window_work *work)
 }
 
 sdb_status sdb__window_compute(const struct window_plan *plan, struct vector_sorter *sorter,
-                               struct window_results *out)
+                               struct window_split *split, struct window_results *out)
 {
     const sdb_allocator *a = &sorter->pool.allocator;
 
@@ -285,7 +287,8 @@ sdb_status sdb__window_compute(const struct window_plan *plan, struct vector_sor
 
         *result = (struct window_result){call, &sorter->slice, .texts.allocator = a};
         TRY(run_check(sorter->run));
-        TRY(compute_call(&(struct window_work){call, sorter, &sorter->slice, result, NULL, NULL}));
+        TRY(compute_call(&(struct window_work){call, sorter, &sorter->slice, result, NULL, NULL},
+                         split));
     }
     return SDB_OK;
 }

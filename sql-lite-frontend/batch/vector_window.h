@@ -112,6 +112,15 @@ struct window_work {
     sdb_status (*compute)(const struct window_work *work, struct frame_cursor *c);
 };
 
+/* The arguments of one row, as the functions of an aggregate take them. */
+struct window_args {
+    struct value *values;
+    const struct value **pointers;
+    uint8_t (*texts)[VECTOR_TEXT_MAX];
+};
+
+struct window_split;
+
 /* Runs work->compute over all partitions, on several threads if the sorter has them. */
 SDB_MUST_USE sdb_status sdb__window_run(struct window_work *work);
 /* Gives the result an array for a vector of that type, and returns it; NULL: no memory. */
@@ -119,9 +128,10 @@ void *sdb__window_new_vector(const struct window_work *work, enum vector_type ty
 
 /* Computes and checks the frame offsets of a run. */
 SDB_MUST_USE sdb_status sdb__window_bind(struct window_plan *plan, struct eval *eval);
-/* Computes all calls for sorter->slice, in the sorter's memory. */
+/* Computes all calls for sorter->slice, in the sorter's memory. `split` may be NULL. */
 SDB_MUST_USE sdb_status sdb__window_compute(const struct window_plan *plan,
                                             struct vector_sorter *sorter,
+                                            struct window_split *split,
                                             struct window_results *out);
 void sdb__window_results_done(struct window_results *results);
 /* Makes *out a vector that has the result for position first + i at each selected position i. */
@@ -132,6 +142,36 @@ void sdb__window_read(const struct window_result *result, uint32_t first, struct
 
 /* Computes a call whose kernel is KERNEL_COUNT or a later one. */
 SDB_MUST_USE sdb_status sdb__window_aggregate(struct window_work *work);
+
+SDB_MUST_USE sdb_status sdb__window_args_init(struct window_args *args,
+                                              const struct window_call *call, struct arena *arena);
+/* Sets the arguments to those of a position. False: the call's FILTER rejects it. */
+bool sdb__window_args_read(struct window_args *args, const struct window_work *work,
+                           uint32_t position);
+
+/* ---- vector_window_split.c ---------------------------------------------------------------- */
+
+/* A window whose slices divide its partitions. Its memory is in the sorter's pool. */
+struct window_split {
+    const struct window_plan *plan;
+    uint32_t behind, ahead; /* the rows that the calls read around the current one */
+    struct window_carry *carries; /* by call */
+    struct arena texts;
+    size_t number;          /* of the current slice */
+    uint32_t first, end;    /* its positions that get results */
+};
+
+/* After sdb__window_bind. Returns the sort_plan's split_count. */
+unsigned sdb__window_plan_split(const struct window_plan *plan, struct window_split *split);
+/* Must be called before the first slice is read, if the sorter is_split. */
+SDB_MUST_USE sdb_status sdb__window_begin_split(struct window_split *split,
+                                                struct vector_sorter *sorter);
+/* In place of sdb__sorter_read_slice. */
+SDB_MUST_USE sdb_status sdb__window_read_slice(struct window_split *split,
+                                               struct vector_sorter *sorter, size_t number);
+/* Computes a call from the state that it carries. SDB_END: it has none. */
+SDB_MUST_USE sdb_status sdb__window_carry(const struct window_work *work,
+                                          struct window_split *split);
 
 /* ---- op_vector_sort.c --------------------------------------------------------------------- */
 

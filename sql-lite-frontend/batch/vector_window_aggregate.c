@@ -310,10 +310,31 @@ struct tagged_window {
     void *state;
     size_t state_size;
     uint32_t from, to;                     /* the rows that the state has */
-    struct value *values;                  /* these three are by argument */
-    const struct value **args;
-    uint8_t (*texts)[VECTOR_TEXT_MAX];
+    struct window_args args;
 };
+
+sdb_status sdb__window_args_init(struct window_args *args, const struct window_call *call,
+                                 struct arena *arena)
+{
+    const size_t count = call->arg_count + 1;
+
+    args->values = sdb__arena_alloc(arena, count * sizeof *args->values);
+    args->pointers = (const struct value **)sdb__arena_alloc(arena, count * sizeof(void *));
+    args->texts = sdb__arena_alloc(arena, count * sizeof *args->texts);
+    if (!args->values || !args->pointers || !args->texts) return SDB_NOMEM;
+    for (size_t i = 0; i < count; i++) args->pointers[i] = &args->values[i];
+    return SDB_OK;
+}
+
+bool sdb__window_args_read(struct window_args *args, const struct window_work *work,
+                           uint32_t position)
+{
+    if (!passes_filter(work, position)) return false;
+    for (unsigned i = 0; i < work->call->arg_count; i++)
+        args->values[i] =
+            window_arg_at(work->sorted, &work->call->args[i], position, args->texts[i]);
+    return true;
+}
 
 static void restart_tagged(struct tagged_window *t, uint32_t at)
 {
@@ -328,14 +349,11 @@ static sdb_status change_tagged(struct tagged_window *t, uint32_t at, int sign)
     const struct window_call *call = t->work->call;
 
     if (at % VECTOR_ROWS == 0) TRY(run_check(t->call.run));
-    if (!passes_filter(t->work, at)) return SDB_OK;
-    for (unsigned i = 0; i < call->arg_count; i++) {
-        t->values[i] = window_arg_at(t->work->sorted, &call->args[i], at, t->texts[i]);
-        t->args[i] = &t->values[i];
-    }
-    if (!t->moving) return call->function->step(&t->call, t->state, t->args, call->arg_count);
+    if (!sdb__window_args_read(&t->args, t->work, at)) return SDB_OK;
+    if (!t->moving)
+        return call->function->step(&t->call, t->state, t->args.pointers, call->arg_count);
     sdb__arena_reset(&t->arena);
-    return t->moving->change(&t->call, t->state, t->args, call->arg_count, sign);
+    return t->moving->change(&t->call, t->state, t->args.pointers, call->arg_count, sign);
 }
 
 /* SDB_END: the moving form has declined a row. */
@@ -386,10 +404,8 @@ static sdb_status run_tagged(struct window_work *work)
     if (t.moving && t.moving->state > t.state_size) t.state_size = t.moving->state;
     t.call = (struct call){work->sorter->run, &t.arena, call->collation, call->function};
     t.state = sdb__mem_zalloc(room->allocator, 1, t.state_size + 1);
-    t.values = sdb__arena_alloc(room, call->arg_count * sizeof *t.values + 1);
-    t.args = (const struct value **)sdb__arena_alloc(room, call->arg_count * sizeof(void *) + 1);
-    t.texts = sdb__arena_alloc(room, call->arg_count * sizeof *t.texts + 1);
-    if (!out || !cursor || !t.state || !t.values || !t.args || !t.texts) return SDB_NOMEM;
+    if (!out || !cursor || !t.state) return SDB_NOMEM;
+    TRY(sdb__window_args_init(&t.args, call, room));
     sdb__frames_begin(cursor, call, work->sorter, 0, work->sorted->count);
     status = compute_tagged(&t, cursor, out);
     restart_tagged(&t, 0);

@@ -305,6 +305,14 @@ static const char *const log_queries[] = {
     "PRECEDING) FROM log WINDOW w AS (PARTITION BY who ORDER BY day)",
     "SELECT id, max(path) OVER (PARTITION BY day ORDER BY cost RANGE 50.5 PRECEDING), "
     "stddev(cost) OVER (PARTITION BY who ORDER BY id ROWS 5 PRECEDING) FROM log",
+    /* These have partitions that exceed the small budget. */
+    "SELECT id, rank() OVER w, dense_rank() OVER w, sum(cost) OVER w, lead(path, 700) OVER w, "
+    "max(at) OVER (w ROWS UNBOUNDED PRECEDING) FROM log WINDOW w AS (ORDER BY day)",
+    "SELECT id, row_number() OVER w, lag(id, 3) OVER w, sum(price) OVER (w ROWS BETWEEN 40 "
+    "PRECEDING AND 2 FOLLOWING) FROM log WINDOW w AS (PARTITION BY max(who, 170) ORDER BY cost)",
+    "SELECT id, count(*) FILTER (WHERE cost > 9) OVER w, min(path) OVER w, lead(id) OVER w "
+    "FROM log WINDOW w AS (PARTITION BY iif(who BETWEEN 20 AND 190, 20, who))",
+    "SELECT id, path, cost / sum(cost) OVER () FROM log",
     "SELECT count(*), sum(id) FROM (SELECT id, row_number() OVER (PARTITION BY path ORDER BY at "
     "DESC) AS n FROM log) WHERE n = 1"};
 
@@ -321,8 +329,8 @@ START_TEST(large_sorts_and_windows_agree_in_memory_and_spilled)
         if (!strstr(log_queries[i], "LIMIT 7"))
             ck_assert_msg(after.spilled_bytes > before.spilled_bytes, "%s", log_queries[i]);
     }
-    check_typed(sides[TYPED], "SELECT id, sum(cost) OVER (ORDER BY at) FROM log");
-    ck_assert(agrees(small, "SELECT id, sum(cost) OVER (ORDER BY at) FROM log"));
+    check_typed(sides[TYPED], "SELECT id, path, ntile(9) OVER (ORDER BY cost) FROM log");
+    ck_assert(agrees(small, "SELECT id, path, ntile(9) OVER (ORDER BY cost) FROM log"));
 }
 END_TEST
 
