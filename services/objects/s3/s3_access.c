@@ -103,7 +103,7 @@ sdb_status sdb__s3api_admit(struct s3api_request *r)
     TRY(sdb__s3api_find_operation(r));
     if (!(r->operation->flags & S3_FORM)) return authorize(r);
     if (!r->signature.access_key) return SDB_OK;
-    return S3_BAD_ARGUMENT(r, "the signature of a form must be in its fields");
+    return S3_DENY(r, "the signature of a form must be in its fields");
 }
 
 sdb_status sdb__s3api_admit_form(struct s3api_request *r)
