@@ -7,13 +7,13 @@
  */
 #include "engine/remote/rados/rados_client.h"
 
-#include <errno.h>
-#include <pthread.h>
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/time.h>
 #include <rados/librados.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/dynamic_library.h"
@@ -21,7 +21,7 @@
 #define TAG_NAME "sdb.tag"
 #define LOCK_NAME "sdb"
 
-enum { CONNECT_TIMEOUT_MAX_S = 10, HOLDER_TEXT_SIZE = 32 << 10 };
+enum { CONNECT_TIMEOUT_MAX_S = 10, HOLDER_TEXT_SIZE = 32 << 10, BLOCKLIST_PAUSE_MAX_S = 10 };
 
 #define RADOS_FUNCTIONS(X)                                                                         \
     X(create) X(shutdown) X(connect) X(conf_read_file) X(conf_parse_env) X(conf_set) X(conf_get)   \
@@ -33,7 +33,7 @@ enum { CONNECT_TIMEOUT_MAX_S = 10, HOLDER_TEXT_SIZE = 32 << 10 };
     X(write_op_write) X(write_op_write_full) X(write_op_zero) X(write_op_truncate)                 \
     X(write_op_remove) X(aio_write_op_operate) X(nobjects_list_open) X(nobjects_list_next)         \
     X(nobjects_list_close) X(lock_exclusive) X(lock_shared) X(unlock) X(list_lockers)              \
-    X(break_lock)
+    X(break_lock) X(ioctx_set_namespace)
 
 static struct {
 #define X(name) __typeof__(rados_##name) *name; /* NOLINT(bugprone-macro-parentheses) */
@@ -117,34 +117,124 @@ static sdb_status fail_connect(const struct rados_url *url, int error)
                 strerror(error));
 }
 
-sdb_status sdb__rados_connect(struct rados_client *client, const struct rados_url *url)
+static sdb_status open_session(struct rados_session *session, const struct rados_url *url)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    int error, needs_alignment = 0;
+    int needs_alignment = 0;
+    int error = to_errno(rados.create(&session->cluster, *url->id ? url->id : NULL));
 
-    (void)pthread_once(&once, load_rados);
-    if (*rados_problem.text)
-        return FAIL(SDB_INVALID, "Ceph needs librados: %s", rados_problem.text);
-    error = to_errno(rados.create(&client->cluster, *url->id ? url->id : NULL));
     if (error) return fail_connect(url, error);
-    TRY(configure(client->cluster, url));
-    error = to_errno(rados.connect(client->cluster));
+    TRY(configure(session->cluster, url));
+    error = to_errno(rados.connect(session->cluster));
     if (error) return fail_connect(url, error);
-    error = to_errno(rados.ioctx_create(client->cluster, url->pool, &client->pool));
+    error = to_errno(rados.ioctx_create(session->cluster, url->pool, &session->pool));
     if (error == ENOENT) return FAIL(SDB_INVALID, "the Ceph pool %s does not exist", url->pool);
     if (error) return fail_connect(url, error);
-    rados.set_pool_full_try(client->pool); /* otherwise a write to a full pool waits */
-    if (rados.ioctx_pool_requires_alignment2(client->pool, &needs_alignment) == 0 &&
+    rados.ioctx_set_namespace(session->pool, url->name_space);
+    rados.set_pool_full_try(session->pool); /* otherwise a write to a full pool waits */
+    if (rados.ioctx_pool_requires_alignment2(session->pool, &needs_alignment) == 0 &&
         needs_alignment)
         return FAIL(SDB_INVALID, "the erasure-coded pool %s needs allow_ec_overwrites", url->pool);
     return SDB_OK;
 }
 
+static void close_session(struct rados_session *session)
+{
+    assert(!session->users);
+    if (session->pool) rados.ioctx_destroy(session->pool);
+    if (session->cluster) rados.shutdown(session->cluster);
+    *session = (struct rados_session){0};
+}
+
+sdb_status sdb__rados_connect(struct rados_client *client, const struct rados_url *url)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    *client = (struct rados_client){.url = url, .mutex = PTHREAD_MUTEX_INITIALIZER,
+                                    .current = client->sessions};
+    (void)pthread_once(&once, load_rados);
+    if (*rados_problem.text)
+        return FAIL(SDB_INVALID, "Ceph needs librados: %s", rados_problem.text);
+    return open_session(client->current, url);
+}
+
 void sdb__rados_disconnect(struct rados_client *client)
 {
-    if (client->pool) rados.ioctx_destroy(client->pool);
-    if (client->cluster) rados.shutdown(client->cluster);
-    *client = (struct rados_client){0};
+    if (!client->url) return;
+    close_session(client->current);
+    (void)pthread_mutex_destroy(&client->mutex);
+    client->url = NULL;
+}
+
+/* librados itself sends a slow operation again when its OSD changes, and applies it only once. */
+static void apply_patience(const struct rados_client *client)
+{
+    if (client->current->pool)
+        (void)set_seconds(client->current->cluster, "rados_osd_op_timeout",
+                          client->is_patient ? client->url->patience_s : client->url->timeout_s);
+}
+
+void sdb__rados_set_patient(struct rados_client *client, bool is_patient)
+{
+    if (!client->url) return;
+    (void)pthread_mutex_lock(&client->mutex);
+    client->is_patient = is_patient;
+    apply_patience(client);
+    (void)pthread_mutex_unlock(&client->mutex);
+}
+
+static struct rados_session *enter_session(struct rados_client *client)
+{
+    struct rados_session *session;
+
+    (void)pthread_mutex_lock(&client->mutex);
+    session = client->current;
+    session->users++;
+    (void)pthread_mutex_unlock(&client->mutex);
+    return session;
+}
+
+static void replace_session(struct rados_client *client)
+{
+    struct rados_session *fresh = client->sessions;
+    sdb_status status;
+
+    while (fresh < client->sessions + RADOS_SESSIONS_MAX && fresh->cluster) fresh++;
+    if (fresh == client->sessions + RADOS_SESSIONS_MAX) return;
+    ASIDE(status = open_session(fresh, client->url));
+    if (status != SDB_OK) {
+        close_session(fresh);
+        return;
+    }
+    client->current = fresh;
+    apply_patience(client);
+}
+
+/* Replaces the session if its operation was blocklisted. Returns the operation's `error`. */
+static int leave_session(struct rados_client *client, struct rados_session *session, int error)
+{
+    (void)pthread_mutex_lock(&client->mutex);
+    assert(session->users);
+    if (error == RADOS_BLOCKLISTED && client->url->reconnects && session == client->current)
+        replace_session(client);
+    if (!--session->users && session != client->current) close_session(session);
+    (void)pthread_mutex_unlock(&client->mutex);
+    return error;
+}
+
+/* A whole host may be blocklisted, and then every new session is too, until the entry ends. */
+static bool waits_for_blocklist(struct rados_client *client, unsigned *waited_s, unsigned retries)
+{
+    const unsigned pause_s = retries < BLOCKLIST_PAUSE_MAX_S ? retries : BLOCKLIST_PAUSE_MAX_S;
+    bool is_patient;
+
+    (void)pthread_mutex_lock(&client->mutex);
+    is_patient = client->is_patient;
+    (void)pthread_mutex_unlock(&client->mutex);
+    *waited_s += pause_s;
+    if (!client->url->reconnects || *waited_s > (is_patient ? client->url->patience_s : 0))
+        return false;
+    sdb__clock_sleep_ns(pause_s * UINT64_C(1000000000));
+    return true;
 }
 
 /* ---- requests ----------------------------------------------------------------------------- */
@@ -213,17 +303,25 @@ static int start_write(rados_ioctx_t pool, const char *object, struct rados_requ
     return rados.aio_write_op_operate(op, pool, r->completion, object, NULL, 0);
 }
 
-void sdb__rados_start(const struct rados_client *client, const char *object,
-                      struct rados_request *request)
+static void send_request(struct rados_request *request)
 {
+    request->session = enter_session(request->client);
     request->completion = request->operation = NULL;
     request->done = 0;
     request->read_error = 0;
     request->error = to_errno(rados.aio_create_completion2(NULL, NULL, &request->completion));
     if (!request->error)
-        request->error = to_errno(
-            (request->action == RADOS_READ ? start_read : start_write)(client->pool, object,
-                                                                       request));
+        request->error = to_errno((request->action == RADOS_READ ? start_read : start_write)(
+            request->session->pool, request->object, request));
+}
+
+void sdb__rados_start(struct rados_client *client, const char *object,
+                      struct rados_request *request)
+{
+    assert(strlen(object) < sizeof request->object);
+    request->client = client;
+    memcpy(request->object, object, strlen(object) + 1);
+    send_request(request);
 }
 
 bool sdb__rados_is_done(const struct rados_request *request)
@@ -231,7 +329,7 @@ bool sdb__rados_is_done(const struct rados_request *request)
     return !request->completion || request->error || rados.aio_is_complete(request->completion);
 }
 
-int sdb__rados_finish(struct rados_request *request)
+static int await_request(struct rados_request *request)
 {
     if (request->completion && !request->error) {
         (void)rados.aio_wait_for_complete(request->completion);
@@ -242,23 +340,54 @@ int sdb__rados_finish(struct rados_request *request)
         (request->action == RADOS_READ ? rados.release_read_op
                                        : rados.release_write_op)(request->operation);
     request->completion = request->operation = NULL;
-    return request->error ? request->error : to_errno(request->read_error);
+    return leave_session(request->client, request->session,
+                         request->error ? request->error : to_errno(request->read_error));
 }
 
-int sdb__rados_run(const struct rados_client *client, const char *object,
+/* An object that has the new tag was written by this request, before the blocklisting. */
+static int confirm_replacement(const struct rados_request *request)
+{
+    char byte;
+    struct rados_request read = {RADOS_READ, .guard = request->tag, .memory = &byte, .size = 1};
+
+    sdb__rados_start(request->client, request->object, &read);
+    return await_request(&read);
+}
+
+/*
+ * A blocklisted request may have been applied, but cannot be applied later. Repeating it is
+ * harmless: callers accept that a created object exists, and that a removed one does not.
+ */
+int sdb__rados_finish(struct rados_request *request)
+{
+    int error = await_request(request);
+
+    for (unsigned retries = 0, waited_s = 0;
+         error == RADOS_BLOCKLISTED && waits_for_blocklist(request->client, &waited_s, retries);
+         retries++) {
+        send_request(request);
+        error = await_request(request);
+        if (error == ECANCELED && request->action == RADOS_REPLACE)
+            error = confirm_replacement(request);
+    }
+    return error;
+}
+
+int sdb__rados_run(struct rados_client *client, const char *object,
                    struct rados_request *request)
 {
     sdb__rados_start(client, object, request);
     return sdb__rados_finish(request);
 }
 
-int sdb__rados_list(const struct rados_client *client,
-                    int (*visit)(void *context, const char *object), void *context)
+int sdb__rados_list(struct rados_client *client, int (*visit)(void *context, const char *object),
+                    void *context)
 {
+    struct rados_session *session = enter_session(client);
     rados_list_ctx_t list;
-    int error = to_errno(rados.nobjects_list_open(client->pool, &list));
+    int error = to_errno(rados.nobjects_list_open(session->pool, &list));
 
-    if (error) return error;
+    if (error) return leave_session(client, session, error);
     while (!error) {
         const char *object;
 
@@ -266,38 +395,44 @@ int sdb__rados_list(const struct rados_client *client,
         if (!error) error = visit(context, object);
     }
     rados.nobjects_list_close(list);
-    return error == ENOENT ? 0 : error;
+    return leave_session(client, session, error == ENOENT ? 0 : error);
 }
 
 /* ---- locks -------------------------------------------------------------------------------- */
 
-int sdb__rados_lock(const struct rados_client *client, const struct rados_lock *lock, bool renews)
+int sdb__rados_lock(struct rados_client *client, const struct rados_lock *lock, bool renews)
 {
     struct timeval duration = {.tv_sec = lock->seconds};
     const uint8_t flags = renews ? LIBRADOS_LOCK_FLAG_MUST_RENEW : LIBRADOS_LOCK_FLAG_MAY_RENEW;
+    struct rados_session *session = enter_session(client);
+    const int result = lock->is_shared
+                           ? rados.lock_shared(session->pool, lock->object, LOCK_NAME, lock->cookie,
+                                               "", "", &duration, flags)
+                           : rados.lock_exclusive(session->pool, lock->object, LOCK_NAME,
+                                                  lock->cookie, "", &duration, flags);
 
-    if (lock->is_shared)
-        return to_errno(rados.lock_shared(client->pool, lock->object, LOCK_NAME, lock->cookie, "",
-                                          "", &duration, flags));
-    return to_errno(rados.lock_exclusive(client->pool, lock->object, LOCK_NAME, lock->cookie, "",
-                                         &duration, flags));
+    return leave_session(client, session, to_errno(result));
 }
 
-int sdb__rados_unlock(const struct rados_client *client, const struct rados_lock *lock)
+int sdb__rados_unlock(struct rados_client *client, const struct rados_lock *lock)
 {
-    return to_errno(rados.unlock(client->pool, lock->object, LOCK_NAME, lock->cookie));
+    struct rados_session *session = enter_session(client);
+    const int result = rados.unlock(session->pool, lock->object, LOCK_NAME, lock->cookie);
+
+    return leave_session(client, session, to_errno(result));
 }
 
-int sdb__rados_holders(const struct rados_client *client, const struct rados_lock *lock,
+int sdb__rados_holders(struct rados_client *client, const struct rados_lock *lock,
                        struct rados_holder *out_holders, size_t *out_count)
 {
     char tag[64], clients[HOLDER_TEXT_SIZE / 4], cookies[HOLDER_TEXT_SIZE];
     char addresses[HOLDER_TEXT_SIZE / 2];
     size_t sizes[] = {sizeof tag, sizeof clients, sizeof cookies, sizeof addresses};
     const char *name = clients, *cookie = cookies;
+    struct rados_session *session = enter_session(client);
     int is_exclusive;
     const ssize_t count =
-        rados.list_lockers(client->pool, lock->object, LOCK_NAME, &is_exclusive, tag, &sizes[0],
+        rados.list_lockers(session->pool, lock->object, LOCK_NAME, &is_exclusive, tag, &sizes[0],
                            clients, &sizes[1], cookies, &sizes[2], addresses, &sizes[3]);
 
     for (*out_count = 0; (ssize_t)*out_count < count && *out_count < RADOS_HOLDERS_MAX;) {
@@ -308,12 +443,15 @@ int sdb__rados_holders(const struct rados_client *client, const struct rados_loc
         name += strlen(name) + 1;
         cookie += strlen(cookie) + 1;
     }
-    return to_errno(count);
+    return leave_session(client, session, to_errno(count));
 }
 
-int sdb__rados_break_lock(const struct rados_client *client, const struct rados_lock *lock,
+int sdb__rados_break_lock(struct rados_client *client, const struct rados_lock *lock,
                           const struct rados_holder *holder)
 {
-    return to_errno(
-        rados.break_lock(client->pool, lock->object, LOCK_NAME, holder->client, holder->cookie));
+    struct rados_session *session = enter_session(client);
+    const int result =
+        rados.break_lock(session->pool, lock->object, LOCK_NAME, holder->client, holder->cookie);
+
+    return leave_session(client, session, to_errno(result));
 }

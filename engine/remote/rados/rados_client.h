@@ -5,22 +5,45 @@
  * Functions that return an int return 0 or a positive errno, and record no message. ECANCELED means
  * that a guard failed, and ETIMEDOUT that the operation may still take effect. A write is durable
  * when it completes. Any thread may use a client.
+ *
+ * If the cluster blocklists the client's session, the operation is repeated in a new one. That is
+ * safe, because the guards, and not the blocklist, keep an old owner out.
  */
 #ifndef SDB_ENGINE_REMOTE_RADOS_RADOS_CLIENT_H
 #define SDB_ENGINE_REMOTE_RADOS_RADOS_CLIENT_H
 
+#include <errno.h>
+#include <pthread.h>
+
 #include "engine/remote/rados/rados_format.h"
 
-enum { RADOS_COOKIE_MAX = 191, RADOS_HOLDERS_MAX = 32 };
-
-struct rados_client {
-    void *cluster, *pool;
+enum {
+    RADOS_COOKIE_MAX = 191,
+    RADOS_HOLDERS_MAX = 32,
+    RADOS_SESSIONS_MAX = 4,
+    RADOS_OBJECT_NAME_SIZE = RADOS_NAME_MAX + 64,
+    RADOS_BLOCKLISTED = ESHUTDOWN /* Ceph's EBLOCKLISTED */
 };
 
-/* Loads librados, connects, and opens the pool. Disconnect also after a failure. */
+/* A connection to the cluster. One that was replaced is closed by its last user. */
+struct rados_session {
+    void *cluster, *pool;
+    unsigned users;
+};
+
+struct rados_client {
+    const struct rados_url *url;
+    pthread_mutex_t mutex; /* for the rest, and held while a session is replaced */
+    struct rados_session sessions[RADOS_SESSIONS_MAX], *current;
+    bool is_patient;
+};
+
+/* Loads librados, connects, and opens the pool. Disconnect also after a failure. Borrows `url`. */
 SDB_MUST_USE sdb_status sdb__rados_connect(struct rados_client *client,
                                            const struct rados_url *url);
 void sdb__rados_disconnect(struct rados_client *client);
+/* Whether later operations wait for the URL's patience, and not for its timeout. */
+void sdb__rados_set_patient(struct rados_client *client, bool is_patient);
 
 /* An object carries a tag in an extended attribute: an epoch, or the header's revision. */
 enum rados_action {
@@ -47,20 +70,23 @@ struct rados_request {
     size_t size;
     size_t done; /* out: bytes read */
 
+    struct rados_client *client;
+    struct rados_session *session;
     void *completion, *operation;
     int error, read_error;
+    char object[RADOS_OBJECT_NAME_SIZE];
 };
 
 /* Starts a request, which must not move until sdb__rados_finish has waited for it. */
-void sdb__rados_start(const struct rados_client *client, const char *object,
+void sdb__rados_start(struct rados_client *client, const char *object,
                       struct rados_request *request);
 bool sdb__rados_is_done(const struct rados_request *request);
 int sdb__rados_finish(struct rados_request *request);
-int sdb__rados_run(const struct rados_client *client, const char *object,
+int sdb__rados_run(struct rados_client *client, const char *object,
                    struct rados_request *request);
 
 /* Calls `visit` for every object of the pool, until it returns an errno. */
-int sdb__rados_list(const struct rados_client *client,
+int sdb__rados_list(struct rados_client *client,
                     int (*visit)(void *context, const char *object), void *context);
 
 /* An advisory lock that expires by the OSD's clock. Taking it creates the object. */
@@ -76,12 +102,12 @@ struct rados_holder {
 };
 
 /* EBUSY. With `renews`, ENOENT if the lock has expired or was broken. */
-int sdb__rados_lock(const struct rados_client *client, const struct rados_lock *lock, bool renews);
-int sdb__rados_unlock(const struct rados_client *client, const struct rados_lock *lock);
+int sdb__rados_lock(struct rados_client *client, const struct rados_lock *lock, bool renews);
+int sdb__rados_unlock(struct rados_client *client, const struct rados_lock *lock);
 /* Returns up to RADOS_HOLDERS_MAX of the holders. */
-int sdb__rados_holders(const struct rados_client *client, const struct rados_lock *lock,
+int sdb__rados_holders(struct rados_client *client, const struct rados_lock *lock,
                        struct rados_holder *out_holders, size_t *out_count);
-int sdb__rados_break_lock(const struct rados_client *client, const struct rados_lock *lock,
+int sdb__rados_break_lock(struct rados_client *client, const struct rados_lock *lock,
                           const struct rados_holder *holder);
 
 #endif

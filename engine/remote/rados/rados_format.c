@@ -14,6 +14,7 @@
 #define MAGIC "sdbrados"
 
 enum { FORMAT_VERSION = 1, DEFAULT_TIMEOUT_S = 30, DEFAULT_LEASE_S = 10, SECONDS_MAX = 3600 };
+enum { DEFAULT_PATIENCE_S = 900 };
 
 /* ---- URLs --------------------------------------------------------------------------------- */
 
@@ -61,9 +62,14 @@ static sdb_status set_option(struct rados_url *url, const char *name, const char
 
     if (!strcmp(name, "timeout")) return take_seconds(name, value, &url->timeout_s);
     if (!strcmp(name, "lease")) return take_seconds(name, value, &url->lease_s);
-    if (!strcmp(name, "takeover")) {
+    if (!strcmp(name, "patience")) return take_seconds(name, value, &url->patience_s);
+    if (!strcmp(name, "takeover") || !strcmp(name, "reconnect")) {
         TRY(take_number(name, value, 0, 1, &flag));
-        url->takes_over = flag;
+        *(*name == 't' ? &url->takes_over : &url->reconnects) = flag;
+    } else if (!strcmp(name, "namespace")) {
+        if (!take_name(&value, url->name_space) || *value)
+            return FAIL(SDB_INVALID, "namespace in a rados:// URL has 1 to %d letters, digits, "
+                                     "dots, hyphens and underscores", RADOS_NAME_MAX);
     } else if (!strcmp(name, "id")) {
         if (!take_name(&value, url->id) || *value)
             return FAIL(SDB_INVALID, "id in a rados:// URL must be a Ceph user, such as admin");
@@ -71,7 +77,7 @@ static sdb_status set_option(struct rados_url *url, const char *name, const char
         (void)snprintf(*name == 'c' ? url->conf : url->keyring, RADOS_OPTION_MAX + 1, "%s", value);
     } else {
         return FAIL(SDB_INVALID, "the options of a rados:// URL are conf, id, keyring, lease, "
-                                 "takeover and timeout");
+                                 "namespace, patience, reconnect, takeover and timeout");
     }
     return SDB_OK;
 }
@@ -97,7 +103,7 @@ sdb_status sdb__rados_parse_url(const char *text, struct rados_url *out_url)
 {
     const bool has_scheme = sdb_rados_is_url(text);
 
-    *out_url = (struct rados_url){.timeout_s = DEFAULT_TIMEOUT_S, .lease_s = DEFAULT_LEASE_S};
+    *out_url = (struct rados_url){.lease_s = DEFAULT_LEASE_S, .reconnects = true};
     if (has_scheme) text += strlen(RADOS_SCHEME);
     if (!has_scheme || !take_name(&text, out_url->pool) || *text++ != '/' ||
         !take_name(&text, out_url->name) || (*text && *text != '?'))
@@ -109,6 +115,9 @@ sdb_status sdb__rados_parse_url(const char *text, struct rados_url *out_url)
         size = strcspn(++text, "&");
         TRY(take_option(out_url, text, size));
     }
+    if (!out_url->patience_s)
+        out_url->patience_s = out_url->timeout_s ? out_url->timeout_s : DEFAULT_PATIENCE_S;
+    if (!out_url->timeout_s) out_url->timeout_s = DEFAULT_TIMEOUT_S;
     return SDB_OK;
 }
 

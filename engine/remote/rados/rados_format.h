@@ -26,10 +26,12 @@ enum {
 struct rados_url {
     char base[2 * RADOS_NAME_MAX + 10]; /* rados://POOL/NAME */
     char pool[RADOS_NAME_MAX + 1], name[RADOS_NAME_MAX + 1];
-    char id[RADOS_NAME_MAX + 1]; /* these three may be empty */
+    /* These four may be empty. */
+    char id[RADOS_NAME_MAX + 1], name_space[RADOS_NAME_MAX + 1];
     char conf[RADOS_OPTION_MAX + 1], keyring[RADOS_OPTION_MAX + 1];
     unsigned timeout_s, lease_s;
-    bool takes_over;
+    unsigned patience_s; /* replaces the timeout while the database is open */
+    bool takes_over, reconnects;
 };
 
 /* SDB_INVALID. An error quotes no part of the text, which may hold a key by mistake. */

@@ -104,11 +104,33 @@ sdb_status sdb__lease_acquire(struct rados_volume *v)
     return FAIL(SDB_BUSY, "%s is being taken over by another process", v->url.base);
 }
 
+/* A lock belongs to a session, so one that a blocklisted session took can only be broken. */
+static void break_own_lock(struct rados_volume *v)
+{
+    struct rados_holder holders[RADOS_HOLDERS_MAX];
+    size_t count;
+
+    (void)sdb__rados_holders(&v->client, &v->lock, holders, &count);
+    for (size_t i = 0; i < count; i++)
+        if (!strcmp(holders[i].cookie, v->lock.cookie))
+            (void)sdb__rados_break_lock(&v->client, &v->lock, &holders[i]);
+}
+
+void sdb__lease_release(struct rados_volume *v)
+{
+    const int error = sdb__rados_unlock(&v->client, &v->lock);
+
+    if (error == ENOENT || error == RADOS_BLOCKLISTED) break_own_lock(v);
+}
+
 /* After a pause or an outage the lock may have expired without anyone else having claimed it. */
 static void renew(struct rados_volume *v)
 {
-    if (sdb__rados_lock(&v->client, &v->lock, true) == ENOENT && !sdb__volume_check_owner(v))
-        (void)sdb__rados_lock(&v->client, &v->lock, false);
+    const int error = sdb__rados_lock(&v->client, &v->lock, true);
+
+    if ((error != ENOENT && error != RADOS_BLOCKLISTED) || sdb__volume_check_owner(v)) return;
+    break_own_lock(v);
+    (void)sdb__rados_lock(&v->client, &v->lock, false);
 }
 
 static void *keep_renewing(void *context)

@@ -151,11 +151,13 @@ sdb_status sdb__volume_open(const char *url, enum io_access access, const sdb_al
     sdb_status status = connect_volume(url, access != IO_ACCESS_READ, allocator, &v);
 
     if (status == SDB_OK) status = lock_and_open(v, access);
-    if (status == SDB_OK)
-        *out_volume = v;
-    else
+    if (status != SDB_OK) {
         sdb__volume_close(v);
-    return status;
+        return status;
+    }
+    sdb__rados_set_patient(&v->client, true);
+    *out_volume = v;
+    return SDB_OK;
 }
 
 /* A volume without files ends with its owner, so a failed backup or restore leaves nothing. */
@@ -181,10 +183,10 @@ static int release(struct rados_volume *v)
 void sdb__volume_close(struct rados_volume *v)
 {
     if (!v) return;
+    sdb__rados_set_patient(&v->client, false);
     sdb__lease_stop(v);
     if (v->is_owner) (void)release(v); /* after a failure, the next owner fences */
-    if (v->is_locked && atomic_load(&v->failure) != ETIMEDOUT)
-        (void)sdb__rados_unlock(&v->client, &v->lock);
+    if (v->is_locked && atomic_load(&v->failure) != ETIMEDOUT) sdb__lease_release(v);
     sdb__rados_disconnect(&v->client);
     while (v->nodes) sdb__volume_forget(v, v->nodes);
     sdb__io_free(v->local);

@@ -85,7 +85,10 @@ static const char *cause_of(int error)
     case RADOS_UNTAGGED: return "is damaged: its attribute sdb.tag is missing or wrong";
     case ETIMEDOUT: return "the Ceph cluster is unreachable: an OSD did not reply in time";
     case EPERM:
-    case EACCES: return "the Ceph user needs the capability 'allow rwx' on the pool";
+    case EACCES: return "the Ceph user needs the capability 'allow rwx' on the pool, or on "
+                        "the namespace that ?namespace= names";
+    case RADOS_BLOCKLISTED:
+        return "the Ceph cluster has blocklisted this client; see 'ceph osd blocklist ls'";
     case ENOSPC: return "the Ceph pool is full";
     case EDQUOT: return "the Ceph pool is full: it has reached its quota";
     case EFBIG: return "a file in a pool has at most 1 PiB";

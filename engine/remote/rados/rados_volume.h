@@ -17,7 +17,6 @@
 #include "engine/remote/rados/rados_io.h"
 
 enum {
-    RADOS_OBJECT_NAME_SIZE = RADOS_NAME_MAX + 64,
     RADOS_GROWTH_MAX = 16, /* objects that are created for one write of the header */
     /* Errors of our own. */
     RADOS_FENCED = ESTALE,
@@ -112,6 +111,7 @@ SDB_MUST_USE sdb_status sdb__lease_acquire(struct rados_volume *v);
 /* Renews the lock in a thread, until sdb__lease_stop. */
 SDB_MUST_USE sdb_status sdb__lease_keep(struct rados_volume *v);
 void sdb__lease_stop(struct rados_volume *v);
+void sdb__lease_release(struct rados_volume *v);
 
 /* ---- rados_open.c ------------------------------------------------------------------------- */
 

@@ -42,6 +42,8 @@ run "$sdb" rados://pool "SELECT 1"
 like "$status $err" "1 *has the form rados://POOL/NAME*" "a URL needs a pool and a name"
 run "$sdb" "rados://pool/db?lease=0" "SELECT 1"
 like "$status $err" "1 *lease in a rados:// URL must be from 1 to 3600*" "options are checked"
+run "$sdb" "rados://pool/db?namespace=a/b" "SELECT 1"
+like "$status $err" "1 *namespace in a rados:// URL has 1 to 100*" "a namespace is checked"
 run "$sdb" check "rados://pool/db?takeover=1"
 like "$status $err" "1 *for reading only*" "a reader cannot take over"
 run "$sdb" rados delete local.sdb
@@ -75,5 +77,8 @@ check "an owner that is taken over while it commits loses no acknowledged commit
 check "a missing or damaged object is named" damage
 check "a missing pool, a wrong key and an unreachable cluster are named" access
 check "a silent OSD ends in a timeout" silent_osd
+check "an open database outlasts an OSD that is slower than the timeout" slow_osd
+check "a blocklisted owner reconnects, unless it was taken over" blocklisted
+check "namespaces keep databases of one name apart" namespaces
 check "a full pool refuses growth, and loses nothing" full_pool
 done_testing

@@ -265,6 +265,77 @@ def silent_osd():
     check_and_delete()
 
 
+def slow_osd() -> None:
+    osd = int(pathlib.Path(os.environ['CEPH_CONF']).with_name('osd.pid').read_text())
+    owner = Owner(URL + '?timeout=3&patience=5m')
+    assert owner.commit('CREATE TABLE t(x)')
+    os.kill(osd, signal.SIGSTOP)
+    try:
+        owner.send('INSERT INTO t VALUES (1)')
+        time.sleep(5)
+    finally:
+        os.kill(osd, signal.SIGCONT)
+    assert owner.stdout.readline() == 'acknowledged\n' and owner.commit('INSERT INTO t VALUES (2)')
+    owner.communicate()
+    assert sdb(URL, 'SELECT sum(x) FROM t') == '3'
+    check_and_delete()
+
+
+def lock_holders() -> list:
+    return json.loads(rados('lock', 'info', NAME, 'sdb', '--format=json'))['lockers']
+
+
+def blocklist_owner() -> str:
+    """Returns the address, once the OSD refuses it."""
+    wait_until(lock_holders)
+    address = lock_holders()[0]['addr']
+    run('ceph', 'osd', 'blocklist', 'add', address)
+    rados('stat', NAME)  # a new client has the newest map, so the OSD must fetch that first
+    return address
+
+
+def blocklisted() -> None:
+    owner = Owner(URL + '?lease=4')
+    assert owner.commit('CREATE TABLE t(x)')
+    for _ in range(5):  # more than the sessions that a client can have at once
+        address = blocklist_owner()
+        assert owner.commit('INSERT INTO t VALUES (1)') and owner.commit(FILL % 5000)
+        wait_until(lambda: [each for each in lock_holders() if each['addr'] != address])
+    owner.communicate()
+    assert owner.returncode == 0 and not lock_holders()
+
+    owner = Owner(URL + '?lease=1h')
+    assert owner.commit('INSERT INTO t VALUES (1)')
+    blocklist_owner()
+    sdb('rados', 'takeover', URL)
+    assert not owner.commit('INSERT INTO t VALUES (100)')
+    assert 'taken the database over' in owner.communicate()[1]
+
+    owner = Owner(URL + '?reconnect=0')
+    assert owner.commit('INSERT INTO t VALUES (1)')
+    blocklist_owner()
+    assert not owner.commit('INSERT INTO t VALUES (100)')
+    assert 'has blocklisted this client' in owner.communicate()[1]
+    assert sdb(URL, 'SELECT sum(x) FROM t') == '7'
+    check_and_delete()
+
+
+def namespaces() -> None:
+    run('ceph', 'auth', 'get-or-create', 'client.tenant', 'mon', 'allow r', 'osd',
+        f'allow rwx pool={POOL} namespace=a', '-o', 'tenant')
+    tenant = URL + '?id=tenant&keyring=tenant'
+    fails('?namespace=', tenant, 'SELECT 1')
+    sdb(tenant + '&namespace=a', 'CREATE TABLE t AS SELECT 1 AS x')
+    sdb('backup', URL + '?namespace=a', URL + '?namespace=b')
+    sdb(URL + '?namespace=b', 'UPDATE t SET x = 2')
+    assert not objects()
+    assert sdb(URL + '?namespace=a', f"ATTACH '{URL}?namespace=b' AS b; "
+               'SELECT 10 * main.t.x + b.t.x FROM main.t, b.t') == '12'
+    for name in 'a', 'b':
+        sdb('rados', 'delete', f'{URL}?namespace={name}')
+        assert not rados('-N', name, 'ls')
+
+
 def full_pool():
     def set_full(ratio, is_full):
         for level in 'nearfull', 'backfillfull', 'full':  # an OSD is full at the highest of these
