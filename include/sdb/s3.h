@@ -38,8 +38,9 @@ typedef enum sdb_s3_addressing {
 
 /*
  * A field that is NULL or 0 is taken from the environment variable named beside it, then from the
- * profile in ~/.aws/credentials and ~/.aws/config, then from its default. No instance metadata
- * service is contacted. Strings are copied. Begin with SDB_S3_OPTIONS_INIT.
+ * profile in ~/.aws/credentials and ~/.aws/config, then from its default. Without keys there,
+ * they come from a web identity, a credential_process, the container or the EC2 instance, and are
+ * renewed; see docs/files/s3.md. Strings are copied. Begin with SDB_S3_OPTIONS_INIT.
  */
 typedef struct sdb_s3_options {
     size_t size;                   /* sizeof(sdb_s3_options) */
@@ -93,7 +94,7 @@ typedef struct sdb_s3_writer sdb_s3_writer;
 
 /*
  * Begins an object, which becomes visible, or replaces an older one, only at the commit. Data is
- * sent in parts of 8 MiB or more, and one part is held in memory. Free *out_writer with
+ * sent in parts of 5 MiB or more, and one part is held in memory. Free *out_writer with
  * sdb_s3_writer_close.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_s3_writer_open(const char *url, const sdb_s3_options *options,

@@ -25,7 +25,8 @@ static int open_object(struct target *target, bool force)
     status = force ? SDB_NOTFOUND : sdb_s3_reader_open(target->name, &options, &existing, NULL);
     sdb_s3_reader_close(existing);
     if (status == SDB_OK) return tool_fail_exists(target->tool, target->name);
-    if (status == SDB_NOTFOUND)
+    /* Without the right to list, S3 denies reading a missing key. The commit is create-only. */
+    if (status == SDB_NOTFOUND || status == SDB_DENIED)
         status = sdb_s3_writer_open(target->name, &options, &target->object);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(target->tool, status);
 }

@@ -23,13 +23,16 @@ sdb_status sdb__object_store_probe(struct object_store *store, const struct obje
     ASIDE(store->ops->remove(store, key, cancel));
     TRY(status);
     return FAIL(SDB_INVALID, "the store of %.200s ignores create-only PUTs (If-None-Match: *), so "
-                             "it cannot keep two writers apart", store->url);
+                             "it cannot keep two writers apart; for GCS, set SDB_S3_PROVIDER=gcs",
+                store->url);
 }
 
-/* Parts grow, so that 10,000 of them hold the 5 TB that S3 allows in an object. */
+/* Parts double after every 1,000, so that 10,000 hold the 5 TB that S3 allows in an object. */
 static size_t part_size(const struct object_writer *writer)
 {
     if (!writer->store->ops->upload_begin) return SIZE_MAX;
+    if (writer->store->equal_part_size)
+        return writer->part_size ? writer->part_size : writer->store->equal_part_size;
     return (writer->part_size ? writer->part_size : DEFAULT_PART_SIZE)
            << (writer->count / PARTS_PER_SIZE < 9 ? writer->count / PARTS_PER_SIZE : 9);
 }
@@ -39,8 +42,9 @@ static sdb_status send_part(struct object_writer *writer)
     struct object_store *store = writer->store;
 
     if (writer->count == OBJECT_PARTS_MAX)
-        return FAIL(SDB_LIMIT, "cannot write %.150s/%.150s: an object has at most %d parts",
-                    store->url, writer->key, OBJECT_PARTS_MAX);
+        return FAIL(SDB_LIMIT, "cannot write %.150s/%.150s: an object has at most %d parts%s",
+                    store->url, writer->key, OBJECT_PARTS_MAX,
+                    store->equal_part_size ? "; increase SDB_S3_PART_MIB" : "");
     TRY(sdb__mem_reserve(store->allocator, (void *)&writer->etags, &writer->capacity,
                          writer->count + 1, sizeof *writer->etags));
     if (!writer->is_uploading) {

@@ -93,6 +93,7 @@ struct object_upload {
     enum object_put_mode mode; /* applies at the commit */
     char id[OBJECT_UPLOAD_ID_MAX + 1];
     char write_id[OBJECT_WRITE_ID_SIZE]; /* lets a retried commit recognize its object */
+    bool is_staged;                      /* it goes to a temporary key, and the commit copies it */
 };
 
 struct object_store;
@@ -136,6 +137,7 @@ struct object_store {
     const struct object_store_ops *ops;
     const sdb_allocator *allocator; /* not NULL */
     const char *url;                /* for messages: "s3://bucket/prefix", without a final '/' */
+    size_t equal_part_size;         /* if it is not 0, the default size, and parts do not grow */
 };
 
 /*
@@ -174,7 +176,7 @@ struct object_writer {
     struct object_store *store;
     const char *key;                    /* borrowed */
     const struct object_cancel *cancel; /* borrowed; may be NULL */
-    size_t part_size;                   /* 0 means 8 MiB; it doubles after every 1,000 parts */
+    size_t part_size;                   /* 0 means 8 MiB; see `equal_part_size` */
     enum object_put_mode mode;          /* may change until the commit */
 
     struct buffer part;

@@ -1,217 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * s3_config.c: finds each setting in the options, the environment or the profile, in that order.
- * The three parts of the credentials always come from one of these sources.
- */
+/* s3_config.c: finds each setting in the options, the environment or the profile, in that order. */
 #include "engine/remote/s3/s3_config.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <unistd.h>
+#include <assert.h>
+#include <stdio.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/ascii_text.h"
 
-enum { PROFILE_FILE_MAX = 1 << 20, CREDENTIAL_MAX = 16384, REGION_MAX = 63 };
-
-/* ---- profile files ------------------------------------------------------------------------ */
-
-static char *trim(char *text)
-{
-    size_t size = strlen(text);
-
-    while (size && ascii_is_space(text[size - 1])) text[--size] = '\0';
-    while (ascii_is_space(*text)) text++;
-    return text;
-}
-
-static bool names_profile(char *section, const char *name, bool is_config)
-{
-    if (is_config && !strncmp(section, "profile", 7) && ascii_is_space(section[7]))
-        return !strcmp(trim(section + 7), name);
-    return !strcmp(section, name) && (!is_config || !strcmp(name, "default"));
-}
-
-/* `group` names the setting that this one is nested in, as in "s3 =", or is NULL. */
-static void set_value(struct s3_profile *p, const char *group, const char *key, const char *value)
-{
-    static const char *const unsupported[] = {"role_arn", "credential_process", "sso_session",
-                                              "sso_start_url"};
-    const struct {
-        const char *group, *key, **field;
-    } settings[] = {{NULL, "aws_access_key_id", &p->access_key_id},
-                    {NULL, "aws_secret_access_key", &p->secret_access_key},
-                    {NULL, "aws_session_token", &p->session_token},
-                    {NULL, "region", &p->region},
-                    {NULL, "endpoint_url", &p->endpoint},
-                    {NULL, "ca_bundle", &p->ca_bundle},
-                    {NULL, "max_attempts", &p->max_attempts},
-                    {"s3", "endpoint_url", &p->s3_endpoint},
-                    {"s3", "addressing_style", &p->addressing}};
-
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
-        if (!ascii_casecmp(key, settings[i].key) &&
-            !ascii_casecmp(group ? group : "", settings[i].group ? settings[i].group : ""))
-            *settings[i].field = value;
-    for (size_t i = 0; i < sizeof unsupported / sizeof *unsupported; i++)
-        if (!ascii_casecmp(key, unsupported[i])) p->unsupported = unsupported[i];
-}
-
-sdb_status sdb__s3_parse_profile(char *text, size_t size, const char *name, bool is_config,
-                                 struct s3_profile *profile)
-{
-    const char *group = NULL;
-    size_t group_indent = 0;
-    bool is_selected = false;
-
-    if (strlen(text) != size) return FAIL(SDB_INVALID, "it has a NUL byte; save it as UTF-8");
-    if (!strncmp(text, "\xef\xbb\xbf", 3)) text += 3;
-    for (unsigned number = 1; *text; number++) {
-        const size_t indent = strspn(text, " \t"), length = strcspn(text, "\r\n");
-        char *line = text, *mark;
-
-        text += length + (text[length] == '\r' && text[length + 1] == '\n') + (text[length] != 0);
-        line[length] = '\0';
-        line = trim(line);
-        if (!*line || *line == '#' || *line == ';') continue;
-        if (indent <= group_indent || *line == '[') group = NULL;
-        mark = strpbrk(line, *line == '[' ? "]" : "=:");
-        if (!mark && (is_selected || *line == '['))
-            return FAIL(SDB_INVALID, "line %u is neither [SECTION] nor NAME = VALUE", number);
-        if (!mark) continue;
-        *mark = '\0';
-        if (*line == '[') {
-            is_selected = names_profile(trim(line + 1), name, is_config);
-            profile->is_found |= is_selected;
-        } else if (*trim(mark + 1)) {
-            if (is_selected) set_value(profile, group, trim(line), trim(mark + 1));
-        } else if (!group) {
-            group = trim(line);
-            group_indent = indent;
-        }
-    }
-    return SDB_OK;
-}
-
-/* An empty variable counts as unset. A set-user-ID program sees none. */
-static const char *variable(const char *name)
-{
-    const char *value = secure_getenv(name);
-
-    return value && *value ? value : NULL;
-}
-
-static sdb_status read_file(const sdb_allocator *a, const char *path, struct buffer *contents)
-{
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    sdb_status status = SDB_OK;
-    ssize_t got = 1;
-
-    if (fd < 0)
-        return errno == ENOENT || errno == ENOTDIR ? SDB_NOTFOUND
-                                                   : FAIL(SDB_IO, "%s", strerror(errno));
-    while (status == SDB_OK && got) {
-        char chunk[4096];
-
-        got = read(fd, chunk, sizeof chunk);
-        if (got < 0 && errno != EINTR) status = FAIL(SDB_IO, "%s", strerror(errno));
-        if (got > 0) status = sdb__buffer_append(a, contents, chunk, (size_t)got);
-        if (contents->size > PROFILE_FILE_MAX)
-            status = FAIL(SDB_INVALID, "it is larger than %d bytes", PROFILE_FILE_MAX);
-    }
-    (void)close(fd);
-    return status;
-}
-
-static sdb_status load_profile(struct arena *arena, const char *name, bool is_config,
-                               struct s3_profile *profile)
-{
-    const char *path = variable(is_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
-    const char *home = variable("HOME");
-    struct buffer contents = {0};
-    sdb_status status;
-
-    if (!path) path = is_config ? "~/.aws/config" : "~/.aws/credentials";
-    if (!strncmp(path, "~/", 2)) {
-        if (!home) return SDB_OK;
-        path = sdb__s3_format(arena, "%s%s", home, path + 1);
-        if (!path) return SDB_NOMEM;
-    }
-    status = read_file(arena->allocator, path, &contents);
-    if (status == SDB_OK && contents.size) {
-        char *text = sdb__arena_alloc(arena, contents.size + 1);
-
-        if (text) {
-            memcpy(text, contents.data, contents.size);
-            text[contents.size] = '\0';
-        }
-        status = text ? sdb__s3_parse_profile(text, contents.size, name, is_config, profile)
-                      : SDB_NOMEM;
-    }
-    sdb__buffer_done(arena->allocator, &contents);
-    return status < 0 ? sdb__status_add(status, "cannot read %.200s", path) : SDB_OK;
-}
-
-/* ---- settings ----------------------------------------------------------------------------- */
-
-static const char *first_of(const char *a, const char *b)
-{
-    return a && *a ? a : b;
-}
-
-static sdb_status copy_setting(struct arena *arena, const char *value, const char **out_copy)
-{
-    *out_copy = value ? sdb__s3_format(arena, "%s", value) : NULL;
-    return value && !*out_copy ? SDB_NOMEM : SDB_OK;
-}
-
-/* These values go into headers, where a line break would begin another header. */
-static sdb_status copy_credential(struct arena *arena, const char *what, const char *value,
-                                  const char **out_copy)
-{
-    for (size_t i = 0; value && value[i]; i++)
-        if (!ascii_is_print(value[i]) || i == CREDENTIAL_MAX)
-            return FAIL(SDB_INVALID, "the %s must be at most %d printable ASCII characters", what,
-                        CREDENTIAL_MAX);
-    return copy_setting(arena, value, out_copy);
-}
-
-static sdb_status choose_credentials(struct arena *arena, const sdb_s3_options *options,
-                                     const struct s3_profile *profile, struct s3_config *config)
-{
-    const char *id = first_of(options->access_key_id, NULL);
-    const char *secret = first_of(options->secret_access_key, NULL);
-    const char *token = first_of(options->session_token, NULL);
-    const char *anonymous = variable("SDB_S3_ANONYMOUS");
-
-    if (options->is_anonymous || (!id && anonymous && strcmp(anonymous, "0") != 0)) return SDB_OK;
-    if (!id && !secret && !first_of(options->profile, NULL)) {
-        id = variable("AWS_ACCESS_KEY_ID");
-        secret = variable("AWS_SECRET_ACCESS_KEY");
-        token = variable("AWS_SESSION_TOKEN");
-    }
-    if (!id && !secret) {
-        if (profile->unsupported)
-            return FAIL(SDB_INVALID,
-                        "the AWS profile uses %s, which is not supported; set AWS_ACCESS_KEY_ID, "
-                        "AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN",
-                        profile->unsupported);
-        id = profile->access_key_id;
-        secret = profile->secret_access_key;
-        token = profile->session_token;
-    }
-    if (!id && !secret)
-        return FAIL(SDB_INVALID, "no credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-                                 "or AWS_PROFILE, or SDB_S3_ANONYMOUS=1 for a public bucket");
-    if (!id || !secret)
-        return FAIL(SDB_INVALID, "incomplete credentials: %s is missing",
-                    id ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID");
-    TRY(copy_credential(arena, "access key ID", id, &config->access_key_id));
-    TRY(copy_credential(arena, "secret access key", secret, &config->secret_access_key));
-    return copy_credential(arena, "session token", token, &config->session_token);
-}
+enum {
+    DEFAULT_THROTTLE_MS = 120000,
+    R2_PART_MIB = 64, /* 10,000 equal parts then hold 625 GiB */
+    PART_MIB_MAX = 2047,
+    HEADER_SETTING_MAX = 2048
+};
 
 static bool consists_of(const char *text, const char *characters)
 {
@@ -224,42 +27,56 @@ static sdb_status choose_addressing(const sdb_s3_options *options, const struct 
                                     bool prefers_virtual, struct s3_config *config)
 {
     static const char *const names[] = {NULL, "path", "virtual"};
-    const char *style = first_of(variable("SDB_S3_ADDRESSING"), profile->addressing);
+    const char *style = s3_first(s3_variable("SDB_S3_ADDRESSING"), profile->addressing);
 
     if ((unsigned)options->addressing > SDB_S3_ADDRESS_VIRTUAL)
         return FAIL(SDB_INVALID, "sdb_s3_options.addressing is not an sdb_s3_addressing");
-    style = first_of(names[options->addressing], first_of(style, "auto"));
+    style = s3_first(names[options->addressing], s3_first(style, "auto"));
     config->is_virtual_host = !strcmp(style, "auto") ? prefers_virtual : !strcmp(style, "virtual");
     if (!strcmp(style, "auto") || !strcmp(style, "path") || config->is_virtual_host) return SDB_OK;
     return FAIL(SDB_INVALID, "SDB_S3_ADDRESSING must be auto, path or virtual");
+}
+
+bool sdb__s3_is_region(const char *text)
+{
+    return *text && strlen(text) <= S3_REGION_MAX &&
+           consists_of(text, HOST_LABEL "_ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+}
+
+void sdb__s3_amazon_endpoint(const char *service, const char *region,
+                             struct s3_endpoint *out_endpoint)
+{
+    assert(sdb__s3_is_region(region));
+    *out_endpoint = (struct s3_endpoint){.is_secure = true};
+    (void)snprintf(out_endpoint->host, sizeof out_endpoint->host, "%s.%s.amazonaws.com%s", service,
+                   region, strncmp(region, "cn-", 3) != 0 ? "" : ".cn");
+    for (char *at = out_endpoint->host; *at; at++) *at = (char)ascii_to_lower(*at);
 }
 
 static sdb_status choose_endpoint(struct arena *arena, const sdb_s3_options *options,
                                   const struct s3_profile *profile, const char *bucket,
                                   struct s3_config *config)
 {
-    const char *region = first_of(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION"));
-    const char *url = first_of(variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"));
+    const char *region = s3_first(s3_variable("AWS_REGION"), s3_variable("AWS_DEFAULT_REGION"));
+    const char *url = s3_first(s3_variable("AWS_ENDPOINT_URL_S3"), s3_variable("AWS_ENDPOINT_URL"));
 
-    region = first_of(options->region, first_of(region, first_of(profile->region, "us-east-1")));
-    if (strlen(region) > REGION_MAX ||
-        !consists_of(region, HOST_LABEL "_ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+    region = s3_first(options->region, s3_first(region, s3_first(profile->region, "us-east-1")));
+    if (!sdb__s3_is_region(region))
         return FAIL(SDB_INVALID, "AWS_REGION must be at most %d letters, digits and hyphens",
-                    REGION_MAX);
-    TRY(copy_setting(arena, region, &config->region));
-    url = first_of(options->endpoint,
-                   first_of(url, first_of(profile->s3_endpoint, profile->endpoint)));
+                    S3_REGION_MAX);
+    TRY(s3_copy_setting(arena, region, &config->region));
+    url = s3_first(options->endpoint, s3_first(url, profile->s3_service_endpoint));
+    url = s3_first(url, s3_first(profile->s3_endpoint, profile->endpoint));
     /* Amazon's wildcard certificate does not cover a bucket whose name has a dot. */
     TRY(choose_addressing(options, profile, !url && consists_of(bucket, HOST_LABEL), config));
-    if (!url)
-        url = sdb__s3_format(arena, "https://s3.%s.amazonaws.com%s", region,
-                             strncmp(region, "cn-", 3) != 0 ? "" : ".cn");
-    return url ? sdb__s3_parse_endpoint(url, &config->endpoint) : SDB_NOMEM;
+    if (url) return sdb__s3_parse_endpoint(url, &config->endpoint);
+    config->is_amazon = true;
+    sdb__s3_amazon_endpoint("s3", region, &config->endpoint);
+    return SDB_OK;
 }
 
-/* Leaves *value, the default, unchanged if neither the option nor the text is set. */
-static sdb_status choose_number(const char *name, unsigned option, const char *text, unsigned max,
-                                unsigned *value)
+sdb_status sdb__s3_choose_number(const char *name, unsigned option, const char *text, unsigned max,
+                                 unsigned *value)
 {
     uint64_t number = option ? option : *value;
 
@@ -270,26 +87,96 @@ static sdb_status choose_number(const char *name, unsigned option, const char *t
     return SDB_OK;
 }
 
+static bool is_in_domain(const char *host, const char *domain)
+{
+    const size_t size = strcspn(host, ":"), length = strlen(domain);
+
+    return size >= length && !strncmp(host + size - length, domain, length) &&
+           (size == length || host[size - length - 1] == '.');
+}
+
+static sdb_status choose_provider(struct s3_config *config)
+{
+    const char *host = config->endpoint.host, *part = s3_variable("SDB_S3_PART_MIB");
+    const char *name = s3_first(s3_variable("SDB_S3_PROVIDER"),
+                                is_in_domain(host, "r2.cloudflarestorage.com") ? "r2"
+                                : is_in_domain(host, "storage.googleapis.com") ? "gcs"
+                                                                               : "aws");
+
+    if (!strcmp(name, "r2")) config->provider = S3_PROVIDER_R2;
+    else if (!strcmp(name, "gcs")) config->provider = S3_PROVIDER_GCS;
+    else if (strcmp(name, "aws") != 0)
+        return FAIL(SDB_INVALID, "SDB_S3_PROVIDER must be aws, r2 or gcs");
+    if (config->provider == S3_PROVIDER_R2) config->part_mib = R2_PART_MIB;
+    if (!part) return SDB_OK;
+    if (sdb__s3_choose_number("", 0, part, PART_MIB_MAX, &config->part_mib) == SDB_OK &&
+        config->part_mib >= OBJECT_PART_MIN >> 20)
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "SDB_S3_PART_MIB must be a number from %d to %d",
+                OBJECT_PART_MIN >> 20, PART_MIB_MAX);
+}
+
+static sdb_status copy_header_setting(struct arena *arena, const char *name, const char **out_value)
+{
+    const char *value = s3_variable(name);
+
+    for (size_t i = 0; value && value[i]; i++)
+        if (!ascii_is_print(value[i]) || value[i] == ' ' || i == HEADER_SETTING_MAX)
+            return FAIL(SDB_INVALID, "%s must be at most %d printable ASCII characters, without "
+                                     "spaces", name, HEADER_SETTING_MAX);
+    return s3_copy_setting(arena, value, out_value);
+}
+
+/* The store judges the values, so that it can add classes and kinds of encryption. */
+static sdb_status choose_headers(struct arena *arena, struct s3_config *config)
+{
+    const char *pays = s3_variable("SDB_S3_REQUESTER_PAYS");
+
+    if (pays && strcmp(pays, "0") != 0 && strcmp(pays, "1") != 0)
+        return FAIL(SDB_INVALID, "SDB_S3_REQUESTER_PAYS must be 0 or 1");
+    config->is_requester_pays = pays && *pays == '1';
+    TRY(copy_header_setting(arena, "SDB_S3_STORAGE_CLASS", &config->storage_class));
+    TRY(copy_header_setting(arena, "SDB_S3_SSE", &config->encryption));
+    TRY(copy_header_setting(arena, "SDB_S3_SSE_KMS_KEY_ID", &config->kms_key_id));
+    if (config->kms_key_id && !config->encryption) config->encryption = "aws:kms";
+    if (config->provider != S3_PROVIDER_GCS || (!config->encryption && !config->is_requester_pays))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "SDB_S3_SSE and SDB_S3_REQUESTER_PAYS are not supported with GCS");
+}
+
+/* A limit on the attempts also limits throttled ones, unless those have a setting of their own. */
+static sdb_status choose_retries(const sdb_s3_options *options, const struct s3_profile *profile,
+                                 struct s3_config *config)
+{
+    const char *attempts = s3_first(s3_variable("AWS_MAX_ATTEMPTS"), profile->max_attempts);
+    const char *throttle = s3_variable("SDB_S3_THROTTLE_MS");
+
+    TRY(sdb__s3_choose_number("SDB_S3_TIMEOUT_MS", options->timeout_ms,
+                              s3_variable("SDB_S3_TIMEOUT_MS"), 3600000, &config->timeout_ms));
+    TRY(sdb__s3_choose_number("AWS_MAX_ATTEMPTS", options->max_attempts, attempts, 1000,
+                              &config->max_attempts));
+    if (!throttle && (attempts || options->max_attempts)) return SDB_OK;
+    config->throttle_ms = DEFAULT_THROTTLE_MS;
+    return sdb__s3_choose_number("SDB_S3_THROTTLE_MS", 0, throttle, 86400000, &config->throttle_ms);
+}
+
 sdb_status sdb__s3_config_load(struct arena *arena, const sdb_s3_options *options,
                                const char *bucket, struct s3_config *out_config)
 {
-    const char *name = first_of(options->profile, variable("AWS_PROFILE"));
+    const char *name = s3_first(options->profile, s3_first(s3_variable("AWS_PROFILE"), "default"));
+    const char *bundle = s3_first(options->ca_bundle, s3_variable("AWS_CA_BUNDLE"));
     struct s3_profile profile = {0};
 
     *out_config = (struct s3_config){.timeout_ms = 10000, .max_attempts = 5};
-    TRY(load_profile(arena, first_of(name, "default"), true, &profile));
-    TRY(load_profile(arena, first_of(name, "default"), false, &profile));
-    if (name && strcmp(name, "default") != 0 && !profile.is_found)
+    TRY(sdb__s3_load_profile(arena, name, &profile));
+    if (strcmp(name, "default") != 0 && !profile.is_found)
         return FAIL(SDB_INVALID, "the AWS profile \"%.100s\" is in neither the credentials file "
                                  "nor the config file", name);
-    TRY(choose_credentials(arena, options, &profile, out_config));
+    TRY(s3_copy_setting(arena, name, &out_config->source.profile));
     TRY(choose_endpoint(arena, options, &profile, bucket, out_config));
-    TRY(choose_number("SDB_S3_TIMEOUT_MS", options->timeout_ms, variable("SDB_S3_TIMEOUT_MS"),
-                      3600000, &out_config->timeout_ms));
-    TRY(choose_number("AWS_MAX_ATTEMPTS", options->max_attempts,
-                      first_of(variable("AWS_MAX_ATTEMPTS"), profile.max_attempts), 1000,
-                      &out_config->max_attempts));
-    return copy_setting(
-        arena, first_of(options->ca_bundle, first_of(variable("AWS_CA_BUNDLE"), profile.ca_bundle)),
-        &out_config->ca_bundle);
+    TRY(choose_retries(options, &profile, out_config));
+    TRY(choose_provider(out_config));
+    TRY(choose_headers(arena, out_config));
+    TRY(sdb__s3_choose_source(arena, options, &profile, out_config));
+    return s3_copy_setting(arena, s3_first(bundle, profile.ca_bundle), &out_config->ca_bundle);
 }

@@ -109,7 +109,7 @@ static sdb_status configure(CURL *easy, struct http_transfer *transfer)
     SET(XFERINFOFUNCTION, on_progress);
     SET(XFERINFODATA, transfer);
     SET(NOPROGRESS, 0L);
-    if (x->config->endpoint.is_loopback) SET(PROXY, "");
+    if (x->avoids_proxy || x->config->endpoint.is_loopback) SET(PROXY, "");
     if (x->config->ca_bundle) {
         SET(CAINFO, x->config->ca_bundle);
         (void)sdb__curl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* not every TLS library has it */

@@ -20,6 +20,7 @@ struct s3_exchange {
     size_t body_size;
     uint64_t timeout_ms; /* the longest time in which less than 1 KiB may be transferred */
     struct object_cancel cancel;
+    bool avoids_proxy; /* a loopback endpoint always does */
     /* Receives the reply's body, after `head` is complete. An error ends the exchange. */
     sdb_status (*receive)(void *context, const void *data, size_t size);
     void *context;

@@ -1,36 +1,56 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * s3_request.c: signs and sends a request, and turns the reply into a status.
+ * s3_request.c: sends a request, and turns the reply into a status.
  *
  * A call passes the store's circuit breaker once, and makes up to `max_attempts` attempts with
  * exponential backoff. Only transient failures are retried and counted by the breaker: network
  * errors, timeouts, malformed replies, and the replies in which a store asks for a retry.
+ *
+ * A refusal can reveal the bucket's region, the store's clock, a need for Content-MD5, or keys that
+ * have expired. Each of these is corrected at most once in a call, and costs it no attempt.
  */
 #include "engine/remote/s3/s3_request.h"
 
+#include <assert.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/md.h"
 #include "engine/base/status.h"
 #include "engine/remote/http/reply_policy.h"
+#include "engine/remote/s3/s3_signing.h"
 #include "engine/text/ascii_text.h"
+#include "engine/text/base64.h"
+
+#define KEY_ERRORS                                                                                 \
+    " InvalidAccessKeyId SignatureDoesNotMatch ExpiredToken InvalidToken InvalidTokenId "          \
+    "TokenRefreshRequired "
+#define THROTTLING_ERRORS                                                                          \
+    " SlowDown SlowDownRead SlowDownWrite Throttling ThrottlingException RequestLimitExceeded "    \
+    "TooManyRequests KMS.ThrottlingException "
+#define LAST_DATE_MS UINT64_C(253402300800000) /* the end of the year 9999 */
 
 enum {
     TIMEOUTS_MAX = 2, /* a silent store costs a whole timeout each time */
-    HEADERS_MAX = S3_EXTRA_HEADERS_MAX + 4,
+    THROTTLE_PAUSE_MAX_S = 20,
+    SKEW_MIN_MS = 60 * 1000, /* a smaller difference is not the cause of a refusal */
     ERROR_BODY_MAX = 1 << 20,
     SECRET_WINDOW = 8
 };
 
+enum { CORRECTS_REGION = 1, CORRECTS_CLOCK = 2, CORRECTS_CHECKSUM = 4, CORRECTS_KEYS = 8 };
+
 struct s3_call {
     struct s3_request *request;
     struct s3_exchange exchange;
-    struct arena arena; /* of one attempt */
+    /* The next three are of one attempt. */
+    struct arena arena;
+    struct s3_config config;
+    struct s3_learned learned;
     struct buffer reply;
-    char payload_hash[SIGV4_HEX_SIZE];
+    char payload_hash[SIGV4_HEX_SIZE], content_md5[BASE64_LENGTH(MD5_SIZE) + 1];
     sdb_status cancel_status;
-    unsigned timeouts;
+    unsigned timeouts, corrections;
 };
 
 sdb_status sdb__s3_request_fail(const struct s3_request *request, sdb_status status)
@@ -52,92 +72,6 @@ static sdb_status check_cancelled(void *context)
     if (call->cancel_status == SDB_OK) return SDB_OK;
     return FAIL(call->cancel_status, "interrupted%s",
                 call->cancel_status == SDB_TIMEOUT ? "; the time limit was exceeded" : "");
-}
-
-/* ---- the request -------------------------------------------------------------------------- */
-
-static void format_timestamp(char out[static 17])
-{
-    const time_t now = (time_t)(sdb__clock_unix_ms() / 1000);
-    struct tm t = {0};
-
-    (void)gmtime_r(&now, &t);
-    (void)snprintf(out, 17, "%04u%02u%02uT%02u%02u%02uZ", (unsigned)(t.tm_year + 1900) % 10000,
-                   (unsigned)(t.tm_mon + 1) % 100, (unsigned)t.tm_mday % 100,
-                   (unsigned)t.tm_hour % 100, (unsigned)t.tm_min % 100, (unsigned)t.tm_sec % 100);
-}
-
-static const char *format_path(struct arena *arena, const struct s3_request *request)
-{
-    const struct s3_store *store = request->store;
-    const bool is_virtual = store->config.is_virtual_host;
-    const char *base = store->config.endpoint.path;
-
-    if (request->is_for_bucket)
-        return sdb__s3_format(arena, "%s/%s", base, is_virtual ? "" : store->bucket);
-    return sdb__s3_format(arena, "%s/%s%s%s%s", base, is_virtual ? "" : store->bucket,
-                          is_virtual ? "" : "/", store->prefix, request->key);
-}
-
-static sdb_status format_headers(struct s3_call *call, const struct sigv4_request *signing,
-                                 const struct sigv4_result *signature)
-{
-    const char *id = call->request->store->config.access_key_id;
-    const char **lines = (const char **)sdb__arena_alloc(&call->arena,
-                                                         (HEADERS_MAX + 2) * sizeof *lines);
-    size_t count = 0;
-
-    if (!lines) return SDB_NOMEM;
-    for (; count < signing->header_count; count++)
-        lines[count] = sdb__s3_format(&call->arena, "%s: %s", signing->headers[count].name,
-                                      signing->headers[count].value);
-    if (signing->method[0] == 'P') lines[count++] = "content-type: application/octet-stream";
-    if (id)
-        lines[count++] = sdb__s3_format(
-            &call->arena,
-            "authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s", id,
-            signature->scope, signature->signed_headers, signature->signature);
-    for (size_t i = 0; i < count; i++)
-        if (!lines[i]) return SDB_NOMEM;
-    call->exchange.header_lines = lines;
-    call->exchange.header_count = count;
-    return SDB_OK;
-}
-
-/* Sets the exchange's URL and headers. Each attempt is signed again, with the current time. */
-static sdb_status sign(struct s3_call *call)
-{
-    const struct s3_request *request = call->request;
-    const struct s3_config *config = &request->store->config;
-    const char *host = config->is_virtual_host ? sdb__s3_format(&call->arena, "%s.%s",
-                                                                request->store->bucket,
-                                                                config->endpoint.host)
-                                               : config->endpoint.host;
-    char timestamp[17];
-    struct sigv4_pair headers[HEADERS_MAX] = {
-        {"host", host}, {"x-amz-date", timestamp}, {"x-amz-content-sha256", call->payload_hash}};
-    struct sigv4_request signing = {
-        .method = request->method, .path = format_path(&call->arena, request),
-        .query = request->query, .headers = headers, .header_count = 3,
-        .payload_hash = call->payload_hash, .timestamp = timestamp, .region = config->region,
-        .service = "s3"};
-    struct sigv4_result result;
-
-    if (!host || !signing.path) return SDB_NOMEM;
-    format_timestamp(timestamp);
-    while (signing.query_count < S3_QUERY_MAX && request->query[signing.query_count].name)
-        signing.query_count++;
-    for (size_t i = 0; i < S3_EXTRA_HEADERS_MAX && request->headers[i].name; i++)
-        headers[signing.header_count++] = request->headers[i];
-    if (config->session_token)
-        headers[signing.header_count++] =
-            (struct sigv4_pair){"x-amz-security-token", config->session_token};
-    TRY(sdb__sigv4_sign(&call->arena, &signing,
-                        config->secret_access_key ? config->secret_access_key : "", &result));
-    call->exchange.url =
-        sdb__s3_format(&call->arena, "http%s://%s%s%s%s", config->endpoint.is_secure ? "s" : "",
-                       host, result.path, *result.query ? "?" : "", result.query);
-    return call->exchange.url ? format_headers(call, &signing, &result) : SDB_NOMEM;
 }
 
 /* ---- the reply ---------------------------------------------------------------------------- */
@@ -185,8 +119,7 @@ static void copy_without_secrets(const struct s3_config *config, char *to, size_
                                  const char *text)
 {
     ascii_copy_printable(to, capacity, text ? text : "");
-    if (quotes_secret(to, config->secret_access_key) || quotes_secret(to, config->session_token))
-        *to = '\0';
+    if (quotes_secret(to, config->keys.secret) || quotes_secret(to, config->keys.token)) *to = '\0';
 }
 
 static bool is_one_of(const char *code, const char *list)
@@ -210,8 +143,7 @@ static sdb_status classify(unsigned http, const char *code, const char **out_cau
         {0, " NoSuchBucket ", SDB_INVALID, "the bucket does not exist"},
         {0, " NoSuchUpload ", SDB_NOTFOUND, "the multipart upload was aborted"},
         {0, " RequestTimeTooSkewed ", SDB_DENIED, "this machine's clock differs from the store's"},
-        {401, " InvalidAccessKeyId SignatureDoesNotMatch ExpiredToken InvalidToken InvalidTokenId ",
-         SDB_DENIED, "the store rejected the credentials"},
+        {401, KEY_ERRORS, SDB_DENIED, "the store rejected the credentials"},
         {507, " QuotaExceeded XMinioStorageFull XMinioAdminBucketQuotaExceeded ", SDB_FULL,
          "the store is full"},
         {403, " ", SDB_DENIED, "access denied; check the credentials and the bucket's policy"},
@@ -226,7 +158,8 @@ static sdb_status classify(unsigned http, const char *code, const char **out_cau
     }
     /* A store answers 501 for a feature that it lacks. */
     *out_is_transient = (http && http != 501 && http_reply_is_transient(http)) ||
-                        is_one_of(code, " InternalError SlowDown RequestTimeout OperationAborted "
+                        is_one_of(code, THROTTLING_ERRORS) ||
+                        is_one_of(code, " InternalError RequestTimeout OperationAborted "
                                         "ConditionalRequestConflict IncompleteBody BadDigest "
                                         "XAmzContentSHA256Mismatch ");
     *out_cause = http / 100 == 3 ? "the store sent a redirect; check AWS_REGION and the endpoint"
@@ -237,7 +170,8 @@ static sdb_status classify(unsigned http, const char *code, const char **out_cau
 static sdb_status fail_reply(struct s3_call *call)
 {
     const struct s3_request *request = call->request;
-    const struct s3_config *config = &request->store->config;
+    const struct s3_config *config = &call->config;
+    const char *configured = request->store->config.region;
     const struct s3_reply_head *head = &request->head;
     const char *cause, *raw_code = request->document.code;
     char code[48], message[160], region[sizeof head->region];
@@ -249,9 +183,10 @@ static sdb_status fail_reply(struct s3_call *call)
     copy_without_secrets(config, region, sizeof region, head->region);
     if (status > 0 && raw_code) atomic_store(&request->store->has_seen_bucket, true);
     if (status > 0) return FAIL(status, "%s", cause);
-    if (*region && strcmp(region, config->region) != 0 && head->status <= 400)
+    if (*region && strcmp(region, configured) != 0 &&
+        (head->status / 100 == 3 || (head->status == 400 && strcmp(region, config->region) != 0)))
         return FAIL(SDB_INVALID, "the bucket is in region %s, not %s; set AWS_REGION", region,
-                    config->region);
+                    configured);
     return FAIL(status, "%s (HTTP %u%s%s%s%s)", cause, head->status, *code ? " " : "", code,
                 *message ? ": " : "", message);
 }
@@ -315,15 +250,61 @@ static sdb_status send_on_idle_connection(struct s3_store *store, struct s3_exch
     return status;
 }
 
+static uint64_t store_time_ms(const struct s3_call *call)
+{
+    return (uint64_t)((int64_t)sdb__clock_unix_ms() + call->learned.clock_offset_ms);
+}
+
+static sdb_status load_keys(struct s3_call *call, const struct s3_keys *rejected,
+                            struct s3_keys *out_keys)
+{
+    struct s3_store *store = call->request->store;
+    struct s3_lookup lookup = {.config = &store->config, .arena = &call->arena,
+                               .cancel = {check_cancelled, call}};
+    const sdb_status status =
+        sdb__s3_keys_get(&store->keys, &lookup, store_time_ms(call), rejected);
+
+    call->exchange.is_transient = lookup.is_transient;
+    *out_keys = lookup.keys;
+    return status;
+}
+
+/* Each attempt is signed again, with the current time, keys and region. */
+static sdb_status sign(struct s3_call *call)
+{
+    const struct s3_request *request = call->request;
+    struct s3_store *store = request->store;
+    struct s3_signing signing = {request, &call->config, call->payload_hash, NULL, 0};
+
+    (void)pthread_mutex_lock(&store->mutex);
+    call->learned = store->learned;
+    (void)pthread_mutex_unlock(&store->mutex);
+    call->config = store->config;
+    if (*call->learned.region) call->config.region = call->learned.region;
+    if (*call->learned.region && call->config.is_amazon)
+        sdb__s3_amazon_endpoint("s3", call->learned.region, &call->config.endpoint);
+    TRY(load_keys(call, NULL, &call->config.keys));
+    if (call->learned.needs_md5 && !strcmp(request->method, "PUT")) {
+        uint8_t digest[MD5_SIZE];
+
+        if (!*call->content_md5) {
+            sdb__md5(request->body_size ? request->body : "", request->body_size, "", 0, digest);
+            (void)sdb__base64_write(digest, sizeof digest, call->content_md5);
+        }
+        signing.content_md5 = call->content_md5;
+    }
+    signing.now_ms = store_time_ms(call);
+    return sdb__s3_sign_request(&call->arena, &signing, &call->exchange);
+}
+
 static sdb_status attempt(struct s3_call *call)
 {
     struct s3_request *request = call->request;
-    const struct s3_config *config = &request->store->config;
-    const unsigned factor = request->timeout_factor ? request->timeout_factor : 1;
+    const uint64_t factor = request->timeout_factor ? request->timeout_factor : 1;
 
     call->exchange = (struct s3_exchange){
-        .config = config, .method = request->method, .body = request->body,
-        .body_size = request->body_size, .timeout_ms = (uint64_t)config->timeout_ms * factor,
+        .config = &call->config, .method = request->method, .body = request->body,
+        .body_size = request->body_size, .timeout_ms = request->store->config.timeout_ms * factor,
         .cancel = {check_cancelled, call}, .receive = receive, .context = call};
     call->reply.size = 0;
     request->head = call->exchange.head;
@@ -337,31 +318,118 @@ static sdb_status attempt(struct s3_call *call)
     return interpret(call);
 }
 
+/* ---- corrections -------------------------------------------------------------------------- */
+
+/* Stores what a refusal reveals about the bucket. Returns the correction, or 0. */
+static unsigned learn_from_refusal(struct s3_call *call, struct s3_learned *learned)
+{
+    const struct s3_request *request = call->request;
+    const struct s3_reply_head *head = &request->head;
+    const char *code = s3_first(request->document.code, "");
+    const char *region = s3_first(head->region, s3_first(request->document.region, ""));
+    const int64_t error_ms = (int64_t)head->date_ms - (int64_t)store_time_ms(call);
+
+    if (!(call->corrections & CORRECTS_REGION) && head->status <= 400 &&
+        sdb__s3_is_region(region) && strcmp(region, call->config.region) != 0) {
+        (void)snprintf(learned->region, sizeof learned->region, "%.*s", S3_REGION_MAX, region);
+        return CORRECTS_REGION;
+    }
+    if (!(call->corrections & CORRECTS_CLOCK) && head->date_ms && head->date_ms < LAST_DATE_MS &&
+        (head->status == 400 || head->status == 403) &&
+        (error_ms > SKEW_MIN_MS || error_ms < -SKEW_MIN_MS)) {
+        learned->clock_offset_ms = call->learned.clock_offset_ms + error_ms;
+        return CORRECTS_CLOCK;
+    }
+    if (!call->learned.needs_md5 && head->status == 400 && !strcmp(request->method, "PUT") &&
+        is_one_of(code, " InvalidRequest InvalidArgument MissingContentMD5 ")) {
+        learned->needs_md5 = true;
+        return CORRECTS_CHECKSUM;
+    }
+    return 0;
+}
+
+/* A reply to HEAD has no code, so any refusal may be about the keys. */
+static bool may_reject_keys(const struct s3_request *request)
+{
+    const unsigned http = request->head.status;
+
+    return http == 401 || is_one_of(s3_first(request->document.code, ""), KEY_ERRORS) ||
+           ((http == 400 || http == 403) && !strcmp(request->method, "HEAD"));
+}
+
+/* A refused request had no effect, and is sent again at once if something can be corrected. */
+static sdb_status attempt_with_corrections(struct s3_call *call)
+{
+    struct s3_store *store = call->request->store;
+
+    for (;;) {
+        const sdb_status status = attempt(call);
+        const unsigned http = call->request->head.status;
+        unsigned correction;
+        struct s3_keys keys;
+
+        if (http < 300 || http >= 500) return status;
+        (void)pthread_mutex_lock(&store->mutex);
+        correction = learn_from_refusal(call, &store->learned);
+        (void)pthread_mutex_unlock(&store->mutex);
+        if (!correction && !(call->corrections & CORRECTS_KEYS) && may_reject_keys(call->request)) {
+            TRY(load_keys(call, &call->config.keys, &keys));
+            if (!sdb__s3_keys_equal(&keys, &call->config.keys)) correction = CORRECTS_KEYS;
+        }
+        if (!correction) return status;
+        assert(!(call->corrections & correction));
+        call->corrections |= correction;
+    }
+}
+
+/* ---- retries ------------------------------------------------------------------------------ */
+
+static bool is_throttled(const struct s3_request *request)
+{
+    const unsigned http = request->head.status;
+
+    return http == 429 || (http == 503 && !strcmp(request->method, "HEAD")) ||
+           is_one_of(s3_first(request->document.code, ""), THROTTLING_ERRORS);
+}
+
 static bool stops_waiting(void *context)
 {
     return check_cancelled(context) != SDB_OK;
 }
 
+/* Throttled attempts have a budget of time, and the others one of attempts. */
 static sdb_status attempt_with_retries(struct s3_call *call)
 {
     const struct s3_request *request = call->request;
-    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
-    sdb_retry retry;
+    const unsigned throttle_ms = request->is_cleanup ? 0 : request->store->config.throttle_ms;
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT, patient;
+    sdb_retry retry, throttled;
+    uint64_t last_ns = sdb__clock_now_ns();
 
     options.jitter = SDB_JITTER_EQUAL;
     options.first_ns = 50 * SDB_MS_NS;
+    patient = options;
+    patient.most_ns = THROTTLE_PAUSE_MAX_S * SDB_SECOND_NS;
+    patient.within_ns = throttle_ms * SDB_MS_NS;
     options.most_ns = 5 * SDB_SECOND_NS;
     options.within_ns = 86400 * SDB_SECOND_NS;
     options.tries = request->is_cleanup ? 1 : request->store->config.max_attempts;
-    sdb_retry_begin(&retry, &options, sdb__clock_now_ns(), sdb__random_seed());
+    sdb_retry_begin(&retry, &options, last_ns, sdb__random_seed());
+    sdb_retry_begin(&throttled, &patient, last_ns, sdb__random_seed());
+    last_ns += patient.within_ns;
     for (;;) {
-        const sdb_status status = attempt(call);
+        const sdb_status status = attempt_with_corrections(call);
+        const bool is_patient = throttle_ms && is_throttled(request);
+        const uint64_t now_ns = sdb__clock_now_ns();
+        const uint64_t asked_ns = is_patient ? request->head.retry_after_s * SDB_SECOND_NS : 0;
         uint64_t wait_ns;
 
         call->timeouts += status == SDB_TIMEOUT;
         if (!call->exchange.is_transient || call->timeouts == TIMEOUTS_MAX ||
-            !sdb_retry_again(&retry, sdb__clock_now_ns(), &wait_ns))
+            (asked_ns && now_ns + asked_ns > last_ns) ||
+            !sdb_retry_again(is_patient ? &throttled : &retry, now_ns, &wait_ns))
             return status;
+        if (wait_ns < asked_ns) wait_ns = asked_ns;
         if (!sdb__clock_sleep_unless(wait_ns, stops_waiting, call)) return call->cancel_status;
     }
 }

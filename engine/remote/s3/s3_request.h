@@ -7,15 +7,24 @@
 #include <stdatomic.h>
 #include <sdb/guard.h>
 
+#include "engine/remote/s3/s3_credentials.h"
 #include "engine/remote/s3/s3_http.h"
 #include "engine/remote/s3/s3_xml.h"
 
 enum { S3_IDLE_CONNECTIONS_MAX = 16, S3_QUERY_MAX = 6, S3_EXTRA_HEADERS_MAX = 2 };
 
+/* What refusals have revealed about the bucket. */
+struct s3_learned {
+    int64_t clock_offset_ms;        /* the store's clock minus ours */
+    char region[S3_REGION_MAX + 1]; /* empty while the configured one is right */
+    bool needs_md5;                 /* as with Object Lock; other buckets are spared the cost */
+};
+
 struct s3_store {
     struct object_store base;
     struct arena arena; /* the strings */
     struct s3_config config;
+    struct s3_key_cache keys;
     const char *bucket;
     const char *prefix; /* empty, or ends with '/' */
     int (*is_cancelled)(void *context);
@@ -26,6 +35,7 @@ struct s3_store {
     pthread_mutex_t mutex; /* for the rest */
     struct s3_connection idle[S3_IDLE_CONNECTIONS_MAX];
     size_t idle_count;
+    struct s3_learned learned;
     char last_failure[256]; /* why the breaker opened */
 };
 
@@ -37,8 +47,9 @@ struct s3_request {
     const char *method;
     const char *key;    /* relative to the store's prefix */
     bool is_for_bucket; /* the key is used only in messages */
+    bool creates_object; /* it takes the storage class and the encryption of the settings */
     struct sigv4_pair query[S3_QUERY_MAX];           /* up to the first NULL name */
-    struct sigv4_pair headers[S3_EXTRA_HEADERS_MAX]; /* likewise */
+    struct sigv4_pair headers[S3_EXTRA_HEADERS_MAX]; /* likewise; If-None-Match comes first */
     const void *body;
     size_t body_size;
     unsigned timeout_factor;   /* 0 means 1 */

@@ -5,6 +5,9 @@
  * A create-only PUT and the completion of an upload are not idempotent: if the reply is lost, the
  * next attempt fails because the first one succeeded. Both store a random write ID in the object's
  * metadata, and look for it before they report that failure.
+ *
+ * GCS ignores conditions on a multipart upload. There, the parts are assembled under a temporary
+ * key, and a copy, which can be create-only, makes the object.
  */
 #include <stdio.h>
 
@@ -103,7 +106,8 @@ static sdb_status find_own_write(struct object_store *store, const char *key, co
 static sdb_status s3_put(struct object_store *store, const char *key, const void *data, size_t size,
                          enum object_put_mode mode, const struct object_cancel *cancel)
 {
-    struct s3_request request = {REQUEST("write", "PUT", key), .body = data, .body_size = size};
+    struct s3_request request = {REQUEST("write", "PUT", key), .body = data, .body_size = size,
+                                 .creates_object = true};
     char write_id[OBJECT_WRITE_ID_SIZE];
     sdb_status status;
 
@@ -204,6 +208,14 @@ static sdb_status s3_list(struct object_store *store, const struct object_list *
 
 /* ---- multipart uploads -------------------------------------------------------------------- */
 
+/* Keys that are too long are cut, and rejected later. */
+static const char *upload_key(const struct object_upload *upload, char out[OBJECT_KEY_MAX + 2])
+{
+    if (!upload->is_staged) return upload->key;
+    (void)snprintf(out, OBJECT_KEY_MAX + 2, "%s.upload-%s", upload->key, upload->write_id);
+    return out;
+}
+
 static sdb_status copy_upload_id(const struct s3_request *request, const char *id,
                                  struct object_upload *upload)
 {
@@ -216,12 +228,16 @@ static sdb_status copy_upload_id(const struct s3_request *request, const char *i
 static sdb_status s3_upload_begin(struct object_store *store, struct object_upload *upload,
                                   const struct object_cancel *cancel)
 {
-    struct s3_request request = {REQUEST("write", "POST", upload->key), .query = {{"uploads", ""}},
+    char key[OBJECT_KEY_MAX + 2];
+    struct s3_request request = {REQUEST("write", "POST", NULL), .query = {{"uploads", ""}},
                                  .headers = {{S3_WRITE_ID_HEADER, upload->write_id}},
                                  .expected_root = "InitiateMultipartUploadResult"};
     sdb_status status;
 
     new_write_id(upload->write_id);
+    upload->is_staged = request.store->config.provider == S3_PROVIDER_GCS;
+    request.key = upload_key(upload, key);
+    request.creates_object = !upload->is_staged;
     status = sdb__s3_request_run(&request);
     if (status == SDB_OK) status = copy_upload_id(&request, request.document.upload_id, upload);
     sdb__s3_request_done(&request);
@@ -232,8 +248,8 @@ static sdb_status s3_upload_part(struct object_store *store, const struct object
                                  unsigned number, const void *data, size_t size,
                                  struct object_etag *out_etag, const struct object_cancel *cancel)
 {
-    char text[16];
-    struct s3_request request = {REQUEST("write", "PUT", upload->key), .body = data,
+    char text[16], key[OBJECT_KEY_MAX + 2];
+    struct s3_request request = {REQUEST("write", "PUT", upload_key(upload, key)), .body = data,
                                  .body_size = size,
                                  .query = {{"partNumber", text}, {"uploadId", upload->id}}};
     sdb_status status;
@@ -263,11 +279,12 @@ static sdb_status format_parts(const sdb_allocator *a, const struct object_etag 
     return sdb__buffer_append(a, xml, end, sizeof end - 1);
 }
 
-static sdb_status s3_upload_commit(struct object_store *store, const struct object_upload *upload,
-                                   const struct object_etag *parts, size_t count,
-                                   const struct object_cancel *cancel)
+static sdb_status assemble_parts(struct object_store *store, const struct object_upload *upload,
+                                 const struct object_etag *parts, size_t count,
+                                 const struct object_cancel *cancel)
 {
-    struct s3_request request = {REQUEST("write", "POST", upload->key),
+    char key[OBJECT_KEY_MAX + 2];
+    struct s3_request request = {REQUEST("write", "POST", upload_key(upload, key)),
                                  .query = {{"uploadId", upload->id}},
                                  .timeout_factor = COMPLETION_TIMEOUT_FACTOR,
                                  .expected_root = "CompleteMultipartUploadResult"};
@@ -275,7 +292,7 @@ static sdb_status s3_upload_commit(struct object_store *store, const struct obje
     sdb_status status = format_parts(store->allocator, parts, count, &xml);
     bool exists;
 
-    if (upload->mode == OBJECT_CREATE)
+    if (upload->mode == OBJECT_CREATE && !upload->is_staged)
         request.headers[0] = (struct sigv4_pair){"if-none-match", "*"};
     if (status == SDB_OK) {
         request.body = xml.data;
@@ -285,17 +302,61 @@ static sdb_status s3_upload_commit(struct object_store *store, const struct obje
     }
     sdb__buffer_done(store->allocator, &xml);
     exists = status == SDB_EXISTS;
-    if (status > 0) status = find_own_write(store, upload->key, upload->write_id, cancel);
+    if (status > 0) status = find_own_write(store, request.key, upload->write_id, cancel);
     if (status <= 0) return status;
     if (exists)
         return sdb__s3_request_fail(&request, FAIL(SDB_EXISTS, "the object already exists"));
     return sdb__s3_request_fail(&request, FAIL(SDB_PEER, "the multipart upload was aborted"));
 }
 
+/* The copy keeps the metadata, and so the write ID. */
+static sdb_status copy_staged(struct object_store *store, const struct object_upload *upload,
+                              const char *staged, const struct object_cancel *cancel)
+{
+    struct s3_request request = {REQUEST("write", "PUT", upload->key), .creates_object = true,
+                                 .timeout_factor = COMPLETION_TIMEOUT_FACTOR,
+                                 .expected_root = "CopyObjectResult"};
+    struct arena arena = {.allocator = store->allocator};
+    const char *source = sdb__s3_format(&arena, "%s/%s%s", request.store->bucket,
+                                        request.store->prefix, staged);
+    struct sigv4_pair *header = request.headers;
+    sdb_status status = SDB_NOMEM;
+
+    if (upload->mode == OBJECT_CREATE) *header++ = (struct sigv4_pair){"if-none-match", "*"};
+    header->name = "x-amz-copy-source";
+    header->value = source ? sdb__s3_encode(&arena, source, true) : NULL;
+    if (header->value) {
+        status = sdb__s3_request_run(&request);
+        sdb__s3_request_done(&request);
+    }
+    sdb__arena_done(&arena);
+    if (status != SDB_EXISTS) return status > 0 ? SDB_PEER : status;
+    status = find_own_write(store, upload->key, upload->write_id, cancel);
+    if (status != SDB_NOTFOUND) return status;
+    return sdb__s3_request_fail(&request, FAIL(SDB_EXISTS, "the object already exists"));
+}
+
+static sdb_status s3_upload_commit(struct object_store *store, const struct object_upload *upload,
+                                   const struct object_etag *parts, size_t count,
+                                   const struct object_cancel *cancel)
+{
+    char key[OBJECT_KEY_MAX + 2];
+    struct s3_request removal = {.store = (struct s3_store *)store, .verb = "delete",
+                                 .method = "DELETE", .key = upload_key(upload, key),
+                                 .is_cleanup = true};
+    sdb_status status = assemble_parts(store, upload, parts, count, cancel);
+
+    if (!upload->is_staged) return status;
+    if (status == SDB_OK) status = copy_staged(store, upload, removal.key, cancel);
+    ASIDE(sdb__s3_request_run(&removal));
+    return status;
+}
+
 static sdb_status s3_upload_abort(struct object_store *store, const struct object_upload *upload,
                                   const struct object_cancel *cancel)
 {
-    struct s3_request request = {REQUEST("abort the upload of", "DELETE", upload->key),
+    char key[OBJECT_KEY_MAX + 2];
+    struct s3_request request = {REQUEST("abort the upload of", "DELETE", upload_key(upload, key)),
                                  .query = {{"uploadId", upload->id}}, .is_cleanup = true};
     const sdb_status status = sdb__s3_request_run(&request);
 
@@ -306,7 +367,7 @@ static sdb_status abort_page(const struct s3_request *request, const char *prefi
 {
     for (size_t i = 0; i < request->document.count; i++) {
         const struct s3_entry *entry = &request->document.entries[i];
-        struct object_upload upload;
+        struct object_upload upload = {0};
 
         if (strncmp(entry->key, prefix, strlen(prefix)) != 0)
             return fail_listing(request, "has a key outside the requested prefix");
@@ -349,6 +410,8 @@ static void s3_close(struct object_store *base)
     while (store->idle_count) sdb__s3_connection_done(&store->idle[--store->idle_count]);
     sdb_breaker_free(store->breaker);
     (void)pthread_mutex_destroy(&store->mutex);
+    (void)pthread_mutex_destroy(&store->keys.mutex);
+    sdb__arena_done(&store->keys.arena);
     sdb__arena_done(&store->arena);
     sdb__mem_free(base->allocator, store);
 }
@@ -374,6 +437,7 @@ static sdb_status set_up(struct s3_store *store, const struct s3_url *url,
     TRY(sdb__s3_http_load());
     TRY(sdb__s3_xml_load());
     TRY(sdb__s3_config_load(&store->arena, options, url->bucket, &store->config));
+    store->base.equal_part_size = (size_t)store->config.part_mib << 20;
     /* It opens when three calls in a row have used up their retries. */
     breaker.calls = 3;
     breaker.failed_percent = 100;
@@ -403,7 +467,8 @@ sdb_status sdb__s3_open_bucket(const char *url, const sdb_s3_options *options,
     a = options->allocator ? options->allocator : &sdb__mem_default;
     store = sdb__mem_alloc(a, sizeof *store);
     if (!store) return SDB_NOMEM;
-    *store = (struct s3_store){.base = {&s3_ops, a, NULL}, .arena.allocator = a,
+    *store = (struct s3_store){.base = {.ops = &s3_ops, .allocator = a}, .arena.allocator = a,
+                               .keys = {.mutex = PTHREAD_MUTEX_INITIALIZER, .arena.allocator = a},
                                .is_cancelled = options->is_cancelled, .context = options->context,
                                .mutex = PTHREAD_MUTEX_INITIALIZER};
     status = set_up(store, &parsed, options);

@@ -183,7 +183,12 @@ void sdb__s3_parse_header(struct s3_reply_head *head, const char *line, size_t s
         (void)sdb__s3_parse_etag(value, &head->etag);
     else if (!ascii_casecmp(name, "last-modified"))
         head->modified_ms = sdb__http_date_ms(value);
-    else if (!ascii_casecmp(name, S3_WRITE_ID_HEADER))
+    else if (!ascii_casecmp(name, "date"))
+        head->date_ms = sdb__http_date_ms(value);
+    else if (!ascii_casecmp(name, "retry-after") && ascii_read_number(&value, &status))
+        head->retry_after_s = status < 86400 ? status : 86400;
+    else if (!ascii_casecmp(name, S3_WRITE_ID_HEADER) ||
+             !ascii_casecmp(name, "x-goog-meta-sdb-write-id"))
         ascii_copy_printable(head->write_id, sizeof head->write_id, value);
     else if (!ascii_casecmp(name, "x-amz-bucket-region"))
         ascii_copy_printable(head->region, sizeof head->region, value);

@@ -41,7 +41,8 @@ struct s3_reply_head {
     bool has_length, has_range;
     uint64_t length;
     uint64_t range_first, range_last, range_total;
-    uint64_t modified_ms;
+    uint64_t modified_ms, date_ms;
+    uint64_t retry_after_s; /* at most a day */
     struct object_etag etag;
     char write_id[OBJECT_WRITE_ID_SIZE]; /* S3_WRITE_ID_HEADER */
     char region[64];                     /* where the bucket really is */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * s3_xml.c: collects the fields of a reply from expat's events. Children of the root are fields or
- * entries; children of an entry are its fields; anything else is ignored. A document type
- * declaration is rejected, so no entity is ever expanded or fetched.
+ * entries; children of an entry are its fields; STS has its keys one level deeper; anything else is
+ * ignored. A document type declaration is rejected, so no entity is ever expanded or fetched.
  */
 #include "engine/remote/s3/s3_xml.h"
 
@@ -37,8 +37,8 @@ struct xml_reader {
     sdb_status status;
     unsigned depth;
     bool is_in_entry, is_url_encoded;
-    size_t text_size; /* S3_XML_TEXT_MAX + 1 if the text did not fit */
-    char text[S3_XML_TEXT_MAX + 1];
+    size_t text_size; /* S3_XML_TOKEN_MAX + 1 if the text did not fit */
+    char text[S3_XML_TOKEN_MAX + 1];
 };
 
 static sdb_status malformed(const char *why)
@@ -76,7 +76,10 @@ static sdb_status begin_element(struct xml_reader *reader, const char *name)
 
 static sdb_status copy_text(struct xml_reader *reader, char **out_text)
 {
-    if (reader->text_size > S3_XML_TEXT_MAX) return malformed("a field has over 4,096 bytes");
+    const bool is_token = out_text == &reader->document->session_token;
+
+    if (reader->text_size > (is_token ? S3_XML_TOKEN_MAX : S3_XML_TEXT_MAX))
+        return malformed(is_token ? "a token has over 16 KiB" : "a field has over 4,096 bytes");
     *out_text = sdb__s3_format(&reader->document->arena, "%s", reader->text);
     return *out_text ? SDB_OK : SDB_NOMEM;
 }
@@ -96,14 +99,26 @@ static sdb_status end_entry_field(struct xml_reader *reader, const char *name)
     return SDB_OK;
 }
 
+static sdb_status end_credential(struct xml_reader *reader, const char *name)
+{
+    struct s3_document *d = reader->document;
+
+    if (!strcmp(name, "AccessKeyId")) return copy_text(reader, &d->access_key_id);
+    if (!strcmp(name, "SecretAccessKey")) return copy_text(reader, &d->secret);
+    if (!strcmp(name, "SessionToken")) return copy_text(reader, &d->session_token);
+    return strcmp(name, "Expiration") != 0 ? SDB_OK : copy_text(reader, &d->expiration);
+}
+
 static sdb_status end_element(struct xml_reader *reader, const char *name)
 {
     struct s3_document *d = reader->document;
     const unsigned depth = reader->depth--;
 
-    reader->text[reader->text_size > S3_XML_TEXT_MAX ? 0 : reader->text_size] = '\0';
+    reader->text[reader->text_size > S3_XML_TOKEN_MAX ? 0 : reader->text_size] = '\0';
     if (depth == 3 && reader->is_in_entry) return end_entry_field(reader, name);
+    if (depth == 4) return end_credential(reader, name);
     if (depth != 2) return SDB_OK;
+    if (!strcmp(name, "Region")) return copy_text(reader, &d->region);
     if (!strcmp(name, "Code")) return copy_text(reader, &d->code);
     if (!strcmp(name, "Message") && *reader->text) return copy_text(reader, &d->message);
     if (!strcmp(name, "UploadId")) return copy_text(reader, &d->upload_id);
@@ -133,8 +148,8 @@ static void on_text(void *context, const XML_Char *text, int size)
 {
     struct xml_reader *reader = context;
 
-    if (reader->text_size + (size_t)size > S3_XML_TEXT_MAX) {
-        reader->text_size = S3_XML_TEXT_MAX + 1;
+    if (reader->text_size + (size_t)size > S3_XML_TOKEN_MAX) {
+        reader->text_size = S3_XML_TOKEN_MAX + 1;
         return;
     }
     memcpy(reader->text + reader->text_size, text, (size_t)size);

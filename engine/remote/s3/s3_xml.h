@@ -8,6 +8,7 @@
 enum {
     S3_XML_MAX = 16 << 20, /* bytes of a document */
     S3_XML_TEXT_MAX = 4096,
+    S3_XML_TOKEN_MAX = 16384, /* instead, for a session token */
     S3_XML_DEPTH_MAX = 8,
     S3_XML_ENTRIES_MAX = 10000
 };
@@ -23,7 +24,8 @@ struct s3_entry {
 struct s3_document {
     struct arena arena; /* holds the strings; the caller sets its allocator */
     const char *root;
-    char *code, *message; /* of an Error */
+    char *code, *message, *region;                             /* of an Error */
+    char *access_key_id, *secret, *session_token, *expiration; /* from STS */
     char *upload_id;
     bool is_truncated;
     char *next_token;

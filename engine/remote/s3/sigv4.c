@@ -120,11 +120,16 @@ void sdb__sigv4_sign_next(struct sigv4_result *result, const char *string_to_sig
     hex_encode(digest, SHA256_SIZE, result->signature);
 }
 
+static const char *scope_end(const struct sigv4_request *request)
+{
+    return request->is_google ? "goog4_request" : "aws4_request";
+}
+
 static sdb_status compute_signature(struct arena *arena, const struct sigv4_request *request,
                                     const char *secret, struct sigv4_result *result)
 {
-    const char *const steps[] = {request->region, request->service, "aws4_request"};
-    char *first_key = sdb__s3_format(arena, "AWS4%s", secret);
+    const char *const steps[] = {request->region, request->service, scope_end(request)};
+    char *first_key = sdb__s3_format(arena, "%s%s", sigv4_prefix(request), secret);
     uint8_t *const key = result->key;
 
     if (!first_key) return SDB_NOMEM;
@@ -148,8 +153,8 @@ sdb_status sdb__sigv4_sign(struct arena *arena, const struct sigv4_request *requ
                     SIGV4_PAIRS_MAX, SIGV4_PAIRS_MAX);
     r->path = sdb__s3_encode(arena, *request->path ? request->path : "/", true);
     r->query = canonical_query(arena, request);
-    r->scope = sdb__s3_format(arena, "%.8s/%s/%s/aws4_request", request->timestamp,
-                              request->region, request->service);
+    r->scope = sdb__s3_format(arena, "%.8s/%s/%s/%s", request->timestamp, request->region,
+                              request->service, scope_end(request));
     headers = canonical_headers(arena, request, &r->signed_headers);
     if (!r->path || !r->query || !r->scope || !headers) return SDB_NOMEM;
     r->canonical_request =
@@ -157,7 +162,7 @@ sdb_status sdb__sigv4_sign(struct arena *arena, const struct sigv4_request *requ
                        headers, r->signed_headers, request->payload_hash);
     if (!r->canonical_request) return SDB_NOMEM;
     sdb__sigv4_hash(r->canonical_request, strlen(r->canonical_request), hash);
-    r->string_to_sign =
-        sdb__s3_format(arena, "AWS4-HMAC-SHA256\n%s\n%s\n%s", request->timestamp, r->scope, hash);
+    r->string_to_sign = sdb__s3_format(arena, "%s-HMAC-SHA256\n%s\n%s\n%s", sigv4_prefix(request),
+                                       request->timestamp, r->scope, hash);
     return r->string_to_sign ? compute_signature(arena, request, secret, r) : SDB_NOMEM;
 }

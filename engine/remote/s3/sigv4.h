@@ -29,7 +29,13 @@ struct sigv4_request {
     const char *payload_hash; /* SHA-256 in hexadecimal, or "UNSIGNED-PAYLOAD" */
     const char *timestamp;    /* as in 20150830T123600Z */
     const char *region, *service;
+    bool is_google; /* GCS's variant, which differs only in its names */
 };
+
+static inline const char *sigv4_prefix(const struct sigv4_request *request)
+{
+    return request->is_google ? "GOOG4" : "AWS4";
+}
 
 /* The strings belong to the arena that sdb__sigv4_sign was given. */
 struct sigv4_result {

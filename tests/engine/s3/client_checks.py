@@ -205,4 +205,5 @@ def real_store():
     has(run(os.environ, ('head', 'e'), url='s3://absent')[0], 'the bucket does not exist')
 
 
-globals()[sys.argv[2]]()
+if __name__ == '__main__':
+    globals()[sys.argv[2]]()

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/formats/tabular/path_pattern.h"
-#include "engine/remote/s3/s3_config.h"
+#include "engine/remote/s3/s3_credentials.h"
 #include "engine/remote/s3/s3_xml.h"
 #include "engine/remote/s3/sigv4.h"
 #include "engine/text/percent.h"
@@ -30,6 +30,23 @@ static void parse_xml(const uint8_t *data, size_t size)
     sdb__s3_document_done(&document);
 }
 
+static void check_keys(sdb_status status, const struct s3_keys *keys)
+{
+    if (status != SDB_OK) return;
+    require(*keys->id && *keys->secret && !strpbrk(keys->id, "\r\n"));
+    require(!keys->token || !strpbrk(keys->token, "\r\n"));
+}
+
+static void parse_keys(struct arena *arena, const uint8_t *data, size_t size)
+{
+    struct s3_keys keys;
+
+    check_keys(sdb__s3_parse_keys(arena, data, size, false, &keys), &keys);
+    check_keys(sdb__s3_parse_keys(arena, data, size, true, &keys), &keys);
+    if (sdb__s3_xml_load() == SDB_OK)
+        check_keys(sdb__s3_parse_role_keys(arena, data, size, &keys), &keys);
+}
+
 static void parse_head(const char *text)
 {
     struct s3_reply_head head = {0};
@@ -45,7 +62,8 @@ static void parse_head(const char *text)
 static void parse_urls(struct arena *arena, const char *text)
 {
     const struct sigv4_pair pair = {text, text};
-    const struct sigv4_request request = {"GET", text, &pair, 1, &pair, 1, "", text, "r", "s3"};
+    const struct sigv4_request request = {"GET", text, &pair, 1, &pair, 1, "", text, "r", "s3",
+                                          strlen(text) % 2};
     char *encoded = sdb__s3_encode(arena, text, false);
     struct sigv4_result result;
     struct s3_endpoint endpoint;
@@ -67,10 +85,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size) memcpy(text, data, size);
     parse_xml(data, size);
+    parse_keys(&arena, data, size);
     parse_head(text);
     parse_urls(&arena, text);
     (void)sdb__http_date_ms(text);
-    (void)!sdb__s3_parse_profile(text, size, "default", size % 2, &profile);
+    (void)!sdb__s3_parse_profile(text, size, "default", (enum s3_section)(size % 3), &profile);
     if (size) memcpy(text, data, size);
     key = strchr(text, ' ');
     if (key) *key++ = '\0';

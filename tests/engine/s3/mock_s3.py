@@ -6,6 +6,7 @@ import os
 import re
 import socket
 import threading
+import time
 import urllib.parse
 
 SECRET = 'kQ3vX8nB5mZ1pL7wJ9fD'
@@ -28,6 +29,9 @@ def error(status, code, message='', headers=None):
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = 'HTTP/1.1'
     disable_nagle_algorithm = True
+
+    def date_time_string(self, timestamp: object = None) -> str:
+        return super().date_time_string(time.time() + self.server.clock_offset)
 
     def log_message(self, *args):
         pass
@@ -60,6 +64,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Store(http.server.ThreadingHTTPServer):
     """Serves the bucket "bucket". Each function in `faults` replaces reply() for one request."""
     request_queue_size = 64
+    clock_offset = 0
 
     def __init__(self, tls=None):
         super().__init__(('127.0.0.1', 0), Handler)

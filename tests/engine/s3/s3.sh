@@ -13,6 +13,16 @@ client()
     python_check "$1" tests/engine/s3/client_checks.py "$2" "$build/tests/engine/s3/s3_tool"
 }
 
+credentials()
+{
+    python_check "$1" tests/engine/s3/credential_checks.py "$2" "$build/tests/engine/s3/s3_tool"
+}
+
+provider()
+{
+    python_check "$1" tests/engine/s3/provider_checks.py "$2" "$build/tests/engine/s3/s3_tool"
+}
+
 query()
 {
     python_check "$1" tests/engine/s3/query_checks.py "$2"
@@ -43,6 +53,16 @@ if command -v openssl >/dev/null; then
 else
     skip "needs openssl"
 fi
+credentials "the profile files are read again when their keys are rejected" files
+credentials "credential_process is run, and run again before its keys expire" process
+credentials "a web identity token is exchanged at STS" web_identity
+credentials "a container's agent gives keys" container
+credentials "an instance gives keys through IMDSv2, unless that is disabled" instance
+provider "the region, the clock and a need for Content-MD5 are learned from refusals" corrections
+provider "throttling is outlasted" throttling
+provider "encryption, the storage class and requester pays are sent where they belong" headers
+provider "R2 gets equal parts" r2
+provider "GCS gets its own preconditions, also for an upload in parts" gcs
 query "read_parquet fetches only the row groups and columns that it needs" pruning
 query "patterns match keys as they match files" patterns
 query "a missing, damaged or replaced object fails the query" failures

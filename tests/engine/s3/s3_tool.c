@@ -11,8 +11,7 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
-#include "engine/remote/s3/object_store.h"
-#include "engine/remote/s3/sigv4.h"
+#include "engine/remote/s3/s3_request.h"
 
 static struct object_store *store;
 static uint64_t cancel_at_ns = UINT64_MAX;
@@ -70,7 +69,7 @@ static sdb_status list(char **argv, bool groups_folders)
     return store->ops->list(store, &request, &cancel);
 }
 
-/* KEY LINES PART_SIZE commit|abort|exit. Line i is i in seven digits. */
+/* KEY LINES PART_SIZE commit|create|abort|exit. Line i is i in seven digits. */
 static sdb_status upload(char **argv)
 {
     struct object_writer writer = {.store = store, .key = argv[0], .cancel = &cancel,
@@ -84,8 +83,32 @@ static sdb_status upload(char **argv)
                                           (size_t)snprintf(line, sizeof line, "%07zu\n", i));
     }
     if (!strcmp(argv[3], "exit")) _Exit(0);
-    if (status == SDB_OK && !strcmp(argv[3], "commit")) status = sdb__object_writer_commit(&writer);
+    if (!strcmp(argv[3], "create")) writer.mode = OBJECT_CREATE;
+    if (status == SDB_OK && strcmp(argv[3], "abort") != 0)
+        status = sdb__object_writer_commit(&writer);
     sdb__object_writer_done(&writer);
+    return status;
+}
+
+static void *put_one(void *key)
+{
+    return store->ops->put(store, key, "1", 1, OBJECT_REPLACE, &cancel) == SDB_OK ? NULL : key;
+}
+
+/* KEY THREADS */
+static sdb_status put_in_threads(char **argv)
+{
+    pthread_t threads[16];
+    sdb_status status = SDB_OK;
+    const size_t count = number(argv[1]);
+
+    for (size_t i = 0; i < count; i++)
+        if (i == 16 || pthread_create(&threads[i], NULL, put_one, argv[0]) != 0) abort();
+    for (size_t i = 0; i < count; i++) {
+        void *failed;
+
+        if (pthread_join(threads[i], &failed) != 0 || failed) status = SDB_PEER;
+    }
     return status;
 }
 
@@ -102,7 +125,11 @@ static sdb_status run(const char *command, char **argv, int count)
     if (IS("upload", 4)) return upload(argv);
     if (IS("abort-uploads", 1)) return store->ops->abort_uploads(store, argv[0], &cancel);
     if (IS("probe", 0)) return sdb__object_store_probe(store, &cancel);
-    if (IS("sleep-ms", 1))
+    if (IS("put-in-threads", 2)) return put_in_threads(argv);
+    if (IS("provider", 0))
+        printf("%d %zu\n", (int)((struct s3_store *)store)->config.provider,
+               store->equal_part_size);
+    else if (IS("sleep-ms", 1))
         sdb__clock_sleep_ns(number(argv[0]) * 1000000);
     else if (IS("cancel-after-ms", 1))
         cancel_at_ns = sdb__clock_now_ns() + number(argv[0]) * 1000000;
