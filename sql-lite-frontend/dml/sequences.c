@@ -118,6 +118,7 @@ static sdb_status place_sequence_row(struct writer *w)
 /* Has last_number be the highest one that the table ever had. */
 static sdb_status read_sequence(struct writer *w)
 {
+    uint8_t key[ROW_NUMBER_SIZE];
     sdb_status status;
     unsigned tracking;
 
@@ -130,7 +131,12 @@ static sdb_status read_sequence(struct writer *w)
     status = find_sequence_row(w);
     sdb__model_untracked_end(writer_txn(w), tracking);
     if (status == SDB_OK && w->sequence > w->last_number) w->last_number = w->sequence;
-    return status == SDB_END ? place_sequence_row(w) : status;
+    w->creates_sequence = status == SDB_END || w->sequence_row == sequence_slot(w);
+    if (status == SDB_END) return place_sequence_row(w);
+    if (status != SDB_OK || !w->merges_sequence || w->creates_sequence) return status;
+    put_row_number(key, w->sequence_row);
+    return sdb__sequence_is_own(writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
+                                &w->creates_sequence);
 }
 
 /* Remembers a higher one; behind read_sequence. */
@@ -138,17 +144,13 @@ static sdb_status write_sequence(struct writer *w, int64_t number)
 {
     const char *name = w->table->name;
     const struct value row[] = {value_text(name, strlen(name)), value_int(number)};
-    bool creates = w->sequence == -1 || w->sequence_row == sequence_slot(w);
+    const uint8_t must_exist = !w->creates_sequence;
     uint8_t key[ROW_NUMBER_SIZE];
 
-    w->sequence = number;
     put_row_number(key, w->sequence_row);
     w->record.size = 0;
-    if (w->merges_sequence && !creates)
-        TRY(sdb__sequence_is_own(writer_txn(w), w->sequences->keyspace,
-                                 (sdb_slice){key, sizeof key}, &creates));
     if (w->merges_sequence)
-        TRY(sdb__buffer_append(w->eval.run->allocator, &w->record, &(uint8_t){!creates}, 1));
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->record, &must_exist, 1));
     TRY(sdb__record_put(w->eval.run->allocator, &w->record, row, 2));
     return (w->merges_sequence ? sdb__sequence_raise : sdb_put)(
         writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
@@ -246,5 +248,6 @@ sdb_status sdb__number_use(struct writer *w, int64_t number)
     if (!w->knows_last) TRY(find_last(w));
     if (number <= w->sequence) return SDB_OK;
     if (number > w->last_number) w->last_number = number;
+    w->sequence = number;
     return write_sequence(w, number);
 }

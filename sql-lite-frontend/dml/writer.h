@@ -61,7 +61,7 @@ struct writer {
     struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     int64_t sequence_row, sequence; /* what it says; -1: it is not there */
-    bool merges_sequence;
+    bool merges_sequence, creates_sequence; /* the second: that row need not be committed */
 };
 
 static inline sdb_txn *writer_txn(const struct writer *w)
