@@ -40,7 +40,10 @@ SMALL_FOLDERS = engine/cluster engine/guard engine/io engine/remote engine/sync 
 $(eval $(addsuffix /%.lo,$(SMALL_FOLDERS)): CFLAGS += $$(SMALL_CFLAGS))
 SMALL_FILES = engine/pager/checkpoint engine/pager/kept wal/wal_archive wal/wal_read \
   wal/wal_segment index/btree/btree_cut index/btree/btree_repack index/kv/lsm/lsm_catalog \
-  index/kv/lsm/lsm_due index/kv/writeset/spill index/kv/writeset/spill_run
+  index/kv/lsm/lsm_due index/kv/writeset/spill index/kv/writeset/spill_run \
+  index/kv/writeset/spill_move index/kv/txn/sequence_rows index/kv/txn/claim index/kv/lsm/lsm_cut \
+  index/kv/lsm/lsm_install index/kv/lsm/lsm_work index/btree/btree_free engine/pager/kept_load \
+  engine/pager/map_load engine/pager/move engine/pager/superblock engine/pager/dictionary
 $(eval $(addsuffix .lo,$(SMALL_FILES)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
