@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* accumulator.c: the results are those of the row-at-a-time functions of the same names. */
+/* accumulator.c: count, sum, total and avg. */
 #include "engine/batch/accumulator.h"
 
-#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "engine/batch/kernels.h"
 
@@ -18,26 +17,46 @@ struct sum_state {
     uint64_t tally; /* the flags, and SUM_ONE_ROW for each row */
 };
 
-struct best_state {
-    struct value value;
-    uint64_t morsel;
-};
+/* ---- counts ------------------------------------------------------------------------------- */
 
-size_t sdb__accumulator_size(enum aggregate_kind kind)
+static sdb_status count_all(const struct accumulator *a, const struct accumulator_input *in,
+                            uint8_t *state)
 {
-    if (kind == AGGREGATE_COUNT) return sizeof(int64_t);
-    return kind >= AGGREGATE_MIN ? sizeof(struct best_state) : sizeof(struct sum_state);
+    *(int64_t *)state_of(a, state) += in->selection.count;
+    return SDB_OK;
 }
 
-static inline void *state_of(const struct accumulator *a, uint8_t *group)
+static sdb_status count_each(const struct accumulator *accumulator,
+                             const struct accumulator_input *in, uint8_t *const *states)
 {
-    return group + a->offset;
+    const struct accumulator a = *accumulator;
+    const struct selection s = in->selection;
+
+    for (unsigned i = 0; i < s.count; i++) ++*(int64_t *)state_of(&a, states[s.rows[i]]);
+    return SDB_OK;
 }
 
-static inline const void *const_state_of(const struct accumulator *a, const uint8_t *group)
+static sdb_status combine_counts(const struct accumulator *a, struct arena *arena, uint8_t *into,
+                                 const uint8_t *from)
 {
-    return group + a->offset;
+    (void)arena;
+    *(int64_t *)state_of(a, into) += *(const int64_t *)const_state_of(a, from);
+    return SDB_OK;
 }
+
+static sdb_status count_result(const struct accumulator *a,
+                               const struct accumulator_context *context, uint8_t *state,
+                               struct value *out)
+{
+    (void)context;
+    *out = value_int(*(const int64_t *)state_of(a, state));
+    return SDB_OK;
+}
+
+const struct accumulator_kind sdb__accumulate_rows = {sizeof(int64_t), 0, count_all, count_each,
+                                                      combine_counts, count_result};
+const struct accumulator_kind sdb__accumulate_count = {sizeof(int64_t), 1, count_all, count_each,
+                                                       combine_counts, count_result};
 
 /* ---- sums --------------------------------------------------------------------------------- */
 
@@ -78,34 +97,86 @@ static void add_value(struct sum_state *s, const struct value *v)
     }
 }
 
+struct split_sum sdb__sum_ints(const int64_t *values, struct selection s)
+{
+    enum { LANES = 8 };
+    const uint64_t bias = UINT64_C(1) << 63; /* makes the shifts unsigned, which all vectors have */
+    uint64_t high = 0, whole = 0;
+    unsigned i = 0;
+
+    if (selection_is_dense(s))
+        for (const unsigned end = s.count / LANES * LANES; i < end; i++) {
+            whole += (uint64_t)values[i];
+            high += ((uint64_t)values[i] ^ bias) >> 32;
+        }
+    for (; i < s.count; i++) {
+        whole += (uint64_t)values[s.rows[i]];
+        high += ((uint64_t)values[s.rows[i]] ^ bias) >> 32;
+    }
+    high -= (uint64_t)s.count << 31;
+    return (struct split_sum){(int64_t)high, (int64_t)(whole - (high << 32))};
+}
+
+const double *sdb__vector_doubles(const struct vector *v, struct selection s, double *room)
+{
+    if (v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC) return v->reals;
+    if (v->type != VECTOR_INT && v->type != VECTOR_DECIMAL) return NULL;
+    if (!sdb__ints_to_reals(v->ints, s, room) && v->type == VECTOR_DECIMAL) return NULL;
+    if (v->scale) {
+        /* Both operands are exact, so the quotient is correctly rounded. */
+        const double divisor = (double)sdb__powers_of_ten[v->scale];
+
+        for (unsigned i = 0; i < s.count; i++) room[s.rows[i]] /= divisor;
+    }
+    return room;
+}
+
+/* A decimal is summed as its text would be: as an integer if it has no places. */
+static struct vector summed_form(const struct vector *v, struct selection s, double *room)
+{
+    if (v->type != VECTOR_DECIMAL) return *v;
+    if (!v->scale) return (struct vector){.type = VECTOR_INT, .ints = v->ints};
+    return sdb__vector_doubles(v, s, room) ? (struct vector){.type = VECTOR_REAL, .reals = room}
+                                           : *v;
+}
+
 static inline bool is_real_at(const struct vector *v, unsigned row)
 {
     if (v->type == VECTOR_REAL) return true;
     return v->is_int ? !v->is_int[row] : !vector_is_whole(v->reals[row]);
 }
 
-static void sum_each(const struct accumulator *a, const struct vector *v, struct selection s,
-                     uint8_t *const *states)
+static sdb_status sum_each(const struct accumulator *accumulator,
+                           const struct accumulator_input *in, uint8_t *const *states)
 {
-    const bool has_reals = v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC;
-    uint8_t date[VECTOR_TEXT_MAX];
+    const struct accumulator a = *accumulator;
+    const struct selection s = in->selection;
+    double room[VECTOR_ROWS];
+    const struct vector v = summed_form(in->args, s, room);
+    uint8_t text[VECTOR_TEXT_MAX];
 
-    for (unsigned i = 0; i < s.count; i++) {
-        const unsigned row = s.rows[i];
-        struct sum_state *sum = state_of(a, states[row]);
+    if (v.type == VECTOR_INT) {
+        for (unsigned i = 0; i < s.count; i++) {
+            struct sum_state *sum = state_of(&a, states[s.rows[i]]);
 
-        if (has_reals) {
-            real_sum_add(&sum->real, v->reals[row]);
-            sum->tally = (sum->tally + SUM_ONE_ROW) | is_real_at(v, row);
-        } else if (v->type == VECTOR_INT) {
-            add_int(sum, v->ints[row]);
+            add_int(sum, v.ints[s.rows[i]]);
             sum->tally += SUM_ONE_ROW;
-        } else {
-            const struct value value = sdb__vector_get(v, row, date);
+        }
+    } else if (v.type == VECTOR_REAL || v.type == VECTOR_NUMERIC) {
+        for (unsigned i = 0; i < s.count; i++) {
+            struct sum_state *sum = state_of(&a, states[s.rows[i]]);
 
-            add_value(sum, &value);
+            real_sum_add(&sum->real, v.reals[s.rows[i]]);
+            sum->tally = (sum->tally + SUM_ONE_ROW) | is_real_at(&v, s.rows[i]);
+        }
+    } else {
+        for (unsigned i = 0; i < s.count; i++) {
+            const struct value value = sdb__vector_get(in->args, s.rows[i], text);
+
+            add_value(state_of(&a, states[s.rows[i]]), &value);
         }
     }
+    return SDB_OK;
 }
 
 static bool has_real(const struct vector *v, struct selection s)
@@ -127,26 +198,57 @@ static bool has_real(const struct vector *v, struct selection s)
     return false;
 }
 
-static void sum_all(struct sum_state *state, const struct vector *v, struct selection s)
+static void add_split_sum(struct sum_state *s, struct split_sum sum)
 {
-    struct sum_state sum = *state;
-    uint8_t date[VECTOR_TEXT_MAX];
+    const int64_t unit = INT64_C(1) << 32, high = sum.high + sum.low / unit, low = sum.low % unit;
 
-    if (v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC) {
-        sdb__sum_reals(v->reals, s, &sum.real);
-        if (!(sum.tally & SUM_IS_REAL) && has_real(v, s)) sum.tally |= SUM_IS_REAL;
-        sum.tally += (uint64_t)s.count * SUM_ONE_ROW;
-    } else if (v->type == VECTOR_INT) {
-        for (unsigned i = 0; i < s.count; i++) add_int(&sum, v->ints[s.rows[i]]);
-        sum.tally += (uint64_t)s.count * SUM_ONE_ROW;
+    if (high >= INT32_MIN && high <= INT32_MAX) {
+        add_int(s, high * unit + low);
+    } else {
+        real_sum_add(&s->real, (double)high * (double)unit);
+        real_sum_add(&s->real, (double)low);
+        s->tally |= SUM_OVERFLOWED;
+    }
+}
+
+static sdb_status sum_all(const struct accumulator *a, const struct accumulator_input *in,
+                          uint8_t *state)
+{
+    const struct selection s = in->selection;
+    double room[VECTOR_ROWS];
+    const struct vector v = summed_form(in->args, s, room);
+    struct sum_state *sum = state_of(a, state);
+    uint8_t text[VECTOR_TEXT_MAX];
+
+    if (v.type == VECTOR_REAL || v.type == VECTOR_NUMERIC) {
+        sdb__sum_reals(v.reals, s, &sum->real);
+        if (!(sum->tally & SUM_IS_REAL) && has_real(&v, s)) sum->tally |= SUM_IS_REAL;
+        sum->tally += (uint64_t)s.count * SUM_ONE_ROW;
+    } else if (v.type == VECTOR_INT) {
+        add_split_sum(sum, sdb__sum_ints(v.ints, s));
+        sum->tally += (uint64_t)s.count * SUM_ONE_ROW;
     } else {
         for (unsigned i = 0; i < s.count; i++) {
-            const struct value value = sdb__vector_get(v, s.rows[i], date);
+            const struct value value = sdb__vector_get(in->args, s.rows[i], text);
 
-            add_value(&sum, &value);
+            add_value(sum, &value);
         }
     }
-    *state = sum;
+    return SDB_OK;
+}
+
+static sdb_status combine_sums(const struct accumulator *a, struct arena *arena, uint8_t *into,
+                               const uint8_t *from)
+{
+    const struct sum_state *other = const_state_of(a, from);
+    struct sum_state *sum = state_of(a, into);
+
+    (void)arena;
+    real_sum_merge(&sum->real, other->real);
+    add_int(sum, other->whole);
+    sum->tally += other->tally / SUM_ONE_ROW * SUM_ONE_ROW;
+    sum->tally |= other->tally % SUM_ONE_ROW;
+    return SDB_OK;
 }
 
 /* False: the sum is not an integer, or does not fit into one. */
@@ -157,134 +259,36 @@ static inline bool whole_sum(const struct sum_state *s, int64_t *out)
            !__builtin_add_overflow(*out, (int64_t)s->real.error, out);
 }
 
-static sdb_status sum_result(uint8_t kind, const struct sum_state *s, struct value *out)
+static sdb_status sum_result(const struct accumulator *a, const struct accumulator_context *context,
+                             uint8_t *state, struct value *out)
 {
+    const struct sum_state *s = state_of(a, state);
     const uint64_t rows = s->tally / SUM_ONE_ROW;
     struct real_sum real = s->real;
     int64_t whole = 0;
     const bool is_whole = whole_sum(s, &whole);
     double total = (double)whole;
 
+    (void)context;
     if (!is_whole) {
         if (s->whole) add_as_reals(&real, s->whole);
         total = real_sum_value(real);
     }
-    if (kind == AGGREGATE_SUM && !is_whole && !(s->tally & SUM_IS_REAL))
+    if (a->kind == &sdb__accumulate_sum && !is_whole && !(s->tally & SUM_IS_REAL))
         return FAIL(SDB_LIMIT, "integer overflow");
-    if (kind == AGGREGATE_TOTAL)
+    if (a->kind == &sdb__accumulate_total)
         *out = value_real(total);
     else if (!rows)
         *out = value_null();
-    else if (kind == AGGREGATE_AVG)
+    else if (a->kind == &sdb__accumulate_avg)
         *out = value_real(total / (double)rows);
     else
         *out = is_whole ? value_int(whole) : value_real(total);
     return SDB_OK;
 }
 
-/* ---- minima and maxima -------------------------------------------------------------------- */
+#define SUM_KIND {sizeof(struct sum_state), 1, sum_all, sum_each, combine_sums, sum_result}
 
-static bool is_better(const struct accumulator *a, const struct best_state *candidate,
-                      const struct best_state *best)
-{
-    int order;
-
-    if (best->value.type == VALUE_NULL) return true;
-    order = sdb__value_compare(&candidate->value, &best->value, (enum ordered_text)a->collation);
-    if (!order) return candidate->morsel < best->morsel;
-    return (order < 0) == (a->kind == AGGREGATE_MIN);
-}
-
-static sdb_status offer(const struct accumulator *a, const struct accumulator_input *in,
-                        unsigned row, uint8_t *state)
-{
-    uint8_t date[VECTOR_TEXT_MAX];
-    struct best_state candidate = {sdb__vector_get(in->vector, row, date), in->morsel};
-    struct best_state *best = state_of(a, state);
-
-    if (!is_better(a, &candidate, best)) return SDB_OK;
-    TRY(sdb__value_keep(in->texts, &candidate.value));
-    *best = candidate;
-    return SDB_OK;
-}
-
-/* The first position with the best value, in a vector of numbers or dates. */
-static unsigned best_position(bool is_min, const struct vector *v, struct selection s)
-{
-    const bool has_ints = vector_has_ints(v);
-    unsigned best = s.rows[0];
-
-    for (unsigned i = 1; i < s.count; i++) {
-        const unsigned row = s.rows[i], low = is_min ? row : best, high = is_min ? best : row;
-
-        if (SELDOM(has_ints ? v->ints[low] < v->ints[high] : v->reals[low] < v->reals[high]))
-            best = row;
-    }
-    return best;
-}
-
-/* ---- all kinds ---------------------------------------------------------------------------- */
-
-sdb_status sdb__accumulate(const struct accumulator *a, const struct accumulator_input *in,
-                           uint8_t *state)
-{
-    const struct selection s = in->selection;
-
-    if (!s.count) return SDB_OK;
-    if (a->kind == AGGREGATE_COUNT)
-        *(int64_t *)state_of(a, state) += s.count;
-    else if (a->kind < AGGREGATE_MIN)
-        sum_all(state_of(a, state), in->vector, s);
-    else if (in->vector->type == VECTOR_REAL || in->vector->type == VECTOR_NUMERIC ||
-             vector_orders_as_ints(in->vector, a->collation))
-        return offer(a, in, best_position(a->kind == AGGREGATE_MIN, in->vector, s), state);
-    else
-        for (unsigned i = 0; i < s.count; i++) TRY(offer(a, in, s.rows[i], state));
-    return SDB_OK;
-}
-
-sdb_status sdb__accumulate_each(const struct accumulator *a, const struct accumulator_input *in,
-                                uint8_t *const *states)
-{
-    const struct selection s = in->selection;
-
-    if (a->kind == AGGREGATE_COUNT)
-        for (unsigned i = 0; i < s.count; i++) ++*(int64_t *)state_of(a, states[s.rows[i]]);
-    else if (a->kind < AGGREGATE_MIN)
-        sum_each(a, in->vector, s, states);
-    else
-        for (unsigned i = 0; i < s.count; i++) TRY(offer(a, in, s.rows[i], states[s.rows[i]]));
-    return SDB_OK;
-}
-
-void sdb__accumulator_combine(const struct accumulator *a, uint8_t *into, const uint8_t *from)
-{
-    if (a->kind == AGGREGATE_COUNT) {
-        *(int64_t *)state_of(a, into) += *(const int64_t *)const_state_of(a, from);
-    } else if (a->kind < AGGREGATE_MIN) {
-        const struct sum_state *other = const_state_of(a, from);
-        struct sum_state *sum = state_of(a, into);
-
-        real_sum_merge(&sum->real, other->real);
-        add_int(sum, other->whole);
-        sum->tally += other->tally / SUM_ONE_ROW * SUM_ONE_ROW;
-        sum->tally |= other->tally % SUM_ONE_ROW;
-    } else {
-        const struct best_state *other = const_state_of(a, from);
-        struct best_state *best = state_of(a, into);
-
-        if (other->value.type != VALUE_NULL && is_better(a, other, best)) *best = *other;
-    }
-}
-
-sdb_status sdb__accumulator_result(const struct accumulator *a, const uint8_t *state,
-                                   struct value *out)
-{
-    if (a->kind == AGGREGATE_COUNT)
-        *out = value_int(*(const int64_t *)const_state_of(a, state));
-    else if (a->kind >= AGGREGATE_MIN)
-        *out = ((const struct best_state *)const_state_of(a, state))->value;
-    else
-        return sum_result(a->kind, const_state_of(a, state), out);
-    return SDB_OK;
-}
+const struct accumulator_kind sdb__accumulate_sum = SUM_KIND;
+const struct accumulator_kind sdb__accumulate_total = SUM_KIND;
+const struct accumulator_kind sdb__accumulate_avg = SUM_KIND;

@@ -191,6 +191,7 @@ struct execution {
     bool is_empty;                  /* a relation that every result needs has no rows */
     bool is_streaming;              /* it needs no more memory that grows with the data */
     bool may_stop_early;            /* there is a LIMIT above */
+    struct grouper *grouper;        /* NULL: it does not aggregate */
     struct pipeline main;
 };
 
@@ -358,13 +359,7 @@ SDB_MUST_USE sdb_status sdb__vector_prepare_joins(struct execution *e);
 
 /* ---- vector_aggregate.c ------------------------------------------------------------------- */
 
-/* Runs e->main, and lists the groups in no particular order. */
-SDB_MUST_USE sdb_status sdb__vector_aggregate(struct execution *e, struct group_record ***out,
-                                              size_t *out_count);
-
-/* ---- vector_groups.c ---------------------------------------------------------------------- */
-
-/* Aggregates and applies HAVING. The groups are in key order, unless the query is_unordered. */
-SDB_MUST_USE sdb_status sdb__vector_make_groups(struct execution *e, struct vector_stream *out);
+/* Runs e->main, closes the inputs, and returns the groups in no particular order. */
+SDB_MUST_USE sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out);
 
 #endif

@@ -25,6 +25,7 @@ static void vector_close(struct op *op)
     v->execution = NULL;
     sdb__vector_end_workers(e);
     for (unsigned i = 0; i < v->query->from.count; i++) sdb__vector_close_input(e, i);
+    sdb__grouper_free(e->grouper);
     e->run->memory -= e->counted;
     sdb__memory_pool_done(&e->pool);
     sdb__mem_free(e->run->allocator, e);
@@ -135,7 +136,7 @@ static sdb_status begin_run(struct vector_op *v, struct execution *e)
     sdb__vector_count_memory(e);
     TRY(sdb__vector_first_worker(e));
     TRY(sdb__vector_prepare_joins(e));
-    if (v->query->aggregation) TRY(sdb__vector_make_groups(e, &v->base.stream));
+    if (v->query->aggregation) TRY(sdb__vector_aggregate(e, &v->base.stream));
     sdb__vector_end_workers(e);
     if (!v->query->aggregation) {
         e->worker_count = 1;
@@ -158,8 +159,9 @@ static sdb_status vector_open(struct op *op)
     e->query = v->query;
     e->run = run;
     e->may_stop_early = op->most || v->query->core->limit;
-    /* A stage only computes expressions, in memory that does not grow with the data. */
-    e->is_streaming = v->query != v->query->root;
+    /* A stage, or the grouping of one relation, loads no table into its pool. */
+    e->is_streaming =
+        v->query != v->query->root || (v->query->aggregation && v->query->from.count == 1);
     sdb__memory_pool_init(&e->pool, run->allocator, 0);
     e->arena.allocator = &e->pool.allocator;
     return sdb__stream_op_end(op, result_status(e, begin_run(v, e)));
@@ -172,7 +174,7 @@ static void vector_describe(const struct op *op, struct sql_text *to)
     if (q->from.count > 1) sdb__text_add(to, "VECTOR HASH JOIN");
     if (!q->aggregation) return;
     sdb__text_add(to, q->from.count > 1 ? ", " : "VECTOR ");
-    sdb__text_add(to, q->aggregation->layout.key_count ? "HASH FOR GROUP BY" : "AGGREGATE");
+    sdb__text_add(to, q->aggregation->plan.layout.key_count ? "HASH FOR GROUP BY" : "AGGREGATE");
 }
 
 static const struct op_kind vector_kind = {.name = "vector", vector_open, sdb__stream_next_rows,

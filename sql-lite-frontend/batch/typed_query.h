@@ -9,11 +9,10 @@
 #ifndef SDB_SQL_BATCH_TYPED_QUERY_H
 #define SDB_SQL_BATCH_TYPED_QUERY_H
 
-#include "engine/batch/accumulator.h"
-#include "engine/batch/group_table.h"
 #include "engine/batch/kernels.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/ops/grouper.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/batch/vector_stream.h"
 
@@ -126,23 +125,10 @@ struct condition {
     struct join_key sides[2]; /* of an equality between relations; otherwise their nodes are NULL */
 };
 
-/* The state that one or more aggregate calls share. */
-struct aggregation_input {
-    struct accumulator accumulator;
-    const struct expr *call;
-    struct node *arg, *filter; /* may be NULL */
-    bool is_distinct;
-    struct group_layout distinct; /* the keys and the argument */
-};
-
 struct aggregation {
-    struct group_layout layout;
-    struct node **values; /* as in the layout */
-    struct aggregation_input *inputs;
-    unsigned input_count;
-    struct accumulator *results; /* one for each call */
-    unsigned result_count;
-    struct code *having;
+    struct group_plan plan;
+    struct node **values; /* by column of its first channel */
+    bool *is_filter;      /* likewise: it is the condition of a FILTER */
 };
 
 /* Lets only rows pass whose key is in a join index. */
@@ -174,6 +160,7 @@ struct typed_query {
     bool is_in_write;                /* its transaction cannot be shared with other threads */
     bool is_drained;                 /* an operator above reads all its rows when it is opened */
     bool is_unordered;               /* the order of its groups does not matter */
+    bool is_distinct_unordered;      /* nor that of the rows of its DISTINCT */
     bool has_row_code;               /* it has a NODE_ROW, which only one thread may compute */
     /* Set for each run. */
     struct key_filter *parent_filters; /* from the query that has this one as a child */
@@ -241,10 +228,41 @@ bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned w
 struct op *sdb__vector_project(struct typed_query *root, struct op *input,
                                struct expr *const *exprs, unsigned count, struct expr *filter);
 
+/* ---- ops/op_default_order.c ----------------------------------------------------------------- */
+
+/* The first `width` columns of a stream operator, sorted unless *is_unordered when it is opened. */
+struct op *sdb__vector_default_order(struct typed_query *root, struct op *input,
+                                     const struct order *orders, unsigned count, unsigned width,
+                                     const bool *is_unordered);
+/* The same, by the first `count` columns and root->is_unordered. */
+struct op *sdb__vector_order_by_keys(struct typed_query *root, struct op *input,
+                                     const uint8_t *collations, unsigned count);
+
+/* ---- ops/op_vector_set.c, ops/op_vector_union_all.c ----------------------------------------- */
+
+/*
+ * The first row with each value of the first `key_count` columns, in no order. One more column
+ * orders them as they were in `input`. NULL: a collation is user-defined, or planner->p has failed.
+ */
+struct op *sdb__vector_distinct(struct typed_query *root, struct op *input,
+                                const uint8_t *collations, unsigned key_count);
+/* NULL: there are too many sides, or planner->p has failed. */
+struct op *sdb__vector_union_all(struct typed_query *root, struct op *const sides[2]);
+
 /* ---- vector_standby.c --------------------------------------------------------------------- */
 
 /* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
 void sdb__vector_ignore_order(struct op *op);
+/*
+ * As sdb__vector_finish, for a compound SELECT, whose root has no other query. A UNION ALL has its
+ * `sides`, and uses `typed` only when it is opened as a stream.
+ */
+struct op *sdb__vector_finish_compound(struct typed_query *root, struct op *typed, struct op *rows,
+                                       struct op *const *sides);
+/* How many SELECTs a typed UNION ALL has; otherwise 1. */
+unsigned sdb__vector_side_count(const struct op *op);
+/* Whether an operator whose stream has failed may be opened again. */
+bool sdb__vector_may_repeat(const struct op *op);
 
 /* ---- op_vector.c -------------------------------------------------------------------------- */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector_build.c: builds the relations, conditions, outputs and aggregates of a typed query.
+ * vector_build.c: builds the relations, conditions and outputs of a typed query.
  *
  * A relation without a vector source is planned by the row planner. Unless it is a typed subquery,
  * so are the conjuncts that concern it alone. A conjunct that needs ordinary code goes to a row
@@ -217,139 +217,6 @@ struct op *sdb__vector_from(struct typed_query *q)
     return plan_row_filter(q);
 }
 
-/* ---- aggregation -------------------------------------------------------------------------- */
-
-/* The enum aggregate_kind of a built-in function; -1: it has none. */
-static int kind_of(const struct function *function)
-{
-    static const char *const names[] = {
-        [AGGREGATE_COUNT] = "count", [AGGREGATE_SUM] = "sum", [AGGREGATE_TOTAL] = "total",
-        [AGGREGATE_AVG] = "avg",     [AGGREGATE_MIN] = "min", [AGGREGATE_MAX] = "max"};
-    bool exists;
-
-    for (int kind = 0; kind <= AGGREGATE_MAX; kind++)
-        if (function == sdb__function_find(NULL, names[kind], 1, &exists)) return kind;
-    return -1;
-}
-
-static const struct expr *argument_of(const struct expr *call)
-{
-    return call->list.first ? call->list.first->expr : NULL;
-}
-
-static bool can_aggregate(const struct typed_query *q, const struct group_exprs *e)
-{
-    const struct grouping *by = e->by;
-
-    if (q->has_row_filter || q->core->rolled) return false;
-    for (unsigned i = 0; i < by->key_count; i++)
-        if (!sdb__vector_can_evaluate(e->keys[i])) return false;
-    for (unsigned i = 0; i < by->bare_count; i++)
-        if (!sdb__vector_can_evaluate(e->bare[i])) return false;
-    for (unsigned i = 0; i < by->count; i++) {
-        const struct expr *call = e->calls[i];
-        const int kind = kind_of(call->function);
-
-        /* With min or max, bare columns come from the row that has that value. */
-        if (kind < 0 || call->sorted || (kind >= AGGREGATE_MIN && by->bare_count)) return false;
-        if (!sdb__vector_can_evaluate(argument_of(call)) ||
-            !sdb__vector_can_evaluate(call->filter))
-            return false;
-    }
-    return true;
-}
-
-static bool plan_distinct(struct typed_query *q, const struct group_layout *groups,
-                          struct aggregation_input *input)
-{
-    const unsigned count = groups->key_count + 1;
-    uint8_t *collations = sdb__plan_alloc(q->planner, count, 1);
-
-    if (!collations) return false;
-    memcpy(collations, groups->collations, groups->key_count);
-    collations[groups->key_count] = input->accumulator.collation;
-    input->is_distinct = true;
-    input->distinct = (struct group_layout){count, count, collations, sizeof(uint8_t *)};
-    return true;
-}
-
-/* Finds or adds the state of a call. sum, total and avg of one argument share theirs. */
-static const struct aggregation_input *plan_input(struct typed_query *q, struct aggregation *a,
-                                                  const struct expr *call, struct accumulator like)
-{
-    const struct expr *arg = argument_of(call);
-    struct aggregation_input *input = a->inputs;
-
-    if (like.kind == AGGREGATE_TOTAL || like.kind == AGGREGATE_AVG) like.kind = AGGREGATE_SUM;
-    for (; input < a->inputs + a->input_count; input++)
-        if (input->accumulator.kind == like.kind && input->call->distinct == call->distinct &&
-            sdb__expr_same(argument_of(input->call), arg) &&
-            sdb__expr_same(input->call->filter, call->filter))
-            return input;
-    like.offset = a->layout.state_size;
-    a->layout.state_size += sdb__accumulator_size((enum aggregate_kind)like.kind);
-    a->input_count++;
-    *input = (struct aggregation_input){.accumulator = like, .call = call};
-    if (arg) input->arg = sdb__vector_compile(q, arg);
-    if (call->filter) input->filter = sdb__vector_compile(q, call->filter);
-    if (call->distinct && like.kind < AGGREGATE_MIN && !plan_distinct(q, &a->layout, input))
-        return NULL;
-    return input;
-}
-
-static bool depends_on_order(const struct group_exprs *e)
-{
-    for (unsigned i = 0; i < e->by->count; i++)
-        if ((unsigned)kind_of(e->calls[i]->function) > AGGREGATE_MAX) return true;
-    return e->by->bare_count > 0;
-}
-
-struct op *sdb__vector_group(struct typed_query *q, const struct group_exprs *e)
-{
-    const struct grouping *by = e->by;
-    const unsigned value_count = by->key_count + by->bare_count;
-    struct planner *planner = q->planner;
-    struct aggregation *a = can_aggregate(q, e) ? sdb__plan_alloc(planner, 1, sizeof *a) : NULL;
-
-    if (!a) return NULL;
-    a->layout = (struct group_layout){by->key_count, value_count, by->collations, 0};
-    a->values = sdb__plan_alloc(planner, value_count, sizeof(struct node *));
-    a->inputs = sdb__plan_alloc(planner, by->count, sizeof *a->inputs);
-    a->results = sdb__plan_alloc(planner, by->count, sizeof *a->results);
-    if (!a->values || !a->inputs || !a->results) return NULL;
-    for (unsigned i = 0; i < value_count; i++)
-        a->values[i] =
-            sdb__vector_compile(q, i < by->key_count ? e->keys[i] : e->bare[i - by->key_count]);
-    for (; a->result_count < by->count; a->result_count++) {
-        const struct expr *call = e->calls[a->result_count];
-        struct accumulator *result = &a->results[a->result_count];
-        const struct aggregation_input *input;
-
-        result->kind = (uint8_t)kind_of(call->function);
-        result->collation = by->aggregates[a->result_count].collation;
-        input = plan_input(q, a, call, *result);
-        if (!input) return NULL;
-        result->offset = input->accumulator.offset;
-    }
-    if (!sdb__vector_give_columns(planner, q->op, value_count + by->count)) return NULL;
-    for (unsigned i = 0; i < q->op->width; i++) {
-        q->op->bindings[i].source = e->number;
-        q->op->bindings[i].column = (int)i;
-    }
-    q->op->rows = by->key_count ? q->op->rows / 10 + 1 : 1;
-    q->aggregation = a;
-    if (!depends_on_order(e))
-        for (unsigned i = 0; i < q->from.count; i++)
-            if (q->relations[i].rows) sdb__vector_ignore_order(q->relations[i].rows);
-    return q->op;
-}
-
-bool sdb__vector_having(struct typed_query *q, struct code *having)
-{
-    if (q->aggregation) q->aggregation->having = having;
-    return q->aggregation != NULL;
-}
-
 /* ---- columns that outlive their scan ------------------------------------------------------ */
 
 static void store_columns(struct typed_query *q, const struct node *node)
@@ -375,10 +242,6 @@ bool sdb__vector_plan_storage(struct typed_query *q)
     for (unsigned i = 0; i < q->condition_count; i++)
         if (q->conditions[i].local < 0) store_columns(q, q->conditions[i].node);
     for (unsigned i = 0; !a && i < q->op->width; i++) store_columns(q, q->outputs[i]);
-    for (unsigned i = 0; a && i < a->layout.value_count; i++) store_columns(q, a->values[i]);
-    for (unsigned i = 0; a && i < a->input_count; i++) {
-        store_columns(q, a->inputs[i].arg);
-        store_columns(q, a->inputs[i].filter);
-    }
+    for (unsigned i = 0; a && i < a->plan.channels->width; i++) store_columns(q, a->values[i]);
     return q->planner->p->status == SDB_OK;
 }

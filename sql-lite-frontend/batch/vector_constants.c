@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* vector_constants.c: computes a run's constants and lists, and tests them against zone maps. */
+#include <stdlib.h>
+
 #include "sql-lite-frontend/batch/vector_calls.h"
 
 /* ---- constants and lists ------------------------------------------------------------------ */
@@ -16,22 +18,16 @@ static sdb_status compute(struct execution *e, struct code *code, struct value *
     return sdb__value_keep(&e->arena, out);
 }
 
-static sdb_status sort_list(struct execution *e, struct node *node)
+static int compare_listed(const void *a, const void *b)
 {
-    const struct group_layout layout = {1, 1, &node->tagged.collation, 0};
-    const size_t size = sizeof(struct group_record) + sizeof(struct value);
-    struct group_record **records =
-        execution_alloc(e, node->list_count, sizeof(struct group_record *));
-    uint8_t *memory = execution_alloc(e, node->list_count, size);
+    return sdb__value_compare(a, b, (enum ordered_text)((const struct value *)a)->spare);
+}
 
-    if (!records || !memory) return SDB_NOMEM;
-    for (unsigned i = 0; i < node->list_count; i++) {
-        records[i] = (void *)(memory + i * size);
-        records[i]->values[0] = node->list[i];
-    }
-    TRY(sdb__groups_sort(&layout, e->arena.allocator, records, node->list_count));
-    for (unsigned i = 0; i < node->list_count; i++) node->list[i] = records[i]->values[0];
-    return SDB_OK;
+/* qsort passes no context, so each value carries the collation. */
+static void sort_list(struct node *node)
+{
+    for (unsigned i = 0; i < node->list_count; i++) node->list[i].spare = node->tagged.collation;
+    qsort(node->list, node->list_count, sizeof *node->list, compare_listed);
 }
 
 static sdb_status bind_list(struct execution *e, struct node *node)
@@ -51,7 +47,8 @@ static sdb_status bind_list(struct execution *e, struct node *node)
         node->list_count++;
     }
     node->is_int_list = has_only_ints && node->list_count;
-    return sort_list(e, node);
+    sort_list(node);
+    return SDB_OK;
 }
 
 sdb_status sdb__vector_bind_constants(struct execution *e)

@@ -88,7 +88,7 @@ static sdb_status pass_filters_down(struct execution *e, const struct input *inp
         const struct slot *slot = f->key.node->slot;
         struct key_filter filter = *f;
 
-        if (!slot || (unsigned)slot->column >= child->aggregation->layout.key_count) continue;
+        if (!slot || (unsigned)slot->column >= child->aggregation->plan.layout.key_count) continue;
         filter.key.node = child->aggregation->values[slot->column];
         TRY(add_key_filter(e, &child->parent_filters, filter));
     }

@@ -36,8 +36,14 @@ struct group_exprs {
 
 /* In place of sdb__op_group. NULL: that must do the grouping, or planner->p has failed. */
 struct op *sdb__vector_group(struct typed_query *query, const struct group_exprs *exprs);
-/* Has the operator of sdb__vector_group apply HAVING. False: there is no such operator. */
-bool sdb__vector_having(struct typed_query *query, struct code *having);
+/*
+ * Puts the result of sdb__vector_group in key order, and returns that of sdb__op_group as it is.
+ * With `takes_having` it may first apply HAVING, which it then removes from the query's SELECT.
+ */
+struct op *sdb__vector_groups_end(struct typed_query *query, struct op *groups, bool takes_having);
+/* In place of sdb__op_compound, which it returns unless a side is typed. */
+struct op *sdb__vector_compound(struct planner *planner, struct op *left, struct op *right,
+                                enum compound how, const uint8_t *collations);
 
 /* In place of sdb__plan_windows. NULL: that must do it, or planner->p has failed. */
 struct op *sdb__vector_windows(struct typed_query *query, const struct gathering *calls,

@@ -136,12 +136,12 @@ static unsigned find_or_add_result(struct result_list *list, struct expr *x)
 static bool list_results(struct typed_query *q, struct result_list *list)
 {
     const struct select *core = q->core;
-    const unsigned keys = q->aggregation ? q->aggregation->layout.key_count : 0;
+    const unsigned keys = q->aggregation ? q->aggregation->plan.layout.key_count : 0;
     bool is_written;
 
     list->exprs = sdb__plan_alloc(q->planner, core->result.count + core->order.count + keys,
                                   sizeof(struct expr *));
-    list->orders = sdb__plan_alloc(q->planner, core->order.count + keys, sizeof *list->orders);
+    list->orders = sdb__plan_alloc(q->planner, core->order.count + keys + 1, sizeof *list->orders);
     if (!list->exprs || !list->orders) return false;
     for (const struct item *i = core->result.first; i; i = i->next)
         list->exprs[list->count++] = i->expr;
@@ -153,23 +153,42 @@ static bool list_results(struct typed_query *q, struct result_list *list)
 }
 
 /* Groups that tie are in the order of their keys. As terms, the keys replace a sort by them. */
-static bool order_by_group_keys(struct typed_query *q, struct result_list *list)
+static bool order_by_group_keys(struct typed_query *q, const struct op *groups,
+                                struct result_list *list)
 {
-    const struct group_layout *layout = &q->aggregation->layout;
+    const struct group_layout *layout = &q->aggregation->plan.layout;
     struct expr *keys = sdb__plan_alloc(q->planner, layout->key_count, sizeof *keys);
 
     for (unsigned i = 0; keys && i < layout->key_count; i++) {
         struct order order = {.collation = layout->collations[i]};
         bool is_known = false;
 
-        keys[i] = (struct expr){.kind = EXPR_COLUMN, .source = q->op->bindings[i].source,
-                                .column = q->op->bindings[i].column};
+        keys[i] = (struct expr){.kind = EXPR_COLUMN, .source = groups->bindings[i].source,
+                                .column = groups->bindings[i].column};
         order.column = find_or_add_result(list, &keys[i]);
         for (const struct order *o = list->orders; o < list->orders + list->order_count; o++)
             is_known |= o->column == order.column && o->collation == order.collation;
         if (!is_known) list->orders[list->order_count++] = order;
     }
     return keys != NULL;
+}
+
+/* Rows that tie, or all of them without ORDER BY, come in the order of their first appearance. */
+static struct op *plan_distinct(struct typed_query *q, struct op *input, const uint8_t *collations,
+                                struct result_list *list)
+{
+    const unsigned width = q->core->result.count;
+    /* The row operator reads no more rows than a LIMIT needs. */
+    const bool stops_early = q->core->limit && !list->order_count;
+    struct op *op = stops_early ? NULL : sdb__vector_distinct(q, input, collations, width);
+
+    if (!op) return sdb__op_distinct(q->planner, input, width, collations, false);
+    q->is_drained = true;
+    list->orders[list->order_count] = (struct order){.column = list->count};
+    if (!list->order_count)
+        return sdb__vector_default_order(q, op, list->orders, 1, width, &q->is_distinct_unordered);
+    list->order_count++;
+    return op;
 }
 
 struct op *sdb__vector_results(struct typed_query *q, struct op *input, const uint8_t *collations)
@@ -183,14 +202,13 @@ struct op *sdb__vector_results(struct typed_query *q, struct op *input, const ui
     if (!op_is_stream(input) || (core->limit && !core->order.count && !core->distinct))
         return NULL;
     if (!list_results(q, &list)) return NULL;
-    sorts_groups = list.order_count && q->aggregation && input == q->op && !core->distinct;
-    if (sorts_groups && !order_by_group_keys(q, &list)) return NULL;
+    sorts_groups = list.order_count && q->aggregation && !core->windowed && !core->distinct;
+    if (sorts_groups && !order_by_group_keys(q, input, &list)) return NULL;
     op = sdb__vector_project(q, input, list.exprs, list.count, NULL);
     if (!op) return NULL;
     q->is_unordered |= sorts_groups;
     q->is_drained |= list.order_count > 0;
-    if (core->distinct)
-        op = sdb__op_distinct(q->planner, op, core->result.count, collations, false);
+    if (core->distinct) op = plan_distinct(q, op, collations, &list);
     if (list.order_count)
         op = sdb__vector_sort(q->planner, op, list.orders, list.order_count, core->result.count);
     return op;

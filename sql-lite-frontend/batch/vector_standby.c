@@ -29,6 +29,7 @@ struct retry_op {
     struct op op;
     struct typed_query *query;
     struct op *typed, *standby, *current;
+    struct op *sides[2]; /* of a UNION ALL; otherwise NULL */
     bool has_returned;
 };
 
@@ -57,8 +58,15 @@ static sdb_status open_typed(struct retry_op *r)
 static sdb_status retry_open(struct op *op)
 {
     struct retry_op *r = (struct retry_op *)op;
-    const sdb_status status = open_typed(r);
+    sdb_status status;
 
+    /* Its sides return rows as they are asked for, and have their own standby plans. */
+    if (r->sides[0]) {
+        r->current = r->standby;
+        r->standby->most = op->most;
+        return op_open(r->standby);
+    }
+    status = open_typed(r);
     return should_retry(r, status) ? op_open(r->standby) : status;
 }
 
@@ -82,18 +90,49 @@ static void retry_close(struct op *op) { op_close(((struct retry_op *)op)->typed
 static const struct op_kind retry_kind = {.name = "vector retry", retry_open, retry_next,
                                           retry_close};
 
-struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struct op *standby)
+static struct op *new_retry_op(struct typed_query *query, struct op *typed, struct op *standby)
 {
-    struct retry_op *r;
+    struct retry_op *r = sdb__op_new(query->planner, &retry_kind, sizeof *r, typed->width, true);
 
-    if (!typed || !standby || !sdb__vector_plan_storage(query)) return NULL;
-    r = sdb__op_new(query->planner, &retry_kind, sizeof *r, typed->width, true);
     if (!r) return NULL;
     r->query = query;
     r->typed = typed;
     r->standby = standby;
     r->op.rows = standby->rows;
     return &r->op;
+}
+
+struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struct op *standby)
+{
+    if (!typed || !standby || !sdb__vector_plan_storage(query)) return NULL;
+    return new_retry_op(query, typed, standby);
+}
+
+struct op *sdb__vector_finish_compound(struct typed_query *root, struct op *typed, struct op *rows,
+                                       struct op *const *sides)
+{
+    struct op *op = new_retry_op(root, typed, rows);
+
+    for (unsigned i = 0; op && sides && i < 2; i++) ((struct retry_op *)op)->sides[i] = sides[i];
+    return op;
+}
+
+unsigned sdb__vector_side_count(const struct op *op)
+{
+    unsigned count = 1;
+
+    for (; op->kind == &retry_kind && ((const struct retry_op *)op)->sides[0]; count++)
+        op = ((const struct retry_op *)op)->sides[0];
+    return count;
+}
+
+bool sdb__vector_may_repeat(const struct op *op)
+{
+    const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
+
+    if (!r || r->current != r->typed || r->query->has_broken_cte) return false;
+    return !r->sides[0] ||
+           (sdb__vector_may_repeat(r->sides[0]) && sdb__vector_may_repeat(r->sides[1]));
 }
 
 bool sdb__op_has_vectors(const struct op *op)
@@ -104,9 +143,12 @@ bool sdb__op_has_vectors(const struct op *op)
 void sdb__vector_ignore_order(struct op *op)
 {
     const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
+    const struct select *core = r ? r->query->core : NULL; /* NULL for a compound */
 
-    if (r && op_is_stream(r->typed) && !r->query->core->windowed && !r->query->core->distinct)
-        r->query->is_unordered = true;
+    if (!r || !op_is_stream(r->typed)) return;
+    for (unsigned i = 0; i < 2 && r->sides[i]; i++) sdb__vector_ignore_order(r->sides[i]);
+    if (!core || (!core->windowed && !core->distinct)) r->query->is_unordered = true;
+    if (core && (!core->order.count || core->before)) r->query->is_distinct_unordered = true;
 }
 
 sdb_status sdb__open_stream(struct op *op, struct vector_stream *out)

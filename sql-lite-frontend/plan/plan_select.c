@@ -417,6 +417,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
                           : plan_rows(planner, core, cells, !out_ordered, &ordered);
     if (!op) return NULL;
     if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells, typed);
+    if (op && typed) op = sdb__vector_groups_end(typed, op, !stage.plan);
     if (op && stage.plan) op = stage.plan(planner, stage.state, op, cells);
     if (stage.plan) ordered = false; /* it sorts the groups its own way */
     if (!op) return NULL;
@@ -425,8 +426,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
         filters = sdb__plan_alloc(planner, 1, sizeof *filters);
         if (!filters || sdb__compile(planner, core->having, &scope, &having) != SDB_OK) return NULL;
         filters[0] = having;
-        if (!typed || stage.plan || !sdb__vector_having(typed, having))
-            op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
+        op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
     }
     if (core->windowed) {
         top = op && typed ? sdb__vector_windows(typed, &calls, op) : NULL;
@@ -596,7 +596,7 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
     if (!right) return NULL;
     *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
     if (!*out_ordered)
-        return sdb__op_compound(planner, left, right, how, collations_of(planner, last, false));
+        return sdb__vector_compound(planner, left, right, how, collations_of(planner, last, false));
     if (!ordered)
         right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
     return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
@@ -621,8 +621,8 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
-                                   collations_of(planner, last, false))
+    return left ? sdb__vector_compound(planner, left, right, (enum compound)last->compound,
+                                       collations_of(planner, last, false))
                 : right;
 }
 

@@ -94,10 +94,10 @@ int main(int argc, char **argv)
 
     if (runs > RUNS_MAX)
         fail("usage", "column_queries DATABASE THREADS MEMORY_MB CACHE_MB RUNS FOLDER FILE...");
-    options.flags |= SDB_OPEN_READONLY;
     options.scan_threads = (unsigned)strtoul(argv[2], NULL, 10);
     sql_options.memory_bytes = strtoull(argv[3], NULL, 10) << 20;
     options.cache_bytes = strtoull(argv[4], NULL, 10) << 20;
+    if (!sql_options.memory_bytes) options.flags |= SDB_OPEN_READONLY; /* spilling writes */
     if (sdb_open(argv[1], &options, &db) != SDB_OK) fail(argv[1], sdb_errmsg());
     if (sdb_sql_open(db, &sql_options, &sql) != SDB_OK) fail(argv[1], sdb_errmsg());
     for (int i = FIRST_FILE; i < argc; i++) time_query(sql, argv[i], runs, argv[6]);

@@ -8,12 +8,9 @@
 #include <math.h>
 
 #include "sql-lite-frontend/func/analytics/analytics.h"
+#include "sql-lite-frontend/func/analytics/moments.h"
 
-struct moments {
-    double n, mean_x, mean_y, sxx, syy, sxy;
-};
-
-static void merge_moments(void *state, const void *other)
+void sdb__moments_merge(void *state, const void *other)
 {
     struct moments *a = state;
     const struct moments *b = other;
@@ -42,7 +39,7 @@ static sdb_status step_moments(STEP_PARAMS)
     if (args_have_null(args, count)) return SDB_OK;
     TRY(sdb__arg_real(call, args[count - 1], &row.mean_x));
     if (count > 1) TRY(sdb__arg_real(call, args[0], &row.mean_y));
-    merge_moments(state, &row);
+    sdb__moments_merge(state, &row);
     return SDB_OK;
 }
 
@@ -86,7 +83,7 @@ static sdb_status regr_count(FINISH_PARAMS)
 
 #define OF_MOMENTS(word, args, finish)                                                             \
     {PURE_AGGREGATE(word, args, step_moments, finish, struct moments, STRICT_REAL),                \
-     .merge = merge_moments}
+     .merge = sdb__moments_merge}
 
 const struct function sdb__functions_statistics[] = {
     OF_MOMENTS("corr", 2, corr),
@@ -95,7 +92,7 @@ const struct function sdb__functions_statistics[] = {
     OF_MOMENTS("regr_avgx", 2, regr_avgx),
     OF_MOMENTS("regr_avgy", 2, regr_avgy),
     {PURE_AGGREGATE("regr_count", 2, step_moments, regr_count, struct moments, STRICT_INTEGER),
-     .merge = merge_moments},
+     .merge = sdb__moments_merge},
     OF_MOMENTS("regr_intercept", 2, regr_intercept),
     OF_MOMENTS("regr_r2", 2, regr_r2),
     OF_MOMENTS("regr_slope", 2, regr_slope),

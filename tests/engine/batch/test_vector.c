@@ -63,7 +63,8 @@ START_TEST(explain_shows_which_operators_run)
     PLAN_HAS("SELECT 1 FROM f WHERE id > (SELECT avg(id) FROM f g WHERE g.d = f.d)",
              "VECTOR SCAN g;");
     PLAN_HAS("SELECT 1 FROM (SELECT 1 AS x) JOIN f ON id = x", "VECTOR HASH JOIN");
-    PLAN_HAS("SELECT group_concat(name) FROM f", "|AGGREGATE");
+    PLAN_HAS("SELECT group_concat(name) FROM f", "VECTOR AGGREGATE");
+    PLAN_HAS("SELECT name, max(id) FROM f", "|AGGREGATE");
     PLAN_HAS("SELECT 1 FROM f WHERE id > (SELECT max(id) FROM d WHERE d.id < f.d)", "CORRELATED");
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM d", "VECTOR"));
     ck_assert(plan_has("EXPLAIN QUERY PLAN SELECT rank() OVER () FROM f", "VECTOR SORT"));
@@ -76,7 +77,8 @@ END_TEST
 
 START_TEST(a_query_over_the_budget_is_retried_with_row_operators)
 {
-#define GROUPS "SELECT count(*), sum(n) FROM (SELECT count(*) n FROM f GROUP BY id, name)"
+#define GROUPS "SELECT count(*), sum(n) FROM (SELECT count(*) n " \
+               "FROM f JOIN f g USING (id) GROUP BY id, f.name, g.name, f.price, g.price)"
     add_facts(2001, 18000);
     GIVES(GROUPS, "20000|20000");
     ck_assert(!plan_has("EXPLAIN ANALYZE " GROUPS, "RETRY"));

@@ -216,10 +216,13 @@ START_TEST(a_join_index_lists_the_rows_of_each_key_in_order)
 }
 END_TEST
 
-static void add_counts(const void *context, uint8_t *into, const uint8_t *from)
+static sdb_status add_counts(const void *context, struct arena *arena, uint8_t *into,
+                             const uint8_t *from)
 {
     (void)context;
+    (void)arena;
     *(int64_t *)(void *)into += *(const int64_t *)(const void *)from;
+    return SDB_OK;
 }
 
 /* Counts rising keys with random gaps, which fall back to 0 once if the table is to be hashed. */
@@ -235,8 +238,8 @@ static void count_keys(struct group_table *table, uint64_t *random, bool is_hash
 
         for (; count < VECTOR_ROWS && key < end; key += (int64_t)random_below(random, 3))
             keys[count++] = key;
-        MUST(sdb__group_table_find(table, &v, (struct selection){sdb__vector_all, count}, 0,
-                                   numbers));
+        MUST(sdb__group_table_find(
+            table, &(struct group_rows){&v, 1, {sdb__vector_all, count}, 0, NULL}, numbers));
         for (unsigned i = 0; i < count; i++) {
             ++*(int64_t *)(void *)group_state(&table->layout, group_at(table, numbers[i]));
             counts[keys[i]]++;
@@ -247,15 +250,28 @@ static void count_keys(struct group_table *table, uint64_t *random, bool is_hash
     }
 }
 
+static void take_counts(const struct group_table *table, int64_t *counts)
+{
+    for (uint32_t i = 0; i < table->count; i++) {
+        struct group_record *group = group_at(table, i);
+
+        if (group->rank == GROUP_MERGED) continue;
+        if (counts[group->values->i] != *(int64_t *)(void *)group_state(&table->layout, group))
+            ck_abort_msg("key %lld has a wrong count", (long long)group->values->i);
+        counts[group->values->i] = 0;
+    }
+}
+
 /* With _i, one table is hashed, and the others must follow. */
 START_TEST(merged_group_tables_have_each_key_once)
 {
-    enum { TABLES = 3, KEYS = 110000 };
+    enum { TABLES = 3, KEYS = 110000, RANGE_BITS = 29 };
     static int64_t counts[KEYS];
     static const uint8_t collation = ORDERED_BYTES;
-    const struct group_layout layout = {1, 1, &collation, sizeof(int64_t)};
+    const struct group_layout layout = {1, 1, &collation, sizeof(int64_t), false};
     uint64_t random = suite_seed("merged_group_tables_have_each_key_once", 1);
-    struct group_table tables[TABLES];
+    const struct group_combiner combiner = {add_counts, NULL};
+    struct group_table tables[TABLES], merged;
     struct memory_pool pool;
 
     sdb__memory_pool_init(&pool, &sdb__mem_default, UINT64_MAX);
@@ -263,21 +279,23 @@ START_TEST(merged_group_tables_have_each_key_once)
         OK(sdb__group_table_init(&tables[t], &pool.allocator, &layout));
         count_keys(&tables[t], &random, _i && t == 1, counts, t ? KEYS : KEYS / 4);
     }
-    OK(sdb__group_tables_align(tables, TABLES));
-    ck_assert_int_eq(tables[2].is_ordered, !_i);
-    ck_assert_uint_gt(sdb__group_table_parts(&tables[2]), 1);
-    for (unsigned t = 1; t < TABLES; t++)
-        for (size_t part = 0; part < sdb__group_table_parts(&tables[t]); part++)
-            sdb__group_table_merge(tables, t, part, add_counts, NULL);
-    for (unsigned t = 0; t < TABLES; t++)
-        for (uint32_t i = 0; i < tables[t].count; i++) {
-            struct group_record *group = group_at(&tables[t], i);
+    ck_assert_int_eq(tables[1].is_ordered, !_i);
+    ck_assert(tables[2].is_ordered);
+    for (unsigned t = 1; !_i && t < TABLES; t++)
+        for (unsigned earlier = 0; earlier < t; earlier++)
+            OK(sdb__group_table_merge(&tables[earlier], &tables[t], &combiner));
+    for (unsigned t = 0; !_i && t < TABLES; t++) take_counts(&tables[t], counts);
+    OK(sdb__group_table_init(&merged, &pool.allocator, &layout));
+    for (uint32_t part = 0; _i && part < 1u << (32 - RANGE_BITS); part++) {
+        const struct hash_range range = {part << RANGE_BITS, ((part + 1) << RANGE_BITS) - 1};
 
-            if (group->morsel == GROUP_MERGED) continue;
-            if (counts[group->values->i] != *(int64_t *)(void *)group_state(&layout, group))
-                ck_abort_msg("key %lld has a wrong count", (long long)group->values->i);
-            counts[group->values->i] = 0;
+        sdb__group_table_reset(&merged);
+        for (unsigned t = 0; t < TABLES; t++) {
+            OK(sdb__group_table_end_order(&tables[t]));
+            OK(sdb__group_table_absorb(&merged, &tables[t], range, &combiner));
         }
+        take_counts(&merged, counts);
+    }
     for (unsigned key = 0; key < KEYS; key++)
         if (counts[key]) ck_abort_msg("key %u is missing", key);
     sdb__memory_pool_done(&pool);

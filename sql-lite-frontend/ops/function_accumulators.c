@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* function_accumulators.c: any aggregate function inside a typed pipeline. */
+#include "sql-lite-frontend/ops/function_accumulators.h"
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/func/analytics/moments.h"
+
+static const struct aggregate *aggregate_of(const struct accumulator *a)
+{
+    return ((const struct function_call *)a->detail)->aggregate;
+}
+
+/* ---- a step for each row ------------------------------------------------------------------ */
+
+sdb_status sdb__accumulator_step(const struct accumulator *a, const struct accumulator_input *in,
+                                 unsigned row, void *own)
+{
+    const struct call call = call_in(a, &in->context);
+    const unsigned count = aggregate_of(a)->arg_count;
+    uint8_t texts[ARGS_MOST][VECTOR_TEXT_MAX];
+    const struct value *args[ARGS_MOST];
+    struct value values[ARGS_MOST];
+
+    for (unsigned i = 0; i < count; i++) {
+        values[i] = sdb__vector_get(&in->args[i], row, texts[i]);
+        args[i] = &values[i];
+    }
+    return call.function->step(&call, own, args, count);
+}
+
+static sdb_status step_each(const struct accumulator *a, const struct accumulator_input *in,
+                            uint8_t *const *states)
+{
+    const struct selection s = in->selection;
+
+    for (unsigned i = 0; i < s.count; i++)
+        TRY(sdb__accumulator_step(a, in, s.rows[i], state_of(a, states[s.rows[i]])));
+    return SDB_OK;
+}
+
+static sdb_status merge_steps(const struct accumulator *a, struct arena *arena, uint8_t *into,
+                              const uint8_t *from)
+{
+    (void)arena;
+    aggregate_of(a)->function->merge(state_of(a, into), const_state_of(a, from));
+    return SDB_OK;
+}
+
+static sdb_status finish_steps(const struct accumulator *a,
+                               const struct accumulator_context *context, uint8_t *state,
+                               struct value *out)
+{
+    const struct call call = call_in(a, context);
+
+    *out = value_null();
+    return call.function->finish(&call, state_of(a, state), out);
+}
+
+const struct accumulator_kind sdb__accumulate_steps = {.add_each = step_each,
+                                                       .finish = finish_steps};
+const struct accumulator_kind sdb__accumulate_merged_steps = {
+    .add_each = step_each, .combine = merge_steps, .finish = finish_steps};
+
+/* ---- moments ------------------------------------------------------------------------------ */
+
+struct number_pairs {
+    const double *x, *y; /* y is NULL for a function of one argument */
+    double rooms[2][VECTOR_ROWS];
+};
+
+/* False: an argument is not a vector of numbers. */
+static bool read_pairs(const struct accumulator *a, const struct accumulator_input *in,
+                       struct number_pairs *out)
+{
+    const unsigned count = aggregate_of(a)->arg_count;
+
+    out->x = sdb__vector_doubles(&in->args[count - 1], in->selection, out->rooms[0]);
+    out->y = count > 1 ? sdb__vector_doubles(in->args, in->selection, out->rooms[1]) : NULL;
+    return out->x && (out->y || count == 1);
+}
+
+static sdb_status moments_of_each(const struct accumulator *a, const struct accumulator_input *in,
+                                  uint8_t *const *states)
+{
+    const struct selection s = in->selection;
+    struct number_pairs pairs;
+
+    if (!read_pairs(a, in, &pairs)) return step_each(a, in, states);
+    for (unsigned i = 0; i < s.count; i++) {
+        const unsigned row = s.rows[i];
+
+        moments_add(state_of(a, states[row]), pairs.x[row], pairs.y ? pairs.y[row] : 0);
+    }
+    return SDB_OK;
+}
+
+/* Two passes. Means are taken relative to the first row, so that those of constants are exact. */
+static sdb_status moments_of_all(const struct accumulator *a, const struct accumulator_input *in,
+                                 uint8_t *state)
+{
+    const struct selection s = in->selection;
+    struct moments m = {.n = s.count};
+    struct number_pairs pairs;
+    const double *x, *y;
+
+    if (!read_pairs(a, in, &pairs)) {
+        for (unsigned i = 0; i < s.count; i++)
+            TRY(sdb__accumulator_step(a, in, s.rows[i], state_of(a, state)));
+        return SDB_OK;
+    }
+    x = pairs.x;
+    y = pairs.y ? pairs.y : x;
+    for (unsigned i = 0; i < s.count; i++) {
+        m.mean_x += x[s.rows[i]] - x[*s.rows];
+        m.mean_y += y[s.rows[i]] - y[*s.rows];
+    }
+    m.mean_x = x[*s.rows] + m.mean_x / m.n;
+    m.mean_y = y[*s.rows] + m.mean_y / m.n;
+    for (unsigned i = 0; i < s.count; i++) {
+        const double dx = x[s.rows[i]] - m.mean_x, dy = y[s.rows[i]] - m.mean_y;
+
+        m.sxx += dx * dx;
+        m.syy += dy * dy;
+        m.sxy += dx * dy;
+    }
+    if (!pairs.y) m.mean_y = m.syy = m.sxy = 0;
+    sdb__moments_merge(state_of(a, state), &m);
+    return SDB_OK;
+}
+
+const struct accumulator_kind sdb__accumulate_moments = {0, 2, moments_of_all, moments_of_each,
+                                                         merge_steps, finish_steps};
+
+/* ---- DISTINCT and ORDER BY ---------------------------------------------------------------- */
+
+struct collected_row {
+    struct collected_row *previous;
+    bool is_repeat;
+    struct value values[];
+};
+
+struct collected_rows {
+    struct collected_row *last;
+    size_t count;
+};
+
+struct row_order {
+    const struct order *orders;
+    unsigned count, first; /* their columns count from `first` */
+};
+
+static sdb_status collect_each(const struct accumulator *a, const struct accumulator_input *in,
+                               uint8_t *const *states)
+{
+    const unsigned width = aggregate_of(a)->arg_count + aggregate_of(a)->order_count;
+    const struct selection s = in->selection;
+    uint8_t text[VECTOR_TEXT_MAX];
+
+    for (unsigned i = 0; i < s.count; i++) {
+        struct collected_rows *rows = state_of(a, states[s.rows[i]]);
+        struct collected_row *row =
+            sdb__arena_alloc(in->context.arena, sizeof *row + width * sizeof *row->values);
+
+        if (!row) return SDB_NOMEM;
+        *row = (struct collected_row){.previous = rows->last};
+        for (unsigned k = 0; k < width; k++) {
+            row->values[k] = sdb__vector_get(&in->args[k], s.rows[i], text);
+            TRY(sdb__value_keep(in->context.arena, &row->values[k]));
+        }
+        *rows = (struct collected_rows){row, rows->count + 1};
+    }
+    return SDB_OK;
+}
+
+static int compare_collected(const struct row_order *by, const struct collected_row *a,
+                             const struct collected_row *b)
+{
+    for (const struct order *o = by->orders; o < by->orders + by->count; o++) {
+        const struct value *x = &a->values[by->first + o->column];
+        const struct value *y = &b->values[by->first + o->column];
+        const int order = sdb__value_compare(x, y, (enum ordered_text)o->collation);
+        const bool has_null = x->type == VALUE_NULL || y->type == VALUE_NULL;
+
+        if (!order) continue;
+        if (has_null && (o->nulls_first || o->nulls_last)) return o->nulls_last ? -order : order;
+        return o->descending ? -order : order;
+    }
+    return 0;
+}
+
+/* A stable merge sort. `spare` has room for half the rows. */
+static void sort_collected(const struct row_order *by, struct collected_row **rows, size_t count,
+                           struct collected_row **spare)
+{
+    const size_t half = count / 2;
+    size_t left = 0, right = half;
+
+    if (count < 2) return;
+    sort_collected(by, rows, half, spare);
+    sort_collected(by, rows + half, count - half, spare);
+    if (compare_collected(by, rows[half], rows[half - 1]) >= 0) return;
+    memcpy((void *)spare, (void *)rows, half * sizeof(struct collected_row *));
+    for (size_t to = 0; left < half; to++)
+        rows[to] = right < count && compare_collected(by, rows[right], spare[left]) < 0
+                       ? rows[right++]
+                       : spare[left++];
+}
+
+static void list_collected(const struct collected_rows *rows, struct collected_row **out)
+{
+    size_t at = rows->count;
+
+    for (struct collected_row *row = rows->last; row; row = row->previous) out[--at] = row;
+}
+
+static sdb_status step_collected(const struct accumulator *a, const struct call *call,
+                                 struct collected_rows *rows, struct collected_row **list)
+{
+    const struct aggregate *f = aggregate_of(a);
+    struct order terms[ARGS_MOST];
+    const struct row_order by_value = {terms, f->arg_count, 0};
+    const struct value *args[ARGS_MOST];
+
+    for (unsigned i = 0; i < f->arg_count; i++)
+        terms[i] = (struct order){.column = i, .collation = i == f->function->compares_second
+                                                                ? a->collation : ORDERED_BYTES};
+    if (f->distinct && f->arg_count) {
+        list_collected(rows, list);
+        sort_collected(&by_value, list, rows->count, list + rows->count);
+        for (size_t i = 1; i < rows->count; i++)
+            list[i]->is_repeat = list[i]->values->type != VALUE_NULL &&
+                                 compare_collected(&by_value, list[i - 1], list[i]) == 0;
+    }
+    list_collected(rows, list);
+    sort_collected(&(struct row_order){f->orders, f->order_count, f->arg_count}, list, rows->count,
+                   list + rows->count);
+    for (size_t i = 0; i < rows->count; i++) {
+        if (list[i]->is_repeat) continue;
+        for (unsigned k = 0; k < f->arg_count; k++) args[k] = &list[i]->values[k];
+        TRY(call->function->step(call, rows + 1, args, f->arg_count));
+    }
+    return SDB_OK;
+}
+
+static sdb_status finish_collected(const struct accumulator *a,
+                                   const struct accumulator_context *context, uint8_t *state,
+                                   struct value *out)
+{
+    const struct call call = call_in(a, context);
+    struct collected_rows *rows = state_of(a, state);
+    struct collected_row **list = (struct collected_row **)sdb__mem_alloc(
+        context->arena->allocator,
+        (rows->count + rows->count / 2 + 1) * sizeof(struct collected_row *));
+    const sdb_status status = list ? step_collected(a, &call, rows, list) : SDB_NOMEM;
+
+    sdb__mem_free(context->arena->allocator, (void *)list);
+    TRY(status);
+    *out = value_null();
+    return call.function->finish(&call, rows + 1, out);
+}
+
+const struct accumulator_kind sdb__accumulate_collected = {
+    .size = sizeof(struct collected_rows), .add_each = collect_each, .finish = finish_collected};

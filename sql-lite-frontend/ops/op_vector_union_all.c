@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* op_vector_union_all.c: a stream with the morsels of one side, and then those of the other. */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+
+/* All sides are open at once, each with a reader for every thread. */
+enum { UNION_SIDES_MAX = 32 };
+
+struct union_op {
+    struct stream_op base;
+    struct op *sides[2];
+    struct vector_stream streams[2];
+};
+
+struct union_reader {
+    const struct union_op *op;
+    void *readers[2];
+    unsigned side;
+};
+
+static void union_close_reader(void *reader)
+{
+    struct union_reader *r = reader;
+
+    for (unsigned i = 0; i < 2; i++)
+        if (r->readers[i]) r->op->streams[i].source->close_reader(r->readers[i]);
+    sdb__mem_free(r->op->base.op.eval.run->allocator, r);
+}
+
+static sdb_status union_open_reader(void *scan, sdb_txn *txn, void **out_reader)
+{
+    const struct union_op *u = scan;
+    struct union_reader *r = sdb__mem_zalloc(u->base.op.eval.run->allocator, 1, sizeof *r);
+    sdb_status status = SDB_OK;
+
+    if (!r) return SDB_NOMEM;
+    r->op = u;
+    for (unsigned i = 0; i < 2 && status == SDB_OK; i++)
+        status = u->streams[i].source->open_reader(u->streams[i].scan, txn, &r->readers[i]);
+    if (status == SDB_OK)
+        *out_reader = r;
+    else
+        union_close_reader(r);
+    return status;
+}
+
+static sdb_status union_seek(void *reader, uint64_t morsel)
+{
+    struct union_reader *r = reader;
+    const uint64_t left_count = r->op->streams[0].info.morsel_count;
+
+    r->side = morsel >= left_count;
+    return r->op->streams[r->side].source->seek(r->readers[r->side], morsel - r->side * left_count);
+}
+
+static sdb_status union_next(void *reader, struct selection *out)
+{
+    const struct union_reader *r = reader;
+
+    return r->op->streams[r->side].source->next(r->readers[r->side], out);
+}
+
+static sdb_status union_read(void *reader, int column, struct selection s,
+                             struct vector_buffer *buffer, struct vector *out)
+{
+    const struct union_reader *r = reader;
+
+    return r->op->streams[r->side].source->read(r->readers[r->side], column, s, buffer, out);
+}
+
+static bool union_bounds(void *scan, uint64_t morsel, int column, struct vector_bounds *out)
+{
+    const struct vector_stream *s = ((const struct union_op *)scan)->streams;
+
+    if (morsel >= s->info.morsel_count) morsel -= s++->info.morsel_count;
+    return s->source->bounds && s->source->bounds(s->scan, morsel, column, out);
+}
+
+static void union_close(struct op *op)
+{
+    struct union_op *u = (struct union_op *)op;
+
+    sdb__stream_op_close(op);
+    for (unsigned i = 0; i < 2; i++) {
+        if (u->streams[i].source && sdb__op_has_vectors(u->sides[i])) op_close(u->sides[i]);
+        u->streams[i].source = NULL;
+    }
+}
+
+static sdb_status union_open(struct op *op)
+{
+    static const struct vector_source source = {
+        .bounds = union_bounds, .open_reader = union_open_reader,
+        .close_reader = union_close_reader, .seek = union_seek, .next = union_next,
+        .read = union_read};
+    struct union_op *u = (struct union_op *)op;
+    const struct vector_stream *s = u->streams;
+
+    union_close(op);
+    for (unsigned i = 0; i < 2; i++) {
+        const sdb_status status = sdb__open_stream(u->sides[i], &u->streams[i]);
+
+        if (status == SDB_OK) continue;
+        u->base.root->has_broken_cte = !sdb__vector_may_repeat(u->sides[i]);
+        return sdb__stream_op_end(op, status);
+    }
+    u->base.stream = (struct vector_stream){
+        .source = &source, .scan = u,
+        .info = {s[0].info.morsel_count + s[1].info.morsel_count, s[0].info.rows + s[1].info.rows,
+                 s[0].info.is_parallel && s[1].info.is_parallel},
+        .is_sized = s[0].is_sized && s[1].is_sized};
+    return SDB_OK;
+}
+
+struct op *sdb__vector_union_all(struct typed_query *root, struct op *const sides[2])
+{
+    static const struct op_kind kind = {.name = "vector union all", union_open,
+                                        sdb__stream_next_rows, union_close};
+    struct union_op *u;
+
+    if (sdb__vector_side_count(sides[0]) >= UNION_SIDES_MAX) return NULL;
+    u = sdb__op_new(root->planner, &kind, sizeof *u, sides[0]->width, true);
+    if (!u) return NULL;
+    u->base.root = root;
+    u->sides[0] = sides[0];
+    u->sides[1] = sides[1];
+    return &u->base.op;
+}

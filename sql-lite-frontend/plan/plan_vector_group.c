@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_vector_group.c: chooses an accumulator for each aggregate call of a typed query.
+ *
+ * A call that needs the distinct values of its argument, such as count(DISTINCT x) or mode(x), gets
+ * a channel of its own. Its source is a second grouping, by the keys and that argument.
+ */
+#include <string.h>
+
+#include "sql-lite-frontend/ops/function_accumulators.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/func/analytics/moments.h"
+
+struct aggregate_planner {
+    struct typed_query *query;
+    struct aggregation *aggregation;
+    const struct expr **exprs; /* by column of channel 0 */
+    const struct expr **calls; /* by input */
+    bool needs_order;          /* a result depends on the order of the rows */
+};
+
+static bool is_builtin(const struct aggregate *f, const char *name)
+{
+    bool exists;
+
+    return strcmp(f->function->name, name) == 0 &&
+           f->function == sdb__function_find(NULL, name, f->arg_count, &exists);
+}
+
+/* NULL: the function has no accumulator of its own. */
+static const struct accumulator_kind *own_kind(const struct aggregate *f)
+{
+    static const struct {
+        const char *name;
+        unsigned arg_count;
+        const struct accumulator_kind *kind;
+    } kinds[] = {{"count", 0, &sdb__accumulate_rows},
+                 {"count", 1, &sdb__accumulate_count},
+                 {"sum", 1, &sdb__accumulate_sum},
+                 {"total", 1, &sdb__accumulate_total},
+                 {"avg", 1, &sdb__accumulate_avg},
+                 {"decimal_sum", 1, &sdb__accumulate_decimal_sum},
+                 {"min", 1, &sdb__accumulate_min},
+                 {"max", 1, &sdb__accumulate_max},
+                 {"arg_min", 2, &sdb__accumulate_arg_min},
+                 {"min_by", 2, &sdb__accumulate_arg_min},
+                 {"arg_max", 2, &sdb__accumulate_arg_max},
+                 {"max_by", 2, &sdb__accumulate_arg_max},
+                 {"first", 1, &sdb__accumulate_first},
+                 {"last", 1, &sdb__accumulate_last},
+                 {"any_value", 1, &sdb__accumulate_any_value},
+                 {"mode", 1, &sdb__accumulate_mode}};
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (f->arg_count == kinds[i].arg_count && is_builtin(f, kinds[i].name))
+            return kinds[i].kind;
+    return NULL;
+}
+
+static bool is_extreme(const struct accumulator_kind *kind)
+{
+    return kind == &sdb__accumulate_min || kind == &sdb__accumulate_max;
+}
+
+static bool is_sum(const struct accumulator_kind *kind)
+{
+    return kind == &sdb__accumulate_sum || kind == &sdb__accumulate_total ||
+           kind == &sdb__accumulate_avg;
+}
+
+static bool is_additive(const struct accumulator_kind *kind)
+{
+    return is_sum(kind) || kind == &sdb__accumulate_count || kind == &sdb__accumulate_rows ||
+           kind == &sdb__accumulate_decimal_sum;
+}
+
+/* Why row operators must do the grouping; NULL: they need not. */
+static const char *find_obstacle(const struct typed_query *q, const struct group_exprs *e)
+{
+    const struct grouping *by = e->by;
+    bool can_compare = true;
+
+    if (q->has_row_filter) return "a row filter comes first";
+    if (q->core->rolled) return "ROLLUP, CUBE or GROUPING SETS";
+    for (unsigned i = 0; i < by->key_count; i++)
+        can_compare &= sdb__vector_can_evaluate(e->keys[i]);
+    for (unsigned i = 0; i < by->bare_count; i++)
+        can_compare &= sdb__vector_can_evaluate(e->bare[i]);
+    for (unsigned i = 0; i < by->count; i++) {
+        const struct aggregate *f = &by->aggregates[i];
+
+        /* Such a function must run on the connection's thread. */
+        if (f->function->drop || f->function->purity != PURE) return "a user-defined aggregate";
+        /* Those columns come from the row that has the minimum or maximum. */
+        if (by->bare_count && is_extreme(own_kind(f))) return "bare columns with min or max";
+        for (const struct item *arg = e->calls[i]->list.first; arg; arg = arg->next)
+            can_compare &= sdb__vector_can_evaluate(arg->expr);
+        can_compare &= sdb__vector_can_evaluate(e->calls[i]->filter);
+    }
+    return can_compare ? NULL : "a user-defined collation";
+}
+
+/* ---- accumulators that call the function -------------------------------------------------- */
+
+/* False: it is no quantile, or its fraction is not a literal from 0 to 1. */
+static bool describe_quantile(const struct expr *call, struct function_call *out)
+{
+    const struct aggregate *f = out->aggregate;
+    struct value fraction = value_real(0.5);
+    bool exists;
+
+    if (f->arg_count == 2 && sdb__expr_is_literal(call->list.last->expr))
+        fraction = sdb__expr_literal(call->list.last->expr);
+    else if (f->arg_count != 1)
+        return false;
+    if (!value_is_number(&fraction)) return false;
+    out->fraction = sdb__value_double(&fraction) / (is_builtin(f, "percentile") ? 100 : 1);
+    if (is_builtin(f, "median") || is_builtin(f, "percentile") ||
+        is_builtin(f, "percentile_cont")) {
+        out->interpolate = sdb__function_find(NULL, "percentile_cont", 2, &exists);
+    } else if (strcmp(f->function->name, "quantile_cont") == 0) {
+        out->rule = is_builtin(f, "quantile_cont") ? QUANTILE_REAL : QUANTILE_DECIMAL;
+        out->interpolate = f->function;
+    } else if (is_builtin(f, "percentile_disc")) {
+        out->rule = QUANTILE_REAL_LOWER;
+    } else if (is_builtin(f, "quantile") || is_builtin(f, "quantile_disc")) {
+        out->rule = QUANTILE_DISCRETE;
+    } else {
+        return false;
+    }
+    return !signbit(out->fraction) && out->fraction <= 1;
+}
+
+static bool plan_function(struct aggregate_planner *p, const struct expr *call,
+                          const struct aggregate *f, struct accumulator *out)
+{
+    struct function_call *own = sdb__plan_alloc(p->query->planner, 1, sizeof *own);
+
+    if (!own) return false;
+    own->aggregate = f;
+    if (f->distinct || f->order_count) {
+        own->kind = sdb__accumulate_collected;
+        p->needs_order = true;
+    } else if (f->function->merge == sdb__moments_merge) {
+        own->kind = sdb__accumulate_moments;
+        own->kind.required_args = f->arg_count;
+    } else if (f->function->merge) {
+        own->kind = sdb__accumulate_merged_steps;
+    } else if (describe_quantile(call, own)) {
+        own->kind = sdb__accumulate_quantile;
+    } else {
+        own->kind = sdb__accumulate_steps;
+        p->needs_order = true;
+    }
+    own->kind.size += (f->function->state + 7u) & ~7u;
+    out->kind = &own->kind;
+    out->detail = own;
+    return true;
+}
+
+/* ---- columns, channels and inputs --------------------------------------------------------- */
+
+static unsigned add_column(struct aggregate_planner *p, const struct expr *x, bool is_filter)
+{
+    struct aggregation *a = p->aggregation;
+    const unsigned column = a->plan.channels->width++;
+
+    p->exprs[column] = x;
+    a->values[column] = sdb__vector_compile(p->query, x);
+    a->is_filter[column] = is_filter;
+    return column;
+}
+
+static unsigned find_column(struct aggregate_planner *p, const struct expr *x, bool is_filter)
+{
+    const struct aggregation *a = p->aggregation;
+
+    for (unsigned i = 0; i < a->plan.channels->width; i++)
+        if (a->is_filter[i] == is_filter && sdb__expr_same(p->exprs[i], x)) return i;
+    return add_column(p, x, is_filter);
+}
+
+/* Moves an input to a new channel, whose rows are the distinct pairs of a group and a value. */
+static bool plan_source(struct aggregate_planner *p, struct group_input *input, unsigned *args)
+{
+    struct planner *planner = p->query->planner;
+    struct group_plan *plan = &p->aggregation->plan;
+    const unsigned keys = plan->layout.key_count;
+    const unsigned is_mode = input->accumulator.kind == &sdb__accumulate_mode;
+    struct group_plan *source = sdb__plan_alloc(planner, 1, sizeof *source);
+    struct group_channel *channel = sdb__plan_alloc(planner, 1, sizeof *channel);
+    struct group_input *count = sdb__plan_alloc(planner, 1, sizeof *count);
+    unsigned *columns = sdb__plan_alloc(planner, keys + 1, sizeof *columns);
+    uint8_t *collations = sdb__plan_alloc(planner, keys + 1, 1);
+
+    if (planner->p->status != SDB_OK) return false;
+    for (unsigned i = 0; i <= keys; i++) {
+        columns[i] = i < keys ? i : args[0];
+        collations[i] = i < keys ? plan->layout.collations[i] : input->accumulator.collation;
+    }
+    *count = (struct group_input){{.kind = &sdb__accumulate_rows}, .filter = NO_COLUMN};
+    channel->width = keys + 1 + is_mode;
+    *source = (struct group_plan){
+        .layout = {keys + 1, channel->width, collations, is_mode * sdb__accumulate_rows.size},
+        .channels = channel, .inputs = count, .results = &count->accumulator, .channel_count = 1,
+        .input_count = is_mode, .result_count = is_mode,
+        .position_column = is_mode ? (int)keys + 1 : NO_COLUMN};
+    input->channel = plan->channel_count++;
+    input->arg_count = is_mode ? 3 : 1;
+    plan->channels[input->channel] =
+        (struct group_channel){keys + input->arg_count, source, columns, input->filter};
+    input->filter = NO_COLUMN;
+    for (unsigned i = 0; i < input->arg_count; i++) args[i] = keys + i;
+    return true;
+}
+
+/* sum, total and avg of one argument share their state. */
+static const struct group_input *find_shared_sum(const struct aggregate_planner *p,
+                                                 const struct expr *call)
+{
+    const struct group_plan *plan = &p->aggregation->plan;
+
+    for (unsigned i = 0; i < plan->input_count; i++)
+        if (is_sum(plan->inputs[i].accumulator.kind) && p->calls[i]->distinct == call->distinct &&
+            sdb__expr_same(p->calls[i]->list.first->expr, call->list.first->expr) &&
+            sdb__expr_same(p->calls[i]->filter, call->filter))
+            return &plan->inputs[i];
+    return NULL;
+}
+
+static bool plan_call(struct aggregate_planner *p, const struct expr *call,
+                      const struct aggregate *f, struct accumulator *out)
+{
+    struct group_plan *plan = &p->aggregation->plan;
+    const struct accumulator_kind *kind = own_kind(f);
+    const struct group_input *shared = NULL;
+    struct group_input *input = &plan->inputs[plan->input_count];
+    unsigned *args = sdb__plan_alloc(p->query->planner, call->list.count + 2, sizeof *args);
+    const struct item *arg = call->list.first;
+
+    if (f->order_count || (f->distinct && !is_extreme(kind) && !is_additive(kind))) kind = NULL;
+    if (is_sum(kind)) shared = find_shared_sum(p, call);
+    *out = (struct accumulator){kind, f->collation, plan->layout.state_size, NULL};
+    if (shared) out->offset = shared->accumulator.offset;
+    if (shared) return true;
+    if (!args || (!kind && !plan_function(p, call, f, out))) return false;
+    p->needs_order |= kind && !is_extreme(kind) && !is_additive(kind);
+    p->calls[plan->input_count++] = call;
+    plan->layout.state_size += out->kind->size;
+    *input = (struct group_input){*out, 0, args, f->arg_count + f->order_count, NO_COLUMN};
+    for (unsigned i = 0; i < input->arg_count; i++, arg = arg->next)
+        args[i] = find_column(p, arg->expr, false);
+    if (call->filter) input->filter = (int)find_column(p, call->filter, true);
+    if (kind == &sdb__accumulate_mode || (f->distinct && f->arg_count && is_additive(kind)))
+        return plan_source(p, input, args);
+    return true;
+}
+
+static bool new_aggregation(struct aggregate_planner *p, const struct group_exprs *e)
+{
+    const struct grouping *by = e->by;
+    struct planner *planner = p->query->planner;
+    struct aggregation *a = p->aggregation = sdb__plan_alloc(planner, 1, sizeof *a);
+    size_t columns = by->key_count + by->bare_count;
+
+    if (!a) return false;
+    a->plan = (struct group_plan){
+        .layout = {by->key_count, (unsigned)columns, by->collations},
+        .channels = sdb__plan_alloc(planner, by->count + 1, sizeof *a->plan.channels),
+        .inputs = sdb__plan_alloc(planner, by->count, sizeof *a->plan.inputs),
+        .results = sdb__plan_alloc(planner, by->count, sizeof *a->plan.results),
+        .channel_count = 1, .result_count = by->count, .position_column = NO_COLUMN};
+    for (unsigned i = 0; i < by->count; i++) columns += e->calls[i]->list.count + 1;
+    a->values = sdb__plan_alloc(planner, columns, sizeof(struct node *));
+    a->is_filter = sdb__plan_alloc(planner, columns, sizeof *a->is_filter);
+    p->exprs = sdb__plan_alloc(planner, columns, sizeof(struct expr *));
+    p->calls = sdb__plan_alloc(planner, by->count, sizeof(struct expr *));
+    return planner->p->status == SDB_OK;
+}
+
+struct op *sdb__vector_group(struct typed_query *q, const struct group_exprs *e)
+{
+    const struct grouping *by = e->by;
+    struct aggregate_planner p = {.query = q, .needs_order = by->bare_count > 0};
+    const char *obstacle = find_obstacle(q, e);
+
+    if (obstacle) sdb__vector_explain_rows(q->planner, "GROUP BY", obstacle);
+    if (obstacle || !new_aggregation(&p, e)) return NULL;
+    for (unsigned i = 0; i < by->key_count; i++) (void)add_column(&p, e->keys[i], false);
+    for (unsigned i = 0; i < by->bare_count; i++) (void)add_column(&p, e->bare[i], false);
+    for (unsigned i = 0; i < by->count; i++)
+        if (!plan_call(&p, e->calls[i], &by->aggregates[i], &p.aggregation->plan.results[i]))
+            return NULL;
+    if (!sdb__vector_give_columns(q->planner, q->op, by->key_count + by->count + by->bare_count))
+        return NULL;
+    for (unsigned i = 0; i < q->op->width; i++) {
+        q->op->bindings[i].source = e->number;
+        q->op->bindings[i].column = (int)i;
+    }
+    q->op->rows = by->key_count ? q->op->rows / 10 + 1 : 1;
+    q->aggregation = p.aggregation;
+    for (unsigned i = 0; !p.needs_order && i < q->from.count; i++)
+        if (q->relations[i].rows) sdb__vector_ignore_order(q->relations[i].rows);
+    return q->op;
+}
+
+/* NULL: it cannot be compiled, or the planner has failed. */
+static struct op *plan_having(struct typed_query *q, struct op *groups)
+{
+    const int source = groups->width ? groups->bindings->source : 0;
+    struct expr *columns = sdb__plan_alloc(q->planner, groups->width, sizeof *columns);
+    struct expr **exprs = sdb__plan_alloc(q->planner, groups->width, sizeof(struct expr *));
+    struct op *kept;
+
+    if (!columns || !exprs) return NULL;
+    for (unsigned i = 0; i < groups->width; i++) {
+        columns[i] = (struct expr){.kind = EXPR_COLUMN, .source = source, .column = (int)i};
+        exprs[i] = &columns[i];
+    }
+    kept = sdb__vector_project(q, groups, exprs, groups->width, q->core->having);
+    for (unsigned i = 0; kept && i < kept->width; i++) {
+        kept->bindings[i].source = source;
+        kept->bindings[i].column = (int)i;
+    }
+    return kept;
+}
+
+struct op *sdb__vector_groups_end(struct typed_query *q, struct op *groups, bool takes_having)
+{
+    const struct group_layout *layout = q->aggregation ? &q->aggregation->plan.layout : NULL;
+    struct op *kept;
+
+    if (!layout) return groups;
+    kept = takes_having && q->core->having ? plan_having(q, groups) : NULL;
+    if (kept) q->core->having = NULL;
+    if (q->planner->p->status != SDB_OK) return NULL;
+    return sdb__vector_order_by_keys(q, kept ? kept : groups, layout->collations,
+                                     layout->key_count);
+}
