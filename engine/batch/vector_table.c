@@ -228,7 +228,7 @@ void sdb__vector_prefetch_entries(const struct vector *v, struct selection s)
     const struct value *entries = v->dictionary->entries;
 
     if (v->dictionary->count <= CACHED_ENTRIES) return;
-    for (unsigned i = 0; i < s.count; i++) __builtin_prefetch(&entries[v->codes[s.rows[i]]]);
+    __asm__ volatile(""); /* otherwise gcc finds no effect in this function, and drops its calls */
     for (unsigned i = 0; i < s.count; i++) __builtin_prefetch(entries[v->codes[s.rows[i]]].data);
 }
 
