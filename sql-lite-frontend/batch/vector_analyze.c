@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/plan/window_limit.h"
 
 enum {
     SMALL_ROW_TABLES = 10000, /* so many rows of row tables may always be read */
@@ -212,7 +213,8 @@ static bool terms_qualify(struct typed_query *q)
 /* Whether the method of a single table beats a typed scan: by an index, or by saving a sort. */
 static bool prefers_search(struct typed_query *q)
 {
-    const struct select *core = q->core;
+    struct select ordered = *q->core;
+    const struct select *core = &ordered;
     struct table *table = q->from.sources[0]->table;
     struct choice best = {0};
 
@@ -220,6 +222,8 @@ static bool prefers_search(struct typed_query *q)
     best.rows = best.cost = (double)table->rows;
     table->method->consider(&q->from, 0, &best);
     if (best.is_required || best.cost * SEARCH_ADVANTAGE < (double)table->rows) return true;
+    if (core->windowed && sdb__window_prefix_order(q->planner, q->core, &ordered.order))
+        ordered.windowed = false;
     return core->limit && core->order.count && select_keeps_rows(core) &&
            sdb__method_order(&q->from, core, 0, &best) == core->order.count;
 }

@@ -240,6 +240,31 @@ static struct op *new_prefix(const struct gathering *g, struct op *child, const 
     return &x->op;
 }
 
+static bool may_end_early(const struct gathering *g)
+{
+    const struct select *core = g->core;
+
+    return g->count && core->limit && sdb__limit_is_fixed(core->limit) &&
+           sdb__limit_is_fixed(core->offset) && !core->aggregates && !core->group.count &&
+           !core->distinct && !core->before;
+}
+
+bool sdb__window_prefix_order(struct planner *planner, struct select *core, struct items *out)
+{
+    struct gathering g = {.planner = planner, .core = core};
+    struct reach reach = {.lookahead = 0};
+
+    if (!core->limit || !sdb__windows_gather(&g) || !may_end_early(&g)) return false;
+    if (find_reach(&g, &reach)) {
+        *out = reach.keys;
+        return true;
+    }
+    *out = g.found[0]->window->order;
+    for (unsigned i = 0; i < g.count; i++)
+        if (!is_running(g.found[i]) || !are_same(&g.found[i]->window->order, out)) return false;
+    return out->count && have_same_start(&core->order, out) && core->order.count <= out->count;
+}
+
 struct op *sdb__plan_window_input(const struct gathering *g, struct cells *cells, bool *out_ordered)
 {
     const struct select *core = g->core;
@@ -248,9 +273,7 @@ struct op *sdb__plan_window_input(const struct gathering *g, struct cells *cells
     struct op *op;
     bool is_ordered;
 
-    if (!g->count || !core->limit || !sdb__limit_is_fixed(core->limit) ||
-        !sdb__limit_is_fixed(core->offset) || core->aggregates || core->group.count ||
-        core->distinct || core->before || !find_reach(g, &reach))
+    if (!may_end_early(g) || !find_reach(g, &reach))
         return sdb__plan_windows_from(g, cells, out_ordered);
     input = *core;
     input.windowed = false;

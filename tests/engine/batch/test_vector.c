@@ -71,6 +71,9 @@ START_TEST(explain_shows_which_operators_run)
     add_facts(2001, 10000);
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM f WHERE rowid = 5", "VECTOR"));
     ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT * FROM f ORDER BY rowid LIMIT 5", "VECTOR"));
+    ck_assert(!plan_has("EXPLAIN QUERY PLAN SELECT lag(id) OVER (ORDER BY rowid) FROM f LIMIT 5",
+                        "VECTOR SCAN"));
+    PLAN_HAS("SELECT lag(id) OVER (ORDER BY name) FROM f LIMIT 5", "VECTOR SORT");
     ck_assert(!plan_has("EXPLAIN ANALYZE SELECT name FROM f GROUP BY 1", "RETRY"));
 }
 END_TEST
