@@ -49,7 +49,7 @@ static void *slab_alloc(struct slab_list *list, size_t size)
 {
     size = (size + 7) & ~(size_t)7;
     if (size > list->left || !list->last) {
-        size_t bytes = list->bytes / 8;
+        size_t bytes = list->bytes / 64 * 8; /* pieces are cut from the end, and must be aligned */
         struct slab *slab;
 
         if (bytes >= SLAB_HUGE_BYTES / 4 && bytes < SLAB_HUGE_BYTES) bytes = SLAB_HUGE_BYTES;
