@@ -144,10 +144,18 @@ static sdb_status put_in_step(struct model *model, sdb_txn *txn, void *key)
     return sdb_put(txn, model->keyspace, (sdb_slice){key, 1}, TEXT("step"));
 }
 
+static sdb_status idle_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog)
+{
+    (void)model;
+    (void)txn;
+    *out_backlog = MODEL_IDLE;
+    return SDB_OK;
+}
+
 /* _i: the writer; and whether a user's commit follows the maintenance step. */
 START_TEST(maintenance_step_is_no_conflict_after_the_change)
 {
-    static const struct model_type type = {.name = "test model"};
+    static const struct model_type type = {.name = "test model", .step = idle_step};
     const int kind = _i % WRITER_KINDS;
     struct model *model;
     sdb_slice value;
@@ -159,6 +167,7 @@ START_TEST(maintenance_step_is_no_conflict_after_the_change)
     IS(sdb_get(txn, kv_keyspace(the.db, "m"), TEXT("k"), &value), SDB_NOTFOUND);
     OK(sdb_put(txn, kv_keyspace(the.db, "m"), TEXT("own"), TEXT("v")));
     OK(sdb__model_run_as_step(model, put_in_step, (char[]){"k"}));
+    kv_expect(model->keyspace, "k", "step");
     kv_put_text(kv_keyspace(the.other_db, _i / WRITER_KINDS ? "m" : "apart"), "k", "user");
     change_owner(kind);
     IS(sdb_txn_commit(txn), _i / WRITER_KINDS ? SDB_CONFLICT : SDB_OK);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_bookkeeping.c: concurrent writers share AUTOINCREMENT counters and a graph's names. */
+#include <sdb/function.h>
 #include <sdb/locking.h>
 #include <sdb/replication.h>
 #include <stdarg.h>
@@ -132,19 +133,24 @@ START_TEST(row_that_was_put_is_not_doubled)
 }
 END_TEST
 
-/* The autocommit statement stays open while the other connection commits. */
+static sdb_status insert_elsewhere(sdb_call *call)
+{
+    (void)call;
+    run(sqls[1], "INSERT OR IGNORE INTO t0 VALUES (7, 1)");
+    return SDB_OK;
+}
+
+/* The other connection commits during an autocommit statement, which is then repeated. */
 START_TEST(put_of_a_new_row_meets_a_row_in_the_slot)
 {
-    sdb_stmt *stmt;
+    const sdb_function function = {.size = sizeof function, .name = "elsewhere",
+                                   .each = insert_elsewhere};
 
     create_tables(sqls[0]);
     sdb_sql_use_locks(sqls[0]);
-    OK(sdb_stmt_prepare(sqls[0], "INSERT INTO t0(a) VALUES (1), (2) RETURNING id", SDB_SQL_WHOLE,
-                        &stmt, NULL));
-    OK(sdb_stmt_step(stmt));
-    run(sqls[1], "INSERT INTO t0 VALUES (7, 1)");
-    while (sdb_stmt_step(stmt) == SDB_OK) continue;
-    sdb_stmt_free(stmt);
+    OK(sdb_sql_define(sqls[0], &function));
+    run(sqls[0], "INSERT INTO t0 VALUES (1, elsewhere())");
+    ck_assert_int_eq(run(sqls[1], "SELECT count(*) FROM t0"), 2);
     ck_assert_int_eq(counter_of(sqls[1], 0), 7);
 }
 END_TEST
