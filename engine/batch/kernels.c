@@ -9,6 +9,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/inline.h"
+#include "engine/base/lanes.h"
 
 #if defined(__x86_64__) && defined(__GNUC__)
 #define KERNELS_AVX2 __attribute__((target("avx2,popcnt")))
@@ -66,9 +67,9 @@ KERNELS_AVX2 static inline __m256i load_ints(const int64_t *at)
     return _mm256_loadu_si256((const __m256i_u *)at);
 }
 
-KERNELS_AVX2 static inline int lane_bits(__m256i lanes)
+KERNELS_AVX2 static inline int lane_bits(__m256i mask)
 {
-    return _mm256_movemask_pd(_mm256_castsi256_pd(lanes));
+    return _mm256_movemask_pd(_mm256_castsi256_pd(mask));
 }
 
 KERNELS_AVX2 static unsigned int_range_avx2(const int64_t *values, struct int_range range,
@@ -82,6 +83,21 @@ KERNELS_AVX2 static unsigned int_range_avx2(const int64_t *values, struct int_ra
         const __m256i outside = _mm256_cmpgt_epi64(low, x) | _mm256_cmpgt_epi64(x, high);
 
         count += append_four(out + count, i, lane_bits(outside) ^ 15);
+    }
+    return count;
+}
+
+/* `end` is a multiple of 16. */
+KERNELS_AVX2 static unsigned bytes_avx2(const uint8_t *bytes, uint8_t wanted, unsigned end,
+                                        uint16_t *out)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < end; i += 16) {
+        const unsigned mask = lanes_equal(bytes + i, wanted);
+
+        for (unsigned part = 0; part < 16; part += 4)
+            count += append_four(out + count, i + part, (int)(mask >> part & 15));
     }
     return count;
 }
@@ -298,9 +314,13 @@ unsigned sdb__select_reals(const double *a, const double *b, unsigned accept, st
 
 unsigned sdb__select_bytes(const uint8_t *bytes, uint8_t wanted, struct selection s, uint16_t *out)
 {
-    unsigned count = 0;
+    unsigned i = 0, count = 0;
 
-    for (unsigned i = 0; i < s.count; i++) {
+#ifdef KERNELS_AVX2
+    i = dense_prefix(s) & ~15u;
+    if (i) count = bytes_avx2(bytes, wanted, i, out);
+#endif
+    for (; i < s.count; i++) {
         const uint16_t row = s.rows[i];
 
         out[count] = row;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* vector_calls.c: finds and runs the kernel of a node; the kernels of casts and unary operators. */
+/* vector_calls.c: finds and runs the kernel of a node; the kernels of casts and of IS NULL. */
 #include "sql-lite-frontend/batch/vector_calls.h"
 
 #include "sql-lite-frontend/types/typed_value.h"
@@ -147,7 +147,7 @@ static sdb_status typed_cast_kernel(KERNEL_PARAMS)
     return SDB_OK;
 }
 
-/* ---- operators and functions of numbers --------------------------------------------------- */
+/* ---- tests -------------------------------------------------------------------------------- */
 
 static sdb_status null_test_kernel(KERNEL_PARAMS)
 {
@@ -158,45 +158,6 @@ static sdb_status null_test_kernel(KERNEL_PARAMS)
     for (unsigned i = 0; i < s.count; i++) state->buffer.ints[s.rows[i]] = of_null;
     for (unsigned i = 0; i < valid.count; i++) state->buffer.ints[valid.rows[i]] = !of_null;
     *out = (struct vector){.type = VECTOR_INT, .ints = state->buffer.ints};
-    return SDB_OK;
-}
-
-/* Unary minus, and abs(). */
-static sdb_status sign_kernel(KERNEL_PARAMS)
-{
-    struct node_state *state = w->states[node->id];
-    const struct vector *v = &state->args[0];
-    const bool negates = node->tagged.op == OP_NEGATE;
-
-    if (v->type != VECTOR_INT && v->type != VECTOR_REAL) return SDB_END;
-    s = sdb__vector_begin_result(state, v, NULL, s, out);
-    out->type = v->type;
-    for (unsigned i = 0; i < s.count; i++) {
-        const unsigned row = s.rows[i];
-
-        if (v->type == VECTOR_REAL)
-            state->buffer.reals[row] = negates ? -v->reals[row] : fabs(v->reals[row]);
-        else if (v->ints[row] == INT64_MIN)
-            return SDB_END;
-        else
-            state->buffer.ints[row] = negates || v->ints[row] < 0 ? -v->ints[row] : v->ints[row];
-    }
-    return SDB_OK;
-}
-
-/* floor() and ceil(). */
-static sdb_status whole_kernel(KERNEL_PARAMS)
-{
-    struct node_state *state = w->states[node->id];
-    const struct vector *v = &state->args[0];
-    const bool is_floor = *node_function(node)->name == 'f';
-
-    *out = *v;
-    if (v->type != VECTOR_REAL) return v->type == VECTOR_INT ? SDB_OK : SDB_END;
-    out->reals = state->buffer.reals;
-    for (unsigned i = 0; i < s.count; i++)
-        state->buffer.reals[s.rows[i]] =
-            is_floor ? floor(v->reals[s.rows[i]]) : ceil(v->reals[s.rows[i]]);
     return SDB_OK;
 }
 
@@ -220,24 +181,20 @@ static const struct named_kernel number_kernels[] = {
     {"DECIMAL_TRUNC", sdb__decimal_rounding_kernel},
     {"DECIMAL_FLOOR", sdb__decimal_rounding_kernel},
     {"DECIMAL_CEIL", sdb__decimal_rounding_kernel},
-    {"abs", sign_kernel},
-    {"ceil", whole_kernel},
-    {"ceiling", whole_kernel},
-    {"floor", whole_kernel},
     {NULL, NULL}};
 
 /* ---- dispatch ----------------------------------------------------------------------------- */
 
 call_kernel sdb__vector_kernel_of(const struct node *node)
 {
-    const struct named_kernel *const lists[] = {number_kernels, sdb__time_kernels,
-                                                sdb__string_kernels};
+    const struct named_kernel *const lists[] = {number_kernels, sdb__math_kernels,
+                                                sdb__time_kernels, sdb__string_kernels};
     const struct function *f = node_function(node);
     const uint8_t op = node->tagged.op;
 
     if (node->tagged.loop == sdb__eval_cast) return plain_cast_kernel;
     if (op == OP_IS_NULL || op == OP_NOT_NULL) return null_test_kernel;
-    if (op == OP_NEGATE) return sign_kernel;
+    if (op == OP_NEGATE) return sdb__sign_kernel;
     if (op == OP_CONCAT) return sdb__concat_kernel;
     for (size_t i = 0; f && i < sizeof lists / sizeof(struct named_kernel *); i++)
         for (const struct named_kernel *each = lists[i]; each->name; each++)

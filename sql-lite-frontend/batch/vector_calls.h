@@ -21,7 +21,7 @@ struct named_kernel {
     call_kernel kernel;
 };
 
-extern const struct named_kernel sdb__time_kernels[], sdb__string_kernels[];
+extern const struct named_kernel sdb__math_kernels[], sdb__time_kernels[], sdb__string_kernels[];
 
 /* The function of a call; NULL for other nodes. */
 static inline const struct function *node_function(const struct node *node)
@@ -90,8 +90,10 @@ void sdb__vector_bind_periods(struct node *node);
 /* Reads the width of time_bucket() in microseconds, which is 0 for months. False: it is unusual. */
 bool sdb__vector_bucket_width(const struct node *node, int64_t *out_width);
 
-/* ---- vector_strings.c --------------------------------------------------------------------- */
+/* ---- vector_math.c, vector_strings.c ------------------------------------------------------ */
 
+/* Unary minus, and abs(). */
+SDB_MUST_USE sdb_status sdb__sign_kernel(KERNEL_PARAMS);
 SDB_MUST_USE sdb_status sdb__concat_kernel(KERNEL_PARAMS);
 
 #endif

@@ -24,19 +24,43 @@ void sdb__vector_filter_truth(const struct vector *v, bool wanted, struct select
     uint8_t date[VECTOR_TEXT_MAX];
     unsigned count = 0;
 
-    for (unsigned i = 0; i < s->count; i++) {
-        const uint16_t row = s->rows[i];
+    if (v->type == VECTOR_INT) {
+        const struct selection valid = sdb__vector_drop_nulls(v, *s, room);
+        const int64_t *ints = v->ints;
 
-        room[count] = row;
-        if (v->type == VECTOR_INT && !v->nulls) {
-            count += (v->ints[row] != 0) == wanted;
-        } else {
+        for (unsigned i = 0; i < valid.count; i++) {
+            const uint16_t row = valid.rows[i];
+
+            room[count] = row;
+            count += (ints[row] != 0) == wanted;
+        }
+    } else {
+        for (unsigned i = 0; i < s->count; i++) {
+            const uint16_t row = s->rows[i];
             const struct value value = sdb__vector_get(v, row, date);
 
+            room[count] = row;
             count += sdb__value_truth(&value) == wanted;
         }
     }
     *s = (struct selection){room, count};
+}
+
+static sdb_status filter_nulls(struct worker *w, const struct node *node, bool wants_nulls,
+                               struct selection *s, uint16_t *room)
+{
+    struct selection valid;
+    struct vector v;
+
+    TRY(sdb__vector_eval(w, node->args[0], *s, &v));
+    valid = sdb__vector_drop_nulls(&v, *s, w->states[node->id]->rows[0]);
+    if (wants_nulls) {
+        *s = sdb__selection_minus(*s, valid, room);
+    } else {
+        memmove(room, valid.rows, valid.count * sizeof *room);
+        *s = (struct selection){room, valid.count};
+    }
+    return SDB_OK;
 }
 
 static sdb_status filter_like(struct worker *w, const struct node *node, bool wanted,
@@ -104,6 +128,8 @@ sdb_status sdb__vector_filter(struct worker *w, const struct node *node, bool wa
     }
     if (node->kind == NODE_IN && node->code_count)
         return sdb__vector_filter_in(w, node, wanted, s, room);
+    if (node->tagged.op == OP_IS_NULL || node->tagged.op == OP_NOT_NULL)
+        return filter_nulls(w, node, wanted == (node->tagged.op == OP_IS_NULL), s, room);
     if (node->pattern) return filter_like(w, node, wanted, s, room);
     TRY(sdb__vector_eval(w, node, *s, &v));
     sdb__vector_filter_truth(&v, wanted, s, room);

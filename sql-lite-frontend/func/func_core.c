@@ -9,6 +9,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/func/round_real.h"
 #include "sql-lite-frontend/parse/token.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -101,7 +102,7 @@ static sdb_status f_round(ARGS)
     if (fabs(x.r) < 0x1p52) { /* others are whole */
         if (digits == 0) {
             x.r = (double)(int64_t)(x.r + (x.r < 0 ? -0.5 : 0.5));
-        } else {
+        } else if (!round_to_places(x.r, (int)digits, &x.r)) {
             x = round_decimal(x.r, (int)digits);
         }
     }

@@ -162,8 +162,14 @@ static const uint8_t *read_nulls(const struct segment *segment, unsigned block, 
                                  uint8_t *out)
 {
     uint32_t flags[VECTOR_ROWS], any = 0;
+    uint8_t bytes[VECTOR_ROWS];
 
     sdb__ints_read32(&segment->nulls, block, s, flags);
+    if (s.count == VECTOR_ROWS) { /* a fixed count lets the compiler use SIMD */
+        for (unsigned i = 0; i < VECTOR_ROWS; i++) any |= flags[i];
+        for (unsigned i = 0; i < VECTOR_ROWS; i++) bytes[i] = (uint8_t)flags[i];
+        return any ? memcpy(out, bytes, VECTOR_ROWS) : NULL;
+    }
     memset(out, 0, selection_end(s));
     for (unsigned i = 0; i < s.count; i++) {
         out[s.rows[i]] = (uint8_t)flags[s.rows[i]];

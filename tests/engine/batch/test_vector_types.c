@@ -52,7 +52,8 @@ static const char *const real_leaves[] = {"r", "r", "2.5e0"};
 static const char *const real_forms[] = {
     "(@M / @M)", "(@M / 3)", "(@R * @M)", "(@R + 0.5)", "@M::REAL", "@I::REAL", "epoch(@T)",
     "epoch(@T - @T)", "julianday(@T)", "floor(@R)", "ceil(@R)", "abs(@R)", "(- @R)",
-    "CASE WHEN @P THEN @R ELSE 0 END"};
+    "round(@R)", "round(@R, @N)", "round(@I, 1)", "sqrt(@R)", "ln(@I)", "log(@M)", "exp(@R)",
+    "pow(@R, @N)", "pow(@M, 0.5)", "sin(@I)", "CASE WHEN @P THEN @R ELSE 0 END"};
 static const char *const text_leaves[] = {"label", "label", "s", "s", "version"};
 static const char *const text_forms[] = {
     "strftime(@F, @T)", "strftime(@T, @F)", "strftime(@F, @D)", "strftime(@F, @T, @O)",

@@ -4,6 +4,7 @@
 #include "engine/batch/join_index.h"
 #include "engine/batch/memory_pool.h"
 #include "engine/batch/vector_keys.h"
+#include "sql-lite-frontend/func/round_real.h"
 #include "tests/engine/batch/vector_tests.h"
 
 /* Dense selections reach the SIMD loops, and sparse ones the portable loops. */
@@ -170,6 +171,58 @@ START_TEST(timestamps_and_decimals_round_trip)
 }
 END_TEST
 
+/* The C library prints the exact value, and takes only exact ties to even. */
+START_TEST(rounding_agrees_with_printing)
+{
+    uint64_t random = suite_seed("rounding_agrees_with_printing", 1);
+
+    for (unsigned i = 0; i < suite_count(20000, 5000000); i++) {
+        const int places = 1 + (int)(i % 6);
+        const double near_tie = ((double)random_below(&random, 200000) - 99999.5) / pow(10, places);
+        const double r = i % 5 ? near_tie : near_tie * 1.0001;
+        const bool is_tie = fabs(fmod(ldexp(r, places + 1), 2)) == 1;
+        double rounded = 0;
+        char text[64];
+
+        (void)snprintf(text, sizeof text, "%.*f", places, is_tie ? nextafter(r, 2 * r) : r);
+        if (!round_to_places(r, places, &rounded) || rounded != strtod(text, NULL))
+            ck_abort_msg("%.17g to %d places is %.17g", r, places, rounded);
+    }
+}
+END_TEST
+
+START_TEST(integer_kernels_match_their_definitions)
+{
+    uint64_t random = suite_seed("integer_kernels_match_their_definitions", 1);
+    int64_t a[VECTOR_ROWS], b[VECTOR_ROWS], out[VECTOR_ROWS];
+    uint16_t rows[VECTOR_ROWS];
+
+    for (unsigned round = 0; round < suite_count(400, 40000); round++) {
+        const struct selection s = random_selection(&random, rows);
+        const enum arithmetic op = (enum arithmetic)(round % 3);
+        const unsigned shift = round % 2 ? 31 + round % 3 : round % 8;
+        bool fits = true, is_right = true, was_computed;
+
+        for (unsigned i = 0; i < VECTOR_ROWS; i++) {
+            a[i] = (int64_t)random_next(&random) >> shift;
+            b[i] = (int64_t)random_next(&random) >> (shift + i % 2);
+        }
+        was_computed = sdb__compute_ints(op, a, b, s, out);
+        for (unsigned i = 0; i < s.count; i++) {
+            const int64_t x = a[rows[i]], y = b[rows[i]], divisor = (y & INT64_MAX) / 2 + 1;
+            int64_t want;
+
+            fits &= !(op == ARITHMETIC_ADD   ? __builtin_add_overflow(x, y, &want)
+                      : op == ARITHMETIC_SUB ? __builtin_sub_overflow(x, y, &want)
+                                             : __builtin_mul_overflow(x, y, &want));
+            is_right &= !was_computed || out[rows[i]] == want;
+            is_right &= floor_divide(x, divisor_of(divisor)) == x / divisor - (x % divisor < 0);
+        }
+        if (fits != was_computed || !is_right) ck_abort_msg("round %u differs", round);
+    }
+}
+END_TEST
+
 START_TEST(equal_decimals_have_equal_keys)
 {
     static const char *const texts[] = {"12.5", "+12.50", "1250e-2", "012.5000000000000000000000"};
@@ -311,6 +364,8 @@ void add_kernel_cases(Suite *suite)
     tcase_add_test(cases, sums_lose_nothing_to_cancellation);
     tcase_add_test(cases, dates_round_trip_in_text_order);
     tcase_add_test(cases, timestamps_and_decimals_round_trip);
+    tcase_add_test(cases, rounding_agrees_with_printing);
+    tcase_add_test(cases, integer_kernels_match_their_definitions);
     tcase_add_loop_test(cases, equal_decimals_have_equal_keys, 0, 4);
     tcase_add_loop_test(cases, a_join_index_lists_the_rows_of_each_key_in_order, 0, 2);
     tcase_add_loop_test(cases, merged_group_tables_have_each_key_once, 0, 2);
