@@ -229,7 +229,7 @@ static bool unnest_exists(struct typed_query *q, struct select *select, bool is_
 /* What an aggregate returns for no rows. False: that is not known here. */
 static bool empty_result(const struct function *function, struct value *out)
 {
-    static const char *const null_if_empty[] = {"avg", "max", "min", "sum"};
+    static const char *const null_if_empty[] = {"avg", "decimal_sum", "max", "min", "sum"};
     bool exists;
 
     *out = value_null();
@@ -240,6 +240,12 @@ static bool empty_result(const struct function *function, struct value *out)
     return out->type != VALUE_NULL;
 }
 
+/* The collation that a DECIMAL or INTERVAL has by its type stays with a subquery's result. */
+static bool is_written_collate(const struct expr *x)
+{
+    return x->kind == EXPR_COLLATE && !(x->was_column && strict_is_own(x->strict));
+}
+
 /* Replaces each aggregate call by a column of the new source. False: something else needs a row. */
 static bool take_aggregate(void *context, struct expr *x)
 {
@@ -247,7 +253,7 @@ static bool take_aggregate(void *context, struct expr *x)
     struct expr *call, *column, *empty;
     bool exists;
 
-    if (x->select || x->kind == EXPR_COLLATE) return false;
+    if (x->select || is_written_collate(x)) return false;
     if (x->kind == EXPR_COLUMN) return x->source == u->number;
     if (x->kind != EXPR_CALL || x->function->scalar) return true;
     empty = sdb__parse_alloc(u->p, sizeof *empty);
@@ -273,7 +279,7 @@ static bool take_aggregate(void *context, struct expr *x)
 static bool has_no_collate(void *context, struct expr *x)
 {
     (void)context;
-    return x->kind != EXPR_COLLATE;
+    return !is_written_collate(x);
 }
 
 static void unnest_scalar(struct typed_query *q, struct expr *x)

@@ -318,6 +318,28 @@ START_TEST(ordinary_code_runs_inside_the_pipeline)
 }
 END_TEST
 
+START_TEST(subqueries_of_decimals_become_joins)
+{
+    static const char *const conditions[] = {
+        "p = (SELECT min(p) FROM e g WHERE g.i = e.i)",
+        "(SELECT max(p) FROM e g WHERE g.whole = e.whole) < p * 2",
+        "id > (SELECT 0.5 * sum(p) FROM e g WHERE g.id = e.i)",
+        "(SELECT sum(q) FROM e g WHERE g.id = e.i) IS NULL",
+        "(SELECT max(whole) FROM e g WHERE g.id = e.i) > 9",
+        "(SELECT max(ms) - min(ms) FROM e g WHERE g.i = e.i) > t - ms"};
+    char query[256];
+
+    open_typed_tables(true);
+    run_on_each("DELETE FROM e WHERE id > 100 AND id % 9");
+    for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
+        (void)snprintf(query, sizeof query, "SELECT id FROM e WHERE %s", conditions[i]);
+        ck_assert_msg(agrees(query), "%s", query);
+        expect_plan(query, "VECTOR SCAN g");
+    }
+    close_typed_tables();
+}
+END_TEST
+
 /* With _i there are so few series that each is divided by time. Some rows stay pending. */
 START_TEST(series_tables_agree_with_row_tables)
 {
@@ -362,6 +384,7 @@ int main(void)
 
     tcase_set_timeout(cases, 600);
     tcase_add_loop_test(cases, expressions_agree_with_row_tables, 0, 2);
+    tcase_add_test(cases, subqueries_of_decimals_become_joins);
     tcase_add_test(cases, ordinary_code_runs_inside_the_pipeline);
     tcase_add_loop_test(cases, series_tables_agree_with_row_tables, 0,
                         suite_runs_large_cases() ? 2 : 1);
