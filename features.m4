@@ -48,9 +48,11 @@ SDB_FEATURE([archive], [], [services/replication/archive/store tools/commands/re
 SDB_FEATURE([server], [archive document graph series], [engine/net services/core services/client
   services/server services/protocols/rest services/protocols/live services/cluster/peer
   services/cluster/node services/cluster/members services/cluster/shard services/cluster/gossip
+  services/cluster/backup
   services/cluster/prepared services/replication/replica services/replication/crdt
   services/replication/archive/http tools/commands/server tools/commands/cluster/members],
-  [service:cluster service:shard service:gossip service:archive service:replica service:kv
+  [service:cluster service:shard service:cluster_backup
+  service:gossip service:archive service:replica service:kv
   service:query service:prepared service:docs service:series service:crdt service:clocks
   service:system service:live service:outbound tool:server tool:cluster], [], [serve token s3
   statements cluster replica url:http])

@@ -39,7 +39,7 @@ const struct data_kind sdb__kind_redis = {
 
 /* The file has only the catalog, which lists them even on a member without shard files. */
 const struct data_kind sdb__kind_shards = {
-    {"sharded-keyspaces", 0, "export it from the cluster with GET /v1/kv/KEYSPACE"},
+    {"sharded-keyspaces", 0, "use 'sdb cluster backup', or export it with GET /v1/kv/KEYSPACE"},
     .keyspaces = KIND_NAMES("sdb/shards"), .remote_noun = "sharded keyspace",
     .catalog = {"name/", 5},
     .drop_advice = "use 'sdb cluster drop-keyspace'; in a file that has left its cluster, the "

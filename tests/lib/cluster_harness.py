@@ -259,11 +259,17 @@ class Cluster:
             raise
         return self
 
+    def without_waiting(self):
+        """A context manager that only stops the nodes, for a caller that starts them itself."""
+        stack = contextlib.ExitStack()
+        stack.push(self)
+        return stack
+
     def __exit__(self, failure, *_):
         self.isolated = None
         for node in self.running():
             node.process.send_signal(signal.SIGCONT)
             status = node.stop(signal.SIGKILL if failure else signal.SIGTERM)
             assert failure or status == 0, (status, node.log())
-        for node in self.nodes if failure else []:
+        for node in [node for node in self.nodes if failure and node.process]:
             print(f"--- {node.name}\n{node.log()[-3000:]}")

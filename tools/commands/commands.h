@@ -86,6 +86,8 @@ int export_separator(const struct tool *tool, const struct args *args, char *sep
 int restore_file(struct tool *tool, const char *backup, const char *file, bool force);
 /* cmd_restore where options ask for more than the backup. */
 int restore_forward(struct tool *tool, const struct args *args);
+/* Reads a time for --until, in Unix milliseconds. False if it is malformed or ambiguous. */
+bool restore_read_time(const char *text, uint64_t *out_ms);
 int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json);
 void backup_report(const char *target, uint64_t bytes, double seconds, bool json);
 /* Syncs the folder that holds `path`, so that its names are on disk. */

@@ -25,7 +25,7 @@ static bool read_number(const char *text, uint64_t *out)
 }
 
 /* A restore point must be unambiguous: it has an offset, and seconds or milliseconds in full. */
-static bool read_time(const char *text, uint64_t *out_ms)
+bool restore_read_time(const char *text, uint64_t *out_ms)
 {
     struct timestamp time;
 
@@ -45,7 +45,7 @@ static int read_until(struct tool *tool, const char *text, sdb_restore_options *
     else if (strncmp(text, "lsn:", 4) == 0)
         good = read_number(text + 4, &options->until_lsn);
     else
-        good = read_time(text, &options->until_ms);
+        good = restore_read_time(text, &options->until_ms);
     if (good) return STATUS_DONE;
     return tool_misuse(tool,
                        "--until must be a time such as 2026-01-31T12:34:56.789Z or "

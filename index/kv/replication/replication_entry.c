@@ -11,6 +11,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/replication/replication_time.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
 
@@ -160,4 +161,13 @@ sdb_status sdb__entries_write(struct entry_writer *w, const struct write_set *wr
     if (merged) TRY(sdb__commit_each_op(merged, write_op, w));
     w->head.flags |= ENTRY_LAST;
     return end_entry(w);
+}
+
+uint64_t sdb__replication_entry_time(sdb_slice entry, uint64_t term)
+{
+    struct entry_head head = {0};
+    struct bytes payload;
+
+    if (!entry.size || sdb__entry_parse(entry, &head, &payload) != SDB_OK) return 0;
+    return head.term == term && head.flags & ENTRY_FIRST ? head.time_ms : 0;
 }

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/replication/replication_time.h"
 #include "index/kv/txn/commit_steps.h"
 
 /* The entry buffer is kept between commits up to this size. */
@@ -133,6 +134,23 @@ static sdb_status emit_to_log(void *context, const struct entry_head *head, sdb_
                 sdb_status_text(status));
 }
 
+void sdb__replication_set_time(sdb_replication *r, uint64_t time_ms, bool replaces_clock)
+{
+    atomic_store(&r->ignores_clock, replaces_clock);
+    atomic_store(&r->min_time_ms, time_ms);
+}
+
+static uint64_t choose_time(const sdb_replication *r)
+{
+    const uint64_t now_ms = r->db->commit_ms, min_ms = atomic_load(&r->min_time_ms);
+    const uint64_t last_ms = r->last_pending ? r->last_pending->time_ms : r->record.time_ms;
+
+    if (!min_ms) return now_ms;
+    return later_time_ms(atomic_load(&r->ignores_clock) ? min_ms
+                                                        : later_time_ms(now_ms, min_ms, now_ms),
+                         last_ms, now_ms);
+}
+
 static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
 {
     sdb_replication *r = p->r;
@@ -151,6 +169,7 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
     writer = last ? writer_after(r, last->sequence, last->checksum)
                   : writer_after(r, r->record.sequence, r->record.checksum);
     writer.emit = emit_to_log;
+    pending->time_ms = writer.head.time_ms = choose_time(r);
     if (status == SDB_OK) status = sdb__entries_write(&writer, p->writes, merged_of(p));
     trim_buffer(r);
     if (status != SDB_OK) {

@@ -71,6 +71,8 @@ struct sdb_replication {
     _Atomic sdb_replication_role role; /* changed under `lock` */
     _Atomic uint32_t keyspace_mark;    /* sdb__replication_take_mark */
     _Atomic uintptr_t loop_thread;
+    _Atomic uint64_t min_time_ms; /* these two are from sdb__replication_set_time */
+    _Atomic bool ignores_clock;
     sdb_replication_options options; /* changed under all three locks */
 
     pthread_mutex_t apply_lock;
@@ -158,7 +160,7 @@ SDB_MUST_USE sdb_status sdb__replication_apply_stage(sdb_replication *r, struct 
 /* ---- replication_pending.c: all under commit_lock ---- */
 struct pending_commit {
     struct pending_commit *next;
-    uint64_t serial, term, sequence, checksum, bytes;
+    uint64_t serial, term, sequence, checksum, time_ms, bytes;
     bool is_step;
     struct arena memory;
     struct pending_key *keys;   /* newest first */

@@ -190,7 +190,8 @@ static sdb_status open_member(struct cluster *cluster)
         return FAIL(SDB_INVALID, "a cluster syncs every commit; durability must be always");
     sdb_archive_stat(server->db, &archive);
     if (archive.role != SDB_ARCHIVE_NONE)
-        return FAIL(SDB_INVALID, "a member of a cluster cannot have an S3 archive");
+        return FAIL(SDB_INVALID, "open a member's database without an archive, and set archive.url "
+                                 "for the server instead");
     return sdb__cluster_open(cluster, &options);
 }
 

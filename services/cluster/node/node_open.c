@@ -11,6 +11,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/replication/replication_time.h"
 #include "services/cluster/node/node_files.h"
 #include "services/cluster/node/node_state.h"
 
@@ -68,7 +69,9 @@ static sdb_status open_replication(struct raft_node *node)
         .entry_max_bytes = node->options.chunk_bytes, .commit_max_bytes = NODE_MAX_TXN_BYTES,
         .pending_max_bytes = node->options.max_pending_bytes};
 
-    return sdb_replication_open(node->options.db, &options, &node->replication);
+    TRY(sdb_replication_open(node->options.db, &options, &node->replication));
+    sdb__replication_set_time(node->replication, 1, false); /* a backup needs times in order */
+    return SDB_OK;
 }
 
 /* Creates the log if there is none. Otherwise it compacts or resets it. */
@@ -476,6 +479,7 @@ void sdb__node_halt(struct raft_node *node)
     sdb__node_worker_stop(&node->copy_worker);
     sdb_transfer_close(node->source.transfer);
     sdb_transfer_close(node->receiver.transfer);
+    for (size_t i = 0; i < NODE_MAX_READERS; i++) sdb_transfer_close(node->readers[i].transfer);
     sdb_replication_close(node->replication);
     if (leave_files(node) != SDB_OK)
         sdb__node_log(node, NODE_LOG_WARN, "while stopping: %s", sdb_errmsg());

@@ -12,6 +12,7 @@
 #include <sdb/replication.h>
 
 #include "services/cluster/node/node_codec.h"
+#include "services/cluster/node/node_export.h"
 #include "services/cluster/node/node_keepalive.h"
 #include "services/cluster/node/node_worker.h"
 #include "services/cluster/node/raft_log.h"
@@ -123,6 +124,19 @@ struct snapshot_receiver {
     struct member_table stepped_table; /* of the last snapshot that the core was given */
 };
 
+/* A backup that reads from this member. */
+struct export_reader {
+    struct raft_node *node;
+    uint64_t id; /* 0: unused */
+    uint64_t used_ns, held_index;
+    struct node_job job; /* replaces and owns the next three fields */
+    bool creates;        /* otherwise it only deletes */
+    sdb_transfer *transfer;
+    sdb_transfer_info info;
+    sdb_status failure; /* of the last job */
+    char error[NODE_ERROR_MAX];
+};
+
 struct node_join {
     struct net_address seeds[NODE_MAX_SEEDS];
     size_t seed_count, next_seed;
@@ -174,6 +188,7 @@ struct raft_node {
     struct node_shared shared;
     struct snapshot_source source;
     struct snapshot_receiver receiver;
+    struct export_reader readers[NODE_MAX_READERS];
     struct node_join join;
     char folder[]; /* of the log */
 };
@@ -325,6 +340,11 @@ bool sdb__node_is_handing_over(const struct raft_node *node);
 void sdb__node_waits_run(struct raft_node *node);
 /* Ends the waits whose time is up, or all of them if the node has halted. */
 void sdb__node_waits_expire(struct raft_node *node);
+
+/* node_export.c */
+/* The index up to which backups allow the log to be compacted. */
+uint64_t sdb__node_export_limit(const struct raft_node *node);
+void sdb__node_export_tick(struct raft_node *node);
 
 /* node_snapshot_send.c and node_snapshot_receive.c */
 void sdb__node_source_init(struct raft_node *node);

@@ -466,6 +466,7 @@ static void tick(void *context)
     if (!node->raft) return;
     sdb__node_members_tick(node);
     sdb__node_source_tick(node);
+    sdb__node_export_tick(node);
     if (!node->options.has_no_threads && !node->options.send) report_alive(node);
 }
 

@@ -8,7 +8,8 @@
  * configuration whose quorum no longer exists.
  *
  * Compaction first makes the database durable, on another worker, and then drops whole segments.
- * It keeps `retained_log_bytes`, and for a member that is catching up, CATCH_UP_FACTOR times that.
+ * It keeps `retained_log_bytes`, and for a member or a backup that lags, CATCH_UP_FACTOR times
+ * that.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -166,7 +167,8 @@ static uint64_t compaction_point(const struct raft_node *node, uint64_t max_inde
 
     if (max_index > applied) max_index = applied;
     if (max_index > transfers) max_index = transfers;
-    needed = max_index;
+    needed = sdb__node_export_limit(node);
+    if (needed > max_index) needed = max_index;
     for (size_t i = 0; i < node->table.count; i++) {
         const uint64_t id = node->table.records[i].peer.id;
         sdb_raft_progress progress = {.size = sizeof progress};

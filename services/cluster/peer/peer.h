@@ -43,7 +43,9 @@ enum peer_channel {
     PEER_CHANNEL_SHARD_RAFT = 12, /* this and the next two: channels 0 to 3 of all shard groups */
     PEER_CHANNEL_SHARD_LOG = 13,
     PEER_CHANNEL_SHARD_SNAPSHOT = 14,
+    PEER_CHANNEL_SHARD_RELAY = 15, /* link reports, and shard calls by way of a third node */
     PEER_CHANNEL_LEADERLESS = 20,
+    PEER_CHANNEL_LEADERLESS_BACKUP = 21,
     PEER_CHANNEL_S3 = 23, /* raw streams with forwarded S3 writes */
     PEER_CHANNEL_COUNT = 32 /* the other numbers below this one are free */
 };

@@ -8,10 +8,14 @@
  *
  * The second phase of a commit does not start a batch unless a request waits for a lock. It runs
  * at the front of the next one, so under load it costs no sync of its own.
+ *
+ * A batch takes its time from the host's hybrid clock before it runs, so its replies can carry
+ * that.
  */
 #include <sdb/replication.h>
 #include <stdio.h>
 
+#include "index/kv/replication/replication_time.h"
 #include "services/core/write_batch.h"
 #include "services/cluster/shard/host_state.h"
 
@@ -84,6 +88,10 @@ static sdb_status run_request(struct group_replica *replica, struct group_store 
         store->reply.version = sdb__node_status(replica->node)->cluster_id;
         store->reply.flags = sdb__group_is_settled(replica) ? SHARD_SETTLED : 0;
     }
+    if (request->message.type == SHARD_MARK) {
+        store->reply.version = sdb__node_status(replica->node)->cluster_id;
+        store->reply.number = replica->applied_index;
+    }
     sdb__shard_write_reply(host, request->message.call, store->reply, &request->reply);
     return request->reply.failed ? SDB_NOMEM : SDB_OK;
 }
@@ -101,6 +109,10 @@ static sdb_status run_requests(struct group_replica *replica, struct group_store
     replica->has_waiters = false;
     while (at != &replica->queue && bytes < BATCH_BYTES && store->rows_examined < PAGE_ROWS) {
         struct request *request = request_of(at);
+        /* A mark's entry has nothing else, so that an archive can tell that the group is idle. */
+        const bool is_alone = request->message.type == SHARD_MARK && request->message.number;
+
+        if (is_alone && !link_is_alone(&replica->batch)) break;
         const sdb_status status = run_request(replica, store, request);
 
         at = at->next;
@@ -110,6 +122,7 @@ static sdb_status run_requests(struct group_replica *replica, struct group_store
         link_remove(&request->link);
         link_append(&replica->batch, &request->link);
         bytes += request->size + request->reply.buffer.size + store->intent.buffer.size;
+        if (is_alone) break;
     }
     replica->has_work = at != &replica->queue;
     return SDB_OK;
@@ -140,6 +153,17 @@ static void end_batch(void *context, sdb_status status)
     if (replica->has_work) sdb__group_wake(replica);
 }
 
+static void choose_batch_time(struct group_replica *replica)
+{
+    sdb_replication *replication = sdb_replication_of(replica->db);
+    sdb_replication_info info = {.size = sizeof info};
+
+    sdb_replication_stat(replication, &info);
+    replica->applied_index = info.applied.index;
+    sdb__replication_set_time(replication, sdb__shard_advance_clock(replica->host, info.time_ms),
+                              true);
+}
+
 static sdb_status start_batch(struct group_replica *replica)
 {
     struct group_store store = {.catalog = sdb__shard_host_catalog(replica->host),
@@ -150,6 +174,7 @@ static sdb_status start_batch(struct group_replica *replica)
     TRY(check_nothing_pending(replica));
     TRY(sdb__group_rows(replica, &store.rows));
     TRY(sdb_txn_begin(replica->db, SDB_TXN_WRITE, &store.txn));
+    choose_batch_time(replica);
     status = sdb__group_store_end(&store, run_requests(replica, &store));
     if (status != SDB_OK || link_is_alone(&replica->batch)) {
         sdb_txn_abort(store.txn);
@@ -182,6 +207,19 @@ void sdb__group_wake(struct group_replica *replica)
     else sdb__loop_defer(replica->host->loop, &replica->batch_task);
 }
 
+/* What it reads is committed, so it needs no batch. */
+static void answer_export(struct group_replica *replica, const struct peer_node *from,
+                          const struct shard_message *message)
+{
+    struct text_writer ops = {.allocator = replica->host->allocator}, reply = {0};
+
+    sdb__shard_write_reply(replica->host, message->call,
+                           sdb__group_export(replica->node, message, &ops), &reply);
+    writer_done(&ops);
+    if (!reply.failed) sdb__shard_send_reply(replica->host, from, written_bytes(&reply));
+    writer_done(&reply);
+}
+
 sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_node *from,
                              const struct shard_message *message, sdb_slice bytes)
 {
@@ -190,6 +228,10 @@ sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_no
     struct request *request;
 
     TRY(check_leader(replica));
+    if (message->type >= SHARD_COPY) {
+        answer_export(replica, from, message);
+        return SDB_OK;
+    }
     if (replica->queued_count >= share * MAX_QUEUED ||
         replica->queued_bytes >= share * MAX_QUEUED_BYTES)
         return FAIL(SDB_BUSY, "its queue has reached %d requests or %d bytes", MAX_QUEUED,

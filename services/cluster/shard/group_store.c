@@ -222,6 +222,9 @@ static sdb_status dispatch(struct group_store *store, const struct shard_message
     case SHARD_CLEAN: return sdb__group_move(store, request, first_sequence);
     case SHARD_COLLECT: return collect(store);
     case SHARD_STATUS: return estimate_keys(store);
+    case SHARD_MARK:
+        store->state.sequence += request->number != 0;
+        return SDB_OK;
     default: return sdb__group_transact(store, request);
     }
 }

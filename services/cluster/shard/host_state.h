@@ -26,6 +26,7 @@ struct group_replica {
     bool is_confirming; /* the batch changed nothing, and waits for a read barrier */
     bool is_in_doubt;   /* a commit has timed out, and may still be pending */
     uint64_t batch_term, inherited_sequence;
+    uint64_t applied_index; /* before the batch */
     struct net_task batch_task;
     struct node_wait batch_wait;
 
@@ -81,6 +82,7 @@ struct shard_host {
     struct net_link calls[CALL_BUCKETS];
     size_t call_count, recovery_count;
     uint64_t last_call, last_txn_time;
+    uint64_t clock_ms; /* no earlier than any commit that this node has heard of */
     struct shard_stats stats;
     struct shard_controller controller;
     struct group_slot slots[SDB_SHARD_MAX_GROUPS + 1];
@@ -126,6 +128,10 @@ static inline bool replica_is_recognized(const struct group_replica *replica)
 /* shard_host.c */
 /* Makes the main database current soon, because another node has a later catalog. */
 void sdb__shard_catch_up(struct shard_host *host);
+/* Like sdb__shard_host_catalog, but fails unless host->catalog is then the applied one. */
+sdb_status sdb__shard_read_catalog(struct shard_host *host);
+/* Moves the hybrid clock to the wall clock, or to a later `time_ms`, and returns it. */
+uint64_t sdb__shard_advance_clock(struct shard_host *host, uint64_t time_ms);
 /* Logs sdb_errmsg() after `what`. */
 void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what);
 
@@ -164,6 +170,10 @@ sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_no
 /* Runs the queue at the end of this turn or of the current batch; a follower refuses it. */
 void sdb__group_wake(struct group_replica *replica);
 sdb_status sdb__group_rows(const struct group_replica *replica, sdb_keyspace **out_rows);
+
+/* group_export.c: answers SHARD_COPY or SHARD_LOG. The reply borrows from `ops` or sdb_errmsg(). */
+struct shard_message sdb__group_export(struct raft_node *node, const struct shard_message *request,
+                                       struct text_writer *ops);
 
 /* group_leader.c */
 /* The node of the leader that this replica knows, or 0. */

@@ -87,6 +87,7 @@ static void on_reply(struct shard_host *host, uint64_t from, const struct shard_
     while (at != bucket && call_of(at)->id != reply->call) at = at->next;
     if (at == bucket || call_of(at)->target != from) return;
     call = call_of(at);
+    (void)sdb__shard_advance_clock(host, reply->txn.random);
     if (reply->epoch > host->catalog->epoch) sdb__shard_catch_up(host);
     if (reply->status == SDB_READONLY ||
         (reply->status == SDB_IN_DOUBT && call->type > SHARD_DECIDE)) {
@@ -103,6 +104,7 @@ static void on_request(struct shard_host *host, const struct peer_node *from,
     struct group_replica *replica = host_replica(host, request->group);
     sdb_status status;
 
+    (void)sdb__shard_advance_clock(host, request->node);
     if (request->epoch > host->catalog->epoch &&
         request->epoch > sdb__shard_host_catalog(host)->epoch) {
         sdb__shard_catch_up(host);
@@ -143,6 +145,7 @@ void sdb__shard_write_reply(struct shard_host *host, uint64_t call, struct shard
 {
     reply.call = call;
     reply.epoch = host->catalog->epoch;
+    reply.txn.random = host->clock_ms;
     out->allocator = host->allocator;
     sdb__shard_write_message(out, &reply);
 }
@@ -286,6 +289,7 @@ sdb_status sdb__shard_call(struct shard_host *host, struct shard_message request
     if (group_is_lost(&host->catalog->groups[request.group]))
         return FAIL(SDB_BUSY, "the data of group %u is missing; " GROUP_LOST_ADVICE, request.group);
     request.epoch = host->catalog->epoch;
+    request.node = host->clock_ms;
     sdb__shard_write_message(&out, &request);
     status = out.failed ? SDB_NOMEM : new_call(host, done, context, &call);
     if (!call) {

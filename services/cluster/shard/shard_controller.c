@@ -10,6 +10,7 @@
  * The shard changes its group between FROZEN and CLEANING. The controller has no durable state of
  * its own. Each edit is based on replies from one epoch, and commits only if that is still current.
  */
+#include "index/kv/replication/replication_time.h"
 #include "services/cluster/shard/host_state.h"
 
 /* A shard whose writers outrun this many pages of its change log is frozen anyway. */
@@ -41,6 +42,8 @@ static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
     if (host->is_stopped || !host->store || sdb__node_is_applying_large(host->options.main_node) ||
         sdb_txn_begin(host->main->db, SDB_TXN_WRITE, &txn) != SDB_OK)
         return false;
+    sdb__replication_set_time(sdb_replication_of(host->main->db),
+                              sdb__shard_advance_clock(host, 0), false);
     controller->commit = (struct node_wait){.done = on_committed, .context = host};
     if (sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog) == SDB_OK &&
         catalog->epoch == epoch && change(host, catalog) &&

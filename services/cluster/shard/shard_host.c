@@ -2,6 +2,8 @@
 /* shard_host.c: starts and stops a host, runs its tick, and keeps its copy of the catalog. */
 #include <stdio.h>
 
+#include "engine/base/mutant.h"
+#include "index/kv/replication/replication_time.h"
 #include "services/cluster/shard/host_state.h"
 
 void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what)
@@ -12,8 +14,18 @@ void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what)
     host->options.log(host->options.context, NODE_LOG_WARN, group, line);
 }
 
+uint64_t sdb__shard_advance_clock(struct shard_host *host, uint64_t time_ms)
+{
+    const uint64_t now_ms = sdb__loop_unix_ns(host->loop) / NET_MS;
+
+    if (MUTANT(shard_clock_ignores_others)) time_ms = 0;
+    host->clock_ms = later_time_ms(later_time_ms(now_ms, host->clock_ms, now_ms), time_ms, now_ms);
+    return host->clock_ms;
+}
+
 static sdb_status reload_catalog(struct shard_host *host)
 {
+    sdb_replication_info info = {.size = sizeof info};
     struct shard_catalog *catalog = NULL;
     sdb_txn *txn = NULL;
     sdb_status status;
@@ -22,9 +34,23 @@ static sdb_status reload_catalog(struct shard_host *host)
     status = sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog);
     sdb_txn_abort(txn);
     TRY(status);
-    sdb__shard_catalog_free(host->catalog);
-    host->catalog = catalog;
-    return SDB_OK;
+    status = sdb_replication_peek(host->main->db, &info);
+    (void)sdb__shard_advance_clock(host, info.time_ms);
+    sdb__shard_catalog_free(status == SDB_OK ? host->catalog : catalog);
+    if (status == SDB_OK) host->catalog = catalog;
+    return status;
+}
+
+sdb_status sdb__shard_read_catalog(struct shard_host *host)
+{
+    sdb_keyspace *store = NULL;
+    sdb_status status;
+
+    if (host->is_stopped) return FAIL(SDB_CANCELLED, "the server is shutting down");
+    status = sdb_keyspace_open(host->main->db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &store);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    host->store = store;
+    return sdb__shard_catalog_epoch(store) > host->catalog->epoch ? reload_catalog(host) : SDB_OK;
 }
 
 /* An old catalog is safe, because each group checks a request against its own. */

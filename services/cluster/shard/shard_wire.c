@@ -87,7 +87,7 @@ void sdb__shard_write_message(struct text_writer *out, const struct shard_messag
 static void read_fields(struct field_reader *in, struct shard_message *out)
 {
     if (sdb__shard_read_number(in, PROTOCOL_VERSION) != PROTOCOL_VERSION) in->failed = true;
-    out->type = (enum shard_message_type)sdb__shard_read_number(in, SHARD_STATUS);
+    out->type = (enum shard_message_type)sdb__shard_read_number(in, SHARD_LOG);
     out->status =
         (sdb_status)(SDB_EXISTS - (int)sdb__shard_read_number(in, SDB_EXISTS - SDB_IN_DOUBT));
     out->flags = (unsigned)sdb__shard_read_number(in, UINT8_MAX);

@@ -82,7 +82,11 @@ enum shard_message_type {
     SHARD_IMPORT,  /* ops, lower, upper: the cursors before and after them -> lower: the cursor */
     SHARD_CLEAN,   /* lower: a cursor -> lower: the next cursor */
     SHARD_COLLECT, /* deletes the data of dropped keyspaces */
-    SHARD_STATUS   /* -> number: about how many keys; version: the group's Raft cluster id */
+    SHARD_STATUS,  /* -> number: about how many keys; version: the group's Raft cluster id */
+    /* These are for a backup, whose id is txn.random. Its data is the values of `ops`, joined. */
+    SHARD_MARK, /* number: 1 to commit an entry -> number: the applied index; version: as above */
+    SHARD_COPY, /* version: the copy or 0; number: an offset -> ops, version, number: its index */
+    SHARD_LOG   /* version: as for STATUS; number: an index; txn.time -> ops, number: the next */
 };
 
 enum {
@@ -101,6 +105,8 @@ struct txn_id {
 };
 
 /*
+ * The sender's hybrid clock is in `node` of a request, and in txn.random of a reply.
+ *
  * A reply that has failed has the error message in `lower`. Some statuses have a special meaning:
  *   SDB_READONLY    The request has not run. Send it to the leader, which `node` may name.
  *   SDB_BUSY        It has changed nothing. Route it again with a catalog of at least `epoch`.

@@ -19,6 +19,7 @@
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
+#include "services/cluster/backup/backup_extension.h"
 #include "services/cluster/node/node.h"
 #include "services/objects/http/object_transfer.h"
 
@@ -376,6 +377,10 @@ static void stop_service(void *state)
 {
     on_leadership(state, false);
 }
+
+const struct external_data sdb__external_drives = {
+    sdb__objects_list_blobs, sdb__objects_next_block, sdb__objects_free_export,
+    sdb__objects_absorb_blobs};
 
 const struct service sdb__service_objects = {
     .name = "objects",

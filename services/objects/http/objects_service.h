@@ -28,4 +28,10 @@ sdb_status sdb__drive_call_node(sdb_db *db, const char *url, const struct drive_
 uint64_t sdb__drive_cluster_id(sdb_db *db);
 void sdb__drive_set_cluster_id(struct drive_clients *clients, uint64_t cluster_id);
 
+/* objects_backup.c: the members of `struct external_data`. */
+sdb_status sdb__objects_list_blobs(sdb_db *db, uint64_t since_ms, void **state);
+sdb_status sdb__objects_next_block(void *state, sdb_slice *out_key, sdb_slice *out_value);
+void sdb__objects_free_export(void *state);
+sdb_status sdb__objects_absorb_blobs(sdb_db *db, sdb_db *pieces_db, sdb_keyspace *pieces);
+
 #endif

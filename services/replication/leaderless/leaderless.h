@@ -13,6 +13,8 @@ extern const struct service sdb__service_leaderless;
 
 /* The rest is private to services/replication/leaderless. */
 
+#define LEADERLESS_STORAGE_PREFIX "sdb/leaderless/"
+
 enum { LEADERLESS_KEYSPACES_MAX = 64, LEADERLESS_NAME_MAX = 64 };
 
 struct leaderless_keyspace {
@@ -33,6 +35,7 @@ struct leaderless {
     unsigned keyspace_count;
     struct peer_transport *peers; /* NULL once the service has stopped */
     struct net_tls *tls_server, *tls_client;
+    struct leaderless_backups *backups;
 };
 
 /* leaderless_settings.c */

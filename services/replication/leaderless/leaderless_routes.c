@@ -4,8 +4,9 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "services/core/api_job.h"
 #include "services/core/metrics.h"
-#include "services/replication/leaderless/leaderless.h"
+#include "services/replication/leaderless/leaderless_backup.h"
 #include "services/replication/multileader/http/sync_service.h"
 
 enum { KEYSPACE, KEY }; /* the captures */
@@ -186,5 +187,9 @@ const struct route sdb__leaderless_routes[] = {
     {"GET", "/v1/leaderless", SDB_ROLE_READ, ROUTE_LOCAL, get_status, NULL,
      .summary = "Show the leaderless keyspaces, their counters and the members",
      .reply = {CONTENT_JSON, SCHEMA_ANY_OBJECT}},
+    {"GET", "/v1/cluster/backup", SDB_ROLE_ADMIN, ROUTE_LOCAL, sdb__api_job_handle,
+     &sdb__leaderless_backup_job,
+     .summary = "Download a backup of this file and of every member's leaderless keys",
+     .reply = {CONTENT_OCTETS, NULL}},
     {.method = NULL},
 };

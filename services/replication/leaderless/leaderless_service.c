@@ -9,11 +9,10 @@
 
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
+#include "services/cluster/backup/backup_extension.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/replication/leaderless/leaderless.h"
-
-#define STORAGE_PREFIX "sdb/leaderless/"
+#include "services/replication/leaderless/leaderless_backup.h"
 
 /* ---- sending ------------------------------------------------------------------------------ */
 
@@ -184,6 +183,7 @@ static void stop(void *state)
 {
     struct leaderless *service = state;
 
+    sdb__leaderless_backups_stop(service);
     sdb__peer_close(service->peers);
     service->peers = NULL;
     for (unsigned i = 0; i < service->keyspace_count; i++) {
@@ -198,6 +198,7 @@ static void free_service(void *state)
 
     for (unsigned i = 0; i < service->keyspace_count; i++)
         sdb_quorum_free(service->keyspaces[i].quorum);
+    sdb__leaderless_backups_free(service);
     sdb__tls_free(service->tls_server);
     sdb__tls_free(service->tls_client);
     sdb__arena_done(&service->names);
@@ -207,13 +208,13 @@ static void free_service(void *state)
 /* The first step compares the policy with the stored one. */
 static sdb_status open_storage(struct leaderless_keyspace *keyspace)
 {
-    char name[sizeof STORAGE_PREFIX + LEADERLESS_NAME_MAX];
+    char name[sizeof LEADERLESS_STORAGE_PREFIX + LEADERLESS_NAME_MAX];
     sdb_quorum_event event = {.type = SDB_QUORUM_TICK};
     sdb_quorum_output output;
     sdb_status status;
 
     keyspace->timer = (struct net_timer){.run = on_timer, .context = keyspace};
-    (void)snprintf(name, sizeof name, STORAGE_PREFIX "%s", keyspace->name);
+    (void)snprintf(name, sizeof name, LEADERLESS_STORAGE_PREFIX "%s", keyspace->name);
     TRY(sdb_keyspace_open(keyspace->owner->server->db, name, 0, &keyspace->storage));
     status = commit_step(keyspace, &event, &output);
     return status ? sdb__status_add(status, "leaderless.keyspaces: %s", keyspace->name) : SDB_OK;
@@ -236,6 +237,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     status = sdb__leaderless_configure(service);
     for (unsigned i = 0; i < service->keyspace_count && status == SDB_OK; i++)
         status = open_storage(&service->keyspaces[i]);
+    if (status == SDB_OK) status = sdb__leaderless_backups_start(service);
     if (status != SDB_OK) {
         sdb__peer_close(service->peers);
         free_service(service);
@@ -248,6 +250,8 @@ static sdb_status start(sdb_server *server, void **out_state)
     *out_state = service;
     return SDB_OK;
 }
+
+const struct versioned_data sdb__versioned_leaderless = {sdb__leaderless_merge};
 
 const struct service sdb__service_leaderless = {
     .name = "leaderless", .settings = sdb__leaderless_settings, .routes = sdb__leaderless_routes,

@@ -184,7 +184,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
     tool->options.durability = SDB_DURABILITY_NONE;
-    if (!done) done = archive_prepare_open(tool, config);
+    if (!done) done = archive_prepare_open(tool, args->operand[0].text, config);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
     if (done) return done;
     raise_file_limit();

@@ -134,6 +134,7 @@ static sdb_status start(sdb_server *server, void **out_state)
     struct archive_service *service;
 
     *out_state = NULL;
+    if (server->node) return SDB_OK; /* services/cluster/backup archives a cluster */
     if (role == SDB_ARCHIVE_NONE && *sdb__setting_text(server, "archive.url"))
         return FAIL(SDB_INVALID, "archive.url is set, but the database was not opened with "
                                  "sdb_archive_open");

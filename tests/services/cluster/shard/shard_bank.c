@@ -44,6 +44,7 @@ struct bank {
     unsigned issued;
     size_t acknowledged;
     int64_t balances[ACCOUNTS]; /* of the last audit */
+    uint64_t fault_gap_ms, chaos_ms;
 };
 
 static struct shard_op account_op(enum shard_op_type type, unsigned account, int64_t amount)
@@ -345,25 +346,29 @@ static void inject_fault(struct shard_sim *sim)
     host->resume_ms = run->now_ms + sim_below(run, 4 * (uint64_t)HOST_ELECTION_MS);
 }
 
-static void run_chaos(struct bank *bank)
+static void end_chaos(struct shard_sim *sim)
 {
-    struct shard_sim *sim = bank->sim;
-    const uint64_t fault_gap_ms = sim_one_of(bank->run, 40, 100, 200);
-
-    sim->base.is_chaos = true;
-    for (unsigned ms = 0; shard_sim_step(sim, UINT64_MAX, "") && ms < CHAOS_MS; ms++) {
-        if (!sim_below(bank->run, fault_gap_ms)) inject_fault(sim);
-        if (!sim_below(bank->run, 30)) (void)shard_sim_try_edit(sim, move_any);
-        if (!sim_below(bank->run, 100))
-            bank->counters->splits += shard_sim_try_edit(sim, split_any);
-        if (!sim_below(bank->run, 400))
-            bank->counters->placements += shard_sim_try_edit(sim, place_any);
-        (void)run_clients(bank);
-    }
-    sim_trace(bank->run, "end of chaos");
+    sim_trace(&sim->run, "end of chaos");
     sim->base.is_chaos = false;
     sdb__netsim_heal(sim->base.network);
     for (size_t i = 0; i < sim->count; i++) sdb__sim_power_off_at(sim->machines[i].host.disk, 0);
+}
+
+static bool step_chaos(void *context)
+{
+    struct bank *bank = context;
+    struct shard_sim *sim = bank->sim;
+    const bool goes_on = shard_sim_step(sim, UINT64_MAX, "") && bank->chaos_ms++ < CHAOS_MS;
+
+    if (!goes_on && sim->base.is_chaos) end_chaos(sim);
+    if (!goes_on) return false;
+    if (!sim_below(bank->run, bank->fault_gap_ms)) inject_fault(sim);
+    if (!sim_below(bank->run, 30)) (void)shard_sim_try_edit(sim, move_any);
+    if (!sim_below(bank->run, 100)) bank->counters->splits += shard_sim_try_edit(sim, split_any);
+    if (!sim_below(bank->run, 400))
+        bank->counters->placements += shard_sim_try_edit(sim, place_any);
+    (void)run_clients(bank);
+    return true;
 }
 
 /* ---- The run ---- */
@@ -393,6 +398,12 @@ static void check_balances(struct bank *bank)
 
 void shard_bank_run(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters)
 {
+    shard_bank_observe(sim, seed, counters, NULL);
+}
+
+void shard_bank_observe(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters,
+                        void (*observe)(bank_step_fn *step, void *bank))
+{
     struct bank *bank = calloc(1, sizeof *bank);
     struct net_sim_faults faults = {.min_delay_ns = NET_MS / 10};
 
@@ -406,11 +417,15 @@ void shard_bank_run(struct shard_sim *sim, uint64_t seed, struct bank_counters *
     sdb__netsim_set_faults(sim->base.network, &faults);
     sim->base.disk_delay_ns = sim_one_of(bank->run, 1, 1, 4) * NET_MS;
     sim->base.retained_log_bytes = sim_one_of(bank->run, 8192, 65536, 65536);
+    if (observe) sim->base.retained_log_bytes = 1 << 20;
     shard_sim_grow(sim, sim_between(bank->run, 3, 5));
     shard_sim_settle(sim, create_bank);
     complete(bank, OPEN);
 
-    run_chaos(bank);
+    bank->fault_gap_ms = sim_one_of(bank->run, 40, 100, 200);
+    sim->base.is_chaos = true;
+    if (observe) observe(step_chaos, bank);
+    while (step_chaos(bank)) continue;
     complete(bank, COUNT);
     shard_sim_settle(sim, NULL);
     wait_for_cleanup(sim);

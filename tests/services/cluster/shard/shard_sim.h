@@ -73,4 +73,10 @@ struct bank_counters {
 /* Runs one seed, and adds to the counters. */
 void shard_bank_run(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters);
 
+/* Runs the bank and its faults for a millisecond. Returns false once the faults have ended. */
+typedef bool bank_step_fn(void *bank);
+/* The same, but `observe` is called as the faults begin, and may take the steps itself. */
+void shard_bank_observe(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters,
+                        void (*observe)(bank_step_fn *step, void *bank));
+
 #endif

@@ -15,7 +15,7 @@
 
 #define EXPORTED __attribute__((visibility("default")))
 
-enum { EPOCH_SECONDS = 1700000000 };
+enum { EPOCH_SECONDS = 1700001000 }; /* where the wall clock of the simulated network starts */
 
 static struct sim_run *current;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_cluster.c: `sdb cluster status`, `remove` and `transfer`, through any node's HTTP routes. */
+#include "tools/commands/cluster/members/cluster_backup_tool.h"
 #include "tools/commands/cluster/members/cluster_tool.h"
 #include "tools/commands/cluster/members/shard_tool.h"
 #include "tools/common/encode.h"
@@ -206,6 +207,15 @@ static const struct command cluster_subcommands[] = {
     {"cluster transfer", "URL [MEMBER]",
      "Hand the leadership to another member",
      CLUSTER_TRANSFER_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_transfer},
+    {"cluster backup", "URL TARGET",
+     "Back up a whole cluster to a file or to S3",
+     CLUSTER_BACKUP_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 2, 2, cmd_cluster_backup},
+    {"cluster restore", "SOURCE FILE",
+     "Create a new cluster's file from a backup or an archive",
+     CLUSTER_RESTORE_DETAILS, ACCEPT(JSON) | ACCEPT(UNTIL), 2, 2, cmd_cluster_restore},
+    {"cluster recover", "FILE SURVIVOR...",
+     "Create a new cluster's file from surviving members",
+     CLUSTER_RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(FORCE), 2, 33, cmd_cluster_recover},
     {"cluster shards", "URL [KEYSPACE]",
      "Show the shard groups, or the shards of a keyspace",
      SHARD_LIST_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 2, cmd_cluster_sharding},

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* archive_settings.c: from the options of `sdb serve` to settings, and from those to the open. */
+#include <limits.h>
 #include <sdb/server.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/commands/replication/archive/archive_tool.h"
 
@@ -29,7 +31,16 @@ static const char *text_of(const sdb_server_config *config, const char *wanted)
     return "";
 }
 
-int archive_prepare_open(struct tool *tool, const sdb_server_config *config)
+static bool is_cluster_member(const char *path, const sdb_server_config *config)
+{
+    char log[PATH_MAX];
+
+    (void)snprintf(log, sizeof log, "%s-raft", path);
+    return *text_of(config, "cluster.listen") || *text_of(config, "cluster.join") ||
+           sdb_server_config_number(config, "cluster.bootstrap") || access(log, F_OK) == 0;
+}
+
+int archive_prepare_open(struct tool *tool, const char *path, const sdb_server_config *config)
 {
     const char *url = text_of(config, "archive.url"), *folder = tool->options.archive_folder;
     sdb_archive_options *archive = &tool->archive;
@@ -45,9 +56,10 @@ int archive_prepare_open(struct tool *tool, const sdb_server_config *config)
         return tool_misuse(tool, "archive.url must begin with s3://");
     if (folder && !sdb_s3_is_url(folder))
         return tool_misuse(tool, "archive.url cannot be used with an archive folder");
-    if (*text_of(config, "cluster.listen") || *text_of(config, "cluster.join") ||
-        sdb_server_config_number(config, "cluster.bootstrap"))
-        return tool_misuse(tool, "a member of a cluster cannot have an S3 archive");
+    if (is_cluster_member(path, config)) { /* the server archives the whole cluster */
+        tool->options.archive_folder = NULL;
+        return STATUS_DONE;
+    }
     if (tool->options.flags & SDB_OPEN_READONLY)
         return tool_misuse(tool, "--readonly cannot be used with an S3 archive; a read replica "
                                  "uses --follow");

@@ -17,7 +17,8 @@ int cmd_archive_list(struct tool *tool, const struct args *args);
 /* Puts --archive s3://..., --follow and --take-over into the settings. */
 int archive_configure(const struct tool *tool, const struct args *args,
                       struct sdb_server_config *config);
-/* Makes tool_open use the archive that the settings name, if they name one. */
-int archive_prepare_open(struct tool *tool, const struct sdb_server_config *config);
+/* Makes tool_open use the archive that the settings name, unless `path` is in a cluster. */
+int archive_prepare_open(struct tool *tool, const char *path,
+                         const struct sdb_server_config *config);
 
 #endif

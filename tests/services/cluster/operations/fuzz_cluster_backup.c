@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fuzz_cluster_backup.c: reads its input as a backup, as a key of an archive, and as records that
+ * it gives valid checksums and restores. Each record is a type, a group, a size and a payload.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "services/cluster/backup/backup_bucket.h"
+#include "services/cluster/backup/backup_restore.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static sdb_status read_in_pieces(sdb_slice bytes, size_t piece)
+{
+    struct backup_reader reader = {.allocator = &sdb__mem_default};
+    sdb_status status = SDB_OK;
+
+    for (size_t at = 0; status == SDB_OK && at < bytes.size; at += piece)
+        status = sdb__backup_read(&reader, (sdb_slice){(const char *)bytes.data + at,
+                                                       bytes.size - at < piece ? bytes.size - at
+                                                                               : piece});
+    if (status == SDB_OK) status = sdb__backup_reader_finish(&reader);
+    sdb__backup_reader_done(&reader);
+    return status;
+}
+
+/* The main database is a real, empty one, so that the records after it reach their parsers. */
+static void restore_records(sdb_slice stream)
+{
+    struct backup_reader reader = {&sdb__mem_default, .visit = sdb__restoration_visit};
+    const char *folder = getenv("TMPDIR");
+    struct restoration *restoration = NULL;
+    char path[ASSEMBLY_MAX_PATH];
+
+    (void)snprintf(path, sizeof path, "%s/fuzz-backup-%ld.sdb", folder ? folder : "/tmp",
+                   (long)getpid());
+    if (sdb__restoration_new(path, UINT64_MAX, &restoration) != SDB_OK ||
+        sdb_open(":memory:", NULL, &restoration->files.dbs[0]) != SDB_OK)
+        abort();
+    restoration->groups[0].copied_bytes = 1;
+    reader.context = restoration;
+    (void)sdb__backup_read(&reader, stream);
+    sdb__backup_reader_done(&reader);
+    sdb__restoration_free(restoration);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct text_writer stream = {.allocator = &sdb__mem_default};
+    struct field_reader in = {.rest = {data, size}};
+    struct backup_writer writer = {0};
+    struct archived_backup backup;
+    char key[CLUSTER_KEY_MAX];
+
+    (void)read_in_pieces(in.rest, size);
+    (void)snprintf(key, sizeof key, "%.*s", (int)size, size ? (const char *)data : "");
+    if (sdb__cluster_parse_index_key(key, &backup) && !backup.sequence) abort();
+    while (in.rest.size && !in.failed) {
+        struct backup_record record;
+
+        record.type = (enum backup_record_type)sdb__shard_read_number(&in, RECORD_ERROR);
+        record.group = (uint32_t)sdb__shard_read_number(&in, SDB_SHARD_MAX_GROUPS);
+        record.payload = sdb__shard_read_bytes(&in, size);
+        if (!in.failed) sdb__backup_write(&writer, &stream, record);
+    }
+    if (read_in_pieces(written_bytes(&stream), 7) !=
+        read_in_pieces(written_bytes(&stream), stream.buffer.size))
+        abort();
+    if (stream.buffer.size) restore_records(written_bytes(&stream));
+    writer_done(&stream);
+    return 0;
+}
