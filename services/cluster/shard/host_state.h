@@ -61,6 +61,21 @@ struct shard_controller {
     uint64_t warn_ns; /* no warning before this time */
 };
 
+/* What another node has last said of its links. */
+struct link_report {
+    uint64_t node, received_ns;
+    size_t count;
+    uint64_t heard[NODE_MAX_MEMBERS];
+    uint64_t relay, relayed_ns; /* of its last request that did not come directly */
+};
+
+struct shard_links {
+    struct link_report reports[NODE_MAX_MEMBERS];
+    uint64_t suitable_ns; /* when no other node was last better placed to lead the main group */
+    bool is_handing_over;
+    struct node_wait handover;
+};
+
 struct shard_host {
     struct shard_host_options options;
     const struct node_options *main; /* of the main node */
@@ -85,6 +100,7 @@ struct shard_host {
     uint64_t clock_ms; /* no earlier than any commit that this node has heard of */
     struct shard_stats stats;
     struct shard_controller controller;
+    struct shard_links links;
     struct group_slot slots[SDB_SHARD_MAX_GROUPS + 1];
 };
 
@@ -138,6 +154,12 @@ void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what);
 /* shard_calls.c */
 void sdb__shard_calls_open(struct shard_host *host);
 void sdb__shard_calls_stop(struct shard_host *host);
+/* Takes a request or a reply that has been decoded from `bytes`. */
+void sdb__shard_deliver(struct shard_host *host, const struct peer_node *from,
+                        const struct shard_message *message, sdb_slice bytes);
+/* The connection has failed that carries calls to this node, or with `is_relay`, through it. */
+void sdb__shard_calls_lost(struct shard_host *host, uint64_t node, bool is_relay,
+                           enum peer_loss loss, const char *reason);
 /* Calls `done` after a pause that grows with the time since `since_ns`. Fails like a call. */
 sdb_status sdb__shard_back_off(struct shard_host *host, uint64_t since_ns, shard_reply_fn *done,
                                void *context);
@@ -148,6 +170,15 @@ void sdb__shard_send_reply(struct shard_host *host, const struct peer_node *to, 
 /* Replies with a status and sdb_errmsg(), and names the leader if it is known. */
 void sdb__shard_refuse(struct shard_host *host, const struct peer_node *to,
                        const struct shard_message *request, sdb_status status);
+
+/* shard_relay.c */
+void sdb__shard_relay_open(struct shard_host *host);
+void sdb__shard_relay_tick(struct shard_host *host);
+/* These return the node through which to reach `node`, or 0 to send directly. */
+uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node);
+uint64_t sdb__shard_find_reply_relay(struct shard_host *host, uint64_t node);
+/* Fails like sdb__peer_send. */
+sdb_status sdb__shard_relay(struct shard_host *host, uint64_t relay, uint64_t to, sdb_slice bytes);
 
 /* group_network.c */
 void sdb__group_channels_open(struct shard_host *host);

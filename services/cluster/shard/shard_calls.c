@@ -18,6 +18,7 @@ struct call {
     enum shard_message_type type;
     uint32_t group;  /* 0: it is only a pause */
     uint64_t target; /* the node that has it, or 0 while it waits */
+    uint64_t relay;  /* the node through which it was sent, or 0 */
     uint64_t id, started_ns, deadline_ns;
     unsigned guesses;
     struct net_timer timer;
@@ -117,22 +118,27 @@ static void on_request(struct shard_host *host, const struct peer_node *from,
     if (status != SDB_OK) sdb__shard_refuse(host, from, request, SDB_READONLY);
 }
 
-static void on_message(void *context, const struct peer_node *from, const uint8_t *data,
-                       size_t size)
+void sdb__shard_deliver(struct shard_host *host, const struct peer_node *from,
+                        const struct shard_message *message, sdb_slice bytes)
 {
-    struct shard_host *host = context;
-    struct shard_message message;
-
-    if (sdb__shard_read_message((sdb_slice){data, size}, &message) != SDB_OK)
-        sdb__shard_warn(host, 0, "dropped a message");
-    else if (message.type == SHARD_REPLY)
-        on_reply(host, from->id, &message);
-    else
-        on_request(host, from, &message, (sdb_slice){data, size});
+    if (message->type == SHARD_REPLY) on_reply(host, from->id, message);
+    else on_request(host, from, message, bytes);
 }
 
-static sdb_status send_to(struct shard_host *host, const struct peer_node *to, sdb_slice bytes)
+static void on_message(void *host, const struct peer_node *from, const uint8_t *data, size_t size)
 {
+    struct shard_message message;
+
+    if (sdb__shard_read_message((sdb_slice){data, size}, &message) == SDB_OK)
+        sdb__shard_deliver(host, from, &message, (sdb_slice){data, size});
+    else
+        sdb__shard_warn(host, 0, "dropped a message");
+}
+
+static sdb_status send_to(struct shard_host *host, const struct peer_node *to, uint64_t relay,
+                          sdb_slice bytes)
+{
+    if (relay) return sdb__shard_relay(host, relay, to->id, bytes);
     if (to->id != host->id)
         return sdb__peer_send(host->options.transport, PEER_CHANNEL_SHARD_CALL, to, bytes.data,
                               bytes.size);
@@ -153,7 +159,7 @@ void sdb__shard_write_reply(struct shard_host *host, uint64_t call, struct shard
 /* A reply that cannot be sent is lost, and the caller times out. */
 void sdb__shard_send_reply(struct shard_host *host, const struct peer_node *to, sdb_slice reply)
 {
-    (void)send_to(host, to, reply);
+    (void)send_to(host, to, sdb__shard_find_reply_relay(host, to->id), reply);
 }
 
 void sdb__shard_refuse(struct shard_host *host, const struct peer_node *to,
@@ -170,10 +176,9 @@ void sdb__shard_refuse(struct shard_host *host, const struct peer_node *to,
 }
 
 /* The callbacks may send new calls, which this loss does not concern. */
-static void on_lost(void *context, const struct peer_node *node, enum peer_loss loss,
-                    const char *reason)
+void sdb__shard_calls_lost(struct shard_host *host, uint64_t node, bool is_relay,
+                           enum peer_loss loss, const char *reason)
 {
-    struct shard_host *host = context;
     const uint64_t last_call = host->last_call;
 
     for (struct net_link *bucket = host->calls; bucket < host->calls + CALL_BUCKETS; bucket++)
@@ -181,10 +186,18 @@ static void on_lost(void *context, const struct peer_node *node, enum peer_loss 
             struct call *call = call_of(at);
 
             next = at->next;
-            if (call->target != node->id || call->id > last_call) continue;
+            if (!call->target || call->id > last_call ||
+                (is_relay ? call->relay != node : call->relay || call->target != node))
+                continue;
             if (loss >= PEER_RESET) lose_track(call, reason);
             else try_later(call, 0, (sdb_slice){reason, strlen(reason)});
         }
+}
+
+static void on_lost(void *host, const struct peer_node *node, enum peer_loss loss,
+                    const char *reason)
+{
+    sdb__shard_calls_lost(host, node->id, false, loss, reason);
 }
 
 /* ---- Sending ---- */
@@ -195,7 +208,9 @@ static bool seems_down(struct shard_host *host, uint64_t node)
     size_t count;
 
     (void)sdb__node_members(host->options.main_node, &count); /* it updates `is_reachable` */
-    return !member || (!member->is_reachable && sdb__node_status(host->options.main_node)->leader);
+    if (!member) return true;
+    return !member->is_reachable && sdb__node_status(host->options.main_node)->leader &&
+           !sdb__shard_find_relay(host, node);
 }
 
 static uint64_t choose_target(struct call *call)
@@ -222,13 +237,14 @@ static void attempt(struct call *call)
     sdb_status status;
 
     call->target = choose_target(call);
+    call->relay = sdb__shard_find_relay(host, call->target);
     call->id = ++host->last_call;
     put_u64(call->request.buffer.data, call->id);
     link_remove(&call->link);
     link_append(&host->calls[call->id % CALL_BUCKETS], &call->link);
     sdb__timer_start(host->loop, &call->timer, host_election_ns(host));
     member = sdb__node_member(host->options.main_node, call->target);
-    status = member ? send_to(host, &member->peer, written_bytes(&call->request))
+    status = member ? send_to(host, &member->peer, call->relay, written_bytes(&call->request))
                     : FAIL(SDB_IO, "its node is not a member of the cluster");
     if (status != SDB_OK) try_later(call, 0, sdb__shard_failure(status).lower);
 }
@@ -241,6 +257,13 @@ static bool has_lost_leadership(struct call *call)
     return leader ? leader != call->target : seems_down(call->host, call->target);
 }
 
+static bool has_lost_route(struct call *call)
+{
+    const uint64_t relay = sdb__shard_find_relay(call->host, call->target);
+
+    return relay && relay != call->relay;
+}
+
 static void on_timer(void *context)
 {
     struct call *call = context;
@@ -250,7 +273,7 @@ static void on_timer(void *context)
     (void)sdb__shard_host_catalog(host);
     if (!call->group)
         finish(call, (struct shard_message){0});
-    else if (call->target && (is_late || has_lost_leadership(call)))
+    else if (call->target && (is_late || has_lost_leadership(call) || has_lost_route(call)))
         lose_track(call, "its leader has not answered");
     else if (call->target)
         sdb__timer_start(host->loop, &call->timer, host_election_ns(host));

@@ -116,6 +116,7 @@ static void tick(void *context)
         is_changing |= replica->is_changing;
     }
     sdb__shard_controller_tick(host);
+    sdb__shard_relay_tick(host);
     if (host->drained && !is_changing) {
         host->drained(host->options.context);
         host->drained = NULL;
@@ -140,6 +141,7 @@ sdb_status sdb__shard_host_open(const struct shard_host_options *options,
     host->id = sdb__peer_self(options->transport)->id;
     host->tick = (struct net_timer){.run = tick, .context = host};
     sdb__shard_calls_open(host);
+    sdb__shard_relay_open(host);
     sdb__group_channels_open(host);
     sdb__timer_start(host->loop, &host->tick, 0);
     *out_host = host;
@@ -161,6 +163,7 @@ void sdb__shard_host_stop(struct shard_host *host)
     for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
         if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
     sdb__shard_calls_stop(host);
+    sdb__peer_close_channel(host->options.transport, PEER_CHANNEL_SHARD_RELAY);
     sdb__group_channels_close(host);
 }
 

@@ -45,6 +45,7 @@ struct bank {
     size_t acknowledged;
     int64_t balances[ACCOUNTS]; /* of the last audit */
     uint64_t fault_gap_ms, chaos_ms;
+    size_t failures; /* of attempts */
 };
 
 static struct shard_op account_op(enum shard_op_type type, unsigned account, int64_t amount)
@@ -66,6 +67,7 @@ static void end_attempt(struct client *client, sdb_status status)
     sdb__shard_scan_free(client->scan);
     client->scan = NULL;
     client->is_busy = false;
+    client->bank->failures += status != SDB_OK;
     client->next_ms = run->now_ms + sim_below(run, 20);
     if (status == SDB_OK) client->task = IDLE;
     else if (status != SDB_BUSY && status != SDB_CANCELLED && status != SDB_IN_DOUBT &&
@@ -401,11 +403,9 @@ void shard_bank_run(struct shard_sim *sim, uint64_t seed, struct bank_counters *
     shard_bank_observe(sim, seed, counters, NULL);
 }
 
-void shard_bank_observe(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters,
-                        void (*observe)(bank_step_fn *step, void *bank))
+static struct bank *new_bank(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters)
 {
     struct bank *bank = calloc(1, sizeof *bank);
-    struct net_sim_faults faults = {.min_delay_ns = NET_MS / 10};
 
     if (!bank) abort();
     shard_sim_begin(sim, seed);
@@ -413,6 +413,65 @@ void shard_bank_observe(struct shard_sim *sim, uint64_t seed, struct bank_counte
     bank->run = &sim->run;
     bank->counters = counters;
     for (size_t i = 0; i < CLIENTS; i++) bank->clients[i] = (struct client){bank, .task = IDLE};
+    return bank;
+}
+
+static void run_for_elections(struct bank *bank, unsigned count)
+{
+    for (unsigned ms = 0; ms < count * HOST_ELECTION_MS && shard_sim_step(bank->sim, UINT64_MAX, "");
+         ms++)
+        (void)run_clients(bank);
+}
+
+static sdb_status spread_shards(struct shard_sim *sim, struct shard_catalog *catalog,
+                                const struct node_set *nodes)
+{
+    (void)nodes;
+    for (uint32_t k = 1; k < LEDGER; k++)
+        TRY(sdb__shard_move(catalog, catalog->keyspaces[k].map.shards,
+                            (k + sim->run.seed) % catalog->group_count + 1));
+    return SDB_OK;
+}
+
+void shard_bank_cut_link(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters)
+{
+    struct bank *bank = new_bank(sim, seed, counters);
+    const struct net_address *a = &sim->machines[seed % 3].host.address;
+    const struct net_address *b = &sim->machines[(seed + 1) % 3].host.address;
+    size_t acknowledged;
+
+    sdb__netsim_set_faults(sim->base.network,
+                           &(struct net_sim_faults){.min_delay_ns = NET_MS / 10,
+                                                    .max_delay_ns = NET_MS});
+    shard_sim_grow(sim, 3);
+    shard_sim_settle(sim, create_bank);
+    complete(bank, OPEN);
+    sim->base.is_chaos = true; /* the clients work, but there are no other faults */
+    run_for_elections(bank, 2);
+    if (sdb__netsim_partition(sim->base.network, a, b) != SDB_OK ||
+        (seed / 3 % 2 == 0 && sdb__netsim_partition(sim->base.network, b, a) != SDB_OK))
+        abort();
+    run_for_elections(bank, 12);
+    bank->failures = 0;
+    acknowledged = bank->acknowledged;
+    while (shard_sim_step(sim, MAX_WAIT_MS, "an edit") && !shard_sim_try_edit(sim, spread_shards))
+        continue;
+    run_for_elections(bank, 12);
+    if (bank->failures || bank->acknowledged < acknowledged + CLIENTS)
+        sim_fail(bank->run, "with a cut link, %zu attempts failed and %zu transfers succeeded",
+                 bank->failures, bank->acknowledged - acknowledged);
+    end_chaos(sim);
+    check_balances(bank);
+    shard_sim_end(sim);
+    free(bank);
+}
+
+void shard_bank_observe(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters,
+                        void (*observe)(bank_step_fn *step, void *bank))
+{
+    struct bank *bank = new_bank(sim, seed, counters);
+    struct net_sim_faults faults = {.min_delay_ns = NET_MS / 10};
+
     faults.max_delay_ns = sim_one_of(bank->run, 1, 1, 3) * NET_MS;
     sdb__netsim_set_faults(sim->base.network, &faults);
     sim->base.disk_delay_ns = sim_one_of(bank->run, 1, 1, 4) * NET_MS;

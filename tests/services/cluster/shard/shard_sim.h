@@ -73,6 +73,9 @@ struct bank_counters {
 /* Runs one seed, and adds to the counters. */
 void shard_bank_run(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters);
 
+/* Cuts one link of three nodes, in one direction or both. Soon after, no request may fail. */
+void shard_bank_cut_link(struct shard_sim *sim, uint64_t seed, struct bank_counters *counters);
+
 /* Runs the bank and its faults for a millisecond. Returns false once the faults have ended. */
 typedef bool bank_step_fn(void *bank);
 /* The same, but `observe` is called as the faults begin, and may take the steps itself. */

@@ -45,6 +45,19 @@ START_TEST(equal_seeds_give_equal_event_hashes)
 }
 END_TEST
 
+START_TEST(transactions_go_on_while_a_link_is_cut)
+{
+    const uint64_t first = suite_seed("link", 1);
+    const uint64_t count = getenv("SEED") ? 1 : suite_counts(1, 6, 60);
+    struct bank_counters counters = {0};
+
+    for (uint64_t seed = first; seed < first + count; seed++) {
+        shard_bank_cut_link(&simulation, seed, &counters);
+        ck_assert_msg(sim_is_sound(&simulation.run), "%s", simulation.run.failure);
+    }
+}
+END_TEST
+
 /* ---- Many groups ---- */
 
 /* The test has 10 groups for each node, and then adds a node with 10 more. */
@@ -182,9 +195,10 @@ END_TEST
 
 int main(void)
 {
-    static const char *const names[] = {"bank", "repeat", "scale"};
+    static const char *const names[] = {"bank", "repeat", "link", "scale"};
     const TTest *const tests[] = {bank_keeps_its_total_under_faults_and_moves,
                                   equal_seeds_give_equal_event_hashes,
+                                  transactions_go_on_while_a_link_is_cut,
                                   a_hundred_groups_are_balanced_and_grow_with_few_moves};
     Suite *suite = suite_create("shard");
 

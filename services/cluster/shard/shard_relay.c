@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shard_relay.c: carries shard calls around a broken link, by way of a node that reaches both ends.
+ *
+ * Raft keeps a leader that a majority can reach, but a transaction needs the leaders of all its
+ * groups, and so does its recovery. Without a relay, one broken link would leave keys locked until
+ * it healed. On each tick, a node tells all others whom it has heard from. A message takes at most
+ * one relay, and only if that node has heard from the destination since the direct link fell silent.
+ *
+ * The main leader also hands over to a node that reaches everyone, so that all get the catalog.
+ */
+#include "engine/base/mutant.h"
+#include "services/cluster/shard/host_state.h"
+
+/* The first byte of a message. An id follows: of the destination, or of the origin. */
+enum relay_type { RELAY_REPORT, RELAY_FORWARD, RELAY_DELIVER };
+enum { RELAY_HEAD = 9, HANDOVER_ELECTIONS = 2, MIN_RELAY_NODES = 3 };
+
+static uint64_t link_window_ns(const struct shard_host *host)
+{
+    return host_election_ns(host) / 2;
+}
+
+static struct link_report *find_report(struct shard_host *host, uint64_t node)
+{
+    for (size_t i = 0; i < NODE_MAX_MEMBERS; i++)
+        if (host->links.reports[i].node == node) return &host->links.reports[i];
+    return NULL;
+}
+
+/* Takes the place of a node that has left, if necessary. */
+static struct link_report *claim_report(struct shard_host *host, uint64_t node)
+{
+    struct link_report *report = find_report(host, node);
+
+    if (report || !sdb__node_member(host->options.main_node, node)) return report;
+    report = host->links.reports;
+    while (sdb__node_member(host->options.main_node, report->node)) report++;
+    *report = (struct link_report){.node = node};
+    return report;
+}
+
+static bool is_recent(const struct shard_host *host, uint64_t time_ns)
+{
+    return time_ns && host_now_ns(host) - time_ns < link_window_ns(host);
+}
+
+static bool report_lists(const struct link_report *report, uint64_t node)
+{
+    for (size_t i = 0; i < report->count; i++)
+        if (report->heard[i] == node) return true;
+    return false;
+}
+
+static bool is_linked(const struct shard_host *host, const struct link_report *report)
+{
+    return report && is_recent(host, report->received_ns) && report_lists(report, host->id);
+}
+
+uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node)
+{
+    const struct link_report *direct = find_report(host, node);
+    uint64_t proof_ns = 0; /* a report from before this may only repeat what this node has heard */
+
+    if (node == host->id || is_linked(host, direct) || MUTANT(shard_never_relays)) return 0;
+    if (direct && !is_recent(host, direct->received_ns))
+        proof_ns = direct->received_ns + link_window_ns(host) + 2 * NET_MS * host->main->heartbeat_ms;
+    for (size_t i = 0; i < NODE_MAX_MEMBERS; i++) {
+        const struct link_report *report = &host->links.reports[i];
+
+        if (is_linked(host, report) && report->received_ns > proof_ns && report_lists(report, node))
+            return report->node;
+    }
+    return 0;
+}
+
+/* A request that has come through a relay shows a broken link before the reports do. */
+uint64_t sdb__shard_find_reply_relay(struct shard_host *host, uint64_t node)
+{
+    const struct link_report *report = find_report(host, node);
+
+    if (report && is_recent(host, report->relayed_ns)) return report->relay;
+    return sdb__shard_find_relay(host, node);
+}
+
+static sdb_status send_relayed(struct shard_host *host, uint64_t to, enum relay_type type,
+                               uint64_t id, sdb_slice bytes)
+{
+    const struct node_member *member = sdb__node_member(host->options.main_node, to);
+    uint8_t head[RELAY_HEAD] = {(uint8_t)type};
+    const struct peer_part parts[] = {{head, sizeof head}, {bytes.data, bytes.size}};
+
+    if (!member) return FAIL(SDB_IO, "its node is not a member of the cluster");
+    put_u64(head + 1, id);
+    return sdb__peer_send_parts(host->options.transport, PEER_CHANNEL_SHARD_RELAY, &member->peer,
+                                parts, bytes.size ? 2 : 1);
+}
+
+sdb_status sdb__shard_relay(struct shard_host *host, uint64_t relay, uint64_t to, sdb_slice bytes)
+{
+    return send_relayed(host, relay, RELAY_FORWARD, to, bytes);
+}
+
+/* ---- Receiving ---- */
+
+static void take_report(struct shard_host *host, uint64_t from, sdb_slice ids)
+{
+    struct link_report *report = claim_report(host, from);
+
+    if (!report || ids.size > sizeof report->heard) return;
+    report->received_ns = host_now_ns(host);
+    report->count = ids.size / sizeof *report->heard;
+    for (size_t i = 0; i < report->count; i++)
+        report->heard[i] = get_u64((const uint8_t *)ids.data + i * sizeof *report->heard);
+}
+
+static void take_delivery(struct shard_host *host, uint64_t relay, uint64_t origin, sdb_slice bytes)
+{
+    const struct node_member *member = sdb__node_member(host->options.main_node, origin);
+    struct link_report *report = member && origin != host->id ? claim_report(host, origin) : NULL;
+    struct shard_message message;
+
+    if (!report || sdb__shard_read_message(bytes, &message) != SDB_OK) return;
+    const struct peer_node from = member->peer;
+
+    if (message.type != SHARD_REPLY) {
+        report->relay = relay;
+        report->relayed_ns = host_now_ns(host);
+    }
+    sdb__shard_deliver(host, &from, &message, bytes);
+}
+
+/* A message that cannot be passed on is lost, and its caller times out. */
+static void on_relay_message(void *host, const struct peer_node *from, const uint8_t *data,
+                             size_t size)
+{
+    if (size < RELAY_HEAD) return;
+    const sdb_slice rest = {data + RELAY_HEAD, size - RELAY_HEAD};
+    const uint64_t id = get_u64(data + 1);
+
+    if (*data == RELAY_REPORT) take_report(host, from->id, rest);
+    if (*data == RELAY_DELIVER) take_delivery(host, from->id, id, rest);
+    if (*data == RELAY_FORWARD) ASIDE(send_relayed(host, id, RELAY_DELIVER, from->id, rest));
+}
+
+static void on_relay_lost(void *host, const struct peer_node *node, enum peer_loss loss,
+                          const char *reason)
+{
+    sdb__shard_calls_lost(host, node->id, true, loss, reason);
+}
+
+void sdb__shard_relay_open(struct shard_host *host)
+{
+    const struct peer_channel_options channel = {
+        .message = on_relay_message, .lost = on_relay_lost, .context = host,
+        .max_message = SHARD_MAX_MESSAGE + RELAY_HEAD, .max_queued = (size_t)8 * SHARD_MAX_MESSAGE};
+
+    sdb__peer_open_channel(host->options.transport, PEER_CHANNEL_SHARD_RELAY, &channel);
+}
+
+/* ---- The tick ---- */
+
+/* A node that hears every member that is alive, if this one does not. */
+static uint64_t find_better_leader(struct shard_host *host, const struct node_set *nodes)
+{
+    struct node_set alive = {0};
+    uint64_t relay = 0;
+
+    for (size_t i = 0; i < nodes->count; i++) {
+        const uint64_t found = sdb__shard_find_relay(host, nodes->ids[i]);
+
+        if (found) relay = found;
+        if (found || is_linked(host, find_report(host, nodes->ids[i])))
+            alive.ids[alive.count++] = nodes->ids[i];
+    }
+    for (size_t i = 0; relay && i < alive.count; i++)
+        if (alive.ids[i] != relay && !report_lists(find_report(host, relay), alive.ids[i])) return 0;
+    return relay;
+}
+
+static void after_handover(void *host, sdb_status status)
+{
+    (void)status; /* a later tick tries again */
+    ((struct shard_host *)host)->links.is_handing_over = false;
+}
+
+static void consider_handover(struct shard_host *host, const struct node_set *nodes)
+{
+    struct shard_links *links = &host->links;
+    const uint64_t better = sdb__node_status(host->options.main_node)->is_writable
+                                ? find_better_leader(host, nodes) : 0;
+
+    if (!better || links->is_handing_over) links->suitable_ns = host_now_ns(host);
+    if (host_now_ns(host) - links->suitable_ns < HANDOVER_ELECTIONS * host_election_ns(host)) return;
+    host->options.log(host->options.context, NODE_LOG_WARN, 0,
+                      "handing over the leadership to a node that can reach all others");
+    links->is_handing_over = true;
+    links->handover = (struct node_wait){.done = after_handover, .context = host};
+    sdb__node_transfer(host->options.main_node, better, &links->handover);
+}
+
+void sdb__shard_relay_tick(struct shard_host *host)
+{
+    uint8_t heard[NODE_MAX_MEMBERS * sizeof(uint64_t)];
+    struct node_set nodes = {0};
+    size_t size = 0;
+    const struct node_member *members = sdb__node_members(host->options.main_node, &nodes.count);
+
+    if (!host->catalog->group_count || nodes.count < MIN_RELAY_NODES) {
+        host->links.suitable_ns = host_now_ns(host);
+        return;
+    }
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct link_report *report = find_report(host, members[i].peer.id);
+
+        nodes.ids[i] = members[i].peer.id;
+        if (!report || !is_recent(host, report->received_ns)) continue;
+        put_u64(heard + size, report->node);
+        size += sizeof report->node;
+    }
+    for (size_t i = 0; i < nodes.count; i++)
+        if (nodes.ids[i] != host->id)
+            ASIDE(send_relayed(host, nodes.ids[i], RELAY_REPORT, 0, (sdb_slice){heard, size}));
+    consider_handover(host, &nodes);
+}
