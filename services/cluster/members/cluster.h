@@ -31,12 +31,22 @@ struct forwarder {
     struct metric forwarded, retries;
 };
 
+/* cluster.join, as it was last resolved. A worker owns it during a lookup. */
+struct seed_lookup {
+    struct net_address seeds[NODE_MAX_SEEDS];
+    size_t count;
+    bool has_names;
+    char problem[256]; /* of a name that is left out, or "" */
+};
+
 struct cluster {
     sdb_server *server;
     struct raft_node *node;
     struct peer_transport *peers;
     struct net_tls *tls_server, *tls_client;
-    struct net_address seeds[NODE_MAX_SEEDS];
+    struct net_address seeds[NODE_MAX_SEEDS]; /* as of the start */
+    struct seed_lookup lookup;
+    struct net_timer seed_timer;
     uint64_t election_timeout_ms, request_timeout_ms;
     bool is_new; /* this start has bootstrapped, joined or recovered */
     bool may_be_duplicate; /* cluster.bootstrap is on, and has created this cluster */
@@ -59,6 +69,16 @@ sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node)
 /* True for 0.0.0.0 and [::]. */
 bool sdb__cluster_is_wildcard(const struct net_address *address);
 
+/* cluster_seeds.c */
+
+/* Reads HOST:PORT, where HOST may be a name. It may block. */
+sdb_status sdb__cluster_resolve(const char *setting, const char *text,
+                                struct net_address *out_address);
+/* Sets `seeds`. An unknown name fails only the start of a new node that has no other seed. */
+sdb_status sdb__cluster_read_seeds(struct cluster *cluster, size_t *out_count);
+/* From now on, resolves the names again whenever the node has no leader. */
+void sdb__cluster_watch_seeds(struct cluster *cluster);
+
 /* cluster_guard.c */
 
 /* Opens a member's node without a recovery. It stays NULL if only a recovery can open it. */
@@ -74,6 +94,10 @@ void sdb__cluster_on_misdirected(void *context, const struct peer_node *from, bo
 /* Reads the secret file, or with "" the user's default one. `may_create` allows a new one. */
 sdb_status sdb__cluster_load_secret(sdb_server *server, const char *path, bool may_create,
                                     char out_secret[PEER_SECRET_MAX], size_t *out_size);
+
+/* Reads cluster.accepted_secret_file into `room` and sets the options, if there is one. */
+sdb_status sdb__cluster_load_accepted_secret(sdb_server *server, char room[PEER_SECRET_MAX],
+                                             struct peer_options *options);
 
 /* cluster_service.c */
 

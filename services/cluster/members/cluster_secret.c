@@ -81,3 +81,18 @@ sdb_status sdb__cluster_load_secret(sdb_server *server, const char *path, bool m
     return fail_with_hint("copy that file from the first node, or name another one with "
                           "--secret-file");
 }
+
+sdb_status sdb__cluster_load_accepted_secret(sdb_server *server, char room[PEER_SECRET_MAX],
+                                             struct peer_options *options)
+{
+    const char *path = sdb__setting_text(server, "cluster.accepted_secret_file");
+    sdb_status status;
+
+    if (!*path) return SDB_OK;
+    options->accepted_secret = room;
+    status = sdb__secret_file_read(server, path, "cluster secret", room,
+                                   &options->accepted_secret_size);
+    if (status == SDB_OK) return SDB_OK;
+    return sdb__status_add(status == SDB_NOTFOUND ? SDB_IO : status,
+                           "cluster.accepted_secret_file");
+}

@@ -161,6 +161,7 @@ static void stop(void *state)
     struct peer_transport *peers = cluster->peers;
 
     sdb__timer_stop(cluster->server->loop, &cluster->linger_timer);
+    sdb__timer_stop(cluster->server->loop, &cluster->seed_timer);
     sdb__forwarder_stop(cluster);
     cluster->peers = cluster->server->peers = NULL;
     if (cluster->node) sdb__node_stop(cluster->node);
@@ -301,6 +302,7 @@ static sdb_status listening(void *state)
     format_client_url(cluster, url);
     TRY(sdb__node_start(cluster->node, cluster->peers, url));
     check_seed(cluster);
+    sdb__cluster_watch_seeds(cluster);
     while (is_starting(cluster) && sdb_clock_ns() < deadline_ns)
         TRY(sdb__loop_turn(cluster->server->loop, 10 * NET_MS));
     sdb__cluster_refresh(cluster);

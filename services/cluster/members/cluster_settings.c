@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cluster_settings.c: turns the cluster's settings into options for the node and the transport. */
 #include <openssl/crypto.h>
-#include <stdio.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
-#include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/log.h"
 #include "services/core/reload.h"
 
 #define MIB (UINT64_C(1) << 20)
 
-enum { HOST_PORT_MAX = 272, ELECTIONS_PER_REQUEST = 5, HEARTBEATS_PER_ELECTION = 4 };
+enum { ELECTIONS_PER_REQUEST = 5, HEARTBEATS_PER_ELECTION = 4 };
 
 /* clang-format off */
 const struct setting sdb__cluster_settings[] = {
@@ -31,6 +28,8 @@ const struct setting sdb__cluster_settings[] = {
      "Make this member a new cluster of one, after a majority is lost for good", 0, 0, NULL},
     {"cluster.secret_file", SETTING_TEXT, "",
      "File with the secret shared by all nodes; default: ~/.config/sdb/cluster.secret", 0, 0, NULL},
+    {"cluster.accepted_secret_file", SETTING_TEXT, "",
+     "File with a second secret that other nodes may use, while it is replaced", 0, 0, NULL},
     {"cluster.heartbeat", SETTING_DURATION, "100ms",
      "Interval of the leader's heartbeats", 1, 60000, NULL},
     {"cluster.election_timeout", SETTING_DURATION, "1s",
@@ -53,50 +52,6 @@ const struct setting sdb__cluster_settings[] = {
 };
 /* clang-format on */
 
-/* HOST:PORT, where HOST may be a name. It is resolved once. */
-static sdb_status resolve(const char *setting, const char *text, size_t size,
-                          struct net_address *out_address)
-{
-    char copy[HOST_PORT_MAX], *colon;
-    int64_t port = 0;
-    size_t count;
-    sdb_status status;
-
-    while (size && ascii_is_space(*text)) text++, size--;
-    while (size && ascii_is_space(text[size - 1])) size--;
-    if (size >= sizeof copy) return FAIL(SDB_INVALID, "%s: the address is too long", setting);
-    (void)snprintf(copy, sizeof copy, "%.*s", (int)size, text);
-    if (strstr(copy, "://"))
-        return FAIL(SDB_INVALID, "%s must be a node's --cluster address, HOST:PORT, not a URL",
-                    setting);
-    status = sdb__address_parse(copy, out_address);
-    colon = strchr(copy, ':');
-    if (status != SDB_OK && colon && ascii_is_alpha(*copy) &&
-        sdb__fields_decode_integer(colon + 1, strlen(colon + 1), &port) && port >= 0 &&
-        port <= UINT16_MAX) {
-        *colon = '\0';
-        status = sdb__address_resolve(copy, (uint16_t)port, out_address, 1, &count);
-    }
-    return status == SDB_OK ? SDB_OK : sdb__status_add(status, "%s", setting);
-}
-
-static sdb_status read_seeds(struct cluster *cluster, size_t *out_count)
-{
-    const char *list = sdb__setting_text(cluster->server, "cluster.join");
-
-    for (*out_count = 0; *list; ++*out_count) {
-        const size_t size = strcspn(list, ",");
-
-        if (*out_count == NODE_MAX_SEEDS)
-            return FAIL(SDB_LIMIT, "cluster.join may list at most %d addresses", NODE_MAX_SEEDS);
-        TRY(resolve("cluster.join", list, size, &cluster->seeds[*out_count]));
-        if (!cluster->seeds[*out_count].port)
-            return FAIL(SDB_INVALID, "cluster.join needs a port other than 0");
-        list += list[size] ? size + 1 : size;
-    }
-    return SDB_OK;
-}
-
 static sdb_status check_first_start(const sdb_server *server, const struct node_options *options)
 {
     if (options->force_new_cluster)
@@ -116,7 +71,7 @@ static sdb_status read_node_options(struct cluster *cluster, struct node_options
     const sdb_server *server = cluster->server;
     const bool is_member = sdb__node_exists(server->db);
 
-    TRY(read_seeds(cluster, &options->join_count));
+    TRY(sdb__cluster_read_seeds(cluster, &options->join_count));
     options->join = cluster->seeds;
     options->bootstrap = sdb__setting_number(server, "cluster.bootstrap") != 0;
     options->is_learner = sdb__setting_number(server, "cluster.learner") != 0;
@@ -158,12 +113,12 @@ static sdb_status choose_addresses(struct cluster *cluster, struct peer_options 
         cluster->node ? sdb__node_status(cluster->node)->address : (struct net_address){0};
 
     if (*advertise)
-        TRY(resolve("cluster.advertise", advertise, strlen(advertise), &options->advertise));
+        TRY(sdb__cluster_resolve("cluster.advertise", advertise, &options->advertise));
     if (!*listen && !last.port)
         return FAIL(SDB_INVALID, "this database is a member of a cluster; give its address with "
                                  "--cluster HOST:PORT");
     options->listen = last;
-    if (*listen) TRY(resolve("cluster.listen", listen, strlen(listen), &options->listen));
+    if (*listen) TRY(sdb__cluster_resolve("cluster.listen", listen, &options->listen));
     if (!options->listen.port && !*advertise) options->listen.port = last.port;
     if (!*advertise && sdb__cluster_is_wildcard(&options->listen))
         return FAIL(SDB_INVALID, "other nodes cannot connect to %s; give this machine's address, "
@@ -222,7 +177,7 @@ static void log_warning(void *context, const char *message)
 
 /* Opening the node makes a database a member, so a new one's settings are checked before that. */
 static sdb_status open_parts(struct cluster *cluster, struct peer_options *peer,
-                             char secret[PEER_SECRET_MAX], struct node_options *node)
+                             char secret[2 * PEER_SECRET_MAX], struct node_options *node)
 {
     sdb_status status;
 
@@ -231,6 +186,7 @@ static sdb_status open_parts(struct cluster *cluster, struct peer_options *peer,
     if (sdb__node_exists(node->db)) TRY(sdb__cluster_resume_node(cluster, node));
     TRY(choose_addresses(cluster, peer));
     TRY(find_secret(cluster, &peer->listen, secret, &peer->secret_size));
+    TRY(sdb__cluster_load_accepted_secret(cluster->server, secret + PEER_SECRET_MAX, peer));
     TRY(sdb__cluster_settle_node(cluster, peer, node));
     peer->node_id = sdb__node_status(cluster->node)->id;
     peer->cluster_id = sdb__node_status(cluster->node)->cluster_id;
@@ -241,7 +197,7 @@ static sdb_status open_parts(struct cluster *cluster, struct peer_options *peer,
 sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node)
 {
     sdb_server *server = cluster->server;
-    char secret[PEER_SECRET_MAX];
+    char secret[2 * PEER_SECRET_MAX]; /* and the accepted one */
     struct peer_options peer = {.allocator = server->allocator, .secret = secret,
                                 .warn = log_warning, .misdirected = sdb__cluster_on_misdirected,
                                 .context = cluster};

@@ -73,6 +73,9 @@ struct peer_options {
     uint64_t cluster_id; /* 0 until the node has joined a cluster */
     const void *secret;  /* copied; an empty secret admits every node that has an empty one */
     size_t secret_size;
+    /* Optional, and copied: nodes that connect may use this one instead. */
+    const void *accepted_secret;
+    size_t accepted_secret_size;
     /* Both or neither; borrowed. A peer's certificate must have `tls_name`, or if NULL its IP. */
     struct net_tls *tls_server, *tls_client;
     const char *tls_name;

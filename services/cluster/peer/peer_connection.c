@@ -333,9 +333,11 @@ void sdb__peer_establish(struct peer_connection *connection)
         hand_over(connection);
         return;
     }
-    if (!sdb__peer_signer_init(&connection->sending, &transport->secret, &connection->transcript,
+    const struct peer_secret *secret = connection_secret(connection);
+
+    if (!sdb__peer_signer_init(&connection->sending, secret, &connection->transcript,
                                is_client ? LABEL_CLIENT_KEY : LABEL_SERVER_KEY) ||
-        !sdb__peer_signer_init(&connection->receiving, &transport->secret, &connection->transcript,
+        !sdb__peer_signer_init(&connection->receiving, secret, &connection->transcript,
                                is_client ? LABEL_SERVER_KEY : LABEL_CLIENT_KEY)) {
         sdb__peer_fail(connection, PEER_UNREACHABLE, "OpenSSL cannot set up AES-256-GCM");
         return;

@@ -57,7 +57,7 @@ static size_t read_hello(struct peer_connection *connection, const uint8_t *data
            PEER_HELLO_SIZE);
     connection->state = connection->is_outgoing ? PEER_AWAITS_VERDICT : PEER_AWAITS_PROOF;
     if (!connection->is_outgoing) return PEER_HELLO_SIZE;
-    if (sdb__peer_derive(&connection->transport->secret, transcript, LABEL_CLIENT_PROOF, proof))
+    if (sdb__peer_derive(connection_secret(connection), transcript, LABEL_CLIENT_PROOF, proof))
         sdb__stream_write(connection->stream, proof, sizeof proof);
     else
         sdb__peer_fail(connection, PEER_UNREACHABLE, "OpenSSL cannot compute HMAC-SHA256");
@@ -69,7 +69,7 @@ static bool is_valid_proof(const struct peer_connection *connection, enum peer_l
 {
     uint8_t expected[PEER_PROOF_SIZE];
 
-    return sdb__peer_derive(&connection->transport->secret, &connection->transcript, label,
+    return sdb__peer_derive(connection_secret(connection), &connection->transcript, label,
                             expected) &&
            CRYPTO_memcmp(expected, proof, sizeof expected) == 0;
 }
@@ -143,12 +143,14 @@ static void report_if_misdirected(const struct peer_connection *connection, cons
 
 static void answer_proof(struct peer_connection *connection, const uint8_t *proof)
 {
+    if (connection->transport->accepted_secret.size)
+        connection->uses_accepted_secret = !is_valid_proof(connection, LABEL_CLIENT_PROOF, proof);
     enum peer_verdict verdict = check_peer(connection, LABEL_CLIENT_PROOF, proof);
     uint8_t reply[PEER_VERDICT_SIZE] = {(uint8_t)verdict};
     char why[PEER_REASON_SIZE];
 
     if (verdict == VERDICT_ACCEPTED &&
-        !sdb__peer_derive(&connection->transport->secret, &connection->transcript,
+        !sdb__peer_derive(connection_secret(connection), &connection->transcript,
                           LABEL_SERVER_PROOF, reply + 1)) {
         sdb__peer_fail(connection, PEER_UNREACHABLE, "OpenSSL cannot compute HMAC-SHA256");
         return;

@@ -45,6 +45,7 @@ struct peer_connection {
     peer_dialed *dialed;     /* if it is to become a raw stream */
     void *dialed_context;
 
+    bool uses_accepted_secret; /* its client has proved that one */
     struct peer_hello remote;
     struct peer_transcript transcript;
     struct peer_signer sending, receiving;
@@ -70,7 +71,7 @@ struct peer_transport {
     struct net_loop *loop;
     struct peer_options options;
     struct peer_node self;
-    struct peer_secret secret;
+    struct peer_secret secret, accepted_secret;
     struct net_listener *listener;
     struct peer_channel_state channels[PEER_CHANNEL_COUNT];
     struct net_link routes[PEER_ROUTE_BUCKETS];
@@ -82,6 +83,12 @@ struct peer_transport {
     uint64_t warnings[PEER_WARNINGS_MAX], warnings_since_ns; /* hashes of the recent lines */
     size_t warning_count;
 };
+
+static inline const struct peer_secret *connection_secret(const struct peer_connection *connection)
+{
+    return connection->uses_accepted_secret ? &connection->transport->accepted_secret
+                                            : &connection->transport->secret;
+}
 
 /* peer_transport.c */
 

@@ -323,6 +323,8 @@ static sdb_status check_options(const struct peer_options *options)
     char text[NET_ADDRESS_TEXT_MAX];
 
     if (!options->node_id) return FAIL(SDB_INVALID, "a node id must not be 0");
+    if (options->accepted_secret_size > PEER_SECRET_MAX)
+        return FAIL(SDB_INVALID, "the accepted secret may have at most %d bytes", PEER_SECRET_MAX);
     if (options->secret_size > PEER_SECRET_MAX)
         return FAIL(SDB_INVALID, "the cluster secret has %zu bytes; the limit is %d",
                     options->secret_size, PEER_SECRET_MAX);
@@ -362,12 +364,16 @@ sdb_status sdb__peer_open(struct net_loop *loop, const struct peer_options *opti
     transport->loop = loop;
     transport->options = *options;
     transport->options.allocator = allocator;
-    transport->options.secret = NULL;
+    transport->options.secret = transport->options.accepted_secret = NULL;
     if (!options->timeout_ns) transport->options.timeout_ns = DEFAULT_TIMEOUT_NS;
     if (!options->max_backoff_ns) transport->options.max_backoff_ns = DEFAULT_MAX_BACKOFF_NS;
     if (options->secret_size)
         memcpy(transport->secret.bytes, options->secret, options->secret_size);
     transport->secret.size = options->secret_size;
+    if (options->accepted_secret_size)
+        memcpy(transport->accepted_secret.bytes, options->accepted_secret,
+               options->accepted_secret_size);
+    transport->accepted_secret.size = options->accepted_secret_size;
     init_lists(transport);
     status = sdb__listener_open(loop, &listen, &transport->listener);
     if (status != SDB_OK) {
@@ -410,5 +416,6 @@ void sdb__peer_close(struct peer_transport *transport)
         while ((link = link_pop(&transport->routes[i])))
             free_route(NET_CONTAINER(link, struct peer_route, link));
     OPENSSL_cleanse(&transport->secret, sizeof transport->secret);
+    OPENSSL_cleanse(&transport->accepted_secret, sizeof transport->accepted_secret);
     sdb__mem_free(transport->options.allocator, transport);
 }

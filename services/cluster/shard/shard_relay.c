@@ -5,7 +5,8 @@
  * Raft keeps a leader that a majority can reach, but a transaction needs the leaders of all its
  * groups, and so does its recovery. Without a relay, one broken link would leave keys locked until
  * it healed. On each tick, a node tells all others whom it has heard from. A message takes at most
- * one relay, and only if that node has heard from the destination since the direct link fell silent.
+ * one relay, and only if that node has heard from the destination since the direct link fell
+ * silent.
  *
  * The main leader also hands over to a node that reaches everyone, so that all get the catalog.
  */
@@ -64,7 +65,8 @@ uint64_t sdb__shard_find_relay(struct shard_host *host, uint64_t node)
 
     if (node == host->id || is_linked(host, direct) || MUTANT(shard_never_relays)) return 0;
     if (direct && !is_recent(host, direct->received_ns))
-        proof_ns = direct->received_ns + link_window_ns(host) + 2 * NET_MS * host->main->heartbeat_ms;
+        proof_ns =
+            direct->received_ns + link_window_ns(host) + 2 * NET_MS * host->main->heartbeat_ms;
     for (size_t i = 0; i < NODE_MAX_MEMBERS; i++) {
         const struct link_report *report = &host->links.reports[i];
 
@@ -174,7 +176,8 @@ static uint64_t find_better_leader(struct shard_host *host, const struct node_se
             alive.ids[alive.count++] = nodes->ids[i];
     }
     for (size_t i = 0; relay && i < alive.count; i++)
-        if (alive.ids[i] != relay && !report_lists(find_report(host, relay), alive.ids[i])) return 0;
+        if (alive.ids[i] != relay && !report_lists(find_report(host, relay), alive.ids[i]))
+            return 0;
     return relay;
 }
 
@@ -191,7 +194,8 @@ static void consider_handover(struct shard_host *host, const struct node_set *no
                                 ? find_better_leader(host, nodes) : 0;
 
     if (!better || links->is_handing_over) links->suitable_ns = host_now_ns(host);
-    if (host_now_ns(host) - links->suitable_ns < HANDOVER_ELECTIONS * host_election_ns(host)) return;
+    if (host_now_ns(host) - links->suitable_ns < HANDOVER_ELECTIONS * host_election_ns(host))
+        return;
     host->options.log(host->options.context, NODE_LOG_WARN, 0,
                       "handing over the leadership to a node that can reach all others");
     links->is_handing_over = true;

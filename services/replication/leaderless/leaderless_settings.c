@@ -185,7 +185,7 @@ static sdb_status open_transport(struct leaderless *service)
     const char *listen = sdb__setting_text(server, "leaderless.listen");
     const char *path = sdb__setting_text(server, "cluster.secret_file");
     const char *tls_name = sdb__setting_text(server, "cluster.tls_name");
-    char secret[PEER_SECRET_MAX];
+    char secret[2 * PEER_SECRET_MAX]; /* and the accepted one */
     struct peer_options options = {
         .allocator = server->allocator, .listen = self->address, .advertise = self->address,
         .node_id = self->id, .cluster_id = LEADERLESS_CLUSTER_ID, .secret = secret,
@@ -202,7 +202,8 @@ static sdb_status open_transport(struct leaderless *service)
     if (*path || server->requires_auth || !is_local)
         TRY(sdb__cluster_load_secret(server, path, is_local || service->self == 0, secret,
                                      &options.secret_size));
-    status = sdb__peer_open(server->loop, &options, &service->peers);
+    status = sdb__cluster_load_accepted_secret(server, secret + PEER_SECRET_MAX, &options);
+    if (status == SDB_OK) status = sdb__peer_open(server->loop, &options, &service->peers);
     OPENSSL_cleanse(secret, sizeof secret);
     return status == SDB_OK ? SDB_OK : sdb__status_add(status, "leaderless.self");
 }
