@@ -145,7 +145,8 @@ $(TEST_LIBRARY_USERS): | libsdb-test.so
 $(eval $(filter tests/%,$(TEST_LIBRARY_USERS)): private LDFLAGS += $$(TEST_LDFLAGS))
 
 # ---- the server library: the network layer and the services ------------------------------------
-SERVER_LIBS = $(LZ4_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(PTHREAD_LIBS) -lm
+SERVER_LIBS = $(LZ4_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) \
+  $(PTHREAD_LIBS) -lm
 SERVER_LDADD = -L. -lsdb-server-test $(LDADD) $(SERVER_LIBS)
 SERVER_STATIC_LDADD = services/libservices.la engine/net/libnet.la libsdb-internal.la $(SERVER_LIBS)
 libsdb_server_la_SOURCES =

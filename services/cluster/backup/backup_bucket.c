@@ -35,6 +35,7 @@ static bool parse_key(const char *key, const char *prefix, uint64_t *out_numbers
     static const char digits[] = "0123456789abcdef";
     const size_t skipped = strlen(prefix);
 
+    out_numbers[0] = 0;
     if (strncmp(key, prefix, skipped) != 0) return false;
     key += skipped;
     for (size_t i = 0; i < count; i++, key += HEX_DIGITS + 1) {

@@ -2,8 +2,8 @@
 /*
  * cluster_seeds.c: resolves the addresses in the settings, and keeps those of cluster.join current.
  *
- * Members know each other by IP address, and one that has moved announces itself. That fails only if
- * the others have moved too. A node without a leader therefore resolves cluster.join again, on a
+ * Members know each other by IP address, and one that has moved announces itself. That fails only
+ * if the others have moved too. A node without a leader therefore resolves cluster.join again, on a
  * worker, and announces itself there.
  */
 #include <stdio.h>

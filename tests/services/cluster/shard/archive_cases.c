@@ -8,6 +8,7 @@
 #include "engine/text/json_fields.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/backup/backup_collect.h"
+#include "services/cluster/backup/backup_extension.h"
 #include "services/cluster/backup/backup_restore.h"
 #include "tests/lib/suite.h"
 #include "tests/services/cluster/shard/shard_cases.h"
@@ -29,10 +30,18 @@ static struct sim_archive {
 
 /* ---- Archiving ---- */
 
+/* A step may close the database, which the listing of its drives refers to. */
+static bool step_simulation(void)
+{
+    if (archive.collector.external) sdb__external_drives.free(archive.collector.external);
+    archive.collector.external = NULL;
+    return archive.step(archive.bank);
+}
+
 static sdb_status pause_simulation(void *context, unsigned ms)
 {
     (void)context;
-    for (; ms; ms--) (void)archive.step(archive.bank);
+    for (; ms; ms--) (void)step_simulation();
     for (const struct machine *at = archive.sim.machines;
          at < archive.sim.machines + archive.sim.count; at++) {
         if (!shard_sim_is_running(at) || !sdb__node_status(at->host.node)->is_writable) continue;
@@ -59,7 +68,7 @@ static sdb_status ask_simulation(void *context, const struct shard_message *requ
     archive.answer = answer;
     sdb__backup_ask(archive.leader, request, keep_answer, NULL);
     while (archive.answer) {
-        (void)archive.step(archive.bank);
+        (void)step_simulation();
         ck_assert_msg(sim_is_sound(&archive.sim.run), "%s", archive.sim.run.failure);
     }
     return answer->reply.status;
@@ -92,11 +101,11 @@ static void archive_bank(bank_step_fn *step, void *bank)
     archive.bank = bank;
     archive.collector = (struct backup_collector){.ask = ask_simulation, .pause = pause_simulation};
     for (bool is_chaos = true; is_chaos && archive.count < MAX_STREAMS;) {
-        is_chaos = step(bank);
+        is_chaos = step_simulation();
         if (collect_stream(archive.count ? BACKUP_INCREMENT : BACKUP_FULL) == SDB_CONFLICT &&
             archive.count)
             break;
-        for (unsigned ms = 0; archive.count && ms < 30; ms++) (void)step(bank);
+        for (unsigned ms = 0; archive.count && ms < 30; ms++) (void)step_simulation();
     }
     sdb__collector_done(&archive.collector);
 }

@@ -418,7 +418,8 @@ static struct bank *new_bank(struct shard_sim *sim, uint64_t seed, struct bank_c
 
 static void run_for_elections(struct bank *bank, unsigned count)
 {
-    for (unsigned ms = 0; ms < count * HOST_ELECTION_MS && shard_sim_step(bank->sim, UINT64_MAX, "");
+    for (unsigned ms = 0; ms < count * HOST_ELECTION_MS &&
+                          shard_sim_step(bank->sim, UINT64_MAX, "");
          ms++)
         (void)run_clients(bank);
 }
