@@ -20,6 +20,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
+#include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/sync/bell.h"
@@ -270,10 +271,10 @@ sdb_status sdb_workers_new(const sdb_allocator *allocator, const sdb_workers_opt
         return FAIL(SDB_INVALID, "the thread count %u exceeds threads_most (%u)", o.threads,
                     o.threads_most);
     if (!o.threads) {
-        long processors = sysconf(_SC_NPROCESSORS_ONLN);
+        unsigned processors = sdb__processor_count();
         unsigned most = o.threads_most ? o.threads_most : SDB_WORKERS_MOST;
 
-        o.threads = processors < 1 ? 1 : processors > (long)most ? most : (unsigned)processors;
+        o.threads = processors > most ? most : processors;
     }
     if (!o.threads_most) o.threads_most = o.threads;
     if (!allocator) allocator = &sdb__mem_default;

@@ -12,6 +12,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory_limit.h"
+#include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
 #include "services/core/server_parts.h"
@@ -168,8 +169,8 @@ static sdb_status choose_thread_counts(const sdb_server *server, struct job_pool
 
     if (max && given > max)
         return FAIL(SDB_INVALID, "workers (%u) must not exceed max_workers (%u)", given, max);
-    pool->threads = given ? given : clamp_threads((uint64_t)sysconf(_SC_NPROCESSORS_ONLN),
-                                                  MIN_DEFAULT_THREADS, SDB_WORKERS_MOST);
+    pool->threads = given ? given : clamp_threads(sdb__processor_count(), MIN_DEFAULT_THREADS,
+                                                  SDB_WORKERS_MOST);
     if (!max) max = given ? given : pool->threads + default_extra_threads(server);
     pool->max_threads = clamp_threads(max, 1, SDB_WORKERS_MOST);
     pool->size = pool->threads = clamp_threads(pool->threads, 1, pool->max_threads);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/base/memory_limit.h"
+#include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -44,7 +45,7 @@ static uint64_t within_memory(uint64_t bytes)
 /* Fills in the defaults that depend on the machine. */
 static void fit_machine(sdb_options *o)
 {
-    const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+    const long processors = sdb__processor_count();
 
     if (!o->cache_bytes) o->cache_bytes = sdb__memory_default(256 * megabyte, 4);
     if (o->cache_most_bytes) o->cache_most_bytes = within_memory(o->cache_most_bytes);

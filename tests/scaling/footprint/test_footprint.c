@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_footprint.c: threads, log segments and memory are taken only when they are needed. */
 #include <dirent.h>
+#include <sched.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -8,6 +9,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory_limit.h"
+#include "engine/base/processors.h"
 #include "engine/pager/pool.h"
 #include "tests/safety/safety_fixture.h"
 
@@ -301,6 +303,39 @@ START_TEST(the_lowest_cgroup_limit_counts)
 }
 END_TEST
 
+START_TEST(the_lowest_processor_quota_counts)
+{
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), UINT64_MAX);
+    write_file("proc/self/cgroup", "0::/a/b\n");
+    write_file("sys/fs/cgroup/a/b/cpu.max", "max 100000\n");
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), UINT64_MAX);
+    write_file("sys/fs/cgroup/a/cpu.max", "250000 100000\n");
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), 3);
+    write_file("sys/fs/cgroup/a/b/cpu.max", "5000 50000\n");
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), 1);
+
+    write_file("proc/self/cgroup", "3:cpuset:/other\n4:cpu,cpuacct:/x\n");
+    write_file("sys/fs/cgroup/cpu/x/cpu.cfs_period_us", "100000\n");
+    write_file("sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "-1\n");
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), UINT64_MAX);
+    write_file("sys/fs/cgroup/cpu/x/cpu.cfs_quota_us", "400000\n");
+    ck_assert_uint_eq(sdb__cgroup_processor_limit("."), 4);
+}
+END_TEST
+
+START_TEST(the_processor_count_follows_the_affinity)
+{
+    cpu_set_t all, one;
+
+    ck_assert_int_eq(sched_getaffinity(0, sizeof all, &all), 0);
+    CPU_ZERO(&one);
+    CPU_SET((size_t)sched_getcpu(), &one);
+    ck_assert_int_eq(sched_setaffinity(0, sizeof one, &one), 0);
+    ck_assert_uint_eq(sdb__processor_count(), 1);
+    ck_assert_int_eq(sched_setaffinity(0, sizeof all, &all), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("footprint");
@@ -313,6 +348,8 @@ int main(void)
     tcase_add_test(tests, the_expiry_thread_sleeps_until_a_commit_needs_it_sooner);
     tcase_add_test(tests, work_that_arrives_in_the_last_round_is_not_lost);
     tcase_add_test(tests, the_lowest_cgroup_limit_counts);
+    tcase_add_test(tests, the_lowest_processor_quota_counts);
+    tcase_add_test(tests, the_processor_count_follows_the_affinity);
     if (!HAS_SANITIZER) {
         tcase_add_test(tests, commits_do_the_work_of_threads_that_are_refused);
         tcase_add_test(tests, a_small_database_takes_under_2_mib_of_address_space);
