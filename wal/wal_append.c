@@ -25,6 +25,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/prefetch.h"
 #include "engine/base/status.h"
+#include "wal/wal_reserve.h"
 
 enum {
     STUB = 64, /* a body is not split for the sake of less room than this */
@@ -104,6 +105,19 @@ sdb_status sdb__wal_prepare(struct wal *wal)
     pthread_mutex_lock(&wal->mutex);
     if (lacks_segment_locked(wal) && !wal->making && !wal->dead)
         status = add_segment_locked(wal, 0);
+    pthread_mutex_unlock(&wal->mutex);
+    return status;
+}
+
+sdb_status sdb__wal_reserve(struct wal *wal, uint64_t size)
+{
+    sdb_status status = SDB_OK;
+    uint64_t end;
+
+    pthread_mutex_lock(&wal->mutex);
+    end = wal->position + size + size / WAL_RECORD_MAX * WAL_RECORD_HEADER;
+    while (status == SDB_OK && wal_segment_end(wal->tail) < end)
+        status = add_segment_locked(wal, end - wal_segment_end(wal->tail));
     pthread_mutex_unlock(&wal->mutex);
     return status;
 }

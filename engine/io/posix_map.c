@@ -17,11 +17,13 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/uio.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/base/status.h"
+#include "engine/io/cached_read.h"
 #include "engine/io/backend.h"
 
 #ifndef MADV_POPULATE_WRITE
@@ -118,6 +120,19 @@ void sdb__io_will_map(struct io_file *file, uint64_t size)
 
     for (uint64_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE)
         (void)posix_fadvise(posix_fd(file), (off_t)at, PIECE, POSIX_FADV_WILLNEED);
+}
+
+bool sdb__io_read_cached(struct io_file *file, void *memory, size_t size, uint64_t offset)
+{
+#ifdef RWF_NOWAIT
+    const struct iovec part = {memory, size};
+
+    if (sdb__io_is_native(file->io) && !file->overlay && !sdb__io_is_direct(file))
+        return preadv2(posix_fd(file), &part, 1, (off_t)offset, RWF_NOWAIT) == (ssize_t)size;
+#else
+    (void)file, (void)memory, (void)size, (void)offset;
+#endif
+    return false;
 }
 
 /* Without the flags that wait, it takes no error away from the next fdatasync. */

@@ -19,6 +19,8 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/cached_read.h"
+#include "engine/pager/no_wait.h"
 
 enum { EXTENT_PIECE = 4 * 1024 * 1024, EXTENT_PIECES = 8 };
 
@@ -35,10 +37,19 @@ void sdb__pager_extents_uncached(bool is_on)
 static sdb_status move(struct pager *p, enum io_kind kind, uint64_t offset, void *memory,
                        uint64_t size)
 {
+    struct no_wait *no_wait = kind == IO_READ ? sdb__no_wait_of(p) : NULL;
     struct io_queue *queue;
     sdb_status status = SDB_OK;
     uint64_t at = 0;
 
+    if (no_wait) {
+        if (size <= EXTENT_PIECE &&
+            sdb__io_read_cached(p->options.file, memory, (size_t)size, offset))
+            return SDB_OK;
+        no_wait->extent_offset = offset;
+        no_wait->extent_size = size;
+        return sdb__no_wait_refuse(no_wait);
+    }
     TRY(sdb__pool_queue_get(p, &queue));
     while (status == SDB_OK && at < size) {
         struct io_op ops[EXTENT_PIECES];

@@ -18,6 +18,8 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/cached_read.h"
+#include "engine/pager/no_wait.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
 
@@ -75,13 +77,25 @@ static sdb_status judge(struct pager *p, const struct fetch *f)
     return SDB_OK;
 }
 
+static sdb_status read_cached_page(struct pager *p, struct fetch *f, struct no_wait *no_wait)
+{
+    const unsigned count = no_wait->page_count;
+
+    if (sdb__io_read_cached(f->op.file, f->op.memory, f->op.size, f->op.offset)) return judge(p, f);
+    if (count < NO_WAIT_PAGES && (!count || no_wait->pages[count - 1] != f->id))
+        no_wait->pages[no_wait->page_count++] = f->id;
+    return sdb__no_wait_refuse(no_wait);
+}
+
 /* Reads a page, waits for it, and judges it. */
 static sdb_status read_page(struct pager *p, struct fetch *f, uint8_t *room)
 {
+    struct no_wait *no_wait = sdb__no_wait_of(p);
     struct io_queue *queue;
     sdb_status status;
 
     describe(p, f, room);
+    if (no_wait) return read_cached_page(p, f, no_wait);
     TRY(sdb__pool_queue_get(p, &queue));
     status = sdb__io_read(queue, f->op.file, room, f->op.size, f->op.offset);
     sdb__pool_queue_put(p, queue);
@@ -164,6 +178,7 @@ sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
     *out_answer = word & WORD_EXCLUSIVE ? FETCH_BUSY : FETCH_HERE;
     if (word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) return SDB_OK;
     *out_answer = FETCH_BUSY;
+    if (sdb__no_wait_of(p)) return SDB_OK;
     f->id = id;
     TRY(sdb__fetch_find(p, id, &f->entry));
     /* It was absent all the time: so what the map says is written (copies.c). */

@@ -49,6 +49,7 @@
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
 #include "index/kv/core/turns.h"
+#include "index/kv/core/unapplied.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
 
@@ -321,6 +322,7 @@ struct sdb_db {
     _Atomic uint64_t expired_removed, reap_rounds;
     uint64_t recovered_commits, recovery_ms;
     struct prepared_table prepared;
+    struct unapplied unapplied;
 };
 
 /* An open transaction, a lone change, a get queue: sdb_close refuses while there is one. */

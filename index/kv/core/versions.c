@@ -19,7 +19,8 @@
  * Few keys have versions, and all readers would meet the writer at the store's lock. So the keys
  * are tallied by their hashes (a counting Bloom filter with one probe), and a reader that finds 0
  * there takes no lock.
- * Invariants: I1 commits along a key's versions, and along the queue, never decrease. I2 a key
+ * Invariants: I1 commits along a key's versions never decrease. Along the queue they do only for a
+ *   large commit that others have passed (large_commit.c), which delays its pruning. I2 a key
  *   without versions is not in the tree. I3 a key is tallied before its leaf is unlatched, so a
  *   reader that sees the changed leaf sees the tally. I4 a key that was changed after an open
  *   snapshot has a version after it, which conflict checks need. I5 spilled_commit rises before the
@@ -48,7 +49,7 @@
 enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which was slower */
 /* A sweep reads the list of snapshots, so it waits for one new version for so many of them. */
 enum { SNAPSHOTS_PER_VERSION = 8 };
-enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8 };
+enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8, VERSIONS_FREED_AT_ONCE = 4096 };
 enum { VERSION_SWEEP_MIN_BYTES = 4 << 20, VERSION_TRIM_MIN_BYTES = 16 << 20 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
@@ -182,7 +183,9 @@ static void set_oldest_locked(struct versions *v, struct version *version)
 /* Appends a version to its key's chain and to the queue. */
 static void link_version(struct versions *v, struct version_key *key, struct version *version)
 {
-    assert(!v->newest || v->newest->commit <= version->commit);
+    assert(!key->newest || key->newest->commit <= version->commit);
+    if (version->commit > v->max_commit || MUTANT(run_ends_before_its_versions))
+        v->max_commit = version->commit;
     version->key = key;
     *(key->newest ? &key->newest->newer : &key->oldest) = version;
     key->newest = version;
@@ -261,9 +264,10 @@ static bool is_sweep_due(const sdb_db *db, const struct version_key *key)
     return key->count > 2 * (uint64_t)key->kept + 2 + snapshots / SNAPSHOTS_PER_VERSION;
 }
 
+/* Lets readers in now and then. A spill that begins meanwhile ends a pruning, which has no heir. */
 static void free_versions_up_to(struct versions *v, uint64_t limit, struct version_run *heir)
 {
-    while (v->oldest && v->oldest->commit <= limit) {
+    for (unsigned freed = 1; v->oldest && v->oldest->commit <= limit; freed++) {
         struct version *version = v->oldest;
         struct version_key *key = version->key;
 
@@ -272,6 +276,10 @@ static void free_versions_up_to(struct versions *v, uint64_t limit, struct versi
         if (--key->count < key->kept) key->kept = key->count;
         if (!key->oldest) drop_key(v, key);
         free_version(v, version, heir);
+        if (freed % VERSIONS_FREED_AT_ONCE) continue;
+        (void)pthread_rwlock_unlock(&v->lock);
+        lock_to_write(v);
+        if (v->is_spilling && !heir) return;
     }
 }
 
@@ -329,7 +337,7 @@ RARE sdb_status sdb__versions_spill(sdb_db *db)
     lock_to_write(v);
     if (run) {
         run->level = level;
-        run->max_commit = v->newest->commit;
+        run->max_commit = v->max_commit;
         run->newer = *link;
         *link = run;
         atomic_fetch_add(&db->spilled_bytes, run->bytes);

@@ -4,7 +4,7 @@
  *
  * Idea: one old snapshot makes the store keep every key that was changed since. A recent snapshot
  *   needs almost none of them, so its searches skip each subtree whose max_commit it can see.
- *   Commit numbers only grow, so a change just stamps the nodes on its path.
+ *   A change raises the nodes on its path to its commit.
  * Invariants: I1 search order by keyspace and key, heap order by priority. I2 max_commit is an
  *   upper bound, and is never below that of a child. It is never lowered: an excess costs a visit
  *   only to snapshots older than the commit that caused it.
@@ -47,7 +47,9 @@ struct version_key *sdb__version_tree_touch(struct version_key *root, uint32_t k
     for (node = root; node; node = node->child[slot.right]) {
         int order = compare(keyspace, head, key, node);
 
-        if (order == 0 || !MUTANT(subtree_misses_commit)) node->max_commit = commit;
+        if ((order == 0 || !MUTANT(subtree_misses_commit)) &&
+            (node->max_commit < commit || MUTANT(late_version_lowers_subtree)))
+            node->max_commit = commit;
         if (order == 0) break;
         slot = (struct version_slot){node, order > 0};
     }

@@ -161,6 +161,8 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
 
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
+    if (snapshot && unapplied_is_seen(&keyspace->db->unapplied, snapshot->commit))
+        TRY(sdb__unapplied_wait(keyspace->db, keyspace->tree.id, &key));
     status = lsm ? search(lsm, &r) : sdb__btree_get(&keyspace->tree, key, take_value, &r);
     if (status == SDB_OK && lsm && !r.found && atomic_load(&lsm->has_large))
         return sdb__read_entry(lsm->large, key, snapshot, now_ms, value, out_expiry);
@@ -185,7 +187,7 @@ sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes key,
     return sdb__read_entry(keyspace, key, snapshot, snapshot->now_ms, value, NULL);
 }
 
-sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
+sdb_status sdb__txn_may_get(sdb_txn *txn, const sdb_keyspace *keyspace)
 {
     uint64_t dropped = atomic_load_explicit(&keyspace->dropped, memory_order_acquire);
 
@@ -200,6 +202,13 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
         return sdb__keyspace_gone(keyspace);
     if (txn->flags && !txn->has_read) txn->has_read = true; /* only writers are renewed */
     return SDB_OK;
+}
+
+sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
+{
+    TRY(sdb__txn_may_get(txn, keyspace));
+    return unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit)
+               ? sdb__unapplied_wait(txn->db, keyspace->tree.id, NULL) : SDB_OK;
 }
 
 sdb_status sdb__key_judge(sdb_slice key)
@@ -236,7 +245,7 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
     struct kv_op op;
     sdb_status status;
 
-    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__txn_may_get(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     txn->value = txn->before;
@@ -449,6 +458,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
+    TRY(copy_await_large_commit(&c));
     if (keyspace->lsm) {
         status = copy_lsm(&c);
     } else if (!atomic_load_explicit(&keyspace->dropped, memory_order_acquire)) {

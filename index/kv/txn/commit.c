@@ -11,13 +11,13 @@
  * Idea: order is decided in one place and briefly; waiting for the disk is shared. What is visible
  * may not be durable for a moment, but nothing that depends on it can become durable before it, for
  * the log is in order.
- * Invariants: I1 log order, commit numbers, and the order of changes in memory are the same. I2 a
+ * Invariants: I1 log order, commit numbers, and the order of a key's changes are the same. I2 a
  *   failure before step 3 changes nothing; one in step 4 kills the handle (the log has the commit,
  *   memory has a part of it).
  * Costs: one lock, one buffer copy, one tree descent an operation; one sync for all who wait
  * together.
  * Source: early lock release and group commit, DeWitt et al. 1984; Johnson et al. 2010 (Aether).
- * Not here: parallel application of independent commits.
+ * Not here: small commits that pass a large one in its step 4 (large_commit.c).
  */
 #include <inttypes.h>
 #include <string.h>
@@ -26,6 +26,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/lsm/lsm.h"
@@ -34,6 +35,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/sequence_rows.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/write_probe.h"
@@ -210,7 +212,8 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
 }
 
 static sdb_status validate(sdb_db *db, const struct write_set *w, const struct read_set *reads,
-                           const struct snapshot *snapshot, uint64_t *out_keys)
+                           const struct snapshot *snapshot, const struct large_commit *large,
+                           uint64_t *out_keys)
 {
     struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX};
 
@@ -220,7 +223,8 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     if (v.snapshot && reads && reads->guards)
         TRY(validate_reads(db, reads->guards, snapshot->commit));
     /* without a commit since a transaction began, the keyspaces that took its changes are there */
-    if (!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX)
+    if ((!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX) &&
+        !(large && sdb__large_commit_is_undisturbed(large, snapshot)))
         TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
     return db->prepared.is_active ? sdb__prepared_validate(db, w, reads, snapshot) : SDB_OK;
@@ -286,85 +290,6 @@ static sdb_status ready_log(sdb_db *db)
     return status;
 }
 
-/* Gives the log the body of a spilled commit. */
-struct spilled_body {
-    struct write_walk walk;
-    bool failed;
-    uint8_t head[BODY_HEAD];
-    const uint8_t *at; /* what is left of a piece */
-    size_t left;
-};
-
-static sdb_status give_body(void *context, uint8_t *to, size_t size)
-{
-    struct spilled_body *b = context;
-
-    while (size) {
-        size_t some;
-        uint8_t *at;
-
-        if (b->left == 0) {
-            sdb_status status = sdb__writes_next(&b->walk, &at, &b->left);
-
-            b->failed = status != SDB_OK;
-            TRY(status);
-            b->at = at;
-        }
-        some = b->left < size ? b->left : size;
-        memcpy(to, b->at, some);
-        to += some;
-        size -= some;
-        b->at += some;
-        b->left -= some;
-    }
-    return SDB_OK;
-}
-
-/*
- * The log takes it a record at a time. If it cannot be read back, a part of it is in the log, and
- * the handle has to die: whoever opens the log passes over it.
- */
-static sdb_status append_spilled(sdb_db *db, struct wal *wal, const struct write_set *w,
-                                 uint64_t commit, uint64_t *out_lsn)
-{
-    struct spilled_body body = {.walk = {.w = w}, .left = BODY_HEAD};
-    sdb_status status;
-
-    put_u64(body.head, commit);
-    put_u64(body.head + 8, db->commit_ms);
-    body.at = body.head;
-    status = sdb__wal_append_from(wal, BODY_HEAD + w->bytes, give_body, &body, out_lsn);
-    sdb__writes_walk_done(&body.walk);
-    return body.failed ? sdb__db_kill(db, status) : status;
-}
-
-/* Appends the body of commit `commit` to the log. */
-static sdb_status append(sdb_db *db, const struct write_set *w, uint64_t commit,
-                         uint64_t *out_lsn)
-{
-    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_relaxed);
-    struct wal_piece few[8], *pieces = few;
-    uint8_t head[BODY_HEAD];
-    size_t count = 0;
-    sdb_status status;
-
-    *out_lsn = 0;
-    if (!wal) return SDB_OK;
-    if (w->spill) return append_spilled(db, wal, w, commit, out_lsn);
-    if (w->chunks + 1 > sizeof few / sizeof *few) {
-        pieces = sdb__mem_alloc(db->allocator, (w->chunks + 1) * sizeof *pieces);
-        if (!pieces) return SDB_NOMEM;
-    }
-    put_u64(head, commit);
-    put_u64(head + 8, db->commit_ms);
-    pieces[count++] = (struct wal_piece){head, sizeof head};
-    for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
-        if (chunk->used) pieces[count++] = (struct wal_piece){chunk->data, chunk->used};
-    status = sdb__wal_append(wal, pieces, count, out_lsn);
-    if (pieces != few) sdb__mem_free(db->allocator, pieces);
-    return status;
-}
-
 /* What the merges of a commit come to: it is put after the rest. NULL, where it is given: none. */
 struct outcome {
     struct write_set puts;
@@ -387,12 +312,12 @@ static inline sdb_status check_versions(sdb_db *db, const struct write_set *w)
 /* Step 2: everything that may refuse. */
 static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read_set *reads,
                         const struct snapshot *snapshot, struct outcome *merged,
-                        uint64_t *out_keys)
+                        const struct large_commit *large, uint64_t *out_keys)
 {
     TRY(may_commit(db));
     if (db_is_replicated(db))
         return FAIL(SDB_CONFLICT, "replication was started during this commit: retry it");
-    TRY(validate(db, w, reads, snapshot, out_keys));
+    TRY(validate(db, w, reads, snapshot, large, out_keys));
     TRY(check_versions(db, w));
     TRY(sdb__writes_probe(db, w));
     if (db->log_is_optional && !maintenance_in_step(&db->maintenance))
@@ -443,31 +368,41 @@ static void hide_merges(struct write_set *w)
         sdb__merge_hide(chunk->data, chunk->used);
 }
 
-/*
- * Step 4. `keys`: what validate found. `keep`, for a write set that needs_ready: whether it must
- * leave versions.
- */
-static sdb_status change(sdb_db *db, struct write_set *w, uint64_t commit, uint64_t keys,
-                         struct prepared *prepared, struct outcome *merged, bool keep)
+/* What a commit has under commit_lock. */
+struct committing {
+    struct write_set *w;
+    struct prepared prepared;
+    struct outcome *merged;     /* or NULL */
+    struct large_commit *large; /* or NULL */
+    uint64_t keys;              /* what validate found */
+    bool is_ready, keep;        /* sdb__ready_versions has decided whether it leaves versions */
+    bool announces;
+};
+
+/* Step 4. */
+static sdb_status change(sdb_db *db, struct committing *c, uint64_t commit)
 {
-    bool large = w->count > QUIET_MOST && !w->spill;
+    struct write_set *w = c->w;
+    bool sorts = w->count > QUIET_MOST && !w->spill, keep = c->keep;
     sdb_status status;
 
     if (!maintenance_in_step(&db->maintenance)) db->last_user_commit = commit;
-    if (!needs_ready(db, w)) keep = sdb__snapshot_apply(db, w->count, keys);
+    if (c->large && w->spill) atomic_store(&db->unapplied.long_commit, commit);
+    if (!c->is_ready) keep = sdb__snapshot_apply(db, needs_ready(db, w) ? 1 : w->count, c->keys);
     if (w->merges && !w->spill) hide_merges(w);
-    status = large ? sdb__apply_sorted(db, w, commit, keep) : SDB_END;
-    if (status == SDB_END) status = apply_in_order(db, w, commit, prepared, keep);
-    if (status == SDB_OK && merged)
-        status = apply_in_order(db, &merged->puts, commit, &merged->prepared, keep);
+    if (c->large) sdb__large_commit_begin(c->large, commit, keep, &c->announces);
+    status = sorts ? sdb__apply_sorted(db, w, commit, keep) : SDB_END;
+    if (status == SDB_END) status = apply_in_order(db, w, commit, &c->prepared, keep);
+    if (status == SDB_OK && c->merged)
+        status = apply_in_order(db, &c->merged->puts, commit, &c->merged->prepared, keep);
     if (status != SDB_OK) {
         (void)sdb__db_kill(db, status);
         status = SDB_IO; /* it is in the log: the next to open will see whether it is to stay */
-        commit = db->last_commit; /* lets waiting snapshots go on; the handle is dead */
-    } else {
+    } else if (db->last_commit < commit) { /* a large one may have been published, and passed */
         db->last_commit = commit;
     }
-    sdb__snapshot_publish(db, commit);
+    if (c->large) sdb__large_commit_end(c->large);
+    sdb__snapshot_publish(db, db->last_commit); /* also lets snapshots go on in a dead handle */
     return status;
 }
 
@@ -546,55 +481,97 @@ static inline sdb_status conclude(sdb_db *db, uint64_t lsn, sdb_durability durab
     return sdb__db_maybe_checkpoint(db);
 }
 
+/* Takes commit_lock, or returns true if a large commit has lent it. */
+static inline bool take_or_borrow_turn(sdb_db *db, const struct write_set *w,
+                                       const struct read_set *reads, bool is_plain)
+{
+    bool is_lent = false;
+
+    if (pthread_mutex_trylock(&db->commit_lock) == 0) return false;
+    atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
+    if (is_plain && w->count < LARGE_COMMIT_OPS && !w->spill &&
+        !maintenance_in_step(&db->maintenance))
+        is_lent = sdb__commit_lock_or_borrow(db, w, reads);
+    else
+        (void)pthread_mutex_lock(&db->commit_lock);
+    atomic_fetch_sub_explicit(&db->commits_waiting, 1, memory_order_relaxed);
+    return is_lent;
+}
+
+static inline void note_writer(struct unapplied *u)
+{
+    const uintptr_t last = atomic_load_explicit(&u->last_writer, memory_order_relaxed);
+
+    if (last == thread_self() ||
+        atomic_load_explicit(&u->has_several_writers, memory_order_relaxed))
+        return;
+    if (atomic_exchange(&u->last_writer, thread_self())) u->has_several_writers = true;
+}
+
+/* Steps 3 and 4. A large commit decides on versions after step 3, so no reader waits for that. */
+static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_durability durability,
+                                        const struct commit_with *with, uint64_t *out_lsn)
+{
+    sdb_status status;
+
+    c->is_ready = !c->large && needs_ready(db, c->w);
+    if (c->is_ready)
+        TRY(sdb__ready_versions(db, c->w, c->merged ? &c->merged->puts : NULL, &c->keep));
+    status = with && with->fn ? with->fn(with->context) : SDB_OK;
+    if (status == SDB_OK && db->host)
+        status = sdb__host_before_log(db, c->w, durability, with && with->tells_host);
+    if (status == SDB_OK) status = sdb__commit_append(db, c->w, db->last_commit + 1, out_lsn);
+    if (status == SDB_OK && db->host) status = sdb__host_after_log(db, *out_lsn);
+    if (status == SDB_OK || MUTANT(applied_though_not_logged))
+        return change(db, c, db->last_commit + 1);
+    if (c->is_ready) sdb__snapshot_publish(db, db->last_commit);
+    return status;
+}
+
 static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read_set *reads,
                               struct snapshot *snapshot, sdb_durability durability,
                               struct commit_with *with)
 {
-    struct prepared prepared = {0};
-    struct outcome room, *merged = NULL;
-    uint64_t lsn = 0, keys = 0, misses = 0;
-    bool is_sample, paused, announces;
-    bool keep = false;
+    const bool is_plain = !with || !with->fn;
+    struct committing c = {.w = w};
+    struct large_commit large;
+    struct outcome room;
+    uint64_t lsn = 0, misses = 0;
+    bool is_sample, paused, is_lent, is_large;
     sdb_status status = w->spill ? sdb__db_alive(db) : SDB_OK;
 
     if (status == SDB_OK) status = sdb__writes_settle(w);
     if (w->merges) {
         room = (struct outcome){.puts = {.allocator = db->allocator}};
-        merged = &room;
+        c.merged = &room;
     }
     if (status == SDB_OK) status = admit(db);
-    if (status == SDB_OK) status = prepare(db, w, &prepared);
+    if (status == SDB_OK) status = prepare(db, w, &c.prepared);
     if (status == SDB_OK) sdb__commit_bring(db, w);
+    if (!maintenance_in_step(&db->maintenance)) note_writer(&db->unapplied);
+    is_large = status == SDB_OK && w->count >= LARGE_COMMIT_OPS && is_plain &&
+               sdb__large_commit_init(&large, db, w);
     paused = pause_maintenance(db, w);
-    take_turn(db);
+    is_lent = take_or_borrow_turn(db, w, reads, is_plain && status == SDB_OK);
+    if (is_large && !db->prepared.is_active) c.large = &large;
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     db->commit_ms = sdb__db_now_ms(db);
-    if (status == SDB_OK) status = ready(db, w, reads, snapshot, merged, &keys);
+    if (status == SDB_OK) status = ready(db, w, reads, snapshot, c.merged, c.large, &c.keys);
     if (snapshot) sdb__snapshot_close(db, snapshot);
-    announces = status == SDB_OK && db->host && sdb__latest_withdraw(db->host, w);
-    if (status == SDB_OK && needs_ready(db, w))
-        status = sdb__ready_versions(db, w, merged ? &merged->puts : NULL, &keep);
-    if (status == SDB_OK) {
-        status = with && with->fn ? with->fn(with->context) : SDB_OK;
-        if (status == SDB_OK && db->host)
-            status = sdb__host_before_log(db, w, durability, with && with->tells_host);
-        if (status == SDB_OK) status = append(db, w, db->last_commit + 1, &lsn);
-        if (status == SDB_OK && db->host) status = sdb__host_after_log(db, lsn);
-        if (status == SDB_OK || MUTANT(applied_though_not_logged))
-            status = change(db, w, db->last_commit + 1, keys, &prepared, merged, keep);
-        else if (needs_ready(db, w))
-            sdb__snapshot_publish(db, db->last_commit);
-    }
-    if (announces) sdb__latest_announce(db->host);
-    (void)pthread_mutex_unlock(&db->commit_lock);
+    c.announces = status == SDB_OK && db->host && sdb__latest_withdraw(db->host, w);
+    if (status == SDB_OK) status = log_and_change(db, &c, durability, with, &lsn);
+    if (c.announces) sdb__latest_announce(db->host);
+    if (is_lent) sdb__commit_return_loan(db);
+    else (void)pthread_mutex_unlock(&db->commit_lock);
     if (status == SDB_OK && with && with->tells_host) sdb__host_committed(db->host, with->session);
     if (paused) sdb__maintenance_unlock(&db->maintenance);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
-    unprepare(db, &prepared);
-    if (merged) {
-        unprepare(db, &merged->prepared);
-        sdb__writes_done(&merged->puts);
+    if (is_large) sdb__large_commit_done(&large);
+    unprepare(db, &c.prepared);
+    if (c.merged) {
+        unprepare(db, &c.merged->prepared);
+        sdb__writes_done(&c.merged->puts);
     }
     if (status == SDB_IO) return sdb__db_kill(db, status); /* what the header promises of SDB_IO */
     if (status != SDB_OK) return status;
@@ -616,9 +593,9 @@ static sdb_status commit_as_owner(sdb_db *db, struct write_set *w, const struct 
     return sdb__replication_commit(db, w, reads, snapshot, durability, with);
 }
 
-sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
-                            struct snapshot *snapshot, sdb_durability durability,
-                            struct commit_with *with)
+static inline sdb_status commit_anywhere(sdb_db *db, struct write_set *w,
+                                         const struct read_set *reads, struct snapshot *snapshot,
+                                         sdb_durability durability, struct commit_with *with)
 {
     sdb_status status;
 
@@ -631,6 +608,18 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     if (status == SDB_OK && !db->guest) status = sdb__share_fail_deposed(db);
     if (status == SDB_OK) status = sdb__guest_commit(db, w, snapshot, durability, with);
     if (snapshot) sdb__snapshot_close(db, snapshot);
+    return status;
+}
+
+/* A logged commit must be applied, so it waits for the disk in any thread. */
+sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
+                            struct snapshot *snapshot, sdb_durability durability,
+                            struct commit_with *with)
+{
+    struct no_wait *no_wait = sdb__no_wait_set(NULL);
+    const sdb_status status = commit_anywhere(db, w, reads, snapshot, durability, with);
+
+    if (no_wait) (void)sdb__no_wait_set(no_wait);
     return status;
 }
 
@@ -671,7 +660,7 @@ sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w,
     uint64_t keys;
 
     TRY(may_commit(db));
-    return validate(db, w, reads, snapshot, &keys);
+    return validate(db, w, reads, snapshot, NULL, &keys);
 }
 
 sdb_status sdb__commit_check_versions(sdb_db *db, const struct write_set *w)

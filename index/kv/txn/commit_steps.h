@@ -31,6 +31,10 @@ SDB_MUST_USE sdb_status sdb__commit_check_versions(sdb_db *db, const struct writ
 /* True if the write set needs sdb__ready_versions: it may leave very many versions. */
 bool sdb__commit_may_leave_many(const sdb_db *db, const struct write_set *w);
 
+/* Appends the body of a commit to the log, if there is one. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__commit_append(sdb_db *db, const struct write_set *w, uint64_t commit,
+                                           uint64_t *out_lsn);
+
 /* Waits for the disk as `durability` asks, and starts background work. Nothing is locked. */
 SDB_MUST_USE sdb_status sdb__commit_conclude(sdb_db *db, uint64_t lsn, sdb_durability durability);
 

@@ -189,6 +189,7 @@ sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
     uint64_t cost = 0;
     sdb_status status = SDB_OK;
 
+    if (w->spill) atomic_store(&db->unapplied.long_commit, db->last_commit + 1);
     /* Few enough to be quiet, whatever their number: versions of all that ranges hold cost more. */
     *out_keep = sdb__snapshot_apply(db, 1, UINT64_MAX);
     if (*out_keep) status = add_set_cost(db, w, limit, &cost);

@@ -159,6 +159,7 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db->host) (void)sdb__share_notice(db);
+    TRY(db_refuse_long_wait(db));
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
         db_leave(db);
@@ -227,7 +228,7 @@ void sdb_txn_abort(sdb_txn *txn)
 static sdb_status tidy(sdb_db *db)
 {
     if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0 ||
-        db->guest)
+        db->guest || sdb__no_wait_of(db->pager))
         return SDB_OK;
     return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
 }
@@ -604,7 +605,7 @@ static sdb_status has_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, b
     struct kv_op op;
     sdb_status status;
 
-    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__txn_may_get(txn, keyspace));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
     if (status != SDB_END) {

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "engine/pager/no_wait.h"
+
+#include <stddef.h>
+
+#include "engine/base/status.h"
+
+static _Thread_local struct no_wait *thread_no_wait;
+
+struct no_wait *sdb__no_wait_set(struct no_wait *no_wait)
+{
+    struct no_wait *previous = thread_no_wait;
+
+    thread_no_wait = no_wait;
+    return previous;
+}
+
+struct no_wait *sdb__no_wait_of(const struct pager *pager)
+{
+    struct no_wait *no_wait = thread_no_wait;
+
+    return no_wait && pager && no_wait->pager == pager ? no_wait : NULL;
+}
+
+sdb_status sdb__no_wait_refuse(struct no_wait *no_wait)
+{
+    no_wait->has_refused = true;
+    return FAIL(SDB_BUSY, "the read would have to wait");
+}

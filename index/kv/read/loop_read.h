@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* loop_read.h: reading a database from a thread that must not wait (engine/pager/no_wait.h). */
+#ifndef SDB_INDEX_KV_READ_LOOP_READ_H
+#define SDB_INDEX_KV_READ_LOOP_READ_H
+
+#include <sdb/db.h>
+
+#include "engine/pager/no_wait.h"
+
+/* Resets `no_wait` and sets it for this thread. Calls do not nest. */
+void sdb__loop_read_begin(sdb_db *db, struct no_wait *no_wait, unsigned max_leaves);
+/* Returns true if a read was refused since the call above. */
+bool sdb__loop_read_end(void);
+
+/*
+ * On another thread: reads the pages and the large value that were missing, so that the next
+ * attempt gets further. That attempt also meets any error again, so none is returned.
+ */
+void sdb__loop_read_fetch(sdb_db *db, const struct no_wait *no_wait);
+
+#endif

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * large_commit.c: lets small commits pass while a large one is applied.
+ *
+ * A logged commit is certain to take effect, so it can be *published early*: it becomes visible at
+ * once, and its readers wait for the spans that are not applied yet (unapplied.h). It keeps
+ * commit_lock, so checkpoints and other background work never meet a part of it. Every PAUSE_OPS
+ * operations it *lends* the lock to the small commits that wait. They get the next numbers, so log
+ * order, commit order and serial order still agree.
+ *
+ * Invariants: I1 a borrower neither writes nor has read a key of a span that is not applied, so its
+ *   validation and its merges need nothing that is missing. I2 the commit is published before the
+ *   lock is lent. I3 it leaves versions while a snapshot older than it is open. I4 LSM keyspaces
+ *   and data models have readers that do not wait, so their spans are applied before publication.
+ * Costs: one more pass over the write set, outside the lock, and only if several threads use the
+ *   database. Small commits still wait while the large one is written to the log.
+ */
+#include "index/kv/txn/large_commit.h"
+
+#include <assert.h>
+#include <time.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/latest_commit.h"
+#include "index/kv/core/range.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/sequence_rows.h"
+#include "index/kv/txn/txn.h"
+#include "wal/wal_reserve.h"
+
+enum { PAUSE_OPS = 1024, LOAN_POLL_NS = 2000000, NS_PER_SECOND = 1000000000 };
+
+/* The results of merges are applied last, so a span that has one ends with the commit. */
+#define UNTIL_THE_END (UINT64_C(1) << 62)
+
+/* ---- before the lock ---------------------------------------------------------------------- */
+
+static struct key_span *find_span(struct large_commit *large, uint32_t keyspace)
+{
+    if (large->current && large->current->keyspace == keyspace) return large->current;
+    for (size_t i = 0; i < large->span_count; i++)
+        if (large->spans[i].keyspace == keyspace) return large->current = &large->spans[i];
+    return NULL;
+}
+
+/* Leaves `upper` at the last key. */
+static sdb_status widen_span(const sdb_allocator *allocator, struct key_span *span,
+                             struct bytes key)
+{
+    if (compare_keys(key, view(&span->upper)) > 0)
+        return sdb__buffer_set(allocator, &span->upper, key);
+    if (compare_keys(key, view(&span->lower)) < 0)
+        return sdb__buffer_set(allocator, &span->lower, key);
+    return SDB_OK;
+}
+
+/* SDB_LIMIT: the commit does not qualify. */
+static sdb_status add_to_span(void *context, const struct kv_op *op)
+{
+    static const uint8_t last_rowid[] = {255, 255, 255, 255, 255, 255, 255, 255};
+    struct large_commit *large = context;
+    const sdb_allocator *allocator = large->db->allocator;
+    struct key_span *span = find_span(large, op->keyspace);
+
+    if (!op_replaces(op->code) && op->code != OP_MERGE) return SDB_LIMIT;
+    if (!span) {
+        if (large->span_count == LARGE_COMMIT_KEYSPACES) return SDB_LIMIT;
+        TRY(sdb__mem_reserve(allocator, &large->spans, &large->span_capacity,
+                             large->span_count + 1, sizeof *large->spans));
+        span = large->current = &large->spans[large->span_count++];
+        *span = (struct key_span){.keyspace = op->keyspace};
+        TRY(sdb__buffer_set(allocator, &span->lower, op->key));
+    }
+    if (op->code == OP_MERGE) span->ops_left |= UNTIL_THE_END;
+    else span->ops_left += !op->superseded;
+    if (op_creates_sequence(op)) { /* validation may move it to any row */
+        span->lower.size = 0;
+        TRY(widen_span(allocator, span, (struct bytes){last_rowid, sizeof last_rowid}));
+    }
+    return widen_span(allocator, span, op->key);
+}
+
+/* A failure here is not the commit's: its own steps meet the cause again, and report it. */
+__attribute__((cold)) bool sdb__large_commit_init(struct large_commit *large, sdb_db *db,
+                                                  const struct write_set *w)
+{
+    struct wal *wal = atomic_load(&db->wal);
+    sdb_status status;
+
+    if (w->range_ops || maintenance_in_step(&db->maintenance) ||
+        (!atomic_load(&db->shared) && !atomic_load(&db->unapplied.has_several_writers)))
+        return false;
+    *large = (struct large_commit){.db = db};
+    ASIDE(status = sdb__commit_each_op(w, add_to_span, large));
+    for (size_t i = 0; status == SDB_OK && i < large->span_count; i++)
+        ASIDE(status = sdb__buffer_append(db->allocator, &large->spans[i].upper, "", 1));
+    if (status != SDB_OK) {
+        sdb__large_commit_done(large);
+        return false;
+    }
+    if (wal) ASIDE(sdb__wal_reserve(wal, w->bytes));
+    return true;
+}
+
+__attribute__((cold)) void sdb__large_commit_done(struct large_commit *large)
+{
+    const sdb_allocator *allocator = large->db->allocator;
+
+    for (size_t i = 0; i < large->span_count; i++) {
+        sdb__buffer_done(allocator, &large->spans[i].lower);
+        sdb__buffer_done(allocator, &large->spans[i].upper);
+    }
+    sdb__mem_free(allocator, large->spans);
+}
+
+/* ---- under the lock ----------------------------------------------------------------------- */
+
+__attribute__((cold)) bool sdb__large_commit_is_undisturbed(const struct large_commit *large,
+                                                            const struct snapshot *snapshot)
+{
+    sdb_db *db = large->db;
+
+    for (size_t i = 0; i < large->span_count; i++) {
+        const struct key_span *span = &large->spans[i];
+        const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, span->keyspace);
+        const struct bytes upper = view(&span->upper);
+
+        if (!keyspace || atomic_load(&keyspace->dropped)) return false;
+        if (!snapshot || MUTANT(large_commit_skips_conflicts)) continue;
+        if (keyspace->claim.by != snapshot &&
+            (keyspace->claim.by || keyspace->claim.ended > snapshot->commit))
+            return false;
+        if (lsm_is_loaded_since(keyspace->lsm, snapshot->commit) ||
+            sdb__versions_touched(&db->versions, span->keyspace, view(&span->lower), &upper,
+                                  snapshot->commit))
+            return false;
+    }
+    return true;
+}
+
+static void publish_early(struct large_commit *large)
+{
+    sdb_db *db = large->db;
+
+    assert(!large->delaying_spans && db->last_commit + 1 == large->commit);
+    for (size_t i = 0; i < large->span_count; i++)
+        sdb__keyspace_by_id(db, large->spans[i].keyspace)->last_user_commit = large->commit;
+    large->is_published = true;
+    db->last_commit = large->commit;
+    atomic_store(&db->unapplied.commit, large->commit); /* before a reader can see the commit */
+    sdb__snapshot_publish(db, large->commit);
+    if (*large->announces) sdb__latest_announce(db->host);
+    *large->announces = false;
+}
+
+/* Commits that arrive meanwhile may take a turn, but do not add one: the pause has an end. */
+static void lend_lock(struct unapplied *u)
+{
+    (void)pthread_mutex_lock(&u->lock);
+    u->loans_left = u->borrowers;
+    (void)pthread_cond_broadcast(&u->changed);
+    while (u->loans_left) (void)pthread_cond_wait(&u->changed, &u->lock);
+    (void)pthread_mutex_unlock(&u->lock);
+}
+
+/*
+ * A commit that leaves versions holds up no reader, so it is published only for a writer. One that
+ * leaves none would hold up all of them. No page may be latched.
+ */
+static void pause_large_commit(struct large_commit *large)
+{
+    sdb_db *db = large->db;
+    const bool has_borrowers = atomic_load(&db->unapplied.borrowers) != 0;
+
+    large->ops_until_pause = PAUSE_OPS;
+    if (large->delaying_spans) return;
+    if (!large->is_published && (has_borrowers || !large->keep)) publish_early(large);
+    if (has_borrowers) lend_lock(&db->unapplied);
+    if (large->is_published && large->keep)
+        large->keep = sdb__snapshot_oldest(db) < large->commit && !MUTANT(published_keeps_nothing);
+}
+
+__attribute__((cold)) void sdb__large_commit_begin(struct large_commit *large, uint64_t commit,
+                                                   bool keep, bool *announces)
+{
+    struct unapplied *u = &large->db->unapplied;
+
+    large->commit = commit;
+    large->keep = keep;
+    large->announces = announces;
+    for (size_t i = 0; i < large->span_count; i++) {
+        struct key_span *span = &large->spans[i];
+        const sdb_keyspace *keyspace = sdb__keyspace_by_id(large->db, span->keyspace);
+
+        span->delays_publication =
+            span->ops_left && (keyspace->lsm || atomic_load(&keyspace->attachment) ||
+                               atomic_load(&keyspace->has_steps) || keyspace_is_internal(keyspace));
+        large->delaying_spans += span->delays_publication;
+    }
+    (void)pthread_mutex_lock(&u->lock);
+    u->spans = large->spans;
+    u->span_count = large->span_count;
+    (void)pthread_mutex_unlock(&u->lock);
+    pause_large_commit(large);
+    u->paced = large;
+}
+
+static void finish_span(struct large_commit *large, struct key_span *span)
+{
+    struct unapplied *u = &large->db->unapplied;
+
+    large->delaying_spans -= span->delays_publication;
+    (void)pthread_mutex_lock(&u->lock);
+    span->is_applied = true;
+    (void)pthread_cond_broadcast(&u->changed);
+    (void)pthread_mutex_unlock(&u->lock);
+}
+
+/* Returns the end of the next slice: a pause is due there, or *out_last has no operation left. */
+static const uint8_t *count_slice(struct large_commit *large, const uint8_t *at, const uint8_t *end,
+                                  struct key_span **out_last)
+{
+    while (at < end && large->ops_until_pause && !*out_last) {
+        struct key_span *span;
+        struct kv_op op;
+        const size_t size = sdb__op_read(at, end, &op);
+
+        if (!size) return end; /* sdb__apply_run reports it */
+        at += size;
+        large->ops_until_pause--;
+        if (op.superseded) continue;
+        span = find_span(large, op.keyspace);
+        assert(span && span->ops_left);
+        if (--span->ops_left == 0) *out_last = span;
+    }
+    return at;
+}
+
+sdb_status sdb__large_commit_apply(struct large_commit *large, const uint8_t *ops, size_t size,
+                                   struct prepared *prepared, struct btree_run *run)
+{
+    sdb_db *db = large->db;
+    const uint8_t *end = ops + size;
+
+    db->unapplied.paced = NULL; /* for the slices, and for the borrowers */
+    while (ops < end) {
+        struct key_span *finished = NULL;
+        const uint8_t *slice_end = count_slice(large, ops, end, &finished);
+
+        TRY(sdb__apply_run(db, ops, (size_t)(slice_end - ops), large->commit, large->keep, prepared,
+                           run));
+        ops = slice_end;
+        if (finished) finish_span(large, finished);
+        if (large->ops_until_pause) continue;
+        sdb__btree_run_end(run);
+        pause_large_commit(large);
+        TRY(sdb__db_alive(db)); /* a borrower may have killed the handle */
+    }
+    db->unapplied.paced = large;
+    return SDB_OK;
+}
+
+__attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
+{
+    struct unapplied *u = &large->db->unapplied;
+
+    u->paced = NULL;
+    (void)pthread_mutex_lock(&u->lock);
+    assert(!u->is_lent && !u->loans_left);
+    u->spans = NULL;
+    u->span_count = 0;
+    u->borrowers = 0;
+    u->rounds++;
+    atomic_store(&u->commit, 0);
+    (void)pthread_cond_broadcast(&u->changed);
+    (void)pthread_mutex_unlock(&u->lock);
+}
+
+/* ---- borrowers ---------------------------------------------------------------------------- */
+
+static sdb_status check_borrowed_op(void *context, const struct kv_op *op)
+{
+    const bool is_keyed = op_is_keyed(op->code);
+    const struct bytes *key = is_keyed && !op_creates_sequence(op) ? &op->key : NULL;
+
+    if (!is_keyed && op->code != OP_DELRANGE && op->code != OP_MAKE && op->code != OP_TTL)
+        return SDB_BUSY;
+    if (MUTANT(borrower_writes_unapplied_span)) return SDB_OK;
+    return sdb__unapplied_has(context, op->keyspace, key) ? SDB_BUSY : SDB_OK;
+}
+
+static bool has_read_unapplied(const struct unapplied *u, const struct read_set *reads)
+{
+    for (size_t i = 0; reads && i < u->span_count; i++) {
+        const struct key_span *span = &u->spans[i];
+
+        if (!span->is_applied && !MUTANT(borrower_has_read_unapplied_span) &&
+            sdb__reads_overlap(reads, span->keyspace, view(&span->lower), READ_WITHOUT,
+                               view(&span->upper)))
+            return true;
+    }
+    return false;
+}
+
+/* Under the lock. Spans only ever become applied, so a yes holds until the large commit ends. */
+static bool may_borrow(struct unapplied *u, const struct write_set *w, const struct read_set *reads)
+{
+    return u->spans && sdb__commit_each_op(w, check_borrowed_op, u) == SDB_OK &&
+           !(reads && (has_read_unapplied(u, reads->active ? reads : NULL) ||
+                       has_read_unapplied(u, reads->guards)));
+}
+
+static bool borrow_lock(struct unapplied *u, const struct write_set *w,
+                        const struct read_set *reads)
+{
+    bool has_loan = false;
+
+    (void)pthread_mutex_lock(&u->lock);
+    if (may_borrow(u, w, reads)) {
+        const uint64_t round = u->rounds;
+
+        u->borrowers++;
+        while (u->rounds == round && (!u->loans_left || u->is_lent))
+            (void)pthread_cond_wait(&u->changed, &u->lock);
+        has_loan = u->rounds == round;
+        if (has_loan) {
+            u->borrowers--;
+            u->is_lent = true;
+        }
+    }
+    (void)pthread_mutex_unlock(&u->lock);
+    return has_loan;
+}
+
+/* The wait for the mutex has a timeout, because a large commit may take it first. */
+bool sdb__commit_lock_or_borrow(sdb_db *db, const struct write_set *w, const struct read_set *reads)
+{
+    for (;;) {
+        struct timespec deadline;
+
+        if (borrow_lock(&db->unapplied, w, reads)) return true;
+        (void)clock_gettime(CLOCK_REALTIME, &deadline);
+        deadline.tv_nsec += LOAN_POLL_NS;
+        deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
+        deadline.tv_nsec %= NS_PER_SECOND;
+        if (pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0) return false;
+    }
+}
+
+void sdb__commit_return_loan(sdb_db *db)
+{
+    struct unapplied *u = &db->unapplied;
+
+    (void)pthread_mutex_lock(&u->lock);
+    assert(u->is_lent && u->loans_left);
+    u->is_lent = false;
+    u->loans_left--;
+    (void)pthread_cond_broadcast(&u->changed);
+    (void)pthread_mutex_unlock(&u->lock);
+}

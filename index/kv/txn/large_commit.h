@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* large_commit.h: a large commit that lets small ones pass while it is applied. */
+#ifndef SDB_INDEX_KV_TXN_LARGE_COMMIT_H
+#define SDB_INDEX_KV_TXN_LARGE_COMMIT_H
+
+#include "index/kv/core/database.h"
+
+enum { LARGE_COMMIT_OPS = 16384, LARGE_COMMIT_KEYSPACES = 256 };
+
+struct large_commit {
+    sdb_db *db;
+    struct key_span *spans;
+    size_t span_count, span_capacity;
+    struct key_span *current; /* of the last operation */
+    uint64_t commit;
+    size_t delaying_spans;    /* not applied yet, with `delays_publication` */
+    unsigned ops_until_pause;
+    bool keep, is_published;
+    bool *announces; /* sdb__latest_announce is still due */
+};
+
+/*
+ * Before commit_lock is taken: finds the spans of a settled write set, and creates the log's
+ * segments for it. Returns false if it is to be committed in one piece. Otherwise the caller must
+ * call sdb__large_commit_done.
+ */
+bool sdb__large_commit_init(struct large_commit *large, sdb_db *db, const struct write_set *w);
+void sdb__large_commit_done(struct large_commit *large);
+
+/*
+ * Under commit_lock. True if no operation can conflict, because nothing has happened to the spans
+ * since the snapshot, which is NULL for a batch. False only means that each must be checked.
+ */
+bool sdb__large_commit_is_undisturbed(const struct large_commit *large,
+                                      const struct snapshot *snapshot);
+
+/*
+ * Under commit_lock, around the application of the logged commit. In between, sdb__apply_run passes
+ * its operations to sdb__large_commit_apply. After a failure, kill the handle before the end.
+ */
+void sdb__large_commit_begin(struct large_commit *large, uint64_t commit, bool keep,
+                             bool *announces);
+SDB_MUST_USE sdb_status sdb__large_commit_apply(struct large_commit *large, const uint8_t *ops,
+                                                size_t size, struct prepared *prepared,
+                                                struct btree_run *run);
+void sdb__large_commit_end(struct large_commit *large);
+
+/*
+ * For a small commit that has found commit_lock taken. Returns true if a large commit has lent the
+ * lock, and false once it holds the lock itself.
+ */
+bool sdb__commit_lock_or_borrow(sdb_db *db, const struct write_set *w,
+                                const struct read_set *reads);
+void sdb__commit_return_loan(sdb_db *db);
+
+#endif
