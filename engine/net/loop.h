@@ -12,6 +12,7 @@
  * once and commit the batch in a deferred task; if the commit fails, it aborts those streams.
  *
  * A loop and its objects are used by one thread at a time, except where a function says otherwise.
+ * That need not always be the same thread (loop_threads.h).
  * Callbacks run only inside a turn, never inside another function of this header, with the
  * exception of sdb__loop_free. They must not start a turn themselves.
  */

@@ -11,10 +11,11 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/net/datagram.h"
 #include "engine/net/list.h"
-#include "engine/net/loop.h"
+#include "engine/net/loop_threads.h"
 #include "engine/net/output_queue.h"
 
 /* Only `wait` may report events that run callbacks: received, connected and accepted. */
@@ -23,7 +24,9 @@ struct net_backend_ops {
     uint64_t (*now_ns)(const struct net_loop *loop);
     uint64_t (*unix_ns)(const struct net_loop *loop);
     void (*random)(struct net_loop *loop, void *out_bytes, size_t size);
-    /* Waits, sets loop->now_ns, and reports the events. */
+    /* Optional: creates loop->backend and loop->poller->wake_fd, for one more thread. */
+    sdb_status (*attach)(struct net_loop *loop);
+    /* Waits without the loop's lock, sets loop->now_ns, and reports the events. */
     sdb_status (*wait)(struct net_loop *loop, uint64_t timeout_ns);
     /* Optional: starts the sends that the next `wait` would start, if none follows at once. */
     void (*submit)(struct net_loop *loop);
@@ -55,9 +58,32 @@ struct chunk_cache {
     size_t count;
 };
 
+/* One thread's share of a loop (net_threads.c). */
+struct net_poller {
+    struct net_loop *loop;
+    void *backend;
+    int wake_fd;
+    pthread_t thread;
+    bool has_thread, is_woken;
+    size_t stream_count;
+    uint64_t turns;
+    struct net_link dirty;             /* streams with something to send at the end of the turn */
+    struct net_link released;          /* streams that another thread has ended */
+    struct net_link changed_listeners; /* by another thread */
+};
+
+struct callback_watch {
+    uint64_t limit_ns; /* 0 if it is off */
+    void (*report)(void *context, const struct slow_callback *callback);
+    void *context;
+    const char *label;
+    uint64_t reported_ns; /* a callback that began before contains the last one reported */
+};
+
 struct net_loop {
     const struct net_backend_ops *ops;
-    void *backend;
+    void *backend; /* of the current poller */
+    struct net_poller *poller;
     const sdb_allocator *allocator;
     uint64_t now_ns;
     bool in_turn;
@@ -67,7 +93,6 @@ struct net_loop {
     struct net_timer *timers; /* the root of a pairing heap */
     uint64_t timer_sequence;
     struct net_link streams, listeners;
-    struct net_link dirty; /* streams with something to send at the end of the turn */
     struct chunk_cache small_chunks, large_chunks;
     struct ws_codec *ws_codec; /* zlib state shared by all WebSockets, created on first use */
     void (*free_ws_codec)(struct net_loop *loop);
@@ -77,11 +102,22 @@ struct net_loop {
     atomic_size_t posted_count;
 
     char fallback_reason[128];
+    struct callback_watch watch;
+
+    pthread_mutex_t lock; /* with threads, it guards all that is not atomic or under post_lock */
+    bool has_threads, are_threads_stopping;
+    bool is_single_turn;    /* the first thread is in sdb__loop_turn */
+    uint64_t first_wake_ns; /* when it will stop waiting */
+    sdb_status thread_status;
+    char thread_error[256];
+    unsigned poller_count;
+    struct net_poller pollers[NET_THREADS_MAX];
 };
 
 struct net_listener {
     struct net_loop *loop;
-    struct net_link link;
+    struct net_poller *poller;
+    struct net_link link, changed_link;
     struct net_listen_options options;
     struct net_timer retry;
     bool accepting, closed;
@@ -106,6 +142,7 @@ enum stream_state {
 
 struct net_stream {
     struct net_loop *loop;
+    struct net_poller *poller;
     const struct net_stream_handler *handler;
     void *context;
     enum stream_state state;
@@ -117,6 +154,7 @@ struct net_stream {
     bool wants_shutdown, is_shut_down, skips_linger;
     bool is_sending; /* output has been waiting since progress_ns */
     bool input_due, drain_due;
+    bool is_reading_stale; /* another thread has changed `wants_input` */
 
     struct buffer input; /* unconsumed input starts at input_start */
     size_t input_start, input_limit;
@@ -154,10 +192,55 @@ static inline uint64_t add_saturating(uint64_t a, uint64_t b)
     return a > UINT64_MAX - b ? UINT64_MAX : a + b;
 }
 
+static inline bool poller_has_work(const struct net_poller *poller)
+{
+    return !link_is_alone(&poller->dirty) || !link_is_alone(&poller->released) ||
+           !link_is_alone(&poller->changed_listeners);
+}
+
+/* Around a callback, for sdb__loop_watch_callbacks. The first returns 0 if that is off. */
+static inline uint64_t callback_begin(struct net_loop *loop)
+{
+    if (!loop->watch.limit_ns) return 0;
+    loop->watch.label = NULL;
+    return sdb__clock_now_ns();
+}
+
+void sdb__callback_end(struct net_loop *loop, uint64_t start_ns, const char *kind,
+                       uintptr_t function);
+
+static inline void run_callback(struct net_loop *loop, const char *kind, void (*run)(void *context),
+                                void *context)
+{
+    const uint64_t start_ns = callback_begin(loop);
+
+    run(context);
+    if (start_ns) sdb__callback_end(loop, start_ns, kind, (uintptr_t)run);
+}
+
+/* net_threads.c */
+
+void sdb__poller_init(struct net_poller *poller, struct net_loop *loop);
+/*
+ * Around work that touches only what the thread owns, within `wait`. Other threads may run whole
+ * turns meanwhile. Without threads the first returns NULL, and neither does anything.
+ */
+struct net_poller *sdb__loop_unlock(struct net_loop *loop);
+void sdb__loop_relock(struct net_poller *poller);
+/* The one with the fewest streams, for a new connection. */
+struct net_poller *sdb__loop_choose_poller(struct net_loop *loop);
+/* Closes the streams and updates the listeners that other threads have left to this one. */
+void sdb__poller_take_requests(struct net_loop *loop);
+/* At the end of a turn: wakes the threads for which it has left work. */
+void sdb__loop_wake_others(struct net_loop *loop);
+
 /* net_loop.c */
 
 /* Returns a loop without a back end, or NULL. sdb__loop_free accepts it. */
 struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator);
+/* A turn of the current poller. */
+sdb_status sdb__loop_run_turn(struct net_loop *loop, uint64_t timeout_ns);
+void sdb__loop_run_deferred(struct net_loop *loop);
 /* Steps 2 to 4 of a turn, from the timers on. */
 void sdb__loop_dispatch(struct net_loop *loop);
 /* When the loop has work even without a network event: 0 means at once, NET_FOREVER never. */
@@ -194,7 +277,8 @@ bool sdb__deadline_has_passed(struct net_loop *loop, struct net_deadline *deadli
 
 /* net_stream.c */
 
-struct net_stream *sdb__stream_alloc(struct net_loop *loop, const struct net_address *peer);
+/* The stream belongs to the poller, which need not be the current one. */
+struct net_stream *sdb__stream_alloc(struct net_poller *poller, const struct net_address *peer);
 void sdb__stream_destroy(struct net_stream *stream);
 /* Starts an accepted stream. Returns false if it failed, and will be freed. */
 bool sdb__stream_accept(struct net_stream *stream, struct net_tls *tls);

@@ -5,6 +5,10 @@
  * Sockets are level-triggered and get one recv() per turn, so a request costs one recv() and one
  * send(), and no connection can starve the others. `pending` holds the registered events. A socket
  * that waits for nothing is removed from the set, because epoll would still report its hang-up.
+ *
+ * With several threads, each makes the sends of its last turn and the receives of its next one
+ * without the loop's lock, and reports their results afterwards. What exceeds a batch is done under
+ * the lock.
  */
 #include <errno.h>
 #include <limits.h>
@@ -14,12 +18,27 @@
 #include "engine/base/clock.h"
 #include "engine/net/net_socket.h"
 
-enum { MAX_EVENTS = 256, MAX_SEND_PARTS = 64 };
+enum { MAX_EVENTS = 256, MAX_SEND_PARTS = 64, BATCH_PARTS = 8, BATCH_INPUT_BYTES = 512 * 1024 };
 
 /* The pointer in an event is NULL for the wake-up, a stream, or a listener plus this offset. */
 enum { LISTENER_TAG = 1 };
 
+/* A send or a receive that is made without the loop's lock. */
+struct transfer {
+    struct net_stream *stream; /* NULL if there is none */
+    ssize_t result;            /* a size, or a negated errno */
+    size_t part_count;
+    struct iovec parts[BATCH_PARTS];
+};
+
+struct epoll_batch {
+    size_t send_count;
+    struct transfer sends[MAX_EVENTS], receives[MAX_EVENTS]; /* the latter by event */
+    uint8_t input[BATCH_INPUT_BYTES];
+};
+
 struct epoll_backend {
+    struct epoll_batch *batch; /* only with threads */
     int epoll_fd, wake_fd;
     struct net_link closed_listeners; /* freed after the events that may refer to them */
     struct epoll_event events[MAX_EVENTS];
@@ -60,36 +79,111 @@ static sdb_status epoll_connect(struct net_stream *stream)
     return status;
 }
 
-static void epoll_send(struct net_stream *stream)
+/* Returns the bytes sent, or a negated errno. */
+static ssize_t send_parts(int fd, struct iovec *parts, size_t count)
 {
-    struct iovec parts[MAX_SEND_PARTS];
     struct msghdr message = {.msg_iov = parts};
-    size_t count, total = 0;
     ssize_t sent;
 
-    if (stream->pending & EPOLLOUT) return;
-    count = sdb__output_gather(&stream->wire, parts, MAX_SEND_PARTS);
-    for (size_t i = 0; i < count; i++) total += parts[i].iov_len;
     message.msg_iovlen = (uint8_t)count; /* an int in musl, a size_t in glibc */
-    sent = count == 1 ? send(stream->fd, parts[0].iov_base, total, MSG_NOSIGNAL)
-                      : sendmsg(stream->fd, &message, MSG_NOSIGNAL);
-    if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        sdb__stream_system_error(stream, errno);
+    sent = count == 1 ? send(fd, parts[0].iov_base, parts[0].iov_len, MSG_NOSIGNAL)
+                      : sendmsg(fd, &message, MSG_NOSIGNAL);
+    return sent < 0 ? -errno : sent;
+}
+
+static void report_send(struct net_stream *stream, const struct iovec *parts, size_t count,
+                        ssize_t sent)
+{
+    size_t total = 0;
+
+    for (size_t i = 0; i < count; i++) total += parts[i].iov_len;
+    if (sent < 0 && sent != -EAGAIN && sent != -EINTR) {
+        sdb__stream_system_error(stream, (int)-sent);
         return;
     }
     if (sent < (ssize_t)total) watch_stream(stream, true);
     if (sent > 0) sdb__stream_sent(stream, (size_t)sent);
 }
 
+static void epoll_send(struct net_stream *stream)
+{
+    struct epoll_batch *batch = ((struct epoll_backend *)stream->loop->backend)->batch;
+    struct iovec parts[MAX_SEND_PARTS];
+    size_t count;
+
+    if (stream->pending & EPOLLOUT || stream->endpoint) return;
+    /* An alert is sent at once, because a failed handshake closes the stream in this turn. */
+    if (batch && batch->send_count < MAX_EVENTS && stream->is_established) {
+        struct transfer *transfer = stream->endpoint = &batch->sends[batch->send_count++];
+
+        transfer->stream = stream;
+        transfer->part_count = sdb__output_gather(&stream->wire, transfer->parts, BATCH_PARTS);
+        return;
+    }
+    count = sdb__output_gather(&stream->wire, parts, MAX_SEND_PARTS);
+    report_send(stream, parts, count, send_parts(stream->fd, parts, count));
+}
+
+static void send_batch(struct epoll_batch *batch)
+{
+    for (struct transfer *t = batch->sends; t < batch->sends + batch->send_count; t++)
+        if (t->stream) t->result = send_parts(t->stream->fd, t->parts, t->part_count);
+}
+
+static void report_batch(struct epoll_batch *batch)
+{
+    for (struct transfer *t = batch->sends; t < batch->sends + batch->send_count; t++) {
+        if (!t->stream) continue;
+        t->stream->endpoint = NULL;
+        report_send(t->stream, t->parts, t->part_count, t->result);
+    }
+    batch->send_count = 0;
+}
+
+static void epoll_submit(struct net_loop *loop)
+{
+    struct epoll_batch *batch = ((struct epoll_backend *)loop->backend)->batch;
+
+    if (!batch) return;
+    send_batch(batch);
+    report_batch(batch);
+}
+
+/* `fd` and `pending` of a stream are its own thread's, so they can be read without the lock. */
+static void receive_batch(struct epoll_backend *backend, int event_count)
+{
+    struct epoll_batch *batch = backend->batch;
+    size_t used = 0;
+
+    for (int i = 0; i < event_count; i++) {
+        struct net_stream *stream = backend->events[i].data.ptr;
+        struct transfer *t = &batch->receives[i];
+
+        t->stream = NULL;
+        if (!stream || (uintptr_t)stream & LISTENER_TAG || !(stream->pending & EPOLLIN) ||
+            !(backend->events[i].events & EPOLLIN) || used + SOCKET_READ_SIZE > BATCH_INPUT_BYTES)
+            continue;
+        t->stream = stream;
+        t->parts[0].iov_base = batch->input + used;
+        t->result = recv(stream->fd, t->parts[0].iov_base, SOCKET_READ_SIZE, MSG_DONTWAIT);
+        if (t->result < 0) t->result = -errno;
+        else used += (size_t)t->result;
+    }
+}
+
 static void epoll_close(struct net_stream *stream)
 {
+    if (stream->endpoint) ((struct transfer *)stream->endpoint)->stream = NULL;
     /* close() alone would leave the socket in the set while a forked child has a copy. */
     (void)watch(stream->loop, stream->fd, stream, &stream->pending, 0);
     sdb__socket_close(stream);
 }
 
-static void handle_stream(struct epoll_backend *backend, struct net_stream *stream, unsigned events)
+static void handle_stream(struct epoll_backend *backend, struct net_stream *stream, int index)
 {
+    const struct transfer *received = backend->batch ? &backend->batch->receives[index] : NULL;
+    const unsigned events = backend->events[index].events;
+
     if (stream->state >= STREAM_FINISHED) return;
     if ((stream->pending & EPOLLOUT) && (events & (EPOLLOUT | EPOLLERR | EPOLLHUP))) {
         watch_stream(stream, false);
@@ -99,8 +193,14 @@ static void handle_stream(struct epoll_backend *backend, struct net_stream *stre
         }
         sdb__stream_mark_dirty(stream);
     }
-    if (stream->wants_input && (events & (EPOLLIN | EPOLLERR | EPOLLHUP)))
-        sdb__socket_receive(stream, backend->input);
+    if (!received || !received->stream) {
+        if (stream->wants_input && (events & (EPOLLIN | EPOLLERR | EPOLLHUP)))
+            sdb__socket_receive(stream, backend->input);
+    } else if (received->result >= 0) {
+        sdb__stream_received(stream, received->parts[0].iov_base, (size_t)received->result);
+    } else if (received->result != -EAGAIN && received->result != -EINTR) {
+        sdb__stream_system_error(stream, (int)-received->result);
+    }
 }
 
 static void epoll_update_accepting(struct net_listener *listener)
@@ -133,26 +233,36 @@ static sdb_status epoll_wait_for_events(struct net_loop *loop, uint64_t timeout_
 {
     struct epoll_backend *backend = loop->backend;
     uint64_t timeout_ms = timeout_ns / NET_MS + (timeout_ns % NET_MS != 0);
-    int count = epoll_wait(backend->epoll_fd, backend->events, MAX_EVENTS,
-                           timeout_ms > INT_MAX ? -1 : (int)timeout_ms);
+    struct net_poller *poller;
+    int count, error;
 
-    if (count < 0 && errno != EINTR) return sdb__socket_fail(errno, "epoll_wait failed");
+    if (loop->has_threads && !backend->batch) {
+        backend->batch = sdb__mem_alloc(loop->allocator, sizeof *backend->batch);
+        if (backend->batch) backend->batch->send_count = 0;
+    }
+    poller = sdb__loop_unlock(loop);
+    if (backend->batch && backend->batch->send_count) {
+        send_batch(backend->batch);
+        timeout_ms = 0; /* their results may leave work */
+    }
+    count = epoll_wait(backend->epoll_fd, backend->events, MAX_EVENTS,
+                       timeout_ms > INT_MAX ? -1 : (int)timeout_ms);
+    error = count < 0 && errno != EINTR ? errno : 0;
+    if (backend->batch) receive_batch(backend, count);
+    sdb__loop_relock(poller);
     loop->now_ns = sdb__clock_now_ns();
+    if (backend->batch) report_batch(backend->batch);
+    if (error) return sdb__socket_fail(error, "epoll_wait failed");
     for (int i = 0; i < count; i++) {
         char *tag = backend->events[i].data.ptr;
 
         if ((uintptr_t)tag & LISTENER_TAG)
             sdb__socket_accept((void *)(tag - LISTENER_TAG));
         else if (tag)
-            handle_stream(backend, (void *)tag, backend->events[i].events);
+            handle_stream(backend, (void *)tag, i);
     }
     free_closed_listeners(loop);
     return SDB_OK;
-}
-
-static void epoll_wake(struct net_loop *loop)
-{
-    sdb__socket_wake(((const struct epoll_backend *)loop->backend)->wake_fd);
 }
 
 static void epoll_destroy(struct net_loop *loop)
@@ -162,6 +272,7 @@ static void epoll_destroy(struct net_loop *loop)
     free_closed_listeners(loop);
     if (backend->wake_fd >= 0) (void)close(backend->wake_fd);
     if (backend->epoll_fd >= 0) (void)close(backend->epoll_fd);
+    sdb__mem_free(loop->allocator, backend->batch);
     sdb__mem_free(loop->allocator, backend);
 }
 
@@ -170,8 +281,10 @@ static const struct net_backend_ops epoll_ops = {
     .now_ns = sdb__socket_now_ns,
     .unix_ns = sdb__socket_unix_ns,
     .random = sdb__socket_random,
+    .attach = sdb__epoll_attach,
     .wait = epoll_wait_for_events,
-    .wake = epoll_wake,
+    .submit = epoll_submit,
+    .wake = sdb__socket_wake_loop,
     .destroy = epoll_destroy,
     .listen = sdb__socket_listen,
     .update_accepting = epoll_update_accepting,
@@ -193,6 +306,7 @@ sdb_status sdb__epoll_attach(struct net_loop *loop)
     if (!backend) return SDB_NOMEM;
     loop->backend = backend;
     link_init(&backend->closed_listeners);
+    backend->batch = NULL;
     backend->epoll_fd = -1;
     status = sdb__socket_open_wakeup(&backend->wake_fd);
     if (status == SDB_OK) {
@@ -201,9 +315,8 @@ sdb_status sdb__epoll_attach(struct net_loop *loop)
             watch(loop, backend->wake_fd, NULL, &registered, EPOLLIN | (unsigned)EPOLLET) != 0)
             status = sdb__socket_fail(errno, "cannot set up epoll");
     }
-    if (status == SDB_OK)
-        loop->ops = &epoll_ops;
-    else
-        epoll_destroy(loop);
+    loop->poller->wake_fd = backend->wake_fd;
+    if (status != SDB_OK) epoll_destroy(loop);
+    else if (!loop->ops) loop->ops = &epoll_ops;
     return status;
 }

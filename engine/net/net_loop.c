@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* net_loop.c: the turn of the event loop, its task lists, and listeners. */
+#include <assert.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -18,7 +20,10 @@ struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator)
     loop->allocator = allocator;
     link_init(&loop->streams);
     link_init(&loop->listeners);
-    link_init(&loop->dirty);
+    loop->poller = &loop->pollers[0];
+    loop->poller_count = 1;
+    sdb__poller_init(loop->poller, loop);
+    (void)pthread_mutex_init(&loop->lock, NULL);
     (void)pthread_mutex_init(&loop->post_lock, NULL);
     return loop;
 }
@@ -127,15 +132,44 @@ static void run_posted(struct net_loop *loop)
         task = pop_task(&loop->posted);
         atomic_fetch_sub(&loop->posted_count, 1);
         (void)pthread_mutex_unlock(&loop->post_lock);
-        if (task) task->run(task->context);
+        if (task) run_callback(loop, "task", task->run, task->context);
     }
 }
 
-static void run_deferred(struct net_loop *loop)
+void sdb__loop_run_deferred(struct net_loop *loop)
 {
     struct net_task *task;
 
-    while ((task = pop_task(&loop->deferred))) task->run(task->context);
+    while ((task = pop_task(&loop->deferred))) run_callback(loop, "task", task->run, task->context);
+}
+
+/* Slow callbacks */
+
+void sdb__loop_watch_callbacks(struct net_loop *loop, uint64_t limit_ns,
+                               void (*report)(void *context, const struct slow_callback *callback),
+                               void *context)
+{
+    loop->watch = (struct callback_watch){.limit_ns = limit_ns, .report = report,
+                                          .context = context};
+}
+
+void sdb__loop_label_callback(struct net_loop *loop, const char *label)
+{
+    loop->watch.label = label;
+}
+
+void sdb__callback_end(struct net_loop *loop, uint64_t start_ns, const char *kind,
+                       uintptr_t function)
+{
+    struct callback_watch *watch = &loop->watch;
+    const uint64_t now_ns = sdb__clock_now_ns();
+    const struct slow_callback callback = {kind, watch->label, function, now_ns - start_ns};
+
+    if (!watch->limit_ns || callback.duration_ns < watch->limit_ns ||
+        start_ns < watch->reported_ns)
+        return;
+    watch->reported_ns = now_ns;
+    watch->report(watch->context, &callback);
 }
 
 /* Turns */
@@ -145,7 +179,7 @@ static void flush_streams(struct net_loop *loop)
 {
     struct net_link *link;
 
-    while ((link = link_pop(&loop->dirty)))
+    while ((link = link_pop(&loop->poller->dirty)))
         sdb__stream_flush(NET_CONTAINER(link, struct net_stream, dirty_link));
 }
 
@@ -154,45 +188,68 @@ void sdb__loop_dispatch(struct net_loop *loop)
     sdb__timers_run(loop);
     run_posted(loop);
     if (MUTANT(net_sends_before_deferred_tasks)) flush_streams(loop);
-    run_deferred(loop);
+    sdb__loop_run_deferred(loop);
     flush_streams(loop);
 }
 
 uint64_t sdb__loop_next_work_ns(const struct net_loop *loop)
 {
-    if (loop->deferred.head || !link_is_alone(&loop->dirty) || atomic_load(&loop->posted_count))
+    if (loop->deferred.head || poller_has_work(loop->poller) || atomic_load(&loop->posted_count))
         return 0;
     return loop->timers ? loop->timers->deadline_ns : NET_FOREVER;
 }
 
-static sdb_status run_turn(struct net_loop *loop, uint64_t timeout_ns)
+/* The first thread watches the timers. Another one does so only for those that it would miss. */
+static uint64_t limit_wait(struct net_loop *loop, uint64_t timeout_ns)
 {
-    uint64_t work_ns = sdb__loop_next_work_ns(loop);
+    const uint64_t work_ns = sdb__loop_next_work_ns(loop);
+    uint64_t now_ns;
+
+    if (loop->poller == loop->pollers) loop->first_wake_ns = work_ns;
+    else if (work_ns && work_ns >= loop->first_wake_ns) return timeout_ns;
+    if (work_ns == NET_FOREVER) return timeout_ns;
+    now_ns = loop->ops->now_ns(loop);
+    if (work_ns >= add_saturating(now_ns, timeout_ns)) return timeout_ns;
+    return work_ns > now_ns ? work_ns - now_ns : 0;
+}
+
+sdb_status sdb__loop_run_turn(struct net_loop *loop, uint64_t timeout_ns)
+{
     sdb_status status;
 
-    if (work_ns != NET_FOREVER) {
-        uint64_t now_ns = loop->ops->now_ns(loop);
-
-        if (work_ns < add_saturating(now_ns, timeout_ns))
-            timeout_ns = work_ns > now_ns ? work_ns - now_ns : 0;
-    }
+    if (loop->has_threads) sdb__loop_wake_others(loop);
+    timeout_ns = limit_wait(loop, timeout_ns);
+    loop->poller->is_woken = false;
     loop->in_turn = true;
     status = loop->ops->wait(loop, timeout_ns);
+    loop->poller->turns++;
+    if (status == SDB_OK && loop->has_threads) sdb__poller_take_requests(loop);
     if (status == SDB_OK) sdb__loop_dispatch(loop);
     loop->in_turn = false;
     return status;
 }
 
+static sdb_status run_first_turn(struct net_loop *loop, uint64_t timeout_ns)
+{
+    TRY(sdb__loop_run_turn(loop, timeout_ns));
+    return loop->thread_status == SDB_OK ? SDB_OK
+                                         : FAIL(loop->thread_status, "%s", loop->thread_error);
+}
+
 sdb_status sdb__loop_turn(struct net_loop *loop, uint64_t timeout_ns)
 {
-    TRY(run_turn(loop, timeout_ns));
-    if (loop->ops->submit) loop->ops->submit(loop);
-    return SDB_OK;
+    sdb_status status;
+
+    loop->is_single_turn = true;
+    status = run_first_turn(loop, timeout_ns);
+    loop->is_single_turn = false;
+    if (status == SDB_OK && loop->ops->submit) loop->ops->submit(loop);
+    return status;
 }
 
 sdb_status sdb__loop_run(struct net_loop *loop)
 {
-    while (!atomic_load(&loop->stop_requested)) TRY(run_turn(loop, NET_FOREVER));
+    while (!atomic_load(&loop->stop_requested)) TRY(run_first_turn(loop, NET_FOREVER));
     if (loop->ops->submit) loop->ops->submit(loop);
     atomic_store(&loop->stop_requested, false);
     return SDB_OK;
@@ -209,11 +266,12 @@ void sdb__loop_free(struct net_loop *loop)
     struct net_link *link;
 
     if (!loop) return;
+    assert(loop->poller_count == 1);
     do { /* callbacks may open more streams and queue more tasks */
         for (link = loop->streams.next; link != &loop->streams; link = link->next)
             sdb__stream_abort(NET_CONTAINER(link, struct net_stream, link));
         run_posted(loop);
-        run_deferred(loop);
+        sdb__loop_run_deferred(loop);
     } while (!link_is_alone(&loop->streams) || atomic_load(&loop->posted_count));
     while ((link = link_pop(&loop->listeners)))
         sdb__listener_close(NET_CONTAINER(link, struct net_listener, link));
@@ -221,17 +279,27 @@ void sdb__loop_free(struct net_loop *loop)
     if (loop->ws_codec) loop->free_ws_codec(loop);
     sdb__output_free_cache(loop);
     (void)pthread_mutex_destroy(&loop->post_lock);
+    (void)pthread_mutex_destroy(&loop->lock);
     sdb__mem_free(loop->allocator, loop);
 }
 
 /* Listeners */
+
+/* Returns true if the listener belongs to another thread, which will see the change. */
+static bool leave_to_owner(struct net_listener *listener)
+{
+    link_remove(&listener->changed_link);
+    if (listener->poller == listener->loop->poller) return false;
+    link_append(&listener->poller->changed_listeners, &listener->changed_link);
+    return true;
+}
 
 static void retry_accepting(void *context)
 {
     struct net_listener *listener = context;
 
     listener->accepting = true;
-    listener->loop->ops->update_accepting(listener);
+    if (!leave_to_owner(listener)) listener->loop->ops->update_accepting(listener);
 }
 
 sdb_status sdb__listener_start(struct net_listener *listener)
@@ -239,6 +307,8 @@ sdb_status sdb__listener_start(struct net_listener *listener)
     struct net_loop *loop = listener->loop;
     sdb_status status;
 
+    listener->poller = loop->poller;
+    link_init(&listener->changed_link);
     listener->accepting = true;
     listener->retry = (struct net_timer){.run = retry_accepting, .context = listener};
     status = loop->ops->listen(listener);
@@ -275,7 +345,8 @@ void sdb__listener_close(struct net_listener *listener)
     listener->closed = true;
     link_remove(&listener->link);
     sdb__timer_stop(listener->loop, &listener->retry);
-    listener->loop->ops->unlisten(listener);
+    if (leave_to_owner(listener)) (void)shutdown(listener->fd, SHUT_RDWR); /* frees the port now */
+    else listener->loop->ops->unlisten(listener);
 }
 
 void sdb__listener_accepted(struct net_listener *listener, struct net_stream *stream)

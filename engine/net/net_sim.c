@@ -335,7 +335,7 @@ static void accept_connection(struct endpoint *endpoint, struct host *host)
 {
     struct net_listener *listener = find_listener(host->loop, endpoint->address.port, false);
     struct net_stream *stream =
-        listener ? sdb__stream_alloc(host->loop, &endpoint->peer->address) : NULL;
+        listener ? sdb__stream_alloc(host->loop->poller, &endpoint->peer->address) : NULL;
 
     if (!stream) {
         close_endpoint(endpoint, true);

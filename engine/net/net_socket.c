@@ -58,6 +58,11 @@ sdb_status sdb__socket_open_wakeup(int *out_fd)
     return *out_fd < 0 ? sdb__socket_fail(errno, "cannot create an eventfd") : SDB_OK;
 }
 
+void sdb__socket_wake_loop(struct net_loop *loop)
+{
+    sdb__socket_wake(loop->pollers[0].wake_fd);
+}
+
 void sdb__socket_wake(int fd)
 {
     const uint64_t one = 1;
@@ -163,7 +168,7 @@ void sdb__socket_accept(struct net_listener *listener)
             return;
         }
         peer = sdb__address_from_socket(&from.any);
-        stream = sdb__stream_alloc(listener->loop, &peer);
+        stream = sdb__stream_alloc(sdb__loop_choose_poller(listener->loop), &peer);
         if (!stream) {
             (void)close(fd);
             sdb__listener_failed(listener, ENOMEM);

@@ -28,6 +28,8 @@ sdb_status sdb__socket_fail(int error, const char *what);
 /* An eventfd that wakes a loop. It is never read: the back ends wait for its edges. */
 sdb_status sdb__socket_open_wakeup(int *out_fd);
 void sdb__socket_wake(int fd);
+/* Wakes the loop's first thread. */
+void sdb__socket_wake_loop(struct net_loop *loop);
 
 sdb_status sdb__socket_listen(struct net_listener *listener);
 /* Takes a batch of connections or datagrams. The caller keeps the listener's memory alive. */

@@ -35,7 +35,12 @@ static void update_reading(struct net_stream *stream)
 
     if (stream->state >= STREAM_FINISHED || wants == stream->wants_input) return;
     stream->wants_input = wants;
-    stream->loop->ops->update_reading(stream);
+    if (stream->poller == stream->loop->poller) {
+        stream->loop->ops->update_reading(stream);
+    } else {
+        stream->is_reading_stale = true;
+        sdb__stream_mark_dirty(stream);
+    }
 }
 
 /* Closing */
@@ -126,7 +131,8 @@ static void release(struct net_stream *stream)
     sdb__timer_stop(loop, &stream->timer);
     link_remove(&stream->link);
     link_remove(&stream->dirty_link);
-    loop->ops->close(stream);
+    if (stream->poller == loop->poller) loop->ops->close(stream);
+    else link_append(&stream->poller->released, &stream->link);
 }
 
 void sdb__stream_destroy(struct net_stream *stream)
@@ -134,6 +140,7 @@ void sdb__stream_destroy(struct net_stream *stream)
     struct net_loop *loop = stream->loop;
 
     if (stream->tls) sdb__tls_detach(stream);
+    stream->poller->stream_count--;
     link_remove(&stream->link);
     sdb__output_consume(loop, &stream->wire, stream->wire.size);
     sdb__output_consume(loop, &stream->plain, stream->plain.size);
@@ -153,8 +160,12 @@ static size_t offer(struct net_stream *stream, uint8_t *data, size_t size)
     size_t used = 0;
 
     do {
+        size_t (*const take)(void *, uint8_t *, size_t) = stream->handler->data;
+        const uint64_t start_ns = callback_begin(stream->loop);
+
         stream->handler_changed = false;
-        used += stream->handler->data(stream->context, data + used, size - used);
+        used += take(stream->context, data + used, size - used);
+        if (start_ns) sdb__callback_end(stream->loop, start_ns, "stream", (uintptr_t)take);
     } while (stream->handler_changed && used < size && takes_input(stream));
     return used;
 }
@@ -281,7 +292,7 @@ void sdb__stream_set_input_limit(struct net_stream *stream, size_t max_bytes)
 void sdb__stream_mark_dirty(struct net_stream *stream)
 {
     if (stream->state < STREAM_FINISHED && link_is_alone(&stream->dirty_link))
-        link_append(&stream->loop->dirty, &stream->dirty_link);
+        link_append(&stream->poller->dirty, &stream->dirty_link);
 }
 
 size_t sdb__stream_queued(const struct net_stream *stream)
@@ -369,6 +380,8 @@ void sdb__stream_flush(struct net_stream *stream)
     struct net_loop *loop = stream->loop;
 
     if (stream->state >= STREAM_FINISHED || !stream->is_connected) return;
+    if (stream->is_reading_stale) loop->ops->update_reading(stream);
+    stream->is_reading_stale = false;
     if (stream->is_established && stream->corked) return;
     if (stream->tls && stream->is_established) sdb__tls_encrypt(stream, stream->wants_shutdown);
     if (stream->state >= STREAM_FINISHED) return;
@@ -460,12 +473,15 @@ void sdb__stream_connected(struct net_stream *stream)
 
 /* Opening */
 
-struct net_stream *sdb__stream_alloc(struct net_loop *loop, const struct net_address *peer)
+struct net_stream *sdb__stream_alloc(struct net_poller *poller, const struct net_address *peer)
 {
+    struct net_loop *loop = poller->loop;
     struct net_stream *stream = sdb__mem_zalloc(loop->allocator, 1, sizeof *stream);
 
     if (!stream) return NULL;
     stream->loop = loop;
+    stream->poller = poller;
+    poller->stream_count++;
     stream->peer = *peer;
     stream->fd = -1;
     stream->input_limit = NET_INPUT_LIMIT;
@@ -496,7 +512,7 @@ sdb_status sdb__stream_connect(struct net_loop *loop, const struct net_connect_o
 
     if (options->tls && (!options->server_name || !options->server_name[0]))
         return FAIL(SDB_INVALID, "a TLS connection needs a server name to verify");
-    stream = sdb__stream_alloc(loop, &options->address);
+    stream = sdb__stream_alloc(loop->poller, &options->address);
     if (!stream) return SDB_NOMEM;
     stream->is_outgoing = true;
     stream->handler = handler;

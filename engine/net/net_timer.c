@@ -88,7 +88,7 @@ void sdb__timers_run(struct net_loop *loop)
     while ((timer = loop->timers) && timer->deadline_ns <= loop->now_ns &&
            timer->sequence < first_new) {
         sdb__timer_stop(loop, timer);
-        timer->run(timer->context);
+        run_callback(loop, "timer", timer->run, timer->context);
     }
 }
 

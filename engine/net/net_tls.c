@@ -37,6 +37,7 @@ struct tls_session {
     const uint8_t *input; /* received bytes that OpenSSL has not read yet */
     size_t input_size;
     bool sent_close_notify;
+    struct net_poller *unlocked; /* while the handshake runs without the loop's lock */
 };
 
 /* Returns the first queued error as a static string, and clears the queue. */
@@ -72,13 +73,16 @@ static int bio_read(BIO *bio, char *out, size_t capacity, size_t *out_size)
 static int bio_write(BIO *bio, const char *data, size_t size, size_t *out_size)
 {
     struct net_stream *stream = BIO_get_data(bio);
+    struct net_poller *unlocked = stream->tls->unlocked;
+    bool has_memory;
 
-    if (!sdb__output_append(stream->loop, &stream->wire, data, size)) {
+    sdb__loop_relock(unlocked);
+    has_memory = sdb__output_append(stream->loop, &stream->wire, data, size);
+    if (!has_memory)
         sdb__stream_fail(stream, SDB_NOMEM, "out of memory for the TLS connection with", NULL);
-        return 0;
-    }
-    *out_size = size;
-    return 1;
+    if (unlocked) (void)sdb__loop_unlock(stream->loop);
+    *out_size = has_memory ? size : 0;
+    return has_memory;
 }
 
 static long bio_control(BIO *bio, int command, long number, void *pointer)
@@ -347,8 +351,11 @@ void sdb__tls_receive(struct net_stream *stream, const uint8_t *data, size_t siz
     session->input_size = size;
     if (!stream->is_established) {
         ERR_clear_error();
+        session->unlocked = sdb__loop_unlock(stream->loop);
         result = SSL_do_handshake(session->ssl);
-        if (result == 1) sdb__stream_established(stream);
+        sdb__loop_relock(session->unlocked);
+        session->unlocked = NULL;
+        if (result == 1 && stream->state < STREAM_FINISHED) sdb__stream_established(stream);
     }
     /* Without read-ahead and with room for a whole record, OpenSSL keeps no plaintext back. */
     while (result > 0 && session->input_size && stream->state < STREAM_FINISHED) {

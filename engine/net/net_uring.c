@@ -156,6 +156,7 @@ static void complete_accept(struct net_listener *listener)
 {
     sdb__socket_accept(listener); /* `pending` keeps the listener alive */
     listener->pending = 0;
+    link_remove(&listener->changed_link);
     if (listener->closed)
         free_listener(listener);
     else
@@ -327,6 +328,7 @@ static sdb_status uring_wait(struct net_loop *loop, uint64_t timeout_ns)
     struct uring_backend *backend = loop->backend;
     struct __kernel_timespec timeout = {(long long)(timeout_ns / NET_SECOND),
                                         (long long)(timeout_ns % NET_SECOND)};
+    struct net_poller *poller = sdb__loop_unlock(loop);
     struct io_uring_cqe *completion;
     int result;
 
@@ -337,6 +339,7 @@ static sdb_status uring_wait(struct net_loop *loop, uint64_t timeout_ns)
                                                   timeout_ns > INT64_MAX ? NULL : &timeout, NULL);
     if (result < 0 && !is_transient(result)) backend->error = -result;
     submit_all(backend);
+    sdb__loop_relock(poller);
     if (backend->error) return sdb__socket_fail(backend->error, "io_uring_enter failed");
     loop->now_ns = sdb__clock_now_ns();
     /* Later completions wait for the next turn, so a fast sender cannot prolong this one. */
@@ -352,11 +355,6 @@ static sdb_status uring_wait(struct net_loop *loop, uint64_t timeout_ns)
 }
 
 static void uring_submit(struct net_loop *loop) { submit_all(loop->backend); }
-
-static void uring_wake(struct net_loop *loop)
-{
-    sdb__socket_wake(((const struct uring_backend *)loop->backend)->wake_fd);
-}
 
 static void uring_destroy(struct net_loop *loop)
 {
@@ -377,9 +375,10 @@ static const struct net_backend_ops uring_ops = {
     .now_ns = sdb__socket_now_ns,
     .unix_ns = sdb__socket_unix_ns,
     .random = sdb__socket_random,
+    .attach = sdb__uring_attach,
     .wait = uring_wait,
     .submit = uring_submit,
-    .wake = uring_wake,
+    .wake = sdb__socket_wake_loop,
     .destroy = uring_destroy,
     .listen = sdb__socket_listen,
     .update_accepting = uring_update_accepting,
@@ -434,6 +433,8 @@ static sdb_status set_up(struct net_loop *loop, struct uring_backend *backend)
     result = io_uring_register_buf_ring(&backend->ring, &registration, 0);
     if (result < 0) return unavailable(-result);
     poll_wakeup(backend);
+    /* The kernel completes an operation on the thread that has submitted it. */
+    if (loop->poller != loop->pollers) return SDB_OK;
     submit_all(backend); /* a seccomp filter may allow the setup but not io_uring_enter */
     return backend->error ? unavailable(backend->error) : SDB_OK;
 }
@@ -446,10 +447,9 @@ sdb_status sdb__uring_attach(struct net_loop *loop)
     if (!backend) return SDB_NOMEM;
     loop->backend = backend;
     status = set_up(loop, backend);
-    if (status == SDB_OK)
-        loop->ops = &uring_ops;
-    else
-        uring_destroy(loop);
+    loop->poller->wake_fd = backend->wake_fd;
+    if (status != SDB_OK) uring_destroy(loop);
+    else if (!loop->ops) loop->ops = &uring_ops;
     return status;
 }
 
