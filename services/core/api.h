@@ -125,6 +125,7 @@ struct api_request {
     struct route_entry *entry;
     uint64_t epoch; /* of the leadership, when the handler was called */
     bool is_revoked, needs_leader, has_waited_for_token;
+    unsigned token_fetches;
 };
 
 /* Each of these finishes the request. */

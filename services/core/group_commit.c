@@ -55,6 +55,22 @@ static sdb_status sync_and_measure(sdb_server *server, bool is_periodic)
     return SDB_OK;
 }
 
+static sdb_status sync_and_log(sdb_server *server, bool is_periodic)
+{
+    const sdb_status status =
+        MUTANT(server_replies_before_sync) ? SDB_OK : sync_and_measure(server, is_periodic);
+
+    if (status != SDB_OK && !atomic_exchange(&server->parts->syncer.has_failed, true))
+        SERVER_LOG(server, LEVEL_ERROR, "cannot sync the database; restart the server",
+                   LOG_TEXT("error", sdb_errmsg()));
+    return status;
+}
+
+sdb_status sdb__sync_log(sdb_server *server)
+{
+    return sync_and_log(server, false);
+}
+
 static void *run_syncer(void *context)
 {
     sdb_server *server = context;
@@ -68,13 +84,10 @@ static void *run_syncer(void *context)
 
         syncer->is_requested = false;
         (void)pthread_mutex_unlock(&syncer->lock);
-        status = MUTANT(server_replies_before_sync) ? SDB_OK
-                                                    : sync_and_measure(server, !was_requested);
+        status = sync_and_log(server, !was_requested);
         (void)pthread_mutex_lock(&syncer->lock);
         if (status != SDB_OK && syncer->status == SDB_OK) {
             (void)snprintf(syncer->message, sizeof syncer->message, "%s", sdb_errmsg());
-            SERVER_LOG(server, LEVEL_ERROR, "cannot sync the database; restart the server",
-                       LOG_TEXT("error", syncer->message));
             syncer->status = status; /* it stays: the handle refuses all work from now on */
         }
         if (was_requested) sdb__loop_post(server->loop, &syncer->finish_task);
@@ -148,6 +161,14 @@ void sdb__durable_wait(sdb_server *server, struct durable_wait *wait)
     wait_list_add(&syncer->gathered, wait);
     metric_add(&syncer->waits, 1);
     if (!syncer->syncing) sdb__loop_defer(server->loop, &syncer->start_task);
+}
+
+void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_status status,
+                         const char *message)
+{
+    metric_add(&server->parts->syncer.waits, 1);
+    metric_add(&server->parts->syncer.syncs, 1);
+    complete_waits(server, wait, status, message);
 }
 
 sdb_status sdb__syncer_init(sdb_server *server)

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "services/core/jobs.h"
+#include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -78,10 +79,9 @@ static void probe_disk(void *context)
 
 /* ---- on the loop -------------------------------------------------------------------------- */
 
-static const char *find_unready_reason(const sdb_server *server)
+static const char *find_unready_reason(sdb_server *server)
 {
     const struct readiness *readiness = &server->parts->readiness;
-    sdb_txn *txn = NULL;
 
     if (server->is_draining) return UNREADY_STOPPING;
     for (size_t i = 0; i < readiness->check_count; i++) {
@@ -89,8 +89,7 @@ static const char *find_unready_reason(const sdb_server *server)
 
         if (reason) return reason;
     }
-    if (sdb_txn_begin(server->db, SDB_TXN_READ, &txn) != SDB_OK) return UNREADY_BROKEN;
-    sdb_txn_abort(txn);
+    if (sdb__database_check(server) != SDB_OK) return UNREADY_BROKEN;
     return readiness->is_full ? UNREADY_DISK_FULL : NULL;
 }
 

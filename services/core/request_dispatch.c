@@ -6,6 +6,7 @@
  * 421, and the node that has the client's connection tries again.
  */
 #include "engine/base/status.h"
+#include "engine/net/loop_threads.h"
 #include "engine/net/url.h"
 #include "services/core/server_parts.h"
 #include "services/core/sharded.h"
@@ -73,6 +74,7 @@ static bool is_intercepted(struct api_request *request)
 
 static void run_handler(struct api_request *request)
 {
+    sdb__loop_label_callback(request->server->loop, request->route->path);
     request->epoch = request->server->parts->leadership.epoch;
     if (request->is_revoked)
         sdb__api_refuse_credentials(request, "the token was revoked");

@@ -14,6 +14,7 @@
 #include "engine/net/url.h"
 #include "engine/net/websocket.h"
 #include "services/core/fence.h"
+#include "services/core/loop_reads.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -190,6 +191,29 @@ static bool check_with_service(struct api_request *request)
     return false;
 }
 
+static void admit_after_fetch(void *request)
+{
+    admit_request(request);
+}
+
+/* SDB_END: the token's record is not cached, and the request will be admitted again. */
+static sdb_status check_token(struct api_request *request, sdb_slice token)
+{
+    sdb_server *server = request->server;
+    const bool may_wait = request->token_fetches >= READS_MAX_FETCHES;
+    enum reads_outcome outcome;
+    sdb_status status;
+
+    if (!may_wait) sdb__reads_begin(server, 0);
+    status = sdb__auth_check(server, token.data, token.size, &request->http->peer,
+                             &request->credential);
+    outcome = may_wait ? READS_DONE : sdb__reads_end(server);
+    if (outcome == READS_DONE) return status;
+    request->token_fetches += outcome == READS_NEED_DISK;
+    TRY(sdb__reads_retry(server, admit_after_fetch, request));
+    return SDB_END;
+}
+
 static bool authenticate(struct api_request *request)
 {
     const sdb_slice token = find_token(request);
@@ -205,8 +229,8 @@ static bool authenticate(struct api_request *request)
         wait_for_token(request);
         return false;
     }
-    status = sdb__auth_check(request->server, token.data, token.size, &request->http->peer,
-                             &request->credential);
+    status = check_token(request, token);
+    if (status == SDB_END) return false;
     if (status == SDB_DENIED) sdb__api_refuse_credentials(request, sdb_errmsg());
     if (status == SDB_OK || status == SDB_DENIED) return status == SDB_OK;
     /* The details may name files, and this client is unknown. */

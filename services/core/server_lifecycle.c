@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/net/loop_threads.h"
 #include "engine/net/tls.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -76,21 +77,6 @@ bool sdb__keyspace_is_public(const char *name)
 
 /* ---- starting ----------------------------------------------------------------------------- */
 
-static sdb_status start_loop(sdb_server *server)
-{
-    static const enum net_backend backends[] = {NET_BACKEND_AUTO, NET_BACKEND_URING,
-                                                NET_BACKEND_EPOLL};
-    const char *reason;
-
-    TRY(sdb__loop_new(server->allocator, backends[sdb__setting_number(server, "event_loop")],
-                      &server->loop));
-    reason = sdb__loop_fallback_reason(server->loop);
-    if (reason)
-        SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",
-                   LOG_TEXT("reason", reason));
-    return SDB_OK;
-}
-
 static sdb_status start_services(sdb_server *server, const struct service *const *services)
 {
     struct server_parts *parts = server->parts;
@@ -143,7 +129,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(sdb__logger_init(server));
     TRY(sdb__server_listen_address(server, "listen", &address));
     TRY(sdb__reloader_init(server));
-    TRY(start_loop(server));
+    TRY(sdb__server_loop_init(server));
     sdb__leadership_init(server);
     sdb__batcher_init(server);
     TRY(sdb__auth_init(server));
@@ -152,7 +138,9 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     sdb__api_jobs_init(server);
     sdb__statements_init(server);
     TRY(start_services(server, services));
+    TRY(sdb__server_prepare_io_threads(server));
     TRY(sdb__syncer_init(server));
+    TRY(sdb__committer_init(server));
     TRY(sdb__router_init(server, &address));
     return finish_start(server);
 }
@@ -216,7 +204,7 @@ const char *sdb_server_token_file(const sdb_server *server)
 static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
-           parts->batcher.queue.first || parts->batcher.running.first;
+           parts->batcher.queue.first || parts->batcher.running.first || parts->reads.waiting;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)
@@ -272,7 +260,9 @@ static void stop(sdb_server *server)
         if (parts->services[i].service->stop)
             parts->services[i].service->stop(parts->services[i].state);
     sdb__jobs_done(server);
+    sdb__committer_done(server);
     sdb__syncer_done(server);
+    sdb__loop_stop_threads(server->loop);
     while (sdb__loop_turn(server->loop, 0) == SDB_OK && has_work(parts)) continue;
 }
 
@@ -283,7 +273,8 @@ sdb_status sdb_server_run(sdb_server *server)
     if (!server) return FAIL(SDB_INVALID, "sdb_server_run: server is NULL");
     if (server->is_draining) return FAIL(SDB_INVALID, "sdb_server_run: the server has already run");
     if (server->node) sdb__node_set_loop_thread(server->node, true);
-    status = sdb__loop_run(server->loop);
+    status = sdb__loop_start_threads(server->loop);
+    if (status == SDB_OK) status = sdb__loop_run(server->loop);
     if (status == SDB_OK) status = drain(server);
     if (status != SDB_OK) {
         SERVER_LOG(server, LEVEL_ERROR, "the event loop failed", LOG_TEXT("error", sdb_errmsg()));

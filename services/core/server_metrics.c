@@ -164,6 +164,7 @@ void sdb__metrics_write_all(sdb_server *server, struct text_writer *out)
                       parts->jobs.size);
     write_latencies(out, &parts->syncer.latency, "sdb_sync_duration_seconds",
                     "Time to sync the log, or in a cluster to write and sync the Raft log.");
+    sdb__server_loop_metrics(server, out);
     write_http(server, out);
     write_database(server->db, out);
     for (const struct metric *metric = parts->metrics; metric; metric = metric->next) {

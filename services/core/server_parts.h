@@ -14,6 +14,7 @@
 #include <sdb/table.h>
 
 #include "engine/net/list.h"
+#include "index/kv/read/loop_read.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
@@ -100,6 +101,7 @@ struct syncer {
     struct net_task start_task, finish_task;
     struct metric waits, syncs;
     struct latency_histogram latency;
+    atomic_bool has_failed; /* which was logged */
     bool has_thread;
     pthread_t thread;
     pthread_mutex_t lock; /* guards the rest */
@@ -107,6 +109,26 @@ struct syncer {
     bool is_requested, is_stopping;
     sdb_status status;
     char message[512];
+};
+
+struct committer {
+    struct durable_wait *wait; /* of the commit in flight */
+    struct net_task finish_task;
+    bool syncs, is_committed; /* these belong to the thread during a commit */
+    sdb_status status;
+    char message[512];
+    bool has_thread;
+    pthread_t thread;
+    pthread_mutex_t lock; /* guards the rest */
+    pthread_cond_t wake;
+    sdb_txn *txn;
+    bool is_stopping;
+};
+
+struct loop_reads {
+    struct no_wait no_wait; /* of the running callback */
+    size_t waiting;         /* retries */
+    struct metric postponed;
 };
 
 struct leadership {
@@ -138,6 +160,7 @@ struct batcher {
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
     bool is_creating;
+    bool is_blocked; /* no transaction can begin until a large commit ends */
     char missing_keyspace[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_status creation_status;
     char creation_error[512];
@@ -201,6 +224,8 @@ struct server_parts {
     struct authenticator auth;
     struct job_pool jobs;
     struct syncer syncer;
+    struct committer committer;
+    struct loop_reads reads;
     struct router router;
     struct query_limits queries;
     struct sql_pool sql;
@@ -216,6 +241,11 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
 sdb_status sdb__logger_init(sdb_server *server);
 void sdb__logger_done(sdb_server *server);
 
+sdb_status sdb__server_loop_init(sdb_server *server);
+/* After the services have started. The threads themselves start with sdb_server_run. */
+sdb_status sdb__server_prepare_io_threads(sdb_server *server);
+void sdb__server_loop_metrics(const sdb_server *server, struct text_writer *out);
+
 sdb_status sdb__auth_init(sdb_server *server);
 /* sdb__auth_create_first_token on a worker, for a member that has become the leader. */
 void sdb__auth_ensure_token(sdb_server *server);
@@ -230,6 +260,21 @@ void sdb__jobs_done(sdb_server *server);
 sdb_status sdb__syncer_init(sdb_server *server);
 /* Ends the thread. Later waits sync on the loop's thread. */
 void sdb__syncer_done(sdb_server *server);
+
+/* Any thread. Syncs the log now, and measures and logs that. */
+sdb_status sdb__sync_log(sdb_server *server);
+/* Completes a wait whose commits sdb__sync_log has covered, with its result. */
+void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_status status,
+                         const char *message);
+
+sdb_status sdb__committer_init(sdb_server *server);
+/*
+ * Commits a local transaction on the commit thread, one at a time. `done` gets a failure of the
+ * commit, or else is called as by sdb__durable_wait.
+ */
+void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait);
+/* Ends the thread. Later commits run on the loop. */
+void sdb__committer_done(sdb_server *server);
 
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);

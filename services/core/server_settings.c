@@ -9,12 +9,20 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/net/loop_threads.h"
 #include "engine/text/duration.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define DAY_MS UINT64_C(86400000)
+
+/* A debug build is one without optimization. */
+#ifdef __OPTIMIZE__
+#define DEFAULT_SLOW_CALLBACK "0"
+#else
+#define DEFAULT_SLOW_CALLBACK "20ms"
+#endif
 
 enum { MAX_FILE_BYTES = 1 << 20, MAX_LINE_BYTES = 8192, MAX_NAME_BYTES = 128 };
 
@@ -34,6 +42,8 @@ static const struct setting core_settings[] = {
      "Sync before each reply to a write, or once a second", 0, 0, "always|everysec"},
     {"event_loop", SETTING_CHOICE, "auto",
      "Back end of the event loop", 0, 0, "auto|io_uring|epoll"},
+    {"io_threads", SETTING_COUNT, "0",
+     "Threads for connections; 0: half the processors, at most 8", 0, NET_THREADS_MAX, NULL},
     {"workers", SETTING_COUNT, "0",
      "Threads for queries; 0: one for each processor, at least 4", 0, SDB_WORKERS_MOST, NULL},
     {"max_workers", SETTING_COUNT, "0",
@@ -82,6 +92,8 @@ static const struct setting core_settings[] = {
      "Log every HTTP request", 0, 0, NULL},
     {"log.slow_queries", SETTING_DURATION, "0",
      "Log the statements that take this long; 0: none", 0, DAY_MS, NULL},
+    {"log.slow_callback", SETTING_DURATION, DEFAULT_SLOW_CALLBACK,
+     "Log the callbacks that block the event loop this long; 0: none", 0, DAY_MS, NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL},
 };
 /* clang-format on */

@@ -2,8 +2,8 @@
 /*
  * service.h: the interface of a service, and the server state that all services share.
  *
- * One thread runs the event loop. Every callback and function in services/core is for that thread,
- * unless it says otherwise. Work that can take long goes to the worker pool (jobs.h).
+ * The event loop runs one callback at a time, on any of its threads. Each function in this folder
+ * is for such callbacks, unless it says otherwise. Long work goes to the worker pool (jobs.h).
  */
 #ifndef SDB_SERVICES_CORE_SERVICE_H
 #define SDB_SERVICES_CORE_SERVICE_H

@@ -6,6 +6,8 @@
  * is certain to have changed nothing, the writes run again: together after the first conflicts, and
  * otherwise each in a transaction of its own, so that no write fails because of another.
  *
+ * A write that would wait for the disk or for a large commit is undone, and joins a later batch.
+ *
  * The clients of a large batch tend to write again as soon as they have their replies. The next
  * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
  *
@@ -19,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
+#include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 
 enum {
@@ -62,7 +65,8 @@ static void schedule(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
-    if (batcher->queue.first && !batcher->running.first && !batcher->pause_timer.active)
+    if (batcher->queue.first && !batcher->running.first && !batcher->pause_timer.active &&
+        !batcher->is_blocked)
         sdb__loop_defer(server->loop, &batcher->start_task);
 }
 
@@ -72,7 +76,8 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
 
     if (batcher->expected && !--batcher->expected)
         sdb__timer_stop(server->loop, &batcher->pause_timer);
-    write->attempts = 0;
+    write->server = server;
+    write->attempts = write->fetches = 0;
     write->message = NULL;
     write->is_confirmed = false;
     add_write(&batcher->queue, write);
@@ -143,10 +148,7 @@ static void start_creation(sdb_server *server)
 
     if (!batcher->parked.first || batcher->is_creating) return;
     batcher->is_creating = true;
-    if (!server->parts->leadership.replicator->commit) {
-        create_keyspace(server);
-        after_creation(server);
-    } else if (sdb__job_spawn(server, create_keyspace, after_creation, server) != SDB_OK) {
+    if (sdb__job_spawn(server, create_keyspace, after_creation, server) != SDB_OK) {
         batcher->creation_status = SDB_NOMEM;
         (void)snprintf(batcher->creation_error, sizeof batcher->creation_error, "out of memory");
         after_creation(server);
@@ -247,6 +249,21 @@ static void after_commit(void *context, sdb_status status)
         retry_batch(context, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
 }
 
+static void after_local_commit(void *context, sdb_status status)
+{
+    sdb_server *server = context;
+
+    if (!server->parts->committer.is_committed) {
+        after_commit(server, status);
+        return;
+    }
+    /* The metric counts replies, and the whole batch has one wait. */
+    for (const struct server_write *write = server->parts->batcher.running.first->next;
+         write && server->syncs_commits; write = write->next)
+        metric_add(&server->parts->syncer.waits, 1);
+    finish_batch(server, status);
+}
+
 static void commit_batch(sdb_server *server, sdb_txn *txn)
 {
     const struct leadership *leadership = &server->parts->leadership;
@@ -254,26 +271,42 @@ static void commit_batch(sdb_server *server, sdb_txn *txn)
     sdb_status status;
 
     metric_add(&batcher->batches, 1);
-    if (leadership->replicator->commit) {
-        batcher->wait.done = after_commit;
-        status = leadership->replicator->commit(leadership->context, txn, &batcher->wait);
-        if (status == SDB_OK) return;
-    } else {
-        sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
-        status = sdb_txn_commit(txn);
-        if (status == SDB_OK && server->syncs_commits) {
-            /* The metric counts replies, and the whole batch has one wait. */
-            for (const struct server_write *w = batcher->running.first->next; w; w = w->next)
-                metric_add(&server->parts->syncer.waits, 1);
-            batcher->wait.done = finish_batch;
-            sdb__durable_wait(server, &batcher->wait);
-            return;
-        }
+    if (!leadership->replicator->commit) {
+        batcher->wait.done = after_local_commit;
+        sdb__commit_submit(server, txn, &batcher->wait);
+        return;
     }
-    after_commit(server, status);
+    batcher->wait.done = after_commit;
+    status = leadership->replicator->commit(leadership->context, txn, &batcher->wait);
+    if (status != SDB_OK) after_commit(server, status);
 }
 
 /* ---- the start of a batch ----------------------------------------------------------------- */
+
+static void resume_write(void *context)
+{
+    struct server_write *write = context;
+    struct write_list list = {0};
+
+    add_write(&list, write);
+    requeue(&write->server->parts->batcher, &list);
+    schedule(write->server);
+}
+
+/* Sets the write's status. Returns false if it has to wait, and will be queued again. */
+static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
+{
+    const bool may_wait = write->fetches >= READS_MAX_FETCHES;
+    enum reads_outcome outcome;
+
+    if (!may_wait) sdb__reads_begin(server, 0);
+    write->status = write->run(write->context, txn);
+    outcome = may_wait ? READS_DONE : sdb__reads_end(server);
+    if (outcome == READS_DONE) return true;
+    write->fetches += outcome == READS_NEED_DISK;
+    write->status = sdb__reads_retry(server, resume_write, write);
+    return write->status != SDB_OK;
+}
 
 /* Moves the write to the list on which it belongs. Fails if the transaction is no longer usable. */
 static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
@@ -285,7 +318,9 @@ static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_
     sdb__mem_free(server->allocator, write->message);
     write->message = NULL;
     batcher->lacks_keyspace = false;
-    write->status = status == SDB_OK ? write->run(write->context, txn) : status;
+    write->status = status;
+    if (status == SDB_OK && !try_write(server, write, txn))
+        return MUTANT(postponed_write_not_undone) ? SDB_OK : sdb_savepoint_rollback(txn, savepoint);
     if (write->status == SDB_CONFLICT && batcher->lacks_keyspace)
         add_write(&batcher->parked, write);
     else if (write->status == SDB_CONFLICT && ++write->attempts < MAX_ATTEMPTS)
@@ -310,6 +345,27 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
     return SDB_OK;
 }
 
+static void unblock_batches(void *context)
+{
+    sdb_server *server = context;
+
+    server->parts->batcher.is_blocked = false;
+    schedule(server);
+}
+
+static sdb_status begin_batch(sdb_server *server, sdb_txn **out_txn)
+{
+    sdb_status status;
+
+    if (!sdb__server_is_leader(server)) return sdb__server_refuse_write(server);
+    sdb__reads_begin(server, 0);
+    status = sdb_txn_begin(server->db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, out_txn);
+    if (sdb__reads_end(server) == READS_DONE) return status;
+    TRY(sdb__reads_retry(server, unblock_batches, server));
+    server->parts->batcher.is_blocked = true;
+    return SDB_OK;
+}
+
 static void start_batch(void *context)
 {
     sdb_server *server = context;
@@ -319,16 +375,15 @@ static void start_batch(void *context)
     sdb_status status;
 
     batcher->expected = 0;
-    if (!batcher->queue.first || batcher->running.first) return;
+    if (!batcher->queue.first || batcher->running.first || batcher->is_blocked) return;
     batcher->start_ns = sdb__loop_now_ns(server->loop);
     if (leadership->replicator->is_stalled && sdb__server_is_leader(server) &&
         leadership->replicator->is_stalled(leadership->context)) {
         sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
         return;
     }
-    status = sdb__server_is_leader(server)
-                 ? sdb_txn_begin(server->db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, &txn)
-                 : sdb__server_refuse_write(server);
+    status = begin_batch(server, &txn);
+    if (batcher->is_blocked) return;
     if (status == SDB_OK) {
         status = run_writes(server, txn);
     } else {

@@ -5,7 +5,8 @@
  * Writes run one after the other, in FIFO order, and each sees the changes of those before it. All
  * writes that gather while one commit is in flight share the next transaction, and thus one log
  * record and one sync or one Raft entry. They never conflict with each other. A write that
- * conflicts with another thread, or waits for a keyspace, runs again and may be overtaken.
+ * conflicts with another thread, or waits for a keyspace, the disk or a large commit, runs again
+ * and may be overtaken.
  */
 #ifndef SDB_SERVICES_CORE_WRITE_BATCH_H
 #define SDB_SERVICES_CORE_WRITE_BATCH_H
@@ -32,7 +33,8 @@ struct server_write {
     struct server_write *next; /* private from here on */
     sdb_status status;
     char *message;
-    unsigned attempts;
+    sdb_server *server;
+    unsigned attempts, fetches;
     bool is_confirmed;
 };
 

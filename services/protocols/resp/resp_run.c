@@ -6,9 +6,12 @@
  * run again by itself. A command that writes, and the commands on keys that follow it, go to
  * resp_write.c. One command's failure never affects another.
  */
+#include "engine/net/loop_threads.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
+#include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_slow_read.h"
 
 enum {
     BATCH_COMMANDS = 1024,
@@ -197,14 +200,17 @@ static size_t run_reads(struct resp_call *call, const uint8_t *data, size_t size
     size_t at = 0, count = 0;
     sdb_status status = SDB_OK;
 
+    sdb__reads_begin(call->service->server, RESP_LOOP_LEAVES);
     do {
         at += call->service->request.size;
         count++;
+        sdb__reads_allow(call->service->server, 2);
         if (admit(call, false)) status = call->command->run(call);
     } while (status == SDB_OK && count < BATCH_COMMANDS &&
              call->reply->bytes.size < RESP_BATCH_REPLY_BYTES &&
              read_command(call, data + at, size - at) == SDB_OK && is_plain_read(call) &&
              !needs_barrier(call, at));
+    if (sdb__reads_end(call->service->server) != READS_DONE) status = SDB_BUSY;
     if (call_finish(call, status) == SDB_OK) {
         metric_add(&call->service->command_count, (int64_t)count);
         return at;
@@ -266,7 +272,7 @@ static size_t run_one(struct resp_call *call, const uint8_t *data, size_t size)
     } else if (command->flags & RESP_WRITE) {
         status = start_write(call, data, size, &used);
     } else {
-        status = sdb__resp_read(call, command->run);
+        status = sdb__resp_read_or_postpone(call, (sdb_slice){data, used});
     }
     if (status == SDB_OK) status = call->reply->status;
     if (status == SDB_OK) return used;
@@ -308,6 +314,7 @@ static size_t run_next(struct resp_call *call, const uint8_t *data, size_t size)
             c->is_quitting = true;
             return size;
         }
+        if (call->command) sdb__loop_label_callback(c->service->server->loop, call->command->name);
         if (needs_barrier(call, 0)) {
             start_barrier(c, size);
             return 0;

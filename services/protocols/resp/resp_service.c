@@ -10,6 +10,7 @@
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_slow_read.h"
 
 enum { SCRATCH_KEPT_BYTES = 1024 * 1024 };
 
@@ -78,8 +79,7 @@ static void update_timer(struct resp_connection *c, bool has_advanced, bool is_i
     }
 }
 
-/* Frees the scratch buffers that are larger than `max_size`. */
-static void trim_scratch(struct resp_service *service, size_t max_size)
+void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
 {
     struct buffer *buffers[] = {&service->reply.bytes, &service->key, &service->value,
                                 &service->messages};
@@ -94,7 +94,7 @@ static void trim_scratch(struct resp_service *service, size_t max_size)
 void sdb__resp_wake(struct resp_connection *connection)
 {
     connection->is_waiting = false;
-    trim_scratch(connection->service, SCRATCH_KEPT_BYTES);
+    sdb__resp_trim_scratch(connection->service, SCRATCH_KEPT_BYTES);
     if (!connection->stream) {
         free_connection(connection);
     } else if (sdb__stream_is_open(connection->stream)) {
@@ -116,7 +116,7 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
         is_incomplete = !used;
         at += used;
     }
-    trim_scratch(c->service, SCRATCH_KEPT_BYTES);
+    sdb__resp_trim_scratch(c->service, SCRATCH_KEPT_BYTES);
     if (!sdb__stream_is_open(c->stream)) return size;
     update_timer(c, at > 0, is_incomplete && !c->is_waiting);
     update_stream(c);
@@ -223,7 +223,7 @@ static void free_service(void *state)
     sdb__topics_done(&service->patterns);
     sdb__topics_done(&service->watched);
     sdb__resp_free_scans(service);
-    trim_scratch(service, 0);
+    sdb__resp_trim_scratch(service, 0);
     sdb__mem_free(service->server->allocator, service);
 }
 

@@ -7,6 +7,7 @@
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/log.h"
+#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/readiness.h"
 #include "services/core/token_store.h"
@@ -18,10 +19,8 @@
 static void get_health(struct api_request *request)
 {
     static const char reply[] = "{\"status\":\"ok\"}\n";
-    sdb_txn *txn = NULL;
-    const sdb_status status = sdb_txn_begin(request->server->db, SDB_TXN_READ, &txn);
+    const sdb_status status = sdb__database_check(request->server);
 
-    sdb_txn_abort(txn);
     if (status == SDB_OK) {
         sdb__http_reply(request->http, 200, CONTENT_JSON, reply, sizeof reply - 1);
         return;

@@ -81,6 +81,7 @@ sdb_status server_open(sdb_db *db, const char *settings)
     log_text.buffer.size = 0;
     OK(sdb_server_config_new(&config));
     OK(sdb_server_config_set(config, "listen", "127.0.0.1:0"));
+    if (!strstr(settings, "cluster")) OK(sdb_server_config_set(config, "io_threads", "2"));
     OK(sdb__config_parse(config, settings, strlen(settings)));
     options.config = config;
     status = sdb_server_open(db, &options, &served.server);

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * commit_thread.c: commits the loop's write batch, so that the loop never waits for the commit
+ * lock or the log.
+ *
+ * It takes one transaction at a time. It also syncs, which saves a hand-over to the sync thread.
+ */
+#include <assert.h>
+#include <stdio.h>
+
+#include "engine/base/status.h"
+#include "engine/base/thread.h"
+#include "services/core/server_parts.h"
+
+static void commit_and_sync(sdb_server *server, sdb_txn *txn)
+{
+    struct committer *committer = &server->parts->committer;
+
+    sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    committer->status = sdb_txn_commit(txn);
+    committer->is_committed = committer->status == SDB_OK;
+    if (committer->is_committed && committer->syncs) committer->status = sdb__sync_log(server);
+    if (committer->status != SDB_OK)
+        (void)snprintf(committer->message, sizeof committer->message, "%s", sdb_errmsg());
+    sdb__loop_post(server->loop, &committer->finish_task);
+}
+
+static void *run_committer(void *context)
+{
+    sdb_server *server = context;
+    struct committer *committer = &server->parts->committer;
+
+    sdb__thread_introduce("sdb-commit", false);
+    for (;;) {
+        sdb_txn *txn;
+
+        (void)pthread_mutex_lock(&committer->lock);
+        while (!committer->txn && !committer->is_stopping)
+            (void)pthread_cond_wait(&committer->wake, &committer->lock);
+        txn = committer->txn;
+        committer->txn = NULL;
+        (void)pthread_mutex_unlock(&committer->lock);
+        if (!txn) return NULL;
+        commit_and_sync(server, txn);
+    }
+}
+
+static void finish_commit(void *context)
+{
+    sdb_server *server = context;
+    struct committer *committer = &server->parts->committer;
+    struct durable_wait *wait = committer->wait;
+
+    committer->wait = NULL;
+    wait->next = NULL;
+    if (committer->is_committed && committer->syncs)
+        sdb__durable_finish(server, wait, committer->status, committer->message);
+    else if (committer->is_committed && server->syncs_commits)
+        sdb__durable_wait(server, wait);
+    else
+        sdb__waits_complete(wait, committer->status, committer->message);
+}
+
+void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait)
+{
+    struct committer *committer = &server->parts->committer;
+
+    assert(!committer->wait);
+    committer->wait = wait;
+    committer->syncs = server->syncs_commits && server->parts->syncer.mode == SYNC_ALWAYS;
+    committer->finish_task = (struct net_task){.run = finish_commit, .context = server};
+    if (!committer->has_thread) {
+        commit_and_sync(server, txn);
+        return;
+    }
+    (void)pthread_mutex_lock(&committer->lock);
+    committer->txn = txn;
+    (void)pthread_mutex_unlock(&committer->lock);
+    (void)pthread_cond_signal(&committer->wake);
+}
+
+sdb_status sdb__committer_init(sdb_server *server)
+{
+    struct committer *committer = &server->parts->committer;
+
+    if (server->parts->leadership.replicator->commit) return SDB_OK;
+    if (!sdb__cond_init(&committer->wake)) return sdb__thread_fail("committing writes");
+    (void)pthread_mutex_init(&committer->lock, NULL);
+    committer->has_thread = sdb__thread_start(&committer->thread, run_committer, server);
+    if (committer->has_thread) return SDB_OK;
+    (void)pthread_cond_destroy(&committer->wake);
+    (void)pthread_mutex_destroy(&committer->lock);
+    return sdb__thread_fail("committing writes");
+}
+
+void sdb__committer_done(sdb_server *server)
+{
+    struct committer *committer = &server->parts->committer;
+
+    if (!committer->has_thread) return;
+    (void)pthread_mutex_lock(&committer->lock);
+    committer->is_stopping = true;
+    (void)pthread_mutex_unlock(&committer->lock);
+    (void)pthread_cond_signal(&committer->wake);
+    (void)pthread_join(committer->thread, NULL);
+    (void)pthread_cond_destroy(&committer->wake);
+    (void)pthread_mutex_destroy(&committer->lock);
+    committer->has_thread = false;
+}

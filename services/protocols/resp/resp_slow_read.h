@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resp_slow_read.h: read commands that would hold up the event loop. */
+#ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_SLOW_READ_H
+#define SDB_SERVICES_PROTOCOLS_RESP_RESP_SLOW_READ_H
+
+#include "services/protocols/resp/resp.h"
+
+/* The pages that a command's cursors may visit on the loop. Each pipelined command adds two. */
+enum { RESP_LOOP_LEAVES = 64 };
+
+/*
+ * Runs the admitted command, whose request is `command`, into the empty reply. If that would take
+ * long, the reply stays empty, and the connection waits for it.
+ */
+sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command);
+
+/* In resp_service.c. Frees the scratch buffers that are larger than `max_size`. */
+void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size);
+
+#endif

@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The checks of responsive.sh. Usage: responsive.py SDB CHECK"""
+import http.client
+import os
+import re
+import socket
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+from sdb_server import Server, serve
+
+SDB = sys.argv[1]
+KEYS = 20000
+
+
+class Redis:
+    def __init__(self, server: Server) -> None:
+        self.file = socket.create_connection(("127.0.0.1", server.resp_port), 60).makefile("rwb")
+        if server.token:
+            assert self("AUTH", server.token) == "OK"
+
+    def read(self) -> Any:
+        line = self.file.readline().decode().rstrip()
+        assert line and line[0] != "-", line
+        if line[1:] == "-1":
+            return None
+        if line[0] == "$":
+            return self.file.read(int(line[1:]) + 2)[:-2].decode()
+        if line[0] == "*":
+            return [self.read() for _ in range(int(line[1:]))]
+        return int(line[1:]) if line[0] == ":" else line[1:]
+
+    def pipeline(self, commands: list[tuple]) -> list:
+        for words in commands:
+            self.file.write(b"*%d\r\n" % len(words))
+            for word in (str(word).encode() for word in words):
+                self.file.write(b"$%d\r\n%s\r\n" % (len(word), word))
+        self.file.flush()
+        return [self.read() for _ in commands]
+
+    def __call__(self, *words: object) -> Any:
+        return self.pipeline([words])[0]
+
+
+def get(server: Server, path: str) -> str:
+    connection = http.client.HTTPConnection(server.address, timeout=60)
+    connection.request("GET", path, headers={"Authorization": f"Bearer {server.token}"})
+    reply = connection.getresponse()
+    text = reply.read().decode()
+    assert reply.status == 200, text
+    return text
+
+
+def metric(server: Server, name: str) -> list[int]:
+    return [int(number) for number in
+            re.findall(rf"^{name}(?:{{.*}})? (\d+)$", get(server, "/metrics"), re.M)]
+
+
+def value(number: int) -> str:
+    return f"{number:06}" * 20
+
+
+def fill(redis: Redis) -> None:
+    for start in range(0, KEYS, 1000):
+        redis("MSET", *(word for i in range(start, start + 1000) for word in (f"k{i:06}", value(i))))
+
+
+def threads(*options: str) -> None:
+    with serve(SDB, "--set=io_threads=3", *options) as server:
+        subscribers, writers = [Redis(server) for _ in range(3)], [Redis(server) for _ in range(6)]
+        for subscriber in subscribers:
+            subscriber("SUBSCRIBE", "news")
+
+        def count(redis: Redis) -> list[int]:
+            return [redis("INCR", "counter") for _ in range(50)]
+
+        with ThreadPoolExecutor(len(writers)) as pool:
+            assert sorted(sum(pool.map(count, writers), [])) == list(range(1, 301))
+        large = "x" * 3000000  # more than a socket holds
+        assert writers[0]("PUBLISH", "news", large) == 3
+        assert all(subscriber.read() == ["message", "news", large] for subscriber in subscribers)
+        turns = metric(server, "sdb_loop_turns_total")
+        assert len(turns) == 3 and min(turns) >= 50, turns
+
+
+def threads_with_epoll() -> None:
+    threads("--set=event_loop=epoll")
+
+
+def evict_from_system_cache() -> None:
+    with open("test.sdb", "rb") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def cold_data() -> None:
+    with serve(SDB) as server:
+        fill(Redis(server))
+        Redis(server)("SET", "large", "y" * 100000)
+    with serve(SDB) as server:
+        redis = Redis(server)
+        evict_from_system_cache()
+        assert get(server, "/v1/kv/redis/k019000") == value(19000)
+        numbers = range(0, KEYS, 997)
+        evict_from_system_cache()
+        assert redis.pipeline([("GET", f"k{i:06}") for i in numbers]) == [value(i) for i in numbers]
+        # The first command of a write that is postponed must not be applied twice.
+        commands = [("INCR", "counter"), *(("APPEND", f"k{i + 500:06}", "!") for i in numbers[:-1]),
+                    ("APPEND", "large", "!")]
+        evict_from_system_cache()
+        assert redis.pipeline(commands) == [1, *[121] * (len(numbers) - 1), 100001]
+        assert redis("GET", "k000500") == value(500) + "!"
+        evict_from_system_cache()
+        assert len(redis("SCAN", 0, "COUNT", 1000)[1]) == 1000
+        assert metric(server, "sdb_postponed_reads_total")[0] > 0
+
+
+def long_read() -> None:
+    with serve(SDB) as server:
+        redis = Redis(server)
+        redis("SELECT", 3)
+        fill(redis)
+        before = metric(server, "sdb_postponed_reads_total")[0]
+        replies = redis.pipeline([("GET", "k000001"), ("KEYS", "k*999"), ("GET", "k000002")])
+        assert replies == [value(1), [f"k{i:06}" for i in range(999, KEYS, 1000)], value(2)]
+        assert metric(server, "sdb_postponed_reads_total")[0] > before
+
+
+def slow_callback() -> None:
+    with serve(SDB, "--set=log.slow_callback=1ms") as server:
+        redis = Redis(server)
+        redis("SET", "k", "v")
+        assert redis("MGET", *["k"] * 200000) == ["v"] * 200000
+    assert re.search(r'blocked the event loop" duration_ms=\d+ kind=stream work=mget function=\S+0x',
+                     Path("server.log").read_text())
+
+
+globals()[sys.argv[2]]()

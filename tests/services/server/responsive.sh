@@ -1,0 +1,12 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# responsive.sh: the threads of the event loop, and work that must leave it.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+script=tests/services/server/responsive.py
+python_check "threads share the connections" $script threads
+python_check "threads share the connections, with epoll" $script threads_with_epoll
+python_check "reads and writes that need the disk are postponed" $script cold_data
+python_check "a long Redis read runs on a worker" $script long_read
+python_check "a callback that blocks the loop is logged" $script slow_callback
+done_testing
