@@ -3,7 +3,8 @@
 # untested.sh: every command in a code block of the README or a walk-through is run by a test.
 #
 # readme.sh and guide.sh run the "sh run" blocks, and transcript.sh runs the one "console" block of
-# docs/sql.md. Apart from C and expected output, any other line of code must be listed below.
+# docs/sql.md. The checks of the two packages run the README's Python and JavaScript. Apart from C
+# and expected output, any other line of code must be listed below.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 
@@ -13,11 +14,18 @@ cat >exceptions <<'END'
 ./bootstrap run	tests/examples/bootstrap.sh
 END
 
+# A language of the README's blocks, and the check that extracts and runs all of them.
+cat >languages <<'END'
+python bindings/python/tests/check.sh
+js bindings/node/check.sh
+END
+
 # untested FILE...: prints each line of code that no test runs. In a page that has a
 # walk-through, the later sections are its reference, whose blocks show syntax.
 untested()
 {
-    awk -v needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets' '
+    awk -v needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets' \
+        -v readme="$top/README.md" -v languages="$(cut -d' ' -f1 languages | paste -sd'|')" '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
         FNR == 1 { inside = indented = consoles = walked = reference = 0; last = previous = "" }
         !inside && /^## / { reference = walked; if ($0 == "## Walk-through") walked = 1 }
@@ -26,6 +34,7 @@ untested()
         /^ *(```|~~~)/ {
             inside = 1
             covered = $0 ~ ("^```(c|sh run( (" needs "))?)$") ||
+                (FILENAME == readme && $0 ~ ("^```(" languages ")$")) ||
                 (/^```output$/ && previous ~ /^```sh run/) ||
                 (/^```console$/ && FILENAME ~ /sql[.]md$/ && ++consoles == 1)
             previous = $0
@@ -51,7 +60,13 @@ while IFS=$(printf '\t') read -r command runner; do
     ok "$runner runs it" grep -q "^[^#]*/bootstrap\"* ${command#* }" "$top/$runner"
 done <exceptions
 
-for fence in '' sh bash console text output 'sh run unknown'; do
+while read -r language runner; do
+    ok "$runner extracts the README's $language" \
+        grep -q "^[^#]*\"\`\`\`$language\".*\"\$top/README.md\" >hello" "$top/$runner"
+    ok "$runner compares its output" grep -q '^ *is "[$](.* hello[.]' "$top/$runner"
+done <languages
+
+for fence in '' sh bash console text output 'sh run unknown' python js; do
     printf '%s\n' "\`\`\`$fence" 'sdb help' '```' >page.md
     is "$(untested page.md)" "page.md:2: sdb help" "a block marked '$fence' is reported"
 done
