@@ -24,6 +24,7 @@ const { Kind, reader, writer } = require('./wire');
 
 const CLOSED = 'The database connection is not open';
 const BUSY = 'This database connection is busy executing a query';
+const TRANSACTION_ENDED = 'the transaction has already ended, because of an error or a statement';
 
 /** @type {Connection | null} The connection of the innermost synchronous request. */
 let calling = null;
@@ -61,6 +62,8 @@ class Connection {
   epoch = 0;
   /** How many are running. */
   transactionFunctions = 0;
+  /** Whether a function of runTransaction() is running, whose calls must not commit singly. */
+  needsTransaction = false;
   /** @type {Set<{expire(): void}>} The open iterators of statements. */
   iterators = new Set();
 
@@ -88,6 +91,7 @@ class Connection {
   ready() {
     this.checkOpen();
     this.checkNotBusy();
+    if (this.needsTransaction && !this.inTransaction) throw new TypeError(TRANSACTION_ENDED);
     while (this.#jobs.length) this.collect(true);
     if (this.#staleSlots.length) this.#clearStaleSlots();
   }

@@ -120,8 +120,9 @@ function parseExtended(text) {
   return typeof value === 'object' && text.includes('{"$') ? revive(value) : value;
 }
 
-/** @param {unknown} value */
-const stringifyJson = value => stringify(value, toPlain);
+/** Buffer's toJSON() would give a map of its type and its bytes. @param {unknown} value */
+const stringifyJson = value =>
+  stringify(value, item => Buffer.isBuffer(item) ? item : toPlain(item));
 /** @param {unknown} value */
 const stringifyExtended = value => stringify(value, toExtended);
 

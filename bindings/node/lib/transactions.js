@@ -78,15 +78,27 @@ class Transactions {
     }
   }
 
+  /** If `body` catches an error that ended the transaction, its later calls throw. */
+  #callGuarded(/** @type {Function} */ body) {
+    const { connection } = this.#plans, { needsTransaction } = connection;
+    connection.needsTransaction = true;
+    try {
+      return body();
+    } finally {
+      connection.needsTransaction = needsTransaction;
+    }
+  }
+
   /** Only the outermost transaction can get a newer snapshot. @param {Function} body */
   runWithRetries(body, /** @type {number} */ timeout) {
     const deadline = performance.now() + timeout;
+    if (isAsyncFunction(body)) throw new TypeError(RETURNS_PROMISE);
     this.#plans.connection.ready();
     const isNested = this.#plans.connection.inTransaction;
     for (let attempt = 0; ; attempt++) {
       try {
         // A retry takes the write lock first, so that a slow transaction cannot starve.
-        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, body);
+        return this.run(attempt ? 'BEGIN IMMEDIATE' : null, () => this.#callGuarded(body));
       } catch (error) {
         const isConflict = error instanceof SqliteError && error.code.startsWith('SQLITE_BUSY');
         if (!isConflict || isNested || performance.now() >= deadline) throw error;

@@ -68,6 +68,17 @@ test('runTransaction() retries a conflict', t => {
   deepEqual([attempts, keys.get('n')], [2, 'bc']);
 });
 
+test('runTransaction() writes nothing after its transaction has ended', t => {
+  const db = open(t).exec('CREATE TABLE t(a UNIQUE)');
+  counts(db);
+  throws(() => db.runTransaction(() => {
+    throws(() => db.exec('INSERT OR ROLLBACK INTO t VALUES (1), (1)'), /UNIQUE/);
+    for (const write of writers(db)) throws(write, /already ended/);
+  }), /no transaction is active/);
+  throws(() => db.runTransaction(async () => writers(db)[0]()), /promise/);
+  deepEqual(counts(db), [0, 0, 0, 0, 0]);
+});
+
 test('runTransaction() lets others write, and conflicts with what it has read', t => {
   const db = open(t), mine = db.keyspace('k'), theirs = open(t, db.name).keyspace('k');
   for (const key of ['c', 'b']) {
@@ -189,6 +200,7 @@ test('Cypher takes and returns JavaScript values', t => {
   const result = db.cypher('CREATE (n:P {a: 1}) RETURN n', {}, { graph: 'g' });
   deepEqual([result[0].n.properties, result.counters.nodesCreated], [{ a: 1 }, 1]);
   throws(() => db.cypher('RETURN 1;; RETURN 2'), /exactly one/);
+  throws(() => db.cypher('RETURN $v', { v: [Buffer.from('a')] }), /unsupported value/);
   throws(() => db.cypher('RETURN x'), /line 1, column 8/);
 });
 
