@@ -39,7 +39,12 @@ def dump(connection: _native.Connection) -> Iterator[str]:
         output.seek(0)
         statement = ""
         for line in output:
-            statement += line.decode()
+            try:
+                statement += line.decode()
+            except UnicodeDecodeError:
+                raise OperationalError(
+                    "the database has text that is not UTF-8; dump it with the sdb command"
+                ) from None
             if _native.is_complete(statement):
                 yield statement.rstrip("\n")
                 statement = ""

@@ -142,6 +142,11 @@ class InterfaceTest(DatabaseTest):
             self.assertEqual(copy.collection("c").find_one(), {"_id": 1})
             self.assertEqual(copy.queue("q").stats().ready, 1)
 
+    def test_dump_refuses_text_that_is_not_utf8(self):
+        self.db.execute("CREATE TABLE t AS SELECT CAST(x'ff' AS TEXT)")
+        with self.assertRaisesRegex(sdb.OperationalError, "not UTF-8"):
+            list(self.db.iterdump())
+
     def test_sqlite_file_is_readable_and_never_overwritten(self):
         path = os.path.join(self.folder, "old.db")
         with closing(sqlite3.connect(path)) as old:
