@@ -3,6 +3,7 @@
 import http.client
 import os
 import re
+import signal
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -32,12 +33,15 @@ class Redis:
             return [self.read() for _ in range(int(line[1:]))]
         return int(line[1:]) if line[0] == ":" else line[1:]
 
-    def pipeline(self, commands: list[tuple]) -> list:
+    def send(self, commands: list[tuple]) -> None:
         for words in commands:
             self.file.write(b"*%d\r\n" % len(words))
             for word in (str(word).encode() for word in words):
                 self.file.write(b"$%d\r\n%s\r\n" % (len(word), word))
         self.file.flush()
+
+    def pipeline(self, commands: list[tuple]) -> list:
+        self.send(commands)
         return [self.read() for _ in commands]
 
     def __call__(self, *words: object) -> Any:
@@ -98,18 +102,24 @@ def cold_data() -> None:
     with serve(SDB) as server:
         fill(Redis(server))
         Redis(server)("SET", "large", "y" * 100000)
-    with serve(SDB) as server:
-        redis = Redis(server)
+    with serve(SDB, "--set=io_threads=1") as server:
+        redis, other = Redis(server), Redis(server)
         evict_from_system_cache()
         assert get(server, "/v1/kv/redis/k019000") == value(19000)
         numbers = range(0, KEYS, 997)
         evict_from_system_cache()
         assert redis.pipeline([("GET", f"k{i:06}") for i in numbers]) == [value(i) for i in numbers]
-        # The first command of a write that is postponed must not be applied twice.
+        # A postponed write shares its first batch with one that commits, and must leave no trace.
         commands = [("INCR", "counter"), *(("APPEND", f"k{i + 500:06}", "!") for i in numbers[:-1]),
                     ("APPEND", "large", "!")]
+        assert other("INCR", "count") == 1
         evict_from_system_cache()
-        assert redis.pipeline(commands) == [1, *[121] * (len(numbers) - 1), 100001]
+        server.process.send_signal(signal.SIGSTOP)
+        redis.send(commands)
+        other.send([("INCR", "count")])
+        server.process.send_signal(signal.SIGCONT)
+        assert other.read() == 2
+        assert [redis.read() for _ in commands] == [1, *[121] * (len(numbers) - 1), 100001]
         assert redis("GET", "k000500") == value(500) + "!"
         evict_from_system_cache()
         assert len(redis("SCAN", 0, "COUNT", 1000)[1]) == 1000
