@@ -97,21 +97,54 @@ static void add_value(struct sum_state *s, const struct value *v)
     }
 }
 
+#define SUM_BIAS (UINT64_C(1) << 63) /* makes the shifts unsigned, which all processors have */
+
+typedef uint64_t sum_lanes __attribute__((vector_size(32)));
+
+/* `count` is a multiple of 4. sums[0] gets the values, and sums[1] their biased high halves. */
+static INLINE void sum_in_lanes(const int64_t *values, unsigned count, uint64_t sums[2])
+{
+    sum_lanes whole = {0}, high = {0}, x;
+
+    for (unsigned i = 0; i < count; i += 4) {
+        memcpy(&x, values + i, sizeof x);
+        whole += x;
+        high += (x ^ SUM_BIAS) >> 32;
+    }
+    sums[0] = whole[0] + whole[1] + whole[2] + whole[3];
+    sums[1] = high[0] + high[1] + high[2] + high[3];
+}
+
+#if defined(__x86_64__)
+__attribute__((target("avx2"))) static void sum_in_avx2_lanes(const int64_t *values, unsigned count,
+                                                              uint64_t sums[2])
+{
+    sum_in_lanes(values, count, sums);
+}
+#endif
+
+static void sum_dense_ints(const int64_t *values, unsigned count, uint64_t sums[2])
+{
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2")) {
+        sum_in_avx2_lanes(values, count, sums);
+        return;
+    }
+#endif
+    sum_in_lanes(values, count, sums);
+}
+
 struct split_sum sdb__sum_ints(const int64_t *values, struct selection s)
 {
-    enum { LANES = 8 };
-    const uint64_t bias = UINT64_C(1) << 63; /* makes the shifts unsigned, which all vectors have */
-    uint64_t high = 0, whole = 0;
-    unsigned i = 0;
+    unsigned i = selection_is_dense(s) ? s.count / 4 * 4 : 0;
+    uint64_t sums[2], whole, high;
 
-    if (selection_is_dense(s))
-        for (const unsigned end = s.count / LANES * LANES; i < end; i++) {
-            whole += (uint64_t)values[i];
-            high += ((uint64_t)values[i] ^ bias) >> 32;
-        }
+    sum_dense_ints(values, i, sums);
+    whole = sums[0];
+    high = sums[1];
     for (; i < s.count; i++) {
         whole += (uint64_t)values[s.rows[i]];
-        high += ((uint64_t)values[s.rows[i]] ^ bias) >> 32;
+        high += ((uint64_t)values[s.rows[i]] ^ SUM_BIAS) >> 32;
     }
     high -= (uint64_t)s.count << 31;
     return (struct split_sum){(int64_t)high, (int64_t)(whole - (high << 32))};

@@ -150,6 +150,7 @@ static sdb_status best_of_all(const struct accumulator *a, const struct accumula
     const struct vector *v = key_of(a, in);
     struct best_state *best = state_of(a, state);
 
+    sdb__dictionary_prefetch(v, s);
     if (vector_is_tagged(v)) return offer_row(a, in, best_tagged(a, v, s), best);
     if (vector_orders_as_ints(v, a->collation))
         return offer_row(
@@ -168,6 +169,7 @@ static sdb_status best_of_each(const struct accumulator *a, const struct accumul
     const bool has_words = has_ints || v.type == VECTOR_REAL;
     const struct value form = has_ints ? cell_of_int(&v, 0) : value_real(0);
 
+    sdb__dictionary_prefetch(&v, s);
     for (unsigned i = 0; i < s.count; i++) {
         const unsigned row = s.rows[i];
         struct best_state *best = state_of(a, states[row]);

@@ -24,6 +24,14 @@ int sdb__cells_compare(const struct value *a, const struct value *b, uint8_t col
     return sdb__value_compare(&x, &y, (enum ordered_text)collation);
 }
 
+void sdb__dictionary_prefetch(const struct vector *v, struct selection s)
+{
+    enum { CACHED_ENTRIES = 8192 };
+
+    if (v->type != VECTOR_DICTIONARY || v->dictionary->count <= CACHED_ENTRIES) return;
+    for (unsigned i = 0; i < s.count; i++) __builtin_prefetch(vector_tagged_at(v, s.rows[i])->data);
+}
+
 void sdb__cells_from_vector(const struct vector *vector, struct selection s, struct value *out)
 {
     const struct vector v = *vector;
@@ -36,6 +44,7 @@ void sdb__cells_from_vector(const struct vector *vector, struct selection s, str
             out[s.rows[i]].i = v.ints[s.rows[i]];
         }
     } else {
+        sdb__dictionary_prefetch(&v, s);
         for (unsigned i = 0; i < s.count; i++) out[s.rows[i]] = cell_at(&v, s.rows[i]);
     }
 }

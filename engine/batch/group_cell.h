@@ -85,6 +85,8 @@ SDB_MUST_USE static inline sdb_status cell_keep(struct arena *arena, struct valu
     return cell_is_long(cell) ? sdb__value_keep(arena, cell) : SDB_OK;
 }
 
+/* Starts loading the selected text of a dictionary that is too large for the processor's caches. */
+void sdb__dictionary_prefetch(const struct vector *v, struct selection s);
 /* As sdb__value_compare. */
 int sdb__cells_compare(const struct value *a, const struct value *b, uint8_t collation);
 /* Sets out[row] for each selected row. */

@@ -12,8 +12,8 @@
 enum {
     SLACK_BYTES = 32 << 20,       /* beyond the budget, for buffers of fixed size */
     SHARE_MIN = 256 << 10,
-    SMALL_TABLE_BYTES = 1 << 20,  /* a thread's table may always have this size */
-    LARGE_TABLE_BYTES = 32 << 20, /* if it is likely to exceed this, partitioning is faster */
+    SMALL_TABLE_BYTES = 1 << 19,  /* a thread's table may always have this size */
+    LARGE_TABLE_BYTES = 4 << 20,  /* if it is likely to exceed this, partitioning is faster */
     JUDGED_ROWS = 4 * VECTOR_ROWS,
     POSITION_BITS = 36,           /* for the rows of one morsel */
     CACHE_ENTRIES_MAX = 1 << 21

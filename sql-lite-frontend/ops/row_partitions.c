@@ -13,7 +13,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/batch/vector_keys.h"
+#include "engine/batch/group_cell.h"
 
 enum {
     STAGED_ROWS_MIN = 2 * VECTOR_ROWS,
@@ -347,6 +347,7 @@ static sdb_status stage_tagged(struct row_partitions *p, struct staged_column *c
 {
     uint8_t text[VECTOR_TEXT_MAX];
 
+    sdb__dictionary_prefetch(v, s);
     for (unsigned i = 0, at = p->count; i < s.count; i++, at++) {
         const struct value value = vector_is_tagged(v) ? *vector_tagged_at(v, s.rows[i])
                                                        : sdb__vector_get(v, s.rows[i], text);
