@@ -113,8 +113,11 @@ START_TEST(random_sorts_and_windows_agree_with_row_tables)
             insert_flavor(2720, 520, 3);
             run_on_both("DELETE FROM t WHERE k % 7 = 3; UPDATE t SET i = 99 WHERE k % 200 = 1");
         }
+        /* From here on, the table is too large for the small budget. */
+        if (i == count / 8 * 7)
+            run_on_both("INSERT INTO t SELECT * FROM t; INSERT INTO t SELECT * FROM t");
         make_query();
-        compared += agrees(i % 3 ? sides[TYPED] : small, query.text);
+        compared += agrees(i % 3 && i < count / 8 * 7 ? sides[TYPED] : small, query.text);
         typed += strstr(plan_of(sides[TYPED], "QUERY PLAN", query.text), "VECTOR SORT") != NULL;
     }
     ck_assert_uint_gt(compared, count - count / 4);
