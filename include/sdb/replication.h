@@ -69,7 +69,10 @@ typedef struct sdb_replication_options {
      */
     int (*drive)(void *context);
     void *context;
-    /* How long a commit waits for its outcome, plus 1 s per 10 MB pending; default 5,000 */
+    /*
+     * How long a commit waits for its outcome, plus 1 s per 10 MB pending; default 5,000. It starts
+     * again whenever an entry of a commit that has several is applied.
+     */
     unsigned timeout_ms;
     uint32_t entry_max_bytes;   /* of the entries that are created; default 256 KiB, min 1 KiB */
     uint64_t commit_max_bytes;  /* a larger commit gets SDB_LIMIT; default 1 GiB */

@@ -199,6 +199,19 @@ static sdb_status commit_arrival(sdb_replication *r, sdb_position position,
                                         finished);
 }
 
+static sdb_status use_payload(sdb_replication *r, sdb_position position, unsigned flags,
+                              struct waiter_list *finished)
+{
+    const bool is_last = flags & ENTRY_LAST, is_piece = !is_last || !(flags & ENTRY_FIRST);
+    sdb_status status;
+
+    if (is_piece) sdb__waiters_begin_piece(r);
+    status = stage_stream(&r->arrival, is_last);
+    if (status == SDB_OK && is_last) status = commit_arrival(r, position, finished);
+    if (is_piece) sdb__waiters_end_piece(r, status == SDB_OK);
+    return status;
+}
+
 static sdb_status apply_position(sdb_replication *r, sdb_position position,
                                  struct waiter_list *finished)
 {
@@ -224,9 +237,7 @@ static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_sli
     if (position.term > r->term && r->role == SDB_ROLE_LEADER) sdb_replication_follow(r, NULL);
     if (!entry.size || head.term != position.term) return apply_position(r, position, finished);
     if (!a->must_retry || a->head.checksum != head.checksum) TRY(take_payload(r, &head, payload));
-    status = stage_stream(a, head.flags & ENTRY_LAST);
-    if (status == SDB_OK && (head.flags & ENTRY_LAST))
-        status = commit_arrival(r, position, finished);
+    status = use_payload(r, position, head.flags, finished);
     if (status == SDB_LIMIT || status == SDB_FULL || status == SDB_NOMEM) return status;
     a->must_retry = false;
     if (status == SDB_OK) sdb__replication_announce(r, position, &a->head, entry);

@@ -31,6 +31,7 @@ struct commit_waiter {
     uint64_t serial;
     uint64_t since_ms; /* 1 + the first tick that has seen it; 0: none has */
     uint64_t extra_ms; /* of timeout, for the bytes that were pending */
+    uint64_t pieces;   /* r->pieces when its timeout last began */
     bool is_own;       /* the commit is its own, and is abandoned if it stops waiting */
     bool is_finished;
     bool is_armed;     /* no thread waits for it: it is called and freed when it finishes */
@@ -103,6 +104,8 @@ struct sdb_replication {
     char hint[HINT_MAX + 1];
     uint64_t last_serial, finished_serial, pending_bytes; /* also under commit_lock */
     uint64_t abandoned_serial; /* the newest commit whose caller has stopped waiting */
+    uint64_t pieces;           /* applied entries of commits that have several */
+    bool is_applying_piece;
     struct waiter_list waiters; /* in the order of their serials */
     char *transfer_folder;      /* NULL until it is needed */
 };
@@ -186,6 +189,9 @@ void sdb__pending_finish_all(sdb_replication *r, sdb_status status, const char *
 
 /* ---- replication_wait.c ---- */
 extern const char sdb__discarded_message[];
+/* Around applying an entry of a commit that has several. No waiter times out meanwhile. */
+void sdb__waiters_begin_piece(sdb_replication *r);
+void sdb__waiters_end_piece(sdb_replication *r, bool is_applied);
 /* Makes it wait for the newest pending commit. Under r->lock. */
 void sdb__waiter_queue(sdb_replication *r, struct commit_waiter *waiter);
 /* Gives an outcome to those that wait for commits up to r->finished_serial. Under r->lock. */

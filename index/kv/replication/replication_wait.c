@@ -5,6 +5,9 @@
  * A commit whose caller has stopped waiting is abandoned. Its transaction has ended as if it had
  * failed, and its keyspace locks are gone, although it may still be applied. The leader therefore
  * accepts no further commit until it has an outcome, and then none that began before.
+ *
+ * The timeout is for a missing majority. Each applied entry of a large commit shows that there is
+ * one, and starts the timeout again.
  */
 #include "index/kv/replication/replication_state.h"
 
@@ -34,7 +37,32 @@ void sdb__waiter_queue(sdb_replication *r, struct commit_waiter *waiter)
 {
     waiter->serial = r->last_serial;
     waiter->extra_ms = r->pending_bytes / BYTES_PER_MS;
+    waiter->pieces = r->pieces;
     append(&r->waiters, waiter);
+}
+
+void sdb__waiters_begin_piece(sdb_replication *r)
+{
+    (void)pthread_mutex_lock(&r->lock);
+    r->is_applying_piece = true;
+    (void)pthread_mutex_unlock(&r->lock);
+}
+
+void sdb__waiters_end_piece(sdb_replication *r, bool is_applied)
+{
+    (void)pthread_mutex_lock(&r->lock);
+    r->is_applying_piece = false;
+    r->pieces += is_applied;
+    (void)pthread_mutex_unlock(&r->lock);
+}
+
+/* Whether a large commit has advanced since the last call. Under r->lock. */
+static bool notice_progress(const sdb_replication *r, struct commit_waiter *waiter)
+{
+    const bool has_advanced = r->is_applying_piece || waiter->pieces != r->pieces;
+
+    waiter->pieces = r->pieces;
+    return has_advanced;
 }
 
 static void unlink_waiter(struct waiter_list *list, struct commit_waiter *before,
@@ -152,9 +180,12 @@ static void block(sdb_replication *r, struct commit_waiter *waiter, uint64_t dea
         progress = options.drive(options.context);
         (void)pthread_mutex_lock(&r->lock);
     }
-    while (!waiter->is_finished && progress == 0 &&
-           sdb__cond_wait_until(&r->finished, &r->lock, deadline_ns + waiter->extra_ms * SDB_MS_NS))
-        continue;
+    deadline_ns += waiter->extra_ms * SDB_MS_NS;
+    while (!waiter->is_finished && progress == 0) {
+        if (sdb__cond_wait_until(&r->finished, &r->lock, deadline_ns)) continue;
+        if (!notice_progress(r, waiter)) break;
+        deadline_ns = sdb__clock_now_ns() + options.timeout_ms * SDB_MS_NS;
+    }
     if (waiter->is_finished) return;
     for (struct commit_waiter *at = r->waiters.first; at != waiter; at = at->next) before = at;
     time_out(r, before, waiter);
@@ -280,7 +311,8 @@ void sdb_replication_tick(sdb_replication *r, uint64_t now_ms)
     (void)pthread_mutex_lock(&r->lock);
     for (struct commit_waiter *waiter = r->waiters.first; waiter; waiter = next) {
         next = waiter->next;
-        if (!waiter->since_ms) waiter->since_ms = now_ms + 1;
+        if ((waiter->is_armed && notice_progress(r, waiter)) || !waiter->since_ms)
+            waiter->since_ms = now_ms + 1;
         if (waiter->is_armed &&
             now_ms + 1 >= waiter->since_ms + r->options.timeout_ms + waiter->extra_ms) {
             time_out(r, before, waiter);

@@ -3,7 +3,8 @@
  * node_apply.c: the path of a commit: from the database to the core, and back once it is committed.
  *
  * Any thread may commit. Its entries wait in a queue until the loop passes them to the core, which
- * takes only so many at a time. The database bounds the queue by `max_pending_bytes`.
+ * takes only so many at a time. The database bounds the queue by `max_pending_bytes`, except for a
+ * single commit, so most entries of a large one wait in a file.
  *
  * Committed entries go to the apply worker in batches. It also changes the role of the database,
  * so that the loop never waits for a long apply. Until it does, the queue refuses stale commits.
@@ -16,20 +17,48 @@
 #include "engine/base/thread.h"
 #include "services/cluster/node/node_state.h"
 
-enum { SMALL_BYTES = 256 * 1024, LARGE_BYTES = 2 * 1024 * 1024 };
+enum { SMALL_BYTES = 256 * 1024, LARGE_BYTES = 2 * 1024 * 1024, CHUNKS_IN_MEMORY = 8 };
 
 /* ---- Proposals ---- */
+
+static sdb_status new_proposal(struct raft_node *node, sdb_slice entry,
+                               struct proposal **out_proposal)
+{
+    const size_t chunk_bytes = node->options.chunk_bytes;
+    const bool is_spooled = entry.size > chunk_bytes / 2 &&
+                            atomic_load_explicit(&node->shared.bytes, memory_order_relaxed) >=
+                                CHUNKS_IN_MEMORY * chunk_bytes;
+    struct proposal *proposal =
+        sdb__mem_alloc(node->allocator, sizeof *proposal + (is_spooled ? 0 : entry.size));
+    sdb_status status = SDB_OK;
+
+    if (!proposal) return SDB_NOMEM;
+    *proposal = (struct proposal){.size = entry.size, .is_spooled = is_spooled};
+    if (is_spooled)
+        status = sdb__spool_write(&node->shared.spool, entry, &proposal->offset);
+    else
+        memcpy(proposal->data, entry.data, entry.size);
+    if (status == SDB_OK)
+        *out_proposal = proposal;
+    else
+        sdb__mem_free(node->allocator, proposal);
+    return status;
+}
+
+static void free_proposal(struct raft_node *node, struct proposal *proposal)
+{
+    if (proposal->is_spooled) sdb__spool_release(&node->shared.spool);
+    sdb__mem_free(node->allocator, proposal);
+}
 
 sdb_status sdb__node_replicate(void *context, uint64_t term, sdb_slice entry)
 {
     struct raft_node *node = context;
     struct node_shared *shared = &node->shared;
-    struct proposal *proposal = sdb__mem_alloc(node->allocator, sizeof *proposal + entry.size);
+    struct proposal *proposal;
     bool is_accepted;
 
-    if (!proposal) return SDB_NOMEM;
-    *proposal = (struct proposal){.size = entry.size};
-    memcpy(proposal->data, entry.data, entry.size);
+    TRY(new_proposal(node, entry, &proposal));
     (void)pthread_mutex_lock(&shared->lock);
     is_accepted = term == shared->accepted_term;
     if (is_accepted) {
@@ -47,7 +76,7 @@ sdb_status sdb__node_replicate(void *context, uint64_t term, sdb_slice entry)
     }
     (void)pthread_mutex_unlock(&shared->lock);
     if (is_accepted) return SDB_OK;
-    sdb__mem_free(node->allocator, proposal);
+    free_proposal(node, proposal);
     return FAIL(SDB_READONLY, "this member is no longer the leader; the write was not committed");
 }
 
@@ -61,7 +90,8 @@ static struct proposal *pop_proposal(struct raft_node *node, struct proposal *fi
     next = shared->first = first->next;
     atomic_fetch_sub_explicit(&shared->bytes, first->size, memory_order_relaxed);
     (void)pthread_mutex_unlock(&shared->lock);
-    sdb__mem_free(node->allocator, first);
+    if (first->is_spooled) sdb__buffer_done(node->allocator, &node->unspooled);
+    free_proposal(node, first);
     return next;
 }
 
@@ -85,6 +115,27 @@ void sdb__node_drop_proposals(struct raft_node *node)
     for (struct proposal *first = accept_term(node, 0); first;) first = pop_proposal(node, first);
 }
 
+/* Fails the node if the spool cannot be read, because later commits build on this one. */
+static bool propose_first(struct raft_node *node, const struct proposal *first, uint64_t *out_index)
+{
+    struct buffer *bytes = &node->unspooled;
+
+    if (first->is_spooled && !bytes->size) {
+        sdb_status status = sdb__buffer_reserve(node->allocator, bytes, first->size);
+
+        if (status != SDB_OK) return false;
+        status = sdb__spool_read(&node->shared.spool, first->offset, bytes->data, first->size);
+        if (status != SDB_OK) {
+            sdb__node_end(node, NODE_FAILED, status);
+            return false;
+        }
+        bytes->size = first->size;
+    }
+    return sdb_raft_propose(node->raft,
+                            (sdb_slice){first->is_spooled ? bytes->data : first->data, first->size},
+                            out_index) == SDB_OK;
+}
+
 void sdb__node_propose(struct raft_node *node)
 {
     const sdb_raft_info core = node_core(node);
@@ -96,8 +147,7 @@ void sdb__node_propose(struct raft_node *node)
         return;
     }
     first = accept_term(node, core.transfer_to || sdb__node_is_handing_over(node) ? 0 : core.term);
-    while (first &&
-           sdb_raft_propose(node->raft, (sdb_slice){first->data, first->size}, &index) == SDB_OK) {
+    while (first && propose_first(node, first, &index)) {
         if (!first->is_from_loop) node->apply.foreign_index = index;
         node->status.proposals++;
         first = pop_proposal(node, first);

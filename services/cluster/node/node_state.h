@@ -14,6 +14,7 @@
 #include "services/cluster/node/node_codec.h"
 #include "services/cluster/node/node_export.h"
 #include "services/cluster/node/node_keepalive.h"
+#include "services/cluster/node/node_spool.h"
 #include "services/cluster/node/node_worker.h"
 #include "services/cluster/node/raft_log.h"
 #include "services/cluster/node/requests.h"
@@ -69,11 +70,16 @@ struct node_apply {
     uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
 };
 
+/* How much longer than usual the members and the reads wait during a large apply. */
+#define MAX_LARGE_APPLY_NS (60 * NET_SECOND)
+
 /* An entry that waits for the core to accept it. */
 struct proposal {
     struct proposal *next;
     size_t size;
     bool is_from_loop;
+    bool is_spooled; /* its bytes are at `offset` in the spool, and not in `data` */
+    uint64_t offset;
     uint8_t data[];
 };
 
@@ -83,6 +89,7 @@ struct node_shared {
     uint64_t accepted_term; /* commits of another term are refused */
     struct proposal *first, *last;
     _Atomic size_t bytes;
+    struct node_spool spool;
     struct net_link outcomes; /* waits that have their status */
     uintptr_t loop_thread;
 };
@@ -177,6 +184,7 @@ struct raft_node {
     sdb_raft_message notices[NODE_MAX_MEMBERS]; /* commit indexes that wait for an append */
     size_t notice_count;
     struct buffer header, encoded; /* of the message being sent */
+    struct buffer unspooled;       /* the first proposal, once it has been read from the spool */
     struct member_table decoded_table;
     struct net_link reads, changes; /* waits, oldest first */
     uint64_t read_ticket;

@@ -16,7 +16,6 @@ enum { MAX_MESSAGE_BYTES = 2 * NODE_MAX_CHUNK_BYTES, MAX_QUEUED_BYTES = 16 * 102
 
 /* How long a stalled loop counts as alive: in election timeouts, plus this for a large apply. */
 enum { MAX_STALL = 10 };
-#define MAX_LARGE_APPLY_NS (60 * NET_SECOND)
 
 static const enum peer_channel channels[] = {PEER_CHANNEL_JOIN, PEER_CHANNEL_RAFT,
                                              PEER_CHANNEL_RAFT_LOG, PEER_CHANNEL_SNAPSHOT,

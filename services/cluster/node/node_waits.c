@@ -226,18 +226,20 @@ static sdb_status expiry_status(const struct raft_node *node, const struct node_
     return FAIL(SDB_TIMEOUT, "no other member became the leader within %" PRIu32 " ms", timeout_ms);
 }
 
-static void expire(struct raft_node *node, struct net_link *list)
+static void expire(struct raft_node *node, struct net_link *list, uint64_t grace_ns)
 {
     while (!link_is_alone(list)) {
         struct node_wait *wait = wait_of(list->next);
 
-        if (!node->is_halted && wait->deadline_ns > node_now_ns(node)) return;
+        if (!node->is_halted && wait->deadline_ns + grace_ns > node_now_ns(node)) return;
         end_wait(node, wait, expiry_status(node, wait));
     }
 }
 
 void sdb__node_waits_expire(struct raft_node *node)
 {
-    expire(node, &node->reads);
-    expire(node, &node->changes);
+    const bool is_behind_large = node->status.leader && sdb__node_is_applying_large(node);
+
+    expire(node, &node->reads, is_behind_large ? MAX_LARGE_APPLY_NS : 0);
+    expire(node, &node->changes, 0);
 }

@@ -165,6 +165,32 @@ START_TEST(a_timeout_leaves_the_outcome_unknown)
 }
 END_TEST
 
+START_TEST(a_large_commit_times_out_only_if_it_does_not_advance)
+{
+    static char value[5000];
+    struct outcome outcome, next;
+    uint64_t now_ms = 100;
+
+    memset(value, 'v', sizeof value - 1);
+    put_pending("a", value, &outcome);
+    put_pending("b", "1", &next);
+    ck_assert_uint_ge(g.last_index, g.leader->fed + 5);
+    for (; g.leader->fed < g.last_index; now_ms += 4000) {
+        sdb_replication_tick(g.leader->replication, now_ms);
+        ck_assert_uint_eq(next.calls, 0);
+        member_apply_to(g.leader, g.leader->fed + 1);
+    }
+    ck_assert(outcome.calls == 1 && outcome.status == SDB_OK && next.status == SDB_OK);
+
+    put_pending("c", value, &outcome);
+    member_apply_to(g.leader, g.leader->fed + 1);
+    sdb_replication_tick(g.leader->replication, now_ms);
+    sdb_replication_tick(g.leader->replication, now_ms + 5000);
+    ck_assert(outcome.calls == 1 && outcome.status == SDB_IN_DOUBT);
+    member_apply(g.leader);
+}
+END_TEST
+
 START_TEST(a_new_leader_decides_pending_commits)
 {
     sdb_txn *old = writing(SDB_TXN_WRITE, "old", "1");
@@ -422,6 +448,7 @@ int main(void)
     tcase_add_test(commits, an_index_is_not_built_past_a_pending_row);
     tcase_add_test(commits, merges_build_on_pending_values);
     tcase_add_test(commits, a_timeout_leaves_the_outcome_unknown);
+    tcase_add_test(commits, a_large_commit_times_out_only_if_it_does_not_advance);
     tcase_add_test(commits, a_new_leader_decides_pending_commits);
     tcase_add_test(commits, an_unfinished_large_commit_is_discarded);
     tcase_add_test(commits, the_loop_thread_never_blocks);
