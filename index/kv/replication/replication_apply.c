@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -189,6 +190,8 @@ static sdb_status commit_arrival(sdb_replication *r, sdb_position position,
             sdb__arrival_reset(r);
             return status;
         }
+        /* The page cache is about to grow, and cannot use the memory that spilling has freed. */
+        if (a->stage.data.spill) sdb__mem_trim(r->db->allocator);
     }
     TRY(sdb__replication_need_features(r, a->head.features));
     record.position = position;
