@@ -74,6 +74,7 @@ struct sdb_replication {
     _Atomic uintptr_t loop_thread;
     _Atomic uint64_t min_time_ms; /* these two are from sdb__replication_set_time */
     _Atomic bool ignores_clock;
+    bool is_applying_piece; /* under `lock` */
     sdb_replication_options options; /* changed under all three locks */
 
     pthread_mutex_t apply_lock;
@@ -105,7 +106,6 @@ struct sdb_replication {
     uint64_t last_serial, finished_serial, pending_bytes; /* also under commit_lock */
     uint64_t abandoned_serial; /* the newest commit whose caller has stopped waiting */
     uint64_t pieces;           /* applied entries of commits that have several */
-    bool is_applying_piece;
     struct waiter_list waiters; /* in the order of their serials */
     char *transfer_folder;      /* NULL until it is needed */
 };
