@@ -17,6 +17,9 @@ install_package()
     must "pip installs the package without an index" env CC="$compiler" CFLAGS=-O0 \
         "$2/bin/python" -m pip install --no-index --no-cache-dir --ignore-installed "$3"
     is "$("$2/bin/sdb" "$2.sdb" 'SELECT 6 * 7')" 42 "the sdb command runs"
+    mkdir -p pages && echo '<title>Tea</title><p>green' >pages/tea.html
+    is "$("$2/bin/sdb" search crawl "$2.sdb" site pages | awk '$1 == "indexed" { print $2 }')" 1 \
+        "the command reads HTML with the sdb-parser of the package"
     is "$(nm -D --defined-only "$2"/lib/python3.??/site-packages/sdb/*.so | cut -d' ' -f3)" \
         PyInit__native "the module exports only its entry point"
 }
