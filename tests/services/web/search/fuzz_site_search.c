@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fuzz_site_search.c: the parsers of the search engine. The first byte selects one. */
+#include <limits.h>
+#include <pthread.h>
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "services/web/search/crawler.h"
 #include "services/web/search/search_query.h"
@@ -45,6 +49,47 @@ static void read_tag_soup(const uint8_t *data, size_t size, struct text_writer *
     read_page(written(html), PAGE_HTML);
 }
 
+struct mock_parser {
+    int fd;
+    sdb_slice reply;
+};
+
+static void *answer_as_parser(void *context)
+{
+    const struct mock_parser *mock = context;
+    struct parser_request request;
+
+    must(sdb__parser_receive(mock->fd, &request, sizeof request, UINT64_MAX) == SDB_OK);
+    (void)sdb__parser_send(mock->fd, mock->reply.data, mock->reply.size, UINT64_MAX);
+    must(close(mock->fd) == 0);
+    return NULL;
+}
+
+/* The input is all that a faulty child process sends. No process has the id INT_MAX. */
+static void read_parser_reply(sdb_slice reply)
+{
+    struct page_content content = {0};
+    struct parser_process process;
+    struct mock_parser mock;
+    sdb_status status;
+    pthread_t thread;
+    sdb_slice links;
+    int fds[2];
+
+    for (size_t i = 0; i < PAGE_PARTS; i++) content.parts[i].allocator = &sdb__mem_default;
+    must(socketpair(AF_UNIX, SOCK_STREAM, 0, fds) == 0);
+    process = (struct parser_process){INT_MAX, fds[0]};
+    mock = (struct mock_parser){fds[1], reply};
+    must(pthread_create(&thread, NULL, answer_as_parser, &mock) == 0);
+    status = sdb__content_html_isolated(&process, "", &content);
+    sdb__parser_stop(&process);
+    must(pthread_join(thread, NULL) == 0);
+    links = written(&content.parts[PART_LINKS]);
+    must(status == SDB_OK || status == SDB_INVALID || status == SDB_LIMIT || status == SDB_IO);
+    must(status != SDB_OK || !links.size || !((const char *)links.data)[links.size - 1]);
+    sdb__content_done(&content);
+}
+
 /* No crawl takes a step here, so nothing is fetched. */
 static void use_index(uint8_t kind, const char *text)
 {
@@ -86,6 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sdb__write_bytes(&node.body, "", 1);
     node.body.buffer.size--;
     if (*data == 'h' || *data == 'm') read_page(input, *data == 'h' ? PAGE_HTML : PAGE_MARKDOWN);
+    if (*data == 'u') read_parser_reply(input);
     if (*data == 't') read_tag_soup(data + 1, size - 1, &out);
     if (*data == 'r' && sdb__robots_parse(input, &robots) == SDB_OK)
         (void)sdb__robots_allow(&robots, "/a/b.html?c");
