@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panel_keys.js: browses and edits keyspaces. Any byte can be written as \xNN. */
-import {exactQuery, getItems, getJson, postText, request, statementJson} from "./api.js";
+import {getItems, getJson, postText, request} from "./api.js";
 import {button, element, errorLine, labelled, searchBar, setChoices, toolbar} from "./dom.js";
 import {saveLines} from "./export.js";
 import {openForm} from "./form.js";
@@ -24,15 +24,11 @@ function keyPath(keyspace, key) {
   return `${pathOf(keyspace)}/${toHex(key, "%")}`;
 }
 
-async function replaceValue(keyspace, entry, value) {
-  const [key, old] = ["key", "value"].map((name) => ({base64: btoa(bytesOf(entry, name))}));
-  const {rows} = await exactQuery("v1/sql", statementJson(
-    "SELECT ifnull(expiry_ms, 0) FROM keyspace_blobs(?) WHERE key = ? AND value = ?",
-    [keyspace, key, old]));
-  if (!rows.length) throw new Error("The key has changed since it was read.");
-  await postText(pathOf(keyspace), `{"entries":[{"key_base64":"${key.base64}",` +
-    `"value_base64":"${btoa(value)}","expires_ms":${rows[0][0].json}}]}`);
-}
+const replaceValue = (keyspace, entry, value) => request("POST", pathOf(keyspace), {entries: [{
+  key_base64: btoa(bytesOf(entry, "key")),
+  if_value_base64: btoa(bytesOf(entry, "value")),
+  value_base64: btoa(value),
+}]});
 
 function openEntry(section, keyspace, entry, done) {
   const name = element("input", {value: keyspace, required: true, readOnly: Boolean(entry)});

@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
+#include "services/core/slice_compare.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/protocols/rest/rest.h"
 
@@ -26,11 +27,28 @@ static sdb_status read_entry_bytes(const struct json_field forms[2], struct aren
     return is_base64 ? sdb__query_decode_base64(*out_bytes, arena, out_bytes) : SDB_OK;
 }
 
+/* The caller then writes the key, so a concurrent change of it is a conflict. */
+static sdb_status check_old_value(struct api_job *job, sdb_slice key,
+                                  const struct json_field forms[2], uint64_t *out_expires_ms)
+{
+    const struct entry_batch *batch = job->data;
+    sdb_slice expected = {NULL, 0}, value = {NULL, 0};
+    sdb_status status;
+
+    TRY(read_entry_bytes(forms, &job->arena, &expected));
+    status = sdb_get(job->txn, batch->keyspace, key, &value);
+    if (status == SDB_OK && !slices_equal(value, expected)) status = SDB_NOTFOUND;
+    if (status == SDB_OK) status = sdb_expiry_get(job->txn, batch->keyspace, key, out_expires_ms);
+    if (status != SDB_NOTFOUND) return status;
+    return FAIL(SDB_CONSTRAINT, "the key has changed since it was read");
+}
+
 static sdb_status put_batch_entry(struct api_job *job, struct json entry)
 {
-    enum { KEY_FORMS = 0, VALUE_FORMS = 2, EXPIRES = 4, FIELDS };
+    enum { KEY_FORMS = 0, VALUE_FORMS = 2, OLD_FORMS = 4, EXPIRES = 6, FIELDS };
     struct json_field fields[FIELDS] = {{.name = "key"},   {.name = "key_base64"},
                                         {.name = "value"}, {.name = "value_base64"},
+                                        {.name = "if_value"}, {.name = "if_value_base64"},
                                         {.name = "expires_ms"}};
     const struct entry_batch *batch = job->data;
     sdb_slice key = {NULL, 0}, value = {NULL, 0};
@@ -44,8 +62,12 @@ static sdb_status put_batch_entry(struct api_job *job, struct json entry)
                          (struct scope_need){SCOPE_KEYSPACE, job->request->captures[0],
                                              .writes = true, .prefix = key}));
     TRY(read_entry_bytes(&fields[VALUE_FORMS], &job->arena, &value));
-    if (!fields[EXPIRES].value.from) return sdb_put(job->txn, batch->keyspace, key, value);
-    TRY(sdb__field_number(&fields[EXPIRES], 0, INT64_MAX, &expires_ms));
+    if (fields[OLD_FORMS].value.from || fields[OLD_FORMS + 1].value.from)
+        TRY(check_old_value(job, key, &fields[OLD_FORMS], &expires_ms));
+    else if (!fields[EXPIRES].value.from)
+        return sdb_put(job->txn, batch->keyspace, key, value);
+    if (fields[EXPIRES].value.from)
+        TRY(sdb__field_number(&fields[EXPIRES], 0, INT64_MAX, &expires_ms));
     return sdb_put_expiring(job->txn, batch->keyspace, key, value, expires_ms);
 }
 

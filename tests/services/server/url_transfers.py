@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.error import HTTPError
 
@@ -60,6 +61,26 @@ def tables():
         assert "admin role" in sdb("backup", url, "copy.sdb", status=1)
 
 
+def replace_conditionally(server):
+    def replace(key, old, new):
+        try:
+            entries = [{"key": key, "if_value": old, "value": new}]
+            server.request("POST", "/v1/kv/swap", {"entries": entries})
+        except HTTPError as error:
+            assert error.code == 409 and b"has changed" in error.read()
+            return False
+        return True
+
+    entry = {"key": "k", "value": "", "expires_ms": 9000000000000}
+    server.request("POST", "/v1/kv/swap", {"entries": [entry]})
+    assert not replace("missing", "", "new")
+    with ThreadPoolExecutor(8) as pool:
+        wins = list(pool.map(lambda i: replace("k", "", str(i)), range(8)))
+    assert wins.count(True) == 1, wins
+    assert server.sql("SELECT key, value, expiry_ms FROM keyspace('swap')") == [
+        ["k", str(wins.index(True)), entry["expires_ms"]]]
+
+
 def models():
     with serve(SDB, "--set=max_body=1K") as server:
         url = f"http://{server.address}"
@@ -75,6 +96,7 @@ def models():
             except HTTPError as error:
                 assert error.code == 400 and b"entry 1" in error.read()
         same_export(server, "a/b", "--format=jsonl")
+        replace_conditionally(server)
         assert "null" not in sdb("kv", "ttl", "test.sdb", "a/b", "7", "--json")
         both(server, "import", "--collection=c", "-", text='{"_id":1,"a":[2]}\n{"_id":2}')
         same_export(server, "--collection=c", "--format=jsonl")
