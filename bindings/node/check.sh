@@ -26,6 +26,13 @@ else
     quietly "ESLint finds nothing" env -C "$source" NODE_PATH="$tools" "$tools/.bin/eslint" \
         --max-warnings 0
     quietly "tsc --strict finds nothing" "$tools/.bin/tsc" -p "$source" --typeRoots "$tools/@types"
+    echo 'declare const Chart: any;' >libraries.d.ts
+    set -- libraries.d.ts
+    for module in panel_documents panel_graph panel_keys panel_statements row_editor; do
+        set -- "$@" "$top/services/console/assets/$module.js"
+    done
+    quietly "tsc finds nothing in the console's data panels" "$tools/.bin/tsc" --allowJs --checkJs \
+        --noEmit --skipLibCheck --target es2022 --module es2022 --typeRoots no-types "$@"
 fi
 
 echo '{}' >package.json

@@ -2,10 +2,11 @@
 /* dom.js: builds elements. Strings always become text nodes, so data is never read as HTML. */
 
 /**
- * @param {string} tag
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
  * @param {object} [properties] such as className or onclick
  * @param {...(Node|string)} children
- * @returns {HTMLElement}
+ * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function element(tag, properties = {}, ...children) {
   const node = Object.assign(document.createElement(tag), properties);
@@ -32,7 +33,8 @@ export function table(headings, rows) {
 /** A paragraph for errors. Its `guard` wraps an async function, and shows what that throws. */
 export function errorLine() {
   const line = element("p", {className: "error", role: "alert"});
-  line.guard = (action) => async (...values) => {
+  /** @param {Function} action */
+  const guard = (action) => async (...values) => {
     try {
       await action(...values);
       line.textContent = "";
@@ -40,10 +42,10 @@ export function errorLine() {
       line.textContent = error.message;
     }
   };
-  return line;
+  return Object.assign(line, {guard});
 }
 
-/** @param {string} label @param {function()} action @returns {HTMLElement} */
+/** @param {string} label @param {Function} action @returns {HTMLButtonElement} */
 export const button = (label, action) =>
   element("button", {type: "button", onclick: () => action()}, label);
 
@@ -53,7 +55,7 @@ export const labelled = (label, control) => element("label", {}, label, control)
 /** @param {...Node} children @returns {HTMLElement} */
 export const toolbar = (...children) => element("div", {className: "toolbar"}, ...children);
 
-/** A toolbar that Enter submits. @param {string} label @param {function()} action */
+/** A toolbar that Enter submits. @param {string} label @param {Function} action */
 export function searchBar(label, action, ...children) {
   return element("form", {className: "toolbar", onsubmit(event) {
     event.preventDefault();

@@ -32,9 +32,11 @@ function jsonLines({columns, rows}) {
 
 const csvLines = ({columns, rows}) => [columns, ...rows].map((row) => row.map(csvField).join());
 
-/** @param {object} result @param {HTMLElement} error an errorLine @returns {HTMLElement[]} */
+/** @param {object} result @param {{guard: Function}} error an errorLine */
 export function exportButtons(result, error) {
-  return [["CSV", "csv", csvLines], ["JSON Lines", "jsonl", jsonLines]].map(
+  /** @type {[string, string, Function][]} */
+  const formats = [["CSV", "csv", csvLines], ["JSON Lines", "jsonl", jsonLines]];
+  return formats.map(
     ([title, extension, format]) => button(`Export ${title}`, error.guard(() => {
       if (result.truncated)
         throw new Error("The result exceeds 100,000 rows or 16 MiB. Use sdb export URL instead.");

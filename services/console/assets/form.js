@@ -4,7 +4,7 @@ import {button, element, errorLine, labelled, toolbar} from "./dom.js";
 
 /**
  * @param {HTMLElement} section @param {string} title
- * @param {Array[]} fields each a label followed by its controls
+ * @param {[string, Node][]} fields each a label and its control
  * @param {Object<string, function(): Promise>} actions by label; the first is the default
  */
 export function openForm(section, title, fields, actions) {

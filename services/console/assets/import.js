@@ -112,7 +112,7 @@ export function importButton(section, kind, load) {
     ask(chooser.files);
     chooser.value = "";
   };
-  for (const type of ["dragover", "dragleave", "drop"])
+  for (const type of /** @type {const} */ (["dragover", "dragleave", "drop"]))
     section.addEventListener(type, (event) => {
       if (!event.dataTransfer.types.includes("Files")) return;
       event.preventDefault();

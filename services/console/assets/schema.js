@@ -29,8 +29,7 @@ function note(text) {
 }
 
 /**
- * @param {{run: function(string), show: function(string), edit: function(string),
- *   completions: object}} editor
+ * @param {{run: Function, show: Function, edit: Function, completions: object}} editor
  * @returns {{node: HTMLElement, refresh: function(): Promise}}
  */
 export function schemaBrowser(editor) {

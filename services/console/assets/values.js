@@ -3,7 +3,10 @@
  * values.js: exact values. JSON.parse rounds numbers and reorders members, so numbers, lists and
  * maps stay JSON text.
  */
-/** @typedef {null|string|{json: string}|{base64: string}|{text_base64: string}} Value */
+/**
+ * null, a string, {json}, {base64} or {text_base64}. Callers test for a member of any of these.
+ * @typedef {any} Value
+ */
 
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 
