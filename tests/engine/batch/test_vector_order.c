@@ -178,9 +178,10 @@ START_TEST(limit_skips_row_groups_and_keeps_ties_in_order)
     /* One thread reads more rows than a group can have, however the groups are merged. */
     options.morsel_rows = 1 << 30;
     OK(sdb_sql_open(dbs[TYPED], &options, &sql));
-    DO("CREATE TABLE many(n INTEGER) ENGINE = COLUMN; "
-       "INSERT INTO many SELECT value FROM generate_series(1, 132000)");
+    DO("CREATE TABLE many(n INTEGER, is_last INTEGER) ENGINE = COLUMN; "
+       "INSERT INTO many SELECT value, value = 132000 FROM generate_series(1, 132000)");
     GIVES(last, "132000;131999");
+    GIVES("SELECT n FROM many ORDER BY is_last DESC LIMIT 2", "132000;1");
     ck_assert_ptr_nonnull(strstr(plan_of(sql, "ANALYZE", last), "VECTOR SCAN many (rows="));
     ck_assert_ptr_null(strstr(plan_of(sql, "ANALYZE", last), "VECTOR SCAN many (rows=132000"));
     sdb_sql_close(sql);
