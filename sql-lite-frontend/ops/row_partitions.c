@@ -11,7 +11,6 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/inline.h"
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/batch/group_cell.h"
 
@@ -405,9 +404,8 @@ static sdb_status stage_words(struct row_partitions *p, struct staged_column *c,
 sdb_status sdb__row_partitions_add(struct row_partitions *p, const struct vector *vectors,
                                    struct selection s, const uint32_t *hashes, uint64_t rank)
 {
-    bool fits = (rank == p->rank || MUTANT(partition_block_mixes_ranks)) &&
-                p->count + s.count <= p->capacity && p->bytes.size < STAGED_TEXT_MAX &&
-                p->bytes.size < p->max_bytes / 16;
+    bool fits = rank == p->rank && p->count + s.count <= p->capacity &&
+                p->bytes.size < STAGED_TEXT_MAX && p->bytes.size < p->max_bytes / 16;
 
     assert(rank >= p->rank);
     for (unsigned i = 0; fits && i < p->width; i++) fits = fits_form(&p->columns[i], &vectors[i]);

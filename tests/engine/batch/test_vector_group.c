@@ -119,6 +119,8 @@ static const struct {
 } spilling_queries[] = {
     {"SELECT path, day, count(*), sum(price), any_value(at), last(cost), id FROM log GROUP BY 1, 2 "
      "HAVING count(*) > 0 AND arg_max(who, id) >= 0", "VECTOR HASH FOR GROUP BY"},
+    {"SELECT id % 5000 || 'x', id, first(at), last(path) FROM log GROUP BY 1",
+     "VECTOR HASH FOR GROUP BY"},
     {"SELECT id / 2, sum(price), max(path), first(at) FROM log GROUP BY 1",
      "VECTOR HASH FOR GROUP BY"},
     {"SELECT who, count(DISTINCT path), mode(day), avg(price) FROM log GROUP BY 1",
