@@ -99,20 +99,17 @@ static sdb_status find_sequence_row(struct writer *w)
 static sdb_status place_sequence_row(struct writer *w)
 {
     const bool uses_slot = w->merges_sequence && creates_in_slot(w);
-    uint8_t first[ROW_NUMBER_SIZE], last[ROW_NUMBER_SIZE];
+    uint8_t slot[ROW_NUMBER_SIZE];
 
     if (w->sequence_row == INT64_MAX)
         return FAIL(SDB_FULL, "database or disk is full; sqlite_sequence has no rowid left for "
                     "table \"%s\"", w->table->name);
-    put_row_number(first, uses_slot ? w->sequence_row + 1 : sequence_slot(w));
-    put_row_number(last, uses_slot ? SEQUENCE_SLOTS : sequence_slot(w));
     w->sequence_row = uses_slot ? sequence_slot(w) : w->sequence_row + 1;
-    /* A put is not redirected, and a leader's pending commits are not searched. */
-    if ((w->merges_sequence && !sdb__txn_is_replicated(writer_txn(w))) ||
-        MUTANT(sequence_row_unguarded))
-        return SDB_OK;
-    return sdb__model_guard(writer_txn(w), w->sequences->keyspace, (sdb_slice){first, sizeof first},
-                            (sdb_slice){last, sizeof last});
+    /* Only a merge is redirected. */
+    if (w->merges_sequence || MUTANT(sequence_row_unguarded)) return SDB_OK;
+    put_row_number(slot, sequence_slot(w));
+    return sdb__model_guard(writer_txn(w), w->sequences->keyspace, (sdb_slice){slot, sizeof slot},
+                            (sdb_slice){slot, sizeof slot});
 }
 
 /* Has last_number be the highest one that the table ever had. */

@@ -58,5 +58,11 @@ bool sdb__pending_touches(const sdb_keyspace *keyspace, struct bytes lower,
  */
 SDB_MUST_USE sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct bytes key,
                                           struct buffer *value, uint64_t *out_expiry);
+/*
+ * The next key after *key that they put, and its value. Spilled commits are not searched. SDB_END
+ * after the last.
+ */
+SDB_MUST_USE sdb_status sdb__pending_next(const sdb_keyspace *keyspace, struct bytes *key,
+                                          struct bytes *out_value);
 
 #endif

@@ -134,6 +134,26 @@ sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct bytes key, str
                               found->value_size);
 }
 
+sdb_status sdb__pending_next(const sdb_keyspace *keyspace, struct bytes *key,
+                             struct bytes *out_value)
+{
+    sdb_replication *r = atomic_load(&keyspace->db->replication);
+    sdb_slice at = trie_key(r, keyspace->tree.id, *key);
+    void *value;
+
+    if (!at.size) return SDB_NOMEM;
+    while (sdb_trie_seek(r->pending_keys, at, 1, &at, &value)) {
+        const struct pending_key *found = value;
+
+        if (be32toh(get_u32(found->data)) != keyspace->tree.id) break;
+        if (found->is_deleted) continue;
+        *key = (struct bytes){found->data + ID_BYTES, found->key_size - ID_BYTES};
+        *out_value = (struct bytes){found->data + found->key_size, found->value_size};
+        return SDB_OK;
+    }
+    return SDB_END;
+}
+
 /* ---- validation --------------------------------------------------------------------------- */
 
 struct validation {

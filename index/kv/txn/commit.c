@@ -218,7 +218,8 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX};
 
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
-    if (w->merges && (v.snapshot || !snapshot)) TRY(sdb__sequence_redirect(db, w, snapshot));
+    if (w->merges && (v.snapshot || !snapshot || db_is_replicated(db)))
+        TRY(sdb__sequence_redirect(db, w, snapshot));
     if (v.snapshot && reads && reads->active) TRY(validate_reads(db, reads, snapshot->commit));
     if (v.snapshot && reads && reads->guards)
         TRY(validate_reads(db, reads->guards, snapshot->commit));

@@ -21,14 +21,12 @@ struct redirection {
 };
 
 /* The operator refuses the row of another table. SDB_END: it would. */
-static sdb_status match_sequence_row(struct redirection *r, struct scan *scan,
+static sdb_status match_sequence_row(struct redirection *r, struct bytes key, struct bytes row,
                                      const struct kv_op *op)
 {
-    struct bytes row;
     sdb_status status;
 
-    if (scan->key.size != SEQUENCE_KEY_SIZE) return SDB_END;
-    TRY(sdb__scan_value(scan, &r->large, &row));
+    if (key.size != SEQUENCE_KEY_SIZE) return SDB_END;
     ASIDE(status = sdb__merge_evaluate(r->db, &row, op->value, &r->merged));
     return status == SDB_OK || status == SDB_NOMEM ? status : SDB_END;
 }
@@ -39,8 +37,11 @@ static sdb_status seek_sequence_row(struct redirection *r, struct scan *scan, st
 {
     TRY(sdb__scan_seek(scan, start, false));
     for (;;) {
-        const sdb_status status = match_sequence_row(r, scan, op);
+        struct bytes row;
+        sdb_status status;
 
+        TRY(sdb__scan_value(scan, &r->large, &row));
+        status = match_sequence_row(r, (struct bytes){scan->key.data, scan->key.size}, row, op);
         if (status != SDB_END) return status;
         TRY(sdb__scan_next(scan));
     }
@@ -64,6 +65,22 @@ static sdb_status find_committed_row(struct redirection *r, sdb_keyspace *keyspa
     return status;
 }
 
+/* SDB_END if no commit that a leader has yet to apply writes the table's row. */
+static sdb_status find_pending_row(struct redirection *r, const sdb_keyspace *keyspace,
+                                   const struct kv_op *op, uint8_t out_key[SEQUENCE_KEY_SIZE])
+{
+    struct bytes key = {NULL, 0}, row;
+    sdb_status status = SDB_END;
+
+    if (!db_is_replicated(r->db) || MUTANT(pending_sequence_row_missed)) return SDB_END;
+    while (status == SDB_END) {
+        TRY(sdb__pending_next(keyspace, &key, &row));
+        status = match_sequence_row(r, key, row, op);
+    }
+    if (status == SDB_OK) memcpy(out_key, key.data, SEQUENCE_KEY_SIZE);
+    return status;
+}
+
 static sdb_status stop_at_edit(void *keyspace, const struct kv_op *op)
 {
     return op->keyspace == ((const sdb_keyspace *)keyspace)->tree.id && !op->superseded &&
@@ -76,13 +93,17 @@ static sdb_status redirect_op(struct redirection *r, const struct kv_op *op, uin
     sdb_keyspace *keyspace = sdb__keyspace_by_id(r->db, op->keyspace);
     uint8_t found[SEQUENCE_KEY_SIZE];
     sdb_status status;
+    bool is_pending;
 
     if (!keyspace || keyspace->dropped || op->key.size != sizeof found) return SDB_OK;
-    status = find_committed_row(r, keyspace, op, found);
+    status = find_pending_row(r, keyspace, op, found);
+    is_pending = status == SDB_OK;
+    if (status == SDB_END) status = find_committed_row(r, keyspace, op, found);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (memcmp(found, key, sizeof found) == 0) return SDB_OK;
     status = sdb__commit_each_op(r->writes, stop_at_edit, keyspace);
     /* A transaction that edits the table may have seen that row, and removed it. */
+    if (status == SDB_EXISTS && is_pending) return sdb__keyspace_conflict(keyspace);
     if (status == SDB_EXISTS)
         return r->snapshot && sdb__versions_changed(&r->db->versions, op->keyspace,
                                                     (struct bytes){found, sizeof found},
@@ -144,9 +165,4 @@ sdb_status sdb__sequence_is_own(sdb_txn *txn, const sdb_keyspace *keyspace, sdb_
 bool sdb__txn_meets_prepared(const sdb_txn *txn)
 {
     return txn->db->guest ? txn->remote.has_prepared : txn->db->prepared.count != 0;
-}
-
-bool sdb__txn_is_replicated(const sdb_txn *txn)
-{
-    return txn->db->guest ? txn->remote.is_replicated : db_is_replicated(txn->db);
 }

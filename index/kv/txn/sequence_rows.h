@@ -3,8 +3,8 @@
  * sequence_rows.h: gives a table one row in sqlite_sequence, whichever writers create it.
  *
  * A writer that sees no row for its table creates one with MERGE_SEQUENCE (ops.h), at a rowid of
- * its own choice. If another writer has committed a row for that table meanwhile, the merge is
- * redirected to that row before it is validated and logged.
+ * its own choice. If another writer has committed a row for that table meanwhile, or a leader has
+ * accepted one, the merge is redirected to that row before it is validated and logged.
  */
 #ifndef SDB_INDEX_KV_TXN_SEQUENCE_ROWS_H
 #define SDB_INDEX_KV_TXN_SEQUENCE_ROWS_H
@@ -30,8 +30,7 @@ SDB_MUST_USE sdb_status sdb__sequence_redirect(sdb_db *db, const struct write_se
 /* Whether the transaction's last change of the key is a merge that creates it. */
 SDB_MUST_USE sdb_status sdb__sequence_is_own(sdb_txn *txn, const sdb_keyspace *keyspace,
                                              sdb_slice key, bool *out_is_own);
-/* These describe the database of a transaction, also in a guest. */
+/* Whether the transaction's database has prepared transactions. It may be a guest's. */
 bool sdb__txn_meets_prepared(const sdb_txn *txn);
-bool sdb__txn_is_replicated(const sdb_txn *txn);
 
 #endif

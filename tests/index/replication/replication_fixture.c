@@ -26,7 +26,13 @@ static sdb_status replicate(void *context, uint64_t term, sdb_slice entry)
 static int drive(void *context)
 {
     struct member *m = context;
+    void (*meanwhile)(void) = m->group->meanwhile;
 
+    m->group->meanwhile = NULL;
+    if (meanwhile) {
+        meanwhile();
+        return 1;
+    }
     if (m->group->has_no_quorum || m->fed == m->group->last_index) return -1;
     member_apply_to(m, m->fed + 1);
     return 1;

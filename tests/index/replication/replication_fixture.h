@@ -35,6 +35,7 @@ struct group {
     uint64_t last_index, term;
     bool has_no_quorum; /* blocking commits time out */
     bool refuses;       /* the log takes no entry */
+    void (*meanwhile)(void); /* called once, when the next commit is pending */
 };
 
 /* Member 0 leads. Entries have 1 KiB, and transactions spill at 32 KiB. */

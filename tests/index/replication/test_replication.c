@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_replication.c: pending commits, their outcomes, roles, and the protection of the file. */
 #include <sdb/changes.h>
+#include <sdb/locking.h>
 
 #include "engine/base/bytes.h"
 #include "tests/index/replication/replication_fixture.h"
@@ -436,6 +437,34 @@ START_TEST(a_new_leader_drops_the_keyspace_of_an_unfinished_table)
 }
 END_TEST
 
+static sdb_sql *two[2];
+
+static void commit_second(void)
+{
+    OK(sdb_sql_exec(two[1], "COMMIT", NULL, NULL));
+}
+
+/* _i: which of the two uses the write lock; and whether the first commit is applied or pending. */
+START_TEST(first_autoincrement_rows_do_not_conflict)
+{
+    sdb_sql *sql = g.leader->sql;
+
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT)");
+    for (int i = 0; i < 2; i++) {
+        OK(sdb_sql_open(g.leader->db, NULL, &two[i]));
+        if (i == _i % 2) sdb_sql_use_locks(two[i]);
+        ck_assert_str_eq(sql_rows(two[i], "BEGIN; INSERT INTO t DEFAULT VALUES"), "");
+    }
+    if (_i / 2) g.meanwhile = commit_second;
+    OK(sdb_sql_exec(two[0], "COMMIT", NULL, NULL));
+    if (_i / 2 == 0) commit_second();
+    for (int i = 0; i < 2; i++) sdb_sql_close(two[i]);
+    GIVES("SELECT name, seq FROM sqlite_sequence", "t|2");
+    member_apply(g.follower);
+    ck_assert_uint_eq(content_digest(g.follower->db), content_digest(g.leader->db));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replication");
@@ -460,6 +489,7 @@ int main(void)
     tcase_add_test(commits, metadata_rides_in_the_commit_of_sql);
     tcase_add_test(commits, a_rolled_back_schema_is_not_taken_for_the_new_leaders);
     tcase_add_test(commits, a_new_leader_drops_the_keyspace_of_an_unfinished_table);
+    tcase_add_loop_test(commits, first_autoincrement_rows_do_not_conflict, 0, 4);
     suite_add_tcase(suite, commits);
     suite_add_tcase(suite, random_cases());
     suite_add_tcase(suite, snapshot_cases());

@@ -101,11 +101,14 @@ START_TEST(random_writers_all_commit)
 }
 END_TEST
 
-/* _i: which commits first; and whether the write sets spill. */
+/* _i: which commits first; whether the write sets spill; and whether the owner is a primary. */
 START_TEST(a_table_gets_one_row_from_both_kinds_of_writer)
 {
-    const int rows = _i / 2 ? 3000 : 2;
+    const sdb_replication_options options = {.size = sizeof options, .is_primary = 1};
+    const int rows = _i / 2 % 2 ? 3000 : 2;
+    sdb_replication *replication;
 
+    if (_i / 4) OK(sdb_replication_open(dbs[0], &options, &replication));
     create_tables(sqls[0]);
     sdb_sql_use_locks(sqls[0]);
     for (unsigned round = 0; round < 2; round++) {
@@ -258,7 +261,7 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, random_writers_all_commit);
-    tcase_add_loop_test(tcase, a_table_gets_one_row_from_both_kinds_of_writer, 0, 4);
+    tcase_add_loop_test(tcase, a_table_gets_one_row_from_both_kinds_of_writer, 0, 8);
     tcase_add_loop_test(tcase, row_that_was_put_is_not_doubled, 0, 2);
     tcase_add_loop_test(tcase, prepared_insert_lets_other_rows_in, 0, 6);
     tcase_add_test(tcase, prepared_edit_of_a_counter_keeps_inserts_out);
