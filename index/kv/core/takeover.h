@@ -16,6 +16,12 @@ void sdb__host_unpublish_writer(sdb_txn *txn);
 void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t rowid);
 
 /*
+ * After a sdb__share_hold that will never be released: lets guests read the file themselves while
+ * this process is stopped.
+ */
+void sdb__share_note_role(sdb_db *db);
+
+/*
  * If `writes` finishes a prepared transaction, calls `fn` for each keyspace that this has claimed
  * (prepared_locks.c). Under commit_lock.
  */

@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
 
@@ -158,11 +159,12 @@ static sdb_status fill_options(const sdb_replication_options *given, sdb_replica
     return SDB_OK;
 }
 
+/* After SDB_OK, the handle cannot be deposed until sdb__share_release. */
 static sdb_status check_handle(sdb_db *db)
 {
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (!sdb__share_hold(db)) /* for good: no other process could take its place */
+    if (!sdb__share_hold(db))
         return FAIL(SDB_BUSY, "%s is in use by another process, which must close it first",
                     db->path);
     return SDB_OK;
@@ -260,7 +262,8 @@ sdb_status sdb_replication_open(sdb_db *db, const sdb_replication_options *optio
     if (!db || !out_replication)
         return FAIL(SDB_INVALID, "sdb_replication_open: an argument is NULL");
     TRY(fill_options(options, &filled));
-    TRY(check_handle(db));
+    TRY(check_handle(db)); /* for good: no other process could take its place */
+    sdb__share_note_role(db);
     TRY(find_state(db, &r));
     (void)pthread_mutex_lock(&r->apply_lock);
     status = open_locked(r, &filled);
@@ -307,15 +310,12 @@ sdb_status sdb__replication_check(sdb_replication *r)
     return FAIL(SDB_INVALID, "replication of %s has been closed", r->db->path);
 }
 
-sdb_status sdb_replication_detach(sdb_db *db)
+static sdb_status detach_held(sdb_db *db)
 {
-    sdb_keyspace *keyspace;
+    sdb_keyspace *keyspace = atomic_load(&db->replication_keyspace);
     sdb_replication *r;
     bool is_open;
 
-    if (!db) return FAIL(SDB_INVALID, "sdb_replication_detach: db is NULL");
-    TRY(check_handle(db));
-    keyspace = atomic_load(&db->replication_keyspace);
     if (!keyspace) return SDB_OK;
     TRY(find_state(db, &r));
     TRY(sdb__prepared_load(db));
@@ -332,6 +332,17 @@ sdb_status sdb_replication_detach(sdb_db *db)
     if (is_open) return FAIL(SDB_BUSY, "replication of %s is open: close it first", db->path);
     TRY(sdb_del(NULL, keyspace, (sdb_slice){record_key, 1}));
     return sdb_sync(db);
+}
+
+sdb_status sdb_replication_detach(sdb_db *db)
+{
+    sdb_status status;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_replication_detach: db is NULL");
+    TRY(check_handle(db));
+    status = detach_held(db);
+    sdb__share_release(db);
+    return status;
 }
 
 /* ---- roles -------------------------------------------------------------------------------- */

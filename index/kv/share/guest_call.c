@@ -5,6 +5,7 @@
  * A call outside a transaction is repeated with the next owner. So is one in a transaction, after
  * that has been resumed there; if it cannot be, the call fails as retryable.
  */
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/share/share_guest.h"
@@ -194,7 +195,7 @@ static sdb_status read_reply(struct call *call)
     if (call->txn && get_u32(head + REPLY_TXN))
         call->txn->remote.id = get_u32(head + REPLY_TXN) % TXN_READ_COUNT;
     /* After a failed hand-over, the entry that its id names may become another transaction's. */
-    else if (call->txn && (call->txn->remote.id & TXN_HANDS_OVER))
+    else if (call->txn && (call->txn->remote.id & TXN_HANDS_OVER) && !MUTANT(failed_hand_over_kept))
         sdb__guest_disconnect(call->guest, call->epoch);
     if (call->has_prepared && call->prepared != SDB_OK) return call->prepared;
     if (status == SDB_OK)
@@ -243,8 +244,14 @@ static sdb_status attempt(struct call *call)
         if (is_live) lane->epoch = call->epoch;
     }
     call->engine = local ? local->host->db : NULL;
+    call->by_reader = local && !local->may_write;
     if (is_live) result = local ? serve_here(call, local) : exchange(call);
-    if (result == CHANNEL_OK) return call->is_posted ? SDB_OK : read_reply(call);
+    if (result == CHANNEL_OK) {
+        const sdb_status status = call->is_posted ? SDB_OK : read_reply(call);
+
+        return status == SDB_READONLY && call->by_reader && !guest->db->readonly
+                   ? sdb__call_refused_in_bypass(call) : status;
+    }
     /* After a reply that was not read, the guest cannot know what the session holds. */
     sdb__guest_disconnect(guest, call->epoch);
     if (result == CHANNEL_TIMEOUT && sdb__guest_has_given_up(guest, &lane->link.address))

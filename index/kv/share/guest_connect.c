@@ -39,6 +39,7 @@ sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest)
         (void)sdb__file_lock_set(guest->member.fd, F_RDLCK, LOCKS_ALIVE, guest->member.id);
     guest->nonce = guest->member.id << 10;
     guest->catalog_version = UINT64_MAX;
+    guest->probe.fd = -1;
     (void)pthread_mutex_init(&guest->connect_mutex, NULL);
     (void)pthread_mutex_init(&guest->mutex, NULL);
     (void)pthread_mutex_init(&guest->catalog_mutex, NULL);
@@ -81,6 +82,7 @@ static void leave_session(struct guest *guest)
     guest->link.ticket = NULL;
     (void)pthread_mutex_unlock(&guest->mutex);
     if (!ticket) return;
+    sdb__guest_end_bypass(guest);
     if (ticket->local && !ticket->is_reader) {
         sdb__session_end(ticket->local);
         ticket->local = NULL;
@@ -143,7 +145,7 @@ void sdb__guest_free(struct guest *guest)
 
 /* ---- waiting for the owner ---------------------------------------------------------------- */
 
-static unsigned timeout_of(const struct guest *guest)
+unsigned sdb__guest_timeout(const struct guest *guest)
 {
     const unsigned timeout_ms = atomic_load(&guest->db->owner_timeout_ms);
 
@@ -153,7 +155,8 @@ static unsigned timeout_of(const struct guest *guest)
 sdb_status sdb__guest_fail_timeout(const struct guest *guest, pid_t pid)
 {
     (void)FAIL(SDB_BUSY, "timed out after %u ms: process %ld, which owns %s, does not respond; it "
-               "may be stopped inside a call", timeout_of(guest), (long)pid, guest->db->path);
+               "may be stopped inside a call", sdb__guest_timeout(guest), (long)pid,
+               guest->db->path);
     return sdb__status_system(ETIMEDOUT, SDB_BUSY);
 }
 
@@ -194,13 +197,20 @@ static int reach_owner(const struct guest *guest, struct link *link, struct desc
     return ECONNREFUSED;
 }
 
+void sdb__guest_probe(const struct guest *guest, struct link *link, struct descriptor *out)
+{
+    const struct hello probe = {.version = PROTOCOL_VERSION, .kind = HELLO_PROBE};
+
+    if (reach_owner(guest, link, out) == 0)
+        (void)sdb__rendezvous_send(out->fd, &probe, sizeof probe, -1);
+}
+
 /*
  * A slow owner's listener still answers; a stopped one's does not. False after the timeout, or when
  * the guest has given up on it.
  */
 static bool owner_responds(struct channel *channel)
 {
-    const struct hello probe = {.version = PROTOCOL_VERSION, .kind = HELLO_PROBE};
     struct lane *lane = (struct lane *)channel;
     struct guest *guest = lane->guest;
     struct descriptor socket = {.fd = -1};
@@ -213,10 +223,9 @@ static bool owner_responds(struct channel *channel)
 
         if (waited_ns >= patience_ms * SDB_MS_NS &&
             (sdb__board_give_up_on(&guest->member, &lane->link.address) ||
-             waited_ns >= timeout_of(guest) * SDB_MS_NS))
+             waited_ns >= sdb__guest_timeout(guest) * SDB_MS_NS))
             break;
-        if (socket.fd < 0 && reach_owner(guest, &lane->link, &socket) == 0)
-            (void)sdb__rendezvous_send(socket.fd, &probe, sizeof probe, -1);
+        if (socket.fd < 0) sdb__guest_probe(guest, &lane->link, &socket);
         inputs[0] = (struct pollfd){socket.fd, POLLIN, 0};
         inputs[1] = (struct pollfd){channel->socket.fd, POLLIN, 0};
         events = poll(inputs, 2, CHANNEL_SLICE_MS);
@@ -438,7 +447,7 @@ static sdb_status open_session(struct lane *lane, struct welcome *welcome)
         silent_ns = status == SDB_END && guest->member.board ? 0 : silent_ns + time_awake(begun_ns);
         if (silent_ns < (CHANNEL_SLICE_MS + patience_ms) * SDB_MS_NS ||
             sdb__board_give_up_on(&guest->member, &link->address) ||
-            silent_ns < timeout_of(guest) * SDB_MS_NS)
+            silent_ns < sdb__guest_timeout(guest) * SDB_MS_NS)
             continue;
         (void)FAIL(SDB_BUSY, "%s is open in a process that cannot be reached: it is stopped inside "
                    "a call, or does not share this machine and directory", guest->db->path);
@@ -499,12 +508,13 @@ static sdb_status open_engine(struct guest *guest)
 static sdb_status join_engine(struct guest *guest)
 {
     struct host *host = guest->hosted->host;
+    const bool is_reader = guest->db->readonly || host->is_reader;
     struct link link = {.pid = getpid()};
     struct session *session;
 
     TRY(new_ticket(guest, &link.ticket));
     (void)pthread_mutex_lock(&host->mutex);
-    session = sdb__session_new(host, !guest->db->readonly);
+    session = sdb__session_new(host, !is_reader);
     if (session)
         sdb__session_identify(session, &(struct hello){.slot = guest->slot,
                                                        .ticket = link.ticket->id,
@@ -516,14 +526,21 @@ static sdb_status join_engine(struct guest *guest)
     }
     session->is_local = true;
     link.ticket->local = session;
-    link.ticket->is_reader = guest->db->readonly;
+    link.ticket->is_reader = is_reader;
+    if (is_reader && !guest->db->readonly) sdb__guest_begin_bypass(guest);
     (void)start_epoch(guest, &link);
     return SDB_OK;
 }
 
+sdb_status sdb__guest_host_itself(struct guest *guest)
+{
+    TRY(open_engine(guest));
+    return join_engine(guest);
+}
+
 static sdb_status reconnect(struct guest *guest)
 {
-    const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_of(guest) * SDB_MS_NS;
+    const uint64_t deadline_ns = sdb__clock_now_ns() + sdb__guest_timeout(guest) * SDB_MS_NS;
     uint64_t pause_ns = PAUSE_FIRST_NS;
     struct welcome welcome;
 

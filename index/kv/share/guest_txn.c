@@ -74,6 +74,7 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     txn->remote = (struct remote_txn){.failures = atomic_load(&db->guest->failures)};
     if (db->guest->spill_pager) txn->writes.pager = db->guest->spill_pager;
     if (like && !like->snapshot.is_remote) return SDB_OK;
+    if (txn->flags && db->guest->is_bypassing) (void)sdb__guest_retry_owner(db->guest, 0);
     if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
     if (like || !sdb__guest_begin_unserved(txn, &snapshot))
         TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
@@ -96,6 +97,7 @@ static sdb_status reopen_remote(sdb_txn *txn)
     if (!txn->snapshot.is_remote) resume |= RESUME_READS_ITSELF;
     if (txn->has_fence || txn->remote.has_fence) resume |= RESUME_FENCED;
     if (txn->numbers || txn->remote.has_rowids) resume |= RESUME_HAS_ROWIDS;
+    if (txn->flags && guest->own_ids_epoch > txn->remote.epoch) resume |= RESUME_HAS_OWN_IDS;
     /* A maintenance step relies on what only its owner knew of other steps. */
     if (txn->remote.failures == atomic_load(&guest->failures) && !txn->remote.step &&
         (txn->snapshot.is_remote || !maintenance_in_step(&txn->db->maintenance)))

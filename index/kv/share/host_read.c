@@ -14,8 +14,7 @@
 
 enum { SCAN_REPLY_BYTES = 96 * 1024 };
 
-/* Makes all that has been applied survive the death of this process. */
-static sdb_status flush_log(sdb_db *db)
+sdb_status sdb__host_flush_log(sdb_db *db)
 {
     struct wal *wal = atomic_load(&db->wal);
 
@@ -27,7 +26,7 @@ static sdb_status flush_log(sdb_db *db)
 static sdb_status flush_commit(struct host *host, uint64_t commit)
 {
     if (commit <= atomic_load(&host->flushed)) return SDB_OK;
-    TRY(flush_log(host->db));
+    TRY(sdb__host_flush_log(host->db));
     atomic_store(&host->flushed, commit);
     return SDB_OK;
 }
@@ -59,7 +58,7 @@ sdb_status sdb__serve_catalog(struct request *r)
                                                    strlen(keyspace->name)});
     }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return flush_log(db);
+    return sdb__host_flush_log(db);
 }
 
 /* ---- transactions ------------------------------------------------------------------------- */
@@ -91,7 +90,7 @@ static sdb_status begin_published(struct request *r, unsigned flags,
 
 sdb_status sdb__serve_begin(struct request *r)
 {
-    const unsigned flags = (unsigned)sdb__wire_get(&r->in, SDB_TXN_BATCH);
+    unsigned flags = (unsigned)sdb__wire_get(&r->in, SDB_TXN_BATCH);
     struct resumption wanted = {.flags = (unsigned)sdb__wire_get(&r->in, RESUME_FLAGS)};
     struct published_snapshot *entry = NULL;
     sdb_status status;
@@ -101,6 +100,7 @@ sdb_status sdb__serve_begin(struct request *r)
     wanted.now_ms = sdb__wire_get(&r->in, UINT64_MAX);
     if (wanted.flags) wanted.board_id = sdb__wire_get(&r->in, UINT64_MAX);
     TRY(sdb__wire_finish(&r->in));
+    if (r->session->host->is_reader) flags = SDB_TXN_READ; /* see guest_bypass.c */
     if (flags != SDB_TXN_READ && !r->session->may_write)
         return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
     if (!r->session->is_local) sdb__latest_request(r->session->host);

@@ -251,7 +251,10 @@ bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_tx
     const bool knows_past = board && board->id == wanted->board_id && !db_is_replicated(host->db);
 
     assert(txn->has_snapshot);
-    if (txn->flags != SDB_TXN_READ && (!knows_past || board->lacks_counters)) return false;
+    /* A follower lets it read on: it accepts no commit that began before its promotion. */
+    if (txn->flags != SDB_TXN_READ && !db_is_follower(host->db) &&
+        (!knows_past || board->lacks_counters || (wanted->flags & RESUME_HAS_OWN_IDS)))
+        return false;
     if (sdb__host_copy_orphan(host, wanted, txn)) return true;
     if (wanted->flags & RESUME_FENCED) return false; /* no orphan has stood in for it */
     /* Otherwise the newest snapshot must show the same data. A writer was not expected. */

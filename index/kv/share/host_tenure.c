@@ -19,6 +19,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pager_context.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
 #include "index/kv/writeset/spill_move.h"
 
@@ -41,7 +42,7 @@ static bool reader_is_outdated(struct host *host)
     const uint64_t now_ns = sdb__clock_now_ns();
     struct address owner;
 
-    if (host->ignored_token && host_board(host)->last_finished != host->ignored_finished)
+    if (host->ignored_token && board_progress(host_board(host)) != host->ignored_progress)
         return true;
     if (now_ns < host->current_until_ns || MUTANT(reader_never_looks_for_writers)) return false;
     if ((sdb__board_find_owner(host->member, host->fd, &owner) &&
@@ -149,6 +150,13 @@ bool sdb__share_hold(sdb_db *db)
     if (sdb__share_hold_quietly(db)) return true;
     (void)db_is_guest(db);
     return false;
+}
+
+void sdb__share_note_role(sdb_db *db)
+{
+    const struct host *host = db->host;
+
+    if (host && host->board) host->board->seats[host->address.seat].has_role = true;
 }
 
 void sdb__share_release(sdb_db *db)

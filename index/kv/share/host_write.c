@@ -16,6 +16,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_host.h"
 #include "index/kv/txn/txn.h"
@@ -136,6 +137,21 @@ static bool old_log_is_void(const struct host *host)
            sdb__recover_store(host->db) == SDB_OK;
 }
 
+/* Whether a leader may still apply a commit that the guest has stopped waiting for. */
+static bool is_receipt_pending(sdb_keyspace *receipts, struct bytes key)
+{
+    uint8_t next[RECEIPT_KEY_SIZE + 1] = {0};
+    sdb_db *db = receipts->db;
+    bool is_pending;
+
+    memcpy(next, key.data, RECEIPT_KEY_SIZE);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    is_pending = db_is_replicated(db) &&
+                 sdb__pending_touches(receipts, key, &(struct bytes){next, sizeof next});
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return is_pending;
+}
+
 /* The request names the slot, because the session of a guest that has taken over has none. */
 sdb_status sdb__serve_receipt(struct request *r)
 {
@@ -147,6 +163,9 @@ sdb_status sdb__serve_receipt(struct request *r)
     size_t size;
 
     TRY(sdb__wire_finish(&r->in));
+    if (receipts && is_receipt_pending(receipts, bytes_of(receipt_key(slot, number, key))))
+        return FAIL(SDB_IN_DOUBT, "%s is replicated, and the commit still waits for a majority",
+                    r->db->path);
     if (receipts)
         status = sdb_get_copy(receipts, receipt_key(slot, number, key), value, sizeof value, &size);
     if (status != SDB_NOTFOUND) TRY(status);
@@ -265,7 +284,8 @@ sdb_status sdb__serve_commit(struct request *r)
         status = c.step ? commit_step(txn, c.step, &with) : sdb__txn_commit_with(txn, &with);
     }
     if (with.is_done) r->flags |= REPLY_COMMITTED;
-    return status;
+    /* A leader's commit returns before the thread that has applied it flushes the log. */
+    return status == SDB_OK && db_is_replicated(r->db) ? sdb__host_flush_log(r->db) : status;
 }
 
 /* ---- claims and rowids -------------------------------------------------------------------- */

@@ -108,6 +108,7 @@ struct counting {
     uint64_t epoch; /* of the guest; 0: any */
 };
 
+/* SDB_END if the session may not write, so the counter was only read. */
 static sdb_status ask_counter(const sdb_keyspace *keyspace, struct counting c, uint64_t *out_before)
 {
     struct call call;
@@ -122,7 +123,10 @@ static sdb_status ask_counter(const sdb_keyspace *keyspace, struct counting c, u
     sdb__wire_put(call.out, c.b);
     status = sdb__call_run(&call);
     if (status == SDB_OK) *out_before = sdb__wire_get(&call.in, UINT64_MAX);
-    return sdb__call_end(&call, status);
+    TRY(sdb__call_end(&call, status));
+    if (!call.by_reader && !keyspace->db->readonly) return SDB_OK;
+    if (c.op == COUNTER_ADD && c.a) (void)raise_counter(&call.guest->own_ids_epoch, call.epoch);
+    return SDB_END;
 }
 
 /* A guest's own counters serve one that only reads, and transactions that cannot commit. */
@@ -134,8 +138,8 @@ uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter
 
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
-        if (status == SDB_OK && !db->readonly) return before;
-        if (status == SDB_OK) /* it cannot raise the owner's to what is stored */
+        if (status == SDB_OK) return before;
+        if (status == SDB_END) /* it cannot raise the owner's to what is stored */
             (void)sdb__keyspace_counter(keyspace, which, COUNTER_RAISE, before, 0);
         else if (status != SDB_NOTFOUND) /* nothing can be committed to a dropped keyspace */
             sdb__guest_fail_all(db);

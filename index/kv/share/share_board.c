@@ -199,7 +199,7 @@ bool sdb__board_give_up_on(struct member *member, const struct address *owner)
     struct seat *seat = seat_of(member, owner);
 
     if (!seat || !sdb__board_is_coherent(member->fd)) return false;
-    if (member->db->readonly) {
+    if (member->db->readonly || seat->has_role) {
         member->silent_token = owner->token;
         return true;
     }

@@ -23,6 +23,7 @@ enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files c
 struct seat {
     struct lease_state lease;
     _Atomic uint64_t token; /* of the process whose lease that is; 0: none */
+    _Atomic uint32_t has_role; /* that no other process can take, so it is never deposed */
 };
 
 /* What a transaction has besides its snapshot, and keeps under the next owner. */
@@ -86,6 +87,12 @@ static inline struct board_keyspace *board_keyspace(struct board *board, uint32_
     return &board->keyspaces[id % BOARD_KEYSPACES];
 }
 
+/* Changes with every commit. A leader acknowledges one before it has finished it. */
+static inline uint64_t board_progress(const struct board *board)
+{
+    return board->logged + board->last_finished;
+}
+
 /* Returns the value before. */
 static inline uint64_t raise_counter(_Atomic uint64_t *counter, uint64_t floor)
 {
@@ -104,7 +111,7 @@ struct member {
     struct board *_Atomic board; /* NULL, or an address that stays when the board is replaced */
     struct descriptor file;
     uint64_t inode;
-    _Atomic uint64_t silent_token; /* of an owner that this read-only handle ignores */
+    _Atomic uint64_t silent_token; /* of an owner that this handle ignores */
 };
 
 /* ---- share_board.c. `path` is the database's. An int result is 0 or an errno. ---- */
@@ -125,7 +132,10 @@ bool sdb__board_has_others(sdb_db *db);
 bool sdb__board_is_deposed(const struct member *member, const struct address *owner);
 /* Finds the lowest seat that was not deposed, other than that of `fd`. */
 bool sdb__board_find_owner(const struct member *member, int fd, struct address *out);
-/* Deposes an owner that does not respond; a read-only member ignores it instead. False: wait. */
+/*
+ * Deposes an owner that does not respond. Ignores it instead if it has a role, or if the member is
+ * read-only. False: wait.
+ */
 bool sdb__board_give_up_on(struct member *member, const struct address *owner);
 /* False if processes of other machines may use the file, whose mappings are not coherent. */
 bool sdb__board_is_coherent(int fd);

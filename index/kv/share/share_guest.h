@@ -58,6 +58,8 @@ struct guest {
     pthread_mutex_t connect_mutex;
     sdb_db *hosted;   /* the engine that this guest has opened by taking over, or NULL */
     char *owner_path; /* by which the last owner knew the file; its log is beside that name */
+    _Atomic bool is_bypassing; /* `hosted` only reads, beside a stopped owner (guest_bypass.c) */
+    struct descriptor probe;   /* that this owner answers when it continues */
 
     pthread_mutex_t mutex;
     pthread_cond_t changed;
@@ -71,6 +73,7 @@ struct guest {
     struct guest_claim *claims; /* of all transactions */
 
     _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
+    _Atomic uint64_t own_ids_epoch; /* the last in which it took ids that no owner knows of */
     _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
 
     pthread_mutex_t catalog_mutex;
@@ -102,6 +105,7 @@ struct call {
     sdb_db *engine; /* that has served it, if that is in this process */
     struct ticket *ticket; /* with takes_ticket, after SDB_OK: the caller must drop it */
     bool has_reply, was_repeated;
+    bool by_reader;    /* it was served by an engine that only reads */
     bool is_lost;      /* the session ended before there was a reply */
     bool is_in_doubt;  /* and the commit may have been made */
     bool has_prepared; /* with->fn was called, */
@@ -126,6 +130,8 @@ SDB_MUST_USE sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest);
 void sdb__guest_free(struct guest *guest);
 /* Starts a session with the owner. SDB_END if the file has none. Fills in `welcome`. */
 SDB_MUST_USE sdb_status sdb__guest_find_owner(struct guest *guest, struct welcome *welcome);
+/* Starts a session with an engine of its own. SDB_EXISTS if another process was first. */
+SDB_MUST_USE sdb_status sdb__guest_host_itself(struct guest *guest);
 /* Makes sure that there is a session, by taking over if necessary. */
 SDB_MUST_USE sdb_status sdb__guest_connect(struct guest *guest);
 /* Ends the session of this epoch, if it is the current one. */
@@ -134,6 +140,10 @@ void sdb__guest_disconnect(struct guest *guest, uint64_t epoch);
 void sdb__guest_forget_session(struct guest *guest);
 /* Gives a lane a channel to the session at lane->link. SDB_END if that has ended. */
 SDB_MUST_USE sdb_status sdb__lane_connect(struct lane *lane);
+/* Asks for a sign of life, which makes *out readable. Its fd is negative after a failure. */
+void sdb__guest_probe(const struct guest *guest, struct link *link, struct descriptor *out);
+/* In milliseconds. */
+unsigned sdb__guest_timeout(const struct guest *guest);
 /* Returns SDB_BUSY with the message for an owner that does not respond. */
 SDB_MUST_USE sdb_status sdb__guest_fail_timeout(const struct guest *guest, pid_t pid);
 /* False if there is no owner, or if the guest has given up on it. */
@@ -143,6 +153,17 @@ bool sdb__guest_has_given_up(const struct guest *guest, const struct address *ow
 void sdb__ticket_drop(struct guest *guest, struct ticket *ticket); /* NULL is allowed */
 /* For tests: how long this process waits for a silent owner, in place of half a second. */
 void sdb__guest_set_patience(unsigned ms);
+
+/* ---- guest_bypass.c ---- */
+/* Whether a writing guest has given up on an owner that it cannot depose. */
+bool sdb__guest_must_bypass(const struct guest *guest);
+/* These two under connect_mutex. */
+void sdb__guest_begin_bypass(struct guest *guest);
+void sdb__guest_end_bypass(struct guest *guest);
+/* Disconnects from the reader's engine if the owner responds or has gone. False: it is stopped. */
+bool sdb__guest_retry_owner(struct guest *guest, int wait_ms);
+/* The status of a call that the reader's engine has refused. Sets is_lost if it can be repeated. */
+SDB_MUST_USE sdb_status sdb__call_refused_in_bypass(struct call *call);
 
 /* ---- guest_call.c ---- */
 SDB_MUST_USE sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane);

@@ -110,7 +110,7 @@ struct host {
 
     _Atomic uint64_t current_until_ns; /* these four are a reader's */
     uint64_t file_stamp;
-    uint64_t ignored_token, ignored_finished; /* of an owner that did not respond, or 0 */
+    uint64_t ignored_token, ignored_progress; /* of an owner that did not respond, or 0 */
 
     struct read_cache *_Atomic cache; /* NULL before the first guest */
     struct descriptor cache_memory;
@@ -274,6 +274,8 @@ bool sdb__host_has_fenced_orphan(struct host *host);
 void sdb__host_read_undo(struct host *host);
 
 /* ---- the requests, in host_read.c, host_write.c and host_admin.c ---- */
+/* Makes all that has been applied survive the death of this process. */
+SDB_MUST_USE sdb_status sdb__host_flush_log(sdb_db *db);
 /* The scan of the request's transaction, ready for a seek. */
 struct scan *sdb__request_scan(struct request *r, sdb_keyspace *keyspace);
 sdb_status sdb__serve_catalog(struct request *r);

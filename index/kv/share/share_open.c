@@ -91,13 +91,27 @@ struct pager *sdb__share_spill_pager(const sdb_db *db)
     return db->guest && db->guest->spill_pager ? db->guest->spill_pager : db->pager;
 }
 
+/* SDB_END if the owner has changed meanwhile. */
+static sdb_status open_bypassing(struct guest *guest, uint32_t *out_page_size)
+{
+    const sdb_status status = sdb__guest_host_itself(guest);
+
+    if (status != SDB_OK) return status == SDB_EXISTS ? SDB_END : status;
+    *out_page_size = sdb__pager_page_size(guest->hosted->pager);
+    return SDB_OK;
+}
+
 /* SDB_END if there is no owner. */
 static sdb_status become_guest(sdb_db *db, struct guest *guest)
 {
     struct welcome welcome;
+    sdb_status status;
 
     if (guest->db != db) return SDB_EXISTS;
-    TRY(sdb__guest_find_owner(guest, &welcome));
+    status = sdb__guest_find_owner(guest, &welcome);
+    if (status == SDB_END && sdb__guest_must_bypass(guest))
+        status = open_bypassing(guest, &welcome.page_size);
+    TRY(status);
     db->guest = guest;
     if (db->options.flags & SDB_OPEN_MUST_MAKE)
         return FAIL(SDB_EXISTS, "%s already exists", db->path);
@@ -143,6 +157,7 @@ static int become_owner(struct host *host)
     host->board = host_board(host);
     /* One section stays open while the engine is being opened. The token is set last. */
     host->board->seats[own->seat].lease.gate = (uint64_t)tag << LEASE_TAG_SHIFT | 1;
+    host->board->seats[own->seat].has_role = false;
     host->board->seats[own->seat].token = own->token;
     host->commits = &host->board->commits;
     db->io->lease = (struct write_lease){&host->board->seats[own->seat].lease, tag, db->file,
@@ -162,7 +177,7 @@ static int become_reader(struct host *host)
         if (!host_board(host)) host->member->silent_token = 0;
         if (owner.token != host->member->silent_token) return EAGAIN;
         host->ignored_token = silent_owner = owner.token;
-        host->ignored_finished = host_board(host)->last_finished;
+        host->ignored_progress = board_progress(host_board(host));
     }
     host->has_had_guests = host_board(host) != NULL;
     host->is_reader = true;
@@ -252,9 +267,10 @@ static sdb_options engine_options(const sdb_db *handle)
 
 sdb_status sdb__guest_open_engine(struct guest *guest, const char *path)
 {
-    const sdb_options options = engine_options(guest->db);
+    sdb_options options = engine_options(guest->db);
     sdb_status status;
 
+    if (sdb__guest_must_bypass(guest)) options.flags |= SDB_OPEN_READONLY;
     opening_guest = guest;
     status = sdb_open(path, &options, &guest->hosted);
     opening_guest = NULL;

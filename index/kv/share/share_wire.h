@@ -16,7 +16,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 5 };
+enum { PROTOCOL_VERSION = 6 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -52,7 +52,8 @@ enum {
     RESUME_READS_ITSELF = 2, /* which was the guest, and it still reads its own engine */
     RESUME_FENCED = 4,       /* it has a fence */
     RESUME_HAS_ROWIDS = 8,   /* it has taken rowids */
-    RESUME_FLAGS = 15
+    RESUME_HAS_OWN_IDS = 16, /* it may have taken ids during a bypass, and must not commit */
+    RESUME_FLAGS = 31
 };
 enum {
     COMMIT_PREPARES = 1, /* send REPLY_PREPARED before the commit is logged */

@@ -4,6 +4,8 @@
 
 #include "index/kv/share/share_guest.h"
 #include "index/model/model.h"
+#include "index/kv/share/share_guest.h"
+#include "index/kv/txn/large_commit.h"
 #include "tests/index/share/share_fixture.h"
 
 /* Whose transaction is open at the change. */
@@ -215,6 +217,88 @@ START_TEST(transactions_outlast_a_primary)
 }
 END_TEST
 
+/* The next transaction takes the entry on the board that the failed one still names. */
+START_TEST(failed_hand_over_ends_no_other_transaction)
+{
+    struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    sdb_options options = share_options(SDB_OPEN_NO_THREADS);
+    sdb_txn *served, *failed, *next;
+    sdb_db *owner, *db;
+    sdb_status status;
+
+    options.allocator = &allocator;
+    OK(sdb_open(share_path, &options, &owner));
+    kv_put_text(kv_keyspace(owner, "k"), "k", "0");
+    db = share_open(0);
+    served = kv_begin(db, SDB_TXN_READ); /* which uses up the session's free entry */
+    failed = kv_begin(db, SDB_TXN_WRITE);
+    ck_assert(failed->remote.id & TXN_UNSERVED);
+    ledger.left = 0;
+    status = sdb__share_fence(failed);
+    ledger.left = -1;
+    IS(status, SDB_NOMEM);
+    next = kv_begin(db, SDB_TXN_READ);
+    sdb_txn_abort(failed);
+    OK(sdb__guest_refresh(db)); /* waits for the end, which was only posted */
+    kv_put_text(kv_keyspace(owner, "k"), "k", "1");
+    kv_expect_in(next, kv_keyspace(db, "k"), "k", "0");
+    kv_expect_in(served, kv_keyspace(db, "k"), "k", "0");
+    sdb_txn_abort(next);
+    sdb_txn_abort(served);
+    OK(sdb_close(db));
+    OK(sdb_close(owner));
+}
+END_TEST
+
+static void *commit_in_thread(void *txn)
+{
+    OK(sdb_txn_commit(txn));
+    return NULL;
+}
+
+/* The owner publishes such a commit before it has applied it. _i: whether it leaves versions. */
+START_TEST(guest_sees_a_large_commit_whole)
+{
+    sdb_db *owner = share_open(0), *db = share_open(0);
+    sdb_keyspace *own = kv_keyspace(owner, "k"), *keyspace = kv_keyspace(db, "k");
+    sdb_txn *large, *old = NULL, *reader = NULL;
+    sdb_slice value = {NULL, 0};
+    pthread_t thread;
+
+    kv_put_text(keyspace, "a", "old");
+    kv_put_text(keyspace, "z", "old");
+    if (_i) old = kv_begin(db, SDB_TXN_READ);
+    large = kv_begin(owner, SDB_TXN_WRITE);
+    OK(sdb_put(large, own, TEXT("a"), TEXT("new")));
+    for (unsigned i = 0; i < 2 * LARGE_COMMIT_OPS; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof key, "m%u", i);
+        MUST(sdb_put(large, own, kv_slice(key), TEXT("new")));
+    }
+    OK(sdb_put(large, own, TEXT("z"), TEXT("new")));
+    ck_assert_int_eq(pthread_create(&thread, NULL, commit_in_thread, large), 0);
+    while (!kv_is(value, "new")) {
+        sdb_txn_abort(reader);
+        kv_put_text(own, "~", "passes the large commit");
+        reader = kv_begin(db, SDB_TXN_READ);
+        MUST(sdb_get(reader, keyspace, TEXT("a"), &value));
+    }
+    kv_expect_in(reader, keyspace, "z", "new");
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    kv_put_text(keyspace, "z", "newer");
+    share_depose(owner);
+    kv_expect_in(reader, keyspace, "z", "new");
+    if (old) kv_expect_in(old, keyspace, "z", "old");
+    kv_expect(keyspace, "~", "passes the large commit");
+    sdb_txn_abort(old);
+    sdb_txn_abort(reader);
+    OK(sdb_close(owner));
+    OK(sdb_close(db));
+}
+END_TEST
+
 TCase *share_writer_case(void)
 {
     TCase *tcase = share_case("writers");
@@ -229,5 +313,7 @@ TCase *share_writer_case(void)
                         2 * WRITER_KINDS);
     tcase_add_loop_test(tcase, deposed_owners_writer_spills_elsewhere, 0, 2);
     tcase_add_test(tcase, transactions_outlast_a_primary);
+    tcase_add_loop_test(tcase, guest_sees_a_large_commit_whole, 0, 2);
+    tcase_add_test(tcase, failed_hand_over_ends_no_other_transaction);
     return tcase;
 }

@@ -15,6 +15,7 @@
 #include "engine/base/thread.h"
 #include "services/replication/archive/store/archive_handle.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "wal/wal_archive.h"
 
 enum { BLOCK_BYTES = 256 * 1024 }; /* a block ends with the frame that reaches this size */
@@ -105,7 +106,8 @@ static bool is_next_commit(const struct log_writer *writer, const struct wal_par
 
 sdb_status sdb__archive_set_fenced(struct archive *archive, sdb_status status)
 {
-    (void)sdb__share_hold_quietly(archive->db); /* for good: another owner would accept commits */
+    /* For good: another owner would accept commits. */
+    if (sdb__share_hold_quietly(archive->db)) sdb__share_note_role(archive->db);
     sdb__archive_report(archive, WORK_LOG, status);
     sdb__archive_set_role(archive, SDB_ARCHIVE_FENCED);
     return status;

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * guest_bypass.c: a writing guest whose owner is stopped, and has a role that cannot be taken over.
+ *
+ * The guest *bypasses* that owner: it opens a reader's engine, as a read-only guest would. That
+ * serves its write transactions as readers, and refuses whatever would change the file. A probe
+ * waits in the owner's socket, and the bypass ends when that is answered or the owner has gone.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <poll.h>
+
+#include "engine/base/status.h"
+#include "index/kv/share/share_guest.h"
+
+bool sdb__guest_must_bypass(const struct guest *guest)
+{
+    struct address owner;
+
+    return !guest->db->readonly && guest->member.silent_token &&
+           sdb__board_find_owner(&guest->member, guest->member.fd, &owner) &&
+           owner.token == guest->member.silent_token;
+}
+
+/* Under connect_mutex. */
+static bool owner_is_back(struct guest *guest, int wait_ms)
+{
+    struct link link = {.uses_socket_file = true};
+    struct pollfd input;
+
+    if (!sdb__board_find_owner(&guest->member, guest->member.fd, &link.address) ||
+        link.address.token != guest->hosted->host->ignored_token)
+        return true;
+    if (guest->probe.fd < 0) sdb__guest_probe(guest, &link, &guest->probe);
+    input = (struct pollfd){guest->probe.fd, POLLIN, 0};
+    return poll(&input, 1, wait_ms) > 0;
+}
+
+void sdb__guest_begin_bypass(struct guest *guest)
+{
+    assert(guest->hosted->host->is_reader && guest->probe.fd < 0);
+    guest->is_bypassing = true;
+    (void)owner_is_back(guest, 0); /* which sends the probe */
+}
+
+void sdb__guest_end_bypass(struct guest *guest)
+{
+    if (!guest->is_bypassing) return;
+    guest->is_bypassing = false;
+    guest->member.silent_token = 0;
+    sdb__rendezvous_close(&guest->probe);
+}
+
+bool sdb__guest_retry_owner(struct guest *guest, int wait_ms)
+{
+    bool is_over;
+
+    (void)pthread_mutex_lock(&guest->connect_mutex);
+    is_over = !guest->is_bypassing || !guest->is_connected;
+    if (!is_over && owner_is_back(guest, wait_ms)) {
+        sdb__guest_disconnect(guest, guest->epoch);
+        is_over = true;
+    }
+    (void)pthread_mutex_unlock(&guest->connect_mutex);
+    return is_over;
+}
+
+/* Only the owner knows the outcome of a commit that it had accepted, so that is waited for. */
+static unsigned bypass_wait_ms(const struct call *call)
+{
+    switch (*call->out->buffer.data) {
+    case REQUEST_RECEIPT: return sdb__guest_timeout(call->guest);
+    case REQUEST_NUMBER: return 0;
+    default: return CHANNEL_SLICE_MS; /* for an owner that has only just continued */
+    }
+}
+
+sdb_status sdb__call_refused_in_bypass(struct call *call)
+{
+    struct guest *guest = call->guest;
+    const unsigned wait_ms = bypass_wait_ms(call);
+    bool is_over = sdb__guest_retry_owner(guest, 0);
+
+    for (unsigned ms = 0; !is_over && ms < wait_ms; ms += CHANNEL_SLICE_MS)
+        is_over = sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS);
+    call->has_reply = false; /* so its transaction is still open */
+    call->is_lost = is_over && !call->txn;
+    if (is_over)
+        return FAIL(SDB_CONFLICT, "the process that owns %s was stopped during this transaction: "
+                    "retry it", guest->db->path);
+    (void)FAIL(SDB_BUSY, "%s can only be read: the process that owns it is stopped, and no other "
+               "can take its role in replication; continue or end that process", guest->db->path);
+    return sdb__status_system(ETIMEDOUT, SDB_BUSY);
+}
