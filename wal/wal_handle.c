@@ -10,6 +10,7 @@
  */
 #include "wal/wal_internal.h"
 
+#include <errno.h>
 #include <string.h>
 #include <time.h>
 #include "engine/base/mem.h"
@@ -126,27 +127,35 @@ void sdb__wal_close(struct wal *wal)
     sdb__mem_free(allocator, wal);
 }
 
+/* In a sticky directory such as /tmp, another user's folder stays. The next log reuses it. */
+static sdb_status remove_emptied_folder(struct io *io, const char *folder, bool *out_stays)
+{
+    const sdb_status status = sdb__io_folder_remove(io, folder);
+
+    *out_stays = status == SDB_READONLY && sdb_errno() == EPERM;
+    return *out_stays ? SDB_OK : status;
+}
+
 sdb_status sdb__wal_discard(struct wal *wal, const char *folder)
 {
     struct io *io = wal->io;
-    bool foreign;
+    bool stays;
     sdb_status status;
 
     sdb__wal_close(wal);
-    status = sdb__wal_segment_clear(io, folder, &foreign);
+    status = sdb__wal_segment_clear(io, folder, &stays);
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
-    return foreign ? SDB_OK : sdb__io_folder_remove(io, folder);
+    return stays ? SDB_OK : remove_emptied_folder(io, folder, &stays);
 }
 
 sdb_status sdb__wal_remove(struct io *io, const char *folder)
 {
-    bool foreign;
-    sdb_status status = sdb__wal_segment_clear(io, folder, &foreign);
+    bool stays;
+    sdb_status status = sdb__wal_segment_clear(io, folder, &stays);
 
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
-    if (foreign) return sdb__io_folder_sync(io, folder);
-    TRY(sdb__io_folder_remove(io, folder));
-    return sdb__io_parent_sync(io, folder);
+    if (!stays) TRY(remove_emptied_folder(io, folder, &stays));
+    return stays ? sdb__io_folder_sync(io, folder) : sdb__io_parent_sync(io, folder);
 }

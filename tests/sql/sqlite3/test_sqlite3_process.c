@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -322,6 +323,46 @@ START_TEST(a_child_opens_the_file_once_its_parent_has_closed_it)
 }
 END_TEST
 
+/* _i = 0: the heir is a guest in a transaction when the owner dies; 1: it opens the file later. */
+START_TEST(another_user_takes_over_in_a_sticky_folder)
+{
+    const char *const insert = "BEGIN IMMEDIATE; INSERT INTO t VALUES('heir')";
+    int ready[2], status;
+    pid_t owner;
+    char byte;
+
+    create_database("a.db");
+    OK(chmod(".", 01777) | chmod("a.db", 0666) | socketpair(AF_UNIX, SOCK_STREAM, 0, ready));
+    owner = fork();
+    ck_assert_int_ge(owner, 0);
+    if (!owner) {
+        OK(close(ready[0]) | setuid(NOBODY - 1));
+        OK(sqlite3_open("a.db", &other));
+        RUN(other, "INSERT INTO t VALUES('owner')");
+        ck_assert_int_eq(write(ready[1], "", 1), 1);
+        _exit((int)read(ready[1], &byte, 1));
+    }
+    OK(close(ready[1]));
+    ck_assert_int_eq(read(ready[0], &byte, 1), 1);
+    OK(seteuid(NOBODY));
+    if (!_i) {
+        OK(sqlite3_open("a.db", &db));
+        RUN(db, insert);
+    }
+    OK(close(ready[0])); /* the owner then exits without closing the database */
+    ck_assert(waitpid(owner, &status, 0) == owner && status == 0);
+    if (_i) {
+        OK(sqlite3_open("a.db", &db));
+        RUN(db, insert);
+    }
+    RUN(db, "COMMIT");
+    OK(sqlite3_close(db));
+    OK(sqlite3_open("a.db", &db));
+    RETURNS(db, "INSERT INTO t VALUES('again'); SELECT a FROM t", "one;two;owner;heir;again");
+    OK(seteuid(0));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_process");
@@ -337,6 +378,8 @@ int main(void)
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
     tcase_add_test(cases, a_child_opens_the_file_once_its_parent_has_closed_it);
+    if (geteuid() == 0) /* it needs two users */
+        tcase_add_loop_test(cases, another_user_takes_over_in_a_sticky_folder, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
