@@ -24,7 +24,8 @@ static const char scoped_sources[] =
 /* The same, apart from the rows of their own table. */
 static const char scoped_modules[] = "fts3 fts4 fts5 fts5vocab rtree rtree_i32 collection";
 /* The argument is a table. */
-static const char scoped_table_pragmas[] = "table_info table_xinfo index_list foreign_key_list";
+static const char scoped_table_pragmas[] =
+    "table_info table_xinfo table_list index_list foreign_key_list";
 
 /* The first argument names the object. queue_create is missing because it can set a webhook. */
 static const struct scoped_builtins {

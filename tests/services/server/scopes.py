@@ -75,6 +75,7 @@ def sql(admin):
              "SELECT time_bucket('1h', time), avg(v) FROM cpu GROUP BY 1;"
              "SELECT bm25(words) FROM words WHERE words MATCH 'a' OR v MATCH 'b';"
              "DESCRIBE mine; SUMMARIZE mine; PRAGMA table_info(mine)")
+    assert [row[1] for row in user.sql("PRAGMA table_list(mine)")] == ["mine"]
     assert user.sql("WITH theirs AS (FROM good) SELECT count(*) FROM theirs, wide, cpu") == [[2]]
     assert user.sql("SELECT highlight(words, 0, '<', '>') FROM words('a') ORDER BY rank") == [
         ["<a> b"]]
@@ -84,7 +85,9 @@ def sql(admin):
                   "WITH mine AS (FROM theirs) FROM mine", "DESCRIBE theirs", "SUMMARIZE theirs",
                   "FROM (mine JOIN theirs USING (id))", "SHOW TABLES", "FROM sqlite_schema",
                   "FROM sqlite_sequence", "FROM sqlite_stat1", "FROM dbstat", "FROM bucket_list()",
-                  "FROM pragma_table_info('theirs')", "FROM pragma_foreign_key_check"):
+                  "FROM pragma_table_info('theirs')", "FROM pragma_foreign_key_check",
+                  "PRAGMA table_list", "PRAGMA table_list('')", "PRAGMA table_list(theirs)",
+                  "FROM pragma_table_list"):
         admin.sql(query)  # the pooled connection may keep something of it
         user.sql_denied(query)
     indirect = ("DELETE FROM child", "DELETE FROM good", "DELETE FROM parent",

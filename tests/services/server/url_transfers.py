@@ -128,6 +128,32 @@ def large():
     assert sdb("export", "restored.sdb", "t", "-") == rows
 
 
+def scoped() -> None:
+    def load(table: str, text: str, *options: str, status: int = 0) -> str:
+        return sdb("import", f"http://{server.address}", "--table", table, "-", *options,
+                   text=text, status=status)
+
+    rows = "a,b\n" + "".join(f"{i},{'x' * 999}\n" for i in range(1200))
+    with serve(SDB, "--set=max_body=2M") as server:
+        server.sql("CREATE TABLE t(a INTEGER PRIMARY KEY, b, c DEFAULT 7); CREATE TABLE u(a, b);"
+                   "CREATE TABLE cpu(time TIMESTAMP, v REAL) ENGINE = SERIES")
+        scope = "write:table:t write:table:cpu write:table:new read:table:u"
+        os.environ["SDB_TOKEN"] = server.request(
+            "POST", "/v1/tokens", {"name": "loader", "scope": scope})["token"]
+        assert "UNIQUE" in load("t", rows + "0,y", status=1)
+        assert "one request" in load("t", rows + rows[4:], status=1)
+        assert server.sql("SELECT count(*) FROM t") == [[0]]
+        report = json.loads(load("t", rows + "0,y", "--keep-going", "--json"))
+        assert (report["rows"], report["skipped"]) == (1200, 1), report
+        assert server.sql("SELECT count(*), sum(c) FROM t") == [[1200, 8400]]
+        for table in "u", "new", "unnamed":
+            assert "scope" in load(table, "a,b\n1,2", status=1)
+        points = "time,v\n2024-01-01 00:00:00,1\n2024-01-01 00:00:00,2"
+        assert "--keep-going" in load("cpu", points, status=1)
+        load("cpu", points, "--keep-going")
+        assert server.sql("SELECT v FROM cpu") == [[1.0]]
+
+
 def bad_backups():
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

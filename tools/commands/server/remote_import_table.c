@@ -5,9 +5,11 @@
  * The file is first imported into a scratch table with the server's column types, which checks and
  * converts every cell. The rows then go to the server as parameters of INSERT. If they need several
  * requests, they gather in a staging table, and the last request moves them, so it is still atomic.
+ * A scoped token cannot create that table, and sends all rows in one request.
  */
 #include <inttypes.h>
 #include <sdb/function.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/clock.h"
@@ -25,7 +27,7 @@ struct table_upload {
     struct import_feedback feedback;
     sdb_import_options options;
     sdb_import_result result;
-    bool is_view, is_committing;
+    bool is_scoped, is_view, is_committing;
     bool would_merge; /* a series table without the option `duplicates` */
     bool is_missing[SDB_IMPORT_COLUMNS_MAX]; /* in the file, so the server's default applies */
     sdb_stmt *rows;                          /* of the scratch table */
@@ -34,6 +36,8 @@ struct table_upload {
     struct bytebuf create;         /* the definition of a new table */
     struct bytebuf values, params; /* of a chunk */
     struct bytebuf text;
+    struct bytebuf held; /* the last request: texts and their parameters, each ending in NUL */
+    size_t held_count;
 };
 
 static struct bytebuf *start_upload_sql(struct table_upload *upload, const char *start)
@@ -55,37 +59,79 @@ static sdb_status note_missing_column(sdb_call *call)
     return SDB_OK;
 }
 
+static int note_token_scope(void *is_scoped, sdb_stmt *row)
+{
+    *(bool *)is_scoped = sdb_stmt_int(row, 0);
+    return 0;
+}
+
+static sdb_status read_token_scope(struct table_upload *upload)
+{
+    sdb_slice reply;
+
+    TRY(sdb_client_call(upload->transfer->client, "GET", "/v1/whoami", (sdb_slice){NULL, 0},
+                        &reply));
+    return remote_query_reply(reply, "SELECT (? ->> 'scope') IS NOT NULL", note_token_scope,
+                              &upload->is_scoped);
+}
+
+/* `start` ends with the parenthesis that takes the table's name. */
+static sdb_status ask_about_table(struct table_upload *upload, const char *start)
+{
+    struct bytebuf *text = start_upload_sql(upload, start);
+
+    bytebuf_add_quoted_text(text, upload->name, '\'');
+    bytebuf_add_byte(text, ')');
+    return remote_send_sql(upload->transfer->client, text, NULL);
+}
+
+/* Returns SDB_END if the server has no such table. */
+static sdb_status read_remote_traits(struct table_upload *upload, bool *out_is_strict)
+{
+    enum { TYPE = 2, WITHOUT_ROWID = 4, STRICT, MERGES }; /* columns of table_list, and one more */
+    sdb_client *client = upload->transfer->client;
+    sdb_slice type;
+
+    TRY(ask_about_table(upload, upload->is_scoped
+        ? "PRAGMA table_list("
+        : "SELECT *, wr AND (SELECT sql LIKE '%)%engine%series%' AND "
+          "sql NOT LIKE '%)%engine%series%(%duplicates%=%' FROM sqlite_schema s WHERE "
+          "s.name = pragma_table_list.name AND s.type = 'table') FROM pragma_table_list("));
+    TRY(sdb_client_next_row(client));
+    type = sdb_client_column(client, TYPE).bytes;
+    upload->is_view = type.size == strlen("view") && memcmp(type.data, "view", type.size) == 0;
+    upload->would_merge = sdb_client_column(client, MERGES).integer;
+    *out_is_strict = sdb_client_column(client, STRICT).integer;
+    if (upload->is_scoped && *out_is_strict && sdb_client_column(client, WITHOUT_ROWID).integer &&
+        !(upload->options.flags & SDB_IMPORT_KEEP_GOING))
+        return FAIL(SDB_DENIED, "%s may be a series table that merges duplicate rows, which a "
+                    "scoped token cannot see; use --keep-going to skip such rows", upload->name);
+    return SDB_OK;
+}
+
 /* Does nothing if the server has no such table. */
 static sdb_status mirror_remote_columns(struct table_upload *upload)
 {
     const sdb_function function = {.size = sizeof function, .name = "missing_column", .args = 1,
                                    .each = note_missing_column, .context = upload};
     sdb_client *client = upload->transfer->client;
-    struct bytebuf *text = start_upload_sql(
-        upload, "SELECT c.name, c.type, t.strict, t.type = 'view', t.wr AND "
-                "s.sql LIKE '%)%engine%series%' AND "
-                "s.sql NOT LIKE '%)%engine%series%(%duplicates%=%' FROM pragma_table_list(");
+    struct bytebuf *text = &upload->text;
     bool is_strict = false;
     unsigned count = 0;
-    sdb_status status;
+    sdb_status status = read_remote_traits(upload, &is_strict);
 
-    bytebuf_add_quoted_text(text, upload->name, '\'');
-    bytebuf_add_text(text, ") t, pragma_table_info(t.name) c LEFT JOIN sqlite_schema s ON "
-                           "s.name = t.name AND s.type = 'table' ORDER BY c.cid");
-    TRY(remote_send_sql(client, text, NULL));
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    TRY(ask_about_table(upload, "PRAGMA table_info("));
     bytebuf_add_quoted_text(start_upload_sql(upload, "CREATE TABLE "), upload->name, '"');
     for (; (status = sdb_client_next_row(client)) == SDB_OK; count++) {
-        const sdb_slice name = sdb_client_column(client, 0).bytes;
-        const sdb_slice type = sdb_client_column(client, 1).bytes;
+        const sdb_slice name = sdb_client_column(client, 1).bytes;
+        const sdb_slice type = sdb_client_column(client, 2).bytes;
 
         bytebuf_add_byte(text, count ? ',' : '(');
         bytebuf_add_quoted(text, name.data, name.size, '"');
         bytebuf_add_byte(text, ' ');
         if (type.size) bytebuf_add_quoted(text, type.data, type.size, '"');
         bytebuf_add_format(text, " DEFAULT (missing_column(%u))", count);
-        is_strict = sdb_client_column(client, 2).integer;
-        upload->is_view = sdb_client_column(client, 3).integer;
-        upload->would_merge = sdb_client_column(client, 4).integer;
     }
     if (status != SDB_END) return status;
     if (!count) return SDB_OK;
@@ -193,35 +239,82 @@ static sdb_status send_refusing_merges(const struct table_upload *upload,
                 "constraint failed; --keep-going skips such rows");
 }
 
-static sdb_status commit_uploaded_rows(struct table_upload *upload)
+/* Writes the INSERT into the target, up to its source. */
+static struct bytebuf *start_final_insert(struct table_upload *upload)
 {
-    const bool skips = upload->options.flags & SDB_IMPORT_KEEP_GOING;
-    struct bytebuf *insert = start_upload_sql(
-        upload, skips || upload->would_merge ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
-    sdb_client *client = upload->transfer->client;
-    sdb_client_statement statements[2];
-    sdb_client_query query = {.size = sizeof query, .statements = statements};
+    const bool ignores = upload->options.flags & SDB_IMPORT_KEEP_GOING || upload->would_merge;
+
+    bytebuf_add_quoted_text(
+        start_upload_sql(upload, ignores ? "INSERT OR IGNORE INTO " : "INSERT INTO "), upload->name,
+        '"');
+    add_uploaded_columns(upload);
+    return &upload->text;
+}
+
+/* Adds a statement to the last request. `params` may be NULL. */
+static sdb_status hold_statement(struct table_upload *upload, const struct bytebuf *text,
+                                 const struct bytebuf *params)
+{
+    if (text->failed) return SDB_NOMEM;
+    bytebuf_add(&upload->held, text->data, text->size + 1);
+    bytebuf_add(&upload->held, params ? params->data : "", params ? params->size + 1 : 1);
+    upload->held_count++;
+    if (upload->held.failed == BYTEBUF_FULL)
+        return FAIL(SDB_LIMIT, "the rows do not fit in one request");
+    return upload->held.failed ? SDB_NOMEM : SDB_OK;
+}
+
+static sdb_status hold_row_chunk(struct table_upload *upload)
+{
+    bytebuf_add_text(start_final_insert(upload), upload->values.data);
+    return hold_statement(upload, &upload->text, &upload->params);
+}
+
+static sdb_status send_held_statements(struct table_upload *upload)
+{
+    sdb_client_statement *statements = calloc(upload->held_count, sizeof *statements);
+    const sdb_client_query query = {.size = sizeof query, .statements = statements,
+                                    .count = upload->held_count};
+    const char *text = upload->held.data;
     sdb_status status;
 
-    bytebuf_add_quoted_text(insert, upload->name, '"');
-    add_uploaded_columns(upload);
-    if (*upload->staging) bytebuf_add_format(insert, "SELECT * FROM %s", upload->staging);
-    else bytebuf_add_text(insert, bytebuf_text(&upload->values));
-    if (insert->failed) return SDB_NOMEM;
-    if (upload->result.created)
-        statements[query.count++] = (sdb_client_statement){upload->create.data, NULL};
-    if (upload->sent_rows)
-        statements[query.count++] =
-            (sdb_client_statement){insert->data, *upload->staging ? NULL : upload->params.data};
-    if (!query.count) return SDB_OK;
-    progress_last(&upload->feedback.progress, "committing");
+    if (!statements) return SDB_NOMEM;
+    for (size_t i = 0; i < query.count; i++) {
+        const char *params = text + strlen(text) + 1;
+
+        statements[i] = (sdb_client_statement){text, *params ? params : NULL};
+        text = params + strlen(params) + 1;
+    }
     upload->is_committing = true;
-    TRY(upload->would_merge && !skips ? send_refusing_merges(upload, statements[0])
-                                      : sdb_client_send(client, &query));
-    for (size_t i = 0; i < query.count; i++) TRY(sdb_client_next_result(client));
-    status = sdb_client_next_row(client);
-    if (status != SDB_END) return status;
-    if (!upload->is_view) upload->result.rows = (uint64_t)sdb_client_changes(client);
+    status = upload->would_merge && !(upload->options.flags & SDB_IMPORT_KEEP_GOING)
+                 ? send_refusing_merges(upload, statements[0])
+                 : sdb_client_send(upload->transfer->client, &query);
+    free(statements);
+    if (status != SDB_LIMIT || !upload->is_scoped) return status;
+    return sdb__status_add(status, "a scoped token must send all rows in one request");
+}
+
+static sdb_status commit_uploaded_rows(struct table_upload *upload)
+{
+    sdb_client *client = upload->transfer->client;
+    uint64_t changes = 0;
+
+    if (*upload->staging) {
+        bytebuf_add_format(start_final_insert(upload), "SELECT * FROM %s", upload->staging);
+        TRY(hold_statement(upload, &upload->text, NULL));
+    }
+    if (!upload->held_count) return SDB_OK;
+    progress_last(&upload->feedback.progress, "committing");
+    TRY(send_held_statements(upload));
+    for (size_t i = 0; i < upload->held_count; i++) {
+        sdb_status status;
+
+        TRY(sdb_client_next_result(client));
+        status = sdb_client_next_row(client);
+        if (status != SDB_END) return status;
+        if (i || !upload->result.created) changes += (uint64_t)sdb_client_changes(client);
+    }
+    if (!upload->is_view) upload->result.rows = changes;
     upload->result.skipped += upload->sent_rows - upload->result.rows;
     return SDB_OK;
 }
@@ -230,14 +323,17 @@ static sdb_status upload_table(struct table_upload *upload)
 {
     sdb_status status;
 
+    TRY(read_token_scope(upload));
     TRY(load_scratch_table(upload));
+    if (upload->result.created) TRY(hold_statement(upload, &upload->create, NULL));
     (void)progress_end(&upload->feedback.progress);
     progress_begin(&upload->feedback.progress, "sending", PROGRESS_ROWS);
     status = sdb_stmt_step(upload->rows);
     while (status == SDB_OK) {
         status = encode_row_chunk(upload);
-        if (status == SDB_OK || (status == SDB_END && *upload->staging))
-            TRY(stage_row_chunk(upload));
+        if (status != SDB_OK && status != SDB_END) return status;
+        TRY(upload->is_scoped || (status == SDB_END && !*upload->staging)
+                ? hold_row_chunk(upload) : stage_row_chunk(upload));
     }
     return status == SDB_END ? commit_uploaded_rows(upload) : status;
 }
@@ -283,5 +379,6 @@ int remote_import_table(struct remote_transfer *transfer)
     bytebuf_done(&upload.values);
     bytebuf_done(&upload.params);
     bytebuf_done(&upload.text);
+    bytebuf_done(&upload.held);
     return done;
 }
