@@ -3,6 +3,7 @@
 import {postText, quoted, statementJson} from "./api.js";
 import {button, element} from "./dom.js";
 import {openForm} from "./form.js";
+import {isScoped} from "./scope.js";
 import {checkedJson, fromJson, isInteger, membersOf, splitJson, toText} from "./values.js";
 
 const FILE_BYTES_MAX = 16 << 20;
@@ -74,14 +75,15 @@ export async function importTable(table, text, file) {
     throw new Error("Two columns of the file have the same name.");
   const columns = isJson ? names
     : names.map((name, i) => `${name} ${csvType(rows.map((row) => row[i]))}`);
-  const batch = [statementJson(`CREATE TABLE IF NOT EXISTS ${quoted(table)}(${columns})`, [])];
+  const batch = isScoped() ? []
+    : [statementJson(`CREATE TABLE IF NOT EXISTS ${quoted(table)}(${columns})`, [])];
   for (let at = 0, step = Math.ceil(STATEMENT_VALUES / names.length); at < rows.length;) {
     const part = rows.slice(at, at += step);
     const tuples = part.map((row) => `(${row.map(() => "?")})`);
     batch.push(
       statementJson(`INSERT INTO ${quoted(table)}(${names}) VALUES ${tuples}`, part.flat()));
   }
-  await postText("v1/sql", `{"batch":[${batch}]}`);
+  if (batch.length) await postText("v1/sql", `{"batch":[${batch}]}`);
   return rows.length;
 }
 

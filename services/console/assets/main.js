@@ -5,7 +5,7 @@
  * A panel is {id, title, role, create}. create(section) fills the section once, and returns a
  * function that is called whenever the panel is shown. A new service adds its panel to PANELS.
  * It is listed if the server has a route under /v1/ID, or under its optional `route`, and if its
- * optional isOn() agrees.
+ * optional isOn() agrees. A scoped token gets only those in SCOPED_PANELS.
  */
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
@@ -35,6 +35,7 @@ import sql from "./panel_sql.js";
 import statements from "./panel_statements.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
+import {grantedNames, isScoped, setScope} from "./scope.js";
 
 const PANELS = {
   Data: [sql, keys, documents, graph, series, search, objects],
@@ -42,6 +43,9 @@ const PANELS = {
   Traffic: [services, balancer, gateway, links],
   Operations: [metrics, statements, cluster, shards, replication, archive, locks, tokens],
 };
+/* Each with the kind of grant that it needs. */
+const SCOPED_PANELS = new Map([[sql, ""], [keys, "keyspace"], [documents, "collection"],
+  [objects, "bucket"], [queues, "queue"], [topics, "topic"], [statements, ""]]);
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
@@ -90,10 +94,15 @@ function signOut(message) {
   showSignIn(message);
 }
 
+function isInScope(panel) {
+  const kind = SCOPED_PANELS.get(panel);
+  return !isScoped() || kind === "" || grantedNames(kind).length > 0;
+}
+
 async function availablePanels(role) {
   const {paths} = await getJson("v1/openapi.json");
   const routes = new Set(Object.keys(paths).map((path) => /^(?:\/v1)?\/([^/]*)/.exec(path)[1]));
-  const panels = Object.values(PANELS).flat().filter((panel) =>
+  const panels = Object.values(PANELS).flat().filter(isInScope).filter((panel) =>
     ROLES.indexOf(panel.role) <= ROLES.indexOf(role) && routes.has(panel.route ?? panel.id));
   /* After a failure other than a refusal the panel stays, and shows the error. */
   const states = await Promise.all(panels.map((panel) =>
@@ -106,7 +115,9 @@ async function start() {
     const me = await getJson("v1/whoami");
     byId("sign-in").hidden = true;
     byId("sign-out").hidden = !me.id;
-    byId("identity").textContent = `${me.id ? me.role : "no authentication"} · sdb ${me.version}`;
+    const rights = me.scope ? "scoped token" : me.id ? me.role : "no authentication";
+    byId("identity").textContent = `${rights} · sdb ${me.version}`;
+    setScope(me.scope);
     setTabs(await availablePanels(me.role));
   } catch (error) {
     if (error.status !== 401) showSignIn(error.message);

@@ -6,6 +6,7 @@ import {saveLines} from "./export.js";
 import {openForm} from "./form.js";
 import {importButton, readObjects} from "./import.js";
 import {resultTable} from "./results.js";
+import {grantedPrefix, isScoped} from "./scope.js";
 import {formatBytes, fromHex, toHex} from "./values.js";
 
 const PAGE = 100;
@@ -58,6 +59,8 @@ function create(section) {
     const turn = ++latest;
     setChoices(choice, (await getJson("v1/kv")).keyspaces);
     const keyspace = choice.value = wanted || choice.value;
+    if (!prefix.value)
+      prefix.value = show({key_base64: btoa(grantedPrefix("keyspace", keyspace))}, "key");
     const items = keyspace ? await scan(`&limit=${PAGE + 1}${after}`) : [];
     if (turn !== latest) return;
     const entries = items.slice(0, PAGE).map((item) => JSON.parse(item));
@@ -71,7 +74,10 @@ function create(section) {
     items.length > PAGE ? button("Next page", next) : "");
   });
 
-  choice.onchange = () => load();
+  choice.onchange = () => {
+    if (isScoped()) prefix.value = "";
+    load();
+  };
   section.append(searchBar("Find", load, labelled("Keyspace", choice), labelled("Prefix", prefix)),
     toolbar(button("New key", () => openEntry(section, choice.value, null, load)),
       importButton(section, "Keyspace", async (name, text) => {

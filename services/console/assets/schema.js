@@ -2,17 +2,28 @@
 /* schema.js: the schema browser: tables and views with their columns, indexes and triggers. */
 import {query, quoted} from "./api.js";
 import {element, errorLine} from "./dom.js";
+import {grantedNames, isScoped} from "./scope.js";
 
 const SHOWN_MAX = 500;
 
 /** @param {string} name @returns {Promise<{name: string, type: string, key: boolean}[]>} */
 export async function columnsOf(name) {
-  const result = await query("SELECT name, type, pk FROM pragma_table_info(?)", {params: [name]});
-  return result.rows.map(([column, type, pk]) => ({name: column, type, key: pk > 0}));
+  const result = await query(`PRAGMA table_info(${quoted(name)})`);
+  return result.rows.map(([, column, type, , , pk]) => ({name: column, type, key: pk > 0}));
+}
+
+/* A scoped token cannot read definitions. */
+async function grantedTables() {
+  const results = await Promise.all(
+    grantedNames("table").map((name) => query(`PRAGMA table_list(${quoted(name)})`)));
+  const types = new Map(results.flatMap(({rows}) => rows).map(([, name, type]) => [name, type]));
+  return Array.from(types, ([name, type]) =>
+    ({type: type === "view" ? type : "table", name, table: name, sql: ""}));
 }
 
 /** @returns {Promise<{type: string, name: string, table: string, sql: string}[]>} */
 export async function schemaObjects() {
+  if (isScoped()) return grantedTables();
   const result = await query("SELECT type, name, tbl_name, sql FROM sqlite_schema " +
     "WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY name COLLATE NOCASE");
   return result.rows.map(([type, name, table, sql]) => ({type, name, table, sql}));
@@ -50,10 +61,10 @@ export function schemaBrowser(editor) {
       ...attached.map((other) =>
         element("li", {}, link(other.name, () => editor.show(other.sql)), note(other.type))),
       element("li", {},
-        link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)} LIMIT 100;`)), " · ",
+        link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)} LIMIT 100;`)),
         ...object.type === "table"
-          ? [link("Edit", error.guard(() => editor.edit(object.name))), " · "] : [],
-        link("Definition", () => editor.show(object.sql))));
+          ? [" · ", link("Edit", error.guard(() => editor.edit(object.name)))] : [],
+        ...object.sql ? [" · ", link("Definition", () => editor.show(object.sql))] : []));
   }
 
   function entry(object) {

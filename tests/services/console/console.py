@@ -8,7 +8,7 @@ import re
 import shutil
 import sys
 
-from data_panels import MARKUP, use_data_panels
+from data_panels import MARKUP, use_data_panels, use_scoped_token
 from sdb_server import serve
 
 REPORT = """SELECT c.country, count(*) AS orders, round(sum(o.total), 2) AS revenue
@@ -369,6 +369,7 @@ def use_console(page, server):
         "SQL", "Keys", "Documents", "Graph", "Series", "Search", "Objects", "Queues", "Topics",
         "Events", "Jobs", "Sagas", "Notifications", "Services", "Balancer", "Links", "Metrics",
         "Statements", "Replication", "Locks"]
+    use_scoped_token(page, server)
     page.find("#sign-out").click()
     page.sign_in(server.token)
     page.find("nav a", "Tokens").click()

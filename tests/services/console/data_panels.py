@@ -142,6 +142,30 @@ def fuzz_readers(page):
     })()""") == "ok"
 
 
+def use_scoped_token(page, server) -> None:
+    """Runs after use_data_panels, on its data."""
+    server.sql("""CREATE TABLE "é: x"(n INTEGER); CREATE VIEW seen AS SELECT 1""")
+    scope = ("write:table:%C3%A9%3A%20X read:table:seen read:table:SEEN read:table:absent "
+             "read:keyspace:k:%FE read:collection:d")
+    page.find("#sign-out").click()
+    page.sign_in(server.request("POST", "/v1/tokens", {"name": "app", "scope": scope})["token"])
+    page.find("nav a", "SQL").click()
+    page.find("summary", "é: x").click()
+    assert page.texts("nav a") == ["SQL", "Keys", "Documents", "Statements"]
+    assert page.texts("aside summary") == ["é: x", "seen"]
+    drop(page, "é: x.csv", "n\n41\n")
+    page.find("details[open] button", "Edit").click()
+    edit(page, "41", "42")
+    finish(page, "Save")
+    assert server.sql('SELECT n FROM "é: x"') == [[42]]
+    page.find("nav a", "Keys").click()
+    page.find("td", r"\xfe")
+    page.screenshot("scoped")
+    page.find("nav a", "Documents").click()
+    page.find("td", str(BIG))
+    assert not any(page.texts("main .error"))
+
+
 def use_data_panels(page, server):
     page.driver.execute_cdp_cmd("Page.setDownloadBehavior",
                                 {"behavior": "allow", "downloadPath": os.path.abspath("saved")})
