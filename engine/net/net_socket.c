@@ -92,6 +92,19 @@ static sdb_status open_socket(const struct net_address *address, int type, int *
     return SDB_OK;
 }
 
+/* The kernel frees a killed process's io_uring, and so its port, shortly after it has exited. */
+static int bind_when_free(int fd, const struct sockaddr *address, socklen_t size)
+{
+    enum { ATTEMPTS = 100, PAUSE_NS = 10000000 };
+    int result = bind(fd, address, size);
+
+    for (int i = 1; result != 0 && errno == EADDRINUSE && i < ATTEMPTS; i++) {
+        sdb__clock_sleep_ns(PAUSE_NS);
+        result = bind(fd, address, size);
+    }
+    return result;
+}
+
 sdb_status sdb__socket_listen(struct net_listener *listener)
 {
     struct net_address *address = &listener->options.address;
@@ -103,7 +116,7 @@ sdb_status sdb__socket_listen(struct net_listener *listener)
     TRY(open_socket(address, is_stream ? SOCK_STREAM : SOCK_DGRAM, &fd));
     if ((is_stream && enable(fd, SOL_SOCKET, SO_REUSEADDR) != 0) ||
         (listener->options.reuse_port && enable(fd, SOL_SOCKET, SO_REUSEPORT) != 0) ||
-        bind(fd, &bound.any, size) != 0 || (is_stream && listen(fd, BACKLOG) != 0) ||
+        bind_when_free(fd, &bound.any, size) != 0 || (is_stream && listen(fd, BACKLOG) != 0) ||
         getsockname(fd, &bound.any, &size) != 0) {
         char text[NET_ADDRESS_TEXT_MAX];
         int error = errno;
