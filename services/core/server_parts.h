@@ -155,6 +155,7 @@ struct batcher {
     struct net_timer pause_timer;
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
     uint64_t start_ns; /* of the last batch */
+    sdb_txn *long_txn; /* of the write that runs on a worker */
     struct durable_wait wait;
     struct metric writes, batches;
 

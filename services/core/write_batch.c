@@ -26,6 +26,7 @@
 
 enum {
     BATCH_WRITES = 1024,
+    LOOP_LEAVES = 512, /* that the cursors of a write may visit, if it can leave the loop */
     LARGE_BATCH = 24,
     SHARED_ATTEMPTS = 3, /* later ones run alone */
     MAX_ATTEMPTS = 100
@@ -79,7 +80,7 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     write->server = server;
     write->attempts = write->fetches = 0;
     write->message = NULL;
-    write->is_confirmed = false;
+    write->is_confirmed = write->is_long = false;
     add_write(&batcher->queue, write);
     metric_add(&batcher->writes, 1);
     schedule(server);
@@ -299,9 +300,16 @@ static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *t
     const bool may_wait = write->fetches >= READS_MAX_FETCHES;
     enum reads_outcome outcome;
 
-    if (!may_wait) sdb__reads_begin(server, 0);
+    if (!may_wait) sdb__reads_begin(server, write->leave_loop ? LOOP_LEAVES : 0);
     write->status = write->run(write->context, txn);
     outcome = may_wait ? READS_DONE : sdb__reads_end(server);
+    if (write->leave_loop &&
+        (outcome == READS_TOO_LONG || write->status == WRITE_TOO_LONG ||
+         (outcome == READS_NEED_DISK && write->fetches + 1 == READS_MAX_FETCHES))) {
+        write->is_long = true;
+        add_write(&server->parts->batcher.repeated, write);
+        return false;
+    }
     if (outcome == READS_DONE) return true;
     write->fetches += outcome == READS_NEED_DISK;
     write->status = sdb__reads_retry(server, resume_write, write);
@@ -341,8 +349,46 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
     do {
         TRY(run_write(server, take_write(queue), txn));
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
-             ++count < BATCH_WRITES);
+             !queue->first->is_long && ++count < BATCH_WRITES);
     return SDB_OK;
+}
+
+static void run_long_write(void *context)
+{
+    const sdb_server *server = context;
+    const struct batcher *batcher = &server->parts->batcher;
+    struct server_write *write = batcher->running.first;
+
+    write->status = write->run(write->context, batcher->long_txn);
+    if (write->status != SDB_OK) write->message = sdb__mem_strdup(server->allocator, sdb_errmsg());
+}
+
+static void after_long_write(void *context)
+{
+    sdb_server *server = context;
+    const struct batcher *batcher = &server->parts->batcher;
+    const sdb_status status = batcher->running.first->status;
+
+    if (status == SDB_OK) {
+        commit_batch(server, batcher->long_txn);
+        return;
+    }
+    sdb_txn_abort(batcher->long_txn);
+    if (status == SDB_CONFLICT) retry_batch(server, FAIL(status, "the write keeps conflicting"));
+    else finish_batch(server, SDB_OK);
+}
+
+static sdb_status start_long_write(sdb_server *server, sdb_txn *txn)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    struct server_write *write = take_write(&batcher->queue);
+
+    add_write(&batcher->running, write);
+    sdb__mem_free(server->allocator, write->message);
+    write->message = NULL;
+    batcher->long_txn = txn;
+    TRY(write->leave_loop(write->context));
+    return sdb__job_spawn(server, run_long_write, after_long_write, server);
 }
 
 static void unblock_batches(void *context)
@@ -384,7 +430,10 @@ static void start_batch(void *context)
     }
     status = begin_batch(server, &txn);
     if (batcher->is_blocked) return;
-    if (status == SDB_OK) {
+    if (status == SDB_OK && batcher->queue.first->is_long) {
+        status = start_long_write(server, txn);
+        if (status == SDB_OK) return;
+    } else if (status == SDB_OK) {
         status = run_writes(server, txn);
     } else {
         batcher->running = batcher->queue;

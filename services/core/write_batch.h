@@ -13,7 +13,9 @@
 
 #include "services/core/service.h"
 
-/* The caller owns the memory, sets the first three fields, and keeps it until `done` is called. */
+#define WRITE_TOO_LONG SDB_TIMEOUT
+
+/* The caller owns the memory, sets the public fields, and keeps it until `done` is called. */
 struct server_write {
     /*
      * Reads and changes the database through `txn`, which is serializable. It must close its
@@ -29,13 +31,18 @@ struct server_write {
      */
     void (*done)(void *context, sdb_status status);
     void *context;
+    /*
+     * Optional. With it, a `run` that reads many pages or returns WRITE_TOO_LONG is undone. This is
+     * then called on the loop, and `run` on a worker, alone, while later writes wait.
+     */
+    sdb_status (*leave_loop)(void *context);
 
     struct server_write *next; /* private from here on */
     sdb_status status;
     char *message;
     sdb_server *server;
     unsigned attempts, fetches;
-    bool is_confirmed;
+    bool is_confirmed, is_long;
 };
 
 /* Queues the write. `done` is called once, never before this returns. It cannot be cancelled. */
