@@ -6,7 +6,7 @@ LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS) $(SERV
 SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS) \
   $(UTF8PROC_CFLAGS) $(STEMMER_CFLAGS) $(GEOS_CFLAGS) $(ZLIB_CFLAGS) $(PCRE2_CFLAGS) \
   $(BROTLI_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS) $(EXPAT_CFLAGS) $(ISAL_CFLAGS) \
-  $(NGHTTP2_CFLAGS) $(GUMBO_CFLAGS) $(PNG_CFLAGS) $(TURBOJPEG_CFLAGS) $(ZIP_CFLAGS)
+  $(NGHTTP2_CFLAGS) $(GUMBO_CFLAGS) $(PNG_CFLAGS) $(TURBOJPEG_CFLAGS) $(ZIP_CFLAGS) $(LUA_CFLAGS)
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
@@ -145,7 +145,7 @@ $(TEST_LIBRARY_USERS): | libsdb-test.so
 $(eval $(filter tests/%,$(TEST_LIBRARY_USERS)): private LDFLAGS += $$(TEST_LDFLAGS))
 
 # ---- the server library: the network layer and the services ------------------------------------
-SERVER_LIBS = $(LZ4_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) \
+SERVER_LIBS = $(LZ4_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(LUA_LIBS) \
   $(PTHREAD_LIBS) -lm
 SERVER_LDADD = -L. -lsdb-server-test $(LDADD) $(SERVER_LIBS)
 SERVER_STATIC_LDADD = services/libservices.la engine/net/libnet.la libsdb-internal.la $(SERVER_LIBS)

@@ -152,6 +152,9 @@ SDB_OPTIONAL([GUMBO], [gumbo], [gumbo >= 0.10], [], [], [], [libgumbo-dev],
 SDB_OPTIONAL([PNG], [png], [libpng16], [], [], [], [libpng-dev], [thumbnails of PNG images])
 SDB_OPTIONAL([TURBOJPEG], [turbojpeg], [libturbojpeg >= 2.0], [], [], [], [libturbojpeg0-dev],
   [thumbnails of JPEG images])
+# The server links Lua, because its modules expect to find it in the process.
+SDB_OPTIONAL([LUA], [lua], [lua5.1], [], [], [], [liblua5.1-0-dev],
+  [scripts in the Redis protocol])
 have_server=no
 AS_IF([test "$have_OPENSSL$have_ZLIB" != yesyes], [SDB_DROP_FEATURE([server], [OpenSSL and zlib])])
 SDB_OUTPUT_FEATURES
@@ -350,6 +353,7 @@ sdb $VERSION
   erasure coding    $have_ISAL (ISA-L)
   gRPC              $have_NGHTTP2 (nghttp2)
   HTML              $have_GUMBO (gumbo)
+  Redis scripts     $have_LUA (Lua 5.1)
   thumbnails        $have_PNG, $have_TURBOJPEG (libpng, TurboJPEG)
   web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests

@@ -56,8 +56,10 @@ SDB_FEATURE([server], [archive document graph series], [engine/net services/core
   service:query service:prepared service:docs service:series service:crdt service:clocks
   service:system service:live service:outbound tool:server tool:cluster], [], [serve token s3
   statements cluster replica url:http])
-SDB_FEATURE([redis], [server topics], [services/protocols/resp tools/commands/protocols/resp],
-  [service:resp tool:resp], [], [serve:--resp])
+SDB_FEATURE([redis], [server topics geo], [services/protocols/resp services/protocols/resp/types
+  services/protocols/resp/admin services/protocols/resp/script services/protocols/resp/import
+  services/protocols/resp/sql tools/commands/protocols/resp],
+  [sql:redis service:resp tool:resp], [redis_keys redis_members], [serve:--resp])
 SDB_FEATURE([libsql], [server], [services/protocols/hrana], [service:hrana])
 SDB_FEATURE([sync], [], [services/replication/multileader/store
   services/replication/multileader/http tools/commands/replication/multileader], [service:sync

@@ -20,6 +20,7 @@ static const char import_details[] =
     "(.csv .tsv .json .jsonl .ndjson .txt .dump .sqlite .db). SOURCE - is standard input.\n"
     "FILE may be the URL of a server, except for graphs, dumps and SQLite files.\n"
     "SOURCE may be s3://BUCKET/KEY; the AWS_* environment variables select the store.\n"
+    "SOURCE redis://HOST[:PORT][/DATABASE] or rediss:// copies the keys of a running Redis.\n"
     "  csv, tsv  The first row names the columns. The key is the --key column (default: the\n"
     "            first). The value is the --value column, or a JSON object of the others.\n"
     "  jsonl     The key is the --key field; the value is the --value field or the whole\n"

@@ -6,36 +6,56 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
+#include "services/kinds/redis_format.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
-
-#define REDIS_PREFIX "sdb/resp1/"
-
-enum { REDIS_HASH = 'h', REDIS_LIMITER = 't', REDIS_HASH_BYTES = 16 };
 
 static sdb_status list_redis_keys(struct kind_scope *scope)
 {
-    TRY(sdb__kind_list_names(scope, (sdb_slice){&(char){REDIS_HASH}, 1}));
-    return sdb__kind_list_names(scope, (sdb_slice){&(char){REDIS_LIMITER}, 1});
+    TRY(sdb__kind_list_names(scope, (sdb_slice){&(char){RESP_TAG_HEADER}, 1}));
+    return sdb__kind_list_names(scope, (sdb_slice){&(char){RESP_TAG_LIMITER}, 1});
 }
 
 static sdb_status list_redis_keys_of(struct kind_scope *scope, const char *owner)
 {
-    const char *space = sdb_keyspace_name(scope->keyspace) + strlen(REDIS_PREFIX);
+    const char *space = sdb_keyspace_name(scope->keyspace) + strlen(RESP_PRIVATE_PREFIX);
 
     return strcmp(space, owner) == 0 ? list_redis_keys(scope) : SDB_OK;
 }
 
-static sdb_status check_redis_key(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+static sdb_status check_redis_section(struct kind_scope *scope, uint64_t id, unsigned section,
+                                      uint64_t expected)
 {
-    (void)scope;
-    if (kind_tag(key) != REDIS_HASH || (value.size == REDIS_HASH_BYTES && get_u64(value.data)))
-        return SDB_OK;
-    return FAIL(SDB_CORRUPT, "the header of a Redis hash is damaged");
+    uint8_t prefix[RESP_MEMBER_PREFIX_SIZE];
+    uint64_t count;
+
+    resp_put_member_prefix(prefix, id, section);
+    TRY(sdb_count(scope->txn, scope->keyspace, &(sdb_range){.prefix = {prefix, sizeof prefix}},
+                  &count));
+    if (count == expected) return SDB_OK;
+    return FAIL(SDB_CORRUPT, "a Redis key has %llu entries where its header says %llu",
+                (unsigned long long)count, (unsigned long long)expected);
 }
 
+static sdb_status check_redis_key(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    struct resp_entry entry;
+
+    if (kind_tag(key) != RESP_TAG_HEADER) return SDB_OK;
+    if (!resp_decode_header(key, value, &entry))
+        return FAIL(SDB_CORRUPT, "the header of a Redis hash, list, set or bitmap is damaged");
+    if (!entry.id || entry.type == RESP_STRING) return SDB_OK;
+    if (entry.type == RESP_SORTED_SET)
+        TRY(check_redis_section(scope, entry.id, RESP_SECTION_SCORES, entry.count));
+    if (entry.height) TRY(check_redis_section(scope, entry.id, entry.height, entry.first));
+    return check_redis_section(scope, entry.id, RESP_SECTION_MEMBERS, entry.count);
+}
+
+/* The name is older than the lists, sets and bitmaps that it also covers. */
 const struct data_kind sdb__kind_redis = {
-    KIND_FACTS("redis-hashes"), .keyspaces = KIND_NAMES(REDIS_PREFIX), .list = list_redis_keys,
-    .list_keys_of = list_redis_keys_of, .check = check_redis_key};
+    KIND_FACTS("redis-hashes"), .keyspaces = KIND_NAMES(RESP_PRIVATE_PREFIX),
+    .list = list_redis_keys, .list_keys_of = list_redis_keys_of, .check = check_redis_key};
+const struct data_kind sdb__kind_redis_scripts = {KIND_FACTS("redis-scripts"),
+                                                  .keyspaces = KIND_NAMES(RESP_SHARED_KEYSPACE)};
 
 /* The file has only the catalog, which lists them even on a member without shard files. */
 const struct data_kind sdb__kind_shards = {
@@ -85,5 +105,5 @@ const struct sql_feature sdb__feature_server_data = {
     .kinds = FEATURE_KINDS(&sdb__kind_redis, &sdb__kind_shards, &sdb__kind_tokens,
         &sdb__kind_leaderless, &sdb__kind_influx, &sdb__kind_locks, &sdb__kind_discovery,
         &sdb__kind_balancer, &sdb__kind_gateway, &sdb__kind_search, &sdb__kind_chat,
-        &sdb__kind_server),
+        &sdb__kind_server, &sdb__kind_redis_scripts),
 };

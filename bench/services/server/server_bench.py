@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares `sdb serve` with Redis, nginx and ws on loopback. usage: server_bench.py SDB [SCALE]
+"""Compares `sdb serve` with Redis, nginx and ws on loopback.
+usage: server_bench.py SDB [SCALE [types]]
 
 The cost of a request is the user and system time of the server's process, with all its threads and
 finished children, divided by the number of requests. sdb runs with authentication on.
@@ -16,6 +17,7 @@ import tempfile
 import time
 from typing import Callable, Iterator, NamedTuple, Optional
 
+from cluster_harness import Redis
 from sdb_server import Server, serve
 
 SDB = sys.argv[1]
@@ -85,10 +87,19 @@ def peer_server(port: int, *command: object) -> Iterator[int]:
         process.wait()
 
 
+COMMANDS = {
+    "lrange": ["lrange", "mylist", "0", "99"],
+    "script": ["eval", "local n = redis.call('incr', KEYS[1]) "
+               "if n == 1 then redis.call('expire', KEYS[1], 600) end return n",
+               "1", "n:__rand_int__"],
+}
+
+
 def redis_load(port: int, token: str, test: str, count: int, clients: int, pipeline: int) -> int:
     count = int(count * SCALE)
-    text = output("redis-benchmark", "-p", port, "-a", token, "-t", test, "-n", count, "-c", clients,
-                  "-P", pipeline, "-r", KEYS, "-d", len(VALUE), "-q")
+    work = COMMANDS.get(test, ["-t", test])
+    text = output("redis-benchmark", "-p", port, "-a", token, "-n", count, "-c", clients,
+                  "-P", pipeline, "-r", KEYS, "-d", len(VALUE), "-q", *work)
     assert "requests per second" in text and "Error from server" not in text, text
     return count
 
@@ -107,6 +118,32 @@ def bench_resp(durability: str, cases: list[tuple[str, str, int, int, int]]) -> 
         ours, theirs = (int(output("redis-cli", "-p", at, "--no-auth-warning", "-a", server.token,
                                    "dbsize")) for _, at in sides)
         assert theirs > 0 and abs(ours - theirs) < 0.05 * theirs, (ours, theirs)
+
+
+def bench_types() -> None:
+    tests = [("LPUSH", "lpush"), ("LRANGE of 100", "lrange"), ("LPOP", "lpop"), ("SADD", "sadd"),
+             ("ZADD", "zadd"), ("ZPOPMIN", "zpopmin"), ("a script", "script")]
+    bench_resp("everysec", [(name + suffix, test, 100000, 50, depth)
+                            for suffix, depth in (("", 1), (", 16 pipelined", 16))
+                            for name, test in tests])
+
+
+def bench_large_set() -> None:
+    """Prints the server's peak memory after it has loaded and queried a large sorted set."""
+    members = int(10**7 * SCALE) // 100 * 100
+    with serve(SDB, "--no-auth", "--cache", "64M", "--set", "durability=everysec",
+               database="large.sdb") as server:
+        client = Redis(f"127.0.0.1:{server.resp_port}", None, 600)
+        for start in range(0, members, 100):
+            pairs = (word for i in range(start, start + 100) for word in (i, f"m{i:08}"))
+            client.call("ZADD", "large", *pairs)
+        for rank in range(0, members, 997):
+            assert client.call("ZRANK", "large", f"m{rank:08}") == rank
+            assert client.call("ZRANGE", "large", rank, rank) == [f"m{rank:08}"]
+        with open(f"/proc/{server.process.pid}/status") as status:
+            peak = next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
+    print(f"\na sorted set of {members:,} members, 64 MiB cache: "
+          f"{peak * 1024 / 1e6:.0f} MB at most")
 
 
 def http_load(url: str, token: Optional[str]) -> int:
@@ -184,6 +221,10 @@ def main() -> None:
     os.environ["PATH"] += ":/usr/sbin"
     print("| request | peer | sdb CPU µs | peer CPU µs | ratio | sdb per s | peer per s | ratio |")
     print("|---|---|--:|--:|--:|--:|--:|--:|")
+    if sys.argv[3:] == ["types"]:
+        bench_types()
+        bench_large_set()
+        return
     if has("redis-server", "redis-benchmark", "redis-cli"):
         bench_resp("everysec", [("SET", "set", 300000, 50, 1), ("GET", "get", 300000, 50, 1),
                                 ("SET, 16 pipelined", "set", 1600000, 50, 16),

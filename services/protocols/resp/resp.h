@@ -3,6 +3,8 @@
 #ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_H
 #define SDB_SERVICES_PROTOCOLS_RESP_RESP_H
 
+#include <stdatomic.h>
+
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "services/messaging/topic/store/topic_store.h"
@@ -11,7 +13,9 @@
 #include "services/core/metrics.h"
 #include "services/core/topics.h"
 #include "services/core/wakeup.h"
+#include "services/core/write_batch.h"
 #include "services/cluster/peer/fanout.h"
+#include "services/protocols/resp/resp_config.h"
 #include "services/protocols/resp/resp_parse.h"
 #include "services/protocols/resp/resp_reply.h"
 
@@ -21,7 +25,7 @@ enum {
     RESP_NAME_MAX = 1024,         /* of a channel, a pattern or a client */
     RESP_SUBSCRIPTIONS_MAX = 10000, /* channels, and also watched keys, of one connection */
     RESP_PATTERNS_MAX = 1000,     /* of the whole server, because PUBLISH tries each */
-    RESP_COMMAND_SLOTS = 512,
+    RESP_COMMAND_SLOTS = 1024,
     RESP_BATCH_REPLY_BYTES = 256 * 1024 /* no more pipelined commands join a transaction */
 };
 
@@ -33,6 +37,9 @@ enum {
 #define RESP_BAD_EXPIRY "ERR invalid expire time in '%s' command"
 #define RESP_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
 
+/* A command on the event loop returns this to start again on a worker. */
+#define RESP_TOO_LONG WRITE_TOO_LONG
+
 extern const struct service sdb__service_resp;
 
 struct resp_blocked; /* resp_blocking.c */
@@ -43,7 +50,9 @@ struct resp_connection {
     struct resp_service *service;
     struct resp_connection *next, **link;
     struct net_stream *stream; /* NULL once it has closed */
-    uint64_t id;
+    uint64_t id, accepted_ns, active_ns;
+    const struct resp_command *last_command;
+    struct resp_tracker *tracker; /* NULL without CLIENT TRACKING */
     char *name;
     char *space; /* the selected keyspace; NULL for database 0 */
     struct credential credential;
@@ -68,22 +77,50 @@ struct resp_connection {
     struct subscriber channels, patterns, watched;
 };
 
+/* resp_upkeep.c */
+struct resp_upkeep {
+    struct net_timer timer;
+    uint64_t due_ms, sweep_ms; /* of the timer; the earliest time of the next sweep */
+    struct server_write write;
+    struct buffer messages;
+    /* As in struct resp_service, but of the writes that have ended. */
+    bool must_remeasure;
+    uint64_t next_expiry_ms;
+    struct buffer changed;
+    bool is_busy, is_behind, is_stopped;
+    sdb_status last_status;
+};
+
 struct resp_service {
     sdb_server *server;
+    struct resp_service *origin; /* of a copy for a worker (resp_scratch.c); otherwise NULL */
     struct net_listener *listener;
     struct resp_connection *connections;
     uint64_t last_id, started_ns;
 
     const char *keyspace; /* the name of database 0 */
-    size_t max_request, max_backlog;
-    uint64_t timeout_ns;
+    size_t max_request, max_backlog, script_memory;
+    uint64_t timeout_ns, script_timeout_ns;
+    bool chunks_strings;
+    struct resp_config config;
 
     const struct resp_command *commands[RESP_COMMAND_SLOTS]; /* a hash table */
     struct topics channels, patterns;
     struct topics watched; /* named by the digest of a keyspace and a key */
     struct resp_scans *scans;
+    struct resp_scripts *scripts;
+    struct resp_tracking *tracking; /* NULL unless a connection tracks */
+    struct resp_eviction *eviction; /* NULL unless this is the leader, and has a size limit */
+    bool is_full;
+    atomic_uint_fast64_t long_scripts, script_kills;
+    struct resp_upkeep upkeep;
 
-    struct net_link blocked; /* the commands that wait for stream entries, oldest first */
+    /* What running writes leave for sdb__resp_after_write. */
+    bool may_unblock, is_config_stale, must_remeasure;
+    uint64_t next_expiry_ms;
+    struct buffer changed; /* keys, for the size limit */
+
+    struct net_link blocked; /* the commands that wait for data, oldest first */
     struct net_timer block_timer;
     struct wakeup wakeup;
 
@@ -91,10 +128,12 @@ struct resp_service {
     struct resp_connection stand_in; /* the connection that the commands of a write see */
     struct resp_request request;
     struct resp_reply reply;
-    struct buffer key, value;
+    struct buffer key, value, name, bound;
+    struct arena arena; /* until the command ends */
+    uint64_t random;
     struct buffer messages; /* published in the running transaction */
 
-    struct metric connection_count, command_count, dropped_count, blocked_count;
+    struct metric connection_count, command_count, dropped_count, blocked_count, evicted_count;
 };
 
 /* One transaction, and the command that is running in it. */
@@ -114,6 +153,8 @@ struct resp_call {
     bool has_selected;
     sdb_keyspace *keyspaces[2]; /* by enum resp_part; NULL if it does not exist */
     bool is_open[2];
+    bool is_rearranging; /* it adds no data, so the size limit does not apply */
+    bool has_joined;     /* APPEND has left its plain string in service->value */
     struct topic_store topics;
     bool has_topics;
     /* The stream of the last XADD, for the next one. Any other use of a stream clears the size. */
@@ -130,10 +171,19 @@ enum {
     RESP_SESSION = 1 << 4,    /* changes the connection, so it cannot be batched or retried */
     RESP_IMMEDIATE = 1 << 5,  /* runs at once inside MULTI */
     RESP_SUBSCRIBED = 1 << 6, /* allowed on a RESP2 connection that has subscriptions */
-    RESP_CURSOR = 1 << 7,     /* uses state of this node, so it does not join a pipelined write */
+    RESP_CURSOR = 1 << 7,     /* uses state of this node, so it shares no pipelined write */
     RESP_MAY_READ = 1 << 8,   /* WATCH and EXEC, which begin their own transaction */
     RESP_MAY_BLOCK = 1 << 9,
     RESP_CONTAINER = 1 << 10, /* has only subcommands, so COMMAND reports no flags */
+    /* Its subcommands are entries of their own, named as in "config|get". */
+    RESP_SUBCOMMANDS = 1 << 11 | RESP_CONTAINER,
+    /* That argument gives the number of keys after it. `first_key` may name one more. */
+    RESP_KEY_COUNT_AT_1 = 1 << 12,
+    RESP_KEY_COUNT_AT_2 = 1 << 13,
+    RESP_SCRIPT = 1 << 14,
+    RESP_NO_SCRIPT = 1 << 15,  /* a script cannot call it */
+    RESP_NEEDS_LOOP = 1 << 16, /* it cannot run on a worker, nor in a script */
+    RESP_BLOCKING_POP = RESP_WRITE | RESP_MAY_BLOCK
 };
 
 /*
@@ -154,7 +204,30 @@ extern const struct resp_command sdb__resp_string_commands[], sdb__resp_counter_
     sdb__resp_key_commands[], sdb__resp_hash_commands[], sdb__resp_scan_commands[],
     sdb__resp_multi_commands[], sdb__resp_pubsub_commands[], sdb__resp_session_commands[],
     sdb__resp_info_commands[], sdb__resp_entry_commands[], sdb__resp_xread_commands[],
-    sdb__resp_group_commands[], sdb__resp_pending_commands[];
+    sdb__resp_group_commands[], sdb__resp_pending_commands[], sdb__resp_list_commands[],
+    sdb__resp_set_commands[], sdb__resp_zset_commands[], sdb__resp_zset_range_commands[],
+    sdb__resp_algebra_commands[], sdb__resp_sampling_commands[], sdb__resp_sort_commands[],
+    sdb__resp_bitmap_commands[], sdb__resp_hyperloglog_commands[], sdb__resp_geo_commands[],
+    sdb__resp_geo_search_commands[], sdb__resp_copy_commands[], sdb__resp_script_commands[],
+    sdb__resp_config_commands[], sdb__resp_client_commands[], sdb__resp_tracking_commands[];
+
+static inline bool resp_is_stream_command(const struct resp_command *command)
+{
+    return command->name[0] == 'x';
+}
+
+/* Whether one connection may see and close another. */
+static inline bool resp_may_manage(const struct resp_connection *c,
+                                   const struct resp_connection *other)
+{
+    return (c->credential.role == SDB_ROLE_ADMIN && !c->credential.is_scoped) ||
+           c->credential.token_id == other->credential.token_id;
+}
+
+static inline void resp_expect_expiry(struct resp_service *service, uint64_t expiry_ms)
+{
+    if (expiry_ms < service->next_expiry_ms) service->next_expiry_ms = expiry_ms;
+}
 
 static inline bool resp_arity_fits(const struct resp_command *command, size_t count)
 {
@@ -166,12 +239,33 @@ static inline bool resp_arity_fits(const struct resp_command *command, size_t co
 /* A wait has ended: frees the connection if it has closed, and otherwise lets it go on. */
 void sdb__resp_wake(struct resp_connection *connection);
 
+/* Fails unless the keyspace of database 0 has a usable name. */
+sdb_status sdb__resp_check_keyspace(const struct resp_service *service);
+
+/* resp_scratch.c */
+
+void sdb__resp_init_scratch(struct resp_service *service);
+/* Frees the scratch buffers that are larger than `max_size`, and with 0 all scratch memory. */
+void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size);
+/* Returns a service for commands on a worker, or NULL without memory. */
+struct resp_service *sdb__resp_detach(struct resp_service *service);
+/* On the loop: hands its results to the original, and frees it. NULL is allowed. */
+void sdb__resp_rejoin(struct resp_service *detached);
+
+/* resp_upkeep.c */
+
+void sdb__resp_start_upkeep(struct resp_service *service);
+void sdb__resp_stop_upkeep(struct resp_service *service);
+void sdb__resp_follow_leadership(void *state, bool is_leader);
+/* After the outcome of a write that ran on this node. */
+void sdb__resp_after_write(struct resp_service *service);
+
 /* resp_commands.c */
 
 void sdb__resp_index_commands(struct resp_service *service);
-/* Returns NULL for an unknown name. */
-const struct resp_command *sdb__resp_find_command(const struct resp_service *service,
-                                                  sdb_slice name);
+/* Finds the command, or its subcommand. Returns NULL for an unknown name. */
+const struct resp_command *sdb__resp_resolve(const struct resp_service *service,
+                                             const sdb_slice *args, size_t count);
 sdb_status sdb__resp_wrong_arity(struct resp_call *call);
 sdb_status sdb__resp_unknown_subcommand(struct resp_call *call);
 
@@ -192,6 +286,17 @@ sdb_status sdb__resp_reply_failure(struct resp_service *service, sdb_status stat
 
 /* For a command whose arity fits. SDB_DENIED: the token's scope does not allow it. */
 sdb_status sdb__resp_check_scope(struct resp_call *call);
+/* The same for a key that only the running command knows. It replies, and returns RESP_REFUSED. */
+sdb_status sdb__resp_require_key(struct resp_call *call, sdb_slice key, bool writes);
+
+/* resp_strings.c */
+
+/*
+ * After a command: if it was APPEND, also runs the APPENDs to the same key at offset *at, so that
+ * the string is stored once for all of them. Adds their number to *count.
+ */
+sdb_status sdb__resp_join_appends(struct resp_call *call, sdb_slice commands, size_t *at,
+                                  size_t *count);
 
 /* resp_write.c */
 
@@ -218,6 +323,10 @@ sdb_status sdb__resp_start_blocking(struct resp_call *call);
 bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply);
 /* Ends a wait as if it had timed out. It may call sdb__resp_wake. */
 void sdb__resp_unblock(struct resp_connection *connection);
+/* The same in a later task. */
+void sdb__resp_time_out(struct resp_connection *connection);
+/* For a pop: refuses a wrong timeout if it is a blocking one. */
+sdb_status sdb__resp_check_timeout(struct resp_call *call);
 /* The context is the service. */
 void sdb__resp_retry_blocked(void *context);
 
@@ -229,11 +338,14 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
 void sdb__resp_discard(struct resp_connection *connection);
 /* Compares the keys with what WATCH has recorded. SDB_END: one has changed. */
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches);
-/* Fails the EXEC of each connection that watches this key. */
+/* Notes a change of a key, for WATCH, for tracking and for the size limit. */
 void sdb__resp_touch(struct resp_call *call, sdb_slice key);
 
 /* resp_pubsub.c */
 
+/* Adds a message on the channel `prefix` + `name` to those of the running transaction. */
+sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix, sdb_slice name,
+                                 sdb_slice payload);
 /* Sends the messages of a transaction that has committed, also to the other nodes. */
 void sdb__resp_deliver(struct resp_service *service, sdb_slice messages);
 /* Sends one message to the subscribers of this node. The context is the service. */
@@ -253,13 +365,40 @@ bool sdb__resp_is_space_name(sdb_slice name);
 /* Database 0 is the keyspace of the setting resp.keyspace, and the others add "-1" and so on. */
 void sdb__resp_database_name(const struct resp_service *service, int number,
                              char out_name[RESP_SPACE_NAME_MAX + 1]);
+/* The reverse; -1 for any other keyspace. */
+int sdb__resp_database_number(const struct resp_service *service, const char *name);
 /* Makes a keyspace the connection's selected one. */
 sdb_status sdb__resp_select(struct resp_connection *connection, sdb_slice name);
 /* Switches the running transaction to another keyspace. */
 void sdb__resp_use_space(struct resp_call *call, const char *name);
+void sdb__resp_use_database(struct resp_call *call, int number);
+
+/* For a command that visits other keyspaces. */
+struct resp_selection {
+    char space[RESP_SPACE_NAME_MAX + 1];
+    bool has_selected;
+};
+
+static inline struct resp_selection resp_selection_of(const struct resp_call *call)
+{
+    struct resp_selection selection = {.has_selected = call->has_selected};
+
+    memcpy(selection.space, call->space, sizeof selection.space);
+    return selection;
+}
+
+void sdb__resp_restore_selection(struct resp_call *call, const struct resp_selection *selection);
 
 /* resp_scan.c */
 
 void sdb__resp_free_scans(struct resp_service *service);
+
+/* admin/resp_clients.c */
+
+struct resp_connection *sdb__resp_find_connection(const struct resp_service *service, uint64_t id);
+
+/* script/script_state.c */
+
+void sdb__resp_free_scripts(struct resp_service *service);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resp_blocking.c: the BLOCK option of XREAD and XREADGROUP.
+ * resp_blocking.c: the blocking pops, and the BLOCK option of XREAD and XREADGROUP.
  *
  * A blocked connection keeps a copy of its command, and tries it again after commits, for as long
- * as the reply would be a null array. It waits on its own node. XREADGROUP goes to the leader as an
- * ordinary write: once at first, and then only when this node has an entry that it could take.
+ * as the reply would be null. It waits on its own node. A command that writes goes to the leader as
+ * an ordinary write: once at first, and then only when this node has something that it could take.
  * Connections are tried in the order in which they blocked.
  */
 #include "index/model/model.h"
@@ -26,17 +26,34 @@ struct resp_blocked {
     uint8_t command[];
 };
 
+static bool asks_to_block(struct resp_call *call, uint64_t *out_timeout_ms)
+{
+    if (!(call->command->flags & RESP_MAY_BLOCK)) return false;
+    if (resp_is_stream_command(call->command)) return sdb__xread_blocks(call, out_timeout_ms);
+    return resp_arity_fits(call->command, call->count) &&
+           !sdb__resp_pop_timeout(call, out_timeout_ms);
+}
+
 bool sdb__resp_blocks(struct resp_call *call)
 {
     uint64_t timeout_ms;
 
-    return call->command->flags & RESP_MAY_BLOCK && !call->connection->has_hung_up &&
-           sdb__xread_blocks(call, &timeout_ms);
+    return !call->connection->has_hung_up && asks_to_block(call, &timeout_ms);
+}
+
+sdb_status sdb__resp_check_timeout(struct resp_call *call)
+{
+    uint64_t timeout_ms;
+    const char *error =
+        call->command->flags & RESP_MAY_BLOCK ? sdb__resp_pop_timeout(call, &timeout_ms) : NULL;
+
+    return error ? REFUSE(call, "%s", error) : SDB_OK;
 }
 
 static bool is_null_reply(sdb_slice reply)
 {
-    return topic_text_is(reply, "*-1\r\n") || topic_text_is(reply, "_\r\n");
+    return topic_text_is(reply, "*-1\r\n") || topic_text_is(reply, "_\r\n") ||
+           topic_text_is(reply, "$-1\r\n");
 }
 
 bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply)
@@ -72,6 +89,36 @@ static void on_block_timeout(void *connection)
     sdb__resp_unblock(connection);
 }
 
+void sdb__resp_time_out(struct resp_connection *connection)
+{
+    sdb__timer_start(connection->service->server->loop, &connection->blocked->timeout, 0);
+}
+
+/* Replies with null if the pop would. */
+static sdb_status predict_pop(struct resp_call *call)
+{
+    const enum resp_type type = call->command->name[1] == 'z' ? RESP_SORTED_SET : RESP_LIST;
+    struct resp_entry entry;
+    struct resp_keys keys;
+
+    if (!sdb__resp_find_keys(call, &keys)) return SDB_OK;
+    if (call->command->last_key == 2) keys.end--; /* a destination */
+    for (size_t i = keys.first; i < keys.end; i++) {
+        TRY(sdb__resp_find(call, call->args[i], &entry));
+        if (entry.type == type) return SDB_OK;
+    }
+    return sdb__reply_null_array(call->reply);
+}
+
+/* Writes the command itself as the reply. */
+static sdb_status echo_command(struct resp_call *call)
+{
+    if (resp_is_stream_command(call->command)) return sdb__xread_pin_ids(call);
+    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, call->count));
+    for (size_t i = 0; i < call->count; i++) TRY(sdb__reply_bulk(call->reply, call->args[i]));
+    return SDB_OK;
+}
+
 static sdb_slice reply_of(const struct resp_service *service)
 {
     return (sdb_slice){service->reply.bytes.data, service->reply.bytes.size};
@@ -88,7 +135,9 @@ static sdb_status attempt(struct resp_connection *c, bool is_first)
     call.reply->is_resp3 = c->is_resp3;
     TRY(sdb__resp_load_command(&call, command, 0));
     if (!(call.command->flags & RESP_WRITE)) return sdb__resp_read(&call, call.command->run);
-    if (!is_first) TRY(sdb__resp_read(&call, sdb__xread_predict));
+    if (!is_first)
+        TRY(sdb__resp_read(&call, resp_is_stream_command(call.command) ? sdb__xread_predict
+                                                                       : predict_pop));
     return is_null_reply(reply_of(service)) ? SDB_OK : sdb__resp_start_write(c, command, false);
 }
 
@@ -147,8 +196,8 @@ sdb_status sdb__resp_start_blocking(struct resp_call *call)
     struct resp_blocked *blocked;
     uint64_t timeout_ms = 0;
 
-    (void)sdb__xread_blocks(call, &timeout_ms);
-    TRY(sdb__resp_read(call, sdb__xread_pin_ids));
+    (void)asks_to_block(call, &timeout_ms);
+    TRY(sdb__resp_read(call, echo_command));
     blocked = sdb__mem_alloc(service->server->allocator, sizeof *blocked + call->reply->bytes.size);
     if (!blocked) return FAIL(SDB_NOMEM, "out of memory for a blocked command");
     *blocked = (struct resp_blocked){.connection = c, .size = call->reply->bytes.size,

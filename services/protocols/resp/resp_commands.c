@@ -1,17 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resp_commands.c: the command table, and the commands that describe the server. */
-#include <stdio.h>
-#include <unistd.h>
-
+/* resp_commands.c: the command table, and COMMAND, which describes it. */
 #include "engine/base/ascii.h"
-#include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_command.h"
+
+static sdb_status run_command(struct resp_call *call);
+
+static const struct resp_command table_commands[] = {
+    {"command", run_command, -1, RESP_NO_SCRIPT, 0, 0, 0, 0}, {0}};
 
 static const struct resp_command *const groups[] = {
-    sdb__resp_string_commands, sdb__resp_counter_commands, sdb__resp_key_commands,
-    sdb__resp_hash_commands,   sdb__resp_scan_commands,    sdb__resp_multi_commands,
-    sdb__resp_pubsub_commands, sdb__resp_session_commands, sdb__resp_info_commands,
-    sdb__resp_entry_commands,  sdb__resp_pending_commands, sdb__resp_xread_commands,
-    sdb__resp_group_commands,  NULL};
+    sdb__resp_string_commands,   sdb__resp_counter_commands,     sdb__resp_key_commands,
+    sdb__resp_hash_commands,     sdb__resp_scan_commands,        sdb__resp_multi_commands,
+    sdb__resp_pubsub_commands,   sdb__resp_session_commands,     sdb__resp_info_commands,
+    sdb__resp_entry_commands,    sdb__resp_pending_commands,     sdb__resp_xread_commands,
+    sdb__resp_group_commands,    sdb__resp_list_commands,        sdb__resp_set_commands,
+    sdb__resp_zset_commands,     sdb__resp_zset_range_commands,  sdb__resp_algebra_commands,
+    sdb__resp_sampling_commands, sdb__resp_sort_commands,        sdb__resp_bitmap_commands,
+    sdb__resp_geo_commands,      sdb__resp_hyperloglog_commands, sdb__resp_geo_search_commands,
+    sdb__resp_copy_commands,     sdb__resp_script_commands,      sdb__resp_config_commands,
+    sdb__resp_client_commands,   sdb__resp_tracking_commands,    table_commands,
+    NULL};
 
 enum { COMMAND_NAME_MAX = 32 };
 
@@ -36,8 +44,7 @@ void sdb__resp_index_commands(struct resp_service *service)
     }
 }
 
-const struct resp_command *sdb__resp_find_command(const struct resp_service *service,
-                                                  sdb_slice name)
+static const struct resp_command *find_command(const struct resp_service *service, sdb_slice name)
 {
     size_t slot;
 
@@ -46,6 +53,28 @@ const struct resp_command *sdb__resp_find_command(const struct resp_service *ser
     while (service->commands[slot] && !sdb__resp_is_word(name, service->commands[slot]->name))
         slot = (slot + 1) % RESP_COMMAND_SLOTS;
     return service->commands[slot];
+}
+
+static bool is_subcommand_entry(const struct resp_command *command)
+{
+    return strchr(command->name, '|') != NULL;
+}
+
+const struct resp_command *sdb__resp_resolve(const struct resp_service *service,
+                                             const sdb_slice *args, size_t count)
+{
+    const struct resp_command *command = find_command(service, args[0]), *subcommand;
+    char name[COMMAND_NAME_MAX];
+
+    if (!command || is_subcommand_entry(command)) return NULL;
+    if ((command->flags & RESP_SUBCOMMANDS) != RESP_SUBCOMMANDS || count < 2 ||
+        args[0].size + args[1].size >= sizeof name)
+        return command;
+    memcpy(name, args[0].data, args[0].size);
+    name[args[0].size] = '|';
+    memcpy(name + args[0].size + 1, args[1].data, args[1].size);
+    subcommand = find_command(service, (sdb_slice){name, args[0].size + 1 + args[1].size});
+    return subcommand ? subcommand : command;
 }
 
 sdb_status sdb__resp_wrong_arity(struct resp_call *call)
@@ -66,10 +95,12 @@ sdb_status sdb__resp_unknown_subcommand(struct resp_call *call)
 
 static sdb_status describe(struct resp_reply *reply, const struct resp_command *command)
 {
+    const bool has_movable_keys =
+        command && command->flags & (RESP_KEY_COUNT_AT_1 | RESP_KEY_COUNT_AT_2);
     const char *flag;
 
     if (!command) return sdb__reply_null(reply);
-    flag = command->flags & RESP_CONTAINER ? NULL
+    flag = command->flags & (RESP_CONTAINER | RESP_SCRIPT) ? NULL
            : command->flags & RESP_WRITE   ? "write"
            : command->flags & RESP_READ    ? "readonly"
            : command->flags & RESP_NO_AUTH ? "no_auth"
@@ -77,8 +108,9 @@ static sdb_status describe(struct resp_reply *reply, const struct resp_command *
     (void)sdb__reply_begin(reply, RESP_ARRAY, 10);
     (void)sdb__reply_text(reply, command->name);
     (void)sdb__reply_integer(reply, command->arity);
-    (void)sdb__reply_begin(reply, RESP_SET, flag != NULL);
+    (void)sdb__reply_begin(reply, RESP_SET, (size_t)(flag != NULL) + has_movable_keys);
     if (flag) (void)sdb__reply_simple(reply, flag);
+    if (has_movable_keys) (void)sdb__reply_simple(reply, "movablekeys");
     (void)sdb__reply_integer(reply, command->first_key);
     (void)sdb__reply_integer(reply, command->last_key);
     (void)sdb__reply_integer(reply, command->key_step);
@@ -87,64 +119,49 @@ static sdb_status describe(struct resp_reply *reply, const struct resp_command *
     return reply->status;
 }
 
-static sdb_status run_command(struct resp_call *call)
+static sdb_status reply_keys_of(struct resp_call *call)
 {
-    const struct resp_service *service = call->service;
-    bool is_info = call->count == 1 || sdb__resp_is_word(call->args[1], "info");
-    bool is_list = call->count == 2 && sdb__resp_is_word(call->args[1], "list");
+    const size_t start = call->reply->bytes.size;
+    struct resp_call named = *call;
+    struct resp_keys keys;
     size_t count = 0;
 
-    for (size_t i = 0; i < RESP_COMMAND_SLOTS; i++) count += service->commands[i] != NULL;
+    named.args += 2;
+    named.count -= 2;
+    named.command = sdb__resp_resolve(call->service, named.args, named.count);
+    if (!named.command) return sdb__reply_error(call->reply, "ERR Invalid command specified");
+    if (!resp_arity_fits(named.command, named.count) || !sdb__resp_find_keys(&named, &keys))
+        return sdb__reply_error(call->reply, "ERR Invalid arguments specified for command");
+    if (keys.extra) TRY(sdb__reply_bulk(call->reply, named.args[keys.extra]));
+    for (size_t i = keys.first; i < keys.end; i += keys.step, count++)
+        TRY(sdb__reply_bulk(call->reply, named.args[i]));
+    return sdb__reply_end(call->reply, RESP_ARRAY, count + !!keys.extra, start);
+}
+
+static sdb_status run_command(struct resp_call *call)
+{
+    const size_t start = call->reply->bytes.size;
+    const bool is_info = call->count == 1 || resp_arg_is(call, 1, "info");
+    const bool is_list = call->count == 2 && resp_arg_is(call, 1, "list");
+    size_t count = 0;
+
+    if (call->count > 2 && resp_arg_is(call, 1, "getkeys")) return reply_keys_of(call);
     if (is_info && call->count > 2) {
         TRY(sdb__reply_begin(call->reply, RESP_ARRAY, call->count - 2));
         for (size_t i = 2; i < call->count; i++)
-            TRY(describe(call->reply, sdb__resp_find_command(service, call->args[i])));
+            TRY(describe(call->reply, find_command(call->service, call->args[i])));
         return SDB_OK;
     }
-    if (call->count == 2 && sdb__resp_is_word(call->args[1], "count"))
-        return sdb__reply_integer(call->reply, (int64_t)count);
-    if (!is_info && !is_list) return sdb__resp_unknown_subcommand(call);
-    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, count));
-    for (size_t i = 0; groups[i]; i++)
-        for (const struct resp_command *command = groups[i]; command->name; command++)
-            TRY(is_list ? sdb__reply_text(call->reply, command->name)
-                        : describe(call->reply, command));
-    return SDB_OK;
+    if (!is_info && !is_list && (call->count != 2 || !resp_arg_is(call, 1, "count")))
+        return sdb__resp_unknown_subcommand(call);
+    for (size_t i = 0; groups[i]; i++) {
+        for (const struct resp_command *command = groups[i]; command->name; command++) {
+            if (is_subcommand_entry(command)) continue;
+            if (is_list) TRY(sdb__reply_text(call->reply, command->name));
+            if (is_info) TRY(describe(call->reply, command));
+            count++;
+        }
+    }
+    if (is_info || is_list) return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
+    return sdb__reply_integer(call->reply, (int64_t)count);
 }
-
-/* Every section is sent, whichever the client asks for. */
-static sdb_status run_info(struct resp_call *call)
-{
-    const struct resp_service *service = call->service;
-    uint64_t uptime_ns = sdb__loop_now_ns(service->server->loop) - service->started_ns;
-    char text[512];
-
-    (void)snprintf(text, sizeof text,
-                   "# Server\r\nredis_version:%s\r\nsdb_version:%s\r\nredis_mode:standalone\r\n"
-                   "process_id:%ld\r\nuptime_in_seconds:%llu\r\n\r\n"
-                   "# Clients\r\nconnected_clients:%lld\r\n\r\n# Persistence\r\nloading:0\r\n\r\n"
-                   "# Stats\r\ntotal_commands_processed:%lld\r\npubsub_channels:%zu\r\n"
-                   "pubsub_patterns:%zu\r\n\r\n# Replication\r\nrole:master\r\n",
-                   RESP_REDIS_VERSION, PACKAGE_VERSION, (long)getpid(),
-                   (unsigned long long)(uptime_ns / NET_SECOND),
-                   (long long)service->connection_count.value,
-                   (long long)service->command_count.value, service->channels.count,
-                   service->patterns.count);
-    return sdb__reply_verbatim(call->reply, text);
-}
-
-static sdb_status run_time(struct resp_call *call)
-{
-    uint64_t now_ns = sdb__loop_unix_ns(call->service->server->loop);
-    const uint64_t parts[] = {now_ns / NET_SECOND, now_ns % NET_SECOND / 1000};
-
-    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2));
-    for (int i = 0; i < 2; i++) TRY(sdb__reply_decimal(call->reply, parts[i]));
-    return SDB_OK;
-}
-
-const struct resp_command sdb__resp_info_commands[] = {
-    {"command", run_command, -1, 0, 0, 0, 0, 0},
-    {"info", run_info, -1, 0, 0, 0, 0, 0},
-    {"time", run_time, 1, 0, 0, 0, 0, 0},
-    {0}};

@@ -76,8 +76,9 @@ static sdb_status run_increment(struct resp_call *call)
         error = RESP_WRONG_TYPE;
     if (error) return sdb__reply_error(call->reply, "%s", error);
     text = (sdb_slice){sum.text, sum.size};
-    TRY(sdb__resp_get_expiry(call, key, entry.type, &expiry_ms));
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     TRY(sdb__resp_put_string(call, key, text, expiry_ms));
+    TRY(sdb__resp_notify(call, '$', form & RESP_FLOAT ? "incrbyfloat" : "incrby", key));
     if (form & RESP_FLOAT) return sdb__reply_bulk(call->reply, text);
     return sdb__reply_integer(call->reply, sum.integer);
 }

@@ -1,56 +1,94 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_hashes.c: the commands on hashes. Fields are returned in byte order. */
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { WITH_FIELDS = 1 << 0, WITH_VALUES = 1 << 1 };
 enum { SET_AND_COUNT, SET_AND_CONFIRM, SET_IF_MISSING };
 enum { GET_VALUE, GET_VALUES, GET_PRESENCE, GET_SIZE };
 
-/* Reads a field of the hash in args[1]. Sets out_value->data to NULL if there is none. */
+static sdb_status insert_field(struct resp_call *call, sdb_slice field, sdb_slice value, void *hash)
+{
+    return sdb__rank_insert(call, hash, field, value);
+}
+
+sdb_status sdb__hash_give_id(struct resp_call *call, struct resp_entry *hash)
+{
+    struct resp_entry large = {.type = RESP_HASH, .key = hash->key};
+    sdb_status status;
+    bool existed;
+
+    TRY(sdb__resp_get_expiry(call, hash, &large.expiry_ms));
+    TRY(sdb__member_new_id(call, &large));
+    call->is_rearranging = true;
+    status = sdb__rank_walk(call, hash, (struct resp_span){0, hash->count}, WALK_COPIES,
+                            insert_field, &large);
+    call->is_rearranging = false;
+    TRY(status);
+    TRY(sdb__resp_delete(call, hash->key, &existed));
+    *hash = large;
+    TRY(sdb__expiry_record(call, hash, true));
+    return sdb__resp_save(call, hash);
+}
+
+/* The fields of a small hash each carry its expiry. */
+static sdb_status open_hash_to_write(struct resp_call *call, struct resp_entry *out_hash)
+{
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, out_hash));
+    return out_hash->count ? sdb__resp_get_expiry(call, out_hash, &out_hash->expiry_ms) : SDB_OK;
+}
+
 static sdb_status find_field(struct resp_call *call, const struct resp_entry *hash,
                              sdb_slice field, sdb_slice *out_value)
 {
-    sdb_status status = SDB_NOTFOUND;
-
-    if (hash->fields) status = sdb__resp_get_field(call, call->args[1], field, out_value);
-    if (status == SDB_OK && !out_value->size) out_value->data = "";
-    if (status != SDB_NOTFOUND) return status;
-    *out_value = (sdb_slice){NULL, 0};
-    return SDB_OK;
+    return sdb__member_get(call, hash, RESP_SECTION_MEMBERS, field, out_value);
 }
 
-static sdb_status run_hset(struct resp_call *call)
+/* `old` is the result of find_field. */
+static sdb_status put_field(struct resp_call *call, struct resp_entry *hash, sdb_slice field,
+                            sdb_slice old, sdb_slice value)
 {
-    unsigned variant = call->command->variant;
-    sdb_slice key = call->args[1], old;
+    if (old.data) {
+        TRY(resp_check_room(call));
+        hash->bytes += value.size - old.size;
+        return sdb__member_put(call, hash, RESP_SECTION_MEMBERS, field, value);
+    }
+    /* A larger one is from an earlier release. It gets its id when it is renamed or expires. */
+    if (!hash->id && hash->count == RESP_SMALL_HASH_MAX) {
+        TRY(sdb__resp_save(call, hash));
+        TRY(sdb__hash_give_id(call, hash));
+    }
+    return sdb__rank_insert(call, hash, field, value);
+}
+
+static sdb_status hset(struct resp_call *call)
+{
+    const unsigned variant = call->command->variant;
     struct resp_entry hash;
-    uint64_t expiry_ms, old_count;
+    uint64_t old_count;
+    sdb_slice old;
 
     if (call->count % 2) return sdb__resp_wrong_arity(call);
-    TRY(sdb__resp_lookup(call, key, &hash));
-    if (resp_is_wrong(&hash, RESP_HASH)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    TRY(sdb__resp_get_expiry(call, key, hash.type, &expiry_ms));
-    old_count = hash.fields;
+    TRY(open_hash_to_write(call, &hash));
+    old_count = hash.count;
     for (size_t i = 2; i < call->count; i += 2) {
         TRY(find_field(call, &hash, call->args[i], &old));
         if (old.data && variant == SET_IF_MISSING) return sdb__reply_integer(call->reply, 0);
-        hash.fields += !old.data;
-        TRY(sdb__resp_put_field(call, key, call->args[i], call->args[i + 1], expiry_ms));
+        TRY(put_field(call, &hash, call->args[i], old, call->args[i + 1]));
     }
-    TRY(sdb__resp_put_hash(call, key, &hash, expiry_ms));
+    TRY(sdb__resp_save_event(call, &hash, "hset"));
     if (variant == SET_AND_CONFIRM) return sdb__reply_simple(call->reply, "OK");
-    return sdb__reply_integer(call->reply, (int64_t)(hash.fields - old_count));
+    return sdb__reply_integer(call->reply, (int64_t)(hash.count - old_count));
 }
 
-static sdb_status run_hget(struct resp_call *call)
+static sdb_status hget(struct resp_call *call)
 {
-    unsigned variant = call->command->variant;
+    const unsigned variant = call->command->variant;
     struct resp_reply *reply = call->reply;
     struct resp_entry hash;
     sdb_slice value;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &hash));
-    if (resp_is_wrong(&hash, RESP_HASH)) return sdb__reply_error(reply, RESP_WRONG_TYPE);
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, &hash));
     if (variant == GET_VALUES) TRY(sdb__reply_begin(reply, RESP_ARRAY, call->count - 2));
     for (size_t i = 2; i < call->count; i++) {
         TRY(find_field(call, &hash, call->args[i], &value));
@@ -61,33 +99,20 @@ static sdb_status run_hget(struct resp_call *call)
     return SDB_OK;
 }
 
-static sdb_status run_hdel(struct resp_call *call)
+static sdb_status hdel(struct resp_call *call)
 {
-    sdb_slice key = call->args[1];
     struct resp_entry hash;
-    uint64_t expiry_ms, old_count;
+    uint64_t old_count;
+    sdb_slice old;
 
-    TRY(sdb__resp_lookup(call, key, &hash));
-    if (resp_is_wrong(&hash, RESP_HASH)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    TRY(sdb__resp_get_expiry(call, key, hash.type, &expiry_ms));
-    old_count = hash.fields;
-    for (size_t i = 2; i < call->count && hash.fields; i++) {
-        sdb_status status = sdb__resp_delete_field(call, key, call->args[i]);
-
-        if (status != SDB_OK && status != SDB_NOTFOUND) return status;
-        hash.fields -= status == SDB_OK;
+    TRY(open_hash_to_write(call, &hash));
+    old_count = hash.count;
+    for (size_t i = 2; i < call->count; i++) {
+        TRY(find_field(call, &hash, call->args[i], &old));
+        if (old.data) TRY(sdb__rank_remove(call, &hash, call->args[i], old.size));
     }
-    if (hash.fields != old_count) TRY(sdb__resp_put_hash(call, key, &hash, expiry_ms));
-    return sdb__reply_integer(call->reply, (int64_t)(old_count - hash.fields));
-}
-
-static sdb_status run_hlen(struct resp_call *call)
-{
-    struct resp_entry hash;
-
-    TRY(sdb__resp_lookup(call, call->args[1], &hash));
-    if (resp_is_wrong(&hash, RESP_HASH)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    return sdb__reply_integer(call->reply, (int64_t)hash.fields);
+    if (hash.count != old_count) TRY(sdb__resp_save_event(call, &hash, "hdel"));
+    return sdb__reply_integer(call->reply, (int64_t)(old_count - hash.count));
 }
 
 static sdb_status reply_field(struct resp_call *call, sdb_slice field, sdb_slice value,
@@ -98,48 +123,50 @@ static sdb_status reply_field(struct resp_call *call, sdb_slice field, sdb_slice
     return call->command->variant & WITH_VALUES ? sdb__reply_bulk(call->reply, value) : SDB_OK;
 }
 
-static sdb_status run_hgetall(struct resp_call *call)
+static sdb_status hgetall(struct resp_call *call)
 {
-    unsigned variant = call->command->variant;
-    bool is_map = variant == (WITH_FIELDS | WITH_VALUES);
+    const unsigned variant = call->command->variant;
+    const bool is_map = variant == (WITH_FIELDS | WITH_VALUES);
     uint64_t count = 0;
-    struct resp_walk walk = {
+    const struct resp_walk walk = {
         .needs_values = variant & WITH_VALUES, .visit = reply_field, .context = &count};
     struct resp_entry hash;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &hash));
-    if (resp_is_wrong(&hash, RESP_HASH)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    TRY(sdb__reply_begin(call->reply, is_map ? RESP_MAP : RESP_ARRAY, hash.fields));
-    if (hash.fields) TRY(sdb__resp_walk_fields(call, call->args[1], &walk));
-    if (count == hash.fields) return SDB_OK;
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_HASH, &hash));
+    TRY(sdb__reply_begin(call->reply, is_map ? RESP_MAP : RESP_ARRAY, hash.count));
+    TRY(sdb__resp_walk_names(call, &hash, &walk));
+    if (count == hash.count) return SDB_OK;
     return FAIL(SDB_CORRUPT, "a hash has %llu fields, but its header says %llu",
-                (unsigned long long)count, (unsigned long long)hash.fields);
+                (unsigned long long)count, (unsigned long long)hash.count);
 }
 
-static sdb_status run_hincrby(struct resp_call *call)
+static sdb_status hincrby(struct resp_call *call)
 {
-    bool is_float = call->command->variant & RESP_FLOAT;
-    sdb_slice key = call->args[1], field = call->args[2], value;
+    const unsigned form = call->command->variant;
+    const bool is_float = form & RESP_FLOAT;
     struct resp_entry hash;
     struct resp_sum sum;
-    uint64_t expiry_ms;
-    const char *error;
+    sdb_slice old;
+    const char *error = sdb__resp_add(NULL, call->args[3], form, &sum);
 
-    TRY(sdb__resp_lookup(call, key, &hash));
-    TRY(sdb__resp_get_expiry(call, key, hash.type, &expiry_ms));
-    TRY(find_field(call, &hash, field, &value));
-    error = sdb__resp_add(value.data ? &value : NULL, call->args[3], call->command->variant, &sum);
+    if (error) return REFUSE(call, "%s", error);
+    TRY(open_hash_to_write(call, &hash));
+    TRY(find_field(call, &hash, call->args[2], &old));
+    if (old.data) error = sdb__resp_add(&old, call->args[3], form, &sum);
     if (sum.is_value_wrong)
         error = is_float ? "ERR hash value is not a float" : "ERR hash value is not an integer";
-    if (!error && resp_is_wrong(&hash, RESP_HASH)) error = RESP_WRONG_TYPE;
-    if (error) return sdb__reply_error(call->reply, "%s", error);
-    hash.fields += !value.data;
-    value = (sdb_slice){sum.text, sum.size};
-    TRY(sdb__resp_put_field(call, key, field, value, expiry_ms));
-    TRY(sdb__resp_put_hash(call, key, &hash, expiry_ms));
-    if (is_float) return sdb__reply_bulk(call->reply, value);
+    if (error) return REFUSE(call, "%s", error);
+    TRY(put_field(call, &hash, call->args[2], old, (sdb_slice){sum.text, sum.size}));
+    TRY(sdb__resp_save_event(call, &hash, call->command->name));
+    if (is_float) return sdb__reply_bulk(call->reply, (sdb_slice){sum.text, sum.size});
     return sdb__reply_integer(call->reply, sum.integer);
 }
+
+RESP_COMMAND(hdel)
+RESP_COMMAND(hget)
+RESP_COMMAND(hgetall)
+RESP_COMMAND(hincrby)
+RESP_COMMAND(hset)
 
 const struct resp_command sdb__resp_hash_commands[] = {
     {"hdel", run_hdel, -3, RESP_WRITE, 1, 1, 1, 0},
@@ -149,7 +176,6 @@ const struct resp_command sdb__resp_hash_commands[] = {
     {"hincrby", run_hincrby, 4, RESP_WRITE, 1, 1, 1, 0},
     {"hincrbyfloat", run_hincrby, 4, RESP_WRITE, 1, 1, 1, RESP_FLOAT | RESP_OF_FIELD},
     {"hkeys", run_hgetall, 2, RESP_READ, 1, 1, 1, WITH_FIELDS},
-    {"hlen", run_hlen, 2, RESP_READ, 1, 1, 1, 0},
     {"hmget", run_hget, -3, RESP_READ, 1, 1, 1, GET_VALUES},
     {"hmset", run_hset, -4, RESP_WRITE, 1, 1, 1, SET_AND_CONFIRM},
     {"hset", run_hset, -4, RESP_WRITE, 1, 1, 1, SET_AND_COUNT},

@@ -12,7 +12,7 @@ static sdb_status run_del(struct resp_call *call)
     for (size_t i = 1; i < call->count; i++) {
         bool existed;
 
-        TRY(sdb__resp_delete(call, call->args[i], &existed));
+        TRY(sdb__resp_delete_event(call, call->args[i], &existed));
         count += existed;
     }
     return sdb__reply_integer(call->reply, count);
@@ -25,7 +25,7 @@ static sdb_status run_exists(struct resp_call *call)
     for (size_t i = 1; i < call->count; i++) {
         struct resp_entry entry;
 
-        TRY(sdb__resp_lookup(call, call->args[i], &entry));
+        TRY(sdb__resp_find(call, call->args[i], &entry));
         count += entry.type != RESP_NONE;
     }
     return sdb__reply_integer(call->reply, count);
@@ -33,12 +33,22 @@ static sdb_status run_exists(struct resp_call *call)
 
 static sdb_status run_type(struct resp_call *call)
 {
-    static const char *const names[] = {"none", "string", "hash", "stream"};
     struct resp_entry entry;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    return sdb__reply_simple(call->reply, names[entry.type]);
+    TRY(sdb__resp_find(call, call->args[1], &entry));
+    return sdb__reply_simple(call->reply, resp_type_name(entry.type));
 }
+
+/* HLEN, LLEN, SCARD, ZCARD and STRLEN. */
+static sdb_status length_of(struct resp_call *call)
+{
+    struct resp_entry entry;
+
+    TRY(sdb__resp_open_key(call, call->args[1], (enum resp_type)call->command->variant, &entry));
+    return sdb__reply_integer(call->reply, (int64_t)entry.count);
+}
+
+RESP_COMMAND(length_of)
 
 static sdb_status run_rename(struct resp_call *call)
 {
@@ -46,13 +56,15 @@ static sdb_status run_rename(struct resp_call *call)
     bool needs_missing = call->command->variant, existed;
     struct resp_entry entry;
 
-    TRY(sdb__resp_lookup(call, from, &entry));
+    TRY(sdb__resp_find(call, from, &entry));
     if (entry.type == RESP_NONE) return sdb__reply_error(call->reply, "ERR no such key");
-    TRY(sdb__resp_lookup(call, to, &entry));
+    TRY(sdb__resp_find(call, to, &entry));
     if (needs_missing && entry.type != RESP_NONE) return sdb__reply_integer(call->reply, 0);
     if (from.size != to.size || memcmp(from.data, to.data, to.size) != 0) {
         TRY(sdb__resp_delete(call, to, &existed));
         TRY(sdb__resp_move(call, from, to));
+        TRY(sdb__resp_notify(call, 'g', "rename_from", from));
+        TRY(sdb__resp_notify(call, 'g', "rename_to", to));
     }
     if (needs_missing) return sdb__reply_integer(call->reply, 1);
     return sdb__reply_simple(call->reply, "OK");
@@ -98,6 +110,16 @@ static bool conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms
     return !(conditions & IF_NONE);
 }
 
+sdb_status sdb__resp_expire(struct resp_call *call, struct resp_entry *entry, int64_t expiry_ms)
+{
+    bool existed;
+
+    if (expiry_ms <= (int64_t)sdb__clock_unix_ms())
+        return sdb__resp_delete_event(call, entry->key, &existed);
+    TRY(sdb__resp_set_expiry(call, entry, (uint64_t)expiry_ms));
+    return sdb__resp_notify(call, 'g', "expire", entry->key);
+}
+
 static sdb_status run_expire(struct resp_call *call)
 {
     sdb_slice key = call->args[1];
@@ -105,20 +127,17 @@ static sdb_status run_expire(struct resp_call *call)
     unsigned conditions;
     uint64_t old_ms;
     int64_t new_ms;
-    bool existed;
 
     if (!parse_conditions(call, &conditions)) return SDB_OK;
     if (!sdb__resp_parse_integer(call->args[2], &new_ms))
         return sdb__reply_error(call->reply, RESP_NOT_INTEGER);
     if (!sdb__resp_deadline(new_ms, call->command->variant, &new_ms))
         return sdb__reply_error(call->reply, RESP_BAD_EXPIRY, call->command->name);
-    TRY(sdb__resp_lookup(call, key, &entry));
-    TRY(sdb__resp_get_expiry(call, key, entry.type, &old_ms));
+    TRY(sdb__resp_find(call, key, &entry));
+    TRY(sdb__resp_get_expiry(call, &entry, &old_ms));
     if (entry.type == RESP_NONE || !conditions_hold(conditions, old_ms, new_ms))
         return sdb__reply_integer(call->reply, 0);
-    TRY(new_ms <= (int64_t)sdb__clock_unix_ms()
-            ? sdb__resp_delete(call, key, &existed)
-            : sdb__resp_set_expiry(call, key, entry.type, (uint64_t)new_ms));
+    TRY(sdb__resp_expire(call, &entry, new_ms));
     return sdb__reply_integer(call->reply, 1);
 }
 
@@ -128,9 +147,9 @@ static sdb_status run_ttl(struct resp_call *call)
     uint64_t time, base_ms = form & RESP_ABSOLUTE ? 0 : sdb__clock_unix_ms();
     struct resp_entry entry;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
+    TRY(sdb__resp_find(call, call->args[1], &entry));
     if (entry.type == RESP_NONE) return sdb__reply_integer(call->reply, -2);
-    TRY(sdb__resp_get_expiry(call, call->args[1], entry.type, &time));
+    TRY(sdb__resp_get_expiry(call, &entry, &time));
     if (!time) return sdb__reply_integer(call->reply, -1);
     if (time > INT64_MAX) time = INT64_MAX;
     time = time > base_ms ? time - base_ms : 0;
@@ -143,10 +162,11 @@ static sdb_status run_persist(struct resp_call *call)
     struct resp_entry entry;
     uint64_t expiry_ms;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    TRY(sdb__resp_get_expiry(call, call->args[1], entry.type, &expiry_ms));
+    TRY(sdb__resp_find(call, call->args[1], &entry));
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     if (entry.type == RESP_NONE || !expiry_ms) return sdb__reply_integer(call->reply, 0);
-    TRY(sdb__resp_set_expiry(call, call->args[1], entry.type, 0));
+    TRY(sdb__resp_set_expiry(call, &entry, 0));
+    TRY(sdb__resp_notify(call, 'g', "persist", entry.key));
     return sdb__reply_integer(call->reply, 1);
 }
 
@@ -159,21 +179,20 @@ static sdb_status flush_selected(struct resp_call *call)
         if (!keyspace) continue;
         TRY(sdb_del_range(call->txn, keyspace, NULL));
     }
+    call->service->must_remeasure = true;
     return sdb__xstream_flush(call);
 }
 
 /* FLUSHALL empties the numbered databases, and no other keyspace. */
 static sdb_status flush_all(struct resp_call *call)
 {
-    char selected[sizeof call->space], name[sizeof call->space];
+    const struct resp_selection selection = resp_selection_of(call);
 
-    memcpy(selected, call->space, sizeof selected);
     for (int number = 0; number < RESP_DATABASES; number++) {
-        sdb__resp_database_name(call->service, number, name);
-        sdb__resp_use_space(call, name);
+        sdb__resp_use_database(call, number);
         TRY(flush_selected(call));
     }
-    sdb__resp_use_space(call, selected);
+    sdb__resp_restore_selection(call, &selection);
     return SDB_OK;
 }
 
@@ -194,6 +213,8 @@ const struct resp_command sdb__resp_key_commands[] = {
     {"expiretime", run_ttl, 2, RESP_READ, 1, 1, 1, RESP_ABSOLUTE},
     {"flushall", run_flush, -1, RESP_WRITE, 0, 0, 0, true},
     {"flushdb", run_flush, -1, RESP_WRITE, 0, 0, 0, false},
+    {"hlen", run_length_of, 2, RESP_READ, 1, 1, 1, RESP_HASH},
+    {"llen", run_length_of, 2, RESP_READ, 1, 1, 1, RESP_LIST},
     {"persist", run_persist, 2, RESP_WRITE, 1, 1, 1, 0},
     {"pexpire", run_expire, -3, RESP_WRITE, 1, 1, 1, RESP_IN_MS},
     {"pexpireat", run_expire, -3, RESP_WRITE, 1, 1, 1, RESP_ABSOLUTE | RESP_IN_MS},
@@ -201,8 +222,11 @@ const struct resp_command sdb__resp_key_commands[] = {
     {"pttl", run_ttl, 2, RESP_READ, 1, 1, 1, RESP_IN_MS},
     {"rename", run_rename, 3, RESP_WRITE, 1, 2, 1, false},
     {"renamenx", run_rename, 3, RESP_WRITE, 1, 2, 1, true},
+    {"scard", run_length_of, 2, RESP_READ, 1, 1, 1, RESP_UNSORTED_SET},
+    {"strlen", run_length_of, 2, RESP_READ, 1, 1, 1, RESP_STRING},
     {"touch", run_exists, -2, RESP_READ, 1, -1, 1, 0},
     {"ttl", run_ttl, 2, RESP_READ, 1, 1, 1, 0},
     {"type", run_type, 2, RESP_READ, 1, 1, 1, 0},
     {"unlink", run_del, -2, RESP_WRITE, 1, -1, 1, 0},
+    {"zcard", run_length_of, 2, RESP_READ, 1, 1, 1, RESP_SORTED_SET},
     {0}};

@@ -11,7 +11,9 @@
  */
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
+#include "services/protocols/resp/resp_tracking.h"
 
 /* In connection->watches: digest u64, keyspace size u8, key size u32, the keyspace, the key. */
 enum { WATCH_HEAD = 13 };
@@ -26,6 +28,8 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
     const struct topic *watchers;
     uint64_t id;
 
+    if (call->service->config.max_bytes) sdb__eviction_note_change(call, key);
+    if (call->service->tracking) sdb__tracking_note_change(call, key);
     if (!call->service->watched.count) return;
     id = key_id(call, key);
     watchers = sdb__topics_find(&call->service->watched, (sdb_slice){&id, sizeof id});
@@ -42,9 +46,9 @@ static sdb_status state_digest(struct resp_call *call, sdb_slice key, uint64_t *
     TRY(sdb__resp_lookup(call, key, &entry));
     put_u64(parts, entry.type);
     put_u64(parts + 8, sdb__digest(entry.value.data, entry.value.size, 0));
-    put_u64(parts + 16, entry.fields);
+    put_u64(parts + 16, resp_is_plain_string(&entry) ? 0 : entry.count);
     put_u64(parts + 24, entry.changes);
-    TRY(sdb__resp_get_expiry(call, key, entry.type, &expiry_ms));
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     put_u64(parts + 32, expiry_ms);
     *out_digest = sdb__digest(parts, sizeof parts, 0);
     return SDB_OK;
@@ -186,7 +190,8 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
         return status;
     }
     c->queued_count++;
-    if (call->command->flags & RESP_WRITE) c->queued_writes = true;
+    /* Only a write can move to a worker with all of its block. */
+    if (call->command->flags & (RESP_WRITE | RESP_SCRIPT)) c->queued_writes = true;
     return sdb__reply_simple(call->reply, "QUEUED");
 }
 
@@ -211,6 +216,6 @@ const struct resp_command sdb__resp_multi_commands[] = {
     {"discard", run_discard, 1, RESP_SESSION | RESP_IMMEDIATE, 0, 0, 0, 0},
     {"exec", run_exec, 1, RESP_SESSION | RESP_IMMEDIATE | RESP_MAY_READ, 0, 0, 0, 0},
     {"multi", run_multi, 1, RESP_SESSION | RESP_IMMEDIATE, 0, 0, 0, 0},
-    {"unwatch", run_unwatch, 1, 0, 0, 0, 0, 0},
+    {"unwatch", run_unwatch, 1, RESP_NO_SCRIPT, 0, 0, 0, 0},
     {"watch", run_watch, -2, RESP_SESSION | RESP_IMMEDIATE | RESP_MAY_READ, 1, -1, 1, 0},
     {0}};

@@ -13,7 +13,7 @@
 enum { BY_PATTERN = 1 };
 
 /* In service->messages: the size of the channel u32, that of the payload u32, and then both. */
-enum { MESSAGE_HEAD = 8 };
+enum { MESSAGE_HEAD = 8, MESSAGES_MAX = (1 << 30) + 2 * RESP_NAME_MAX };
 
 static struct topics *topics_of(struct resp_call *call)
 {
@@ -92,26 +92,40 @@ static size_t count_subscribers(const struct resp_service *service, sdb_slice ch
     return topic ? topic->count : 0;
 }
 
+sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix, sdb_slice name,
+                                 sdb_slice payload)
+{
+    uint8_t head[MESSAGE_HEAD];
+    const sdb_slice parts[] = {{head, sizeof head}, prefix, name, payload};
+
+    if (!service->origin && !service->server->fanout && !service->channels.count &&
+        !service->patterns.count)
+        return SDB_OK;
+    if (service->messages.size + name.size + payload.size > MESSAGES_MAX)
+        return FAIL(SDB_LIMIT, "the messages of one transaction exceed 1 GiB");
+    put_u32(head, (uint32_t)(prefix.size + name.size));
+    put_u32(head + 4, (uint32_t)payload.size);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+        if (sdb__buffer_append(service->server->allocator, &service->messages, parts[i].data,
+                               parts[i].size) != SDB_OK)
+            return FAIL(SDB_NOMEM, "out of memory for a message");
+    return SDB_OK;
+}
+
+/* A worker cannot see the subscribers, and counts none. */
 static sdb_status run_publish(struct resp_call *call)
 {
     struct resp_service *service = call->service;
     sdb_slice channel = call->args[1], payload = call->args[2];
-    struct fanout *fanout = service->server->fanout;
-    uint8_t head[MESSAGE_HEAD];
-    const sdb_slice parts[] = {{head, sizeof head}, channel, payload};
-    size_t count = count_subscribers(service, channel);
+    struct fanout *fanout = service->origin ? NULL : service->server->fanout;
+    size_t count = service->origin ? 0 : count_subscribers(service, channel);
 
     TRY(check_name(channel));
     if (fanout)
         TRY(sdb__fanout_admit(fanout, service->messages.size + channel.size + payload.size));
-    put_u32(head, (uint32_t)channel.size);
-    put_u32(head + 4, (uint32_t)payload.size);
     for (const struct topic *t = service->patterns.first; t; t = t->next)
         if (sdb__resp_glob_matches(t->name, channel)) count += t->count;
-    for (size_t i = 0; (count || fanout) && i < 3; i++)
-        if (sdb__buffer_append(service->server->allocator, &service->messages, parts[i].data,
-                               parts[i].size) != SDB_OK)
-            return FAIL(SDB_NOMEM, "out of memory for a message");
+    TRY(sdb__resp_add_message(service, (sdb_slice){"", 0}, channel, payload));
     return sdb__reply_integer(call->reply, (int64_t)count);
 }
 
@@ -229,7 +243,7 @@ enum { SUBSCRIPTION = RESP_SESSION | RESP_SUBSCRIBED };
 const struct resp_command sdb__resp_pubsub_commands[] = {
     {"psubscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"publish", run_publish, 3, RESP_PUBLISH, 0, 0, 0, 0},
-    {"pubsub", run_pubsub, -2, 0, 0, 0, 0, 0},
+    {"pubsub", run_pubsub, -2, RESP_NEEDS_LOOP, 0, 0, 0, 0},
     {"punsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"subscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, 0},
     {"unsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, 0},

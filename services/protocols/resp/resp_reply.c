@@ -2,9 +2,11 @@
 /* resp_reply.c: encodes replies in RESP2 or RESP3. */
 #include "services/protocols/resp/resp_reply.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 
 enum { HEADER_MAX = 24, ERROR_MAX = 512 };
@@ -87,8 +89,16 @@ sdb_status sdb__reply_integer(struct resp_reply *reply, int64_t value)
 
 sdb_status sdb__reply_bulk(struct resp_reply *reply, sdb_slice value)
 {
+    uint8_t *to;
+
     TRY(append_header(reply, '$', (int64_t)value.size));
-    return append_line(reply, value.data, value.size);
+    to = reserve(reply, value.size + 2);
+    if (!to) return reply->status;
+    if (value.size) memcpy(to, value.data, value.size);
+    to[value.size] = '\r';
+    to[value.size + 1] = '\n';
+    reply->bytes.size += value.size + 2;
+    return SDB_OK;
 }
 
 sdb_status sdb__reply_text(struct resp_reply *reply, const char *text)
@@ -104,14 +114,50 @@ sdb_status sdb__reply_decimal(struct resp_reply *reply, uint64_t value)
     return sdb__reply_text(reply, text);
 }
 
-sdb_status sdb__reply_verbatim(struct resp_reply *reply, const char *text)
+sdb_status sdb__reply_verbatim(struct resp_reply *reply, sdb_slice text)
 {
-    size_t size = strlen(text);
-
-    if (!reply->is_resp3) return sdb__reply_text(reply, text);
-    TRY(append_header(reply, '=', (int64_t)size + 4));
+    if (!reply->is_resp3) return sdb__reply_bulk(reply, text);
+    TRY(append_header(reply, '=', (int64_t)text.size + 4));
     TRY(append(reply, "txt:", 4));
-    return append_line(reply, text, size);
+    return append_line(reply, text.data, text.size);
+}
+
+sdb_status sdb__reply_status(struct resp_reply *reply, sdb_slice text)
+{
+    const size_t start = reply->bytes.size + 1;
+
+    TRY(append(reply, "+", 1));
+    TRY(append_line(reply, text.data, text.size));
+    for (uint8_t *at = reply->bytes.data + start; text.size--; at++)
+        if (*at == '\r' || *at == '\n') *at = ' ';
+    return SDB_OK;
+}
+
+size_t sdb__resp_format_double(double value, char out_text[RESP_DOUBLE_MAX])
+{
+    if (value != 0 && fabs(value) < 1e17 && value == trunc(value))
+        return (size_t)snprintf(out_text, RESP_DOUBLE_MAX, "%lld", (long long)value);
+    return (size_t)c_snprintf(out_text, RESP_DOUBLE_MAX, "%.17g", value);
+}
+
+sdb_status sdb__reply_real(struct resp_reply *reply, sdb_slice text)
+{
+    if (!reply->is_resp3) return sdb__reply_bulk(reply, text);
+    TRY(append(reply, ",", 1));
+    return append_line(reply, text.data, text.size);
+}
+
+sdb_status sdb__reply_double(struct resp_reply *reply, double value)
+{
+    char text[RESP_DOUBLE_MAX];
+
+    return sdb__reply_real(reply, (sdb_slice){text, sdb__resp_format_double(value, text)});
+}
+
+sdb_status sdb__reply_boolean(struct resp_reply *reply, bool value)
+{
+    if (!reply->is_resp3) return sdb__reply_integer(reply, value);
+    return append_line(reply, value ? "#t" : "#f", 2);
 }
 
 sdb_status sdb__reply_null(struct resp_reply *reply)

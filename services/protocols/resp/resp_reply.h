@@ -20,6 +20,11 @@ struct resp_reply {
 /* In RESP2 all are arrays, and a map has two elements for each pair. */
 enum resp_aggregate { RESP_ARRAY = '*', RESP_MAP = '%', RESP_SET = '~', RESP_PUSH = '>' };
 
+enum { RESP_DOUBLE_MAX = 32 };
+
+/* Formats with 17 digits, as Redis 7.0 does. Returns the size. */
+size_t sdb__resp_format_double(double value, char out_text[RESP_DOUBLE_MAX]);
+
 /* These return reply->status, so that a command can end with `return sdb__reply_...`. */
 
 /* A simple string. `text` must not contain a line break. */
@@ -34,7 +39,14 @@ sdb_status sdb__reply_text(struct resp_reply *reply, const char *text);
 /* A number as a bulk string. */
 sdb_status sdb__reply_decimal(struct resp_reply *reply, uint64_t value);
 /* A verbatim string in RESP3, and a bulk string in RESP2. */
-sdb_status sdb__reply_verbatim(struct resp_reply *reply, const char *text);
+sdb_status sdb__reply_verbatim(struct resp_reply *reply, sdb_slice text);
+/* A simple string, in which line breaks become spaces. */
+sdb_status sdb__reply_status(struct resp_reply *reply, sdb_slice text);
+/* A double in RESP3, and a bulk string in RESP2. The second takes its text. */
+sdb_status sdb__reply_double(struct resp_reply *reply, double value);
+sdb_status sdb__reply_real(struct resp_reply *reply, sdb_slice text);
+/* An integer in RESP2. */
+sdb_status sdb__reply_boolean(struct resp_reply *reply, bool value);
 sdb_status sdb__reply_null(struct resp_reply *reply);
 sdb_status sdb__reply_null_array(struct resp_reply *reply);
 /* The header of an aggregate; `count` elements or pairs follow. */

@@ -10,8 +10,10 @@
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/loop_reads.h"
-#include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_command.h"
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_slow_read.h"
+#include "services/protocols/resp/resp_tracking.h"
 
 enum {
     BATCH_COMMANDS = 1024,
@@ -129,6 +131,26 @@ static bool needs_barrier(const struct resp_call *call, size_t at)
     return reads_current_keys(call);
 }
 
+static void note_read_key(struct resp_call *call, sdb_slice key)
+{
+    if (call->service->eviction) sdb__eviction_note_read(call, key);
+    if (call->connection->tracker) sdb__tracking_note_read(call, key);
+}
+
+static void note_admitted(struct resp_call *call)
+{
+    struct resp_connection *c = call->connection;
+    struct resp_keys keys;
+
+    c->last_command = call->command;
+    c->active_ns = sdb__loop_now_ns(call->service->server->loop);
+    if (!c->tracker && !call->service->eviction) return;
+    if (call->command->flags & (RESP_READ | RESP_SCRIPT) && sdb__resp_find_keys(call, &keys))
+        for (size_t i = keys.first; i < keys.end; i += keys.step)
+            note_read_key(call, call->args[i]);
+    if (c->tracker) sdb__tracking_note_command(call);
+}
+
 /* Returns whether the command may run. If it may not, the reply says why. */
 static bool admit(struct resp_call *call, bool is_in_write)
 {
@@ -164,6 +186,7 @@ static bool admit(struct resp_call *call, bool is_in_write)
         (void)sdb__reply_error(reply, "ERR max_request_rate exceeded; retry in %llu ms",
                                (unsigned long long)wait_ms);
     } else {
+        note_admitted(call);
         return true;
     }
     return false;
@@ -180,7 +203,7 @@ static sdb_status read_command(struct resp_call *call, const uint8_t *data, size
                         is_anonymous ? ANONYMOUS_REQUEST_MAX : service->max_request));
     call->args = service->request.args;
     call->count = service->request.count;
-    call->command = call->count ? sdb__resp_find_command(service, call->args[0]) : NULL;
+    call->command = call->count ? sdb__resp_resolve(service, call->args, call->count) : NULL;
     /* A web page can make a browser send an HTTP request whose body holds commands. */
     if (call->count && !call->command &&
         (sdb__resp_is_word(call->args[0], "post") || sdb__resp_is_word(call->args[0], "host:")))
@@ -231,10 +254,11 @@ static bool joins_write(struct resp_call *call)
 static sdb_status start_write(struct resp_call *call, const uint8_t *data, size_t size,
                               size_t *used)
 {
+    const bool is_alone = call->command->flags & RESP_CURSOR;
     size_t at = *used, count = 1;
 
     /* A command that is not admitted is left in the input, and gets its reply in its turn. */
-    for (; at < size && count < BATCH_COMMANDS &&
+    for (; !is_alone && at < size && count < BATCH_COMMANDS &&
            read_command(call, data + at, size - at) == SDB_OK && joins_write(call) &&
            admit(call, true);
          count++)
@@ -345,6 +369,7 @@ size_t sdb__resp_run(struct resp_connection *connection, const uint8_t *data, si
     if (reply->status != SDB_OK) connection->is_quitting = true;
     else if (reply->bytes.size)
         sdb__stream_write(connection->stream, reply->bytes.data, reply->bytes.size);
+    if (connection->tracker) sdb__tracking_flush(connection);
     if (service->messages.size)
         sdb__resp_deliver(service, (sdb_slice){service->messages.data, service->messages.size});
     return used;

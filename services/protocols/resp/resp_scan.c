@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resp_scan.c: SCAN, HSCAN, KEYS and DBSIZE.
+ * resp_scan.c: SCAN and its variants, KEYS, RANDOMKEY and DBSIZE.
  *
- * A scan visits strings, hashes and streams in key order. Clients expect a numeric cursor, so the
- * server remembers the position that each cursor stands for. A scan occupies one slot of two
- * positions and alternates between them, which lets a client repeat its latest call. When all slots
- * are taken, the CLOCK policy evicts a scan that has not advanced lately, and its cursor becomes an
- * error. Cursors are below 2^53, for JavaScript clients.
+ * A scan visits plain strings, keys with a header, and streams, each in key order. Clients expect a
+ * numeric cursor, so the server remembers the position that each cursor stands for. A scan occupies
+ * one slot of two positions and alternates between them, which lets a client repeat its latest
+ * call. When all slots are taken, the CLOCK policy evicts a scan that has not advanced lately, and
+ * its cursor becomes an error. Cursors are below 2^53, for JavaScript clients.
  */
 #include "engine/base/clock.h"
 #include "services/protocols/resp/resp_store.h"
@@ -16,7 +16,8 @@ enum {
     POSITIONS = 2 * SLOTS,
     POSITION_BYTES_MAX = 16 * 1024 * 1024,
     DEFAULT_COUNT = 10,
-    COUNT_MAX = 100000
+    COUNT_MAX = 100000,
+    SAMPLE_KEYS = 256
 };
 
 struct position {
@@ -29,16 +30,17 @@ struct resp_scans {
     struct position positions[POSITIONS];
     bool has_advanced[SLOTS];
     size_t hand, bytes;
-    uint64_t random;
+    uint64_t random_cursor; /* of RANDOMKEY */
 };
 
 struct scan {
     sdb_slice pattern;
     uint64_t budget; /* names that may still be visited */
-    enum resp_type type;
-    bool is_wanted[RESP_STREAM + 1];
-    bool has_values, only_counts;
-    size_t count;
+    enum resp_type type;    /* of sdb__resp_walk_keys */
+    enum resp_type wanted;  /* RESP_NONE: any */
+    enum resp_type members; /* of the key whose members are visited; RESP_NONE: keys are */
+    bool only_counts, counts_expiring, draws_one;
+    size_t count, expiring;
     const struct position *start; /* NULL at the beginning */
 };
 
@@ -83,7 +85,6 @@ static sdb_status save_position(struct resp_service *service, const struct scan 
     if (!scans) {
         scans = service->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
         if (!scans) return FAIL(SDB_NOMEM, "out of memory for a cursor");
-        sdb__loop_random(service->server->loop, &scans->random, sizeof scans->random);
     }
     index = scan->start ? (size_t)(scan->start - scans->positions) ^ 1 : evict(service);
     while (scans->bytes > POSITION_BYTES_MAX) (void)evict(service);
@@ -95,15 +96,27 @@ static sdb_status save_position(struct resp_service *service, const struct scan 
     scans->bytes += position->next_name.capacity;
     scans->has_advanced[index / 2] = scan->start != NULL;
     position->type = scan->type;
-    position->cursor = (1 + random_below(&scans->random, UINT64_C(1) << 39)) * POSITIONS + index;
+    position->cursor = (1 + random_below(&service->random, UINT64_C(1) << 39)) * POSITIONS + index;
     *out_cursor = position->cursor;
     return SDB_OK;
+}
+
+static bool has_values(const struct scan *scan)
+{
+    return scan->members == RESP_HASH || scan->members == RESP_SORTED_SET;
+}
+
+static enum resp_type walk_type_of(const struct resp_entry *entry)
+{
+    return resp_is_plain_string(entry) || entry->type == RESP_STREAM ? entry->type : RESP_HASH;
 }
 
 static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value, void *context)
 {
     struct scan *scan = context;
+    char score[RESP_DOUBLE_MAX];
     struct resp_entry entry;
+    uint64_t expiry_ms = 0;
 
     if (!scan->budget) {
         call->service->value.size = 0;
@@ -114,14 +127,22 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
     }
     scan->budget--;
     if (!sdb__resp_glob_matches(scan->pattern, name)) return SDB_OK;
-    if (scan->type > RESP_STRING) {
-        TRY(sdb__resp_lookup(call, name, &entry));
-        if (entry.type != scan->type) return SDB_OK;
+    if (scan->type > RESP_STRING || scan->counts_expiring) {
+        TRY(sdb__resp_find(call, name, &entry));
+        if (entry.type == RESP_NONE || walk_type_of(&entry) != scan->type ||
+            (scan->wanted && entry.type != scan->wanted))
+            return SDB_OK;
+        if (scan->counts_expiring) TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     }
-    scan->count += scan->has_values ? 2 : 1;
+    scan->count += has_values(scan) ? 2 : 1;
+    scan->expiring += expiry_ms != 0;
+    if (scan->draws_one && !random_below(&call->service->random, scan->count))
+        TRY(sdb__resp_keep(call, &call->service->name, &name));
     if (scan->only_counts) return SDB_OK;
     TRY(sdb__reply_bulk(call->reply, name));
-    return scan->has_values ? sdb__reply_bulk(call->reply, value) : SDB_OK;
+    if (scan->members == RESP_SORTED_SET && value.size == RESP_SCORE_SIZE)
+        value = (sdb_slice){score, sdb__resp_format_double(resp_get_score(value.data), score)};
+    return has_values(scan) ? sdb__reply_bulk(call->reply, value) : SDB_OK;
 }
 
 static sdb_status begin_walk(struct scan *scan, struct resp_walk *out_walk)
@@ -129,7 +150,7 @@ static sdb_status begin_walk(struct scan *scan, struct resp_walk *out_walk)
     const struct position *start = scan->start;
 
     *out_walk = (struct resp_walk){.prefix = sdb__resp_glob_prefix(scan->pattern),
-                                   .needs_values = scan->has_values,
+                                   .needs_values = has_values(scan),
                                    .visit = visit,
                                    .context = scan};
     if (start && start->type == scan->type)
@@ -146,14 +167,16 @@ static sdb_status walk_keys(struct resp_call *call, struct scan *scan)
         struct resp_walk walk;
 
         TRY(begin_walk(scan, &walk));
-        if (scan->is_wanted[scan->type]) TRY(sdb__resp_walk_keys(call, scan->type, &walk));
+        if (!scan->wanted || scan->wanted == scan->type ||
+            (scan->type == RESP_HASH && scan->wanted != RESP_STREAM))
+            TRY(sdb__resp_walk_keys(call, scan->type, &walk));
     }
     return SDB_OK;
 }
 
 static struct scan scan_of(sdb_slice pattern, uint64_t budget)
 {
-    return (struct scan){pattern, budget, .is_wanted = {false, true, true, true}};
+    return (struct scan){.pattern = pattern, .budget = budget};
 }
 
 /* Reads the cursor at args[at] and the options after it. Returns NULL or an error. */
@@ -180,10 +203,11 @@ static const char *parse_scan(const struct resp_call *call, size_t at, struct sc
             if (!sdb__resp_parse_integer(value, &number)) return RESP_NOT_INTEGER;
             if (number < 1) return RESP_SYNTAX_ERROR;
             scan->budget = number < COUNT_MAX ? (uint64_t)number : COUNT_MAX;
-        } else if (sdb__resp_is_word(option, "type") && !scan->has_values) {
-            scan->is_wanted[RESP_STRING] = sdb__resp_is_word(value, "string");
-            scan->is_wanted[RESP_HASH] = sdb__resp_is_word(value, "hash");
-            scan->is_wanted[RESP_STREAM] = sdb__resp_is_word(value, "stream");
+        } else if (sdb__resp_is_word(option, "type") && !scan->members) {
+            scan->wanted = RESP_STRING;
+            while (scan->wanted < RESP_TYPE_COUNT &&
+                   !sdb__resp_is_word(value, resp_type_name(scan->wanted)))
+                scan->wanted++;
         } else {
             return RESP_SYNTAX_ERROR;
         }
@@ -215,22 +239,23 @@ static sdb_status run_scan(struct resp_call *call)
     return finish_scan(call, &scan, walk_keys(call, &scan), start);
 }
 
-static sdb_status run_hscan(struct resp_call *call)
+static sdb_status scan_members(struct resp_call *call)
 {
     struct scan scan = scan_of((sdb_slice){"*", 1}, DEFAULT_COUNT);
     size_t start = call->reply->bytes.size;
-    struct resp_entry hash;
+    struct resp_entry entry;
     struct resp_walk walk;
     const char *error;
 
-    scan.has_values = true;
-    TRY(sdb__resp_lookup(call, call->args[1], &hash));
-    error = resp_is_wrong(&hash, RESP_HASH) ? RESP_WRONG_TYPE : parse_scan(call, 2, &scan);
-    if (error) return sdb__reply_error(call->reply, "%s", error);
-    if (hash.type == RESP_NONE) return finish_scan(call, &scan, SDB_OK, start);
+    scan.members = (enum resp_type)call->command->variant;
+    TRY(sdb__resp_open_key(call, call->args[1], scan.members, &entry));
+    error = parse_scan(call, 2, &scan);
+    if (error) return REFUSE(call, "%s", error);
     TRY(begin_walk(&scan, &walk));
-    return finish_scan(call, &scan, sdb__resp_walk_fields(call, call->args[1], &walk), start);
+    return finish_scan(call, &scan, sdb__resp_walk_names(call, &entry, &walk), start);
 }
+
+RESP_COMMAND(scan_members)
 
 static sdb_status run_keys(struct resp_call *call)
 {
@@ -250,14 +275,58 @@ static sdb_status run_dbsize(struct resp_call *call)
     TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
     if (strings) TRY(sdb_count(call->txn, strings, NULL, &count));
     scan.only_counts = true;
-    scan.is_wanted[RESP_STRING] = false;
+    scan.start = &(struct position){.type = RESP_HASH};
     TRY(walk_keys(call, &scan));
     return sdb__reply_integer(call->reply, (int64_t)(count + scan.count));
 }
 
+sdb_status sdb__resp_count_keys(struct resp_call *call, struct resp_key_counts *out_counts)
+{
+    *out_counts = (struct resp_key_counts){0, 0};
+    for (enum resp_type type = RESP_STRING; type <= RESP_STREAM; type++) {
+        const sdb_range range = {.prefix = {&(char){RESP_TAG_HEADER}, type == RESP_HASH}};
+        struct scan scan = {{"*", 1}, type == RESP_STREAM ? UINT64_MAX : SAMPLE_KEYS, type,
+                            .only_counts = true, .counts_expiring = true};
+        const sdb_status status =
+            sdb__resp_walk_keys(call, type, &(struct resp_walk){.visit = visit, .context = &scan});
+        uint64_t keys = scan.count;
+
+        if (status < 0) return status;
+        if (status == SDB_END)
+            TRY(sdb_count_approx(call->keyspaces[type == RESP_HASH], &range, &keys));
+        out_counts->keys += keys;
+        if (scan.count) out_counts->expiring += keys * scan.expiring / scan.count;
+    }
+    return SDB_OK;
+}
+
+/* Draws from the next keys after those of the last call, so that each key has its turn. */
+static sdb_status run_randomkey(struct resp_call *call)
+{
+    struct resp_service *service = call->service;
+    struct scan scan = {{"*", 1}, SAMPLE_KEYS, .only_counts = true, .draws_one = true};
+    uint64_t cursor = service->scans ? service->scans->random_cursor : 0;
+
+    if (cursor && service->scans->positions[cursor % POSITIONS].cursor == cursor)
+        scan.start = &service->scans->positions[cursor % POSITIONS];
+    for (int round = scan.start ? 0 : 1; round < 2 && !scan.count; round++, scan.start = NULL) {
+        const sdb_status status = walk_keys(call, &scan);
+
+        cursor = 0;
+        TRY(status == SDB_END ? save_position(service, &scan, &cursor) : status);
+        scan.budget = SAMPLE_KEYS;
+    }
+    if (service->scans) service->scans->random_cursor = cursor;
+    if (!scan.count) return sdb__reply_null(call->reply);
+    return sdb__reply_bulk(call->reply, (sdb_slice){service->name.data, service->name.size});
+}
+
 const struct resp_command sdb__resp_scan_commands[] = {
     {"dbsize", run_dbsize, 1, RESP_READ, 0, 0, 0, 0},
-    {"hscan", run_hscan, -3, RESP_READ | RESP_CURSOR, 1, 1, 1, 0},
+    {"hscan", run_scan_members, -3, RESP_READ | RESP_CURSOR, 1, 1, 1, RESP_HASH},
     {"keys", run_keys, 2, RESP_READ, 0, 0, 0, 0},
+    {"randomkey", run_randomkey, 1, RESP_READ | RESP_CURSOR, 0, 0, 0, 0},
     {"scan", run_scan, -2, RESP_READ | RESP_CURSOR, 0, 0, 0, 0},
+    {"sscan", run_scan_members, -3, RESP_READ | RESP_CURSOR, 1, 1, 1, RESP_UNSORTED_SET},
+    {"zscan", run_scan_members, -3, RESP_READ | RESP_CURSOR, 1, 1, 1, RESP_SORTED_SET},
     {0}};

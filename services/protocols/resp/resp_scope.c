@@ -2,13 +2,15 @@
 /*
  * resp_scope.c: checks the keys of a command against the token's scope. A command that has no key
  * positions in its table, and is not listed here, is refused. The node that has the client's
- * connection checks, before it queues or forwards the command.
+ * connection checks, before it queues or forwards the command. The commands of a script, and the
+ * keys in options, are checked where they run.
  */
 #include "services/protocols/resp/resp_stream.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 static const char commands_without_data[] =
-    "client command discard echo exec info multi ping readonly readwrite time unwatch";
+    "client* command config|get discard echo exec info multi ping readonly readwrite role "
+    "script|exists script|load time unwatch";
 
 /* Returns the bytes that every match of a glob pattern begins with. */
 static sdb_slice scoped_pattern_prefix(sdb_slice pattern)
@@ -33,31 +35,33 @@ static sdb_status check_scoped_key(const struct resp_call *call, const struct to
 {
     struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space),
                               .writes = call->command->flags & RESP_WRITE, .prefix = key};
-    const bool is_stream_command = call->command->name[0] == 'x';
 
-    if (is_stream_command && sdb__xstream_names_topic(call, key, &need.name))
+    if (resp_is_stream_command(call->command) && sdb__xstream_names_topic(call, key, &need.name))
         need.kind = SCOPE_TOPIC;
     return sdb__scope_check(scope, need);
 }
 
 static sdb_status check_scoped_keys(struct resp_call *call, const struct token_scope *scope)
 {
-    const struct resp_command *command = call->command;
-    size_t at = (size_t)command->first_key, end, step = 1;
+    struct resp_keys keys;
 
-    if (at) {
-        end = command->last_key < 0 ? call->count : (size_t)command->last_key + 1;
-        step = (size_t)command->key_step;
-    } else if (sdb__words_contain("xread xreadgroup", command->name)) {
-        if (!sdb__xread_find_keys(call, &at, &end)) return FAIL(SDB_INVALID, "syntax error");
-    } else if (sdb__words_contain("xgroup xinfo", command->name) && call->count > 2) {
-        at = 2;
-        end = 3;
-    } else {
-        return FAIL(SDB_DENIED, "a scoped token cannot use the '%s' command", command->name);
-    }
-    for (; at < end; at += step) TRY(check_scoped_key(call, scope, call->args[at]));
+    if (!sdb__resp_find_keys(call, &keys)) return FAIL(SDB_INVALID, "syntax error");
+    if (!keys.first)
+        return FAIL(SDB_DENIED, "a scoped token cannot use the '%s' command", call->command->name);
+    if (keys.extra) TRY(check_scoped_key(call, scope, call->args[keys.extra]));
+    for (size_t at = keys.first; at < keys.end; at += keys.step)
+        TRY(check_scoped_key(call, scope, call->args[at]));
     return SDB_OK;
+}
+
+sdb_status sdb__resp_require_key(struct resp_call *call, sdb_slice key, bool writes)
+{
+    const struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space), writes, key, false};
+    const struct credential credential = call->connection->credential;
+    const sdb_status status =
+        credential.is_scoped ? sdb__auth_require(call->service->server, credential, need) : SDB_OK;
+
+    return status == SDB_DENIED ? REFUSE(call, "NOPERM %s", sdb_errmsg()) : status;
 }
 
 sdb_status sdb__resp_check_scope(struct resp_call *call)
@@ -66,14 +70,14 @@ sdb_status sdb__resp_check_scope(struct resp_call *call)
     const char *name = call->command->name;
     struct token_scope scope;
 
-    if (!c->credential.is_scoped || call->command->flags & RESP_NO_AUTH ||
+    if (!c->credential.is_scoped || call->command->flags & (RESP_NO_AUTH | RESP_SCRIPT) ||
         sdb__words_contain(commands_without_data, name))
         return SDB_OK;
     /* The commands of a block are checked as they are queued, against the present keyspace. */
     if (strcmp(name, "select") == 0)
         return c->in_multi ? FAIL(SDB_DENIED, "a scoped token cannot SELECT inside MULTI") : SDB_OK;
     TRY(sdb__auth_scope(call->service->server, c->credential, &scope));
-    if (sdb__words_contain("dbsize flushdb", name))
+    if (sdb__words_contain("dbsize flushdb randomkey", name))
         return check_scoped_key(call, &scope, (sdb_slice){"", 0});
     if (strcmp(name, "keys") == 0)
         return check_scoped_key(call, &scope, scoped_pattern_prefix(call->args[1]));

@@ -3,14 +3,14 @@
  * resp_service.c: the listener and the connections of the Redis service.
  *
  * A connection stops reading while its output is full, and while it waits for a write, a read
- * barrier or a stream entry. In a cluster the service runs even without a listener, for the writes
+ * barrier or data to pop. In a cluster the service runs even without a listener, for the writes
  * of other nodes.
  */
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
-#include "services/protocols/resp/resp.h"
-#include "services/protocols/resp/resp_slow_read.h"
+#include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_tracking.h"
 
 enum { SCRATCH_KEPT_BYTES = 1024 * 1024 };
 
@@ -26,6 +26,13 @@ static const struct setting settings[] = {
      "The unsent output at which a subscriber is disconnected.", 1 << 16, 1 << 30, NULL},
     {"resp.timeout", SETTING_DURATION, "30s",
      "The time allowed for authenticating, and for sending one command.", 10, 3600000, NULL},
+    {"resp.script_timeout", SETTING_DURATION, "5s", "The longest time that a Lua script may run.",
+     10, 3600000, NULL},
+    {"resp.script_memory", SETTING_BYTES, "256MiB", "The most memory that a Lua script may use.",
+     1 << 20, UINT64_C(1) << 32, NULL},
+    {"resp.chunk_strings", SETTING_FLAG, "off",
+     "Let APPEND and SETRANGE store long strings in chunks, which only Redis clients see.", 0, 0,
+     NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL}};
 
 static void free_connection(struct resp_connection *c)
@@ -79,18 +86,6 @@ static void update_timer(struct resp_connection *c, bool has_advanced, bool is_i
     }
 }
 
-void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
-{
-    struct buffer *buffers[] = {&service->reply.bytes, &service->key, &service->value,
-                                &service->messages};
-
-    for (size_t i = 0; i < sizeof buffers / sizeof(struct buffer *); i++)
-        if (buffers[i]->capacity > max_size)
-            sdb__buffer_done(service->server->allocator, buffers[i]);
-    if (!max_size || service->request.capacity * sizeof(sdb_slice) > max_size)
-        sdb__resp_request_done(&service->request);
-}
-
 void sdb__resp_wake(struct resp_connection *connection)
 {
     connection->is_waiting = false;
@@ -98,6 +93,7 @@ void sdb__resp_wake(struct resp_connection *connection)
     if (!connection->stream) {
         free_connection(connection);
     } else if (sdb__stream_is_open(connection->stream)) {
+        sdb__tracking_flush(connection);
         if (!sdb__stream_is_full(connection->stream)) on_drained(connection);
         update_stream(connection);
     }
@@ -191,6 +187,7 @@ static void on_accepted(void *context, struct net_stream *stream)
     *c = (struct resp_connection){
         .service = service, .next = service->connections, .link = &service->connections,
         .stream = stream, .id = ++service->last_id, .credential = auth_anonymous(server),
+        .accepted_ns = sdb__loop_now_ns(server->loop), .active_ns = sdb__loop_now_ns(server->loop),
         .timer = {.run = on_timeout, .context = c},
         .channels = {.context = c}, .patterns = {.context = c}, .watched = {.context = c}};
     if (c->next) c->next->link = &c->next;
@@ -222,9 +219,19 @@ static void free_service(void *state)
     sdb__topics_done(&service->channels);
     sdb__topics_done(&service->patterns);
     sdb__topics_done(&service->watched);
-    sdb__resp_free_scans(service);
+    sdb__eviction_stop(service);
     sdb__resp_trim_scratch(service, 0);
     sdb__mem_free(service->server->allocator, service);
+}
+
+/* The name leaves room for the suffix of the other databases. */
+sdb_status sdb__resp_check_keyspace(const struct resp_service *service)
+{
+    if (sdb__resp_is_space_name(topic_text(service->keyspace)) &&
+        strlen(service->keyspace) <= RESP_SPACE_NAME_MAX - 3)
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "resp.keyspace must name a public keyspace in 1 to %d bytes",
+                RESP_SPACE_NAME_MAX - 3);
 }
 
 static sdb_status open_listener(struct resp_service *service)
@@ -233,11 +240,7 @@ static sdb_status open_listener(struct resp_service *service)
     struct net_listen_options options = {.tls = server->tls, .accepted = on_accepted,
                                          .failed = on_accept_failed, .context = service};
 
-    /* Leave room for the suffix of the other databases. */
-    if (!sdb__resp_is_space_name((sdb_slice){service->keyspace, strlen(service->keyspace)}) ||
-        strlen(service->keyspace) > RESP_SPACE_NAME_MAX - 3)
-        return FAIL(SDB_INVALID, "resp.keyspace must name a public keyspace in 1 to %d bytes",
-                    RESP_SPACE_NAME_MAX - 3);
+    TRY(sdb__resp_check_keyspace(service));
     TRY(sdb__topics_init(&service->channels, server->allocator));
     TRY(sdb__topics_init(&service->patterns, server->allocator));
     TRY(sdb__topics_init(&service->watched, server->allocator));
@@ -253,15 +256,16 @@ static sdb_status start(sdb_server *server, void **out_state)
 
     if (!service) return FAIL(SDB_NOMEM, "out of memory for the Redis service");
     service->server = server;
-    service->stand_in = (struct resp_connection){.service = service, .in_multi = true};
     service->started_ns = sdb__loop_now_ns(server->loop);
     service->keyspace = sdb__setting_text(server, "resp.keyspace");
     service->max_request = sdb__setting_number(server, "resp.max_request");
     service->max_backlog = sdb__setting_number(server, "resp.max_backlog");
     service->timeout_ns = sdb__setting_number(server, "resp.timeout") * NET_MS;
-    service->request.allocator = service->reply.allocator = server->allocator;
+    service->script_timeout_ns = sdb__setting_number(server, "resp.script_timeout") * NET_MS;
+    service->script_memory = sdb__setting_number(server, "resp.script_memory");
+    service->chunks_strings = sdb__setting_number(server, "resp.chunk_strings");
     service->reply.max_size = sdb__setting_number(server, "resp.max_reply");
-    sdb__resp_index_commands(service);
+    sdb__resp_init_scratch(service);
     status = open_listener(service);
     if (status != SDB_OK) {
         free_service(service);
@@ -277,10 +281,13 @@ static sdb_status start(sdb_server *server, void **out_state)
     sdb__metric_register(server, &service->dropped_count, METRIC_COUNTER,
                          "sdb_resp_slow_subscribers_total", "Subscribers that were disconnected.");
     sdb__metric_register(server, &service->blocked_count, METRIC_GAUGE, "sdb_resp_blocked_clients",
-                         "Connections that wait in XREAD or XREADGROUP.");
+                         "Connections that wait in a blocking command.");
+    sdb__metric_register(server, &service->evicted_count, METRIC_COUNTER,
+                         "sdb_resp_evicted_keys_total", "Keys that the size limit has evicted.");
     link_init(&service->blocked);
     service->block_timer = (struct net_timer){.run = sdb__resp_retry_blocked, .context = service};
     sdb__wakeup_start(server, &service->wakeup, TOPIC_KEYSPACE, sdb__resp_retry_blocked, service);
+    sdb__resp_start_upkeep(service);
     *out_state = service;
     return SDB_OK;
 }
@@ -312,6 +319,7 @@ static void stop(void *state)
         sdb__stream_abort(c->stream);
         sdb__resp_unblock(c);
     }
+    sdb__resp_stop_upkeep(service);
     sdb__wakeup_stop(&service->wakeup);
     sdb__timer_stop(service->server->loop, &service->block_timer);
 }
@@ -322,6 +330,7 @@ const struct service sdb__service_resp = {.name = "resp",
                                           .is_enabled = is_enabled,
                                           .start = start,
                                           .revoked = revoked,
+                                          .leadership = sdb__resp_follow_leadership,
                                           .drain = drain,
                                           .stop = stop,
                                           .free = free_service};

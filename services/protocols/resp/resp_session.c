@@ -3,13 +3,14 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
-#include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_tracking.h"
 
 void sdb__resp_clear_session(struct resp_connection *connection)
 {
     struct resp_service *service = connection->service;
 
     sdb__resp_discard(connection);
+    sdb__tracking_end(connection);
     sdb__topics_unsubscribe_all(&service->channels, &connection->channels);
     sdb__topics_unsubscribe_all(&service->patterns, &connection->patterns);
     sdb__mem_free(service->server->allocator, connection->name);
@@ -56,6 +57,32 @@ void sdb__resp_use_space(struct resp_call *call, const char *name)
     memcpy(call->space, name, strlen(name) + 1);
     call->has_selected = true;
     call->is_open[0] = call->is_open[1] = call->has_topics = false;
+}
+
+void sdb__resp_use_database(struct resp_call *call, int number)
+{
+    char name[RESP_SPACE_NAME_MAX + 1];
+
+    sdb__resp_database_name(call->service, number, name);
+    sdb__resp_use_space(call, name);
+}
+
+void sdb__resp_restore_selection(struct resp_call *call, const struct resp_selection *selection)
+{
+    if (strcmp(call->space, selection->space) != 0) sdb__resp_use_space(call, selection->space);
+    call->has_selected = selection->has_selected;
+}
+
+int sdb__resp_database_number(const struct resp_service *service, const char *name)
+{
+    const size_t size = strlen(service->keyspace);
+    int64_t number;
+
+    if (strncmp(name, service->keyspace, size) != 0) return -1;
+    if (!name[size]) return 0;
+    if (name[size] != '-' || !sdb__resp_parse_integer(topic_text(name + size + 1), &number))
+        return -1;
+    return number > 0 && number < RESP_DATABASES ? (int)number : -1;
 }
 
 void sdb__resp_database_name(const struct resp_service *service, int number,
@@ -249,7 +276,7 @@ enum { ALWAYS = RESP_SESSION | RESP_NO_AUTH | RESP_IMMEDIATE | RESP_SUBSCRIBED }
 
 const struct resp_command sdb__resp_session_commands[] = {
     {"auth", run_auth, -2, RESP_SESSION | RESP_NO_AUTH, 0, 0, 0, 0},
-    {"client", run_client, -2, RESP_SESSION, 0, 0, 0, 0},
+    {"client", run_client, -2, RESP_SESSION | RESP_SUBCOMMANDS, 0, 0, 0, 0},
     {"echo", run_echo, 2, 0, 0, 0, 0, 0},
     {"hello", run_hello, -1, RESP_SESSION | RESP_NO_AUTH, 0, 0, 0, 0},
     {"ping", run_ping, -1, RESP_SUBSCRIBED, 0, 0, 0, 0},

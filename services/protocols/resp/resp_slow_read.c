@@ -28,6 +28,7 @@ static sdb_status read_without_waiting(struct resp_call *call, enum reads_outcom
     sdb__reads_begin(server, call->command->flags & RESP_CURSOR ? 0 : RESP_LOOP_LEAVES);
     status = sdb__resp_read(call, call->command->run);
     *out_outcome = sdb__reads_end(server);
+    if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) *out_outcome = READS_TOO_LONG;
     if (*out_outcome != READS_DONE) sdb__resp_truncate_reply(call->reply, 0);
     return status;
 }
@@ -58,11 +59,7 @@ static void finish_read(struct slow_read *read, const struct resp_reply *reply)
 
     if (reply->status != SDB_OK) c->is_quitting = true;
     else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
-    if (read->scratch) {
-        sdb__resp_trim_scratch(read->scratch, 0);
-        sdb__mem_free(allocator, read->scratch->stand_in.space);
-        sdb__mem_free(allocator, read->scratch);
-    }
+    sdb__resp_rejoin(read->scratch);
     sdb__mem_free(allocator, read);
     sdb__resp_wake(c);
 }
@@ -89,28 +86,20 @@ static void after_worker(void *context)
 static sdb_status pass_to_worker(struct slow_read *read)
 {
     const struct resp_connection *c = read->connection;
-    const struct resp_service *service = c->service;
-    const sdb_allocator *allocator = service->server->allocator;
-    struct resp_service *scratch = sdb__mem_zalloc(allocator, 1, sizeof *scratch);
-    char *space = sdb__mem_strdup(allocator, c->space ? c->space : service->keyspace);
+    struct resp_service *service = c->service, *scratch = sdb__resp_detach(service);
 
-    if (scratch && space) {
-        scratch->server = service->server;
-        scratch->keyspace = service->keyspace;
-        scratch->max_request = service->max_request;
-        memcpy(scratch->commands, service->commands, sizeof scratch->commands);
-        scratch->request.allocator = scratch->reply.allocator = allocator;
-        scratch->reply.max_size = service->reply.max_size;
-        scratch->stand_in = (struct resp_connection){.service = scratch, .space = space,
-                                                     .credential = c->credential,
-                                                     .is_resp3 = c->is_resp3, .in_multi = true};
-        read->scratch = scratch;
-        if (sdb__job_spawn(service->server, read_on_worker, after_worker, read) == SDB_OK)
+    read->scratch = scratch;
+    if (scratch) {
+        scratch->stand_in.credential = c->credential;
+        scratch->stand_in.is_resp3 = c->is_resp3;
+        scratch->stand_in.space =
+            sdb__mem_strdup(service->server->allocator, c->space ? c->space : service->keyspace);
+        if (scratch->stand_in.space &&
+            sdb__job_spawn(service->server, read_on_worker, after_worker, read) == SDB_OK)
             return SDB_OK;
-        read->scratch = NULL;
     }
-    sdb__mem_free(allocator, scratch);
-    sdb__mem_free(allocator, space);
+    sdb__resp_rejoin(scratch);
+    read->scratch = NULL;
     return FAIL(SDB_NOMEM, "out of memory for a command");
 }
 

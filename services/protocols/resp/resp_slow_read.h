@@ -14,7 +14,4 @@ enum { RESP_LOOP_LEAVES = 64 };
  */
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command);
 
-/* In resp_service.c. Frees the scratch buffers that are larger than `max_size`. */
-void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size);
-
 #endif

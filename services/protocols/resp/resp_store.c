@@ -2,17 +2,26 @@
 /* resp_store.c: Redis keys in keyspaces. */
 #include "services/protocols/resp/resp_store.h"
 
-#include "engine/base/bytes.h"
-#include "services/core/write_batch.h"
+#include "index/kv/core/above.h"
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_stream.h"
 
-enum { HEADER_SIZE = 16, FIELD_PREFIX_SIZE = 5, RANGE_DELETE_FIELDS = 256 };
+enum { RANGE_DELETE_FIELDS = 256 };
 
-static const sdb_slice empty = {"", 0};
+/* Off the loop, a thread may wait for the commit that creates it. */
+sdb_status sdb__resp_create_keyspace(struct resp_call *call, const char *name)
+{
+    sdb_server *server = call->service->server;
+    sdb_keyspace *keyspace;
+
+    TRY(call->service->origin || !server->loop ? sdb_keyspace_open(server->db, name, 0, &keyspace)
+                                               : sdb__write_keyspace(server, name, &keyspace));
+    return FAIL(SDB_CONFLICT, "the keyspace was created during the transaction");
+}
 
 static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, bool creates)
 {
-    static const char prefix[] = "sdb/resp1/";
+    static const char prefix[] = RESP_PRIVATE_PREFIX;
     char private_name[sizeof prefix + RESP_SPACE_NAME_MAX];
     const char *name = part == RESP_PRIVATE ? private_name : call->space;
     sdb_server *server = call->service->server;
@@ -23,7 +32,7 @@ static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, boo
     }
     call->keyspaces[part] = NULL;
     TRY(sdb__keyspace_check_local(server, call->space));
-    if (creates) return sdb__write_keyspace(server, name, &call->keyspaces[part]);
+    if (creates) return sdb__resp_create_keyspace(call, name);
     return sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &call->keyspaces[part]);
 }
 
@@ -46,16 +55,27 @@ sdb_status sdb__resp_open_to_write(struct resp_call *call, enum resp_part part,
                                    sdb_keyspace **out_keyspace)
 {
     TRY(sdb__resp_open(call, part, out_keyspace));
-    if (*out_keyspace) return SDB_OK;
-    TRY(open_keyspace(call, part, true));
-    return FAIL(SDB_CONFLICT, "the keyspace was created during the transaction");
+    return *out_keyspace ? SDB_OK : open_keyspace(call, part, true);
+}
+
+sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspace **out_keyspace)
+{
+    sdb_server *server = call->service->server;
+    const sdb_status status =
+        sdb_keyspace_open(server->db, RESP_SHARED_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
+
+    if (status == SDB_OK)
+        return call->txn ? SDB_OK : sdb_txn_begin(server->db, call->txn_flags, &call->txn);
+    *out_keyspace = NULL;
+    if (status != SDB_NOTFOUND) return status;
+    return writes ? sdb__resp_create_keyspace(call, RESP_SHARED_KEYSPACE) : SDB_OK;
 }
 
 sdb_status sdb__resp_private_key(struct resp_call *call, enum resp_tag tag, sdb_slice key,
                                  sdb_slice field, sdb_slice *out_key)
 {
     struct buffer *to = &call->service->key;
-    size_t prefix = tag == RESP_TAG_FIELD ? FIELD_PREFIX_SIZE : 1;
+    size_t prefix = tag == RESP_TAG_FIELD ? RESP_FIELD_PREFIX_SIZE : 1;
     size_t size = prefix + key.size + field.size;
 
     if (size > SDB_KEY_MAX)
@@ -71,197 +91,171 @@ sdb_status sdb__resp_private_key(struct resp_call *call, enum resp_tag tag, sdb_
     return SDB_OK;
 }
 
+sdb_status sdb__resp_keep(struct resp_call *call, struct buffer *scratch, sdb_slice *value)
+{
+    if (sdb__buffer_reserve(call->service->server->allocator, scratch, value->size + 1) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for a value");
+    if (value->size) memmove(scratch->data, value->data, value->size);
+    scratch->size = value->size;
+    value->data = scratch->data;
+    return SDB_OK;
+}
+
+/* ---- finding keys ------------------------------------------------------------------------- */
+
 /* Reads an entry of the private keyspace. One whose key would be too long is not found. */
 static sdb_status get_private(struct resp_call *call, enum resp_tag tag, sdb_slice key,
-                              sdb_slice field, sdb_slice *out_value)
+                              sdb_slice *out_value)
 {
     sdb_keyspace *keyspace;
-    sdb_slice stored;
-    sdb_status status;
 
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
-    if (!keyspace) return SDB_NOTFOUND;
-    status = sdb__resp_private_key(call, tag, key, field, &stored);
-    if (status != SDB_OK) return status == SDB_LIMIT ? SDB_NOTFOUND : status;
-    return sdb_get(call->txn, keyspace, stored, out_value);
+    if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
+    TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
+    return sdb_get(call->txn, keyspace, key, out_value);
 }
 
-static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_slice key,
-                                 sdb_slice field)
+static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_slice key)
 {
     sdb_keyspace *keyspace;
-    sdb_slice stored;
 
-    TRY(get_private(call, tag, key, field, &stored));
-    TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
-    TRY(sdb__resp_private_key(call, tag, key, field, &stored));
-    return sdb_del(call->txn, keyspace, stored);
+    TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
+    if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
+    TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
+    return sdb_del(call->txn, keyspace, key);
 }
 
-static sdb_status put_private(struct resp_call *call, enum resp_tag tag, sdb_slice key,
-                              sdb_slice field, sdb_slice value, uint64_t expiry_ms)
-{
-    sdb_keyspace *keyspace;
-    sdb_slice stored;
-
-    TRY(sdb__resp_private_key(call, tag, key, field, &stored));
-    TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
-    return sdb_put_expiring(call->txn, keyspace, stored, value,
-                            expiry_ms == RESP_DEFAULT_EXPIRY ? 0 : expiry_ms);
-}
-
-static sdb_status lookup_hash(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
+sdb_status sdb__resp_find_header(struct resp_call *call, sdb_slice key,
+                                 struct resp_entry *out_entry)
 {
     sdb_slice header;
-    sdb_status status = get_private(call, RESP_TAG_HASH, key, empty, &header);
+    const sdb_status status = get_private(call, RESP_TAG_HEADER, key, &header);
 
-    *out_entry = (struct resp_entry){.type = RESP_NONE, .value = empty};
+    *out_entry = (struct resp_entry){.key = key, .value = RESP_EMPTY};
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    if (header.size != HEADER_SIZE) return FAIL(SDB_CORRUPT, "the header of a hash is damaged");
-    out_entry->type = RESP_HASH;
-    out_entry->fields = get_u64(header.data);
-    out_entry->changes = get_u64((const uint8_t *)header.data + 8);
-    return SDB_OK;
+    if (resp_decode_header(key, header, out_entry)) return SDB_OK;
+    return FAIL(SDB_CORRUPT, "the header of a Redis key is damaged");
+}
+
+static sdb_status look_up_key(struct resp_call *call, sdb_slice key, bool reads_long_value,
+                              struct resp_entry *entry)
+{
+    struct large_value large = {0};
+    sdb_keyspace *strings;
+    sdb_status status = SDB_NOTFOUND;
+
+    *entry = (struct resp_entry){.type = RESP_STRING, .key = key};
+    TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
+    if (strings)
+        status = reads_long_value
+                     ? sdb_get(call->txn, strings, key, &entry->value)
+                     : sdb__get_part(call->txn, strings, key, 0, 0, &entry->value, &large);
+    if (status == SDB_OK) entry->count = large.size ? large.size : entry->value.size;
+    if (status != SDB_NOTFOUND) return status;
+    TRY(sdb__resp_find_header(call, key, entry));
+    return entry->type == RESP_NONE ? sdb__xstream_lookup(call, key, entry) : SDB_OK;
 }
 
 sdb_status sdb__resp_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
 {
-    sdb_keyspace *strings;
-    sdb_status status = SDB_NOTFOUND;
-
-    *out_entry = (struct resp_entry){.type = RESP_STRING};
-    TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
-    if (strings) status = sdb_get(call->txn, strings, key, &out_entry->value);
-    if (status != SDB_NOTFOUND) return status;
-    TRY(lookup_hash(call, key, out_entry));
-    return out_entry->type == RESP_NONE ? sdb__xstream_lookup(call, key, out_entry) : SDB_OK;
+    return look_up_key(call, key, true, out_entry);
 }
 
-sdb_status sdb__resp_get_expiry(struct resp_call *call, sdb_slice key, enum resp_type type,
+sdb_status sdb__resp_find(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
+{
+    return look_up_key(call, key, false, out_entry);
+}
+
+sdb_status sdb__resp_open_key(struct resp_call *call, sdb_slice key, enum resp_type type,
+                              struct resp_entry *out_entry)
+{
+    TRY(sdb__resp_find(call, key, out_entry));
+    if (resp_is_wrong(out_entry, type)) return REFUSE(call, RESP_WRONG_TYPE);
+    if (type != RESP_STRING) out_entry->type = type; /* an empty string is not a missing one */
+    return SDB_OK;
+}
+
+sdb_status sdb__resp_get_expiry(struct resp_call *call, const struct resp_entry *entry,
                                 uint64_t *out_expiry_ms)
 {
-    *out_expiry_ms = RESP_DEFAULT_EXPIRY;
-    if (type == RESP_NONE) return SDB_OK;
-    if (type == RESP_STREAM) return sdb__xstream_get_expiry(call, key, out_expiry_ms);
-    if (type == RESP_HASH) TRY(sdb__resp_private_key(call, RESP_TAG_HASH, key, empty, &key));
-    return sdb_expiry_get(call->txn,
-                          call->keyspaces[type == RESP_HASH ? RESP_PRIVATE : RESP_STRINGS], key,
+    const bool is_hash = entry->type == RESP_HASH;
+    sdb_slice key = entry->key;
+
+    *out_expiry_ms = entry->id ? entry->expiry_ms : RESP_DEFAULT_EXPIRY;
+    if (entry->id || entry->type == RESP_NONE) return SDB_OK;
+    if (entry->type == RESP_STREAM) return sdb__xstream_get_expiry(call, key, out_expiry_ms);
+    if (is_hash) TRY(sdb__resp_private_key(call, RESP_TAG_HEADER, key, RESP_EMPTY, &key));
+    return sdb_expiry_get(call->txn, call->keyspaces[is_hash ? RESP_PRIVATE : RESP_STRINGS], key,
                           out_expiry_ms);
 }
 
-/* Visits the entries of `keyspace` whose keys are `start` followed by a name. */
-static sdb_status walk_range(struct resp_call *call, sdb_keyspace *keyspace, sdb_slice start,
-                             const struct resp_walk *walk)
+/* ---- headers ------------------------------------------------------------------------------ */
+
+sdb_status sdb__resp_save(struct resp_call *call, struct resp_entry *entry)
 {
-    const sdb_allocator *allocator = call->service->server->allocator;
-    size_t prefix_size = start.size + walk->prefix.size;
-    sdb_slice key, value = empty, lower;
-    struct buffer bounds = {0};
-    sdb_cursor *cursor = NULL;
-    sdb_status status;
-    bool is_stopped = false;
-
-    if (prefix_size > SDB_KEY_MAX) return SDB_OK;
-    status = sdb__buffer_reserve(allocator, &bounds, 1);
-    for (int i = 0; i < 4 && status == SDB_OK; i++) {
-        sdb_slice part = i == 1 ? walk->prefix : i == 3 ? walk->from : start;
-
-        status = sdb__buffer_append(allocator, &bounds, part.data, part.size);
-    }
-    if (status == SDB_OK) {
-        lower = (sdb_slice){bounds.data + prefix_size, bounds.size - prefix_size};
-        status = sdb_cursor_open(call->txn, keyspace,
-                                 &(sdb_range){{bounds.data, prefix_size}, &lower, NULL}, &cursor);
-    }
-    sdb__buffer_done(allocator, &bounds);
-    while (status == SDB_OK) {
-        status = sdb_cursor_next(cursor, &key, walk->needs_values ? &value : NULL);
-        if (status != SDB_OK) break;
-        key = (sdb_slice){(const uint8_t *)key.data + start.size, key.size - start.size};
-        status = walk->visit(call, key, value, walk->context);
-        is_stopped = status == SDB_END;
-    }
-    sdb_cursor_close(cursor);
-    return status == SDB_END && !is_stopped ? SDB_OK : status;
-}
-
-sdb_status sdb__resp_walk_fields(struct resp_call *call, sdb_slice key,
-                                 const struct resp_walk *walk)
-{
+    uint8_t header[RESP_HEADER_SIZE];
     sdb_keyspace *keyspace;
-    sdb_slice start;
+    sdb_slice key;
 
-    TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
-    if (!keyspace) return SDB_OK;
-    TRY(sdb__resp_private_key(call, RESP_TAG_FIELD, key, empty, &start));
-    return walk_range(call, keyspace, start, walk);
+    sdb__resp_touch(call, entry->key);
+    if (!entry->count) {
+        if (entry->height) TRY(sdb__member_drop_all(call, entry->id));
+        TRY(sdb__expiry_record(call, entry, false));
+        return delete_private(call, RESP_TAG_HEADER, entry->key);
+    }
+    if (entry->type == RESP_LIST || entry->type == RESP_SORTED_SET)
+        call->service->may_unblock = true;
+    entry->changes++;
+    TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
+    TRY(sdb__resp_private_key(call, RESP_TAG_HEADER, entry->key, RESP_EMPTY, &key));
+    return sdb_put_expiring(call->txn, keyspace, key,
+                            (sdb_slice){header, resp_encode_header(entry, header)},
+                            entry->expiry_ms);
 }
 
-sdb_status sdb__resp_walk_keys(struct resp_call *call, enum resp_type type,
-                               const struct resp_walk *walk)
+sdb_status sdb__resp_save_event(struct resp_call *call, struct resp_entry *entry, const char *event)
 {
-    static const char tag = RESP_TAG_HASH;
-    sdb_keyspace *keyspace;
+    static const char classes[RESP_TYPE_COUNT] = {
+        [RESP_STRING] = '$', [RESP_HASH] = 'h', [RESP_LIST] = 'l', [RESP_UNSORTED_SET] = 's',
+        [RESP_SORTED_SET] = 'z'};
 
-    if (type == RESP_STREAM) return sdb__xstream_walk_keys(call, walk);
-    TRY(sdb__resp_open(call, type == RESP_HASH ? RESP_PRIVATE : RESP_STRINGS, &keyspace));
-    if (!keyspace) return SDB_OK;
-    return walk_range(call, keyspace, (sdb_slice){&tag, type == RESP_HASH}, walk);
+    TRY(sdb__resp_save(call, entry));
+    TRY(sdb__resp_notify(call, classes[entry->type], event, entry->key));
+    return entry->count ? SDB_OK : sdb__resp_notify(call, 'g', "del", entry->key);
 }
 
-sdb_status sdb__resp_get_field(struct resp_call *call, sdb_slice key, sdb_slice field,
-                               sdb_slice *out_value)
+sdb_status sdb__resp_replace(struct resp_call *call, struct resp_entry *entry, const char *event)
 {
-    return get_private(call, RESP_TAG_FIELD, key, field, out_value);
+    bool existed;
+
+    if (!entry->count) return sdb__resp_delete_event(call, entry->key, &existed);
+    TRY(sdb__resp_delete(call, entry->key, &existed));
+    return sdb__resp_save_event(call, entry, event);
 }
 
-sdb_status sdb__resp_put_field(struct resp_call *call, sdb_slice key, sdb_slice field,
-                               sdb_slice value, uint64_t expiry_ms)
+/* ---- deleting and replacing --------------------------------------------------------------- */
+
+static sdb_status delete_field(struct resp_call *call, sdb_slice field, sdb_slice value, void *hash)
 {
-    return put_private(call, RESP_TAG_FIELD, key, field, value, expiry_ms);
-}
-
-sdb_status sdb__resp_delete_field(struct resp_call *call, sdb_slice key, sdb_slice field)
-{
-    return delete_private(call, RESP_TAG_FIELD, key, field);
-}
-
-sdb_status sdb__resp_put_hash(struct resp_call *call, sdb_slice key, const struct resp_entry *hash,
-                              uint64_t expiry_ms)
-{
-    uint8_t header[HEADER_SIZE];
-
-    sdb__resp_touch(call, key);
-    if (!hash->fields) return delete_private(call, RESP_TAG_HASH, key, empty);
-    put_u64(header, hash->fields);
-    put_u64(header + 8, hash->changes + 1);
-    return put_private(call, RESP_TAG_HASH, key, empty, (sdb_slice){header, sizeof header},
-                       expiry_ms);
-}
-
-static sdb_status delete_visited(struct resp_call *call, sdb_slice field, sdb_slice value,
-                                 void *context)
-{
-    sdb_slice stored;
-
     (void)value;
-    TRY(sdb__resp_private_key(call, RESP_TAG_FIELD, *(sdb_slice *)context, field, &stored));
-    return sdb_del(call->txn, call->keyspaces[RESP_PRIVATE], stored);
+    return sdb__member_delete(call, hash, RESP_SECTION_MEMBERS, field);
 }
 
-/* Deletes the hash under `key`, hidden or not. */
-static sdb_status delete_hash(struct resp_call *call, sdb_slice key, bool *out_existed)
+/* Deletes the key if it has a header, hidden or not. */
+static sdb_status delete_with_members(struct resp_call *call, sdb_slice key, bool *out_existed)
 {
-    struct resp_walk walk = {.visit = delete_visited, .context = &key};
-    struct resp_entry hash;
+    struct resp_entry entry;
+    const struct resp_walk walk = {.visit = delete_field, .context = &entry};
     sdb_range fields = {0};
 
-    TRY(lookup_hash(call, key, &hash));
-    *out_existed = hash.type == RESP_HASH;
+    TRY(sdb__resp_find_header(call, key, &entry));
+    *out_existed = entry.type != RESP_NONE;
     if (!*out_existed) return SDB_OK;
-    TRY(delete_private(call, RESP_TAG_HASH, key, empty));
-    if (hash.fields < RANGE_DELETE_FIELDS) return sdb__resp_walk_fields(call, key, &walk);
-    TRY(sdb__resp_private_key(call, RESP_TAG_FIELD, key, empty, &fields.prefix));
+    TRY(delete_private(call, RESP_TAG_HEADER, key));
+    TRY(sdb__expiry_record(call, &entry, false));
+    if (entry.id) return sdb__member_drop_all(call, entry.id);
+    if (entry.count < RANGE_DELETE_FIELDS) return sdb__resp_walk_names(call, &entry, &walk);
+    TRY(sdb__member_key(call, &entry, RESP_SECTION_MEMBERS, RESP_EMPTY, &fields.prefix));
     return sdb_del_range(call->txn, call->keyspaces[RESP_PRIVATE], &fields);
 }
 
@@ -271,12 +265,13 @@ sdb_status sdb__resp_put_string(struct resp_call *call, sdb_slice key, sdb_slice
     sdb_keyspace *strings;
     bool existed;
 
+    TRY(resp_check_room(call));
     TRY(sdb__resp_open_to_write(call, RESP_STRINGS, &strings));
     TRY(expiry_ms == RESP_DEFAULT_EXPIRY
             ? sdb_put(call->txn, strings, key, value)
             : sdb_put_expiring(call->txn, strings, key, value, expiry_ms));
     sdb__resp_touch(call, key);
-    TRY(delete_hash(call, key, &existed));
+    TRY(delete_with_members(call, key, &existed));
     return sdb__xstream_delete(call, key, &existed);
 }
 
@@ -286,70 +281,83 @@ sdb_status sdb__resp_delete(struct resp_call *call, sdb_slice key, bool *out_exi
     sdb_keyspace *strings;
 
     TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
-    TRY(delete_hash(call, key, out_existed));
+    TRY(delete_with_members(call, key, out_existed));
     TRY(sdb__xstream_delete(call, key, out_existed));
     if (strings) statuses[0] = sdb_del(call->txn, strings, key);
     if (statuses[0] < 0) return statuses[0];
-    statuses[1] = delete_private(call, RESP_TAG_LIMITER, key, empty);
+    statuses[1] = delete_private(call, RESP_TAG_LIMITER, key);
     if (statuses[1] < 0) return statuses[1];
     *out_existed |= statuses[0] == SDB_OK || statuses[1] == SDB_OK;
     if (*out_existed) sdb__resp_touch(call, key);
     return SDB_OK;
 }
 
-/* Copies a borrowed value, which a change would invalidate. */
-static sdb_status keep_value(struct resp_call *call, sdb_slice *value)
+sdb_status sdb__resp_delete_event(struct resp_call *call, sdb_slice key, bool *out_existed)
 {
-    struct buffer *copy = &call->service->value;
-
-    copy->size = 0;
-    if (sdb__buffer_append(call->service->server->allocator, copy, value->data, value->size) !=
-        SDB_OK)
-        return FAIL(SDB_NOMEM, "out of memory for a value");
-    value->data = copy->data;
-    return SDB_OK;
+    TRY(sdb__resp_delete(call, key, out_existed));
+    return *out_existed ? sdb__resp_notify(call, 'g', "del", key) : SDB_OK;
 }
 
-struct hash_copy {
-    sdb_slice key;
-    uint64_t expiry_ms;
-};
+/* ---- expiring and renaming ---------------------------------------------------------------- */
 
-static sdb_status copy_visited(struct resp_call *call, sdb_slice field, sdb_slice value,
-                               void *context)
+/* Gives a key with a header another name or expiry. */
+static sdb_status relabel(struct resp_call *call, struct resp_entry *entry, sdb_slice key,
+                          uint64_t expiry_ms)
 {
-    const struct hash_copy *copy = context;
-
-    TRY(keep_value(call, &value));
-    return sdb__resp_put_field(call, copy->key, field, value, copy->expiry_ms);
+    if (!entry->id) TRY(sdb__hash_give_id(call, entry));
+    TRY(sdb__expiry_record(call, entry, false));
+    if (!resp_is_same(key, entry->key)) {
+        TRY(delete_private(call, RESP_TAG_HEADER, entry->key));
+        sdb__resp_touch(call, entry->key);
+    }
+    entry->key = key;
+    entry->expiry_ms = expiry_ms;
+    TRY(sdb__expiry_record(call, entry, true));
+    return sdb__resp_save(call, entry);
 }
 
-/* Stores the hash `from` under `to`, which may be the same key. */
-static sdb_status copy_hash(struct resp_call *call, sdb_slice from, sdb_slice to,
-                            uint64_t expiry_ms)
+static sdb_status rewrite_field(struct resp_call *call, sdb_slice field, sdb_slice value,
+                                void *hash)
 {
-    struct hash_copy copy = {to, expiry_ms};
-    struct resp_walk walk = {.needs_values = true, .visit = copy_visited, .context = &copy};
-    struct resp_entry hash;
-
-    TRY(lookup_hash(call, from, &hash));
-    TRY(sdb__resp_walk_fields(call, from, &walk));
-    return sdb__resp_put_hash(call, to, &hash, expiry_ms);
+    return sdb__member_put(call, hash, RESP_SECTION_MEMBERS, field, value);
 }
 
-sdb_status sdb__resp_set_expiry(struct resp_call *call, sdb_slice key, enum resp_type type,
+/* The same for a hash that stays without an id. */
+static sdb_status relabel_small_hash(struct resp_call *call, struct resp_entry *hash, sdb_slice key,
+                                     uint64_t expiry_ms)
+{
+    struct resp_entry copy = *hash;
+    bool existed;
+
+    copy.key = key;
+    copy.expiry_ms = expiry_ms;
+    TRY(sdb__rank_walk(call, hash, (struct resp_span){0, hash->count}, WALK_COPIES, rewrite_field,
+                       &copy));
+    if (!resp_is_same(key, hash->key)) TRY(sdb__resp_delete(call, hash->key, &existed));
+    return sdb__resp_save(call, &copy);
+}
+
+static sdb_status relabel_any(struct resp_call *call, struct resp_entry *entry, sdb_slice key,
+                              uint64_t expiry_ms)
+{
+    if (entry->type == RESP_STREAM) return sdb__xstream_move(call, entry->key, key, expiry_ms);
+    if (!entry->id && entry->count <= RESP_SMALL_HASH_MAX)
+        return relabel_small_hash(call, entry, key, expiry_ms);
+    return relabel(call, entry, key, expiry_ms);
+}
+
+sdb_status sdb__resp_set_expiry(struct resp_call *call, struct resp_entry *entry,
                                 uint64_t expiry_ms)
 {
     sdb_keyspace *strings;
-    bool was_hash;
+    bool was_hidden;
 
-    if (type == RESP_STREAM) return sdb__xstream_move(call, key, key, expiry_ms);
-    if (type == RESP_HASH) return copy_hash(call, key, key, expiry_ms);
+    if (!resp_is_plain_string(entry)) return relabel_any(call, entry, entry->key, expiry_ms);
     TRY(sdb__resp_open_to_write(call, RESP_STRINGS, &strings));
-    TRY(sdb_expiry_set(call->txn, strings, key, expiry_ms));
-    sdb__resp_touch(call, key);
-    /* A hidden hash must not appear when the string expires. */
-    return delete_hash(call, key, &was_hash);
+    TRY(sdb_expiry_set(call->txn, strings, entry->key, expiry_ms));
+    sdb__resp_touch(call, entry->key);
+    /* A hidden key must not appear when the string expires. */
+    return delete_with_members(call, entry->key, &was_hidden);
 }
 
 sdb_status sdb__resp_move(struct resp_call *call, sdb_slice from, sdb_slice to)
@@ -359,10 +367,9 @@ sdb_status sdb__resp_move(struct resp_call *call, sdb_slice from, sdb_slice to)
     bool existed;
 
     TRY(sdb__resp_lookup(call, from, &entry));
-    TRY(keep_value(call, &entry.value));
-    TRY(sdb__resp_get_expiry(call, from, entry.type, &expiry_ms));
-    if (entry.type == RESP_STREAM) return sdb__xstream_move(call, from, to, expiry_ms);
-    TRY(entry.type == RESP_HASH ? copy_hash(call, from, to, expiry_ms)
-                                : sdb__resp_put_string(call, to, entry.value, expiry_ms));
+    TRY(sdb__resp_keep(call, &call->service->value, &entry.value));
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
+    if (!resp_is_plain_string(&entry)) return relabel_any(call, &entry, to, expiry_ms);
+    TRY(sdb__resp_put_string(call, to, entry.value, expiry_ms));
     return sdb__resp_delete(call, from, &existed);
 }

@@ -11,20 +11,6 @@
 
 #include "services/protocols/resp/resp_store.h"
 
-/* The client's mistake has been answered. It ends the command, which has not failed. */
-#define STREAM_REFUSED SDB_EXISTS
-#define REFUSE(call, ...) ((void)sdb__reply_error((call)->reply, __VA_ARGS__), STREAM_REFUSED)
-/* Defines run_NAME for the command table, from a function that may return STREAM_REFUSED. */
-#define STREAM_COMMAND(name)                                                                       \
-    static sdb_status run_##name(struct resp_call *call)                                           \
-    {                                                                                              \
-        const sdb_status status = name(call);                                                      \
-        return status == STREAM_REFUSED ? call->reply->status : status;                            \
-    }
-
-/* The arguments of "%.*s". */
-#define QUOTE(text) (int)((text).size < 128 ? (text).size : 128), (const char *)(text).data
-
 #define LAST_ENTRY_ID ((struct entry_id){UINT64_MAX, UINT64_MAX})
 #define STREAM_BAD_ID "ERR Invalid stream ID specified as stream command argument"
 #define STREAM_NO_GROUP "NOGROUP No such key '%.*s' or consumer group '%.*s'"

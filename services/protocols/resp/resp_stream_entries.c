@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resp_stream_entries.c: XADD, XTRIM, XDEL, XLEN, XRANGE and XREVRANGE. */
+/* resp_stream_entries.c: XADD, XTRIM, XDEL, XSETID, XLEN, XRANGE and XREVRANGE. */
 #include "services/protocols/resp/resp_stream.h"
 
 enum { APPROXIMATE_TRIM_LIMIT = 10000 };
@@ -121,6 +121,7 @@ static sdb_status xadd(struct resp_call *call)
     struct add_options options;
     struct topic_log *log = &call->appended;
     const sdb_slice key = call->args[1];
+    uint64_t length;
     size_t at;
 
     TRY(read_add_options(call, &options));
@@ -136,10 +137,13 @@ static sdb_status xadd(struct resp_call *call)
     TRY(complete_id(call, log, form, &id));
     TRY(sdb__topic_append(log, id, call->args + at, (call->count - at) / 2,
                           &call->service->value));
+    length = log->head.messages;
     TRY(sdb__topic_trim(log, options.rule, &options.limit));
     TRY(sdb__topic_clean_after_append(log, 1));
     TRY(sdb__topic_save_head(log));
     sdb__resp_touch(call, key);
+    TRY(sdb__resp_notify(call, 't', "xadd", key));
+    if (log->head.messages < length) TRY(sdb__resp_notify(call, 't', "xtrim", key));
     TRY(sdb__reply_entry_id(call->reply, id));
     if (key.size <= sizeof call->appended_key) {
         memcpy(call->appended_key, key.data, key.size);
@@ -154,6 +158,7 @@ static sdb_status reply_deleted(struct resp_call *call, const struct topic_log *
     if (log->head.messages != old_length) {
         TRY(sdb__topic_save_head(log));
         sdb__resp_touch(call, call->args[1]);
+        TRY(sdb__resp_notify(call, 't', call->command->name, call->args[1]));
     }
     return sdb__reply_integer(call->reply, (int64_t)(old_length - log->head.messages));
 }
@@ -203,6 +208,25 @@ static sdb_status xdel(struct resp_call *call)
             TRY(status == SDB_OK ? sdb__topic_delete_entry(&log, &entry) : status);
     }
     return reply_deleted(call, &log, length);
+}
+
+/* Ids never go back here, because readers and groups rely on their order. */
+static sdb_status xsetid(struct resp_call *call)
+{
+    struct topic_log log;
+    struct entry_id id;
+
+    if (call->count > 3) return REFUSE(call, "ERR sdb lacks the options of XSETID");
+    TRY(sdb__xstream_id_arg(call, 2, &id));
+    TRY(sdb__xstream_open(call, call->args[1], &log));
+    if (!log.topic.id) return REFUSE(call, "ERR no such key");
+    if (entry_id_less(id, log.head.last_id))
+        return REFUSE(call, "ERR The ID specified in XSETID is smaller than the target stream top "
+                            "item");
+    log.head.last_id = id;
+    TRY(sdb__topic_save_head(&log));
+    TRY(sdb__resp_notify(call, 't', "xsetid", call->args[1]));
+    return sdb__reply_simple(call->reply, "OK");
 }
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -265,11 +289,12 @@ static sdb_status xrange(struct resp_call *call)
     return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
 }
 
-STREAM_COMMAND(xadd)
-STREAM_COMMAND(xdel)
-STREAM_COMMAND(xlen)
-STREAM_COMMAND(xrange)
-STREAM_COMMAND(xtrim)
+RESP_COMMAND(xadd)
+RESP_COMMAND(xdel)
+RESP_COMMAND(xlen)
+RESP_COMMAND(xrange)
+RESP_COMMAND(xsetid)
+RESP_COMMAND(xtrim)
 
 const struct resp_command sdb__resp_entry_commands[] = {
     {"xadd", run_xadd, -5, RESP_WRITE, 1, 1, 1, 0},
@@ -277,5 +302,6 @@ const struct resp_command sdb__resp_entry_commands[] = {
     {"xlen", run_xlen, 2, RESP_READ, 1, 1, 1, 0},
     {"xrange", run_xrange, -4, RESP_READ, 1, 1, 1, false},
     {"xrevrange", run_xrange, -4, RESP_READ, 1, 1, 1, true},
+    {"xsetid", run_xsetid, -3, RESP_WRITE, 1, 1, 1, 0},
     {"xtrim", run_xtrim, -4, RESP_WRITE, 1, 1, 1, 0},
     {0}};

@@ -50,6 +50,7 @@ static sdb_status position_group(struct resp_call *call, struct stream_group *gr
         return REFUSE(call, "BUSYGROUP Consumer Group name already exists");
     if (!group->log.topic.id) TRY(sdb__xstream_create(call, call->args[2], &group->log));
     TRY(sdb__xgroup_save(group));
+    TRY(sdb__resp_notify(call, 't', creates ? "xgroup-create" : "xgroup-setid", call->args[2]));
     return sdb__reply_simple(call->reply, "OK");
 }
 
@@ -71,6 +72,8 @@ static sdb_status change_consumer(struct resp_call *call, struct stream_group *g
     group->consumer.seen_ms = creates ? call->topics.now_ms : 0;
     group->is_consumer_changed = true;
     TRY(sdb__xgroup_save(group));
+    TRY(sdb__resp_notify(call, 't', creates ? "xgroup-createconsumer" : "xgroup-delconsumer",
+                         call->args[2]));
     return sdb__reply_integer(call->reply, result);
 }
 
@@ -86,6 +89,7 @@ static sdb_status xgroup(struct resp_call *call)
     TRY(sdb__xgroup_open(call, call->args[2], call->args[3], &group));
     if (!group.log.topic.id) return REFUSE(call, KEY_REQUIRED);
     if (group.exists) TRY(sdb__xgroup_destroy(&group));
+    if (group.exists) TRY(sdb__resp_notify(call, 't', "xgroup-destroy", call->args[2]));
     return sdb__reply_integer(call->reply, group.exists);
 }
 
@@ -224,8 +228,8 @@ static sdb_status xinfo(struct resp_call *call)
     return sdb__reply_end(call->reply, RESP_ARRAY, list.count, start);
 }
 
-STREAM_COMMAND(xgroup)
-STREAM_COMMAND(xinfo)
+RESP_COMMAND(xgroup)
+RESP_COMMAND(xinfo)
 
 const struct resp_command sdb__resp_group_commands[] = {
     {"xgroup", run_xgroup, -2, RESP_WRITE | RESP_CONTAINER, 0, 0, 0, 0},

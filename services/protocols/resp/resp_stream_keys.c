@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_stream_keys.c: maps Redis keys to topics, and renames, expires, lists and deletes them. */
-#include "services/core/write_batch.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* It is fixed, so that streams keep their place if the setting resp.keyspace changes. */
@@ -80,7 +79,7 @@ sdb_status sdb__xstream_open(struct resp_call *call, sdb_slice key, struct topic
     if (out_log->topic.id) return sdb__topic_select(out_log, 0);
     TRY(find_partition(call, key, out_log));
     if (out_log->topic.id) return SDB_OK;
-    TRY(sdb__resp_lookup(call, key, &other));
+    TRY(sdb__resp_find(call, key, &other));
     return other.type == RESP_NONE ? SDB_OK : REFUSE(call, RESP_WRONG_TYPE);
 }
 
@@ -96,12 +95,7 @@ static sdb_status save_topic(struct resp_call *call, sdb_slice key, struct topic
 
 sdb_status sdb__xstream_create(struct resp_call *call, sdb_slice key, struct topic_log *log)
 {
-    sdb_keyspace *keyspace;
-
-    if (!call->topics.keyspace) {
-        TRY(sdb__write_keyspace(call->service->server, TOPIC_KEYSPACE, &keyspace));
-        return FAIL(SDB_CONFLICT, "the keyspace was created during the transaction");
-    }
+    if (!call->topics.keyspace) return sdb__resp_create_keyspace(call, TOPIC_KEYSPACE);
     log->topic = (struct topic_record){
         .partitions = 1, .max_message_bytes = SDB_TOPIC_MESSAGE_MAX, .is_redis_key = true};
     return save_topic(call, key, &log->topic);
@@ -117,7 +111,8 @@ sdb_status sdb__xstream_lookup(struct resp_call *call, sdb_slice key, struct res
     if (!log.topic.is_redis_key) return SDB_OK;
     TRY(sdb__topic_select(&log, 0));
     entry->type = RESP_STREAM;
-    entry->fields = log.head.messages;
+    entry->count = log.head.messages;
+    entry->bytes = log.head.bytes;
     entry->changes = log.head.next_offset ^ log.topic.id << 32;
     return SDB_OK;
 }

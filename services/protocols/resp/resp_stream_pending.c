@@ -289,10 +289,10 @@ static sdb_status xautoclaim(struct resp_call *call)
     return SDB_OK;
 }
 
-STREAM_COMMAND(xack)
-STREAM_COMMAND(xautoclaim)
-STREAM_COMMAND(xclaim)
-STREAM_COMMAND(xpending)
+RESP_COMMAND(xack)
+RESP_COMMAND(xautoclaim)
+RESP_COMMAND(xclaim)
+RESP_COMMAND(xpending)
 
 const struct resp_command sdb__resp_pending_commands[] = {
     {"xack", run_xack, -4, RESP_WRITE, 1, 1, 1, 0},

@@ -254,7 +254,7 @@ sdb_status sdb__xread_predict(struct resp_call *call)
     return sdb__reply_null_array(call->reply);
 }
 
-STREAM_COMMAND(xread)
+RESP_COMMAND(xread)
 
 const struct resp_command sdb__resp_xread_commands[] = {
     {"xread", run_xread, -4, RESP_READ | RESP_MAY_BLOCK, 0, 0, 0, 0},

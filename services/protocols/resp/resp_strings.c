@@ -17,9 +17,12 @@ struct set_options {
 
 static sdb_status reply_value(struct resp_call *call, const struct resp_entry *entry)
 {
+    sdb_slice value = entry->value;
+
     if (resp_is_wrong(entry, RESP_STRING)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
     if (entry->type == RESP_NONE) return sdb__reply_null(call->reply);
-    return sdb__reply_bulk(call->reply, entry->value);
+    if (entry->id) TRY(sdb__string_read(call, entry, 0, entry->count, &value));
+    return sdb__reply_bulk(call->reply, value);
 }
 
 static sdb_status run_get(struct resp_call *call)
@@ -43,6 +46,13 @@ static sdb_status run_mget(struct resp_call *call)
     return SDB_OK;
 }
 
+static sdb_status put_and_notify(struct resp_call *call, sdb_slice key, sdb_slice value,
+                                 uint64_t expiry_ms)
+{
+    TRY(sdb__resp_put_string(call, key, value, expiry_ms));
+    return sdb__resp_notify(call, '$', "set", key);
+}
+
 static sdb_status set(struct resp_call *call, sdb_slice value, struct set_options options)
 {
     struct resp_entry old = {.type = RESP_NONE};
@@ -50,14 +60,16 @@ static sdb_status set(struct resp_call *call, sdb_slice value, struct set_option
     unsigned flags = options.flags;
     bool applies;
 
-    if (flags) TRY(sdb__resp_lookup(call, key, &old));
+    if (flags) TRY((flags & RETURN_OLD ? sdb__resp_lookup : sdb__resp_find)(call, key, &old));
     if (flags & RETURN_OLD) {
         TRY(reply_value(call, &old));
         if (resp_is_wrong(&old, RESP_STRING)) return SDB_OK;
     }
     applies = !(flags & (old.type == RESP_NONE ? IF_EXISTS : IF_MISSING));
-    if (flags & KEEP_EXPIRY) TRY(sdb__resp_get_expiry(call, key, old.type, &options.expiry_ms));
-    if (applies) TRY(sdb__resp_put_string(call, key, value, options.expiry_ms));
+    if (flags & KEEP_EXPIRY) TRY(sdb__resp_get_expiry(call, &old, &options.expiry_ms));
+    if (applies) TRY(put_and_notify(call, key, value, options.expiry_ms));
+    if (applies && !(flags & KEEP_EXPIRY) && options.expiry_ms != RESP_DEFAULT_EXPIRY)
+        TRY(sdb__resp_notify(call, 'g', "expire", key));
     if (flags & RETURN_OLD) return SDB_OK;
     if (flags & RETURN_FLAG) return sdb__reply_integer(call->reply, applies);
     return applies ? sdb__reply_simple(call->reply, "OK") : sdb__reply_null(call->reply);
@@ -143,11 +155,11 @@ static sdb_status run_mset(struct resp_call *call)
     for (size_t i = 1; needs_missing && i < call->count; i += 2) {
         struct resp_entry entry;
 
-        TRY(sdb__resp_lookup(call, call->args[i], &entry));
+        TRY(sdb__resp_find(call, call->args[i], &entry));
         if (entry.type != RESP_NONE) return sdb__reply_integer(call->reply, 0);
     }
     for (size_t i = 1; i < call->count; i += 2)
-        TRY(sdb__resp_put_string(call, call->args[i], call->args[i + 1], RESP_DEFAULT_EXPIRY));
+        TRY(put_and_notify(call, call->args[i], call->args[i + 1], RESP_DEFAULT_EXPIRY));
     if (needs_missing) return sdb__reply_integer(call->reply, 1);
     return sdb__reply_simple(call->reply, "OK");
 }
@@ -159,7 +171,7 @@ static sdb_status run_getdel(struct resp_call *call)
 
     TRY(sdb__resp_lookup(call, call->args[1], &entry));
     TRY(reply_value(call, &entry));
-    return entry.type == RESP_STRING ? sdb__resp_delete(call, call->args[1], &existed) : SDB_OK;
+    return entry.type == RESP_STRING ? sdb__resp_delete_event(call, entry.key, &existed) : SDB_OK;
 }
 
 static sdb_status run_getex(struct resp_call *call)
@@ -175,81 +187,96 @@ static sdb_status run_getex(struct resp_call *call)
     if (entry.type != RESP_STRING || call->count == 2) return reply_value(call, &entry);
     if (form >= 0 && !parse_expiry(call, call->args[3], (unsigned)form, &expiry_ms)) return SDB_OK;
     TRY(reply_value(call, &entry));
-    return sdb__resp_set_expiry(call, call->args[1], RESP_STRING, expiry_ms);
+    if (!persists) return sdb__resp_expire(call, &entry, (int64_t)expiry_ms);
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
+    if (!expiry_ms) return SDB_OK;
+    TRY(sdb__resp_set_expiry(call, &entry, 0));
+    return sdb__resp_notify(call, 'g', "persist", entry.key);
 }
 
-static sdb_status run_strlen(struct resp_call *call)
-{
-    struct resp_entry entry;
-
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    if (resp_is_wrong(&entry, RESP_STRING)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    return sdb__reply_integer(call->reply, (int64_t)entry.value.size);
-}
-
-static sdb_status run_getrange(struct resp_call *call)
+static sdb_status getrange(struct resp_call *call)
 {
     struct resp_entry entry;
     int64_t first, last, size;
+    sdb_slice part;
 
-    if (!sdb__resp_parse_integer(call->args[2], &first) ||
-        !sdb__resp_parse_integer(call->args[3], &last))
-        return sdb__reply_error(call->reply, RESP_NOT_INTEGER);
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    if (resp_is_wrong(&entry, RESP_STRING)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    size = (int64_t)entry.value.size;
+    TRY(sdb__resp_integer_arg(call, 2, &first));
+    TRY(sdb__resp_integer_arg(call, 3, &last));
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_STRING, &entry));
+    size = (int64_t)entry.count;
     if (first < 0 && first > last) return sdb__reply_text(call->reply, "");
     if (first < 0) first = first + size < 0 ? 0 : first + size;
     if (last < 0) last = last + size < 0 ? 0 : last + size;
     if (last >= size) last = size - 1;
     if (first > last) return sdb__reply_text(call->reply, "");
-    return sdb__reply_bulk(call->reply, (sdb_slice){(const uint8_t *)entry.value.data + first,
-                                                    (size_t)(last - first + 1)});
+    TRY(sdb__string_read(call, &entry, (uint64_t)first, (size_t)(last - first + 1), &part));
+    return sdb__reply_bulk(call->reply, part);
 }
 
-/* Writes `part` into a string at `offset`, padding with zeros, and replies with the new size. */
-static sdb_status splice(struct resp_call *call, const struct resp_entry *entry, size_t offset,
+static sdb_status splice(struct resp_call *call, struct resp_entry *entry, uint64_t offset,
                          sdb_slice part)
 {
-    struct buffer *joined = &call->service->value;
-    sdb_slice old = entry->value;
-    size_t size = offset + part.size > old.size ? offset + part.size : old.size;
-    uint64_t expiry_ms;
-
-    if (size > call->service->max_request)
-        return sdb__reply_error(call->reply,
-                                "ERR string exceeds maximum allowed size (resp.max_request)");
-    if (sdb__buffer_reserve(call->service->server->allocator, joined, size + 1) != SDB_OK)
-        return FAIL(SDB_NOMEM, "out of memory for a value");
-    if (old.size) memcpy(joined->data, old.data, old.size);
-    if (offset > old.size) memset(joined->data + old.size, 0, offset - old.size);
-    memcpy(joined->data + offset, part.data, part.size);
-    TRY(sdb__resp_get_expiry(call, call->args[1], entry->type, &expiry_ms));
-    TRY(sdb__resp_put_string(call, call->args[1], (sdb_slice){joined->data, size}, expiry_ms));
-    return sdb__reply_integer(call->reply, (int64_t)size);
+    TRY(sdb__string_write(call, entry, offset, part, false));
+    TRY(sdb__resp_notify(call, '$', call->command->name, entry->key));
+    return sdb__reply_integer(call->reply, (int64_t)entry->count);
 }
 
-static sdb_status run_append(struct resp_call *call)
+static sdb_status append(struct resp_call *call)
 {
     struct resp_entry entry;
 
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    if (resp_is_wrong(&entry, RESP_STRING)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    return splice(call, &entry, entry.value.size, call->args[2]);
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_STRING, &entry));
+    TRY(splice(call, &entry, entry.count, call->args[2]));
+    call->has_joined = !entry.id;
+    call->service->value.size = entry.id ? 0 : entry.count;
+    return SDB_OK;
 }
 
-static sdb_status run_setrange(struct resp_call *call)
+static sdb_status setrange(struct resp_call *call)
 {
     struct resp_entry entry;
     int64_t offset;
 
-    if (!sdb__resp_parse_integer(call->args[2], &offset))
-        return sdb__reply_error(call->reply, RESP_NOT_INTEGER);
-    if (offset < 0) return sdb__reply_error(call->reply, "ERR offset is out of range");
-    TRY(sdb__resp_lookup(call, call->args[1], &entry));
-    if (resp_is_wrong(&entry, RESP_STRING)) return sdb__reply_error(call->reply, RESP_WRONG_TYPE);
-    if (!call->args[3].size) return sdb__reply_integer(call->reply, (int64_t)entry.value.size);
-    return splice(call, &entry, (size_t)offset, call->args[3]);
+    TRY(sdb__resp_integer_arg(call, 2, &offset));
+    if (offset < 0) return REFUSE(call, "ERR offset is out of range");
+    TRY(sdb__resp_open_key(call, call->args[1], RESP_STRING, &entry));
+    if (!call->args[3].size) return sdb__reply_integer(call->reply, (int64_t)entry.count);
+    return splice(call, &entry, (uint64_t)offset, call->args[3]);
+}
+
+RESP_COMMAND(append)
+RESP_COMMAND(getrange)
+RESP_COMMAND(setrange)
+
+sdb_status sdb__resp_join_appends(struct resp_call *call, sdb_slice commands, size_t *at,
+                                  size_t *count)
+{
+    struct resp_service *service = call->service;
+    struct buffer *joined = &service->value;
+    const size_t stored = joined->size;
+    struct resp_entry entry;
+    uint64_t expiry_ms;
+    sdb_slice key;
+
+    if (call->command->run != run_append || !call->has_joined || service->chunks_strings)
+        return SDB_OK;
+    key = call->args[1];
+    TRY(sdb__resp_keep(call, &service->name, &key));
+    for (; *at < commands.size; *at += service->request.size, ++*count) {
+        TRY(sdb__resp_load_command(call, commands, *at));
+        if (call->command->run != run_append || !resp_is_same(call->args[1], key) ||
+            joined->size + call->args[2].size > service->max_request)
+            break;
+        if (sdb__buffer_append(service->server->allocator, joined, call->args[2].data,
+                               call->args[2].size) != SDB_OK)
+            return FAIL(SDB_NOMEM, "out of memory for a value");
+        TRY(sdb__resp_notify(call, '$', "append", key));
+        TRY(sdb__reply_integer(call->reply, (int64_t)joined->size));
+    }
+    if (joined->size == stored) return SDB_OK;
+    TRY(sdb__resp_find(call, key, &entry));
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
+    return sdb__resp_put_string(call, key, (sdb_slice){joined->data, joined->size}, expiry_ms);
 }
 
 const struct resp_command sdb__resp_string_commands[] = {
@@ -267,6 +294,5 @@ const struct resp_command sdb__resp_string_commands[] = {
     {"setex", run_setex, 4, RESP_WRITE, 1, 1, 1, 0},
     {"setnx", run_set_with_flags, 3, RESP_WRITE, 1, 1, 1, IF_MISSING | RETURN_FLAG},
     {"setrange", run_setrange, 4, RESP_WRITE, 1, 1, 1, 0},
-    {"strlen", run_strlen, 2, RESP_READ, 1, 1, 1, 0},
     {"substr", run_getrange, 4, RESP_READ, 1, 1, 1, 0},
     {0}};

@@ -10,6 +10,7 @@
  *     result:   status i32, bytes of commands that ran u32, keyspace size u8, published size u32,
  *               keyspace, replies, published messages
  *
+ * The message of a scoped token has version 2, and its watches begin with the token's id as a u64.
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large, and the rest is submitted when the client has read them.
  */
@@ -17,12 +18,12 @@
 
 #include "engine/base/bytes.h"
 #include "services/core/leadership.h"
-#include "services/core/write_batch.h"
 #include "services/protocols/resp/resp.h"
 
 #define PEER_PATH "/peer/resp"
 
-enum { MESSAGE_VERSION = 1, MESSAGE_HEAD = 7, RESULT_HEAD = 13 };
+enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE = 8 };
+enum { RESULT_HEAD = 13 };
 enum { IS_RESP3 = 1, IS_BLOCK = 2 };
 
 struct resp_write {
@@ -32,6 +33,8 @@ struct resp_write {
     struct server_write local;
     struct leader_call remote;
 
+    struct resp_service *detached; /* if it runs on a worker */
+    struct credential credential;
     sdb_slice watches, commands; /* in `message` */
     bool has_run, has_lost_watch;
     struct buffer result;
@@ -43,6 +46,7 @@ static void free_write(struct resp_write *write)
 {
     const sdb_allocator *allocator = write->service->server->allocator;
 
+    sdb__resp_rejoin(write->detached);
     sdb__buffer_done(allocator, &write->result);
     sdb__mem_free(allocator, write);
 }
@@ -52,13 +56,21 @@ static sdb_status locate_parts(struct resp_write *write)
     const uint8_t *message = write->message;
     size_t watches_at, watches_size;
 
-    if (write->size < MESSAGE_HEAD || message[0] != MESSAGE_VERSION)
+    if (write->size < MESSAGE_HEAD ||
+        (message[0] != MESSAGE_VERSION && message[0] != SCOPED_VERSION))
         return FAIL(SDB_INVALID, "the leader does not understand this version of a Redis write");
     watches_at = MESSAGE_HEAD + (size_t)message[2];
     watches_size = get_u32(message + 3);
     if (watches_at > write->size || watches_size > write->size - watches_at ||
+        (message[0] == SCOPED_VERSION && watches_size < TOKEN_ID_SIZE) ||
         !sdb__resp_is_space_name((sdb_slice){message + MESSAGE_HEAD, message[2]}))
         return FAIL(SDB_INVALID, "a forwarded Redis write is malformed");
+    if (message[0] == SCOPED_VERSION) {
+        write->credential =
+            (struct credential){SDB_ROLE_WRITE, get_u64(message + watches_at), true};
+        watches_at += TOKEN_ID_SIZE;
+        watches_size -= TOKEN_ID_SIZE;
+    }
     write->watches = (sdb_slice){message + watches_at, watches_size};
     write->commands = (sdb_slice){message + watches_at + watches_size,
                                   write->size - watches_at - watches_size};
@@ -78,7 +90,7 @@ sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, si
 
     if (status == SDB_NOMEM) return status;
     if (status == SDB_OK && request->count)
-        command = sdb__resp_find_command(call->service, request->args[0]);
+        command = sdb__resp_resolve(call->service, request->args, request->count);
     if (!command || command->flags & RESP_SESSION || !resp_arity_fits(command, request->count))
         return FAIL(SDB_INVALID, "a queued command is malformed, or unknown to the leader");
     call->args = request->args;
@@ -87,11 +99,20 @@ sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, si
     return SDB_OK;
 }
 
-/* A keyspace that is created or dropped during the transaction reports SDB_NOTFOUND. */
-static sdb_status run_command(struct resp_call *call)
+/*
+ * Runs the loaded command, which ends at offset *at, and perhaps some that follow. A keyspace that
+ * is created or dropped during the transaction reports SDB_NOTFOUND.
+ */
+static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t *at, size_t *count)
 {
-    const sdb_status status = call->command->run(call);
+    sdb_status status;
 
+    if (call->service->origin && call->command->flags & RESP_NEEDS_LOOP)
+        return FAIL(SDB_INVALID, "'%s' cannot share a block with a command that runs long",
+                    call->command->name);
+    call->has_joined = false;
+    status = call->command->run(call);
+    if (status == SDB_OK) status = sdb__resp_join_appends(call, commands, at, count);
     if (status == SDB_NOTFOUND) return FAIL(SDB_CONFLICT, "the keyspace was dropped");
     return status == SDB_OK ? call->reply->status : status;
 }
@@ -106,7 +127,7 @@ sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_sl
     for (size_t at = 0; at < commands.size; count++) {
         TRY(sdb__resp_load_command(call, commands, at));
         at += call->service->request.size;
-        TRY(run_command(call));
+        TRY(run_command(call, commands, &at, &count));
     }
     return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
 }
@@ -117,7 +138,8 @@ static sdb_status run_pipeline(struct resp_call *call, sdb_slice commands, size_
     size_t at = 0;
 
     while (at < commands.size && call->reply->bytes.size < RESP_BATCH_REPLY_BYTES) {
-        const size_t reply_size = call->reply->bytes.size;
+        const size_t reply_size = call->reply->bytes.size, published = call->service->messages.size;
+        size_t joined = 0;
         uint64_t savepoint = 0;
         sdb_status status;
 
@@ -125,9 +147,12 @@ static sdb_status run_pipeline(struct resp_call *call, sdb_slice commands, size_
         at += call->service->request.size;
         if (call->service->request.size != commands.size)
             TRY(sdb_savepoint_set(call->txn, &savepoint));
-        status = run_command(call);
+        status = run_command(call, commands, &at, &joined);
         if (status == SDB_OK) continue;
-        if (status == SDB_CONFLICT || status == SDB_READONLY || !savepoint) return status;
+        if (status == SDB_CONFLICT || status == SDB_READONLY || status == RESP_TOO_LONG ||
+            !savepoint || joined)
+            return status;
+        call->service->messages.size = published;
         sdb__resp_truncate_reply(call->reply, reply_size);
         TRY(sdb__resp_reply_failure(call->service, status));
         TRY(sdb_savepoint_rollback(call->txn, savepoint));
@@ -159,7 +184,7 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
 static sdb_status run_write(void *context, sdb_txn *txn)
 {
     struct resp_write *write = context;
-    struct resp_service *service = write->service;
+    struct resp_service *service = write->detached ? write->detached : write->service;
     struct resp_reply *reply = &service->reply;
     struct resp_call call = {.service = service, .connection = &service->stand_in, .reply = reply,
                              .txn_flags = SDB_TXN_WRITE, .txn = txn};
@@ -168,6 +193,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     memcpy(call.space, write->message + MESSAGE_HEAD, write->message[2]);
     sdb__resp_truncate_reply(reply, 0);
     reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
+    service->stand_in.credential = write->credential;
     service->messages.size = 0;
     /* From the first run on, the block's own changes mark its watched keys too. */
     if (!write->has_run && write->connection)
@@ -185,17 +211,37 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     return SDB_OK;
 }
 
+static sdb_status detach_write(void *context)
+{
+    struct resp_write *write = context;
+
+    if (!write->detached) write->detached = sdb__resp_detach(write->service);
+    return write->detached ? SDB_OK : FAIL(SDB_NOMEM, "out of memory for a command");
+}
+
+static void end_local_run(struct resp_write *write)
+{
+    sdb__resp_rejoin(write->detached);
+    write->detached = NULL;
+    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
+}
+
 /* ---- on the node that has the connection -------------------------------------------------- */
 
-static size_t count_replies(struct resp_write *write)
+/*
+ * Returns 0 if the connection must close instead. Libraries take an error from a script for the
+ * script's failure, and only a lost connection for an unknown outcome.
+ */
+static size_t count_replies(struct resp_write *write, bool is_in_doubt)
 {
     struct resp_call call = {.service = write->service};
     size_t count = 0;
 
-    if (write->message[1] & IS_BLOCK) return 1;
     for (size_t at = 0; at < write->commands.size; at += write->service->request.size, count++)
-        if (sdb__resp_load_command(&call, write->commands, at) != SDB_OK) return 0;
-    return count;
+        if (sdb__resp_load_command(&call, write->commands, at) != SDB_OK ||
+            (is_in_doubt && call.command->flags & RESP_SCRIPT))
+            return 0;
+    return write->message[1] & IS_BLOCK ? 1 : count;
 }
 
 /* Answers every command of the write with the error. */
@@ -208,7 +254,7 @@ static void report_failure(struct resp_write *write, sdb_status status)
     sdb__resp_truncate_reply(reply, 0);
     (void)sdb__resp_reply_failure(write->service, status);
     (void)sdb__resp_keeps_blocking(write->connection, topic_text(""));
-    count = count_replies(write);
+    count = count_replies(write, status == SDB_IN_DOUBT);
     write->commands.size = 0;
     if (!stream) return;
     if (!count || reply->status != SDB_OK || status == SDB_IO) sdb__stream_abort(stream);
@@ -264,6 +310,7 @@ static void after_local_write(void *context, sdb_status status)
     struct resp_write *write = context;
     sdb_server *server = write->service->server;
 
+    end_local_run(write);
     if (status == SDB_READONLY && sdb__server_forwards(server)) {
         write->remote.body = (sdb_slice){write->message, write->size};
         status = sdb__leader_call(server, &write->remote);
@@ -303,7 +350,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     if (!write) return NULL;
     *write = (struct resp_write){
         .service = service,
-        .local = {.run = run_write, .done = done, .context = write},
+        .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;
@@ -314,22 +361,26 @@ sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice c
 {
     const char *space = connection->space ? connection->space : connection->service->keyspace;
     const size_t space_size = strlen(space), watches_size = is_block ? connection->watches.size : 0;
-    struct resp_write *write =
-        new_write(connection->service, MESSAGE_HEAD + space_size + watches_size + commands.size,
-                  after_local_write);
+    const size_t token_size = connection->credential.is_scoped ? TOKEN_ID_SIZE : 0;
+    struct resp_write *write = new_write(
+        connection->service, MESSAGE_HEAD + space_size + token_size + watches_size + commands.size,
+        after_local_write);
     uint8_t *to;
 
     if (!write) return FAIL(SDB_NOMEM, "out of memory for a command");
     to = write->message;
-    *to++ = MESSAGE_VERSION;
+    *to++ = token_size ? SCOPED_VERSION : MESSAGE_VERSION;
     *to++ = (uint8_t)((connection->is_resp3 ? IS_RESP3 : 0) | (is_block ? IS_BLOCK : 0));
     *to++ = (uint8_t)space_size;
-    put_u32(to, (uint32_t)watches_size);
+    put_u32(to, (uint32_t)(token_size + watches_size));
     to = mempcpy(to + 4, space, space_size);
+    if (token_size) put_u64(to, connection->credential.token_id);
+    to += token_size;
     if (watches_size) memcpy(to, connection->watches.data, watches_size);
     memcpy(to + watches_size, commands.data, commands.size);
     write->watches = (sdb_slice){to, watches_size};
     write->commands = (sdb_slice){to + watches_size, commands.size};
+    write->credential = connection->credential;
     write->connection = connection;
     connection->write = write;
     connection->confirmed_bytes = 0; /* later reads must see this write */
@@ -344,6 +395,7 @@ static void reply_to_peer(void *context, sdb_status status)
     struct resp_write *write = context;
     const char *message = sdb_errmsg();
 
+    end_local_run(write);
     if (status == SDB_READONLY)
         sdb__api_reroute(write->request);
     else if (status != SDB_OK &&

@@ -51,6 +51,7 @@ KINDS = {
     "objects": Kind("files", "SELECT object_get('files', 'k')", ("sdb/objects",)),
     "object-drives": Kind("drive1"),
     "redis-hashes": Kind("cart", "", ("sdb/resp1/redis",)),
+    "redis-scripts": Kind("sdb/resp-shared", "", ("sdb/resp-shared",)),
     "sharded-keyspaces": Kind("bank"),
     "leaderless-replicas": Kind("sdb/leaderless/carts", "", ("sdb/leaderless/carts",)),
     "tokens": Kind("sdb/tokens", "", ("sdb/tokens",)),
@@ -147,8 +148,9 @@ def add_server_kinds(sdb, file):
             f"http://{server.address}/v1/kv/it's%20plain/key", b"\0\xff'", method="PUT",
             headers={"Authorization": f"Bearer {server.token}", "Idempotency-Key": "1"})).close()
         with socket.create_connection(("127.0.0.1", server.resp_port)) as redis:
-            redis.sendall(f"AUTH {server.token}\r\nSET a 1\r\nHSET cart a b\r\nQUIT\r\n".encode())
-            assert redis.makefile("rb").read() == b"+OK\r\n+OK\r\n:1\r\n+OK\r\n"
+            redis.sendall(f"AUTH {server.token}\r\nSET a 1\r\nHSET cart a b\r\nRPUSH jobs x\r\n"
+                          "ZADD scores 1 x\r\nCONFIG SET maxmemory 0\r\nQUIT\r\n".encode())
+            assert redis.makefile("rb").read().split() == b"+OK +OK :1 :1 :1 +OK +OK".split()
 
 
 def build(sdb, file):

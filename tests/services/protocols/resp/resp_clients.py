@@ -168,12 +168,13 @@ STREAM_TEMPLATES = ["xadd $S $A $f $v"] * 20 + """xgroup create $S $G $I mkstrea
 |expireat $S $t|expiretime $S|get $S|hlen $S|dbsize|select $s""".replace("\n", "").split("|")
 # Times, and the fields of XINFO that docs/server/redis.md lists as different.
 UNCOMPARED = {b"idle", b"radix-tree-keys", b"radix-tree-nodes", b"entries-read", b"lag"}
+UNORDERED = {b"keys", b"hkeys", b"hvals", b"smembers", b"sinter", b"sunion", b"sdiff"}
 
 
-def random_command(generator, templates):
+def random_command(generator, templates, choices):
     words = []
     for word in generator.choice(templates).split():
-        chosen = generator.choice(WORDS[word[1]]) if word[:-1] == "$" else word
+        chosen = generator.choice(choices[word[1]]) if word[:-1] == "$" else word
         if chosen or word not in ("$c", "$o", "$O"):
             words.append(chosen.encode())
     return words
@@ -192,7 +193,7 @@ def normalized(command, reply):
                       for form, fields in ([reply] if command[1] == b"stream" else items)]
     if command[0] == b"hgetall":
         return kind, sorted(zip(items[::2], items[1::2]))
-    return (kind, sorted(items)) if command[0] in (b"keys", b"hkeys", b"hvals") else reply
+    return (kind, sorted(items)) if command[0] in UNORDERED else reply
 
 
 def run_block(client, commands, is_multi):
@@ -204,32 +205,47 @@ def run_block(client, commands, is_multi):
     return [normalized(*pair) for pair in zip(commands, results)]
 
 
-def check_against_redis(blocks, templates=TEMPLATES):
-    seed = int(os.environ.get("SEED", 1))
-    print(f"SEED={seed}")
-    generator = random.Random(seed)
+@contextlib.contextmanager
+def real_redis(*options):
+    """Yields a function that connects to it."""
     peer = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", "redis.sock",
-                             "--save", ""], stdout=subprocess.DEVNULL)
+                             "--save", "", *options], stdout=subprocess.DEVNULL)
+
+    def connect():
+        connection = socket.socket(socket.AF_UNIX)
+        while connection.connect_ex("redis.sock"):
+            assert peer.poll() is None
+            time.sleep(0.01)
+        return connection
+
     try:
-        with serve("--no-auth") as (_, port), socket.socket(socket.AF_UNIX) as to_peer, \
-                socket.create_connection(("127.0.0.1", port)) as to_sdb:
-            while to_peer.connect_ex("redis.sock"):
-                assert peer.poll() is None
-                time.sleep(0.01)
-            clients = [RawClient(to_sdb), RawClient(to_peer)]
-            for block in range(int(blocks)):
-                if block % 100 == 50:
-                    for client in clients:
-                        run_block(client, [[b"hello", b"%d" % (3 - block // 100 % 2)]], False)
-                commands = [random_command(generator, templates)
-                            for _ in range(generator.randint(1, 8))]
-                is_multi = generator.random() < 0.2
-                ours, theirs = (run_block(client, commands, is_multi) for client in clients)
-                assert ours == theirs, (commands, [p for p in zip(ours, theirs) if p[0] != p[1]])
-            to_sdb.shutdown(socket.SHUT_RDWR)
+        yield connect
     finally:
         peer.terminate()
         peer.wait()
+
+
+def seeded_generator():
+    seed = int(os.environ.get("SEED", 1))
+    print(f"SEED={seed}")
+    return random.Random(seed)
+
+
+def check_against_redis(blocks, templates=TEMPLATES):
+    generator = seeded_generator()
+    with real_redis() as connect, serve("--no-auth") as (_, port), connect() as to_peer, \
+            socket.create_connection(("127.0.0.1", port)) as to_sdb:
+        clients = [RawClient(to_sdb), RawClient(to_peer)]
+        for block in range(int(blocks)):
+            if block % 100 == 50:
+                for client in clients:
+                    run_block(client, [[b"hello", b"%d" % (3 - block // 100 % 2)]], False)
+            commands = [random_command(generator, templates, WORDS)
+                        for _ in range(generator.randint(1, 8))]
+            is_multi = generator.random() < 0.2
+            ours, theirs = (run_block(client, commands, is_multi) for client in clients)
+            assert ours == theirs, (commands, [p for p in zip(ours, theirs) if p[0] != p[1]])
+        to_sdb.shutdown(socket.SHUT_RDWR)
 
 
 def check_streams(blocks):
@@ -256,4 +272,5 @@ def check_schemas(folder):
     assert commands and not failed
 
 
-globals()["check_" + sys.argv[2]](*sys.argv[3:])
+if __name__ == "__main__":
+    globals()["check_" + sys.argv[2]](*sys.argv[3:])

@@ -20,8 +20,8 @@ static const char *const scripts[][24] = {
     {"MULTI", "+OK", "SET k 1", "+QUEUED", "HGET k f", "+QUEUED", "SELECT 1", "+QUEUED", "INCR k",
      "+QUEUED", "EXEC", "*4|+OK|-WRONGTYPE...|+OK|:1", "INCR k", ":2", "FLUSHALL", "+OK",
      "SELECT 0", "+OK", "GET k", "$-1"},
-    {"MULTI", "+OK", "SET k 1", "+QUEUED", "LPUSH l x",
-     "-ERR unknown command 'LPUSH', with args beginning with: 'l' 'x' ", "EXEC", "-EXECABORT...",
+    {"MULTI", "+OK", "SET k 1", "+QUEUED", "XPUSH l x",
+     "-ERR unknown command 'XPUSH', with args beginning with: 'l' 'x' ", "EXEC", "-EXECABORT...",
      "GET k", "$-1", "\"a\\r\\nb\"", "-ERR unknown command 'a  b', with args beginning with: "},
     {"HELLO 3", hello_reply, "GET k", "_", "HSET h a 1", ":1", "HGETALL h",
      "%1|$1|a|$1|1", "SUBSCRIBE c", ">3|$9|subscribe|$1|c|:1", "PUBLISH c hi",
@@ -68,6 +68,39 @@ START_TEST(keys_are_stored_in_format_1)
     assert_stored("users", TEXT("k"), TEXT("u"));
     assert_stored("sdb/resp1/redis", TEXT("hh"), TEXT("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"));
     assert_stored("sdb/resp1/redis", TEXT("f\1\0\0\0hf"), TEXT("w"));
+    server_finish();
+}
+END_TEST
+
+#define MEMBER_OF(id) "m\177\0\0\0\0\0\0" id
+#define ID(low) low "\0\0\0\0\0\0\177"
+#define U64(low) low "\0\0\0\0\0\0\0"
+
+START_TEST(members_are_stored_in_format_1)
+{
+    const char *space = "sdb/resp1/redis";
+    sdb_keyspace *keyspace;
+    sdb_txn *txn;
+    int client;
+
+    server_start(NULL);
+    client = client_open();
+    /* Ids follow the clock unless the last one is ahead of it. */
+    expect(client, "SADD first 1", ":1");
+    OK(sdb_keyspace_open(db, space, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb_put(txn, keyspace, TEXT("n"), TEXT(ID("\0"))));
+    OK(sdb_txn_commit(txn));
+    expect(client, "SADD s xy\nZADD z 1 w\nRPUSH l e\nSETBIT b 262152 1", ":1|:1|:1|:0");
+    assert_stored(space, TEXT("hs"),
+                  TEXT(U64("\1") ID("\2") ID("\1") U64("\1") U64("\2") U64("\0") "\5\0"));
+    assert_stored(space, TEXT(MEMBER_OF("\1") "\0xy"), TEXT(""));
+    assert_stored(space, TEXT(MEMBER_OF("\2") "\0\277\360\0\0\0\0\0\0w"), TEXT(""));
+    assert_stored(space, TEXT(MEMBER_OF("\2") "sw"), TEXT("\277\360\0\0\0\0\0\0"));
+    assert_stored(space, TEXT(MEMBER_OF("\3") "\0\200\0\0\0\0\0\0\0"), TEXT("e"));
+    assert_stored(space, TEXT("n"), TEXT(ID("\4")));
+    expect(client, "CONFIG SET maxmemory 1gb", "+OK");
+    assert_stored("sdb/resp-shared", TEXT("cmaxmemory"), TEXT("1gb"));
     server_finish();
 }
 END_TEST
@@ -300,6 +333,7 @@ int main(void)
 
     tcase_add_loop_test(cases, commands_reply_as_documented, 0, COUNT(scripts));
     tcase_add_test(cases, keys_are_stored_in_format_1);
+    tcase_add_test(cases, members_are_stored_in_format_1);
     tcase_add_test(cases, dropped_keyspace_is_created_again);
     tcase_add_test(cases, commands_need_a_token_with_their_role);
     tcase_add_loop_test(cases, bad_request_ends_only_its_connection, 0, COUNT(bad_requests));

@@ -1,0 +1,500 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resp_tracking.c: invalidation messages for client-side caches.
+ *
+ * A key is registered before it is read. Changes are taken from the database's change stream, so
+ * those of other nodes and interfaces count too. A key that expires also gets a timer. A message
+ * waits while its connection waits for a reply, which may be older than the change.
+ */
+#include "services/protocols/resp/resp_tracking.h"
+
+#include <sdb/changes.h>
+
+#include "engine/base/clock.h"
+#include "services/protocols/resp/resp_store.h"
+
+enum { POLL_MS = 10, PARTS_PER_POLL = 256, TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64 };
+enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
+
+#define KEPT_LOG_BYTES (UINT64_C(64) << 20)
+#define ALL_KEYS UINT32_MAX /* as the size of a pending key */
+
+struct resp_tracking {
+    struct resp_service *service;
+    struct net_link trackers, expiries;
+    struct topics keys; /* named by a keyspace, a NUL and a key */
+    struct buffer name;
+    sdb_changes *changes;
+    struct net_timer timer;
+};
+
+struct resp_tracker {
+    struct net_link link;
+    struct resp_connection *connection;
+    struct subscriber keys;
+    unsigned options;
+    bool is_exception; /* CLIENT CACHING applies to this command */
+    uint64_t redirect_id;
+    struct buffer prefixes, pending; /* each text follows its size as a u32 */
+};
+
+/* A subscriber without a context. */
+struct expiry_watch {
+    struct subscriber subscriber;
+    struct net_link link;
+    struct resp_tracking *tracking;
+    struct net_timer timer;
+};
+
+static bool append_text(const sdb_allocator *allocator, struct buffer *to, sdb_slice text)
+{
+    uint8_t size[4];
+
+    put_u32(size, text.data ? (uint32_t)text.size : ALL_KEYS);
+    return sdb__buffer_reserve(allocator, to, to->size + sizeof size + text.size) == SDB_OK &&
+           sdb__buffer_append(allocator, to, size, sizeof size) == SDB_OK &&
+           (!text.data || sdb__buffer_append(allocator, to, text.data, text.size) == SDB_OK);
+}
+
+static sdb_slice next_text(const struct buffer *texts, size_t *at)
+{
+    const uint32_t size = get_u32(texts->data + *at);
+    const sdb_slice text = {size == ALL_KEYS ? NULL : texts->data + *at + 4,
+                            size == ALL_KEYS ? 0 : size};
+
+    *at += 4 + text.size;
+    return text;
+}
+
+/* ---- sending ------------------------------------------------------------------------------ */
+
+static void encode_invalidation(struct resp_reply *reply, sdb_slice key)
+{
+    (void)sdb__reply_begin(reply, RESP_PUSH, reply->is_resp3 ? 2 : 3);
+    if (!reply->is_resp3) (void)sdb__reply_text(reply, "message");
+    (void)sdb__reply_text(reply, reply->is_resp3 ? "invalidate" : "__redis__:invalidate");
+    if (key.data) (void)sdb__reply_begin(reply, RESP_ARRAY, 1);
+    (void)(key.data ? sdb__reply_bulk(reply, key) : sdb__reply_null(reply));
+}
+
+/* A client that would miss a message is disconnected, so that it drops its cache. */
+void sdb__tracking_flush(struct resp_connection *connection)
+{
+    const struct resp_service *service = connection->service;
+    struct resp_reply reply = {service->server->allocator, .max_size = SIZE_MAX};
+    struct resp_tracker *tracker = connection->tracker;
+    struct resp_connection *target = connection;
+
+    if (!tracker || !tracker->pending.size || connection->in_multi || connection->write ||
+        (connection->is_waiting && !connection->blocked))
+        return;
+    if (tracker->redirect_id) target = sdb__resp_find_connection(service, tracker->redirect_id);
+    reply.is_resp3 = (target ? target : connection)->is_resp3;
+    if (!target && reply.is_resp3) {
+        target = connection;
+        (void)sdb__reply_begin(&reply, RESP_PUSH, 2);
+        (void)sdb__reply_text(&reply, "tracking-redir-broken");
+        (void)sdb__reply_integer(&reply, (int64_t)tracker->redirect_id);
+    } else if (target && (reply.is_resp3 || resp_subscription_count(target))) {
+        for (size_t at = 0; at < tracker->pending.size;)
+            encode_invalidation(&reply, next_text(&tracker->pending, &at));
+    }
+    if (reply.status != SDB_OK ||
+        (reply.bytes.size && sdb__stream_queued(target->stream) > service->max_backlog))
+        sdb__stream_abort(target->stream);
+    else if (reply.bytes.size)
+        sdb__stream_write(target->stream, reply.bytes.data, reply.bytes.size);
+    sdb__buffer_done(reply.allocator, &reply.bytes);
+    sdb__buffer_done(reply.allocator, &tracker->pending);
+}
+
+/* A key without data stands for all keys. */
+static void queue_invalidation(struct resp_tracker *tracker, sdb_slice key)
+{
+    const struct resp_service *service = tracker->connection->service;
+
+    if (tracker->pending.size > service->max_backlog ||
+        !append_text(service->server->allocator, &tracker->pending, key))
+        sdb__stream_abort(tracker->connection->stream);
+}
+
+static void free_expiry_watch(struct expiry_watch *watch)
+{
+    struct resp_tracking *tracking = watch->tracking;
+
+    sdb__topics_unsubscribe_all(&tracking->keys, &watch->subscriber);
+    sdb__timer_stop(tracking->service->server->loop, &watch->timer);
+    link_remove(&watch->link);
+    sdb__mem_free(tracking->keys.allocator, watch);
+}
+
+static sdb_slice key_of_topic(const struct topic *topic)
+{
+    const size_t skipped = strlen(topic->name.data) + 1;
+
+    return (sdb_slice){(const char *)topic->name.data + skipped, topic->name.size - skipped};
+}
+
+/* Frees the topic. */
+static void invalidate_topic(struct resp_tracking *tracking, struct topic *topic, bool sends)
+{
+    for (size_t left = topic->count; left; left--) {
+        struct subscriber *subscriber = topic->first->subscriber;
+        struct resp_tracker *tracker = subscriber->context;
+
+        if (!tracker) {
+            free_expiry_watch(NET_CONTAINER(subscriber, struct expiry_watch, subscriber));
+            continue;
+        }
+        queue_invalidation(tracker, key_of_topic(topic));
+        sdb__topics_unsubscribe(&tracking->keys, topic->first);
+        if (sends) sdb__tracking_flush(tracker->connection);
+    }
+}
+
+static bool name_topic(struct resp_tracking *tracking, const char *space, sdb_slice key,
+                       sdb_slice *out_name)
+{
+    const sdb_allocator *allocator = tracking->keys.allocator;
+
+    tracking->name.size = 0;
+    if (sdb__buffer_append(allocator, &tracking->name, space, strlen(space) + 1) != SDB_OK ||
+        sdb__buffer_append(allocator, &tracking->name, key.data, key.size) != SDB_OK)
+        return false;
+    *out_name = (sdb_slice){tracking->name.data, tracking->name.size};
+    return true;
+}
+
+static void invalidate_all(struct resp_tracking *tracking)
+{
+    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+
+        sdb__topics_unsubscribe_all(&tracking->keys, &tracker->keys);
+        queue_invalidation(tracker, (sdb_slice){NULL, 0});
+    }
+}
+
+static void invalidate_key(struct resp_tracking *tracking, const char *space, sdb_slice key)
+{
+    struct topic *topic = NULL;
+    sdb_slice name;
+
+    if (name_topic(tracking, space, key, &name)) topic = sdb__topics_find(&tracking->keys, name);
+    else invalidate_all(tracking);
+    if (topic) invalidate_topic(tracking, topic, true);
+}
+
+static bool wants_broadcast(const struct resp_tracker *tracker, const char *space, sdb_slice key)
+{
+    const struct resp_connection *c = tracker->connection;
+
+    for (size_t at = 0; at < tracker->prefixes.size;) {
+        const sdb_slice prefix = next_text(&tracker->prefixes, &at);
+
+        if (prefix.size <= key.size && resp_is_same(prefix, (sdb_slice){key.data, prefix.size}))
+            return sdb__resp_database_number(c->service, space) >= 0 ||
+                   (c->space && strcmp(c->space, space) == 0);
+    }
+    return false;
+}
+
+static void report_key(struct resp_tracking *tracking, const char *space, sdb_slice key)
+{
+    if (!key.size) key = RESP_EMPTY;
+    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next) {
+        struct resp_tracker *tracker = NET_CONTAINER(at, struct resp_tracker, link);
+
+        if (wants_broadcast(tracker, space, key)) queue_invalidation(tracker, key);
+    }
+    invalidate_key(tracking, space, key);
+}
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+void sdb__tracking_note_change(struct resp_call *call, sdb_slice key)
+{
+    invalidate_key(call->service->tracking, call->space, key);
+}
+
+static void report_change(struct resp_tracking *tracking, const sdb_change *change)
+{
+    const size_t prefix = strlen(RESP_PRIVATE_PREFIX);
+    const char *space = change->keyspace_name, *key = change->key.data;
+    const bool is_private = strncmp(space, RESP_PRIVATE_PREFIX, prefix) == 0;
+    const int tag = change->key.size ? *key : 0;
+
+    if (!is_private && !sdb__keyspace_is_public(space)) return;
+    if (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
+        change->kind == SDB_CHANGE_MERGE) {
+        if (!is_private) report_key(tracking, space, change->key);
+        else if (tag == RESP_TAG_HEADER)
+            report_key(tracking, space + prefix, (sdb_slice){key + 1, change->key.size - 1});
+    } else if (change->kind != SDB_CHANGE_KEYSPACE_MAKE &&
+               change->kind != SDB_CHANGE_KEYSPACE_TTL &&
+               !(is_private && (tag == RESP_TAG_MEMBER || tag == RESP_TAG_FIELD))) {
+        invalidate_all(tracking);
+    }
+}
+
+void sdb__tracking_poll(struct resp_service *service)
+{
+    struct resp_tracking *tracking = service->tracking;
+    sdb_status status = tracking->changes ? SDB_OK : SDB_NOTFOUND;
+    sdb_committed part;
+
+    for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
+        ASIDE(status = sdb_changes_next_part(tracking->changes, 0, &part));
+        for (size_t k = 0; status == SDB_OK && k < part.count; k++)
+            report_change(tracking, &part.changes[k]);
+    }
+    if (status != SDB_OK && status != SDB_TIMEOUT) {
+        sdb_changes_close(tracking->changes);
+        tracking->changes = NULL;
+        ASIDE(sdb_changes_open(service->server->db, 0, KEPT_LOG_BYTES, &tracking->changes));
+        invalidate_all(tracking);
+    }
+    for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next)
+        sdb__tracking_flush(NET_CONTAINER(at, struct resp_tracker, link)->connection);
+    sdb__timer_start(service->server->loop, &tracking->timer,
+                     status == SDB_OK ? 0 : POLL_MS * NET_MS);
+}
+
+static void on_tracking_timer(void *service)
+{
+    sdb__tracking_poll(service);
+}
+
+/* ---- reads -------------------------------------------------------------------------------- */
+
+static void on_key_expired(void *context)
+{
+    const struct expiry_watch *watch = context;
+    const struct topic *topic = watch->subscriber.first->topic;
+
+    report_key(watch->tracking, topic->name.data, key_of_topic(topic));
+}
+
+static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space, sdb_slice key,
+                               sdb_slice name)
+{
+    struct resp_call call = {.service = tracking->service, .txn_flags = SDB_TXN_READ};
+    const uint64_t now_ms = sdb__clock_unix_ms(), longest_ms = UINT64_C(1) << 40;
+    struct expiry_watch *watch;
+    struct resp_entry entry;
+    uint64_t expiry_ms = 0;
+    sdb_status status;
+
+    sdb__resp_use_space(&call, space);
+    status = sdb__resp_find(&call, key, &entry);
+    if (status == SDB_OK) status = sdb__resp_get_expiry(&call, &entry, &expiry_ms);
+    sdb_txn_abort(call.txn);
+    if (status == SDB_OK && entry.type == RESP_STREAM) return SDB_END;
+    if (status != SDB_OK || !expiry_ms || expiry_ms > now_ms + longest_ms) return status;
+    watch = sdb__mem_alloc(tracking->keys.allocator, sizeof *watch);
+    if (!watch) return SDB_NOMEM;
+    *watch = (struct expiry_watch){.tracking = tracking,
+                                   .timer = {.run = on_key_expired, .context = watch}};
+    link_append(&tracking->expiries, &watch->link);
+    status = sdb__topics_subscribe(&tracking->keys, name, &watch->subscriber);
+    if (status != SDB_OK) free_expiry_watch(watch);
+    else sdb__timer_start(tracking->service->server->loop, &watch->timer,
+                          (expiry_ms > now_ms ? expiry_ms - now_ms + 1 : 1) * NET_MS);
+    return status;
+}
+
+/* What cannot be tracked, such as a stream, is invalidated right after its reply. */
+void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
+{
+    struct resp_tracking *tracking = call->service->tracking;
+    struct resp_tracker *tracker = call->connection->tracker;
+    sdb_status status = SDB_OK;
+    sdb_slice name = RESP_EMPTY;
+
+    if (tracker->options & (OPT_IN | OPT_OUT) &&
+        tracker->is_exception == !!(tracker->options & OPT_OUT))
+        return;
+    if (tracker->options & BROADCAST && !wants_broadcast(tracker, call->space, key)) return;
+    if (tracking->keys.count >= TRACKED_KEYS_MAX)
+        invalidate_topic(tracking, tracking->keys.first, false);
+    if (resp_is_stream_command(call->command) || !name_topic(tracking, call->space, key, &name))
+        status = SDB_END;
+    if (status == SDB_OK && !sdb__topics_find(&tracking->keys, name))
+        status = watch_expiry(tracking, call->space, key, name);
+    if (status == SDB_OK && !(tracker->options & BROADCAST))
+        status = sdb__topics_subscribe(&tracking->keys, name, &tracker->keys);
+    if (status != SDB_OK) queue_invalidation(tracker, key);
+}
+
+void sdb__tracking_note_command(struct resp_call *call)
+{
+    if (!call->connection->in_multi && strcmp(call->command->name, "multi") != 0)
+        call->connection->tracker->is_exception = false;
+}
+
+/* ---- commands ----------------------------------------------------------------------------- */
+
+static void stop_tracking_if_unused(struct resp_service *service)
+{
+    struct resp_tracking *tracking = service->tracking;
+
+    if (!tracking || tracking->trackers.next != &tracking->trackers) return;
+    for (struct net_link *at = tracking->expiries.next, *next; at != &tracking->expiries;
+         at = next) {
+        next = at->next;
+        free_expiry_watch(NET_CONTAINER(at, struct expiry_watch, link));
+    }
+    sdb__timer_stop(service->server->loop, &tracking->timer);
+    sdb_changes_close(tracking->changes);
+    sdb__topics_done(&tracking->keys);
+    sdb__buffer_done(service->server->allocator, &tracking->name);
+    sdb__mem_free(service->server->allocator, tracking);
+    service->tracking = NULL;
+}
+
+void sdb__tracking_end(struct resp_connection *connection)
+{
+    const sdb_allocator *allocator = connection->service->server->allocator;
+    struct resp_tracker *tracker = connection->tracker;
+
+    if (tracker) {
+        sdb__topics_unsubscribe_all(&connection->service->tracking->keys, &tracker->keys);
+        link_remove(&tracker->link);
+        sdb__buffer_done(allocator, &tracker->prefixes);
+        sdb__buffer_done(allocator, &tracker->pending);
+        sdb__mem_free(allocator, tracker);
+    }
+    connection->tracker = NULL;
+    stop_tracking_if_unused(connection->service);
+}
+
+/* After a failure, the caller ends the connection's tracking. */
+static sdb_status start_tracker(struct resp_connection *c)
+{
+    struct resp_service *service = c->service;
+    const sdb_allocator *allocator = service->server->allocator;
+    struct resp_tracking *tracking = service->tracking;
+
+    if (!tracking) {
+        tracking = service->tracking = sdb__mem_alloc(allocator, sizeof *tracking);
+        if (!tracking) return FAIL(SDB_NOMEM, "out of memory for tracking");
+        *tracking = (struct resp_tracking){service,
+                                           .timer = {.run = on_tracking_timer, .context = service}};
+        link_init(&tracking->trackers);
+        link_init(&tracking->expiries);
+        TRY(sdb__topics_init(&tracking->keys, allocator));
+        TRY(sdb_changes_open(service->server->db, 0, KEPT_LOG_BYTES, &tracking->changes));
+        sdb__timer_start(service->server->loop, &tracking->timer, POLL_MS * NET_MS);
+    }
+    c->tracker = sdb__mem_alloc(allocator, sizeof *c->tracker);
+    if (!c->tracker) return FAIL(SDB_NOMEM, "out of memory for tracking");
+    *c->tracker = (struct resp_tracker){.connection = c, .keys = {.context = c->tracker}};
+    link_append(&tracking->trackers, &c->tracker->link);
+    return SDB_OK;
+}
+
+static sdb_status read_tracking_options(struct resp_call *call, struct resp_tracker *wanted)
+{
+    const sdb_allocator *allocator = call->service->server->allocator;
+    const struct resp_connection *target;
+    size_t prefixes = 0;
+    int64_t id;
+
+    for (size_t i = 3; i < call->count; i++) {
+        if (resp_arg_is(call, i, "optin")) wanted->options |= OPT_IN;
+        else if (resp_arg_is(call, i, "optout")) wanted->options |= OPT_OUT;
+        else if (resp_arg_is(call, i, "bcast")) wanted->options |= BROADCAST;
+        else if (resp_arg_is(call, i, "noloop")) wanted->options |= NO_LOOP;
+        else if (i + 1 < call->count && resp_arg_is(call, i, "redirect")) {
+            TRY(sdb__resp_integer_arg(call, ++i, &id));
+            wanted->redirect_id = (uint64_t)id;
+            target = sdb__resp_find_connection(call->service, wanted->redirect_id);
+            if (!target || !resp_may_manage(call->connection, target))
+                return REFUSE(call, "ERR The client ID you want redirect to does not exist");
+        } else if (i + 1 == call->count || !resp_arg_is(call, i, "prefix")) {
+            return REFUSE(call, RESP_SYNTAX_ERROR);
+        } else if (++prefixes > PREFIXES_MAX || call->args[++i].size > RESP_NAME_MAX) {
+            return REFUSE(call, "ERR a client can track %d prefixes of %d bytes", PREFIXES_MAX,
+                          RESP_NAME_MAX);
+        } else if (!append_text(allocator, &wanted->prefixes, call->args[i])) {
+            return FAIL(SDB_NOMEM, "out of memory for tracking");
+        }
+    }
+    if (prefixes && !(wanted->options & BROADCAST))
+        return REFUSE(call, "ERR PREFIX option requires BCAST mode to be enabled");
+    if (__builtin_popcount(wanted->options & (OPT_IN | OPT_OUT | BROADCAST)) > 1)
+        return REFUSE(call, "ERR OPTIN, OPTOUT and BCAST are not compatible with each other");
+    if (wanted->options & BROADCAST && call->connection->credential.is_scoped)
+        return REFUSE(call, "NOPERM a scoped token cannot use BCAST");
+    if (wanted->options & BROADCAST && !prefixes &&
+        !append_text(allocator, &wanted->prefixes, RESP_EMPTY))
+        return FAIL(SDB_NOMEM, "out of memory for tracking");
+    return SDB_OK;
+}
+
+/* A repeated command adds its prefixes. */
+static sdb_status enable_tracking(struct resp_call *call, const struct resp_tracker *wanted)
+{
+    struct resp_connection *c = call->connection;
+    sdb_status status = SDB_OK;
+
+    if (c->tracker && (c->tracker->options ^ wanted->options) & ~(unsigned)NO_LOOP)
+        return REFUSE(call, "ERR You can't switch the mode before disabling tracking for this "
+                            "client, and then re-enabling it with a different mode.");
+    if (c->tracker && c->tracker->prefixes.size > (size_t)PREFIXES_MAX * RESP_NAME_MAX)
+        return REFUSE(call, "ERR this client tracks too many prefixes");
+    if (!c->tracker) status = start_tracker(c);
+    if (status != SDB_OK) {
+        sdb__tracking_end(c);
+        return status;
+    }
+    c->tracker->options = wanted->options;
+    c->tracker->redirect_id = wanted->redirect_id;
+    if (sdb__buffer_append(call->service->server->allocator, &c->tracker->prefixes,
+                           wanted->prefixes.data, wanted->prefixes.size) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for tracking");
+    return SDB_OK;
+}
+
+static sdb_status client_tracking(struct resp_call *call)
+{
+    struct resp_tracker wanted = {0};
+    sdb_status status = read_tracking_options(call, &wanted);
+
+    if (status == SDB_OK && resp_arg_is(call, 2, "off")) sdb__tracking_end(call->connection);
+    else if (status == SDB_OK)
+        status = resp_arg_is(call, 2, "on") ? enable_tracking(call, &wanted)
+                                            : REFUSE(call, RESP_SYNTAX_ERROR);
+    sdb__buffer_done(call->service->server->allocator, &wanted.prefixes);
+    return status == SDB_OK ? sdb__reply_simple(call->reply, "OK") : status;
+}
+
+static sdb_status client_caching(struct resp_call *call)
+{
+    struct resp_tracker *tracker = call->connection->tracker;
+    const unsigned mode = resp_arg_is(call, 2, "yes") ? OPT_IN : OPT_OUT;
+
+    if (mode == OPT_OUT && !resp_arg_is(call, 2, "no")) return REFUSE(call, RESP_SYNTAX_ERROR);
+    if (!tracker || !(tracker->options & mode))
+        return REFUSE(call,
+                      "ERR CLIENT CACHING %s is only valid when tracking is enabled in %s mode.",
+                      mode == OPT_IN ? "YES" : "NO", mode == OPT_IN ? "OPTIN" : "OPTOUT");
+    tracker->is_exception = true;
+    return sdb__reply_simple(call->reply, "OK");
+}
+
+static sdb_status run_client_getredir(struct resp_call *call)
+{
+    const struct resp_tracker *tracker = call->connection->tracker;
+
+    return sdb__reply_integer(call->reply, tracker ? (int64_t)tracker->redirect_id : -1);
+}
+
+RESP_COMMAND(client_caching)
+RESP_COMMAND(client_tracking)
+
+const struct resp_command sdb__resp_tracking_commands[] = {
+    {"client|caching", run_client_caching, 3, RESP_SESSION, 0, 0, 0, 0},
+    {"client|getredir", run_client_getredir, 2, RESP_SESSION, 0, 0, 0, 0},
+    {"client|tracking", run_client_tracking, -3, RESP_SESSION, 0, 0, 0, 0},
+    {0}};

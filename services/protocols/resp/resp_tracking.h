@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resp_tracking.h: CLIENT TRACKING, which tells a client when to drop what it has cached. */
+#ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_TRACKING_H
+#define SDB_SERVICES_PROTOCOLS_RESP_RESP_TRACKING_H
+
+#include "services/protocols/resp/resp.h"
+
+/* For an admitted command of a connection that tracks, before it runs. */
+void sdb__tracking_note_read(struct resp_call *call, sdb_slice key);
+/* For each command of such a connection, after its keys. */
+void sdb__tracking_note_command(struct resp_call *call);
+/* These need service->tracking. The first is for a change that is about to be committed. */
+void sdb__tracking_note_change(struct resp_call *call, sdb_slice key);
+void sdb__tracking_poll(struct resp_service *service);
+
+/* Sends the invalidations that waited for a reply. */
+void sdb__tracking_flush(struct resp_connection *connection);
+void sdb__tracking_end(struct resp_connection *connection);
+
+#endif

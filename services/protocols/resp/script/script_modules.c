@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* script_modules.c: cjson and bit, which are loaded when a script first names them. */
+#include <pthread.h>
+
+#include "engine/base/dynamic_library.h"
+#include "services/protocols/resp/script/script.h"
+
+enum { JSON_DEPTH_MAX = 1000, JSON_NUMBER_BYTES = 32, JSON_ESCAPE_BYTES = 6 };
+
+struct lua_module {
+    const char *soname, *opener_name, *package;
+    lua_CFunction opener;
+};
+
+static pthread_mutex_t modules_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void push_module(lua_State *lua, struct lua_module *module)
+{
+    const struct library_symbol symbol = {module->opener_name, &module->opener, false};
+    struct library_problem problem = {""};
+    lua_CFunction opener;
+
+    (void)pthread_mutex_lock(&modules_lock);
+    if (!module->opener) sdb__library_load(module->soname, &symbol, 1, &problem);
+    opener = module->opener;
+    (void)pthread_mutex_unlock(&modules_lock);
+    if (!opener) (void)luaL_error(lua, "%s (Debian: install %s)", problem.text, module->package);
+    lua_pushcfunction(lua, opener);
+    lua_call(lua, 0, 1);
+}
+
+static int call_wrapped(lua_State *lua)
+{
+    lua_pushvalue(lua, lua_upvalueindex(1));
+    lua_insert(lua, 1);
+    lua_call(lua, lua_gettop(lua) - 1, 1);
+    return 1;
+}
+
+/* Pops a value, and takes an upper bound of its JSON text from *room. */
+static void reserve_json(lua_State *lua, int depth, size_t *room)
+{
+    size_t size = JSON_NUMBER_BYTES;
+
+    sdb__script_step(lua);
+    if (lua_type(lua, -1) == LUA_TSTRING) size += JSON_ESCAPE_BYTES * lua_objlen(lua, -1);
+    if (size > *room) (void)luaL_error(lua, "the JSON text may exceed resp.script_memory");
+    *room -= size;
+    if (lua_istable(lua, -1)) {
+        if (depth > JSON_DEPTH_MAX) (void)luaL_error(lua, "Cannot serialise, excessive nesting");
+        luaL_checkstack(lua, 4, "excessive nesting");
+        for (lua_pushnil(lua); lua_next(lua, -2);) {
+            reserve_json(lua, depth + 1, room);
+            lua_pushvalue(lua, -1);
+            reserve_json(lua, depth + 1, room);
+        }
+    }
+    lua_pop(lua, 1);
+}
+
+/* cjson builds its text outside Lua's memory, and a small table can use one part many times. */
+static int encode_json(lua_State *lua)
+{
+    size_t room = scripts_of(lua)->service->script_memory;
+
+    luaL_checkany(lua, 1);
+    lua_pushvalue(lua, 1);
+    reserve_json(lua, 1, &room);
+    return call_wrapped(lua);
+}
+
+/* Its settings are left out, because they would outlast the script. */
+int sdb__script_load_cjson(lua_State *lua)
+{
+    static struct lua_module module = {"liblua5.1-cjson.so.0", "luaopen_cjson", "lua-cjson", NULL};
+
+    lua_settop(lua, 0);
+    push_module(lua, &module);
+    lua_getfield(lua, 1, "encode_keep_buffer");
+    lua_pushboolean(lua, false);
+    lua_call(lua, 1, 0);
+    lua_newtable(lua);
+    lua_getfield(lua, 1, "encode");
+    lua_pushcclosure(lua, encode_json, 1);
+    lua_setfield(lua, 2, "encode");
+    lua_getfield(lua, 1, "decode");
+    lua_setfield(lua, 2, "decode");
+    lua_getfield(lua, 1, "null");
+    lua_setfield(lua, 2, "null");
+    return 1;
+}
+
+/* The library overruns a buffer for the lowest 32-bit width. */
+static int format_hex(lua_State *lua)
+{
+    const double width = luaL_optnumber(lua, 2, 8);
+
+    lua_settop(lua, 1);
+    lua_pushnumber(lua, width >= -8 && width <= 8 ? width : width < 0 ? -8 : 8);
+    return call_wrapped(lua);
+}
+
+int sdb__script_load_bit(lua_State *lua)
+{
+    static struct lua_module module = {"liblua5.1-bitop.so.0", "luaopen_bit", "lua-bitop", NULL};
+
+    push_module(lua, &module);
+    lua_getfield(lua, -1, "tohex");
+    lua_pushcclosure(lua, format_hex, 1);
+    lua_setfield(lua, -2, "tohex");
+    return 1;
+}

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* script_state.c: the Lua state, and its limits on time and memory. */
+#include <stdio.h>
+
+#include "engine/base/c_locale.h"
+#include "engine/base/clock.h"
+#include "services/core/jobs.h"
+#include "services/protocols/resp/script/script.h"
+
+enum { INSTRUCTIONS_PER_CHECK = 1000, STEPS_PER_CHECK = 256, LARGE_BYTES = 256 * 1024 };
+
+/* After this time, a script on the event loop starts again on a worker. */
+#define LOOP_TIME_NS (25 * NET_MS)
+
+static void on_instructions(lua_State *lua, lua_Debug *debug);
+
+/* From now on every instruction raises an error, so that pcall cannot hold the script. */
+static void note_failure(struct resp_scripts *scripts, sdb_status status)
+{
+    if (scripts->failure != SDB_OK) return;
+    scripts->failure = status;
+    (void)snprintf(scripts->message, sizeof scripts->message, "%s", sdb_errmsg());
+    if (scripts->lua) (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, 1);
+}
+
+int sdb__script_abort(lua_State *lua, sdb_status status)
+{
+    note_failure(scripts_of(lua), status);
+    lua_pushnil(lua);
+    return lua_error(lua);
+}
+
+static sdb_status check_time(const struct resp_scripts *scripts)
+{
+    const struct resp_service *service = scripts->service;
+    const bool is_late = sdb__clock_now_ns() > scripts->deadline_ns;
+
+    if (!service->origin) return is_late ? FAIL(RESP_TOO_LONG, "the script takes long") : SDB_OK;
+    if (sdb__jobs_cancelled(service->server) ||
+        atomic_load(&service->origin->script_kills) != scripts->kills)
+        return FAIL(SDB_CANCELLED, "the script was killed, and has changed nothing");
+    if (!is_late) return SDB_OK;
+    return FAIL(SDB_LIMIT, "the script ran longer than resp.script_timeout (%llu ms), and has "
+                "changed nothing", (unsigned long long)(service->script_timeout_ns / NET_MS));
+}
+
+static void on_instructions(lua_State *lua, lua_Debug *debug)
+{
+    const struct resp_scripts *scripts = scripts_of(lua);
+    const sdb_status status = scripts->failure != SDB_OK ? scripts->failure : check_time(scripts);
+
+    (void)debug;
+    if (status != SDB_OK) (void)sdb__script_abort(lua, status);
+}
+
+void sdb__script_step(lua_State *lua)
+{
+    struct resp_scripts *scripts = scripts_of(lua);
+
+    if (++scripts->steps % STEPS_PER_CHECK == 0 || scripts->failure != SDB_OK)
+        on_instructions(lua, NULL);
+}
+
+static void *allocate_for_lua(void *context, void *memory, size_t old_size, size_t size)
+{
+    struct resp_scripts *scripts = context;
+    const struct resp_service *service = scripts->service;
+    sdb_status status = SDB_OK;
+    void *resized = NULL;
+
+    if (!size) {
+        sdb__mem_free(service->server->allocator, memory);
+        scripts->bytes -= old_size;
+        return NULL;
+    }
+    if (size > old_size && size - old_size + scripts->bytes > service->script_memory)
+        status = FAIL(SDB_LIMIT, "the script needs more than resp.script_memory (%zu bytes), and "
+                      "has changed nothing", service->script_memory);
+    /* One instruction on a large string can take as long as thousands of others. */
+    else if (size > old_size && size > LARGE_BYTES && scripts->call) status = check_time(scripts);
+    if (status == SDB_OK) resized = sdb__mem_resize(service->server->allocator, memory, size);
+    if (!resized && size <= old_size) resized = memory; /* Lua expects shrinking to succeed */
+    if (resized) scripts->bytes += size - old_size;
+    else note_failure(scripts, status ? status : FAIL(SDB_NOMEM, "out of memory for a script"));
+    return resized;
+}
+
+void sdb__resp_free_scripts(struct resp_service *service)
+{
+    if (service->scripts && service->scripts->lua) lua_close(service->scripts->lua);
+    sdb__mem_free(service->server->allocator, service->scripts);
+    service->scripts = NULL;
+}
+
+sdb_status sdb__script_open(struct resp_service *service)
+{
+    struct resp_scripts *scripts = service->scripts;
+
+    if (scripts) return SDB_OK;
+    scripts = service->scripts = sdb__mem_zalloc(service->server->allocator, 1, sizeof *scripts);
+    if (scripts) {
+        scripts->service = service;
+        scripts->lua = lua_newstate(allocate_for_lua, scripts);
+        if (scripts->lua && lua_cpcall(scripts->lua, sdb__script_build_sandbox, NULL) == 0)
+            return SDB_OK;
+    }
+    sdb__resp_free_scripts(service);
+    return FAIL(SDB_NOMEM, "out of memory for the Lua interpreter");
+}
+
+sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *context)
+{
+    struct resp_service *service = call->service;
+    struct resp_scripts *scripts;
+    sdb_status status = SDB_OK;
+    locale_t locale;
+
+    TRY(sdb__script_open(service));
+    scripts = service->scripts;
+    scripts->call = call;
+    scripts->random = random_next(&service->random);
+    scripts->deadline_ns =
+        sdb__clock_now_ns() + (service->origin ? service->script_timeout_ns : LOOP_TIME_NS);
+    if (service->origin) {
+        scripts->kills = atomic_load(&service->origin->script_kills);
+        atomic_fetch_add(&service->origin->long_scripts, 1);
+    }
+    (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, INSTRUCTIONS_PER_CHECK);
+    locale = c_locale_enter();
+    if (lua_cpcall(scripts->lua, fn, context) != 0)
+        status = FAIL(SDB_INVALID, "%s", lua_type(scripts->lua, -1) == LUA_TSTRING
+                                             ? lua_tostring(scripts->lua, -1)
+                                             : "the script has failed");
+    c_locale_leave(locale);
+    if (service->origin) atomic_fetch_sub(&service->origin->long_scripts, 1);
+    if (scripts->failure != SDB_OK) status = FAIL(scripts->failure, "%s", scripts->message);
+    lua_settop(scripts->lua, 0);
+    scripts->call = NULL;
+    scripts->failure = SDB_OK;
+    /* Garbage must not count toward the limit of the next script. */
+    if (scripts->bytes > service->script_memory / 8) sdb__resp_free_scripts(service);
+    return status;
+}

@@ -1,0 +1,330 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks the Redis service where it has no peer to be compared with.
+
+usage: resp_features.py SDB CHECK; it runs in an empty folder, and exits 1 on a failure.
+"""
+import collections
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+
+import redis
+
+from cluster_harness import Cluster, Redis, RedisError, free_address, wait_for
+from resp_clients import RawClient, real_redis, run_block, serve
+
+
+def sdb(*arguments, **options):
+    return subprocess.run([sys.argv[1], *arguments], text=True, capture_output=True, **options)
+
+
+def connect(port, token=None):
+    return Redis(f"127.0.0.1:{port}", token, 120)
+
+
+def refusal(client, *words):
+    try:
+        reply = client.call(*words)
+    except RedisError as error:
+        return str(error)
+    raise AssertionError(f"{words} gave {reply}")
+
+
+def info(client, name):
+    lines = client.call("INFO").split()
+    return int(dict(line.split(":", 1) for line in lines if ":" in line)[name])
+
+
+def block(client, observer, *words):
+    before = info(observer, "blocked_clients")
+    client.send(words)
+    wait_for(lambda: info(observer, "blocked_clients") > before, "a client to block")
+
+
+def check_blocking():
+    with serve("--no-auth") as (_, port):
+        a, b, gone, writer = (connect(port) for _ in range(4))
+        block(gone, writer, "BLPOP", "jobs", 0)
+        gone.socket.shutdown(socket.SHUT_RDWR)
+        wait_for(lambda: not info(writer, "blocked_clients"), "the server to notice")
+        block(a, writer, "BLMOVE", "jobs", "active", "LEFT", "RIGHT", 0)
+        block(b, writer, "BRPOP", "other", "jobs", 0)
+        assert writer.call("RPUSH", "jobs", 1) == 1 and a.read() == "1"
+        assert writer.call("RPUSH", "jobs", 2, 3) == 2 and b.read() == ["jobs", "3"]
+        assert [writer.call("LRANGE", key, 0, -1) for key in ("jobs", "active")] == [["2"], ["1"]]
+        block(a, writer, "BZPOPMIN", "due", 0)
+        writer.send(["ZADD", "new", 5, "x"], ["RENAME", "new", "due"])
+        assert [writer.read(), writer.read(), a.read()] == [1, "OK", ["due", "x", "5"]]
+        assert a.call("BZMPOP", 0.01, 1, "due", "MIN") is None
+        number = a.call("CLIENT", "ID")
+        block(a, writer, "BLPOP", "none", 0)
+        assert writer.call("CLIENT", "UNBLOCK", number) == 1 and a.read() is None
+
+
+def check_sampling():
+    with serve("--no-auth", "--durability", "everysec") as (_, port):
+        client, names = connect(port), [f"m{i}" for i in range(400)]
+        client.call("SADD", "set", *names)
+        client.call("ZADD", "zset", *(word for name in names for word in (1, name)))
+        client.call("HSET", "hash", *(word for name in names for word in (name, name)))
+        for command, key in ("SRANDMEMBER", "set"), ("ZRANDMEMBER", "zset"), ("HRANDFIELD", "hash"):
+            counts = collections.Counter(client.call(command, key, -20000))
+            # Each is expected 50 times, with a deviation of 7.
+            assert set(counts) == set(names) and max(counts.values()) < 110
+            for count in 5, 100, 999:
+                assert len(set(client.call(command, key, count))) == min(count, 400)
+        pairs = client.call("HRANDFIELD", "hash", 3, "WITHVALUES")
+        assert pairs[::2] == pairs[1::2] and len(pairs) == 6
+        assert client.call("RANDOMKEY") in ("set", "zset", "hash")
+        library = redis.Redis("127.0.0.1", port, decode_responses=True)
+        assert set(library.sscan_iter("set")) == set(dict(library.zscan_iter("zset"))) == set(names)
+        assert list(library.scan_iter(_type="zset")) == ["zset"]
+        popped = [client.call("SPOP", "set")]
+        for count in 7, 200, 999:
+            popped += client.call("SPOP", "set", count)
+        assert sorted(popped) == sorted(names) and not client.call("EXISTS", "set")
+
+
+def check_expiry():
+    with serve("--no-auth") as (_, port):
+        client, listener = connect(port), connect(port)
+        client.call("CONFIG", "SET", "notify-keyspace-events", "Ex")
+        listener.call("SUBSCRIBE", "__keyevent@0__:expired")
+        client.send(["MULTI"], ["SET", "kept", 1, "PX", 1], ["SET", "kept", 2],
+                    ["SET", "text", 1], ["RPUSH", "list", *range(300)],
+                    ["SETBIT", "bits", 10**7, 1],
+                    ["HSET", "large", *range(600)], ["HSET", "small", 1, 2], ["SADD", "old", 1],
+                    ["PEXPIRE", "old", 600000], ["RENAME", "old", "set"])
+        names = ["text", "list", "bits", "large", "small", "set"]
+        client.send(*(["PEXPIRE", name, 300] for name in names), ["EXEC"])
+        assert [client.read() for _ in range(18)][-1][-6:] == [1] * 6
+        events = set()
+        while not events >= set(names):
+            events.add(listener.read()[2])
+        assert client.call("KEYS", "*") == ["kept"] and events <= {*names, "kept"}
+    # Only the last id is left.
+    assert sdb("test.sdb", "count sdb/resp1/redis").stdout.strip() == "1"
+
+
+def check_eviction():
+    limit = 200000
+    with serve("--no-auth", "--durability", "everysec") as (_, port):
+        client = connect(port)
+        client.call("ZADD", "cold", *range(2000))
+    with serve("--no-auth", "--durability", "everysec") as (_, port):
+        client = connect(port)
+        for policy in "allkeys-lru", "allkeys-lfu":
+            client.call("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", policy)
+            client.call("SET", "hot", "x")
+            for i in range(300):
+                client.call("RPUSH" if i % 2 else "SET", f"{policy}{i}", "x" * 2000)
+                assert client.call("GET", "hot") == "x"
+            wait_for(lambda: client.call("DBSIZE") <= limit // 2000, "evictions")
+            assert client.call("DBSIZE") > 50 and client.call("EXISTS", "hot", "cold") == 1
+            assert info(client, "used_memory") <= limit and info(client, "evicted_keys") >= 200
+        client.call("CONFIG", "SET", "maxmemory", "10kb", "maxmemory-policy", "noeviction")
+        wait_for(lambda: 10240 < info(client, "used_memory") <= limit, "the keys to be measured")
+        assert client.call("CONFIG", "GET", "maxmemory") == ["maxmemory", "10240"]
+
+        def accepts_data():
+            try:
+                return client.call("SADD", "more", os.urandom(4).hex())
+            except RedisError as error:
+                assert str(error).startswith("OOM")
+
+        wait_for(lambda: not accepts_data(), "a refusal")
+        assert client.call("DEL", "hot") == 1 and client.call("FLUSHALL") == "OK"
+        wait_for(accepts_data, "room")
+
+
+def check_tracking():
+    with serve("--no-auth") as (server, port):
+        writer = connect(port)
+        cache = RawClient(socket.create_connection(("127.0.0.1", port), 60))
+
+        def ask(text):
+            return run_block(cache, [text.encode().split()], False)[0]
+
+        def invalidated():
+            kind, (word, keys) = cache.read()
+            assert (kind, word[1]) == (b">", b"invalidate")
+            return keys[1] and keys[1][0][1].decode()
+
+        ask("hello 3")
+        assert ask("client tracking on") == (b"+", b"OK")
+        writer.call("SET", "brief", 1, "PX", 200)
+        if ask("get brief")[0] == b"$":
+            assert invalidated() == "brief"
+        for key, change in (("a", lambda: writer.call("SET", "a", 1)),
+                            ("b", lambda: writer.call("LPUSH", "b", 1)),
+                            ("c", lambda: server.request("PUT", "/v1/kv/redis/c", b"1")),
+                            (b"", lambda: writer.call("FLUSHALL"))):
+            ask(f"exists {key or 'd'}")
+            writer.call("SET", "unread", 1)
+            change()
+            assert invalidated() == key
+        while ask("client tracking off")[0] == b">":
+            assert cache.read() is not None
+        cache = RawClient(socket.create_connection(("127.0.0.1", port), 60))
+        ask("hello 3")
+        ask("client tracking on bcast prefix user:")
+        writer.call("MSET", "other", 1, "user:1", 1)
+        assert invalidated() == "user:1"
+
+        listener, reader = connect(port), connect(port)
+        reader.call("CLIENT", "TRACKING", "ON", "OPTIN", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        reader.call("GET", "skipped")
+        reader.call("CLIENT", "CACHING", "YES")
+        reader.call("GET", "chosen")
+        writer.call("MSET", "skipped", 1, "chosen", 1)
+        assert listener.read() == ["message", "__redis__:invalidate", ["chosen"]]
+
+
+def check_clients():
+    with serve() as (server, port):
+        admin = redis.Redis("127.0.0.1", port, password=server.token, single_connection_client=True)
+        user = connect(port, server.create_token("write")["token"])
+        user.call("CLIENT", "SETNAME", "worker")
+        user.send(["SELECT", 2], ["SET", "a", 1, "EX", 1000], ["SADD", "b", 1])
+        assert [user.read() for _ in range(3)] == ["OK", "OK", 1]
+        assert admin.info("keyspace") == {"db2": {"keys": 2, "expires": 1, "avg_ttl": 0}}
+        assert admin.info()["maxmemory_policy"] == "noeviction" and admin.info("nosuch") == {}
+        assert admin.config_get("maxmemory*") == {"maxmemory": "0",
+                                                  "maxmemory-policy": "noeviction"}
+        assert admin.execute_command("COMMAND GETKEYS", "ZUNIONSTORE", "a", 1, "b") in (
+            ["a", "b"], [b"a", b"b"])
+        listed = {client["name"]: client for client in admin.client_list()}
+        assert listed["worker"]["db"] == "2" and listed["worker"]["cmd"] == "sadd"
+        assert user.call("CLIENT", "LIST").count("id=") == 1
+        assert user.call("CLIENT", "KILL", "ID", admin.client_info()["id"]) == 0
+        assert admin.client_kill_filter(addr=listed["worker"]["addr"]) == 1
+        with contextlib.suppress(ConnectionResetError):
+            assert user.input.read() == b""
+
+
+def check_sql():
+    with serve("--no-auth") as (_, port):
+        client = connect(port)
+        for text in ("RPUSH jobs b a", "ZADD top 2.5 ann 1 bob", "HSET user name Ada",
+                     "SADD tags x",
+                     "SET text abc PXAT 4000000000000", "SELECT 1", "SADD tags y"):
+            client.call(*text.split())
+    assert sdb("backup", "test.sdb", "backup.sdb").returncode == 0
+    assert sdb("dump.sdb", input=sdb("test.sdb", ".dump").stdout).returncode == 0
+    for file in "test.sdb", "backup.sdb", "dump.sdb":
+        assert sdb(file, "SELECT k.*, m.* FROM redis_keys k LEFT JOIN redis_members(k.key) m "
+                         "ORDER BY 1, 5; SELECT member FROM redis_members('tags', 'redis-1')"
+                   ).stdout.split() == [
+            "jobs|list|2||0|b||", "jobs|list|2||1|a||", "tags|set|1||0|x||",
+            "text|string|3|4000000000000||||", "top|zset|2||0|bob||1.0", "top|zset|2||1|ann||2.5",
+            "user|hash|1||0|name|Ada|", "y"]
+    assert "is internal" in sdb("test.sdb", "SELECT * FROM redis_keys('sdb/tokens')").stderr
+
+
+def check_import():
+    port = free_address().split(":")[1]
+    with real_redis("--port", port, "--bind", "127.0.0.1", "--requirepass", "p@ss") as wait:
+        wait().close()
+        source, many = connect(port, "p@ss"), range(2500)
+        source.call("RPUSH", "list", *many)
+        source.call("ZADD", "zset", "-inf", "low", 0.1, "tenth", *many)
+        source.call("SADD", "set", *(f"m{i}" for i in many))
+        source.call("HSET", "hash", *many)
+        source.call("PFADD", "sketch", *many)
+        source.call("MSET", *(word for i in range(600) for word in (f"key{i}", i)), "empty", "")
+        for text in ("EXPIRE list 1000", "XADD log 1-1 a b", "XADD log 2-1 c d", "XADD log 3-1 e f",
+                     "XDEL log 3-1", "XGROUP CREATE log g 0", "XGROUP CREATE none g $ MKSTREAM",
+                     "XREADGROUP GROUP g c COUNT 1 STREAMS log >", "SELECT 3", "SADD other 1",
+                     "SELECT 0"):
+            source.call(*text.split())
+        url = f"redis://:p%40ss@127.0.0.1:{port}"
+        assert "NOAUTH" in sdb("import", "test.sdb", f"redis://127.0.0.1:{port}").stderr
+        assert sdb("import", "test.sdb", url).stdout == "imported 609 keys\n"
+        again = sdb("import", "test.sdb", url + "/3")
+        assert again.returncode == 1 and "redis-3 already has keys" in again.stderr
+        with serve("--no-auth") as (_, ours):
+            copy = connect(ours)
+            for text in ("LRANGE list 0 -1", "ZRANGE zset 0 -1 WITHSCORES", "SORT set ALPHA",
+                         "DBSIZE",
+                         "HMGET hash 0 2498", "HLEN hash", "PFCOUNT sketch", "MGET key599 empty",
+                         "XRANGE log - +", "XPENDING log g", "XADD log 3-* x y", "TYPE none",
+                         "XREADGROUP GROUP g c STREAMS log >", "SELECT 3", "SMEMBERS other"):
+                assert copy.call(*text.split()) == source.call(*text.split()), text
+            copy.call("SELECT", 0)
+            assert 0 < copy.call("TTL", "list") <= 1000
+
+
+def assert_undone(client, script, limit):
+    error = refusal(client, "EVAL", f"redis.call('set', 'k', 1) ;{script}", 0)
+    assert limit in error and not client.call("EXISTS", "k"), error
+
+
+def check_scripts():
+    with serve("--no-auth", "--set", "resp.script_timeout=100ms") as (_, port):
+        client = connect(port)
+        for script in ("while true do pcall(function() while true do end end) end",
+                       "xpcall(error, function() while true do end end)",
+                       "('a'):rep(9999):find(('a*'):rep(20) .. 'b')"):
+            assert_undone(client, script, "resp.script_timeout")
+        assert "script_timeout" in refusal(client, "EVAL_RO", "while true do end", 0)
+        sha = client.call("SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
+    with serve("--no-auth", "--set", "resp.script_timeout=1h", "--set",
+               "resp.script_memory=8MiB") as (server, port):
+        client, other = connect(port), connect(port)
+        for name in "os io load loadstring dofile require debug getfenv newproxy".split():
+            assert "nonexistent global" in refusal(client, "EVAL", f"return {name}", 0)
+        for script in ("rawset(_G, 'x', 1)", "setmetatable(redis, nil)", "table.insert(math, 1)",
+                       "getmetatable('').__index.len = nil", "cjson.encode = nil", "\x1bLua",
+                       "unpack({}, -2^31, 2^31)", "('a'):find(('a?'):rep(9999))",
+                       "local t = {} for i = 1, 99 do t = {t, t} end cjson.encode(t)",
+                       "local t = {} t[1] = t return t", "cmsgpack.unpack(('\\145'):rep(99999))"):
+            assert refusal(client, "EVAL", script, 0).startswith("ERR")
+        assert client.call("EVAL", "return bit.tohex(1, -2^31)", 0) == "00000001"
+        assert_undone(client, "pcall(string.rep, 'x', 2^30)", "resp.script_memory")
+        assert client.call("EVALSHA", sha, 1, "n") == 1
+        client.send(["EVAL", "redis.call('del', 'n') while true do end", 0])
+
+        def kill():
+            assert other.call("GET", "n") == "1" and server.request("GET", "/health")
+            try:
+                return other.call("SCRIPT", "KILL")
+            except RedisError as error:
+                assert str(error).startswith("NOTBUSY")
+
+        wait_for(kill, "the script to leave the event loop")
+        assert "killed" in refusal(client, "PING") and other.call("GET", "n") == "1"
+        assert other.call("EVAL", "local t = redis.call('time')[1] redis.call('rpush', 'new', 1) "
+                          "while redis.call('time')[1] - t < 2 do end return 7", 0) == 7
+        assert other.call("LLEN", "new") == 1
+
+
+def check_cluster():
+    with Cluster(sys.argv[1]) as cluster:
+        leader, follower, third = cluster.roles()
+        token = leader.call("POST", "/v1/tokens", {"name": "app", "scope":
+                                                   "write:keyspace:redis:app/"})["token"]
+        scoped, admin = Redis(follower.resp, token), third.redis()
+        script = "return redis.call('rpush', ARGV[1], redis.call('spop', 'app/set'))"
+        admin.call("SET", "secret", 1)
+        scoped.call("SADD", "app/set", 1, 2, 3, 4)
+        for words in (["EVAL", script, 0, "outside"],
+                      ["EVAL_RO", "return redis.call('get', 'secret')", 0],
+                      ["SORT", "app/set", "GET", "*"], ["SORT", "app/set", "STORE", "outside"],
+                      ["COPY", "app/set", "app/set", "DB", 1], ["ZUNION", 2, "app/set", "secret"],
+                      ["BLPOP", "app/list", "secret", 1], ["CONFIG", "SET", "maxmemory", 1]):
+            assert refusal(scoped, *words).startswith("NOPERM"), words
+        sha = scoped.call("SCRIPT", "LOAD", script)
+        block(admin, third.redis(), "BLPOP", "app/list", 0)
+        assert scoped.call("EVALSHA", sha, 0, "app/list") == 1
+        taken = [admin.read()[1]]
+        leader.stop()
+        cluster.leader()
+        assert scoped.call("EVALSHA", sha, 0, "app/list") == 1
+        taken += admin.call("LRANGE", "app/list", 0, -1) + admin.call("SMEMBERS", "app/set")
+        assert len(set(taken)) == len(taken) == 3
+
+
+globals()["check_" + sys.argv[2]](*sys.argv[3:])

@@ -1,0 +1,24 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# resp_features.sh: what a comparison with Redis does not show: waits, limits, scopes and copies.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if ! /usr/bin/python3 -c 'import redis' 2>/dev/null || ! command -v redis-server >/dev/null; then
+    skip "needs python3-redis and redis-server"
+    done_testing
+fi
+
+script=tests/services/protocols/resp/resp_features.py
+python_check "blocked pops are served in order, and once" $script blocking
+python_check "random members are distinct and uniform" $script sampling
+python_check "expiry reports its event and frees the members" $script expiry
+python_check "the size limit evicts or refuses" $script eviction
+python_check "tracking invalidates after every kind of change" $script tracking
+python_check "clients can list and close connections" $script clients
+python_check "SQL reads the keys, also in a copy" $script sql
+python_check "an import copies every type from Redis" $script import
+if grep -q 'define HAVE_LUA 1' "$build/config.h"; then
+    python_check "scripts are confined and bounded" $script scripts
+    python_check "scripts and pops keep to a token's scope, in a cluster too" $script cluster
+fi
+done_testing
