@@ -1,8 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resp_members.c: the stored members of a key, by name. */
+/*
+ * resp_members.c: the stored members of a key, by name.
+ *
+ * Reads of members and of the rank index need no tracking: each change to them also rewrites the
+ * key's header, which every command reads first.
+ */
 #include <assert.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "index/model/model.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* Beyond so many members, a range deletion is cheaper than deleting each. */
@@ -40,6 +47,7 @@ sdb_status sdb__member_get(struct resp_call *call, const struct resp_entry *entr
 {
     sdb_keyspace *keyspace;
     sdb_status status;
+    unsigned tracking;
     sdb_slice key;
 
     *out_value = (sdb_slice){NULL, 0};
@@ -47,7 +55,9 @@ sdb_status sdb__member_get(struct resp_call *call, const struct resp_entry *entr
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     status = sdb__member_key(call, entry, section, name, &key);
     if (status != SDB_OK) return status == SDB_LIMIT ? SDB_OK : status;
+    tracking = sdb__model_untracked_begin(call->txn);
     status = sdb_get(call->txn, keyspace, key, out_value);
+    sdb__model_untracked_end(call->txn, tracking);
     if (status == SDB_OK && !out_value->size) out_value->data = "";
     if (status != SDB_NOTFOUND) return status;
     *out_value = (sdb_slice){NULL, 0};
@@ -91,13 +101,11 @@ sdb_status sdb__member_delete(struct resp_call *call, const struct resp_entry *e
                               unsigned section, sdb_slice name)
 {
     sdb_keyspace *keyspace;
-    sdb_status status;
     sdb_slice key;
 
     TRY(sdb__member_key(call, entry, section, name, &key));
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
-    status = sdb_del(call->txn, keyspace, key);
-    return status == SDB_NOTFOUND ? SDB_OK : status;
+    return sdb__del_known(call->txn, keyspace, key);
 }
 
 sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id)

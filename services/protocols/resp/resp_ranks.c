@@ -14,6 +14,7 @@
 #include <assert.h>
 
 #include "engine/base/mutant.h"
+#include "index/model/model.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
 
@@ -55,12 +56,17 @@ static sdb_status move_to_node(struct rank_cursor *c, enum rank_move move, unsig
 {
     sdb_slice key = RESP_EMPTY, value = RESP_EMPTY, *wanted = level ? &value : NULL;
     const uint8_t *bytes;
+    sdb_status status;
+    unsigned tracking;
 
     *out = (struct rank_node){RESP_EMPTY, 1, 0};
     if (move != MOVE_NEXT) TRY(sdb__member_key(c->call, c->entry, level, name, &key));
-    TRY(move == MOVE_NEXT   ? sdb_cursor_next(c->cursor, &key, wanted)
-        : move == MOVE_SEEK ? sdb_cursor_seek(c->cursor, key, &key, wanted)
-                            : sdb_cursor_seek_back(c->cursor, key, &key, wanted));
+    tracking = sdb__model_untracked_begin(c->call->txn);
+    status = move == MOVE_NEXT   ? sdb_cursor_next(c->cursor, &key, wanted)
+             : move == MOVE_SEEK ? sdb_cursor_seek(c->cursor, key, &key, wanted)
+                                 : sdb_cursor_seek_back(c->cursor, key, &key, wanted);
+    sdb__model_untracked_end(c->call->txn, tracking);
+    TRY(status);
     bytes = key.data;
     if (key.size < RESP_MEMBER_PREFIX_SIZE || bytes[RESP_MEMBER_PREFIX_SIZE - 1] != level)
         return SDB_END;
@@ -325,9 +331,12 @@ sdb_status sdb__rank_walk(struct resp_call *call, const struct resp_entry *entry
     TRY(sdb__member_key(call, entry, RESP_SECTION_MEMBERS, RESP_EMPTY, &range.prefix));
     TRY(sdb_cursor_open(call->txn, keyspace, &range, &cursor));
     for (uint64_t i = span.first; i < span.end && status == SDB_OK; i++) {
+        const unsigned tracking = sdb__model_untracked_begin(call->txn);
+
         if (i == span.first)
             status = seek_rank(call, entry, cursor, is_reverse ? span.end - 1 : i, &name, &value);
         else status = (is_reverse ? sdb_cursor_prev : sdb_cursor_next)(cursor, &name, &value);
+        sdb__model_untracked_end(call->txn, tracking);
         if (status == SDB_END) status = DAMAGED();
         if (status != SDB_OK) break;
         name = (sdb_slice){(const uint8_t *)name.data + range.prefix.size,
