@@ -182,7 +182,12 @@ static struct op *plan_distinct(struct typed_query *q, struct op *input, const u
     const bool stops_early = q->core->limit && !list->order_count;
     struct op *op = stops_early ? NULL : sdb__vector_distinct(q, input, collations, width);
 
-    if (!op) return sdb__op_distinct(q->planner, input, width, collations, false);
+    if (!op) {
+        sdb__vector_explain_rows(q->planner, "DISTINCT",
+                                 stops_early ? "it can stop at its LIMIT"
+                                             : "a user-defined collation");
+        return sdb__op_distinct(q->planner, input, width, collations, false);
+    }
     q->is_drained = true;
     list->orders[list->order_count] = (struct order){.column = list->count};
     if (!list->order_count)

@@ -256,7 +256,11 @@ struct op *sdb__vector_windows(struct typed_query *q, const struct gathering *g,
     struct op *op;
     int number;
 
-    if (!op_is_stream(input) || !g->count || sdb__windows_need_no_sort(g)) return NULL;
+    if (!op_is_stream(input) || !g->count) return NULL;
+    if (sdb__windows_need_no_sort(g)) {
+        sdb__vector_explain_rows(planner, "WINDOW", "all calls can run in input order");
+        return NULL;
+    }
     for (unsigned i = 0; i < g->count; i++) {
         const struct expr *x = g->found[i];
 

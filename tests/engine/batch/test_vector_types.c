@@ -314,6 +314,8 @@ START_TEST(ordinary_code_runs_inside_the_pipeline)
     }
     expect_plan("SELECT count(*) FROM e WHERE random() > 0", "not deterministic");
     expect_plan("SELECT count(*) FROM k FULL JOIN e ON n = id", "ROW BY ROW SELECT: a RIGHT or");
+    expect_plan("SELECT DISTINCT i FROM e LIMIT 3", "ROW BY ROW DISTINCT: it can stop");
+    expect_plan("SELECT row_number() OVER () FROM e", "ROW BY ROW WINDOW: all calls");
     close_typed_tables();
 }
 END_TEST
