@@ -12,9 +12,9 @@
  * for all of it.
  * Invariants: I1 the list is in order of commits: snapshots open at `visible`, which only grows. I2
  *   while a commit is being applied, every open snapshot is older than it, and it leaves versions
- *   unless there is none. I3 who opens a snapshot counts it before he looks whether a commit is
- *   quiet; who applies one says that it is before he looks whether there are snapshots: one of them
- *   sees the other, or both (all four operations are sequentially consistent).
+ *   unless there is none; but newer ones may see a large commit early (txn/large_commit.c). I3 a
+ *   reader counts its snapshot before it tests `quiet`, and a commit sets `quiet` before it counts
+ *   the snapshots, so at least one sees the other (all four steps are sequentially consistent).
  * A snapshot has one time, at which values expire for it: that of its opening. What has expired for
  * all that are open may be removed without leaving versions.
  * A read without a snapshot takes the newest visible state: versions tell it what a commit that is

@@ -36,7 +36,7 @@ struct unapplied {
     uint64_t rounds; /* large commits that have ended */
 
     struct large_commit *paced;    /* for sdb__apply_run; under commit_lock */
-    _Atomic uint64_t long_commit;  /* the last one that was spilled */
+    _Atomic uint64_t long_commit;  /* the last one that was large or spilled */
     _Atomic uintptr_t last_writer; /* a thread */
     _Atomic bool has_several_writers;
 };

@@ -277,6 +277,7 @@ static void free_versions_up_to(struct versions *v, uint64_t limit, struct versi
         if (!key->oldest) drop_key(v, key);
         free_version(v, version, heir);
         if (freed % VERSIONS_FREED_AT_ONCE) continue;
+        if (!heir && v->pruned < limit && !MUTANT(half_pruned_commit_read)) v->pruned = limit;
         (void)pthread_rwlock_unlock(&v->lock);
         lock_to_write(v);
         if (v->is_spilling && !heir) return;
@@ -407,7 +408,7 @@ void sdb__versions_prune(struct versions *v, uint64_t limit)
     lock_to_write(v);
     if (v->is_spilling) limit = 0; /* the commit prunes when it becomes visible */
     while (v->runs && v->runs->max_commit <= limit) {
-        v->pruned = v->runs->max_commit;
+        if (v->pruned < v->runs->max_commit) v->pruned = v->runs->max_commit;
         drop_version_run(v, &v->runs, NULL);
     }
     free_versions_up_to(v, limit, NULL);
@@ -448,6 +449,7 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
         status = sdb__versions_read_spilled(v, keyspace, key, snapshot, fn, context);
         return release_both_locks(v, status);
     }
+    if (snapshot < v->pruned) snapshot = v->pruned; /* only for a reader without a snapshot */
     node = sdb__version_tree_find(v->root, keyspace, key);
     status = fn(context, key, node ? version_for_snapshot(node, snapshot) : NULL);
     (void)pthread_rwlock_unlock(&v->lock);

@@ -61,7 +61,7 @@ struct versions {
     struct version_run *runs;        /* the oldest (versions_run.h) */
     pthread_mutex_t run_lock;        /* for reading them; taken before `lock` */
     uint64_t max_commit;             /* of any version so far */
-    uint64_t pruned;                 /* the last commit of the runs that were freed */
+    uint64_t pruned;                 /* commits up to it may have lost some versions */
     int64_t bytes_until_sweep;       /* of all keys */
     uint64_t peak_bytes;             /* seen by such sweeps since memory was last given back */
     bool is_spilling;                /* the committer reads the store without its lock */

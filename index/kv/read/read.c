@@ -389,10 +389,23 @@ static sdb_status copy_large(struct copying *c)
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
+/*
+ * True if a large commit may have been published during the copy. It keeps no versions for a reader
+ * without a snapshot, which may thus have got a value that the same commit replaces later.
+ */
+static bool is_overtaken(const struct copying *c)
+{
+    const sdb_db *db = c->keyspace->db;
+
+    return atomic_load(&db->unapplied.long_commit) > c->visible &&
+           sdb__snapshot_visible(db) > c->visible && !MUTANT(overtaken_copy_kept);
+}
+
 sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
 {
     if (status == SDB_OK && c->is_extent && c->size <= c->capacity) status = copy_large(c);
     sdb__snapshot_await(c->keyspace->db, c->keyspace->tree.id, c->key);
+    if (status == SDB_OK && is_overtaken(c)) status = copy_large(c);
     TRY(sdb__keyspace_alive(c->keyspace)); /* perhaps it was dropped meanwhile */
     if (status != SDB_OK) return status;
     if (!c->found) return SDB_NOTFOUND;

@@ -75,6 +75,7 @@ static sdb_status add_to_span(void *context, const struct kv_op *op)
     }
     if (op->code == OP_MERGE) span->ops_left |= UNTIL_THE_END;
     else span->ops_left += !op->superseded;
+    if (op->time && !op->superseded) large->has_expiry = true;
     if (op_creates_sequence(op)) { /* validation may move it to any row */
         span->lower.size = 0;
         TRY(widen_span(allocator, span, (struct bytes){last_rowid, sizeof last_rowid}));
@@ -147,6 +148,8 @@ static void publish_early(struct large_commit *large)
     assert(!large->delaying_spans && db->last_commit + 1 == large->commit);
     for (size_t i = 0; i < large->span_count; i++)
         sdb__keyspace_by_id(db, large->spans[i].keyspace)->last_user_commit = large->commit;
+    if (large->has_expiry && !MUTANT(published_snapshot_has_no_time))
+        atomic_store(&db->expiring, true); /* expiry.c, I3 */
     large->is_published = true;
     db->last_commit = large->commit;
     atomic_store(&db->unapplied.commit, large->commit); /* before a reader can see the commit */
@@ -273,7 +276,8 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
     u->span_count = 0;
     u->borrowers = 0;
     u->rounds++;
-    atomic_store(&u->commit, 0);
+    /* After a failure, readers that have already found the handle alive must check again. */
+    if (!large->db->dead || MUTANT(failed_large_commit_read)) atomic_store(&u->commit, 0);
     (void)pthread_cond_broadcast(&u->changed);
     (void)pthread_mutex_unlock(&u->lock);
 }

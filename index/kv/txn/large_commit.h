@@ -15,7 +15,7 @@ struct large_commit {
     uint64_t commit;
     size_t delaying_spans;    /* not applied yet, with `delays_publication` */
     unsigned ops_until_pause;
-    bool keep, is_published;
+    bool keep, is_published, has_expiry;
     bool *announces; /* sdb__latest_announce is still due */
 };
 

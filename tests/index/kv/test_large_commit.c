@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/read/loop_read.h"
+#include "index/kv/read/read.h"
 #include "index/kv/txn/large_commit.h"
 #include "tests/index/kv/kv_fixture.h"
 
@@ -25,7 +26,7 @@ static struct scene {
     sdb_txn *old, *large;
     pthread_t thread;
     sdb_status status;
-    atomic_bool is_held, is_free;
+    atomic_bool is_held, is_free, lacks_memory;
 } scene;
 
 static _Thread_local bool is_large_committer;
@@ -40,10 +41,18 @@ static void hold_large_commit(void)
 }
 
 static sdb_allocator plain;
+static _Thread_local void (*before_next_free)(void);
 
 static void *resize(void *context, void *memory, size_t size)
 {
+    void (*const hook)(void) = size ? NULL : before_next_free;
+
+    if (hook) {
+        before_next_free = NULL;
+        hook();
+    }
     if (!memory) hold_large_commit();
+    if (!memory && is_large_committer && scene.lacks_memory) return NULL;
     return plain.resize(context, memory, size);
 }
 
@@ -273,6 +282,132 @@ START_TEST(a_large_commit_still_conflicts)
 }
 END_TEST
 
+/* Without a time it would see expired values, and the reaper would remove others under it. */
+START_TEST(a_snapshot_of_the_first_expiring_values_has_a_time)
+{
+    sdb_txn *txn;
+
+    open_scene(_i);
+    sdb__db_set_clock(scene.db, kv_tell_time);
+    kv_clock_ms = 1000;
+    OK(sdb_put_expiring(scene.large, scene.big, TEXT("l"), TEXT("expired"), 2000));
+    kv_clock_ms = 3000;
+    start_large_commit();
+    borrow();
+    txn = kv_begin(scene.db, SDB_TXN_READ);
+    scene.is_free = true;
+    sdb__commit_return_loan(scene.db);
+    kv_expect_in(txn, scene.big, LAST_KEY, "large");
+    kv_expect_in(txn, scene.big, "l", NULL);
+    sdb_txn_abort(txn);
+    finish_large_commit();
+    close_scene();
+}
+END_TEST
+
+/* Sets "j" to 1 among the first operations, and to 2 after the last. */
+static void change_twice(sdb_txn *txn)
+{
+    const uint64_t one = 1;
+
+    OK(sdb_put(txn, scene.big, TEXT("j"), (sdb_slice){&one, sizeof one}));
+    OK(sdb_merge(txn, scene.big, SDB_MERGE_ADD, TEXT("j"), (sdb_slice){&one, sizeof one}));
+}
+
+/* The read has begun before the commit was published, and reaches the key in a pause. */
+START_TEST(a_copy_never_gets_a_value_that_its_own_commit_replaces)
+{
+    uint64_t value = 0;
+    struct copying copy;
+    sdb_status status;
+    size_t size;
+
+    open_scene(_i);
+    change_twice(scene.large);
+    sdb__copy_begin(&copy, scene.big, bytes_of(TEXT("j")), &value, sizeof value);
+    start_large_commit();
+    borrow();
+    sdb_txn_abort(scene.old);
+    scene.old = NULL;
+    sdb__versions_prune(&scene.db->versions, scene.db->visible);
+    status = sdb__btree_get(&scene.big->tree, copy.key, sdb__copy_value, &copy);
+    scene.is_free = true;
+    sdb__commit_return_loan(scene.db);
+    OK(sdb__copy_end(&copy, status, &size));
+    ck_assert_uint_eq(value, 2);
+    finish_large_commit();
+    close_scene();
+}
+END_TEST
+
+static void *continue_copy(void *context)
+{
+    struct copying *copy = context;
+
+    scene.is_held = true;
+    scene.status = sdb__btree_get(&scene.big->tree, copy->key, sdb__copy_value, copy);
+    return NULL;
+}
+
+static struct copying late_copy;
+
+/* Called with the version store locked, so the reader gets in at the pruning's first pause. */
+static void start_late_copy(void)
+{
+    ck_assert_int_eq(pthread_create(&scene.thread, NULL, continue_copy, &late_copy), 0);
+    while (!scene.is_held) (void)sched_yield();
+    sdb__clock_sleep_ns(UINT64_C(20) * MS);
+}
+
+START_TEST(a_copy_skips_a_commit_whose_versions_are_half_pruned)
+{
+    char text[KEY_BYTES];
+    uint64_t value = 0;
+    size_t size;
+    sdb_txn *txn;
+
+    open_scene(0);
+    sdb_txn_abort(scene.large);
+    sdb__copy_begin(&late_copy, scene.big, bytes_of(TEXT("j")), &value, sizeof value);
+    txn = kv_begin(scene.db, SDB_TXN_BATCH);
+    change_twice(txn);
+    for (unsigned i = 0; i < LARGE_COMMIT_OPS / 2; i++)
+        MUST(sdb_put(txn, scene.big, key_of(text, i), TEXT("value")));
+    OK(sdb_txn_commit(txn));
+    before_next_free = start_late_copy;
+    sdb_txn_abort(scene.old);
+    scene.old = NULL;
+    ck_assert(scene.is_held);
+    ck_assert_int_eq(pthread_join(scene.thread, NULL), 0);
+    OK(sdb__copy_end(&late_copy, scene.status, &size));
+    ck_assert_uint_eq(value, 2);
+    close_scene();
+}
+END_TEST
+
+/* The second read is one that passed sdb_get's first check just before the failure. */
+START_TEST(no_part_of_a_published_commit_is_read_after_it_fails)
+{
+    sdb_slice value;
+    sdb_txn *txn;
+
+    open_scene(_i);
+    start_large_commit();
+    borrow();
+    txn = kv_begin(scene.db, SDB_TXN_READ);
+    scene.lacks_memory = scene.is_free = true;
+    sdb__commit_return_loan(scene.db);
+    ck_assert_int_eq(pthread_join(scene.thread, NULL), 0);
+    IS(scene.status, SDB_IO);
+    IS(sdb_get(txn, scene.big, TEXT(LAST_KEY), &value), SDB_NOMEM);
+    IS(sdb__read_committed(scene.big, bytes_of(TEXT(LAST_KEY)), &txn->snapshot, NULL), SDB_NOMEM);
+    sdb_txn_abort(txn);
+    sdb_txn_abort(scene.old);
+    (void)!sdb_close(scene.db); /* it may report the failure again */
+    sdb__io_free(scene.io);
+}
+END_TEST
+
 /* Only the small commit is synced, and nothing is written after it. */
 START_TEST(a_power_failure_keeps_all_of_a_commit_that_was_passed)
 {
@@ -310,6 +445,10 @@ int main(void)
                  {"overlap", a_write_into_an_unapplied_span_comes_after_it},
                  {"serializable", a_serializable_read_of_an_unapplied_span_conflicts},
                  {"conflict", a_large_commit_still_conflicts},
+                 {"expiry", a_snapshot_of_the_first_expiring_values_has_a_time},
+                 {"copy", a_copy_never_gets_a_value_that_its_own_commit_replaces},
+                 {"pruning", a_copy_skips_a_commit_whose_versions_are_half_pruned},
+                 {"failure", no_part_of_a_published_commit_is_read_after_it_fails},
                  {"power", a_power_failure_keeps_all_of_a_commit_that_was_passed}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
