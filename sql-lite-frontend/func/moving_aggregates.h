@@ -30,6 +30,9 @@ extern const struct moving_aggregate sdb__moving_percentiles[];
 /* For a function with `merge`. Rows must leave in the order in which they entered. */
 extern const struct moving_aggregate sdb__moving_merge;
 
+/* Quantiles of decimals with at most this many digits are interpolated in doubles. */
+enum { QUANTILE_DOUBLE_DIGITS = 14 };
+
 /* The first rank, from 0, at which `fraction` of `count` values have been seen. */
 static inline size_t quantile_discrete_rank(double fraction, size_t count)
 {

@@ -5,6 +5,7 @@
  * The numbers of the frame are in an order-statistic tree: a treap (Seidel and Aragon, "Randomized
  * search trees") whose nodes count the numbers below them. Equal numbers share a node. A node's
  * priority is a hash of its slot with a random seed, so the depth is logarithmic for any input.
+ * A decimal is stored as a whole number of units of its last place.
  * Cost: expected O(log n) for each row, and 24 bytes for each distinct number in the frame.
  */
 #include <math.h>
@@ -12,6 +13,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/code.h"
 #include "sql-lite-frontend/func/moving_aggregates.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 struct rank_node {
     double number;
@@ -26,7 +28,8 @@ struct rank_tree {
     uint64_t seed, counted;
     double fraction; /* 0 to 1 */
     bool has_fraction;
-    uint8_t type; /* of all values of quantile_disc(); VALUE_NULL before the first */
+    uint8_t type;   /* of all values, if the result has their type; VALUE_NULL before the first */
+    uint8_t places; /* of all decimals, whose type is VALUE_TEXT */
 };
 
 static uint64_t priority(const struct rank_tree *t, uint32_t slot)
@@ -206,7 +209,46 @@ static sdb_status change_quantile(const struct call *call, void *state,
     return change_fraction(call, state, args, count, sign);
 }
 
-/* quantile_disc() returns an input, so all must have one type and fit a double exactly. */
+/* False: the text is not exactly what decimal_of_units() would return, or it is too long. */
+static bool units_of_decimal(const struct value *x, struct value *out_units, uint8_t *out_places)
+{
+    char text[DECIMAL_TEXT];
+    struct decimal d;
+
+    if (!sdb__decimal_read(x->data, x->size, &d) || d.count > QUANTILE_DOUBLE_DIGITS ||
+        d.places > QUANTILE_DOUBLE_DIGITS || sdb__decimal_write(&d, text) != x->size ||
+        memcmp(text, x->data, x->size) != 0)
+        return false;
+    *out_units = value_real(round(sdb__value_double(x) * pow(10, d.places)));
+    *out_places = (uint8_t)d.places;
+    return true;
+}
+
+static sdb_status decimal_of_units(const struct call *call, int64_t units, unsigned places,
+                                   struct value *out)
+{
+    const struct value whole = value_int(units);
+    struct decimal d;
+
+    TRY(sdb__decimal_from_value(call->arena, &whole, &d));
+    d.places = places;
+    return sdb__decimal_to_value(call->arena, &d, out);
+}
+
+static sdb_status change_decimal(const struct call *call, struct rank_tree *t,
+                                 const struct value *const *args, int sign)
+{
+    struct value units;
+    uint8_t places;
+
+    if (call->collation != ORDERED_DECIMAL || !units_of_decimal(args[0], &units, &places) ||
+        (t->root && places != t->places))
+        return SDB_END;
+    t->places = places;
+    return change_quantile(call, t, (const struct value *const[]){&units, args[1]}, 2, sign);
+}
+
+/* The result has the type of the inputs, so all must have one type and fit a double exactly. */
 static sdb_status change_exact(const struct call *call, void *state,
                                const struct value *const *args, unsigned count, int sign)
 {
@@ -217,6 +259,7 @@ static sdb_status change_exact(const struct call *call, void *state,
     if ((x->type != VALUE_NULL && x->type != t->type) ||
         (x->type == VALUE_INT && fabs((double)x->i) >= 0x1p53))
         return SDB_END;
+    if (x->type == VALUE_TEXT) return change_decimal(call, t, args, sign);
     return change_quantile(call, state, args, count, sign);
 }
 
@@ -225,11 +268,34 @@ static sdb_status value_exact(const struct call *call, void *state, struct value
     const struct rank_tree *t = state;
     double x;
 
-    (void)call;
     if (!t->root) return SDB_OK;
     x = select_rank(t, (uint32_t)quantile_discrete_rank(t->fraction, t->nodes[t->root].size));
+    if (t->type == VALUE_TEXT) return decimal_of_units(call, (int64_t)x, t->places, out);
     *out = t->type == VALUE_INT ? value_int((int64_t)x) : value_real(x);
     return SDB_OK;
+}
+
+/* Only the quantile_cont() of a DECIMAL(p, s) returns the type of its argument. */
+static sdb_status change_interpolated(const struct call *call, void *state,
+                                      const struct value *const *args, unsigned count, int sign)
+{
+    if (call->function->returns == RETURNS_FIRST)
+        return change_exact(call, state, args, count, sign);
+    return change_quantile(call, state, args, count, sign);
+}
+
+/* Decimals are truncated to their scale, as in func_quantile.c. */
+static sdb_status value_interpolated(const struct call *call, void *state, struct value *out)
+{
+    const struct rank_tree *t = state;
+    double rank, share, lower, upper;
+
+    if (t->type != VALUE_TEXT || !t->root) return value_continuous(call, state, out);
+    share = modf(t->fraction * (t->nodes[t->root].size - 1), &rank);
+    lower = select_rank(t, (uint32_t)rank);
+    upper = share == 0 ? lower : select_rank(t, (uint32_t)rank + 1);
+    return decimal_of_units(call, (int64_t)lower + (int64_t)((upper - lower) * share), t->places,
+                            out);
 }
 
 static void tree_done(const struct call *call, void *state)
@@ -249,7 +315,7 @@ const struct moving_aggregate sdb__moving_percentiles[] = {
     PERCENTILE("percentile_cont", change_fraction, value_continuous),
     PERCENTILE("percentile_disc", change_fraction, value_discrete),
     PERCENTILE("quantile", change_exact, value_exact),
-    PERCENTILE("quantile_cont", change_quantile, value_continuous),
+    PERCENTILE("quantile_cont", change_interpolated, value_interpolated),
     PERCENTILE("quantile_disc", change_exact, value_exact),
     {.name = NULL},
 };

@@ -150,7 +150,6 @@ static sdb_status finish_discrete(FINISH_PARAMS)
 static sdb_status interpolate_decimal(const struct call *call, struct value *v,
                                       const struct value *next, double share)
 {
-    enum { DOUBLE_DIGITS = 14 };
     const struct value factor = value_real(share);
     struct decimal low, high, part;
     unsigned places;
@@ -159,7 +158,8 @@ static sdb_status interpolate_decimal(const struct call *call, struct value *v,
     TRY(sdb__decimal_from_value(call->arena, v, &low));
     TRY(sdb__decimal_from_value(call->arena, next, &high));
     places = low.places;
-    if (low.count <= DOUBLE_DIGITS && high.count <= DOUBLE_DIGITS) { /* rounds as DuckDB does */
+    if (low.count <= QUANTILE_DOUBLE_DIGITS && high.count <= QUANTILE_DOUBLE_DIGITS) {
+        /* This rounds as DuckDB does. */
         const double scale = pow(10, places), from = round(sdb__value_double(v) * scale);
         const double to = round(sdb__value_double(next) * scale);
         const struct value units = value_int((int64_t)from + (int64_t)((to - from) * share));

@@ -8,7 +8,10 @@ static const char *const aggregates[] = {
     "count(*)", "count(v)", "sum(v)", "total(v)", "avg(v)", "sum(s)", "min(v)", "max(v)",
     "min(s COLLATE nocase)", "max(s COLLATE nocase)", "first(id, v)", "last(id, v)", "median(v)",
     "percentile(v, 30)", "percentile_disc(v, 0.8)", "decimal_sum(v)", "group_concat(v)",
-    "group_concat(s, id)", "json_group_array(v)"};
+    "group_concat(s, id)", "json_group_array(v)", "median(v::DECIMAL(8, 2))",
+    "quantile_cont((v / 7.0)::DECIMAL(9, 3), 0.3)", "quantile_disc(v::DECIMAL(8, 2), 0.7)",
+    "median((v * 1e10)::DECIMAL(18, 2))", "quantile_disc((id / 4.0)::DECIMAL, 0.5)",
+    "quantile_cont(v::DECIMAL, 0.5)", "quantile_disc(id || '', 0.5)"};
 
 /* Rows are ordered by id, and then also by k. `g` numbers the groups of k in a partition. */
 static void fill(uint64_t *random)
@@ -133,7 +136,9 @@ END_TEST
 START_TEST(a_wide_frame_is_not_read_for_each_row)
 {
     static const char *const calls[] = {"sum(v / 3.0)", "count(v)", "max(-v)", "median(v)",
-                                        "decimal_sum(v)", "group_concat(iif(v = 9, v, NULL))"};
+                                        "decimal_sum(v)", "group_concat(iif(v = 9, v, NULL))",
+                                        "median(v::DECIMAL(8, 2))",
+                                        "quantile_disc(v::DECIMAL(8, 2), 0.9)"};
     static const char *const frames[] = {
         "ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING", "RANGE 1500 PRECEDING",
         "GROUPS BETWEEN UNBOUNDED PRECEDING AND 900 FOLLOWING EXCLUDE TIES"};
