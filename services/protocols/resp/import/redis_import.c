@@ -133,9 +133,17 @@ static sdb_status store_page(struct redis_import *import, const struct source_ke
                                 count);
 }
 
+/* A time to live grows by the time that its reply waits, so prefer the expiry time itself. */
+static sdb_slice expiry_query(const struct redis_import *import)
+{
+    return topic_text(import->has_expiretime ? "PEXPIRETIME" : "PTTL");
+}
+
 static sdb_status store_expiry(struct redis_import *import, sdb_slice name, struct resp_value ttl)
 {
-    if (ttl.integer >= 0) return sdb__import_run(import, WORDS(WORD("pexpire"), name, ttl.text));
+    const sdb_slice command = topic_text(import->has_expiretime ? "pexpireat" : "pexpire");
+
+    if (ttl.integer >= 0) return sdb__import_run(import, WORDS(command, name, ttl.text));
     return sdb__import_run(import, WORDS(WORD("persist"), name));
 }
 
@@ -147,7 +155,7 @@ static bool is_fetched_at_once(const struct source_key *key)
 static void request_whole(struct redis_import *import, const struct source_key *key)
 {
     sdb__source_queue(&import->source, WORDS(WORD("MULTI")));
-    sdb__source_queue(&import->source, WORDS(WORD("PTTL"), key->name));
+    sdb__source_queue(&import->source, WORDS(expiry_query(import), key->name));
     request_page(import, key, &(struct page_cursor){.text = "0"});
     sdb__source_queue(&import->source, WORDS(WORD("EXEC")));
 }
@@ -188,7 +196,7 @@ static sdb_status copy_pages_once(struct redis_import *import, struct source_key
         TRY(store_page(import, key, reply, &cursor));
     }
     TRY(sdb__source_call(source, &reply, WORDS(WORD("MULTI"))));
-    TRY(sdb__source_call(source, &reply, WORDS(WORD("PTTL"), key->name)));
+    TRY(sdb__source_call(source, &reply, WORDS(expiry_query(import), key->name)));
     TRY(sdb__source_call(source, &reply, WORDS(WORD("EXEC"))));
     TRY(sdb__source_take(&reply, "*_", &value));
     if (value.kind == '_')
@@ -307,7 +315,7 @@ static uint64_t take_digits(const char **at, const char *end)
     return number;
 }
 
-/* Reads the lines "db0:keys=5,..." of INFO. */
+/* Reads the version and the lines "db0:keys=5,..." of INFO. */
 static sdb_status list_databases(struct redis_import *import, struct import_plan *plan)
 {
     const int only = import->source.database;
@@ -323,6 +331,9 @@ static sdb_status list_databases(struct redis_import *import, struct import_plan
                     "the server is a node of a Redis Cluster, which has only some keys");
     if (!memmem(info.text.data, info.text.size, "# Keyspace", 10))
         return FAIL(SDB_INVALID, "the server's INFO does not list its databases");
+    at = memmem(info.text.data, info.text.size, "redis_version:", 14);
+    if (at) at += 14;
+    import->has_expiretime = at && take_digits(&at, end) >= 7;
     for (at = info.text.data; (at = memmem(at, (size_t)(end - at), "\ndb", 3));) {
         const char *start = at += 3;
         const uint64_t number = take_digits(&at, end);

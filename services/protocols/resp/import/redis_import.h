@@ -18,6 +18,7 @@ struct redis_import {
     struct arena keys; /* of one SCAN */
     sdb_slice *args;
     size_t arg_capacity;
+    bool has_expiretime; /* the source has PEXPIRETIME, which is new in Redis 7 */
 };
 
 /* Runs a command on the database. An error reply fails. */

@@ -235,7 +235,8 @@ def check_import():
         source.call("HSET", "hash", *many)
         source.call("PFADD", "sketch", *many)
         source.call("MSET", *(word for i in range(600) for word in (f"key{i}", i)), "empty", "")
-        for text in ("EXPIRE list 1000", "XADD log 1-1 a b", "XADD log 2-1 c d", "XADD log 3-1 e f",
+        for text in ("EXPIRE list 1000", "EXPIRE key0 1000", "EXPIRE key599 1000",
+                     "XADD log 1-1 a b", "XADD log 2-1 c d", "XADD log 3-1 e f",
                      "XDEL log 3-1", "XGROUP CREATE log g 0", "XGROUP CREATE none g $ MKSTREAM",
                      "XREADGROUP GROUP g c COUNT 1 STREAMS log >", "SELECT 3", "SADD other 1",
                      "SELECT 0"):
@@ -248,7 +249,7 @@ def check_import():
         with serve("--no-auth") as (_, ours):
             copy = connect(ours)
             for text in ("LRANGE list 0 -1", "ZRANGE zset 0 -1 WITHSCORES", "SORT set ALPHA",
-                         "DBSIZE",
+                         "DBSIZE", "PEXPIRETIME list", "PEXPIRETIME key0", "PEXPIRETIME key599",
                          "HMGET hash 0 2498", "HLEN hash", "PFCOUNT sketch", "MGET key599 empty",
                          "XRANGE log - +", "XPENDING log g", "XADD log 3-* x y", "TYPE none",
                          "XREADGROUP GROUP g c STREAMS log >", "SELECT 3", "SMEMBERS other"):
