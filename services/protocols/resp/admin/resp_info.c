@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resp_info.c: INFO, ROLE and TIME. Every node is a master, because each accepts writes. */
+/* resp_info.c: INFO, ROLE and TIME. Every node that accepts writes is a master. */
 #include <stdio.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "engine/text/text_writer.h"
+#include "services/core/leadership.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
 
@@ -35,6 +36,18 @@ static sdb_status write_server(struct resp_call *call, struct text_writer *out)
     write_fact(out, "process_id", (uint64_t)getpid());
     write_fact(out, "uptime_in_seconds", seconds);
     write_fact(out, "uptime_in_days", seconds / 86400);
+    return SDB_OK;
+}
+
+static bool is_master(const sdb_server *server)
+{
+    return sdb__server_is_leader(server) || sdb__server_forwards(server);
+}
+
+static sdb_status write_replication(struct resp_call *call, struct text_writer *out)
+{
+    sdb__write_format(out, "role:%s\r\nconnected_slaves:0\r\n",
+                      is_master(call->service->server) ? "master" : "slave");
     return SDB_OK;
 }
 
@@ -135,7 +148,7 @@ static sdb_status run_info(struct resp_call *call)
                     {"memory", "Memory\r\n", write_memory},
                     {"persistence", "Persistence\r\nloading:0\r\naof_enabled:1\r\n", NULL},
                     {"stats", "Stats\r\n", write_stats},
-                    {"replication", "Replication\r\nrole:master\r\nconnected_slaves:0\r\n", NULL},
+                    {"replication", "Replication\r\n", write_replication},
                     {"cluster", "Cluster\r\ncluster_enabled:0\r\n", NULL},
                     {"keyspace", "Keyspace\r\n", write_keyspace}};
     struct text_writer out = {.allocator = call->service->server->allocator};
@@ -156,6 +169,11 @@ static sdb_status run_info(struct resp_call *call)
 
 static sdb_status run_role(struct resp_call *call)
 {
+    /* A replica's reply would name its primary's Redis port, which it does not know. */
+    if (!is_master(call->service->server)) {
+        (void)sdb__server_refuse_write(call->service->server);
+        return sdb__reply_error(call->reply, "READONLY %s", sdb_errmsg());
+    }
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 3));
     TRY(sdb__reply_text(call->reply, "master"));
     TRY(sdb__reply_integer(call->reply, 0));

@@ -205,6 +205,23 @@ def check_clients():
             assert user.input.read() == b""
 
 
+def check_replica():
+    with serve() as (primary, port):
+        address, url = free_address(), f"http://{primary.address}"
+        with subprocess.Popen([sys.argv[1], "serve", "copy.sdb", "--listen", "127.0.0.1:0",
+                               "--resp", address, "--replica-of", url],
+                              env=dict(os.environ, SDB_TOKEN=primary.token),
+                              stdout=subprocess.PIPE) as process:
+            try:
+                assert process.stdout.readline()
+                client, writer = Redis(address, primary.token), connect(port, primary.token)
+                assert "role:slave" in client.call("INFO", "replication")
+                assert refusal(client, "ROLE").startswith("READONLY")
+                assert "role:master" in writer.call("INFO") and writer.call("ROLE")[0] == "master"
+            finally:
+                process.terminate()
+
+
 def check_sql():
     with serve("--no-auth") as (_, port):
         client = connect(port)
@@ -310,6 +327,7 @@ def check_cluster():
         scoped, admin = Redis(follower.resp, token), third.redis()
         script = "return redis.call('rpush', ARGV[1], redis.call('spop', 'app/set'))"
         admin.call("SET", "secret", 1)
+        assert admin.call("ROLE")[0] == "master"
         scoped.call("SADD", "app/set", 1, 2, 3, 4)
         for words in (["EVAL", script, 0, "outside"],
                       ["EVAL_RO", "return redis.call('get', 'secret')", 0],

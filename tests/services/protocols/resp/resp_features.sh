@@ -15,6 +15,7 @@ python_check "expiry reports its event and frees the members" $script expiry
 python_check "the size limit evicts or refuses" $script eviction
 python_check "tracking invalidates after every kind of change" $script tracking
 python_check "clients can list and close connections" $script clients
+python_check "a read replica does not call itself a master" $script replica
 python_check "SQL reads the keys, also in a copy" $script sql
 python_check "an import copies every type from Redis" $script import
 if grep -q 'define HAVE_LUA 1' "$build/config.h"; then
