@@ -35,7 +35,7 @@ static sdb_status new_proposal(struct raft_node *node, sdb_slice entry,
     if (!proposal) return SDB_NOMEM;
     *proposal = (struct proposal){.size = entry.size, .is_spooled = is_spooled};
     if (is_spooled)
-        status = sdb__spool_write(&node->shared.spool, entry, &proposal->offset);
+        status = sdb__node_spool_write(&node->shared.spool, entry, &proposal->offset);
     else
         memcpy(proposal->data, entry.data, entry.size);
     if (status == SDB_OK)
@@ -47,7 +47,7 @@ static sdb_status new_proposal(struct raft_node *node, sdb_slice entry,
 
 static void free_proposal(struct raft_node *node, struct proposal *proposal)
 {
-    if (proposal->is_spooled) sdb__spool_release(&node->shared.spool);
+    if (proposal->is_spooled) sdb__node_spool_release(&node->shared.spool);
     sdb__mem_free(node->allocator, proposal);
 }
 
@@ -124,7 +124,7 @@ static bool propose_first(struct raft_node *node, const struct proposal *first, 
         sdb_status status = sdb__buffer_reserve(node->allocator, bytes, first->size);
 
         if (status != SDB_OK) return false;
-        status = sdb__spool_read(&node->shared.spool, first->offset, bytes->data, first->size);
+        status = sdb__node_spool_read(&node->shared.spool, first->offset, bytes->data, first->size);
         if (status != SDB_OK) {
             sdb__node_end(node, NODE_FAILED, status);
             return false;

@@ -70,7 +70,7 @@ static sdb_status open_replication(struct raft_node *node)
         .pending_max_bytes = node->options.max_pending_bytes};
 
     TRY(sdb_replication_open(node->options.db, &options, &node->replication));
-    sdb__spool_remove_file(&node->shared.spool);
+    sdb__node_spool_remove_file(&node->shared.spool);
     sdb__replication_set_time(node->replication, 1, false); /* a backup needs times in order */
     return SDB_OK;
 }
@@ -367,7 +367,7 @@ static void init(struct raft_node *node, const struct node_options *options)
     node->requests.db = options->db;
     sdb__node_set_seeds(node, options->join, options->join_count);
     (void)pthread_mutex_init(&node->shared.lock, NULL);
-    sdb__spool_init(&node->shared.spool, sdb__db_io(node->options.db), node->folder);
+    sdb__node_spool_init(&node->shared.spool, sdb__db_io(node->options.db), node->folder);
     link_init(&node->shared.outcomes);
     link_init(&node->reads);
     link_init(&node->changes);
@@ -520,7 +520,7 @@ void sdb__node_free(struct raft_node *node)
     sdb__buffer_done(allocator, &node->receiver.message);
     for (size_t i = 0; i < NODE_MAX_MEMBERS; i++)
         sdb__buffer_done(allocator, &node->source.senders[i].chunk);
-    sdb__spool_done(&node->shared.spool);
+    sdb__node_spool_done(&node->shared.spool);
     (void)pthread_mutex_destroy(&node->shared.lock);
     sdb__mem_free(allocator, node);
 }

@@ -14,19 +14,19 @@ static const char *spool_path(const struct node_spool *spool, char path[RAFT_LOG
     return path;
 }
 
-void sdb__spool_init(struct node_spool *spool, struct io *io, const char *folder)
+void sdb__node_spool_init(struct node_spool *spool, struct io *io, const char *folder)
 {
     *spool = (struct node_spool){.io = io, .folder = folder};
     (void)pthread_mutex_init(&spool->lock, NULL);
 }
 
-void sdb__spool_done(struct node_spool *spool)
+void sdb__node_spool_done(struct node_spool *spool)
 {
     assert(!spool->pieces && !spool->file);
     (void)pthread_mutex_destroy(&spool->lock);
 }
 
-void sdb__spool_remove_file(struct node_spool *spool)
+void sdb__node_spool_remove_file(struct node_spool *spool)
 {
     char path[RAFT_LOG_PATH_MAX];
 
@@ -42,7 +42,7 @@ static void close_spool(struct node_spool *spool)
     spool->write_queue = spool->read_queue = NULL;
     spool->file = NULL;
     spool->end = 0;
-    sdb__spool_remove_file(spool);
+    sdb__node_spool_remove_file(spool);
 }
 
 static sdb_status open_spool(struct node_spool *spool)
@@ -57,7 +57,7 @@ static sdb_status open_spool(struct node_spool *spool)
     return status;
 }
 
-sdb_status sdb__spool_write(struct node_spool *spool, sdb_slice piece, uint64_t *out_offset)
+sdb_status sdb__node_spool_write(struct node_spool *spool, sdb_slice piece, uint64_t *out_offset)
 {
     sdb_status status;
 
@@ -71,16 +71,16 @@ sdb_status sdb__spool_write(struct node_spool *spool, sdb_slice piece, uint64_t 
     (void)pthread_mutex_unlock(&spool->lock);
     TRY(status);
     status = sdb__io_write(spool->write_queue, spool->file, piece.data, piece.size, *out_offset);
-    if (status != SDB_OK) sdb__spool_release(spool);
+    if (status != SDB_OK) sdb__node_spool_release(spool);
     return status;
 }
 
-sdb_status sdb__spool_read(struct node_spool *spool, uint64_t offset, void *to, size_t size)
+sdb_status sdb__node_spool_read(struct node_spool *spool, uint64_t offset, void *to, size_t size)
 {
     return sdb__io_read(spool->read_queue, spool->file, to, size, offset);
 }
 
-void sdb__spool_release(struct node_spool *spool)
+void sdb__node_spool_release(struct node_spool *spool)
 {
     (void)pthread_mutex_lock(&spool->lock);
     assert(spool->pieces);

@@ -25,18 +25,18 @@ struct node_spool {
 };
 
 /* `folder` is borrowed. */
-void sdb__spool_init(struct node_spool *spool, struct io *io, const char *folder);
+void sdb__node_spool_init(struct node_spool *spool, struct io *io, const char *folder);
 /* Every piece has been released. */
-void sdb__spool_done(struct node_spool *spool);
+void sdb__node_spool_done(struct node_spool *spool);
 /* Removes the file, which a crash may have left. The spool has no pieces. */
-void sdb__spool_remove_file(struct node_spool *spool);
+void sdb__node_spool_remove_file(struct node_spool *spool);
 
-/* After a success, sdb__spool_release must follow. */
-SDB_MUST_USE sdb_status sdb__spool_write(struct node_spool *spool, sdb_slice piece,
-                                         uint64_t *out_offset);
-SDB_MUST_USE sdb_status sdb__spool_read(struct node_spool *spool, uint64_t offset, void *to,
-                                        size_t size);
+/* After a success, sdb__node_spool_release must follow. */
+SDB_MUST_USE sdb_status sdb__node_spool_write(struct node_spool *spool, sdb_slice piece,
+                                              uint64_t *out_offset);
+SDB_MUST_USE sdb_status sdb__node_spool_read(struct node_spool *spool, uint64_t offset, void *to,
+                                             size_t size);
 /* Says that one piece is no longer needed. */
-void sdb__spool_release(struct node_spool *spool);
+void sdb__node_spool_release(struct node_spool *spool);
 
 #endif
