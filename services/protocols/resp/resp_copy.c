@@ -64,6 +64,7 @@ static sdb_status copy_members(struct resp_call *call, struct resp_entry entry, 
     sdb__resp_use_space(call, space);
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &copy.to));
     entry.key = key;
+    entry.changes = 0;
     if (entry.id) TRY(sdb__member_new_id(call, &entry));
     TRY(member_prefix(call, &entry, &copy.new_prefix));
     TRY(copy_prefix(call, &copy));

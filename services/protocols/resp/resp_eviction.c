@@ -4,15 +4,19 @@
  *
  * An sdb_cache holds the name of each key, charged with the size of its data, and so decides by its
  * policy which key goes next. A name that the cache drops is a victim, whose key is then deleted.
- * The cache is rebuilt by a scan when a server becomes the leader, and after a flush.
+ * The cache is rebuilt by a scan when a server becomes the leader, and after a flush. While writes
+ * are refused, the scan is repeated, because keys can also expire or be deleted unnoticed.
  */
 #include "services/protocols/resp/resp_eviction.h"
 
 #include <sdb/cache.h>
 
+#include "engine/base/clock.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { KEYS_PER_STEP = 256, CHANGE_HEAD = 5 };
+/* Between repeated scans, the pause is this many times as long as a scan, and a second more. */
+enum { RESCAN_PAUSE_FACTOR = 10 };
 
 struct sized_key {
     struct sized_key *next_victim;
@@ -36,6 +40,8 @@ struct resp_eviction {
     enum resp_type type;
     struct buffer from;
     unsigned budget;
+    uint64_t start_ns, rescan_ns; /* the second is 0 until the scan has ended */
+    bool was_full;                /* before a repeated scan */
 };
 
 static void drop_sized_key(void *context, void *value)
@@ -88,7 +94,7 @@ static sdb_status start_eviction(struct resp_service *service)
 
     if (!eviction) return FAIL(SDB_NOMEM, "out of memory for the size limit");
     *eviction = (struct resp_eviction){allocator, *config, .last_victim = &eviction->victims,
-                                       .type = RESP_STRING};
+                                       .type = RESP_STRING, .start_ns = sdb__clock_now_ns()};
     status = sdb_cache_new(allocator, &options, &eviction->cache);
     if (status == SDB_OK) service->eviction = eviction;
     else sdb__mem_free(allocator, eviction);
@@ -165,18 +171,21 @@ static sdb_status measure_key(struct resp_call *call, int database, sdb_slice na
 static sdb_status measure_changed(struct resp_call *call)
 {
     struct buffer *changed = &call->service->upkeep.changed;
+    sdb_status status = SDB_OK;
+    size_t at = 0;
 
-    for (size_t at = 0; at < changed->size;) {
+    while (at < changed->size && status == SDB_OK) {
         const uint8_t *change = changed->data + at;
         const sdb_slice key = {change + CHANGE_HEAD, get_u32(change + 1)};
 
         if (sdb__resp_database_number(call->service, call->space) != change[0])
             sdb__resp_use_database(call, change[0]);
-        TRY(measure_key(call, change[0], key));
-        at += CHANGE_HEAD + key.size;
+        status = measure_key(call, change[0], key);
+        if (status == SDB_OK) at += CHANGE_HEAD + key.size;
     }
-    changed->size = 0;
-    return SDB_OK;
+    /* A retry after a page miss must not start over, since the pages may not all stay cached. */
+    if (at) memmove(changed->data, changed->data + at, changed->size -= at);
+    return status;
 }
 
 static sdb_status measure_visited(struct resp_call *call, sdb_slice name, sdb_slice value,
@@ -221,25 +230,49 @@ bool sdb__eviction_used_bytes(const struct resp_service *service, uint64_t *out_
     return service->eviction != NULL;
 }
 
+/* Whether a flush or a new configuration has made the sizes and the victims void. */
+static bool is_outdated(const struct resp_service *service)
+{
+    const struct resp_config *used = &service->eviction->config;
+
+    return service->upkeep.must_remeasure || used->max_bytes != service->config.max_bytes ||
+           used->policy != service->config.policy;
+}
+
+static sdb_status repeat_scan(struct resp_service *service)
+{
+    sdb__eviction_stop(service);
+    TRY(start_eviction(service));
+    service->is_full = service->eviction->was_full = true;
+    return SDB_OK;
+}
+
 sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
 {
     struct resp_service *service = call->service;
     const struct resp_config *config = &service->config;
-    const struct resp_eviction *old = service->eviction;
-    uint64_t bytes;
+    struct resp_eviction *eviction = service->eviction;
+    uint64_t bytes, now_ns = sdb__clock_now_ns();
 
-    if (!config->max_bytes || service->upkeep.must_remeasure ||
-        (old &&
-         (old->config.max_bytes != config->max_bytes || old->config.policy != config->policy)))
-        sdb__eviction_stop(service);
+    if (!config->max_bytes || (eviction && is_outdated(service))) sdb__eviction_stop(service);
+    else if (eviction && service->is_full && eviction->rescan_ns && now_ns > eviction->rescan_ns)
+        TRY(repeat_scan(service));
     service->upkeep.must_remeasure = false;
     if (!config->max_bytes) return SDB_OK;
     if (!service->eviction) TRY(start_eviction(service));
+    eviction = service->eviction;
     TRY(measure_changed(call));
-    TRY(measure_unknown(call, service->eviction));
-    *has_more |= service->eviction->database < RESP_DATABASES;
+    TRY(measure_unknown(call, eviction));
+    *has_more |= eviction->database < RESP_DATABASES;
+    if (eviction->database == RESP_DATABASES && !eviction->rescan_ns) {
+        now_ns = sdb__clock_now_ns();
+        eviction->rescan_ns =
+            now_ns + NET_SECOND + RESCAN_PAUSE_FACTOR * (now_ns - eviction->start_ns);
+        eviction->was_full = false;
+    }
     (void)sdb__eviction_used_bytes(service, &bytes);
-    service->is_full = config->policy == RESP_NO_EVICTION && bytes > config->max_bytes;
+    service->is_full =
+        config->policy == RESP_NO_EVICTION && (eviction->was_full || bytes > config->max_bytes);
     return SDB_OK;
 }
 
@@ -254,8 +287,9 @@ sdb_status sdb__eviction_delete_victims(struct resp_call *call)
 {
     struct resp_eviction *eviction = call->service->eviction;
 
-    if (!eviction || call->service->is_config_stale) return SDB_OK;
+    if (!eviction) return SDB_OK;
     eviction->deleted = 0;
+    if (call->service->is_config_stale || is_outdated(call->service)) return SDB_OK;
     for (const struct sized_key *key = eviction->victims;
          key && eviction->deleted < 16 * KEYS_PER_STEP; key = key->next_victim) {
         const sdb_slice name = {key->name, key->size};

@@ -8,7 +8,8 @@
 /* For a change that adds data. */
 static inline sdb_status resp_check_room(const struct resp_call *call)
 {
-    if (!call->service->is_full) return SDB_OK;
+    if (!call->service->is_full || sdb__resp_database_number(call->service, call->space) < 0)
+        return SDB_OK;
     return FAIL(SDB_NOMEM, "command not allowed when used memory > 'maxmemory'.");
 }
 

@@ -47,7 +47,7 @@ static sdb_status state_digest(struct resp_call *call, sdb_slice key, uint64_t *
     put_u64(parts, entry.type);
     put_u64(parts + 8, sdb__digest(entry.value.data, entry.value.size, 0));
     put_u64(parts + 16, resp_is_plain_string(&entry) ? 0 : entry.count);
-    put_u64(parts + 24, entry.changes);
+    put_u64(parts + 24, entry.changes + (entry.id << 32));
     TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
     put_u64(parts + 32, expiry_ms);
     *out_digest = sdb__digest(parts, sizeof parts, 0);

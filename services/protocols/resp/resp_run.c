@@ -133,6 +133,13 @@ static bool needs_barrier(const struct resp_call *call, size_t at)
 
 static void note_read_key(struct resp_call *call, sdb_slice key)
 {
+    const struct credential credential = call->connection->credential;
+    const struct scope_need need = {SCOPE_KEYSPACE, scope_name(call->space), .prefix = key};
+
+    /* A script may declare any key, and its client must not learn when that one changes. */
+    if (credential.is_scoped && call->command->flags & RESP_SCRIPT &&
+        sdb__auth_require(call->service->server, credential, need) != SDB_OK)
+        return;
     if (call->service->eviction) sdb__eviction_note_read(call, key);
     if (call->connection->tracker) sdb__tracking_note_read(call, key);
 }

@@ -2,6 +2,7 @@
 /* resp_store.c: Redis keys in keyspaces. */
 #include "services/protocols/resp/resp_store.h"
 
+#include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_stream.h"
@@ -205,7 +206,8 @@ sdb_status sdb__resp_save(struct resp_call *call, struct resp_entry *entry)
     }
     if (entry->type == RESP_LIST || entry->type == RESP_SORTED_SET)
         call->service->may_unblock = true;
-    entry->changes++;
+    /* WATCH must tell a new key from an earlier one of its name, which had as many changes. */
+    entry->changes = entry->changes ? entry->changes + 1 : random_next(&call->service->random);
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &keyspace));
     TRY(sdb__resp_private_key(call, RESP_TAG_HEADER, entry->key, RESP_EMPTY, &key));
     return sdb_put_expiring(call->txn, keyspace, key,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_stream_entries.c: XADD, XTRIM, XDEL, XSETID, XLEN, XRANGE and XREVRANGE. */
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_stream.h"
 
 enum { APPROXIMATE_TRIM_LIMIT = 10000 };
@@ -133,6 +134,7 @@ static sdb_status xadd(struct resp_call *call)
         return REFUSE(call, "ERR The ID specified in XADD must be greater than 0-0");
     TRY(open_to_append(call, key));
     if (!log->topic.id && options.must_exist) return sdb__reply_null(call->reply);
+    if (!log->topic.id || log->topic.is_redis_key) TRY(resp_check_room(call));
     if (!log->topic.id) TRY(sdb__xstream_create(call, key, log));
     TRY(complete_id(call, log, form, &id));
     TRY(sdb__topic_append(log, id, call->args + at, (call->count - at) / 2,
@@ -225,6 +227,7 @@ static sdb_status xsetid(struct resp_call *call)
                             "item");
     log.head.last_id = id;
     TRY(sdb__topic_save_head(&log));
+    sdb__resp_touch(call, call->args[1]);
     TRY(sdb__resp_notify(call, 't', "xsetid", call->args[1]));
     return sdb__reply_simple(call->reply, "OK");
 }

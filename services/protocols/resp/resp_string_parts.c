@@ -14,6 +14,7 @@
 
 /* A chunked string is too long for a number or a HyperLogLog. */
 enum { PLAIN_STRING_MAX = 32 * 1024 };
+enum { LOOP_BYTES_MAX = 4 * 1024 * 1024 };
 
 #define BITMAP_MAX (UINT64_C(1) << 29)
 
@@ -46,6 +47,16 @@ static sdb_status reserve_value(struct resp_call *call, size_t size, uint8_t **o
 
     *out_bytes = value->data;
     return status == SDB_OK ? SDB_OK : FAIL(SDB_NOMEM, "out of memory for a value");
+}
+
+sdb_status sdb__string_check_work(const struct resp_call *call, uint64_t bytes)
+{
+    const struct resp_service *service = call->service;
+    /* A block without a write runs on its own connection, which stays on the loop. */
+    const bool is_read_block = call->connection != &service->stand_in && call->connection->in_multi;
+
+    if (bytes <= LOOP_BYTES_MAX || service->origin || is_read_block) return SDB_OK;
+    return FAIL(RESP_TOO_LONG, "the command takes long");
 }
 
 sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *string,

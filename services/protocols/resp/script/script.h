@@ -23,12 +23,14 @@ struct resp_scripts {
     int globals, sandbox; /* references: the table of the globals, and its read-only view */
     int cache;            /* a reference to the compiled scripts, by their SHA-1 */
     unsigned cached;
+    int check_interval; /* of the time, in instructions; less if the state has had large values */
 
     /* Of the running script. */
     struct resp_call *call;
     uint64_t deadline_ns, random, kills;
     unsigned steps;
     bool is_readonly, reads_resp3;
+    bool is_in_cjson; /* which leaks its buffer if an allocation fails */
     int error_line;
     sdb_status failure; /* that has aborted it */
     char message[256];
@@ -60,6 +62,8 @@ sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *c
 int sdb__script_abort(lua_State *lua, sdb_status status);
 /* Aborts the script if it has passed a limit. Loops in C call it for each step. */
 void sdb__script_step(lua_State *lua);
+/* The same, but it always reads the clock. */
+void sdb__script_check_limits(lua_State *lua);
 
 /* ---- script_sandbox.c --------------------------------------------------------------------- */
 

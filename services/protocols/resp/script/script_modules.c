@@ -6,6 +6,7 @@
 #include "services/protocols/resp/script/script.h"
 
 enum { JSON_DEPTH_MAX = 1000, JSON_NUMBER_BYTES = 32, JSON_ESCAPE_BYTES = 6 };
+enum { DECODED_VALUE_BYTES = 64 }; /* in Lua, about */
 
 struct lua_module {
     const char *soname, *opener_name, *package;
@@ -37,6 +38,42 @@ static int call_wrapped(lua_State *lua)
     return 1;
 }
 
+/*
+ * cjson frees its buffer before its own errors, but not before Lua's. So a limit takes effect only
+ * when it has returned, and the caller bounds its work beforehand.
+ */
+static int call_cjson(lua_State *lua)
+{
+    struct resp_scripts *scripts = scripts_of(lua);
+    int error;
+
+    lua_pushvalue(lua, lua_upvalueindex(1));
+    lua_insert(lua, 1);
+    scripts->is_in_cjson = true;
+    error = lua_pcall(lua, lua_gettop(lua) - 1, 1, 0);
+    scripts->is_in_cjson = false;
+    sdb__script_step(lua);
+    if (!error) return 1;
+    return luaL_error(lua, "%s", lua_isstring(lua, -1) ? lua_tostring(lua, -1) : "invalid JSON");
+}
+
+static int decode_json(lua_State *lua)
+{
+    const sdb_slice json = script_string(lua, 1);
+    const char *text = json.data;
+    uint64_t size = json.size;
+    bool is_quoted = false;
+
+    for (size_t i = 0; i < json.size; i++) {
+        if (text[i] == '"') is_quoted = !is_quoted;
+        else if (is_quoted) i += text[i] == '\\';
+        else if (text[i] == ',' || text[i] == '[' || text[i] == '{') size += DECODED_VALUE_BYTES;
+    }
+    if (size > scripts_of(lua)->service->script_memory)
+        return luaL_error(lua, "the decoded JSON may exceed resp.script_memory");
+    return call_cjson(lua);
+}
+
 /* Pops a value, and takes an upper bound of its JSON text from *room. */
 static void reserve_json(lua_State *lua, int depth, size_t *room)
 {
@@ -66,7 +103,7 @@ static int encode_json(lua_State *lua)
     luaL_checkany(lua, 1);
     lua_pushvalue(lua, 1);
     reserve_json(lua, 1, &room);
-    return call_wrapped(lua);
+    return call_cjson(lua);
 }
 
 /* Its settings are left out, because they would outlast the script. */
@@ -84,6 +121,7 @@ int sdb__script_load_cjson(lua_State *lua)
     lua_pushcclosure(lua, encode_json, 1);
     lua_setfield(lua, 2, "encode");
     lua_getfield(lua, 1, "decode");
+    lua_pushcclosure(lua, decode_json, 1);
     lua_setfield(lua, 2, "decode");
     lua_getfield(lua, 1, "null");
     lua_setfield(lua, 2, "null");

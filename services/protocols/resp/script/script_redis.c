@@ -184,7 +184,7 @@ static int call_command(lua_State *lua, bool raises)
     const size_t start = call->reply->bytes.size;
     sdb_status status;
 
-    sdb__script_step(lua);
+    sdb__script_check_limits(lua);
     call->args = args;
     call->count = (size_t)count;
     call->command = count && is_valid ? sdb__resp_resolve(call->service, args, call->count) : NULL;

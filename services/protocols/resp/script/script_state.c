@@ -7,7 +7,9 @@
 #include "services/core/jobs.h"
 #include "services/protocols/resp/script/script.h"
 
-enum { INSTRUCTIONS_PER_CHECK = 1000, STEPS_PER_CHECK = 256, LARGE_BYTES = 256 * 1024 };
+enum { INSTRUCTIONS_PER_CHECK = 1000, INSTRUCTIONS_PER_STEP = 4, CHECK_INTERVAL_MIN = 8 };
+/* One instruction can read all of a value. Those between two checks read at most about so much. */
+enum { BYTES_PER_CHECK = 256 << 20, LARGE_BYTES = BYTES_PER_CHECK / INSTRUCTIONS_PER_CHECK };
 
 /* After this time, a script on the event loop starts again on a worker. */
 #define LOOP_TIME_NS (25 * NET_MS)
@@ -44,21 +46,40 @@ static sdb_status check_time(const struct resp_scripts *scripts)
                 "changed nothing", (unsigned long long)(service->script_timeout_ns / NET_MS));
 }
 
-static void on_instructions(lua_State *lua, lua_Debug *debug)
+void sdb__script_check_limits(lua_State *lua)
 {
-    const struct resp_scripts *scripts = scripts_of(lua);
+    struct resp_scripts *scripts = scripts_of(lua);
     const sdb_status status = scripts->failure != SDB_OK ? scripts->failure : check_time(scripts);
 
-    (void)debug;
+    scripts->steps = 0;
     if (status != SDB_OK) (void)sdb__script_abort(lua, status);
+}
+
+static void on_instructions(lua_State *lua, lua_Debug *debug)
+{
+    (void)debug;
+    sdb__script_check_limits(lua);
 }
 
 void sdb__script_step(lua_State *lua)
 {
     struct resp_scripts *scripts = scripts_of(lua);
 
-    if (++scripts->steps % STEPS_PER_CHECK == 0 || scripts->failure != SDB_OK)
-        on_instructions(lua, NULL);
+    if (++scripts->steps * INSTRUCTIONS_PER_STEP >= (unsigned)scripts->check_interval ||
+        scripts->failure != SDB_OK)
+        sdb__script_check_limits(lua);
+}
+
+/* Checks the time now, and more often from now on. */
+static sdb_status note_large_value(struct resp_scripts *scripts, size_t size)
+{
+    const size_t interval = BYTES_PER_CHECK / size + CHECK_INTERVAL_MIN;
+
+    if (interval < (size_t)scripts->check_interval && scripts->failure == SDB_OK) {
+        scripts->check_interval = (int)interval;
+        (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, scripts->check_interval);
+    }
+    return check_time(scripts);
 }
 
 static void *allocate_for_lua(void *context, void *memory, size_t old_size, size_t size)
@@ -76,8 +97,12 @@ static void *allocate_for_lua(void *context, void *memory, size_t old_size, size
     if (size > old_size && size - old_size + scripts->bytes > service->script_memory)
         status = FAIL(SDB_LIMIT, "the script needs more than resp.script_memory (%zu bytes), and "
                       "has changed nothing", service->script_memory);
-    /* One instruction on a large string can take as long as thousands of others. */
-    else if (size > old_size && size > LARGE_BYTES && scripts->call) status = check_time(scripts);
+    else if (size > old_size && size > LARGE_BYTES && scripts->call)
+        status = note_large_value(scripts, size);
+    if (status != SDB_OK && scripts->is_in_cjson) {
+        note_failure(scripts, status);
+        status = SDB_OK;
+    }
     if (status == SDB_OK) resized = sdb__mem_resize(service->server->allocator, memory, size);
     if (!resized && size <= old_size) resized = memory; /* Lua expects shrinking to succeed */
     if (resized) scripts->bytes += size - old_size;
@@ -100,6 +125,7 @@ sdb_status sdb__script_open(struct resp_service *service)
     scripts = service->scripts = sdb__mem_zalloc(service->server->allocator, 1, sizeof *scripts);
     if (scripts) {
         scripts->service = service;
+        scripts->check_interval = INSTRUCTIONS_PER_CHECK;
         scripts->lua = lua_newstate(allocate_for_lua, scripts);
         if (scripts->lua && lua_cpcall(scripts->lua, sdb__script_build_sandbox, NULL) == 0)
             return SDB_OK;
@@ -125,7 +151,7 @@ sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *c
         scripts->kills = atomic_load(&service->origin->script_kills);
         atomic_fetch_add(&service->origin->long_scripts, 1);
     }
-    (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, INSTRUCTIONS_PER_CHECK);
+    (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, scripts->check_interval);
     locale = c_locale_enter();
     if (lua_cpcall(scripts->lua, fn, context) != 0)
         status = FAIL(SDB_INVALID, "%s", lua_type(scripts->lua, -1) == LUA_TSTRING
@@ -137,7 +163,9 @@ sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *c
     lua_settop(scripts->lua, 0);
     scripts->call = NULL;
     scripts->failure = SDB_OK;
-    /* Garbage must not count toward the limit of the next script. */
-    if (scripts->bytes > service->script_memory / 8) sdb__resp_free_scripts(service);
+    /* Garbage must not count toward the limit of the next script, nor slow it down. */
+    if (scripts->bytes > service->script_memory / 8 ||
+        scripts->check_interval < INSTRUCTIONS_PER_CHECK / 8)
+        sdb__resp_free_scripts(service);
     return status;
 }

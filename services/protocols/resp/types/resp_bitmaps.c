@@ -228,6 +228,7 @@ static sdb_status scan_bits(struct resp_call *call, const struct resp_entry *str
 
     *out = counts ? 0 : span.end;
     for (uint64_t at = span.first / 8; at < end;) {
+        TRY(sdb__string_check_work(call, (counts || !string->id ? end : at) - span.first / 8));
         /* A plain string is read whole, however little of it is wanted. */
         TRY(sdb__string_read(call, string, at,
                              string->id && end - at > BLOCK_SIZE ? BLOCK_SIZE : end - at, &block));
@@ -315,6 +316,7 @@ static sdb_status bitop(struct resp_call *call)
         TRY(sdb__resp_open_key(call, call->args[i], RESP_STRING, &string));
         if (string.count > size) size = string.count;
     }
+    TRY(sdb__string_check_work(call, (uint64_t)size * (call->count - 3)));
     TRY(sdb__resp_alloc(call, size, 1, &result));
     memset(result, operation == BITS_AND || operation == BITS_NOT ? 0xff : 0, size);
     for (size_t i = 3; i < call->count; i++) {

@@ -2,6 +2,7 @@
 /* resp_sort.c: SORT and SORT_RO. They sort in memory, and compare text by its bytes. */
 #include <stdlib.h>
 
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/types/resp_list.h"
 #include "services/protocols/resp/types/resp_zset.h"
 
@@ -48,30 +49,49 @@ static sdb_status read_sort_options(struct resp_call *call, struct sort *sort)
     return sort->target ? sdb__resp_require_key(call, *sort->target, true) : SDB_OK;
 }
 
-/* Reads the string "KEY" or the field "KEY->FIELD", with the element in place of the first "*". */
-static sdb_status follow_pattern(struct resp_call *call, sdb_slice pattern, sdb_slice element,
-                                 sdb_slice *out_value)
+/*
+ * Splits "KEY" or "KEY->FIELD", with the element in place of the first "*". A part that is missing
+ * has no data. The key is in service->name.
+ */
+static sdb_status expand_pattern(struct resp_call *call, sdb_slice pattern, sdb_slice element,
+                                 sdb_slice *out_key, sdb_slice *out_field)
 {
     const char *text = pattern.data, *end = text + pattern.size, *key_end;
     const char *star = memchr(text, '*', pattern.size);
-    struct resp_entry entry;
-    char *key, *to;
+    struct buffer *key = &call->service->name;
+    size_t size;
 
-    *out_value = topic_text_is(pattern, "#") ? element : (sdb_slice){NULL, 0};
+    *out_key = *out_field = (sdb_slice){NULL, 0};
     if (!star) return SDB_OK;
     key_end = memmem(star + 1, (size_t)(end - star - 1), "->", 2);
     if (!key_end || key_end + 2 == end) key_end = end;
-    TRY(sdb__resp_alloc(call, pattern.size + element.size, 1, &key));
-    to = mempcpy(mempcpy(key, text, (size_t)(star - text)), element.data, element.size);
-    to = mempcpy(to, star + 1, (size_t)(key_end - star - 1));
-    if (to - key > SDB_KEY_MAX) return SDB_OK;
-    TRY(sdb__resp_require_key(call, (sdb_slice){key, (size_t)(to - key)}, false));
-    TRY(sdb__resp_find(call, (sdb_slice){key, (size_t)(to - key)}, &entry));
-    if (key_end == end && entry.type == RESP_STRING)
+    else *out_field = (sdb_slice){key_end + 2, (size_t)(end - key_end - 2)};
+    size = (size_t)(key_end - text) - 1 + element.size;
+    if (size > SDB_KEY_MAX) return SDB_OK;
+    if (sdb__buffer_reserve(call->service->server->allocator, key, size + 1) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for a key");
+    memcpy(mempcpy(mempcpy(key->data, text, (size_t)(star - text)), element.data, element.size),
+           star + 1, (size_t)(key_end - star - 1));
+    *out_key = (sdb_slice){key->data, size};
+    return SDB_OK;
+}
+
+/* Reads the string or the field that a pattern names. */
+static sdb_status follow_pattern(struct resp_call *call, sdb_slice pattern, sdb_slice element,
+                                 sdb_slice *out_value)
+{
+    struct resp_entry entry;
+    sdb_slice key, field;
+
+    *out_value = topic_text_is(pattern, "#") ? element : (sdb_slice){NULL, 0};
+    TRY(expand_pattern(call, pattern, element, &key, &field));
+    if (!key.data) return SDB_OK;
+    TRY(sdb__resp_require_key(call, key, false));
+    TRY(sdb__resp_find(call, key, &entry));
+    if (!field.data && entry.type == RESP_STRING)
         TRY(sdb__string_read(call, &entry, 0, entry.count, out_value));
-    if (key_end != end && entry.type == RESP_HASH)
-        TRY(sdb__member_get(call, &entry, RESP_SECTION_MEMBERS,
-                            (sdb_slice){key_end + 2, (size_t)(end - key_end - 2)}, out_value));
+    if (field.data && entry.type == RESP_HASH)
+        TRY(sdb__member_get(call, &entry, RESP_SECTION_MEMBERS, field, out_value));
     return out_value->data ? sdb__resp_copy_text(call, out_value) : SDB_OK;
 }
 
@@ -126,12 +146,30 @@ static struct resp_span limited_span(const struct sort *sort)
     return (struct resp_span){first, first + size};
 }
 
+/* A refusal must come before the first element is sent or stored. */
+static sdb_status check_get_scope(struct resp_call *call, const struct sort *sort,
+                                  struct resp_span span)
+{
+    sdb_slice key, field;
+
+    if (!call->connection->credential.is_scoped) return SDB_OK;
+    for (uint64_t row = span.first; row < span.end; row++)
+        for (size_t i = 0; i < sort->get_count; i++) {
+            TRY(expand_pattern(call, call->args[sort->gets[i]], sort->rows[row].element, &key,
+                               &field));
+            if (key.data) TRY(sdb__resp_require_key(call, key, false));
+        }
+    return SDB_OK;
+}
+
 static sdb_status write_rows(struct resp_call *call, const struct sort *sort, struct resp_span span)
 {
     const size_t width = sort->get_count ? sort->get_count : 1, count = span.end - span.first;
     struct resp_entry list = {.type = RESP_LIST};
 
+    TRY(check_get_scope(call, sort, span));
     if (!sort->target) TRY(sdb__reply_begin(call->reply, RESP_ARRAY, count * width));
+    else if (count) TRY(resp_check_room(call));
     for (size_t i = 0; i < count * width; i++) {
         const size_t row = sort->is_descending ? span.end - 1 - i / width : span.first + i / width;
         sdb_slice value = sort->rows[row].element;

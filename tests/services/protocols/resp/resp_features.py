@@ -139,6 +139,59 @@ def check_eviction():
         wait_for(accepts_data, "room")
 
 
+def check_full():
+    with serve("--no-auth", "--durability", "everysec") as (server, port):
+        client = connect(port)
+
+        def accepts_data():
+            try:
+                return client.call("SET", "more", 1)
+            except RedisError as error:
+                assert str(error).startswith("OOM")
+
+        client.call("RPUSH", "list", 1)
+        client.call("SET", "large", "x" * 20000)
+        client.call("CONFIG", "SET", "maxmemory", "10kb")
+        wait_for(lambda: not accepts_data(), "a refusal")
+        assert refusal(client, "XADD", "log", "*", "a", 1).startswith("OOM")
+        assert refusal(client, "SORT", "list", "STORE", "sorted").startswith("OOM")
+        assert client.call("SELECT", "users") and accepts_data() and client.call("SELECT", 0)
+        server.request("DELETE", "/v1/kv/redis/large")
+        wait_for(accepts_data, "the deletion to be noticed")
+
+
+def check_long_bitmaps():
+    with serve("--no-auth", "--durability", "everysec") as (_, port):
+        client, last = connect(port), 5 << 23
+        client.call("SETBIT", "bits", last, 1)
+        assert client.call("BITCOUNT", "bits") == 1 and client.call("BITPOS", "bits", 1) == last
+        for write in [], [["SET", "a", 1]]:
+            client.send(["MULTI"], ["BITCOUNT", "bits"], *write, ["EXEC"])
+            assert [client.read() for _ in range(3 + len(write))][-1][0] == 1
+        assert client.call("BITOP", "OR", "copy", "bits", "a") == last // 8 + 1
+        assert client.call("BITCOUNT", "copy") == 4
+
+
+def check_scope():
+    with serve() as (server, port):
+        token = server.request("POST", "/v1/tokens",
+                               {"name": "app", "scope": "write:keyspace:redis:app/"})["token"]
+        scoped, admin = connect(port, token), connect(port, server.token)
+        scoped.call("RPUSH", "app/list", "app/a", "secret")
+        for store in [], ["STORE", "app/sorted"]:
+            scoped.send(["SORT", "app/list", "ALPHA", "GET", "*", *store], ["PING"])
+            assert scoped.input.readline().startswith(b"-NOPERM") and scoped.read() == "PONG"
+        scoped.call("DEL", "app/list")
+        if "NOSCRIPT" in refusal(scoped, "EVALSHA", "0" * 40, 0):
+            cache = RawClient(socket.create_connection(("127.0.0.1", port), 60))
+            for text in f"hello 3 auth x {token}", "client tracking on", "eval_ro ; 2 secret app/a":
+                run_block(cache, [text.replace(";", "return").encode().split()], False)
+            admin.call("MSET", "secret", 1, "app/a", 1)
+            assert cache.read()[1][1][1][0][1] == b"app/a"
+    # Only the last id is left.
+    assert sdb("test.sdb", "count sdb/resp1/redis").stdout.strip() == "1"
+
+
 def check_tracking():
     with serve("--no-auth") as (server, port):
         writer = connect(port)
@@ -287,6 +340,11 @@ def check_scripts():
                        "xpcall(error, function() while true do end end)",
                        "('a'):rep(9999):find(('a*'):rep(20) .. 'b')"):
             assert_undone(client, script, "resp.script_timeout")
+        # Without a check after each of these slow steps, the scripts would reach their end.
+        client.call("SETBIT", "bits", 2**25 - 1, 1)
+        for step in "redis.call('bitcount', 'bits')", "redis.sha1hex(s)":
+            script = f"local s = ARGV[1] {(step + ' ') * 190} return 1"
+            assert "script_timeout" in refusal(client, "EVAL", script, 0, "x" * 6000000)
         assert "script_timeout" in refusal(client, "EVAL_RO", "while true do end", 0)
         sha = client.call("SCRIPT", "LOAD", "return redis.call('incr', KEYS[1])")
     with serve("--no-auth", "--set", "resp.script_timeout=1h", "--set",
@@ -300,6 +358,13 @@ def check_scripts():
                        "local t = {} for i = 1, 99 do t = {t, t} end cjson.encode(t)",
                        "local t = {} t[1] = t return t", "cmsgpack.unpack(('\\145'):rep(99999))"):
             assert refusal(client, "EVAL", script, 0).startswith("ERR")
+        # The leak check finds cjson's buffer if a limit interrupts it.
+        for script in ("cjson.decode('[' .. ('[],'):rep(300000) .. '1]')",
+                       "local t = {} "
+                       "for i = 1, 99 do t[i] = cjson.decode('[' .. ('[],'):rep(9999) .. '1]') end",
+                       "local s, t = ('x'):rep(500000), {} "
+                       "for i = 1, 99 do t[i] = cjson.encode{s, i} end"):
+            assert "resp.script_memory" in refusal(client, "EVAL", script, 0)
         assert client.call("EVAL", "return bit.tohex(1, -2^31)", 0) == "00000001"
         assert_undone(client, "pcall(string.rep, 'x', 2^30)", "resp.script_memory")
         assert client.call("EVALSHA", sha, 1, "n") == 1
@@ -335,6 +400,12 @@ def check_cluster():
                       ["COPY", "app/set", "app/set", "DB", 1], ["ZUNION", 2, "app/set", "secret"],
                       ["BLPOP", "app/list", "secret", 1], ["CONFIG", "SET", "maxmemory", 1]):
             assert refusal(scoped, *words).startswith("NOPERM"), words
+        watcher = follower.redis()
+        admin.call("HSET", "hash", "field", 1)
+        watcher.call("WATCH", "hash")
+        assert admin.call("DEL", "hash") == admin.call("HSET", "hash", "field", 2) == 1
+        watcher.send(["MULTI"], ["DEL", "hash"], ["EXEC"])
+        assert [watcher.read() for _ in range(3)] == ["OK", "QUEUED", None]
         sha = scoped.call("SCRIPT", "LOAD", script)
         block(admin, third.redis(), "BLPOP", "app/list", 0)
         assert scoped.call("EVALSHA", sha, 0, "app/list") == 1

@@ -57,6 +57,8 @@ static void assert_stored(const char *name, sdb_slice key, sdb_slice value)
 
 START_TEST(keys_are_stored_in_format_1)
 {
+    sdb_keyspace *keyspace;
+    sdb_txn *txn;
     int client;
 
     server_start(NULL);
@@ -66,7 +68,13 @@ START_TEST(keys_are_stored_in_format_1)
     assert_stored("redis", TEXT("k"), TEXT("v"));
     assert_stored("redis-3", TEXT("k"), TEXT("3"));
     assert_stored("users", TEXT("k"), TEXT("u"));
-    assert_stored("sdb/resp1/redis", TEXT("hh"), TEXT("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0"));
+    /* The change count of a new hash is random. */
+    OK(sdb_keyspace_open(db, "sdb/resp1/redis", SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb_put(txn, keyspace, TEXT("hh"), TEXT("\1\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0")));
+    OK(sdb_txn_commit(txn));
+    expect(client, "SELECT 0\nHSET h g x", "+OK|:1");
+    assert_stored("sdb/resp1/redis", TEXT("hh"), TEXT("\2\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0"));
     assert_stored("sdb/resp1/redis", TEXT("f\1\0\0\0hf"), TEXT("w"));
     server_finish();
 }
