@@ -10,6 +10,7 @@
 #include <sdb/locking.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/core/turns.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/stmt_plan.h"
@@ -175,7 +176,10 @@ sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)
 
     TRY(pass_exclusion(sql, place, true));
     if (!sql->txns[place] || sql->databases[place].is_readonly) return SDB_OK;
-    status = see_newest_commit(sql, place);
+    TRY(sdb__share_admit_writer(sql->databases[place].db));
+    status = see_newest_commit(sql, place); /* which may find that the owner is stopped */
+    if (status == SDB_OK || status == SDB_END)
+        TRY(sdb__share_admit_writer(sql->databases[place].db));
     if (status != SDB_END) return status;
     return FAIL(SDB_CONFLICT, "database is locked; \"%s\" has changed since this transaction read "
                 "it: roll back and retry, or use BEGIN IMMEDIATE", sql->databases[place].name);

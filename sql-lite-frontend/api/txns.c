@@ -9,6 +9,7 @@
 #include <sdb/share.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/session.h"
 
@@ -16,6 +17,18 @@
 static uint64_t txn_bytes(const struct sdb_sql *sql)
 {
     return sql->cache_spill ? cache_size_bytes(sql->cache_size) : UINT64_MAX;
+}
+
+/* A writer with the lock expects to commit, which it could not beside a stopped owner. */
+static sdb_status begin_with_owner(sdb_db *db, unsigned flags, sdb_txn **txn)
+{
+    while (sdb__txn_bypasses_owner(*txn)) {
+        sdb_txn_abort(*txn);
+        *txn = NULL;
+        TRY(sdb__share_admit_writer(db));
+        TRY(sdb_txn_begin(db, flags, txn));
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, sdb_txn **out)
@@ -28,6 +41,8 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
     d->begun_commits = d->seen_commits;
     if (may_lock && !sdb_share_is_guest(d->db)) TRY(sdb_share_version(d->db, &d->begun_version));
     TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
+    if (may_lock && !d->is_readonly && sdb_share_has_lock(d->db))
+        TRY(begin_with_owner(d->db, flags, out));
     d->seen_commits += sdb__txn_foreign_commits(*out);
     if (may_lock && sdb_share_is_guest(d->db)) d->begun_version = sdb__txn_foreign_commits(*out);
     /* A new owner may use a schema version again that this connection has rolled back. */

@@ -20,6 +20,10 @@ void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t ro
  * this process is stopped.
  */
 void sdb__share_note_role(sdb_db *db);
+/* SDB_BUSY if the handle is such a guest, and its owner is still stopped. For any handle. */
+SDB_MUST_USE sdb_status sdb__share_admit_writer(sdb_db *db);
+/* Whether a transaction of a writing handle reads the file in that way, and so cannot commit. */
+bool sdb__txn_bypasses_owner(const sdb_txn *txn);
 
 /*
  * If `writes` finishes a prepared transaction, calls `fn` for each keyspace that this has claimed

@@ -11,6 +11,7 @@
 #include <poll.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
 
 bool sdb__guest_must_bypass(const struct guest *guest)
@@ -65,6 +66,26 @@ bool sdb__guest_retry_owner(struct guest *guest, int wait_ms)
     return is_over;
 }
 
+static sdb_status fail_owner_stopped(const sdb_db *db)
+{
+    (void)FAIL(SDB_BUSY, "%s can only be read: the process that owns it is stopped, and no other "
+               "can take its role in replication; continue or end that process", db->path);
+    return sdb__status_system(ETIMEDOUT, SDB_BUSY);
+}
+
+sdb_status sdb__share_admit_writer(sdb_db *db)
+{
+    struct guest *guest = db->guest;
+
+    return !guest || !guest->is_bypassing || sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS)
+               ? SDB_OK : fail_owner_stopped(db);
+}
+
+bool sdb__txn_bypasses_owner(const sdb_txn *txn)
+{
+    return txn->remote.ticket && txn->remote.ticket->is_reader;
+}
+
 /* Only the owner knows the outcome of a commit that it had accepted, so that is waited for. */
 static unsigned bypass_wait_ms(const struct call *call)
 {
@@ -85,10 +106,7 @@ sdb_status sdb__call_refused_in_bypass(struct call *call)
         is_over = sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS);
     call->has_reply = false; /* so its transaction is still open */
     call->is_lost = is_over && !call->txn;
-    if (is_over)
-        return FAIL(SDB_CONFLICT, "the process that owns %s was stopped during this transaction: "
-                    "retry it", guest->db->path);
-    (void)FAIL(SDB_BUSY, "%s can only be read: the process that owns it is stopped, and no other "
-               "can take its role in replication; continue or end that process", guest->db->path);
-    return sdb__status_system(ETIMEDOUT, SDB_BUSY);
+    if (!is_over) return fail_owner_stopped(guest->db);
+    return FAIL(SDB_CONFLICT, "the process that owns %s was stopped during this transaction: "
+                "retry it", guest->db->path);
 }

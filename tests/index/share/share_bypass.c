@@ -164,6 +164,36 @@ START_TEST(snapshots_outlast_a_bypass)
 }
 END_TEST
 
+static sdb_status begin_writing(sdb_sql *sql, sdb_db *db, bool is_immediate)
+{
+    return is_immediate ? sdb_sql_exec(sql, "BEGIN IMMEDIATE", NULL, NULL)
+                        : sdb_sql_begin_write(sql, db);
+}
+
+/* A writer with the lock expects its commit not to fail as busy. _i: whether it locks first. */
+START_TEST(locking_writer_is_refused_when_it_begins)
+{
+    const pid_t owner = start_replicating(PRIMARY);
+    sdb_db *db = share_open(0);
+    sdb_sql *sql = share_connect(db);
+    sdb_status status;
+
+    sdb_sql_use_locks(sql);
+    if (!_i) share_run(sql, "BEGIN");
+    OK(sdb_share_lock(db, 0));
+    signal_owner(owner, SIGSTOP);
+    SAYS(begin_writing(sql, db, _i), SDB_BUSY, STOPPED);
+    signal_owner(owner, SIGCONT);
+    while ((status = begin_writing(sql, db, _i)) == SDB_BUSY) continue;
+    OK(status);
+    share_run(sql, "INSERT INTO t DEFAULT VALUES; COMMIT");
+    ck_assert_int_eq(share_number(sql, "SELECT count(*) FROM t"), 2);
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    signal_owner(owner, SIGKILL);
+}
+END_TEST
+
 START_TEST(bypassing_guest_takes_over_from_a_killed_primary)
 {
     const pid_t owner = start_replicating(PRIMARY);
@@ -227,6 +257,7 @@ TCase *share_bypass_case(void)
 
     tcase_add_loop_test(tcase, reads_go_on_and_writes_are_refused, 0, 4);
     tcase_add_loop_test(tcase, snapshots_outlast_a_bypass, 0, 2);
+    tcase_add_loop_test(tcase, locking_writer_is_refused_when_it_begins, 0, 2);
     tcase_add_test(tcase, bypassing_guest_takes_over_from_a_killed_primary);
     tcase_add_test(tcase, accepted_commit_of_a_stopped_primary_is_in_doubt);
     tcase_add_test(tcase, open_sql_transaction_reads_on_after_a_replica);

@@ -220,7 +220,7 @@ END_TEST
 /* The next transaction takes the entry on the board that the failed one still names. */
 START_TEST(failed_hand_over_ends_no_other_transaction)
 {
-    struct kv_ledger ledger = {.left = -1};
+    struct kv_ledger ledger;
     const sdb_allocator allocator = kv_ledger_allocator(&ledger);
     sdb_options options = share_options(SDB_OPEN_NO_THREADS);
     sdb_txn *served, *failed, *next;
@@ -234,9 +234,9 @@ START_TEST(failed_hand_over_ends_no_other_transaction)
     served = kv_begin(db, SDB_TXN_READ); /* which uses up the session's free entry */
     failed = kv_begin(db, SDB_TXN_WRITE);
     ck_assert(failed->remote.id & TXN_UNSERVED);
+    ledger.once = true; /* the end of the session needs memory to keep the other snapshots */
     ledger.left = 0;
     status = sdb__share_fence(failed);
-    ledger.left = -1;
     IS(status, SDB_NOMEM);
     next = kv_begin(db, SDB_TXN_READ);
     sdb_txn_abort(failed);
