@@ -27,7 +27,7 @@ static const struct column_view *recent_view(struct instance *instance)
     sdb__column_view_close(&self->recent);
     ASIDE(status = sdb_txn_begin(instance->db, SDB_TXN_READ, &txn));
     if (status != SDB_OK) return &self->recent;
-    ASIDE(status = sdb__column_instance_view(instance, txn, 1, INT64_MAX, &self->recent));
+    ASIDE(status = sdb__column_view_open(&self->recent, self->model, txn, 1, INT64_MAX));
     sdb_txn_abort(txn);
     if (status != SDB_OK) sdb__column_view_close(&self->recent);
     return &self->recent;
@@ -42,7 +42,11 @@ uint64_t sdb__column_estimate(struct instance *instance)
 
 bool sdb__column_statistics(struct instance *instance, int column, struct vector_bounds *out)
 {
-    return sdb__column_view_statistics(recent_view(instance), column, out);
+    const struct column_view *view = recent_view(instance);
+
+    /* Until an ALTER TABLE commits, the view has the old columns. Its row count still holds. */
+    if (view->layout.count != instance->column_count) return false;
+    return sdb__column_view_statistics(view, column, out);
 }
 
 /* The place of a number or a date on an axis; NAN: it has none. */

@@ -31,6 +31,12 @@ like "$("$sdb" reloaded.sdb .schema)" "*ENGINE = COLUMN*" "as a column table"
 is "$("$sdb" copy.sdb VACUUM "$query")" "$answer" "a backup has the rows, also after VACUUM"
 like "$("$sdb" check copy.sdb)" "sound:*" "and is sound"
 
+for change in "ADD note TEXT" "DROP day"; do
+    run "$sdb" copy.sdb "BEGIN; ALTER TABLE sales $change" \
+        "EXPLAIN QUERY PLAN SELECT 1 FROM sales JOIN sales b USING (price) WHERE random()" ROLLBACK
+    like "$out" "*HASH FOR JOIN*" "a join is hashed after an uncommitted $change"
+done
+
 run "$sdb" export --sqlite t.sdb t.db
 if [ "$status" -eq 0 ] && command -v sqlite3 >/dev/null; then
     is "$(sqlite3 t.db "$query")" "$answer" "SQLite reads an export as a row table"
