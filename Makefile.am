@@ -43,7 +43,11 @@ SMALL_FILES = engine/pager/checkpoint engine/pager/kept wal/wal_archive wal/wal_
   index/kv/lsm/lsm_due index/kv/writeset/spill index/kv/writeset/spill_run \
   index/kv/writeset/spill_move index/kv/txn/sequence_rows index/kv/txn/claim index/kv/lsm/lsm_cut \
   index/kv/lsm/lsm_install index/kv/lsm/lsm_work index/btree/btree_free engine/pager/kept_load \
-  engine/pager/map_load engine/pager/move engine/pager/superblock engine/pager/dictionary
+  engine/pager/map_load engine/pager/move engine/pager/superblock engine/pager/dictionary \
+  index/kv/txn/large_commit index/kv/txn/delrange index/btree/btree_count index/btree/btree_pages \
+  engine/pager/holes engine/pager/space engine/pager/copies wal/wal_handle wal/wal_map \
+  engine/base/status index/kv/writeset/writeset_ranges index/kv/writeset/writeset_spill \
+  index/kv/writeset/spill_merge
 $(eval $(addsuffix .lo,$(SMALL_FILES)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
