@@ -37,6 +37,7 @@ struct unapplied {
 
     struct large_commit *paced;    /* for sdb__apply_run; under commit_lock */
     _Atomic uint64_t long_commit;  /* the last one that was large or spilled */
+    _Atomic uint64_t repeating;    /* the last one that may have written a key twice */
     _Atomic uintptr_t last_writer; /* a thread */
     _Atomic bool has_several_writers;
 };

@@ -390,14 +390,16 @@ static sdb_status copy_large(struct copying *c)
 }
 
 /*
- * True if a large commit may have been published during the copy. It keeps no versions for a reader
- * without a snapshot, which may thus have got a value that the same commit replaces later.
+ * True if a commit that is large or repeats a key may have been published during the copy. It keeps
+ * no versions for a reader without a snapshot, which may thus have got a value that the same commit
+ * replaces later.
  */
 static bool is_overtaken(const struct copying *c)
 {
     const sdb_db *db = c->keyspace->db;
 
-    return atomic_load(&db->unapplied.long_commit) > c->visible &&
+    return (atomic_load(&db->unapplied.long_commit) > c->visible ||
+            atomic_load(&db->unapplied.repeating) > c->visible) &&
            sdb__snapshot_visible(db) > c->visible && !MUTANT(overtaken_copy_kept);
 }
 
