@@ -401,4 +401,7 @@ struct resp_connection *sdb__resp_find_connection(const struct resp_service *ser
 
 void sdb__resp_free_scripts(struct resp_service *service);
 
+/* Whether this node accepts writes, itself or by forwarding them. */
+bool sdb__resp_is_master(const sdb_server *server);
+
 #endif

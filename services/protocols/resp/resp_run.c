@@ -186,6 +186,8 @@ static bool admit(struct resp_call *call, bool is_in_write)
     } else if (c->in_multi &&
                (command->flags & (RESP_SESSION | RESP_IMMEDIATE)) == RESP_SESSION) {
         (void)sdb__reply_error(reply, "ERR Command not allowed inside a transaction");
+    } else if (c->in_multi && c->tracker && strcmp(command->name, "select") == 0) {
+        (void)sdb__reply_error(reply, "ERR a client with tracking cannot SELECT inside MULTI");
     } else if (c->has_barrier_failed && !is_in_write && reads_current_keys(call)) {
         (void)sdb__reply_error(reply, "TRYAGAIN the cluster has no quorum that confirms this "
                                       "read; READONLY allows stale reads");

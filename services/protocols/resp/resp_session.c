@@ -210,7 +210,7 @@ static sdb_status set_name(struct resp_call *call, sdb_slice name)
 static sdb_status reply_hello(struct resp_call *call)
 {
     static const char *const facts[] = {"server", "sdb",        "version", RESP_REDIS_VERSION,
-                                        "mode",   "standalone", "role",    "master"};
+                                        "mode",   "standalone", "role"};
     struct resp_reply *reply = call->reply;
 
     (void)sdb__reply_begin(reply, RESP_MAP, 7);
@@ -219,7 +219,8 @@ static sdb_status reply_hello(struct resp_call *call)
     (void)sdb__reply_integer(reply, reply->is_resp3 ? 3 : 2);
     (void)sdb__reply_text(reply, "id");
     (void)sdb__reply_integer(reply, (int64_t)call->connection->id);
-    for (size_t i = 4; i < 8; i++) (void)sdb__reply_text(reply, facts[i]);
+    for (size_t i = 4; i < 7; i++) (void)sdb__reply_text(reply, facts[i]);
+    (void)sdb__reply_text(reply, sdb__resp_is_master(call->service->server) ? "master" : "replica");
     (void)sdb__reply_text(reply, "modules");
     return sdb__reply_begin(reply, RESP_ARRAY, 0);
 }

@@ -39,7 +39,7 @@ static sdb_status write_server(struct resp_call *call, struct text_writer *out)
     return SDB_OK;
 }
 
-static bool is_master(const sdb_server *server)
+bool sdb__resp_is_master(const sdb_server *server)
 {
     return sdb__server_is_leader(server) || sdb__server_forwards(server);
 }
@@ -47,7 +47,7 @@ static bool is_master(const sdb_server *server)
 static sdb_status write_replication(struct resp_call *call, struct text_writer *out)
 {
     sdb__write_format(out, "role:%s\r\nconnected_slaves:0\r\n",
-                      is_master(call->service->server) ? "master" : "slave");
+                      sdb__resp_is_master(call->service->server) ? "master" : "slave");
     return SDB_OK;
 }
 
@@ -170,7 +170,7 @@ static sdb_status run_info(struct resp_call *call)
 static sdb_status run_role(struct resp_call *call)
 {
     /* A replica's reply would name its primary's Redis port, which it does not know. */
-    if (!is_master(call->service->server)) {
+    if (!sdb__resp_is_master(call->service->server)) {
         (void)sdb__server_refuse_write(call->service->server);
         return sdb__reply_error(call->reply, "READONLY %s", sdb_errmsg());
     }

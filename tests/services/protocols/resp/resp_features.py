@@ -207,6 +207,7 @@ def check_tracking():
 
         ask("hello 3")
         assert ask("client tracking on") == (b"+", b"OK")
+        assert [ask(text)[0] for text in ("multi", "select 1", "exec")] == [b"+", b"-", b"-"]
         writer.call("SET", "brief", 1, "PX", 200)
         if ask("get brief")[0] == b"$":
             assert invalidated() == "brief"
@@ -269,6 +270,7 @@ def check_replica():
                 assert process.stdout.readline()
                 client, writer = Redis(address, primary.token), connect(port, primary.token)
                 assert "role:slave" in client.call("INFO", "replication")
+                assert "replica" in client.call("HELLO") and "master" in writer.call("HELLO")
                 assert refusal(client, "ROLE").startswith("READONLY")
                 assert "role:master" in writer.call("INFO") and writer.call("ROLE")[0] == "master"
             finally:
