@@ -15,7 +15,7 @@ FILTERED = {"/v1/kv", "/v1/queues", "/v1/topics", "/v1/objects", "/v1/statements
 TESTED_APART = {"/v1/sql", "/v1/ws", "/v2/pipeline", "/v3/pipeline", "/v3/cursor",
                 "/v1/statements/{id}/cancel"}
 DATALESS_COMMANDS = ("auth client command discard echo exec hello info multi ping quit readonly "
-                     "readwrite reset select time unwatch").split()
+                     "readwrite reset role select time unwatch").split()
 DATALESS_FUNCTIONS = ("changes total_changes last_insert_rowid random randomblob uuid uuid7 "
                       "sqlite_version sqlite_source_id generate_series json_each json_tree "
                       "jsonb_each jsonb_tree").split()
@@ -44,12 +44,23 @@ def walk_routes(admin, other, reader):
 
 def walk_redis(admin, other, reader):
     special = {"xread": "STREAMS theirs 0", "xreadgroup": "GROUP g c STREAMS theirs >",
-               "xgroup": "CREATE theirs g 0", "xinfo": "STREAM theirs"}
+               "xgroup": "CREATE theirs g 0", "xinfo": "STREAM theirs",
+               "config": "SET maxmemory 1", "object": "ENCODING theirs", "memory": "USAGE theirs",
+               "script": "FLUSH"}
+    script = "redis.call('get','theirs')"
+    for names, arguments in (
+            ("eval eval_ro", f"{script} 0"),
+            ("evalsha evalsha_ro", f"{admin.redis().call('SCRIPT', 'LOAD', script)} 0"),
+            ("sintercard zintercard zdiff zinter zunion", "1 theirs"),
+            ("zdiffstore zinterstore zunionstore", "theirs 1 theirs"),
+            ("lmpop zmpop", "1 theirs end"), ("blmpop bzmpop", "1 1 theirs end")):
+        special.update(dict.fromkeys(names.split(), arguments))
     clients = [other.redis(), other.redis("theirs"), reader.redis(), reader.redis("theirs")]
     for name, arity, flags, *_ in admin.redis().call("COMMAND"):
         if name not in DATALESS_COMMANDS:
             yield name
-            for client in clients if "write" in flags or name == "xgroup" else clients[:2]:
+            writes = "write" in flags or name in ("xgroup", "config", "script")
+            for client in clients if writes else clients[:2]:
                 redis_denied(client, f"{name} {special.get(name, 'theirs ' * (abs(arity) - 1))}")
     assert other.redis("mine").call("SET", "k", "v") == "OK"
 
@@ -124,7 +135,7 @@ def walk(admin, *walks):
     populate(admin)
     other = admin.scoped(grants("write", "mine"))
     reader = admin.scoped(grants("write", "mine") + " " + grants("read", "theirs"))
-    for each, at_least in ((walk_routes, 150), (walk_redis, 75), (walk_websocket, 4), (walk_s3, 34),
+    for each, at_least in ((walk_routes, 150), (walk_redis, 180), (walk_websocket, 4), (walk_s3, 34),
                            (walk_hrana, 2), *walks):
         count = len(list(each(admin, other, reader)))
         print(f"# {each.__name__}: {count}")
