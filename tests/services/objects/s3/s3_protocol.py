@@ -268,7 +268,7 @@ def check_access(s3, server):
         for query in None, "acl", "tagging", "cors", "lifecycle", "uploads", "versions", "delete":
             for method in "GET", "PUT", "POST", "DELETE":
                 for who in [anonymous] + [reader] * (method != "GET"):
-                    is_form = (method, path, query) == ("POST", "/acl", None)  # s3_forms.py
+                    is_form = (who, method, path, query) == (anonymous, "POST", "/acl", None)
                     who(method, path, query=query, expect=400 if is_form else (403, 405, 501))
     server.request("DELETE", f"/v1/tokens/{reader.key}")
     reader("GET", "/", expect="InvalidAccessKeyId")
