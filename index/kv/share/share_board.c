@@ -3,10 +3,12 @@
 #include "index/kv/share/share_board.h"
 
 #include <errno.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -98,6 +100,16 @@ void sdb__board_find(struct member *member, const char *path)
     (void)close(fd);
 }
 
+/* btrfs otherwise needs new space for a store after each writeback. The file must be empty. */
+static void disable_copy_on_write(int fd)
+{
+    int flags = 0;
+
+    if (syscall(SYS_ioctl, fd, FS_IOC_GETFLAGS, &flags) != 0) return;
+    flags = (flags & ~FS_COMPR_FL & ~FS_NOCOMP_FL) | FS_NOCOW_FL;
+    (void)syscall(SYS_ioctl, fd, FS_IOC_SETFLAGS, &flags); /* other file systems refuse the flag */
+}
+
 /* The space is reserved, because a store into a hole of a full disk would raise SIGBUS. */
 static int fill_board(struct member *member, int fd)
 {
@@ -119,6 +131,7 @@ int sdb__board_create(struct member *member, const char *path)
 
     remove_sidecars(member, path);
     if (sdb__posix_create(member->db->io, name, O_RDWR | O_EXCL, &file) == 0) {
+        disable_copy_on_write(file.fd);
         error = fill_board(member, file.fd);
         sdb__descriptor_close(&file);
         if (!error) return 0;
