@@ -12,7 +12,7 @@ export PATH
 
 for chapter in "$top"/docs/*.md "$top"/docs/*/*.md; do
     grep -q '^```sh run' "$chapter" || continue
-    name=$(basename "$chapter" .md)
+    name=$(printf %s "${chapter#"$top"/docs/}" | tr / -)
     mkdir "$name" && cd "$name" && cp "$top/examples/01-hello.c" . || exit 1
     run_page "$chapter"
     cd "$work" || exit 1

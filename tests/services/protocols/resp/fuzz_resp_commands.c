@@ -29,8 +29,10 @@ static void run_in_txn(struct resp_service *service, const struct resp_command *
     sdb_status status = SDB_CONFLICT;
 
     for (int attempt = 0; attempt < 8 && status == SDB_CONFLICT; attempt++) {
-        struct resp_call call = {service, &service->stand_in, &service->reply, command,
-                                 service->request.args, service->request.count, SDB_TXN_WRITE};
+        struct resp_call call = {.service = service, .connection = &service->stand_in,
+                                 .reply = &service->reply, .command = command,
+                                 .args = service->request.args, .count = service->request.count,
+                                 .txn_flags = SDB_TXN_WRITE};
 
         sdb__resp_truncate_reply(call.reply, 0);
         sdb__resp_use_database(&call, 0);
