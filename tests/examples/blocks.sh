@@ -81,10 +81,9 @@ has()
 run_page()
 {
     page=$(basename "$1" .md)
-    blocks=$work/$page.blocks
+    blocks=$(mktemp -d "$work/$page.XXXXXX") || exit 1
     printed=
     warned=
-    mkdir "$blocks" || exit 1
     awk -v dir="$blocks" '
         /^```/ && to { close(to); to = ""; next }
         /^```sh run( |$)/ {
