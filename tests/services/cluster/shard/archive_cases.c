@@ -258,7 +258,7 @@ static void assert_damage_is_noticed(struct text_writer *stream, size_t index)
 START_TEST(every_time_of_an_archive_has_the_total)
 {
     const uint64_t first = suite_seed("archive", 1);
-    const uint64_t seeds = getenv("SEED") ? 1 : suite_counts(1, 3, 40);
+    const uint64_t seeds = getenv("SEED") ? 1 : suite_count(3, 40);
     struct bank_counters counters = {0};
     size_t times = 0;
 
