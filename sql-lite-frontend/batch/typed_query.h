@@ -128,7 +128,7 @@ struct condition {
 struct aggregation {
     struct group_plan plan;
     struct node **values; /* by column of its first channel */
-    bool *is_filter;      /* likewise: it is the condition of a FILTER */
+    bool *is_filter;      /* by the same column: the value is the condition of a FILTER */
 };
 
 /* Lets only rows pass whose key is in a join index. */

@@ -306,7 +306,7 @@ struct tagged_window {
     const struct window_work *work;
     struct call call;
     struct arena arena;
-    const struct moving_aggregate *moving; /* NULL: a frame whose start moves is added anew */
+    const struct moving_aggregate *moving; /* NULL: a sliding frame is recomputed */
     void *state;
     size_t state_size;
     uint32_t from, to;                     /* the rows that the state has */

@@ -48,8 +48,9 @@ struct s3_request {
     const char *key;    /* relative to the store's prefix */
     bool is_for_bucket; /* the key is used only in messages */
     bool creates_object; /* it takes the storage class and the encryption of the settings */
-    struct sigv4_pair query[S3_QUERY_MAX];           /* up to the first NULL name */
-    struct sigv4_pair headers[S3_EXTRA_HEADERS_MAX]; /* likewise; If-None-Match comes first */
+    /* Both arrays end at the first NULL name. */
+    struct sigv4_pair query[S3_QUERY_MAX];
+    struct sigv4_pair headers[S3_EXTRA_HEADERS_MAX]; /* If-None-Match comes first */
     const void *body;
     size_t body_size;
     unsigned timeout_factor;   /* 0 means 1 */

@@ -41,8 +41,8 @@ static sdb_status give_body(void *context, uint8_t *to, size_t size)
 }
 
 /*
- * The log takes it a record at a time. If it cannot be read back, a part of it is in the log, and
- * the handle has to die: whoever opens the log passes over it.
+ * Appends a spilled write set one record at a time. If reading it back fails, the log holds a
+ * partial commit: the handle becomes unusable, and recovery skips that commit.
  */
 static sdb_status append_spilled(sdb_db *db, struct wal *wal, const struct write_set *w,
                                  uint64_t commit, uint64_t *out_lsn)

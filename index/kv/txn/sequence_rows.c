@@ -20,7 +20,7 @@ struct redirection {
     struct buffer large, merged;
 };
 
-/* The operator refuses the row of another table. SDB_END: it would. */
+/* Returns SDB_END for the row of another table, which the merge operator refuses. */
 static sdb_status match_sequence_row(struct redirection *r, struct bytes key, struct bytes row,
                                      const struct kv_op *op)
 {

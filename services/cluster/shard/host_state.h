@@ -230,7 +230,7 @@ sdb_status sdb__shard_commit_start(struct shard_host *host, sdb_slice groups,
 /* Tries once to finish a transaction whose coordinator may have failed. */
 void sdb__shard_commit_recover(void *host, struct txn_id id, sdb_slice groups);
 
-/* shard_adopt.c: founds this node's replicas anew, and edits an inherited catalog to match. */
+/* shard_adopt.c: bootstraps this node's replicas again, and updates an inherited catalog. */
 sdb_status sdb__shard_adopt(struct shard_host *host, struct shard_catalog *catalog);
 
 /* shard_controller.c */
