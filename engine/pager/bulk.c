@@ -118,25 +118,6 @@ static sdb_status place(struct bulk *b, unsigned index, struct pack_room **room,
     return SDB_OK;
 }
 
-/*
- * Adds a write to `count` others: to the last of them if it goes on where that one ends. Packed
- * pages, which stand apart in their room, are moved together for that.
- */
-static size_t add_write(struct io_op *ops, size_t count, const struct io_op *op, bool moves)
-{
-    struct io_op *last = count ? &ops[count - 1] : NULL;
-    uint8_t *end = last ? (uint8_t *)last->memory + last->size : NULL;
-
-    if (last && last->offset + last->size == op->offset && (moves || end == op->memory)) {
-        if (end != op->memory && !MUTANT(packed_pages_written_apart))
-            memmove(end, op->memory, op->size);
-        last->size += op->size;
-        return count;
-    }
-    ops[count] = *op;
-    return count + 1;
-}
-
 static bool is_packed(const struct bulk_page *page)
 {
     return place_kind(page->entry.place) == PLACE_PACKED;
@@ -157,8 +138,8 @@ sdb_status sdb__bulk_write(struct bulk *b)
     do {
         status = place(b, (unsigned)placed, &room, &pages[placed], &op);
         if (status == SDB_OK)
-            writes = add_write(ops, writes, &op, placed && is_packed(&pages[placed]) &&
-                                                 is_packed(&pages[placed - 1]));
+            writes = sdb__pool_add_write(ops, writes, &op, placed && is_packed(&pages[placed]) &&
+                                                           is_packed(&pages[placed - 1]));
     } while (status == SDB_OK && ++placed < count);
     if (status == SDB_OK) status = sdb__io_run(queue, ops, writes);
     sdb__pool_queue_put(p, queue);

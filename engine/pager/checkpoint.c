@@ -31,6 +31,7 @@ void sdb__pager_checkpoint_cut(struct pager *p)
 {
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__map_cut(&p->map);
+    sdb__change_buffer_cut_locked(p);
     atomic_store_explicit(&p->epoch, p->map.epoch, memory_order_release);
     atomic_store_explicit(&p->spoiled, SDB_OK, memory_order_relaxed);
     atomic_store_explicit(&p->cutting, true, memory_order_release);

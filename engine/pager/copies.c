@@ -110,7 +110,12 @@ sdb_status sdb__pool_write_copies(struct pager *p, struct copies *copies)
 
     if (copies->count) status = sdb__pool_queue_get(p, &queue);
     if (copies->count && status == SDB_OK) {
-        status = sdb__io_run(queue, copies->ops, copies->count);
+        struct io_op ops[POOL_BATCH];
+        size_t writes = 0;
+
+        for (size_t i = 0; i < copies->count; i++)
+            writes = sdb__pool_add_write(ops, writes, &copies->ops[i], true);
+        status = sdb__io_run(queue, ops, writes);
         sdb__pool_queue_put(p, queue);
     }
     for (size_t i = 0; i < copies->count; i++) {

@@ -116,6 +116,7 @@ static void publish(struct pager *p, const struct fetch *f, uint64_t latch)
 {
     struct frame *frame = frame_at(p, f->frame);
 
+    sdb__change_buffer_apply(p, f->id, frame_data(p, f->frame));
     atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);
     atomic_store_explicit(&frame->id, f->id, memory_order_relaxed);
     sdb__pool_count_miss(p);
@@ -167,7 +168,9 @@ bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
         id >= resident_word_limit(&p->at) || sdb__io_is_direct(p->options.file))
         return false;
     word = atomic_load_explicit(word_at(p, id), memory_order_acquire);
-    if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id)) return false;
+    if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id) ||
+        sdb__change_buffer_has(p, id))
+        return false;
     f.id = id;
     if (sdb__fetch_find(p, id, &f.entry) != SDB_OK || read_page(p, &f, room) != SDB_OK)
         return false;

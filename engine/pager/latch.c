@@ -319,6 +319,7 @@ sdb_status sdb__pager_page_free(struct pager *p, const struct page *page)
     assert(atomic_load(&f->dirty) && atomic_load(&f->epoch) == atomic_load(&p->epoch));
     (void)pthread_mutex_lock(&p->map_lock);
     status = sdb__map_set(&p->map, page->id, (struct map_entry){0, 0}, p->map.epoch, false);
+    if (status == SDB_OK) sdb__change_buffer_reset_locked(p, page->id, 0);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status != SDB_OK) {
         sdb__pager_unlatch_exclusive(p, page);
@@ -363,7 +364,10 @@ sdb_status sdb__pager_page_drop(struct pager *p, uint64_t id)
     (void)pthread_mutex_lock(&p->map_lock);
     if (status == SDB_OK)
         status = sdb__map_set(&p->map, id, (struct map_entry){0, 0}, p->map.epoch, false);
-    if (status == SDB_OK) sdb__pool_give_id_locked(p, id);
+    if (status == SDB_OK) {
+        sdb__change_buffer_reset_locked(p, id, 0);
+        sdb__pool_give_id_locked(p, id);
+    }
     (void)pthread_mutex_unlock(&p->map_lock);
     atomic_store_explicit(at, (word & ~WORD_EXCLUSIVE) + WORD_VERSION_ONE, memory_order_release);
     return status;

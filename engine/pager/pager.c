@@ -183,6 +183,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->queues);
     sdb__pack_rooms_done(&p->rooms);
     sdb__mem_free(p->allocator, p->free_ids);
+    sdb__change_buffer_done(p);
     sdb__pool_done(p);
     sdb__map_done(&p->map);
     (void)pthread_mutex_destroy(&p->queue_lock);

@@ -142,21 +142,43 @@ void sdb__pool_describe(const struct pager *p, uint8_t *bytes, size_t size, uint
                              .offset = place_offset(place), .size = size, .kind = IO_WRITE};
 }
 
+size_t sdb__pool_add_write(struct io_op *ops, size_t count, const struct io_op *op, bool moves)
+{
+    struct io_op *last = count ? &ops[count - 1] : NULL;
+    uint8_t *end = last ? (uint8_t *)last->memory + last->size : NULL;
+
+    if (last && last->offset + last->size == op->offset && (moves || end == op->memory)) {
+        if (end != op->memory && !MUTANT(packed_pages_written_apart))
+            memmove(end, op->memory, op->size);
+        last->size += op->size;
+        return count;
+    }
+    ops[count] = *op;
+    return count + 1;
+}
+
+struct written_page {
+    struct map_entry entry;
+    struct page_seal seal;
+    size_t capacity; /* for buffered changes */
+};
+
 /*
- * Takes a place for page `index` of a batch, packing it into *room if it is to be packed, and
- * describes its write.
+ * Takes a place for page `index` of a batch, and describes its write. If there is a room, the bytes
+ * are put into it.
  */
 static sdb_status place_page(struct pager *p, uint8_t *data, struct pack_room **room,
-                             unsigned index, struct map_entry *out_entry,
-                             struct page_seal *out_seal, struct io_op *out_op)
+                             unsigned index, struct written_page *out, struct io_op *out_op)
 {
     size_t size;
     uint8_t *bytes = sdb__pool_bytes(p, data, room, index, &size);
     uint64_t place;
 
-    TRY(sdb__pool_encrypt(p, &bytes, size, room, index, out_seal));
+    TRY(sdb__pool_encrypt(p, &bytes, size, room, index, &out->seal));
+    if (bytes == data && *room) bytes = memcpy(sdb__pack_room_page(*room, index), data, size);
     TRY(sdb__pool_take(p, size, pool_kind(p, size), &place));
-    sdb__pool_describe(p, bytes, size, place, out_entry, out_op);
+    sdb__pool_describe(p, bytes, size, place, &out->entry, out_op);
+    out->capacity = sdb__change_buffer_capacity(p, data);
     return SDB_OK;
 }
 
@@ -166,58 +188,66 @@ static sdb_status place_page(struct pager *p, uint8_t *data, struct pack_room **
  * entered already. Returns how many were dealt with.
  */
 static size_t enter_writes(struct pager *p, const uint32_t *frames, size_t count,
-                           const struct map_entry *entries, const struct page_seal *seals)
+                           const struct written_page *pages)
 {
-    size_t i, entered = 0;
+    size_t i, entered = 0, cleaned = 0;
 
     (void)pthread_mutex_lock(&p->map_lock);
     for (i = 0; i < count; i++) {
         struct frame *frame = frame_at(p, frames[i]);
         const uint64_t id = atomic_load_explicit(&frame->id, memory_order_relaxed);
-        const uint64_t epoch = atomic_load_explicit(&frame->epoch, memory_order_relaxed);
+        const bool dirty = atomic_load_explicit(&frame->dirty, memory_order_relaxed) ||
+                           MUTANT(page_entered_twice);
+        const uint64_t epoch =
+            dirty ? atomic_load_explicit(&frame->epoch, memory_order_relaxed) : p->map.epoch;
 
-        if (!atomic_load_explicit(&frame->dirty, memory_order_relaxed) &&
-            !MUTANT(page_entered_twice)) {
-            sdb__space_give(&p->map.space, place_first(entries[i].place),
-                            place_blocks(entries[i].place));
+        if (!dirty && !sdb__change_buffer_has_locked(p, id)) {
+            sdb__space_give(&p->map.space, place_first(pages[i].entry.place),
+                            place_blocks(pages[i].entry.place));
             continue;
         }
-        if (sdb__map_set(&p->map, id, entries[i], epoch, false) != SDB_OK) break;
-        sdb__map_set_seal(&p->map, id, &seals[i], epoch);
+        if (sdb__map_set(&p->map, id, pages[i].entry, epoch, false) != SDB_OK) break;
+        sdb__map_set_seal(&p->map, id, &pages[i].seal, epoch);
+        sdb__change_buffer_reset_locked(p, id, epoch == p->map.epoch ? pages[i].capacity : 0);
         atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);
         entered++;
+        cleaned += dirty;
     }
+    p->changes.replaced = p->map.dropped.count;
     (void)pthread_mutex_unlock(&p->map_lock);
-    atomic_fetch_sub_explicit(&p->dirty_count, entered, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&p->dirty_count, cleaned, memory_order_relaxed);
     atomic_fetch_add_explicit(&p->written, entered, memory_order_relaxed);
     return i;
 }
 
 sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count)
 {
-    struct io_op ops[POOL_BATCH];
-    struct map_entry entries[POOL_BATCH];
-    struct page_seal seals[POOL_BATCH];
+    struct io_op ops[POOL_BATCH], op;
+    struct written_page pages[POOL_BATCH];
     struct pack_room *room = NULL;
     struct io_queue *queue;
-    size_t taken = 0, entered = 0;
+    size_t taken = 0, entered = 0, writes = 0;
+    bool joins;
     sdb_status status;
 
     assert(count <= POOL_BATCH);
     if (count == 0) return SDB_OK;
     TRY(sdb__pool_queue_get(p, &queue));
+    if (count > 2) ASIDE(room = sdb__pool_room_get(p)); /* to write neighbors together */
+    joins = room != NULL;
     do {
-        status = place_page(p, frame_data(p, frames[taken]), &room, (unsigned)taken,
-                            &entries[taken], &seals[taken], &ops[taken]);
+        status = place_page(p, frame_data(p, frames[taken]), &room, (unsigned)taken, &pages[taken],
+                            &op);
+        if (status == SDB_OK) writes = sdb__pool_add_write(ops, writes, &op, joins);
     } while (status == SDB_OK && ++taken < count);
-    if (status == SDB_OK) status = sdb__io_run(queue, ops, count);
+    if (status == SDB_OK) status = sdb__io_run(queue, ops, writes);
     sdb__pool_queue_put(p, queue);
     sdb__pool_room_put(p, room);
     if (status == SDB_OK) {
-        entered = enter_writes(p, frames, count, entries, seals);
+        entered = enter_writes(p, frames, count, pages);
         if (entered < count) status = SDB_NOMEM;
     }
-    for (size_t i = entered; i < taken; i++) sdb__pool_untake(p, entries[i].place);
+    for (size_t i = entered; i < taken; i++) sdb__pool_untake(p, pages[i].entry.place);
     return status;
 }
 

@@ -45,6 +45,19 @@ struct counters {
     uint64_t apart[6]; /* each thread's counters on a cache line of their own */
 };
 
+/* change_buffer.c. All of it changes under map_lock. */
+struct change_buffer {
+    const struct change_format *_Atomic format; /* NULL: the buffer is off */
+    struct page_changes **buckets;
+    uint32_t bucket_count, hand; /* `hand` is the bucket to be written next */
+    uint8_t *capacities;         /* by page id: what is left, in 256ths of a page */
+    size_t capacity_count;
+    _Atomic uint64_t bytes, added;
+    _Atomic uint64_t replaced; /* stored images that only the last checkpoint needs */
+    uint64_t peak_bytes;       /* since the last cut; the cache's budget pays for it */
+    bool is_paused;
+};
+
 struct pager {
     struct resident at; /* first: sdb__pager_page_size, optimistic.h */
     struct pager_options options;
@@ -79,6 +92,7 @@ struct pager {
 
     pthread_mutex_t map_lock;
     struct map map;
+    struct change_buffer changes;
     bool packs; /* what is moved shall come closer to the beginning; under map_lock */
     _Atomic uint64_t epoch; /* map.epoch and map.cutting, readable without the lock */
     _Atomic bool cutting;
@@ -180,8 +194,8 @@ struct map_entry sdb__pool_entry(struct pager *p, uint64_t id);
 void sdb__pool_untake(struct pager *p, uint64_t place);
 
 /*
- * Writes latched dirty frames to free blocks and enters them in the map: they are clean then. All
- * or none.
+ * Writes latched frames that are dirty or have buffered changes to free blocks, and enters them in
+ * the map: they are clean then. All or none.
  */
 SDB_MUST_USE sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count);
 
@@ -202,6 +216,24 @@ static inline enum place_kind pool_kind(const struct pager *p, size_t stored_siz
 /* Says how those bytes come to their place, and what the map has of them then. */
 void sdb__pool_describe(const struct pager *p, uint8_t *bytes, size_t size, uint64_t place,
                         struct map_entry *out_entry, struct io_op *out_op);
+
+/*
+ * Adds a write to `count` others, and returns their new number. It extends the last one if it is
+ * adjacent in the file and in memory. With `moves`, both are in one room and can be moved together.
+ */
+size_t sdb__pool_add_write(struct io_op *ops, size_t count, const struct io_op *op, bool moves);
+
+/* ---- change_buffer.c ------------------------------------------------------------------------ */
+
+bool sdb__change_buffer_has(struct pager *p, uint64_t id);
+bool sdb__change_buffer_has_locked(struct pager *p, uint64_t id);
+/* Applies the changes of a page to its stored image. The page is latched exclusively. */
+void sdb__change_buffer_apply(struct pager *p, uint64_t id, uint8_t *page);
+size_t sdb__change_buffer_capacity(struct pager *p, uint8_t *page);
+/* Drops the changes of a latched page whose stored image has been replaced or freed. */
+void sdb__change_buffer_reset_locked(struct pager *p, uint64_t id, size_t capacity);
+void sdb__change_buffer_cut_locked(struct pager *p);
+void sdb__change_buffer_done(struct pager *p);
 
 /* ---- copies.c: pages written from copies, while their frames are free to change ------------- */
 

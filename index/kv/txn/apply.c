@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_append.h"
+#include "index/btree/btree_buffered.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
@@ -231,6 +232,10 @@ static sdb_status apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit,
             sdb__btree_run_end(run); /* the catalog is going to change */
         TRY(sdb__keyspace_note_expiry(keyspace, op->time));
     }
+    if (atomic_load_explicit(&db->looking, memory_order_relaxed) && !op->time && !keyspace->lsm &&
+        (!keep || MUTANT(buffered_put_leaves_no_version)) &&
+        sdb__btree_put_buffered(&keyspace->tree, op->key, op->value, run))
+        return SDB_OK;
     TRY(place_value(db, op, prepared, &value));
     if (keyspace->lsm) return put_lsm(keyspace, &value, &change, run);
     return sdb__btree_put_run(&keyspace->tree, op->key, &value, leave_old, &change, run);

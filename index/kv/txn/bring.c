@@ -12,11 +12,14 @@
  */
 #include "engine/pager/optimistic.h"
 #include "engine/pager/readahead.h"
+#include "index/btree/btree_buffered.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/txn/txn.h"
+#include "index/kv/txn/write_probe.h"
 
 enum { LOOKING = 256 }; /* commits that look, after one that had to read */
+enum { OPS_PER_COMMIT = 64 };
 enum { ROUNDS = 4 };    /* as many levels may be missing */
 enum { BROUGHT_MOST = 16 * READAHEAD_MOST }; /* more would push each other out */
 
@@ -66,6 +69,8 @@ static bool bring(struct bringing *b, const struct write_set *w)
             uint64_t id = find_missing(b, &op);
 
             if (id == PAGE_NONE) continue;
+            sdb__commit_has_read(b->db, 1);
+            if (sdb__writes_will_buffer(b->keyspace, w, &op, id)) continue;
             b->ids[b->count++] = id;
             if (b->count == b->most) land(b);
             if (b->brought >= BROUGHT_MOST) return false;
@@ -79,9 +84,15 @@ void sdb__commit_bring(sdb_db *db, const struct write_set *w)
 {
     struct bringing b;
     unsigned looking = atomic_load_explicit(&db->looking, memory_order_relaxed);
+    size_t counted;
 
-    if (!looking || w->spill || db->is_memory) return;
-    atomic_store_explicit(&db->looking, looking - 1, memory_order_relaxed);
+    if (!looking || db->is_memory) return;
+    /* A large commit counts as many, so that cached work soon stops paying for this. */
+    counted = 1 + w->count / OPS_PER_COMMIT;
+    atomic_store_explicit(&db->looking, looking > counted ? looking - (unsigned)counted : 0,
+                          memory_order_relaxed);
+    if (w->spill || db->dead != SDB_OK) return;
+    sdb__btree_prepare_buffer(db->pager, w->bytes);
     b = (struct bringing){.db = db, .ahead = {.pager = db->pager}};
     b.most = sdb__readahead_most(&b.ahead);
     for (unsigned i = 0; b.most && i < ROUNDS && bring(&b, w); i++) continue;

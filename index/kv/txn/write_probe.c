@@ -3,7 +3,8 @@
  * write_probe.c: reads the pages that a commit will change, before it is logged.
  *
  * A logged commit that cannot be applied kills the handle, and fails again in every replay. One
- * damaged page would then lock the whole file.
+ * damaged page would then lock the whole file. A leaf that takes buffered puts is not read, because
+ * a replay does not use its stored image (engine/pager/change_buffer.c).
  *
  * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway.
  * To keep bulk writes fast, the probe ends after PROBE_MAX operations in a row have found their
@@ -13,6 +14,8 @@
 #include "index/kv/txn/write_probe.h"
 
 #include "engine/base/status.h"
+#include "engine/pager/no_wait.h"
+#include "index/btree/btree_buffered.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
 
@@ -20,16 +23,35 @@ enum { PROBE_MAX = QUIET_MOST };
 
 struct write_probe {
     sdb_db *db;
+    const struct write_set *writes;
+    const sdb_keyspace *keyspace;
     const struct kv_op *op;
     unsigned hits; /* operations since the last read */
     uint64_t read_bytes;
 };
 
+bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_set *writes,
+                             const struct kv_op *op, uint64_t missing)
+{
+    sdb_db *db = keyspace->db;
+    const uint64_t own_snapshots = writes->indexed;
+    const bool keeps_versions =
+        db->snapshot_count > own_snapshots || (writes->count > QUIET_MOST && db->shared);
+
+    return db->looking && !keeps_versions && op->code == OP_PUT && !op->time && !keyspace->lsm &&
+           !sdb__no_wait_of(db->pager) &&
+           sdb__btree_would_buffer(db->pager, missing, op->key, op->value);
+}
+
 static sdb_status probe_key(struct write_probe *probe, const struct btree *tree, struct bytes key)
 {
-    if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager)) &&
-        sdb__btree_missing(tree, key, false) == PAGE_NONE)
-        return SDB_OK;
+    if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager))) {
+        const uint64_t missing = sdb__btree_missing(tree, key, false);
+
+        if (missing == PAGE_NONE ||
+            sdb__writes_will_buffer(probe->keyspace, probe->writes, probe->op, missing))
+            return SDB_OK;
+    }
     probe->hits = 0;
     probe->read_bytes += sdb__pager_page_size(tree->pager);
     return sdb__btree_get(tree, key, sdb__btree_ignore, NULL);
@@ -59,6 +81,7 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
     if (++probe->hits > PROBE_MAX || probe->read_bytes > probe->db->options.cache_bytes / 4)
         return SDB_END;
     if (!keyspace || op->superseded) return SDB_OK;
+    probe->keyspace = keyspace;
     probe->op = op;
     if (op->code == OP_DELRANGE) return sdb__keyspace_each_tree(keyspace, probe_edges, probe);
     if (op->code != OP_PUT && op->code != OP_DEL) return SDB_OK; /* a merge reads its key */
@@ -69,7 +92,7 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
 
 sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 {
-    struct write_probe probe = {.db = db};
+    struct write_probe probe = {.db = db, .writes = writes};
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
     return sdb__commit_each_op(writes, probe_op, &probe);

@@ -18,6 +18,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/change_buffer.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
@@ -123,7 +124,10 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     sdb_status status;
 
     TRY(judge(db, kind, name));
+    TRY(sdb__db_alive(db));
+    TRY(sdb__change_buffer_drain(db->pager));
     (void)pthread_mutex_lock(&db->commit_lock);
+    sdb__change_buffer_resume(db->pager);
     state = *sdb__pager_superblock(db->pager);
     *out_log_was_optional = db->log_is_optional;
     status = sdb__db_alive(db);
@@ -251,6 +255,9 @@ static bool is_due(sdb_db *db)
     if (bytes >= db->options.checkpoint_bytes || bytes >= db->options.log_limit_bytes / 2)
         return true;
     if (db->host && sdb__share_wants_checkpoint(db, bytes)) return true;
+    /* Commits that miss the cache keep it dirty, and each checkpoint resets the change buffer. */
+    if (atomic_load_explicit(&db->looking, memory_order_relaxed))
+        return sdb__change_buffer_wants_checkpoint(db->pager);
     return sdb__pager_wants_checkpoint(db->pager);
 }
 
