@@ -195,7 +195,10 @@ static bool store_locked(struct wal *wal, size_t offset, size_t bytes)
     storing = stores && wal->stats.records >= wal->storing_from;
     if (atomic_load_explicit(&wal->storing, memory_order_relaxed) != storing)
         atomic_store_explicit(&wal->storing, storing, memory_order_relaxed);
-    if (!stores) return false;
+    if (!stores) {
+        if (wal->mapping && (offset + bytes) % WAL_PREFAULT < bytes) wal->wants_window = true;
+        return false;
+    }
     if (wal->written != wal->position && !MUTANT(map_overtakes_the_buffer)) return false;
     place = sdb__wal_map_locked(wal, offset, bytes);
     if (!place) return false;

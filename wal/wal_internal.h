@@ -37,6 +37,7 @@ enum {
     WAL_RUNS = 8,          /* segments one buffer can reach into */
     WAL_SPARES = 4,        /* trimmed segments kept for reuse */
     WAL_STORE_MOST = 32 * 1024, /* bytes stored through the map at once */
+    WAL_PREFAULT = 2048 * 1024, /* bytes brought into the kernel's cache at once */
     WAL_DEPTH = 32,        /* operations in flight */
     WAL_FOLDER_MAX = 4096, /* bytes of the folder's path */
     WAL_PATH_MAX = WAL_FOLDER_MAX + 1 + WAL_NAME_SIZE
@@ -51,6 +52,7 @@ struct wal_segment {
     bool dirty; /* written since its last sync began; under the mutex */
     bool fresh; /* stored to through the map since a leader last looked */
     bool unmappable;
+    bool is_recycled;
     bool archived;
 };
 

@@ -19,6 +19,7 @@
 #include <assert.h>
 
 #include "engine/base/mutant.h"
+#include "engine/io/cached_read.h"
 
 enum {
     MAP_ALIGN = 4096, /* segments are multiples of it */
@@ -120,6 +121,28 @@ static struct wal_segment *next_window_locked(struct wal *wal, size_t *out_from)
     return segment && !segment->unmappable ? segment : NULL;
 }
 
+/*
+ * Large records are written, not stored. Allocating the kernel's pages is half of such a write, so
+ * it is done ahead. A recycled segment either has its pages, or would have to be read.
+ */
+static void prefault_locked(struct wal *wal)
+{
+    struct wal_segment *segment = wal->current;
+    const uint64_t offset = WAL_SEGMENT_HEADER + (wal->position - segment->first_lsn);
+    uint64_t from = (offset / WAL_PREFAULT + 2) * WAL_PREFAULT;
+
+    if (from >= segment->file_bytes) {
+        from = (from - segment->file_bytes) / WAL_PREFAULT * WAL_PREFAULT;
+        segment = segment->next;
+    }
+    if (!segment || segment->is_recycled || from + WAL_PREFAULT > segment->file_bytes) return;
+    wal->preparing = segment;
+    pthread_mutex_unlock(&wal->mutex);
+    sdb__io_prefault(segment->file, from, WAL_PREFAULT);
+    pthread_mutex_lock(&wal->mutex);
+    wal->preparing = NULL;
+}
+
 void sdb__wal_map_prepare(struct wal *wal)
 {
     struct wal_map old, ahead = {.memory = NULL};
@@ -129,6 +152,7 @@ void sdb__wal_map_prepare(struct wal *wal)
     pthread_mutex_lock(&wal->mutex);
     wal->helped = true;
     atomic_store_explicit(&wal->wants_window, false, memory_order_relaxed);
+    if (wal->mapping && !wal->storing && !wal->preparing) prefault_locked(wal);
     old = wal->old;
     wal->old.memory = NULL;
     segment = next_window_locked(wal, &from);

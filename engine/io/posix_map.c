@@ -27,6 +27,7 @@
 #include "engine/io/backend.h"
 
 #ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_READ 22
 #define MADV_POPULATE_WRITE 23 /* missing from older C libraries */
 #endif
 
@@ -120,6 +121,17 @@ void sdb__io_will_map(struct io_file *file, uint64_t size)
 
     for (uint64_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE)
         (void)posix_fadvise(posix_fd(file), (off_t)at, PIECE, POSIX_FADV_WILLNEED);
+}
+
+/* Unlike POSIX_FADV_WILLNEED, a fault gets large folios, which are faster to write to. */
+void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size)
+{
+    void *memory = file->io->backend->map == sdb__posix_map
+                       ? map_unforked(posix_fd(file), offset, size) : MAP_FAILED;
+
+    if (memory == MAP_FAILED) return;
+    (void)madvise(memory, size, MADV_POPULATE_READ);
+    (void)munmap(memory, size);
 }
 
 bool sdb__io_read_cached(struct io_file *file, void *memory, size_t size, uint64_t offset)
