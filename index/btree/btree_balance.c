@@ -22,12 +22,6 @@
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
-/* The longest separator's bytes in an inner node. */
-static size_t separator_most(const struct btree *tree)
-{
-    return btree_key_most(sdb__pager_page_size(tree->pager)) + 1 + NODE_SLOT + NODE_CHILD;
-}
-
 /* A page of at least so many cells is taken for one that keys reach in descending order. */
 enum { CELLS_DESCENDING = 16 };
 
@@ -215,8 +209,8 @@ sdb_status sdb__btree_latch_child(const struct btree *tree, const struct page *p
  * (btree_shift.c). The neighbour may be the left one, although the leaf is latched: only who has
  * their parent latched exclusively ever waits for one of two neighbours with the other latched.
  */
-static sdb_status relieve(const struct btree *tree, const struct page *parent, unsigned slot,
-                          const struct page *page, struct bytes key)
+sdb_status sdb__btree_relieve(const struct btree *tree, const struct page *parent, unsigned slot,
+                              const struct page *page, struct bytes key)
 {
     struct node n = node_of(tree, page), p = node_of(tree, parent);
     struct page other;
@@ -281,7 +275,7 @@ sdb_status sdb__btree_split(const struct btree *tree, struct bytes whole, unsign
             unsigned slot = route(node_of(tree, &parent), key);
             struct bytes lower;
 
-            status = relieve(tree, &parent, slot, &page, key);
+            status = sdb__btree_relieve(tree, &parent, slot, &page, key);
             if (status == SDB_OK && !is_full(tree, n, need)) break;
             if (status == SDB_OK) status = split_page(tree, &parent, slot, &page, key, &right);
             if (status != SDB_OK) break;

@@ -86,6 +86,17 @@ bool sdb__btree_see(const struct btree *tree, struct bytes key, btree_visit_fn v
 SDB_MUST_USE sdb_status sdb__btree_enter(const struct btree *tree, struct part *part,
                                          unsigned depth, struct page *out_root);
 
+/* The longest separator's bytes in an inner node. */
+static inline size_t separator_most(const struct btree *tree)
+{
+    return btree_key_most(sdb__pager_page_size(tree->pager)) + 1 + NODE_SLOT + NODE_CHILD;
+}
+
+/* Moves cells of a latched leaf to the neighbor that ordered keys, such as `key`, have passed. */
+SDB_MUST_USE sdb_status sdb__btree_relieve(const struct btree *tree, const struct page *parent,
+                                           unsigned slot, const struct page *page,
+                                           struct bytes key);
+
 /*
  * Latches exclusively the child that a slot of an exclusively latched inner node leads to, and
  * makes sure that it may be one.

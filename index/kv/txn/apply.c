@@ -251,23 +251,61 @@ sdb_status sdb__apply(sdb_db *db, const uint8_t *ops, size_t size, uint64_t comm
     return status;
 }
 
+/* Reads a plain put for the tree, and returns its size. Returns 0 for anything else. */
+static inline size_t read_put(const struct btree *tree, const uint8_t *at, const uint8_t *end,
+                              struct kv_op *out_op)
+{
+    const size_t size = at < end && *at == OP_PUT ? sdb__op_read(at, end, out_op) : 0;
+
+    return size && out_op->keyspace == tree->id ? size : 0;
+}
+
+/* Continues append_puts beyond the last leaf, as long as the puts fill whole leaves. */
+static __attribute__((noinline)) sdb_status
+append_leaves(const struct btree *tree, struct btree_appender order, const uint8_t **at,
+              const uint8_t *end, struct btree_run *run)
+{
+    enum { LOOKAHEAD = 512 };
+    struct btree_entry entries[LOOKAHEAD];
+    const uint8_t *next = *at;
+    size_t count = 0, added, step;
+    struct kv_op op;
+
+    for (;;) {
+        for (; count < LOOKAHEAD && (step = read_put(tree, next, end, &op)) != 0 &&
+               btree_may_append(&order, op.key, op.value); next += step) {
+            entries[count++] = (struct btree_entry){op.key, op.value};
+            order.last = op.key;
+        }
+        if (count < LOOKAHEAD && (size_t)(next - *at) < order.leaf.size / 2) return SDB_OK;
+        sdb__btree_run_end(run);
+        TRY(sdb__btree_append_leaves(tree, entries, count, &added));
+        if (added) *at = entries[added - 1].value.data + entries[added - 1].value.size;
+        if (!added || count < LOOKAHEAD) return SDB_OK;
+        count -= added;
+        memmove(entries, entries + added, count * sizeof *entries);
+    }
+}
+
 /*
- * After a put that needed no version, applies the puts that follow it in key order as long as they
- * fit into the tree's last leaf. Returns the first operation that was not applied.
+ * After a put that needed no version, applies puts that follow it in key order at the end of the
+ * tree. Advances *from to the first operation that was not applied.
  */
-static const uint8_t *append_puts(sdb_db *db, uint32_t id, const uint8_t *at, const uint8_t *end,
-                                  const struct btree_run *run)
+static sdb_status append_puts(sdb_db *db, uint32_t id, const uint8_t **from, const uint8_t *end,
+                              struct btree_run *run)
 {
     const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
+    const uint8_t *at = *from;
     struct btree_appender appender;
     struct kv_op op;
     size_t step;
 
-    if (keyspace->lsm || !btree_append_begin(&keyspace->tree, run, &appender)) return at;
-    while (at < end && *at == OP_PUT && (step = sdb__op_read(at, end, &op)) != 0 &&
-           op.keyspace == id && btree_append(&appender, op.key, op.value))
+    if (keyspace->lsm || !btree_append_begin(&keyspace->tree, run, &appender)) return SDB_OK;
+    while ((step = read_put(&keyspace->tree, at, end, &op)) != 0 &&
+           btree_append(&appender, op.key, op.value))
         at += step;
-    return at;
+    *from = at;
+    return step ? append_leaves(&keyspace->tree, appender, from, end, run) : SDB_OK;
 }
 
 sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t commit, bool keep,
@@ -288,7 +326,7 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
         TRY(apply_one(db, &op, commit, keep, prepared, run));
         if (at < end && op.code == OP_PUT && !keep && run->tree &&
             node_is_last((struct node){run->leaf.data, 0}))
-            at = append_puts(db, op.keyspace, at, end, run);
+            TRY(append_puts(db, op.keyspace, &at, end, run));
     }
     return SDB_OK;
 }

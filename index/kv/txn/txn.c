@@ -584,7 +584,8 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
     bool is_large;
 
     TRY(sdb__txn_may_change(txn, keyspace, key, value));
-    is_large = !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
+    is_large = key.size + value.size + OP_TIMED_HEAD > PAGE_SIZE_LEAST / 4 &&
+               !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
     if (atomic_load_explicit(&keyspace->edit_stamps, memory_order_relaxed))
         return sdb__stamped_change(txn, keyspace, &op, is_large);
     if (!txn) return change_alone(keyspace->db, &op, is_large);
@@ -597,7 +598,8 @@ sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_put: keyspace is NULL");
     if (!txn && db_is_guest(keyspace->db))
         TRY(sdb__guest_refresh(keyspace->db)); /* its time to live */
-    return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
+    return sdb__txn_change(txn, keyspace, OP_PUT, key, value,
+                           keyspace->ttl_ms ? sdb__keyspace_expiry(keyspace) : 0);
 }
 
 /* Whether the transaction sees a value for the key. */

@@ -28,7 +28,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
-enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024 };
+enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024, CHUNK_SLACK = 8 };
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed)
 {
@@ -91,8 +91,24 @@ void sdb__writes_empty(struct write_set *w)
     sdb__arena_reset(&w->nodes);
 }
 
+/* Chooses the chunk for the next transaction, which is likely to be as large as this one. */
+static void keep_fitting_chunk(struct write_set *w)
+{
+    const bool fits = !w->spill && w->last->capacity <= CHUNK_MOST &&
+                      w->last->capacity / CHUNK_SLACK <= w->bytes;
+    struct write_chunk **link = &w->first;
+
+    if (fits) {
+        while (*link != w->last) link = &(*link)->next;
+        *link = NULL;
+    }
+    free_chunks(w, w->first);
+    w->first = fits ? w->last : NULL;
+}
+
 void sdb__writes_reset(struct write_set *w)
 {
+    if (w->chunk_bytes > CHUNK_FIRST && !w->lent) keep_fitting_chunk(w);
     w->mark_count = 0;
     if (w->gaps) sdb__gaps_clear(&w->gaps);
     sdb__writes_empty(w);
@@ -361,9 +377,9 @@ static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
     w->late_at = (size_t)(at - w->last->data);
 }
 
-sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bool is_large)
+static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const struct kv_op *op,
+                                                   bool is_large, size_t size)
 {
-    const size_t size = OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size;
     bool waits = w->indexed && may_wait(w, op);
     struct index_place place = {0};
     uint8_t *at;
@@ -382,6 +398,16 @@ sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bo
         wait_at(w, op->keyspace, at);
     else if (w->indexed)
         set_index(w, &place, at);
+    return SDB_OK;
+}
+
+sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bool is_large)
+{
+    const size_t size = OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size;
+
+    if (w->indexed || w->gaps || is_large || op->code == OP_MERGE || !has_room(w, size))
+        return add_op(w, op, is_large, size);
+    (void)write_op(w, op);
     return SDB_OK;
 }
 
