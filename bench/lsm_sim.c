@@ -84,7 +84,7 @@ static size_t plan(const struct simulation *s, bool is_idle)
     for (size_t i = s->count; i-- > 0; older += s->runs[i].first)
         sizes[i] = (struct lsm_size){(uint64_t)(part_of(&s->runs[i]) * s->all),
                                      (uint64_t)(s->runs[i].random * older * s->all)};
-    for (size_t i = 0; is_idle && i < s->count; i++) sizes[i].again = sizes[i].bytes;
+    if (is_idle) return sdb__lsm_plan_idle(s->strategy, s->memory, sizes, s->count, true);
     return sdb__lsm_plan(s->strategy, s->memory, sizes, s->count, true);
 }
 

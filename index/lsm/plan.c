@@ -12,6 +12,7 @@
 #include "index/lsm/plan.h"
 
 enum { RATIO = 8 };
+enum { IDLE_PART = 4 }; /* an idle lazy keyspace keeps less than 1/4 of overwritten data */
 
 static const struct {
     unsigned most; /* so many runs of a level become one; */
@@ -20,7 +21,7 @@ static const struct {
     unsigned part; /* of the rest that may be there twice: 1/part; 0: whatever there is */
     bool by_size;  /* whatever the newer runs have counts as if it were there twice */
 } strategies[LSM_STRATEGIES] = {
-    [LSM_LAZY] = {RATIO, 2 * RATIO, 4 * RATIO, 1, false},
+    [LSM_LAZY] = {RATIO, 2 * RATIO, 4 * RATIO, 2, false},
     [LSM_LEVELED] = {2, 2, 2, RATIO, true},
     [LSM_TIERED] = {RATIO, 2 * RATIO, 4 * RATIO, 0, false}};
 
@@ -40,30 +41,35 @@ struct room {
 };
 
 /* False: there is more already. */
-static bool find_room(enum lsm_strategy strategy, const struct lsm_size *runs, size_t count,
+static bool find_room(const struct lsm_size *runs, size_t count, unsigned part, bool by_size,
                       struct room *out)
 {
     uint64_t newer = 0, twice = 0, rest;
 
     for (size_t i = 0; i + 1 < count; i++) {
         newer += runs[i].bytes;
-        twice += strategies[strategy].by_size ? runs[i].bytes : runs[i].again;
+        twice += by_size ? runs[i].bytes : runs[i].again;
     }
-    rest = (newer + runs[count - 1].bytes - twice) / strategies[strategy].part;
+    rest = (newer + runs[count - 1].bytes - twice) / part;
     if (count > 1 && twice >= rest) return false;
     *out = (struct room){newer ? (double)twice / (double)newer : 0, rest - twice};
     return true;
 }
 
-size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const struct lsm_size *runs,
-                     size_t count, bool has_base)
+static size_t plan(enum lsm_strategy strategy, uint64_t fill_bytes, const struct lsm_size *runs,
+                   size_t count, bool has_base, bool is_idle)
 {
     struct room room = {0, UINT64_MAX};
     uint64_t taken_bytes = 0, bytes = 0, again = 0;
     size_t taken = 0, end = 0;
 
-    if (count && has_base && strategies[strategy].part) {
-        if (!find_room(strategy, runs, count, &room)) return count;
+    if (count && has_base && is_idle && strategy == LSM_LAZY) {
+        if (!find_room(runs, count, IDLE_PART, false, &room) ||
+            !find_room(runs, count, 1, true, &room))
+            return count;
+    } else if (count && has_base && strategies[strategy].part) {
+        if (!find_room(runs, count, strategies[strategy].part, strategies[strategy].by_size, &room))
+            return count;
         if (strategies[strategy].by_size) count--;
     }
     for (unsigned level = 1; end < count; level++) {
@@ -76,10 +82,22 @@ size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const stru
             again += runs[end].again;
         }
         if ((double)bytes * room.rate >= (double)room.bytes) most = strategies[strategy].late;
-        if (level == 1 && again * RATIO < bytes) most = strategies[strategy].wide;
+        if (level == 1 && !is_idle && again * RATIO < bytes) most = strategies[strategy].wide;
         if (alike < most) continue;
         taken = end;
         taken_bytes = bytes;
     }
     return taken;
+}
+
+size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const struct lsm_size *runs,
+                     size_t count, bool has_base)
+{
+    return plan(strategy, fill_bytes, runs, count, has_base, false);
+}
+
+size_t sdb__lsm_plan_idle(enum lsm_strategy strategy, uint64_t fill_bytes,
+                          const struct lsm_size *runs, size_t count, bool has_base)
+{
+    return plan(strategy, fill_bytes, runs, count, has_base, true);
 }

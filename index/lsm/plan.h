@@ -8,7 +8,7 @@
  *
  *     level 1 ·······           eight runs of a level become one, of the next level
  *     level 2 ── ──
- *     base    ──────────────    all become one when as much is there twice as there is beside that
+ *     base    ──────────────    all become one when overwritten data reaches half of the rest
  *
  * A strategy is how many runs of a level there may be, and how much may be there twice: that takes
  * space, and whatever merges write again takes time. Keys that are new take no space but their own:
@@ -44,5 +44,8 @@ unsigned sdb__lsm_level(uint64_t fill_bytes, uint64_t bytes);
  */
 size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const struct lsm_size *runs,
                      size_t count, bool has_base);
+/* The same while nothing is written. It also merges to help readers, and reclaims space sooner. */
+size_t sdb__lsm_plan_idle(enum lsm_strategy strategy, uint64_t fill_bytes,
+                          const struct lsm_size *runs, size_t count, bool has_base);
 
 #endif

@@ -110,11 +110,11 @@ static size_t ask_plan(const struct lsm *lsm, size_t first, size_t end)
     for (; first + count < end && count < PLANNED; count++) {
         const struct lsm_run *run = &lsm->newest->runs[first + count];
 
-        sizes[count] = (struct lsm_size){run->bytes, lsm->is_idle ? run->bytes : run->again};
+        sizes[count] = (struct lsm_size){run->bytes, run->again};
     }
-    return sdb__lsm_plan((enum lsm_strategy)lsm->strategy,
-                         lsm->keyspace->db->options.lsm_memory_bytes, sizes, count,
-                         first + count == lsm->newest->count);
+    return (lsm->is_idle ? sdb__lsm_plan_idle : sdb__lsm_plan)(
+        (enum lsm_strategy)lsm->strategy, lsm->keyspace->db->options.lsm_memory_bytes, sizes, count,
+        first + count == lsm->newest->count);
 }
 
 /* Makes what is due of the runs from `first` up to `end` the newest group. */

@@ -67,7 +67,7 @@ START_TEST(strategies_trade_writing_for_reading)
     ck_assert_uint_le(tiered.runs_most, 30);
     ck_assert_uint_le(lazy.written * 10, 27 * FILLS); /* what would be written again soon is not */
     ck_assert_uint_lt(leveled.most_part, 13);
-    ck_assert_uint_lt(lazy.most_part, 100);
+    ck_assert_uint_lt(lazy.most_part, 50);
 }
 END_TEST
 
@@ -86,6 +86,24 @@ START_TEST(new_keys_are_merged_less)
                           fill(LSM_LEVELED, true, fills).written);
     }
     ck_assert_uint_lt(written * 10, again * 8);
+}
+END_TEST
+
+START_TEST(idle_keyspace_reclaims_space_sooner)
+{
+    const struct {
+        struct lsm_size newer;
+        size_t busy, idle;
+    } cases[] = {{{24, 24}, 0, 0}, {{25, 25}, 0, 2}, {{49, 49}, 0, 2},
+                 {{50, 50}, 2, 2}, {{99, 0}, 0, 0},  {{100, 0}, 0, 2}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct lsm_size runs[] = {cases[i].newer, {100, 0}};
+
+        ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 1, runs, 2, true), cases[i].busy);
+        ck_assert_uint_eq(sdb__lsm_plan_idle(LSM_LAZY, 1, runs, 2, true), cases[i].idle);
+        ck_assert_uint_eq(sdb__lsm_plan_idle(LSM_TIERED, 1, runs, 2, true), 0);
+    }
 }
 END_TEST
 
@@ -137,6 +155,7 @@ int main(void)
     tcase_add_test(cases, strategies_trade_writing_for_reading);
     tcase_add_test(cases, new_keys_are_merged_less);
     tcase_add_test(cases, levels_are_sizes);
+    tcase_add_test(cases, idle_keyspace_reclaims_space_sooner);
     tcase_add_test(cases, runs_in_front_of_others_are_merged_by_their_number_alone);
     tcase_add_test(cases, small_runs_of_new_keys_wait_for_four_times_as_many);
     suite_add_tcase(suite, cases);
