@@ -20,6 +20,8 @@
 #   PATIENCE  seconds that an engine may take for a line (1800); what it has not measured then is
 #             left out
 #   ONCE      "sqlite,…": engines that take part in the first run only, because they are slow
+#   PREVIOUS  the sdb_bench of another sdb build, which then runs after each run of sdb; its lines
+#             go to previous.txt, and the ratios of the mean rates to previous.md
 # Leaves in OUT: results.txt (every line measured, as soon as it is), medians.txt, peers.md,
 # peers.svg. Exit 1 when an engine failed, or two engines did not read the same.
 set -u
@@ -143,6 +145,35 @@ measure()
         "$(tail -n 1 "$out/stderr")" | tee -a "$results"
 }
 
+measure_previous()
+{
+    current_bench=$bench current_results=$results
+    bench=$PREVIOUS results=$out/previous.txt
+    measure "$@"
+    bench=$current_bench results=$current_results
+}
+
+compare_previous()
+{
+    awk -v ours="engine=$ours" '
+        $1 == ours {
+            for (i = 1; i <= NF; i++) { split($i, pair, "="); field[pair[1]] = pair[2] }
+            row = field["label"] " | " field["workload"]
+            side = FILENAME == ARGV[1]
+            if (!runs[side, row]++ && side) rows[++count] = row
+            sum[side, row] += field["ops_per_sec"]
+        }
+        END {
+            print "| label | workload | this build | previous | ratio |\n|---|---|--:|--:|--:|"
+            for (i = 1; i <= count; i++) {
+                if (!sum[0, rows[i]]) continue
+                new = sum[1, rows[i]] / runs[1, rows[i]]
+                old = sum[0, rows[i]] / runs[0, rows[i]]
+                printf "| %s | %d | %d | %.2f |\n", rows[i], new, old, new / old
+            }
+        }' "$results" "$out/previous.txt"
+}
+
 run_all()
 {
     engines=$("$bench" --help | sed -n 's/^.*--engine=LIST.*built: //p' | tr ' ' '\n')
@@ -154,6 +185,8 @@ run_all()
     engines=$(echo "${ENGINES:-$engines}" | tr ',\n' '  ')
     trap 'interrupted=1' INT TERM
     : >"$results"
+    rm -f "$out/previous.txt" "$out/previous.md"
+    [ -z "${PREVIOUS:-}" ] || : >"$out/previous.txt"
     configurations >"$out/configurations"
     run=1
     while [ "$run" -le "$runs" ] && [ "$interrupted" -eq 0 ]; do
@@ -171,6 +204,10 @@ run_all()
                 fi
                 # shellcheck disable=SC2086
                 measure "$label" "$engine" --engine="$engine" --benchmarks="$workloads" $options
+                [ "$engine" = "$ours" ] && [ -n "${PREVIOUS:-}" ] || continue
+                # shellcheck disable=SC2086
+                measure_previous "$label" "previous $ours" --engine="$ours" \
+                    --benchmarks="$workloads" $options
             done
         done <"$out/configurations"
         run=$((run + 1))
@@ -229,6 +266,7 @@ awk -f "$here/medians.awk" "$results" >"$out/medians.txt" || failed=1
 table >"$out/peers.md" || failed=1
 awk -f "$here/chart.awk" "$results" "$out/medians.txt" >"$out/peers.svg" || failed=1
 cat "$out/peers.md"
+[ ! -s "$out/previous.txt" ] || compare_previous | tee "$out/previous.md"
 echo "written: $out/peers.md, $out/peers.svg"
 [ "$what" != docs ] || docs_write
 [ "$interrupted" -eq 0 ] || exit 130
