@@ -203,11 +203,6 @@ bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change,
     return is_added;
 }
 
-uint64_t sdb__change_buffer_added(struct pager *p)
-{
-    return p->changes.added;
-}
-
 /* ---- emptying ------------------------------------------------------------------------------- */
 
 /* Lists up to `max` pages with changes, from where the last call stopped. */
@@ -299,7 +294,10 @@ sdb_status sdb__change_buffer_drain(struct pager *p)
     set_paused(p, true);
     status = shrink_to(p, 0);
     if (status != SDB_OK) set_paused(p, false);
-    return status;
+    if (status != SDB_CORRUPT) return status;
+    return FAIL(status, "%s: a page written since the last checkpoint is corrupt: reopen the "
+                "database to rebuild it from the log, and check the disk",
+                sdb__io_path(p->options.file));
 }
 
 void sdb__change_buffer_resume(struct pager *p)

@@ -43,7 +43,4 @@ void sdb__change_buffer_resume(struct pager *p);
 /* Whether the page images that only the last checkpoint needs take too much space in the file. */
 bool sdb__change_buffer_wants_checkpoint(struct pager *p);
 
-/* The number of changes that have been accepted. */
-uint64_t sdb__change_buffer_added(struct pager *p);
-
 #endif

@@ -128,7 +128,8 @@ sdb_status sdb__btree_append_leaves(const struct btree *tree, const struct btree
     if (node_count(node_of(tree, &leaf)))
         status = sdb__btree_relieve(tree, &parent, node_count(node_of(tree, &parent)) - 1, &leaf,
                                     entries[0].key);
-    while (status == SDB_OK &&
+    /* A neighbor that took all cells but one may have room for more. */
+    while (status == SDB_OK && node_count(node_of(tree, &leaf)) != 1 &&
            plan_leaf(node_of(tree, &leaf), entries + *out_added, count - *out_added, &plan) &&
            sdb__node_room(node_of(tree, &parent)) >= separator_most(tree)) {
         status = complete_leaf(tree, &parent, &leaf, entries + *out_added, &plan);

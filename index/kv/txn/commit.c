@@ -138,7 +138,7 @@ struct validating {
     const struct snapshot *own;      /* NULL: it is a batch */
     const struct snapshot *snapshot; /* the same; NULL: nothing was committed since */
     uint64_t keys; /* of those so far, as readers that come in between ask; UINT64_MAX: all */
-    int64_t existing; /* a keyspace that has been checked, or -1 */
+    const sdb_keyspace *last; /* known to exist, which is all that a put in a batch needs */
 };
 
 /* Refuses an operation that does not fit what was committed meanwhile. */
@@ -148,9 +148,11 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     sdb_db *db = v->db;
     const struct read_set *reads = v->reads;
     const struct snapshot *snapshot = v->snapshot;
-    sdb_keyspace *keyspace = sdb__keyspace_by_id(db, op->keyspace);
+    sdb_keyspace *keyspace;
 
     if (v->keys != UINT64_MAX) v->keys |= sdb__snapshot_key(op->keyspace, op->key);
+    if (v->last && v->last->tree.id == op->keyspace && !v->own && op->code == OP_PUT) return SDB_OK;
+    v->last = keyspace = sdb__keyspace_by_id(db, op->keyspace);
     if (op->code == OP_MAKE) { /* the name may have been taken while we waited for the lock */
         const sdb_keyspace *taken = sdb_trie_get(db->names,
                                                  (sdb_slice){op->key.data, op->key.size});
@@ -187,16 +189,6 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     return SDB_OK;
 }
 
-/* The same for a large batch, where a put or a deletion needs only its keyspace to exist. */
-static sdb_status validate_batch_op(void *context, const struct kv_op *op)
-{
-    struct validating *v = context;
-
-    if (op_replaces(op->code) && op->keyspace == v->existing) return SDB_OK;
-    if (op_replaces(op->code)) v->existing = op->keyspace;
-    return validate_op(v, op);
-}
-
 /* Refuses a serializable transaction that read what was changed meanwhile. */
 static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint64_t snapshot)
 {
@@ -229,7 +221,7 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
                            uint64_t *out_keys)
 {
     struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX,
-                           -1};
+                           NULL};
 
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
     if (w->merges && (v.snapshot || !snapshot || db_is_replicated(db)))
@@ -240,7 +232,7 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     /* without a commit since a transaction began, the keyspaces that took its changes are there */
     if ((!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX) &&
         !(large && sdb__large_commit_is_undisturbed(large, snapshot)))
-        TRY(each_op(w, !snapshot && v.keys == UINT64_MAX ? validate_batch_op : validate_op, &v));
+        TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
     return db->prepared.is_active ? sdb__prepared_validate(db, w, reads, snapshot) : SDB_OK;
 }

@@ -8,6 +8,7 @@
  * log meanwhile: it makes the next segment before a commit has to wait for it, and syncs for GROUP
  * commits. Each thread runs only while it has work (kv_worker.h). Without threads, or if the system
  * refuses one, the commit that notices does it all.
+ * While commits miss the cache, the space of replaced pages counts instead of the dirty ones.
  * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
  *   the log is trimmed only after that superblock is durable.
  * Costs: see engine/pager/checkpoint.c. Not here: recovery (recover.c).

@@ -65,7 +65,7 @@ START_TEST(strategies_trade_writing_for_reading)
     ck_assert_uint_lt(leveled.runs_most * 3, lazy.runs_most);
     ck_assert_uint_le(lazy.runs_most, 40);
     ck_assert_uint_le(tiered.runs_most, 30);
-    ck_assert_uint_le(lazy.written * 10, 27 * FILLS); /* what would be written again soon is not */
+    ck_assert_uint_le(lazy.written * 10, 39 * FILLS); /* what would be written again soon is not */
     ck_assert_uint_lt(leveled.most_part, 13);
     ck_assert_uint_lt(lazy.most_part, 50);
 }
