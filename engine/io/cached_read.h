@@ -11,7 +11,7 @@
  */
 bool sdb__io_read_cached(struct io_file *file, void *memory, size_t size, uint64_t offset);
 
-/* Brings a range into the kernel's cache, if possible. `offset` is a multiple of 2 MiB. */
+/* Brings a range into the kernel's cache, if possible. It is aligned to 256 KiB. */
 void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size);
 
 #endif

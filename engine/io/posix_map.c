@@ -126,12 +126,15 @@ void sdb__io_will_map(struct io_file *file, uint64_t size)
 /* Unlike POSIX_FADV_WILLNEED, a fault gets large folios, which are faster to write to. */
 void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size)
 {
-    void *memory = file->io->backend->map == sdb__posix_map
-                       ? map_unforked(posix_fd(file), offset, size) : MAP_FAILED;
+    enum { PIECE = 256 * 1024 }; /* mapped pages count as resident memory */
 
-    if (memory == MAP_FAILED) return;
-    (void)madvise(memory, size, MADV_POPULATE_READ);
-    (void)munmap(memory, size);
+    for (size_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE) {
+        void *memory = map_unforked(posix_fd(file), offset + at, PIECE);
+
+        if (memory == MAP_FAILED) return;
+        (void)madvise(memory, PIECE, MADV_POPULATE_READ);
+        (void)munmap(memory, PIECE);
+    }
 }
 
 bool sdb__io_read_cached(struct io_file *file, void *memory, size_t size, uint64_t offset)

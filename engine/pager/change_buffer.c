@@ -6,17 +6,21 @@
  * capacity collect in a hash table. A full buffer is emptied in page order: a batch of pages is
  * read in parallel and written together, with several changes for each.
  *
+ * Changes are stored in cells of one size, in a mapping of their own. A general allocator would
+ * fragment, and would not return the memory to the cache.
+ *
  * Invariants: I1 a page is its stored image plus its buffered changes. A frame includes them, and
  *   can still be clean, so a reader never has to write.
  *   I2 changes are dropped only together with the image, under one hold of map_lock.
  *   I3 the buffer is empty at a checkpoint's cut.
  *   I4 only images written after the last cut have a capacity. Recovery does not use those, so
  *   damage to one cannot stop the replay of a change that was accepted without reading it.
- * Costs: up to 1/8 of the cache's budget, a pointer for each frame, and a byte for each page.
+ * Costs: up to 1/6 of the cache's budget, 16 bytes for each frame, and a byte for each page.
  */
 #include "engine/pager/change_buffer.h"
 
 #include <string.h>
+#include <sys/mman.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
@@ -25,23 +29,23 @@
 #include "engine/pager/readahead.h"
 
 enum {
-    CACHE_SHARE = 8,       /* the buffer takes at most 1/8 of the cache */
+    CACHE_SHARE = 6,       /* the buffer takes at most 1/6 of the cache */
     REPLACED_CACHES = 8,   /* replaced images may take this many times the cache */
     CAPACITY_UNITS = 256,  /* in a page */
-    ALLOCATION_BYTES = 16  /* the allocator's overhead */
+    BUCKETS_PER_FRAME = 4,
+    CELL_DATA = 62
 };
 
-struct page_changes {
-    struct page_changes *next;
-    uint32_t id, size;
-    uint8_t data[];
+/* A piece of a change. A bucket lists its cells in the order in which they were added. */
+struct change_cell {
+    uint32_t next, id;
+    bool is_last; /* of its change */
+    uint8_t data[CELL_DATA];
 };
 
-enum { PAGE_OVERHEAD = sizeof(struct page_changes) + ALLOCATION_BYTES };
-
-static uint64_t max_bytes(const struct pager *p)
+static uint64_t cells_for(uint64_t bytes)
 {
-    return (uint64_t)p->frame_count * p->at.page_size / CACHE_SHARE;
+    return (bytes + CELL_DATA - 1) / CELL_DATA;
 }
 
 static size_t cost_units(const struct pager *p, size_t cost)
@@ -49,45 +53,52 @@ static size_t cost_units(const struct pager *p, size_t cost)
     return (cost * CAPACITY_UNITS + p->at.page_size - 1) / p->at.page_size;
 }
 
-/* The link to a page's changes, or the null link at the end of its bucket. */
-static struct page_changes **find_locked(struct change_buffer *b, uint64_t id)
+static uint32_t *bucket_of(const struct change_buffer *b, uint64_t id)
 {
-    struct page_changes **link = &b->buckets[id % b->bucket_count];
+    return &b->buckets[id % b->bucket_count];
+}
 
-    while (*link && (*link)->id != id) link = &(*link)->next;
+/* The first link from `link` on that leads to a cell of the page, or that ends the bucket. */
+static uint32_t *find_locked(const struct change_buffer *b, uint32_t *link, uint64_t id)
+{
+    while (*link && b->cells[*link].id != id) link = &b->cells[*link].next;
     return link;
 }
 
-/* ---- what the rest of the pager reports ----------------------------------------------------- */
+/* ---- for the rest of the pager -------------------------------------------------------------- */
 
 bool sdb__change_buffer_has_locked(struct pager *p, uint64_t id)
 {
-    return p->changes.bytes && *find_locked(&p->changes, id);
-}
-
-/* The result stays valid only while the page is latched exclusively. */
-static const struct page_changes *changes_of(struct pager *p, uint64_t id)
-{
-    const struct page_changes *changes;
-
-    if (!p->changes.bytes) return NULL;
-    (void)pthread_mutex_lock(&p->map_lock);
-    changes = *find_locked(&p->changes, id);
-    (void)pthread_mutex_unlock(&p->map_lock);
-    return changes;
+    return p->changes.used_cells && *find_locked(&p->changes, bucket_of(&p->changes, id), id);
 }
 
 bool sdb__change_buffer_has(struct pager *p, uint64_t id)
 {
-    return changes_of(p, id) != NULL;
+    bool has;
+
+    if (!p->changes.used_cells) return false;
+    (void)pthread_mutex_lock(&p->map_lock);
+    has = sdb__change_buffer_has_locked(p, id);
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return has;
 }
 
 void sdb__change_buffer_apply(struct pager *p, uint64_t id, uint8_t *page)
 {
-    const struct page_changes *changes = changes_of(p, id);
-    const struct change_format *format = p->changes.format;
+    const struct change_buffer *b = &p->changes;
+    uint8_t change[CHANGE_MAX + CELL_DATA];
+    size_t size = 0;
 
-    if (changes) format->apply(page, p->at.page_size, changes->data, changes->size);
+    if (!b->used_cells) return;
+    (void)pthread_mutex_lock(&p->map_lock);
+    for (uint32_t at = b->used_cells ? *bucket_of(b, id) : 0; at; at = b->cells[at].next) {
+        if (b->cells[at].id != id) continue;
+        memcpy(change + size, b->cells[at].data, CELL_DATA);
+        size = b->cells[at].is_last ? 0 : size + CELL_DATA;
+        if (!size) atomic_load(&p->changes.format)->apply(page, p->at.page_size, change);
+    }
+    (void)pthread_mutex_unlock(&p->map_lock);
+    assert(size == 0);
 }
 
 size_t sdb__change_buffer_capacity(struct pager *p, uint8_t *page)
@@ -101,16 +112,17 @@ void sdb__change_buffer_reset_locked(struct pager *p, uint64_t id, size_t capaci
 {
     struct change_buffer *b = &p->changes;
     const size_t known = b->capacity_count;
-    struct page_changes **link, *changes;
 
     assert(capacity < p->at.page_size);
     if (!b->buckets) return;
-    link = find_locked(b, id);
-    changes = *link;
-    if (changes) {
-        *link = changes->next;
-        b->bytes -= PAGE_OVERHEAD + changes->size;
-        sdb__mem_free(p->allocator, changes);
+    for (uint32_t *link = bucket_of(b, id); *(link = find_locked(b, link, id));) {
+        const uint32_t cell = *link;
+
+        *link = b->cells[cell].next;
+        b->cells[cell].next = b->free_cell;
+        b->free_cell = cell;
+        b->used_cells--;
+        b->freed_cells++;
     }
     if (capacity && id >= known)
         ASIDE(sdb__mem_reserve(p->allocator, &b->capacities, &b->capacity_count, id + 1, 1));
@@ -123,63 +135,86 @@ void sdb__change_buffer_cut_locked(struct pager *p)
 {
     struct change_buffer *b = &p->changes;
 
-    assert(b->bytes == 0);
+    assert(b->used_cells == 0);
+    if (!b->added) sdb__change_buffer_done(p);
     if (b->capacities && !MUTANT(checkpointed_page_takes_changes))
         memset(b->capacities, 0, b->capacity_count);
-    b->peak_bytes = 0;
+    b->added = 0;
     b->replaced = 0;
     sdb__pool_measure_locked(p);
+}
+
+uint64_t sdb__change_buffer_bytes_locked(const struct pager *p)
+{
+    const struct change_buffer *b = &p->changes;
+    /* Charged ahead of its use, because the cache gives up frames only at its next miss. */
+    const uint64_t cells =
+        b->touched_cells < b->max_cells / 2 ? 2 * b->touched_cells : b->max_cells;
+
+    return cells * sizeof *b->cells + b->bucket_count * sizeof *b->buckets + b->capacity_count;
 }
 
 void sdb__change_buffer_done(struct pager *p)
 {
     struct change_buffer *b = &p->changes;
 
-    for (uint32_t i = 0; i < b->bucket_count; i++)
-        while (b->buckets[i]) sdb__change_buffer_reset_locked(p, b->buckets[i]->id, 0);
-    sdb__mem_free(p->allocator, b->buckets);
+    if (!b->buckets) return;
+    (void)munmap(b->memory.memory, b->memory.bytes);
     sdb__mem_free(p->allocator, b->capacities);
+    b->format = NULL;
+    b->buckets = NULL;
+    b->capacities = NULL;
+    b->capacity_count = b->bucket_count = b->hand = b->touched_cells = b->free_cell = 0;
 }
 
 /* ---- adding --------------------------------------------------------------------------------- */
 
-static bool accepts_locked(const struct pager *p, uint64_t id, size_t cost)
+static bool accepts_locked(const struct pager *p, uint64_t id, size_t units, uint64_t cells)
 {
     const struct change_buffer *b = &p->changes;
 
-    return !b->is_paused && id < b->capacity_count && cost_units(p, cost) <= b->capacities[id] &&
-           b->bytes + PAGE_OVERHEAD + cost <= max_bytes(p);
+    return !b->is_paused && id < b->capacity_count && units <= b->capacities[id] &&
+           b->used_cells + cells <= b->max_cells;
 }
 
-bool sdb__change_buffer_accepts(struct pager *p, uint64_t id, size_t cost)
+bool sdb__change_buffer_plan(struct pager *p, struct change_plan *plan, uint64_t id, size_t cost)
 {
+    uint8_t *planned = &plan->units[id % sizeof plan->units];
+    const size_t units = (plan->cells ? *planned : 0) + cost_units(p, cost);
     bool accepts;
 
     (void)pthread_mutex_lock(&p->map_lock);
-    accepts = accepts_locked(p, id, cost);
+    accepts = accepts_locked(p, id, units, plan->cells + cells_for(cost));
     (void)pthread_mutex_unlock(&p->map_lock);
-    return accepts;
+    if (!accepts) return false;
+    if (!plan->cells) memset(plan->units, 0, sizeof plan->units);
+    *planned = (uint8_t)units;
+    plan->cells += cells_for(cost);
+    return true;
 }
 
-static bool append_locked(struct pager *p, uint64_t id, const uint8_t *change, size_t size)
+static void append_locked(struct pager *p, uint64_t id, const uint8_t *change, size_t size)
 {
     struct change_buffer *b = &p->changes;
-    struct page_changes **link = find_locked(b, id), *changes;
-    const size_t before = *link ? (*link)->size : 0;
+    uint32_t *link = find_locked(b, bucket_of(b, id), PAGE_NONE);
 
-    ASIDE(changes = sdb__mem_resize(p->allocator, *link, sizeof *changes + before + size));
-    if (!changes) return false;
-    if (!before) *changes = (struct page_changes){.id = (uint32_t)id};
-    memcpy(changes->data + before, change, size);
-    changes->size += (uint32_t)size;
-    *link = changes;
-    b->bytes += size + (before ? 0 : PAGE_OVERHEAD);
-    b->added++;
-    if (b->bytes > b->peak_bytes) {
-        b->peak_bytes = b->bytes;
-        sdb__pool_measure_locked(p);
+    for (size_t at = 0; at < size; at += CELL_DATA) {
+        struct change_cell *cell;
+
+        if (!b->free_cell) { /* an untouched cell is all zeros */
+            b->free_cell = ++b->touched_cells;
+            sdb__pool_measure_locked(p);
+        }
+        assert(b->free_cell <= b->max_cells);
+        *link = b->free_cell;
+        cell = &b->cells[*link];
+        b->free_cell = cell->next;
+        *cell = (struct change_cell){.id = (uint32_t)id, .is_last = size - at <= CELL_DATA};
+        memcpy(cell->data, change + at, cell->is_last ? size - at : CELL_DATA);
+        link = &cell->next;
+        b->used_cells++;
     }
-    return true;
+    b->added++;
 }
 
 bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change, size_t size,
@@ -188,14 +223,15 @@ bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change,
     uint64_t word;
     bool is_added;
 
-    assert(size > 0 && size <= cost);
+    assert(size > 0 && size <= cost && cost <= CHANGE_MAX);
     if (id >= resident_word_limit(&p->at)) return false;
     word = atomic_load(word_at(p, id));
     if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) ||
         !atomic_compare_exchange_strong(word_at(p, id), &word, word | WORD_EXCLUSIVE))
         return false;
     (void)pthread_mutex_lock(&p->map_lock);
-    is_added = accepts_locked(p, id, cost) && append_locked(p, id, change, size);
+    is_added = accepts_locked(p, id, cost_units(p, cost), cells_for(size));
+    if (is_added) append_locked(p, id, change, size);
     if (is_added && !MUTANT(buffered_change_takes_no_room))
         p->changes.capacities[id] -= (uint8_t)cost_units(p, cost);
     (void)pthread_mutex_unlock(&p->map_lock);
@@ -213,10 +249,16 @@ static unsigned next_pages(struct pager *p, uint64_t *ids, unsigned max)
 
     (void)pthread_mutex_lock(&p->map_lock);
     for (uint32_t steps = 0; steps < b->bucket_count && count < max; steps++) {
-        const struct page_changes *changes = b->buckets[b->hand];
+        const unsigned first = count;
+        uint32_t at = b->buckets[b->hand];
 
-        for (; changes && count < max; changes = changes->next) ids[count++] = changes->id;
-        if (!changes) b->hand = (b->hand + 1) % b->bucket_count;
+        for (; at && count < max; at = b->cells[at].next) {
+            unsigned i = first;
+
+            while (i < count && ids[i] != b->cells[at].id) i++;
+            if (i == count) ids[count++] = b->cells[at].id;
+        }
+        b->hand = (b->hand + 1) % b->bucket_count;
     }
     (void)pthread_mutex_unlock(&p->map_lock);
     return count;
@@ -246,54 +288,56 @@ static sdb_status write_batch(struct pager *p, struct readahead *ahead)
     return status;
 }
 
-static sdb_status shrink_to(struct pager *p, uint64_t bytes)
+/* Writes pages until freed_cells reaches `goal`. What other threads add cannot prolong that. */
+static sdb_status write_until(struct pager *p, uint64_t goal)
 {
     struct readahead ahead = {.pager = p};
     sdb_status status = SDB_OK;
 
-    while (status == SDB_OK && p->changes.bytes > bytes) status = write_batch(p, &ahead);
+    while (status == SDB_OK && p->changes.freed_cells < goal) status = write_batch(p, &ahead);
     sdb__readahead_done(&ahead);
     return status;
 }
 
-static void enable(struct pager *p, const struct change_format *format)
+static void enable_locked(struct pager *p, const struct change_format *format)
 {
     struct change_buffer *b = &p->changes;
-    const uint32_t count = p->frame_count;
+    const uint32_t frames = p->frame_count, buckets = frames * BUCKETS_PER_FRAME;
+    const size_t cells = (size_t)frames * p->at.page_size / CACHE_SHARE / sizeof *b->cells;
 
-    (void)pthread_mutex_lock(&p->map_lock);
-    if (!b->buckets) {
-        ASIDE(b->buckets = sdb__mem_zalloc(p->allocator, count, sizeof(struct page_changes *)));
-        b->bucket_count = b->buckets ? count : 0;
-        b->format = b->buckets ? format : NULL;
-    }
-    (void)pthread_mutex_unlock(&p->map_lock);
+    if (!sdb__pool_map(&b->memory, cells * sizeof *b->cells + buckets * sizeof *b->buckets)) return;
+    b->cells = (void *)b->memory.memory;
+    b->max_cells = (uint32_t)cells - 1;
+    b->buckets = (void *)(b->cells + cells);
+    b->bucket_count = buckets;
+    b->format = format;
 }
 
 void sdb__change_buffer_prepare(struct pager *p, const struct change_format *format, uint64_t bytes)
 {
-    const uint64_t max = max_bytes(p), wanted = 2 * bytes + p->at.page_size;
-    const uint64_t goal = max - (wanted < max / 2 ? wanted : max / 2);
+    struct change_buffer *b = &p->changes;
+    uint64_t cells = 2 * cells_for(bytes + CHANGE_MAX), goal = 0; /* cells are partly empty */
 
-    if (!p->changes.format && atomic_load_explicit(&p->evicted, memory_order_relaxed))
-        enable(p, format);
-    if (p->changes.bytes > goal) ASIDE(shrink_to(p, goal));
-}
-
-static void set_paused(struct pager *p, bool is_paused)
-{
     (void)pthread_mutex_lock(&p->map_lock);
-    p->changes.is_paused = is_paused;
+    if (!b->buckets && p->evicted) enable_locked(p, format);
+    if (cells > b->max_cells / 2) cells = b->max_cells / 2;
+    if (b->used_cells + cells > b->max_cells)
+        goal = b->freed_cells + b->used_cells + cells - b->max_cells;
     (void)pthread_mutex_unlock(&p->map_lock);
+    if (goal) ASIDE(write_until(p, goal));
 }
 
 sdb_status sdb__change_buffer_drain(struct pager *p)
 {
     sdb_status status;
+    uint64_t goal;
 
-    set_paused(p, true);
-    status = shrink_to(p, 0);
-    if (status != SDB_OK) set_paused(p, false);
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->changes.is_paused = true;
+    goal = p->changes.freed_cells + p->changes.used_cells;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    status = write_until(p, goal);
+    if (status != SDB_OK) sdb__change_buffer_resume(p);
     if (status != SDB_CORRUPT) return status;
     return FAIL(status, "%s: a page written since the last checkpoint is corrupt: reopen the "
                 "database to rebuild it from the log, and check the disk",
@@ -302,7 +346,9 @@ sdb_status sdb__change_buffer_drain(struct pager *p)
 
 void sdb__change_buffer_resume(struct pager *p)
 {
-    set_paused(p, false);
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->changes.is_paused = false;
+    (void)pthread_mutex_unlock(&p->map_lock);
 }
 
 bool sdb__change_buffer_wants_checkpoint(struct pager *p)

@@ -12,24 +12,31 @@
 
 #include "engine/pager/pager.h"
 
+enum { CHANGE_MAX = 2304 }; /* bytes */
+
 struct change_format {
     /* The total cost of changes that the page is certain to have room for. */
     size_t (*capacity)(uint8_t *page, uint32_t page_size);
-    /* Applies concatenated changes in order. */
-    void (*apply)(uint8_t *page, uint32_t page_size, const uint8_t *changes, size_t size);
+    void (*apply)(uint8_t *page, uint32_t page_size, const uint8_t *change);
 };
 
 /*
- * Turns the buffer on, and writes buffered pages until `bytes` more fit. The caller holds no latch.
- * After a failure the buffer only accepts less.
+ * Turns the buffer on, and makes room for changes of about `bytes`, up to half of the buffer, by
+ * writing pages. The caller holds no latch. After a failure the buffer only accepts less.
  */
 void sdb__change_buffer_prepare(struct pager *p, const struct change_format *format,
                                 uint64_t bytes);
 
-/* Whether a change of this cost would now be accepted for a page that is not cached. */
-bool sdb__change_buffer_accepts(struct pager *p, uint64_t id, size_t cost);
+/* Changes that are expected to be added. It is empty while `cells` is 0, whatever the rest is. */
+struct change_plan {
+    uint64_t cells;
+    uint8_t units[2048]; /* capacity taken, by page id modulo this size */
+};
 
-/* Copies a change of `size` <= `cost` bytes. False: the caller must change the page itself. */
+/* Adds a change to the plan, if the buffer would now accept it after the plan's others. */
+bool sdb__change_buffer_plan(struct pager *p, struct change_plan *plan, uint64_t id, size_t cost);
+
+/* Copies a change; `size` <= `cost` <= CHANGE_MAX. False: the caller must change the page. */
 bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change, size_t size,
                             size_t cost);
 

@@ -11,7 +11,7 @@
  *   anybody else before the next checkpoint is durable, whatever becomes of the page. I4 after a
  *   write that failed the frame is dirty before it may leave: nothing but the checkpoint is lost.
  * Costs: a copy of each page, a batch of them in memory.
- * Not here: evictions, which write frames that nobody uses, in place (pool.c); what a writer does
+ * Not here: evictions, which write frames that nobody uses (pool.c); what a writer does
  *   who comes before the checkpoint (latch.c).
  */
 #include "engine/pager/pool.h"
@@ -32,6 +32,7 @@ static sdb_status enter(struct pager *p, uint64_t id, struct frame *frame, struc
 
     (void)pthread_mutex_lock(&p->map_lock);
     *out_entered = atomic_load_explicit(&frame->dirty, memory_order_relaxed);
+    assert(!*out_entered || !sdb__change_buffer_has_locked(p, id));
     if (*out_entered) status = sdb__map_set(&p->map, id, entry, epoch, false);
     if (status != SDB_OK) *out_entered = false;
     if (*out_entered) {

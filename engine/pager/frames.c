@@ -35,7 +35,7 @@ static size_t round_up(size_t bytes, size_t unit)
     return (bytes + unit - 1) / unit * unit;
 }
 
-static bool map_chunk(struct mapping *mapping, size_t bytes)
+bool sdb__pool_map(struct mapping *mapping, size_t bytes)
 {
     void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -60,7 +60,7 @@ sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit)
         const unsigned chunk = chunk_of(first, FIRST_WORDS);
         struct mapping *mapping = &p->word_maps[chunk];
 
-        if (!map_chunk(mapping, (size_t)(chunk_end(chunk) - first) * sizeof(uint64_t)))
+        if (!sdb__pool_map(mapping, (size_t)(chunk_end(chunk) - first) * sizeof(uint64_t)))
             return FAIL(SDB_NOMEM, "%s: %llu pages need more address space than this process has",
                         sdb__io_path(p->options.file), (unsigned long long)limit);
         p->at.words[chunk] = (uintptr_t)mapping->memory - (uintptr_t)first * sizeof(uint64_t);
@@ -108,7 +108,8 @@ static bool map_frames(struct pager *p, uint32_t first)
     uint8_t *memory;
 
     head = round_up(head < APRON_BEFORE ? APRON_BEFORE : head, (size_t)sysconf(_SC_PAGESIZE));
-    if (!map_chunk(&p->frame_maps[chunk], head + (huge ? HUGE_PAGE : 0) + page_bytes + APRON_AFTER))
+    if (!sdb__pool_map(&p->frame_maps[chunk],
+                       head + (huge ? HUGE_PAGE : 0) + page_bytes + APRON_AFTER))
         return false;
     memory = p->frame_maps[chunk].memory;
     head = round_up((uintptr_t)memory + head, alignment) - (uintptr_t)memory;

@@ -233,7 +233,8 @@ sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count
     assert(count <= POOL_BATCH);
     if (count == 0) return SDB_OK;
     TRY(sdb__pool_queue_get(p, &queue));
-    if (count > 2) ASIDE(room = sdb__pool_room_get(p)); /* to write neighbors together */
+    /* Writing neighbors together needs a copy, which pays where each write waits for the disk. */
+    if (count > 2 && sdb__io_is_direct(p->options.file)) ASIDE(room = sdb__pool_room_get(p));
     joins = room != NULL;
     do {
         status = place_page(p, frame_data(p, frames[taken]), &room, (unsigned)taken, &pages[taken],

@@ -48,13 +48,17 @@ struct counters {
 /* change_buffer.c. All of it changes under map_lock. */
 struct change_buffer {
     const struct change_format *_Atomic format; /* NULL: the buffer is off */
-    struct page_changes **buckets;
+    struct mapping memory;       /* the cells, then the buckets */
+    struct change_cell *cells;   /* number 0 means none */
+    uint32_t *buckets;
     uint32_t bucket_count, hand; /* `hand` is the bucket to be written next */
-    uint8_t *capacities;         /* by page id: what is left, in 256ths of a page */
+    uint32_t max_cells, touched_cells, free_cell;
+    _Atomic uint32_t used_cells;
+    _Atomic uint64_t freed_cells; /* ever */
+    uint8_t *capacities;          /* by page id: what is left, in 256ths of a page */
     size_t capacity_count;
-    _Atomic uint64_t bytes, added;
+    uint64_t added;            /* changes since the last cut */
     _Atomic uint64_t replaced; /* stored images that only the last checkpoint needs */
-    uint64_t peak_bytes;       /* since the last cut; the cache's budget pays for it */
     bool is_paused;
 };
 
@@ -233,6 +237,7 @@ size_t sdb__change_buffer_capacity(struct pager *p, uint8_t *page);
 /* Drops the changes of a latched page whose stored image has been replaced or freed. */
 void sdb__change_buffer_reset_locked(struct pager *p, uint64_t id, size_t capacity);
 void sdb__change_buffer_cut_locked(struct pager *p);
+uint64_t sdb__change_buffer_bytes_locked(const struct pager *p);
 void sdb__change_buffer_done(struct pager *p);
 
 /* ---- copies.c: pages written from copies, while their frames are free to change ------------- */
@@ -292,6 +297,8 @@ void sdb__pool_release_shared(struct pager *p, uint64_t id);
 
 /* ---- frames.c ------------------------------------------------------------------------------- */
 
+/* Maps zeroed memory, which takes space only once it is touched. */
+bool sdb__pool_map(struct mapping *mapping, size_t bytes);
 /* Maps the first frames; and unmaps all frames and state words, also after a failure. */
 SDB_MUST_USE sdb_status sdb__pool_init(struct pager *p);
 void sdb__pool_done(struct pager *p);

@@ -11,7 +11,6 @@
 #include <assert.h>
 
 #include "engine/base/mutant.h"
-#include "engine/pager/change_buffer.h"
 #include "index/btree/btree_inner.h"
 
 enum { PUT_HEADER = 4 };
@@ -28,52 +27,50 @@ static size_t leaf_capacity(uint8_t *page, uint32_t page_size)
         (void)node_take_expiry(&kind, &payload);
         if (kind == NODE_EXTENT && !MUTANT(buffered_put_replaces_extent)) return 0;
     }
-    return sdb__node_room(leaf);
+    /* Only the contiguous room: compacting a page would take too much of a reader's stack. */
+    return get_u32(page + 4) - NODE_HEADER - (size_t)node_count(leaf) * NODE_SLOT;
 }
 
-static void apply_puts(uint8_t *page, uint32_t page_size, const uint8_t *puts, size_t size)
+static void apply_put(uint8_t *page, uint32_t page_size, const uint8_t *put)
 {
     const struct node leaf = {page, page_size};
+    const struct bytes key = {put + PUT_HEADER, get_u16(put)};
+    const struct bytes value = {key.data + key.size, get_u16(put + 2)};
+    bool found;
+    const unsigned slot = sdb__node_search(leaf, key, &found);
 
-    for (const uint8_t *at = puts; at < puts + size;) {
-        const struct bytes key = {at + PUT_HEADER, get_u16(at)};
-        const struct bytes value = {key.data + key.size, get_u16(at + 2)};
-        bool found;
-        const unsigned slot = sdb__node_search(leaf, key, &found);
-
-        assert(node_level(leaf) == 0 && sdb__btree_holds(leaf, key, false));
-        if (found)
-            sdb__node_replace(leaf, slot, NODE_INLINE, value);
-        else
-            sdb__node_insert(leaf, slot, key, NODE_INLINE, value);
-        at = value.data + value.size;
-    }
+    assert(node_level(leaf) == 0 && sdb__btree_holds(leaf, key, false));
+    if (found)
+        sdb__node_replace(leaf, slot, NODE_INLINE, value);
+    else
+        sdb__node_insert(leaf, slot, key, NODE_INLINE, value);
 }
 
 void sdb__btree_prepare_buffer(struct pager *pager, uint64_t bytes)
 {
-    static const struct change_format format = {leaf_capacity, apply_puts};
+    static const struct change_format format = {leaf_capacity, apply_put};
 
     sdb__change_buffer_prepare(pager, &format, bytes);
 }
 
-/* The most that a put can take in its leaf, or 0 if it does not fit into one cell. */
+/* The most that a put can take in its leaf, or 0 if it is too large to be buffered. */
 static size_t put_cost(const struct pager *pager, struct bytes key, struct bytes value)
 {
     const uint32_t page_size = sdb__pager_page_size(pager);
+    const size_t cost = NODE_SLOT + key.size + NODE_VALUE_HEAD + value.size;
 
-    if (key.size > btree_key_most(page_size) ||
+    if (cost > CHANGE_MAX || key.size > btree_key_most(page_size) ||
         !sdb__btree_is_inline(page_size, key.size, value.size))
         return 0;
-    return NODE_SLOT + key.size + NODE_VALUE_HEAD + value.size;
+    return cost;
 }
 
-bool sdb__btree_would_buffer(struct pager *pager, uint64_t missing, struct bytes key,
-                             struct bytes value)
+bool sdb__btree_would_buffer(struct pager *pager, struct change_plan *plan, uint64_t missing,
+                             struct bytes key, struct bytes value)
 {
     const size_t cost = put_cost(pager, key, value);
 
-    return cost && sdb__change_buffer_accepts(pager, missing, cost);
+    return cost && sdb__change_buffer_plan(pager, plan, missing, cost);
 }
 
 bool sdb__btree_put_buffered(const struct btree *tree, struct bytes key, struct bytes value,
@@ -81,7 +78,7 @@ bool sdb__btree_put_buffered(const struct btree *tree, struct bytes key, struct 
 {
     const size_t cost = put_cost(tree->pager, key, value);
     const size_t size = PUT_HEADER + key.size + value.size;
-    uint8_t put[PUT_HEADER + PAGE_SIZE_MOST / 4];
+    uint8_t put[CHANGE_MAX];
     uint64_t missing;
 
     if (!cost || (run->tree == tree && sdb__btree_holds(node_of(tree, &run->leaf), key, false)))

@@ -7,14 +7,15 @@
 #ifndef SDB_INDEX_BTREE_BTREE_BUFFERED_H
 #define SDB_INDEX_BTREE_BTREE_BUFFERED_H
 
+#include "engine/pager/change_buffer.h"
 #include "index/btree/btree.h"
 
 /* Makes room for puts of this many bytes. It may wait for the disk; the caller holds no latch. */
 void sdb__btree_prepare_buffer(struct pager *pager, uint64_t bytes);
 
-/* Whether a put would now be buffered. `missing` is what sdb__btree_missing returned for it. */
-bool sdb__btree_would_buffer(struct pager *pager, uint64_t missing, struct bytes key,
-                             struct bytes value);
+/* sdb__change_buffer_plan for a put. `missing` is what sdb__btree_missing returned for it. */
+bool sdb__btree_would_buffer(struct pager *pager, struct change_plan *plan, uint64_t missing,
+                             struct bytes key, struct bytes value);
 
 /*
  * Buffers a put, or returns false and leaves the tree unchanged. It may end the run. No other

@@ -60,7 +60,9 @@ static uint64_t find_missing(struct bringing *b, const struct kv_op *op)
 static bool bring(struct bringing *b, const struct write_set *w)
 {
     unsigned before = b->brought;
+    struct change_plan plan;
 
+    plan.cells = 0;
     for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next) {
         const uint8_t *at = chunk->data, *end = at + chunk->used;
         struct kv_op op;
@@ -70,7 +72,7 @@ static bool bring(struct bringing *b, const struct write_set *w)
 
             if (id == PAGE_NONE) continue;
             sdb__commit_has_read(b->db, 1);
-            if (sdb__writes_will_buffer(b->keyspace, w, &op, id)) continue;
+            if (sdb__writes_will_buffer(b->keyspace, w, &op, id, &plan)) continue;
             b->ids[b->count++] = id;
             if (b->count == b->most) land(b);
             if (b->brought >= BROUGHT_MOST) return false;

@@ -584,6 +584,7 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
     bool is_large;
 
     TRY(sdb__txn_may_change(txn, keyspace, key, value));
+    /* The first test only saves the call, for entries that fit with any page size. */
     is_large = key.size + value.size + OP_TIMED_HEAD > PAGE_SIZE_LEAST / 4 &&
                !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
     if (atomic_load_explicit(&keyspace->edit_stamps, memory_order_relaxed))

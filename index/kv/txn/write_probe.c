@@ -26,12 +26,13 @@ struct write_probe {
     const struct write_set *writes;
     const sdb_keyspace *keyspace;
     const struct kv_op *op;
+    struct change_plan *plan;
     unsigned hits; /* operations since the last read */
     uint64_t read_bytes;
 };
 
 bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_set *writes,
-                             const struct kv_op *op, uint64_t missing)
+                             const struct kv_op *op, uint64_t missing, struct change_plan *plan)
 {
     sdb_db *db = keyspace->db;
     const uint64_t own_snapshots = writes->indexed;
@@ -40,7 +41,7 @@ bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_se
 
     return db->looking && !keeps_versions && op->code == OP_PUT && !op->time && !keyspace->lsm &&
            !sdb__no_wait_of(db->pager) &&
-           sdb__btree_would_buffer(db->pager, missing, op->key, op->value);
+           sdb__btree_would_buffer(db->pager, plan, missing, op->key, op->value);
 }
 
 static sdb_status probe_key(struct write_probe *probe, const struct btree *tree, struct bytes key)
@@ -49,7 +50,8 @@ static sdb_status probe_key(struct write_probe *probe, const struct btree *tree,
         const uint64_t missing = sdb__btree_missing(tree, key, false);
 
         if (missing == PAGE_NONE ||
-            sdb__writes_will_buffer(probe->keyspace, probe->writes, probe->op, missing))
+            sdb__writes_will_buffer(probe->keyspace, probe->writes, probe->op, missing,
+                                    probe->plan))
             return SDB_OK;
     }
     probe->hits = 0;
@@ -92,8 +94,10 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
 
 sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 {
-    struct write_probe probe = {.db = db, .writes = writes};
+    struct change_plan plan;
+    struct write_probe probe = {.db = db, .writes = writes, .plan = &plan};
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
+    plan.cells = 0;
     return sdb__commit_each_op(writes, probe_op, &probe);
 }

@@ -28,6 +28,7 @@
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
+enum { LOG_CACHES = 4 };   /* times the cache: the log of commits that would miss it in a replay */
 enum { KEEPER_STACK_BYTES = 512 * 1024 };
 
 /* Whether a snapshot may be made, or dropped. */
@@ -258,7 +259,8 @@ static bool is_due(sdb_db *db)
     if (db->host && sdb__share_wants_checkpoint(db, bytes)) return true;
     /* Commits that miss the cache keep it dirty, and each checkpoint resets the change buffer. */
     if (atomic_load_explicit(&db->looking, memory_order_relaxed))
-        return sdb__change_buffer_wants_checkpoint(db->pager);
+        return bytes / LOG_CACHES > db->options.cache_bytes ||
+               sdb__change_buffer_wants_checkpoint(db->pager);
     return sdb__pager_wants_checkpoint(db->pager);
 }
 

@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 
 enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024, CHUNK_SLACK = 8 };
+enum { CHUNK_SHARE = 64 }; /* of the memory limit, which is checked only when a chunk is full */
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed)
 {
@@ -94,8 +95,9 @@ void sdb__writes_empty(struct write_set *w)
 /* Chooses the chunk for the next transaction, which is likely to be as large as this one. */
 static void keep_fitting_chunk(struct write_set *w)
 {
-    const bool fits = !w->spill && w->last->capacity <= CHUNK_MOST &&
-                      w->last->capacity / CHUNK_SLACK <= w->bytes;
+    const bool fits = !w->spill && w->last->capacity < CHUNK_MOST &&
+                      w->last->capacity / CHUNK_SLACK <= w->bytes &&
+                      (!w->pager || w->last->capacity <= w->limit_bytes / CHUNK_SHARE);
     struct write_chunk **link = &w->first;
 
     if (fits) {

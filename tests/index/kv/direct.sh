@@ -17,7 +17,8 @@ again()
     done
 }
 
-again "a simulated disk" index/kv/test_kv_faults index/kv/test_packing crash/crash_explorer
+again "a simulated disk" index/kv/test_kv_faults index/kv/test_packing crash/crash_explorer \
+    index/kv/test_change_buffer
 if dd if=/dev/zero of="$work/probe" bs=4096 count=1 oflag=direct 2>/dev/null; then
     again "a real one" index/kv/test_kv_threads crash/kill9
 else

@@ -104,7 +104,7 @@ static void load(sdb_compression compression)
     OK(sdb_keyspace_make(db, "a", &settings, &keyspace));
     for (unsigned i = 0; i < KEYS; i++) MUST(put_entry(NULL, i * STRIDE % KEYS, new_entry(SMALL)));
     overwrite(1000);
-    ck_assert_uint_gt(db->pager->changes.bytes, 0);
+    ck_assert_uint_gt(db->pager->changes.used_cells, 0);
 }
 
 static void choose_options(void)
@@ -143,7 +143,7 @@ START_TEST(several_puts_share_one_read_and_write)
     after = kv_stats(db);
     ck_assert_uint_lt(after.page_misses - before.page_misses, 2500); /* unbuffered: over 3,000 */
     ck_assert_uint_lt(after.pages_written - before.pages_written, 2500);
-    ck_assert_uint_le(db->pager->changes.peak_bytes, options.cache_bytes / 8);
+    ck_assert_uint_le(sdb__change_buffer_bytes_locked(db->pager), options.cache_bytes / 5);
     finish();
 }
 END_TEST
@@ -192,12 +192,16 @@ static void random_step(void)
 START_TEST(random_work_matches_the_model)
 {
     const unsigned steps = suite_counts(4000, 12000, 400000);
-    uint64_t added;
+    unsigned buffering = 0;
 
     begin(_i ? SDB_COMPRESSION_LZ4 : SDB_COMPRESSION_NONE);
-    added = db->pager->changes.added;
-    for (unsigned i = 0; i < steps; i++) random_step();
-    ck_assert_uint_gt(db->pager->changes.added - added, steps / 8);
+    for (unsigned i = 0; i < steps; i++) {
+        const uint64_t before = db->pager->changes.added;
+
+        random_step();
+        buffering += db->pager->changes.added > before;
+    }
+    ck_assert_uint_gt(buffering, steps / 8);
     finish();
 }
 END_TEST
@@ -236,7 +240,7 @@ START_TEST(power_failure_loses_no_durable_put)
         unsigned n;
 
         overwrite(600);
-        ck_assert_uint_gt(db->pager->changes.bytes, 0);
+        ck_assert_uint_gt(db->pager->changes.used_cells, 0);
         sdb__sim_power_off_at(disk, sdb__sim_steps(disk) + 1 + below(200));
         if (round % 2) (void)!sdb_checkpoint(db);
         do {
@@ -257,9 +261,10 @@ END_TEST
 START_TEST(full_disk_keeps_buffered_puts_readable)
 {
     begin(SDB_COMPRESSION_NONE);
-    sdb__sim_set_faults(disk, &(struct sim_faults){.fail_full_at = 1});
-    IS(sdb_checkpoint(db), SDB_FULL);
     sdb__sim_set_faults(disk, &(struct sim_faults){.full = 65535});
+    sdb__pager_place(db->pager, PAGER_PLACE_LAST); /* each write grows the file */
+    IS(sdb_checkpoint(db), SDB_FULL);
+    ck_assert_uint_gt(db->pager->changes.used_cells, 0);
     expect_model();
     sdb__sim_set_faults(disk, &(struct sim_faults){0});
     overwrite(500);
@@ -287,6 +292,28 @@ START_TEST(reopening_repairs_damage_under_buffered_puts)
     overwrite(300);
     ck_assert_uint_gt(damage_buffered_pages(), 0);
     SAYS(sdb_checkpoint(db), SDB_CORRUPT, "reopen");
+    IS(sdb_close(db), SDB_CORRUPT);
+    db = kv_open(disk, &options);
+    keyspace = kv_keyspace(db, "a");
+    finish();
+}
+END_TEST
+
+START_TEST(commit_that_overflows_a_damaged_leaf_is_refused)
+{
+    unsigned n = 0;
+    struct entry before;
+    sdb_txn *txn;
+
+    begin(SDB_COMPRESSION_NONE);
+    ck_assert_uint_gt(damage_buffered_pages(), 0);
+    while (has_entry(n, model[n])) n++;
+    before = model[n];
+    txn = kv_begin(db, SDB_TXN_BATCH);
+    for (unsigned i = 0; i < 300; i++) MUST(put_entry(txn, n, new_entry(1)));
+    IS(sdb_txn_commit(txn), SDB_CORRUPT);
+    model[n] = before;
+    kv_put_text(kv_keyspace(db, "other"), "still", "usable");
     IS(sdb_close(db), SDB_CORRUPT);
     db = kv_open(disk, &options);
     keyspace = kv_keyspace(db, "a");
@@ -347,6 +374,7 @@ int main(void)
         tcase_add_test(cases, dropped_keyspace_leaves_nothing_for_reused_pages);
         tcase_add_test(cases, power_failure_loses_no_durable_put);
         tcase_add_test(cases, full_disk_keeps_buffered_puts_readable);
+        tcase_add_test(cases, commit_that_overflows_a_damaged_leaf_is_refused);
         tcase_add_test(cases, reopening_repairs_damage_under_buffered_puts);
     }
     tcase_add_test(cases, threads_read_their_puts_during_checkpoints);
