@@ -280,7 +280,8 @@ sdb_status sdb__collector_begin(struct backup_collector *c, enum backup_kind kin
     const bool is_first = kind == BACKUP_FULL || !c->cut.time_ms;
 
     assert(kind == BACKUP_FULL || kind == BACKUP_INCREMENT);
-    c->answer.data.allocator = c->payload.allocator = sdb__db_allocator(c->db);
+    if (!c->payload.allocator) c->payload.allocator = sdb__db_allocator(c->db);
+    c->answer.data.allocator = c->payload.allocator;
     while (!c->id) c->id = sdb__random_seed();
     c->writer = (struct backup_writer){0};
     c->phase = COLLECT_START;

@@ -101,6 +101,7 @@ static void archive_bank(bank_step_fn *step, void *bank)
     archive.step = step;
     archive.bank = bank;
     archive.collector = (struct backup_collector){.ask = ask_simulation, .pause = pause_simulation};
+    archive.collector.payload.allocator = &sdb__mem_default; /* a database's ends with a crash */
     for (bool is_chaos = true; is_chaos && archive.count < MAX_STREAMS;) {
         is_chaos = step_simulation();
         if (collect_stream(archive.count ? BACKUP_INCREMENT : BACKUP_FULL) == SDB_CONFLICT &&
