@@ -20,9 +20,10 @@ size_t sdb__percent_encode(const void *data, size_t size, const char *kept, char
 
 bool sdb__percent_decode(const char *text, size_t size, bool is_form, char *out, size_t *out_size)
 {
-    size_t count = 0;
+    size_t count = size && !is_form && !memchr(text, '%', size) ? size : 0;
 
-    for (size_t at = 0; at < size;) {
+    if (count) memmove(out, text, count);
+    for (size_t at = count; at < size;) {
         const int byte = percent_next(text, size, &at, is_form);
 
         if (byte < 0) return false;

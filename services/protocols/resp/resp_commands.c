@@ -28,7 +28,7 @@ static size_t first_slot(sdb_slice name)
     const uint8_t *bytes = name.data;
     size_t hash = 0;
 
-    for (size_t i = 0; i < name.size; i++) hash = hash * 31 + (size_t)ascii_to_lower(bytes[i]);
+    for (size_t i = 0; i < name.size; i++) hash = hash * 31 + (bytes[i] | 0x20U); /* any case */
     return hash % RESP_COMMAND_SLOTS;
 }
 

@@ -43,7 +43,7 @@ static sdb_status too_large(size_t max_size)
     return FAIL(SDB_LIMIT, "request is larger than the limit of %zu bytes", max_size);
 }
 
-static sdb_status add_arg(struct resp_request *request, const void *data, size_t size)
+static inline sdb_status add_arg(struct resp_request *request, const void *data, size_t size)
 {
     if (sdb__mem_reserve(request->allocator, &request->args, &request->capacity,
                          request->count + 1, sizeof *request->args) != SDB_OK)
@@ -53,11 +53,12 @@ static sdb_status add_arg(struct resp_request *request, const void *data, size_t
 }
 
 /* Reads the digits and the CRLF that follow a type byte. */
-static sdb_status read_length(struct input *in, const char *what, size_t *out_length)
+static inline sdb_status read_length(struct input *in, const char *what, size_t *out_length)
 {
     size_t start = in->at + 1, at = start, length = 0;
+    const size_t end = start + LENGTH_DIGITS_MAX < in->size ? start + LENGTH_DIGITS_MAX : in->size;
 
-    while (at < in->size && at - start < LENGTH_DIGITS_MAX && ascii_is_digit(in->data[at]))
+    while (at < end && ascii_is_digit(in->data[at]))
         length = length * 10 + (size_t)(in->data[at++] - '0');
     if (at == in->size) return SDB_END;
     if (at == start || in->data[at] != '\r') return FAIL(SDB_INVALID, "invalid %s length", what);
@@ -68,7 +69,7 @@ static sdb_status read_length(struct input *in, const char *what, size_t *out_le
     return SDB_OK;
 }
 
-static sdb_status read_bulk(struct input *in, sdb_slice *out_bulk)
+static inline sdb_status read_bulk(struct input *in, sdb_slice *out_bulk)
 {
     size_t length;
 

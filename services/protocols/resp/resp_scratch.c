@@ -26,6 +26,7 @@ void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
                                 &service->name,        &service->bound, &service->messages,
                                 &service->split_bound, &service->held_key};
 
+#pragma GCC unroll 8 /* it runs after each request */
     for (size_t i = 0; i < sizeof buffers / sizeof(struct buffer *); i++)
         if (buffers[i]->capacity > max_size)
             sdb__buffer_done(service->server->allocator, buffers[i]);

@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/read/keyspace_lookup.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_rank_cache.h"
 #include "services/protocols/resp/resp_stream.h"
@@ -37,6 +38,7 @@ static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, boo
     call->keyspaces[part] = NULL;
     TRY(sdb__keyspace_check_local(server, call->space));
     if (creates) return sdb__resp_create_keyspace(call, name);
+    if (part == RESP_PRIVATE) return sdb__keyspace_lookup(server->db, name, &call->keyspaces[part]);
     return sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &call->keyspaces[part]);
 }
 
@@ -65,8 +67,7 @@ sdb_status sdb__resp_open_to_write(struct resp_call *call, enum resp_part part,
 sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspace **out_keyspace)
 {
     sdb_server *server = call->service->server;
-    const sdb_status status =
-        sdb_keyspace_open(server->db, RESP_SHARED_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
+    const sdb_status status = sdb__keyspace_lookup(server->db, RESP_SHARED_KEYSPACE, out_keyspace);
 
     if (status == SDB_OK)
         return call->txn ? SDB_OK : sdb_txn_begin(server->db, call->txn_flags, &call->txn);

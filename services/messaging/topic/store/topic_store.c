@@ -5,6 +5,7 @@
 #include "engine/base/ascii.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/read/keyspace_lookup.h"
 #include "index/model/model_transact.h"
 
 sdb_status sdb__topic_store_open(sdb_db *db, sdb_txn *txn, struct topic_store *out_store)
@@ -14,7 +15,7 @@ sdb_status sdb__topic_store_open(sdb_db *db, sdb_txn *txn, struct topic_store *o
     sdb_status status;
 
     *out_store = (struct topic_store){txn, NULL, db->allocator, 0};
-    status = sdb_keyspace_open(db, TOPIC_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &out_store->keyspace);
+    status = sdb__keyspace_lookup(db, TOPIC_KEYSPACE, &out_store->keyspace);
     if (status != SDB_OK) return topic_errors_only(status);
     out_store->now_ms = sdb__db_now_ms(db);
     TRY(sdb__model_open(out_store->keyspace, &type, &model));
