@@ -18,7 +18,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/io/cached_read.h"
 #include "engine/pager/no_wait.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
@@ -57,7 +56,7 @@ static sdb_status unpack(struct pager *p, const struct fetch *f, const char **ou
 }
 
 /* What was read is made the page, or it is said why not. */
-static sdb_status judge(struct pager *p, const struct fetch *f)
+sdb_status sdb__fetch_verify(struct pager *p, const struct fetch *f)
 {
     const uint8_t *data = f->op.memory;
     const char *wrong = NULL;
@@ -87,29 +86,19 @@ static sdb_status judge(struct pager *p, const struct fetch *f)
     return SDB_OK;
 }
 
-static sdb_status read_cached_page(struct pager *p, struct fetch *f, struct no_wait *no_wait)
-{
-    const unsigned count = no_wait->page_count;
-
-    if (sdb__io_read_cached(f->op.file, f->op.memory, f->op.size, f->op.offset)) return judge(p, f);
-    if (count < NO_WAIT_PAGES && (!count || no_wait->pages[count - 1] != f->id))
-        no_wait->pages[no_wait->page_count++] = f->id;
-    return sdb__no_wait_refuse(no_wait);
-}
-
 /* Reads a page, waits for it, and judges it. */
-static sdb_status read_page(struct pager *p, struct fetch *f, uint8_t *room)
+sdb_status sdb__fetch_read(struct pager *p, struct fetch *f, uint8_t *room)
 {
     struct no_wait *no_wait = sdb__no_wait_of(p);
     struct io_queue *queue;
     sdb_status status;
 
     describe(p, f, room);
-    if (no_wait) return read_cached_page(p, f, no_wait);
+    if (no_wait) return no_wait->reader->read_page(no_wait, f);
     TRY(sdb__pool_queue_get(p, &queue));
     status = sdb__io_read(queue, f->op.file, room, f->op.size, f->op.offset);
     sdb__pool_queue_put(p, queue);
-    return status == SDB_OK ? judge(p, f) : status;
+    return status == SDB_OK ? sdb__fetch_verify(p, f) : status;
 }
 
 static void publish(struct pager *p, const struct fetch *f, uint64_t latch)
@@ -136,7 +125,7 @@ sdb_status sdb__fetch_latched(struct pager *p, uint64_t id, uint64_t word, uint6
 
     if (status == SDB_OK) status = sdb__pool_frame(p, id, &f.frame);
     if (status == SDB_OK) {
-        status = read_page(p, &f, frame_data(p, f.frame));
+        status = sdb__fetch_read(p, &f, frame_data(p, f.frame));
         if (status != SDB_OK) sdb__pool_frame_return(p, f.frame);
     }
     if (status == SDB_OK)
@@ -169,7 +158,7 @@ bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
     word = atomic_load_explicit(word_at(p, id), memory_order_acquire);
     if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id)) return false;
     f.id = id;
-    if (sdb__fetch_find(p, id, &f.entry) != SDB_OK || read_page(p, &f, room) != SDB_OK)
+    if (sdb__fetch_find(p, id, &f.entry) != SDB_OK || sdb__fetch_read(p, &f, room) != SDB_OK)
         return false;
     sdb__pool_count_miss(p);
     *out_seen = (struct optimistic){room, id, word, word_at(p, id)};
@@ -240,7 +229,7 @@ sdb_status sdb__fetch_end(struct pager *p, struct fetch *f)
         status = FAIL(
             SDB_CORRUPT, "%s is truncated before page %llu at byte %llu: restore a backup",
             sdb__io_path(f->op.file), (unsigned long long)f->id, (unsigned long long)f->op.offset);
-    if (status == SDB_OK) status = judge(p, f);
+    if (status == SDB_OK) status = sdb__fetch_verify(p, f);
     if (status == SDB_OK) {
         publish(p, f, 0);
     } else {

@@ -30,6 +30,11 @@ struct fetch {
 SDB_MUST_USE sdb_status sdb__fetch_find(struct pager *pager, uint64_t id,
                                         struct map_entry *out_entry);
 
+/* Reads and verifies the page of fetch->id and fetch->entry into `room`, without caching it. */
+SDB_MUST_USE sdb_status sdb__fetch_read(struct pager *pager, struct fetch *fetch, uint8_t *room);
+/* Verifies the bytes that fetch->op has read, and decodes them in place. */
+SDB_MUST_USE sdb_status sdb__fetch_verify(struct pager *pager, const struct fetch *fetch);
+
 enum fetch_answer { FETCH_HERE, FETCH_BUSY, FETCH_BEGUN };
 
 /* Fails as latching the page would; it is as absent as before then. */

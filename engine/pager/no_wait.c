@@ -27,3 +27,10 @@ sdb_status sdb__no_wait_refuse(struct no_wait *no_wait)
     no_wait->has_refused = true;
     return FAIL(SDB_BUSY, "the read would have to wait");
 }
+
+sdb_status sdb__no_wait_for_page(const struct pager *pager, uint64_t id)
+{
+    struct no_wait *no_wait = sdb__no_wait_of(pager);
+
+    return no_wait ? no_wait->reader->defer_page(no_wait, id) : SDB_OK;
+}

@@ -10,21 +10,42 @@
 #define SDB_ENGINE_PAGER_NO_WAIT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sdb/status.h>
 
-enum { NO_WAIT_PAGES = 256 };
+enum { NO_WAIT_MISSES = 128 };
 
+struct extent;
+struct fetch;
+struct held_reads;
+struct no_wait;
 struct pager;
 
+/* One version of a page or an extent. Without a place: a page to load into the cache. */
+struct stored_ref {
+    uint64_t page; /* 0 for an extent */
+    uint64_t place, checksum, size;
+};
+
+/* Replaces the pager's reads (held_reads.c). Only a program that uses it has to link it. */
+struct no_wait_reader {
+    sdb_status (*read_page)(struct no_wait *no_wait, const struct fetch *fetch);
+    sdb_status (*read_extent)(struct no_wait *no_wait, const struct extent *extent, uint64_t offset,
+                              void *memory, size_t size);
+    /* Always fails: the page stays latched, or a frame for it would first have to be written. */
+    sdb_status (*defer_page)(struct no_wait *no_wait, uint64_t id);
+};
+
 struct no_wait {
-    const struct pager *pager; /* other databases are read as usual */
-    unsigned leaves_left;      /* that cursors may visit before they are refused too */
-    bool covers_commit;        /* a commit is refused too, if it would wait before it is logged */
+    struct pager *pager; /* other databases are read as usual */
+    const struct no_wait_reader *reader;
+    struct held_reads *held; /* what was fetched after earlier attempts, or NULL */
+    unsigned leaves_left;    /* that cursors may visit before they are refused too */
+    bool covers_commit;      /* a commit is refused too, if it would wait before it is logged */
     bool has_refused;
-    uint64_t extent_offset, extent_size; /* of the last large value that was missed */
-    unsigned page_count;
-    uint64_t pages[NO_WAIT_PAGES]; /* the first ones that were missed */
+    unsigned miss_count;
+    struct stored_ref misses[NO_WAIT_MISSES]; /* the first ones */
 };
 
 /* Sets the calling thread's, or clears it with NULL. Returns the previous one. */
@@ -33,6 +54,8 @@ struct no_wait *sdb__no_wait_set(struct no_wait *no_wait);
 struct no_wait *sdb__no_wait_of(const struct pager *pager);
 /* Sets `has_refused`, and returns SDB_BUSY. */
 SDB_MUST_USE sdb_status sdb__no_wait_refuse(struct no_wait *no_wait);
+/* Before a wait for a page's latch or frame: fails if this thread must not wait. */
+SDB_MUST_USE sdb_status sdb__no_wait_for_page(const struct pager *pager, uint64_t id);
 
 /* For a cursor that moves to another leaf. */
 SDB_MUST_USE static inline sdb_status no_wait_count_leaf(const struct pager *pager)

@@ -22,6 +22,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/no_wait.h"
 
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FOLDS_A_ROUND = 16 };
 
@@ -368,7 +369,8 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
     for (size_t i = 0; i < count; i++)
         if (atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed))
             dirty[dirty_count++] = victims[i];
-    status = p->options.readonly ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
+    status = p->options.readonly || (dirty_count && sdb__no_wait_of(p))
+                 ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
     (void)pthread_mutex_lock(&p->pool_lock);
     for (size_t i = 0; i < count; i++)
         let_go(p, victims[i],
@@ -426,6 +428,7 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
     for (;;) {
         TRY(sdb__pool_try_frame(p, id, &taken, out_frame));
         if (taken) return SDB_OK;
+        TRY(sdb__no_wait_for_page(p, id));
         if (!deadline) deadline = sdb__clock_now_ns() + EVICT_PATIENCE_MS * UINT64_C(1000000);
         if (sdb__clock_now_ns() > deadline)
             return FAIL(

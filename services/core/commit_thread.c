@@ -21,7 +21,7 @@ static void commit_and_sync(sdb_server *server, sdb_txn *txn)
     struct committer *committer = &server->parts->committer;
 
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
-    committer->status = sdb_txn_commit(txn);
+    committer->status = sdb__commit_unless_blocked(txn, &committer->was_blocked);
     committer->is_committed = committer->status == SDB_OK;
     if (committer->is_committed && committer->syncs) committer->status = sdb__sync_log(server);
     if (committer->status != SDB_OK)

@@ -14,16 +14,105 @@
 #include "services/core/server_parts.h"
 
 #define COMMIT_POLL_NS (READS_RETRY_MS * NET_MS)
+#define ABANDONED_NS (5 * NET_SECOND)
 
-enum { MAX_ATTEMPT_FETCHES = 128 };
+/* Work for which something was fetched. It may end without a further attempt. */
+struct read_owner {
+    struct held_reads held;
+    const void *address;
+    unsigned running_fetches;
+    bool is_recent; /* it was active since the last sweep */
+};
 
 struct read_retry {
     sdb_server *server;
-    void (*run)(void *context);
+    void (*run)(void *context); /* NULL for a timer */
     void *context;
     struct net_timer timer;
-    struct no_wait missing;
+    struct read_owner *owner; /* NULL unless something is fetched */
+    struct held_read *missing;
 };
+
+/* ---- owners ------------------------------------------------------------------------------- */
+
+static struct read_owner *find_owner(const struct loop_reads *reads, const void *address)
+{
+    return reads->owners ? sdb_table_get(reads->owners, (sdb_slice){&address, sizeof address})
+                         : NULL;
+}
+
+static void free_owners(sdb_server *server, bool keeps_active)
+{
+    struct loop_reads *reads = &server->parts->reads;
+    sdb_table_walk walk = {0};
+    void *value;
+
+    while (sdb_table_next(reads->owners, &walk, NULL, &value)) {
+        struct read_owner *owner = value;
+
+        if (keeps_active && (owner->is_recent || owner->running_fetches)) {
+            owner->is_recent = false;
+            continue;
+        }
+        (void)sdb_table_del(reads->owners, (sdb_slice){&owner->address, sizeof owner->address});
+        sdb__held_done(&owner->held);
+        sdb__mem_free(server->allocator, owner);
+    }
+    if (sdb_table_count(reads->owners)) return;
+    sdb_table_free(reads->owners);
+    reads->owners = NULL;
+}
+
+static void sweep_owners(void *context)
+{
+    sdb_server *server = context;
+    struct loop_reads *reads = &server->parts->reads;
+
+    free_owners(server, true);
+    if (reads->owners) sdb__timer_start(server->loop, &reads->sweep_timer, ABANDONED_NS);
+}
+
+void sdb__read_owners_done(sdb_server *server)
+{
+    if (server->parts->reads.owners) free_owners(server, false);
+}
+
+/* Returns NULL without memory. */
+static struct read_owner *find_or_add_owner(sdb_server *server, const void *address)
+{
+    struct loop_reads *reads = &server->parts->reads;
+    struct read_owner *owner = find_owner(reads, address);
+
+    if (owner) return owner;
+    if (!reads->owners) {
+        if (sdb_table_new(server->allocator, &reads->owners) != SDB_OK) return NULL;
+        reads->sweep_timer = (struct net_timer){.run = sweep_owners, .context = server};
+        sdb__timer_start(server->loop, &reads->sweep_timer, ABANDONED_NS);
+    }
+    owner = sdb__mem_alloc(server->allocator, sizeof *owner);
+    if (!owner) return NULL;
+    *owner = (struct read_owner){.held.allocator = server->allocator, .address = address};
+    if (sdb_table_put(reads->owners, (sdb_slice){&address, sizeof address}, owner, NULL) == SDB_OK)
+        return owner;
+    sdb__mem_free(server->allocator, owner);
+    return NULL;
+}
+
+static struct held_reads *held_for(const struct loop_reads *reads, const void *address)
+{
+    struct read_owner *owner = find_owner(reads, address);
+
+    if (owner && owner->held.copies) owner->is_recent = true;
+    return owner ? &owner->held : NULL;
+}
+
+static void trim_held(const sdb_server *server, const struct no_wait *ended)
+{
+    if (ended->held)
+        sdb__held_trim(ended->held, !ended->has_refused, sdb__loop_now_ns(server->loop));
+}
+
+/* ---- reads and retries -------------------------------------------------------------------- */
 
 void sdb__reads_begin(sdb_server *server, unsigned max_leaves)
 {
@@ -33,16 +122,16 @@ void sdb__reads_begin(sdb_server *server, unsigned max_leaves)
                          max_leaves ? max_leaves : UINT_MAX);
 }
 
+void sdb__reads_resume(sdb_server *server, const void *context)
+{
+    server->parts->reads.no_wait.held = held_for(&server->parts->reads, context);
+}
+
 void sdb__reads_allow(sdb_server *server, unsigned more_leaves)
 {
     struct no_wait *no_wait = &server->parts->reads.no_wait;
 
     if (no_wait->leaves_left) no_wait->leaves_left += more_leaves;
-}
-
-static bool needs_disk(const struct no_wait *no_wait)
-{
-    return no_wait->page_count || no_wait->extent_size;
 }
 
 enum reads_outcome sdb__reads_end(sdb_server *server)
@@ -51,17 +140,20 @@ enum reads_outcome sdb__reads_end(sdb_server *server)
     const bool has_refused = sdb__loop_read_end();
 
     if (reads->around) (void)sdb__no_wait_set(reads->around);
+    trim_held(server, &reads->no_wait);
     if (!has_refused) return READS_DONE;
     metric_add(&reads->postponed, 1);
-    if (needs_disk(&reads->no_wait)) return READS_NEED_DISK;
+    if (reads->no_wait.miss_count) return READS_NEED_DISK;
     return reads->no_wait.leaves_left ? READS_NEED_COMMIT : READS_TOO_LONG;
 }
 
 static void fetch_missing(void *context)
 {
     const struct read_retry *retry = context;
+    struct no_wait *around = sdb__no_wait_set(NULL); /* at shutdown, a job runs on the loop */
 
-    sdb__loop_read_fetch(retry->server->db, &retry->missing);
+    sdb__loop_read_fetch(retry->server->db, retry->server->allocator, retry->missing);
+    (void)sdb__no_wait_set(around);
 }
 
 static void run_retry(void *context)
@@ -70,11 +162,29 @@ static void run_retry(void *context)
     sdb_server *server = retry->server;
 
     server->parts->reads.waiting--;
-    retry->run(retry->context);
+    if (retry->owner) {
+        sdb__held_add(&retry->owner->held, retry->missing, sdb__loop_now_ns(server->loop));
+        retry->owner->running_fetches--;
+        retry->owner->is_recent = true;
+    }
+    if (retry->run) retry->run(retry->context);
     sdb__mem_free(server->allocator, retry);
 }
 
-static sdb_status retry_after(sdb_server *server, const struct no_wait *missing,
+static sdb_status start_fetch(struct read_retry *retry, const struct no_wait *ended,
+                              const void *owner)
+{
+    sdb_server *server = retry->server;
+
+    retry->owner = find_or_add_owner(server, owner);
+    if (retry->owner) retry->missing = sdb__held_plan(server->allocator, ended);
+    if (!retry->missing) return SDB_NOMEM;
+    TRY(sdb__job_spawn(server, fetch_missing, run_retry, retry));
+    retry->owner->running_fetches++;
+    return SDB_OK;
+}
+
+static sdb_status retry_after(sdb_server *server, const struct no_wait *ended, const void *owner,
                               void (*retry)(void *context), void *context)
 {
     struct loop_reads *reads = &server->parts->reads;
@@ -82,10 +192,11 @@ static sdb_status retry_after(sdb_server *server, const struct no_wait *missing,
 
     if (!pending) return SDB_NOMEM;
     *pending = (struct read_retry){server, retry, context, {.run = run_retry, .context = pending},
-                                   *missing};
-    if (!needs_disk(missing)) {
+                                   NULL, NULL};
+    if (!ended->miss_count) {
         sdb__timer_start(server->loop, &pending->timer, COMMIT_POLL_NS);
-    } else if (sdb__job_spawn(server, fetch_missing, run_retry, pending) != SDB_OK) {
+    } else if (start_fetch(pending, ended, owner) != SDB_OK) {
+        sdb__held_free_list(server->allocator, pending->missing);
         sdb__mem_free(server->allocator, pending);
         return SDB_NOMEM;
     }
@@ -95,33 +206,30 @@ static sdb_status retry_after(sdb_server *server, const struct no_wait *missing,
 
 sdb_status sdb__reads_retry(sdb_server *server, void (*retry)(void *context), void *context)
 {
-    return retry_after(server, &server->parts->reads.no_wait, retry, context);
+    return retry_after(server, &server->parts->reads.no_wait, context, retry, context);
 }
 
 /* ---- attempts ----------------------------------------------------------------------------- */
 
-static struct read_owner *owner_slot(struct loop_reads *reads)
-{
-    return &reads->owners[(uintptr_t)reads->owner % READ_OWNER_SLOTS];
-}
-
 void sdb__reads_try(sdb_server *server, const void *owner)
 {
     struct loop_reads *reads = &server->parts->reads;
-    const struct read_owner *slot;
+    struct read_attempt *attempt = &reads->attempts[reads->depth];
 
     assert(reads->depth < READ_ATTEMPT_DEPTH);
-    reads->outer[reads->depth] = sdb__no_wait_set(NULL);
-    if (reads->depth++) return;
-    reads->owner = owner;
-    slot = owner_slot(reads);
-    if (slot->owner != owner || slot->fetches < MAX_ATTEMPT_FETCHES)
-        sdb__loop_read_begin(server->db, &reads->attempt, UINT_MAX);
+    reads->depth++;
+    attempt->owner = owner;
+    attempt->outer = sdb__no_wait_set(NULL);
+    sdb__loop_read_begin(server->db, &attempt->no_wait, UINT_MAX);
+    attempt->no_wait.held = held_for(reads, owner);
 }
 
 void sdb__reads_cover_commit(sdb_server *server)
 {
-    server->parts->reads.attempt.covers_commit = true;
+    struct loop_reads *reads = &server->parts->reads;
+
+    assert(reads->depth);
+    reads->attempts[reads->depth - 1].no_wait.covers_commit = true;
 }
 
 bool sdb__reads_are_void(void)
@@ -132,64 +240,43 @@ bool sdb__reads_are_void(void)
     return no_wait && no_wait->has_refused;
 }
 
-/* Returns true if the attempt was void and `may_repeat` is set. */
-static bool end_attempt(struct loop_reads *reads, bool may_repeat)
+/* Returns the attempt if it was void and `may_repeat` is set, or else NULL. */
+static const struct read_attempt *end_attempt(sdb_server *server, bool may_repeat)
 {
-    const struct no_wait *ended;
+    struct loop_reads *reads = &server->parts->reads;
+    const struct read_attempt *ended;
 
     assert(reads->depth);
-    ended = sdb__no_wait_set(reads->outer[--reads->depth]);
-    if (reads->depth) return false;
-    if (may_repeat && ended && ended->has_refused) {
-        metric_add(&reads->postponed, 1);
-        return true;
-    }
-    if (owner_slot(reads)->owner == reads->owner) owner_slot(reads)->owner = NULL;
-    return false;
-}
-
-/* No fetch helps with a value that is too large for an attempt, or in a file with direct I/O. */
-static void count_fetch(struct loop_reads *reads)
-{
-    struct read_owner *slot = owner_slot(reads);
-    const uint64_t offset = reads->attempt.extent_size ? reads->attempt.extent_offset : 0;
-
-    if (slot->owner != reads->owner) *slot = (struct read_owner){.owner = reads->owner};
-    slot->fetches = offset && offset == slot->extent_offset ? MAX_ATTEMPT_FETCHES
-                                                            : slot->fetches + 1;
-    slot->extent_offset = offset;
+    ended = &reads->attempts[--reads->depth];
+    (void)sdb__no_wait_set(ended->outer);
+    trim_held(server, &ended->no_wait);
+    if (!may_repeat || !ended->no_wait.has_refused) return NULL;
+    metric_add(&reads->postponed, 1);
+    return ended;
 }
 
 void sdb__reads_finish(sdb_server *server)
 {
-    (void)end_attempt(&server->parts->reads, false);
+    (void)end_attempt(server, false);
 }
 
 bool sdb__reads_postpone(sdb_server *server, void (*retry)(void *context), void *context)
 {
-    struct loop_reads *reads = &server->parts->reads;
+    const struct read_attempt *ended = end_attempt(server, true);
 
-    if (!end_attempt(reads, true)) return false;
-    if (needs_disk(&reads->attempt)) count_fetch(reads);
-    return retry_after(server, &reads->attempt, retry, context) == SDB_OK;
-}
-
-static void end_timer_fetch(void *server)
-{
-    ((sdb_server *)server)->parts->reads.is_fetching = false;
+    return ended && retry_after(server, &ended->no_wait, ended->owner, retry, context) == SDB_OK;
 }
 
 /* The timer does not wait for the fetch, so its owner may stop it as usual. */
 bool sdb__reads_postpone_timer(sdb_server *server, struct net_timer *timer)
 {
-    struct loop_reads *reads = &server->parts->reads;
+    const struct read_attempt *ended = end_attempt(server, true);
+    const struct read_owner *owner;
 
-    if (!end_attempt(reads, true)) return false;
-    if (needs_disk(&reads->attempt) && !reads->is_fetching) {
-        count_fetch(reads);
-        reads->is_fetching =
-            retry_after(server, &reads->attempt, end_timer_fetch, server) == SDB_OK;
-    }
+    if (!ended) return false;
+    owner = find_owner(&server->parts->reads, ended->owner);
+    if (ended->no_wait.miss_count && !(owner && owner->running_fetches))
+        ASIDE(retry_after(server, &ended->no_wait, ended->owner, NULL, NULL)); /* or next time */
     sdb__timer_start(server->loop, timer, COMMIT_POLL_NS);
     return true;
 }

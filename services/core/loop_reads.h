@@ -17,9 +17,6 @@
 
 #include "services/core/service.h"
 
-/* After so many fetches the data does not stay cached, and the caller should read as usual. */
-enum { READS_MAX_FETCHES = 16 };
-
 enum { READS_RETRY_MS = 2 }; /* the pause before a timer tries again */
 
 enum reads_outcome {
@@ -30,8 +27,8 @@ enum reads_outcome {
 };
 
 /*
- * Begins an attempt. It reads as usual if `owner` has had 128 fetches in a row, or two of one large
- * value, since its data then does not stay cached; or if it is inside another attempt.
+ * Begins an attempt. `owner` is any address that identifies the work: what is fetched for it is
+ * held for its later attempts (engine/pager/held_reads.h). It suspends an attempt around it.
  *
  * A void attempt must not store a failure, or anything that it concludes from one. Whatever it did
  * before the read, such as adding a header or counting against a rate, happens again.
@@ -47,9 +44,6 @@ bool sdb__reads_are_void(void);
  */
 bool sdb__reads_postpone(sdb_server *server, void (*retry)(void *context), void *context);
 bool sdb__reads_postpone_timer(sdb_server *server, struct net_timer *timer);
-/* True if checking this token would wait. `retry` is then called later, as above. */
-bool sdb__auth_postpone(sdb_server *server, const char *text, size_t size,
-                        void (*retry)(void *context), void *context);
 /* Ends an attempt that is not to be repeated. */
 void sdb__reads_finish(sdb_server *server);
 /* Extends the attempt to a replicated commit, which is then refused unless it can be proposed. */
@@ -57,6 +51,8 @@ void sdb__reads_cover_commit(sdb_server *server);
 
 /* Cursors may visit `max_leaves` pages; 0 means any number. Calls nest only in an attempt. */
 void sdb__reads_begin(sdb_server *server, unsigned max_leaves);
+/* Lets those reads use what sdb__reads_retry has fetched for this `context`. */
+void sdb__reads_resume(sdb_server *server, const void *context);
 /* Raises a limit that has not been reached. */
 void sdb__reads_allow(sdb_server *server, unsigned more_leaves);
 enum reads_outcome sdb__reads_end(sdb_server *server);

@@ -111,10 +111,11 @@ static void dispatch_after_fetch(void *context)
     sdb__api_dispatch(request);
 }
 
-/* A change of the server's own state may have several steps, which must not be repeated. */
+/* A change of a node's role or of the membership has several steps, which must not be repeated. */
 static bool is_repeatable(const struct route *route)
 {
-    return route->method[0] == 'G' || route->role != SDB_ROLE_ADMIN;
+    return route->method[0] == 'G' || route->role != SDB_ROLE_ADMIN ||
+           !(route->flags & (ROUTE_LOCAL | ROUTE_LEADER));
 }
 
 static void run_handler(struct api_request *request)
@@ -129,21 +130,28 @@ static void run_handler(struct api_request *request)
         request->route->handle(request);
 }
 
-static void after_barrier(void *context, sdb_status status)
+/* On a follower, the token was checked against data that may have lacked its revocation. */
+static void run_after_barrier(void *context)
 {
     struct api_request *request = context;
+    sdb_server *server = request->server;
 
-    if (status != SDB_OK) {
-        sdb__api_fail(request, sdb__status_add(status, "the request has not run"));
-    } else if (belongs_elsewhere(request)) {
+    if (belongs_elsewhere(request)) {
         sdb__api_reroute(request);
-    } else {
-        /* The token was checked against data that may have lacked its revocation. */
-        if (!sdb__server_is_leader(request->server) && request->credential.token_id &&
-            !sdb__auth_knows(request->server, request->credential.token_id))
-            request->is_revoked = true;
-        if (!is_intercepted(request)) run_handler(request);
+        return;
     }
+    if (!sdb__server_is_leader(server) && request->credential.token_id) {
+        sdb__reads_try(server, &request->credential);
+        if (!sdb__auth_knows(server, request->credential.token_id)) request->is_revoked = true;
+        if (sdb__reads_postpone(server, run_after_barrier, request)) return;
+    }
+    if (!is_intercepted(request)) run_handler(request);
+}
+
+static void after_barrier(void *context, sdb_status status)
+{
+    if (status == SDB_OK) run_after_barrier(context);
+    else sdb__api_fail(context, sdb__status_add(status, "the request has not run"));
 }
 
 void sdb__api_dispatch(struct api_request *request)

@@ -66,8 +66,9 @@ static struct route_entry *find_route(struct router *router, struct api_request 
         struct route_entry *entry = &router->entries[i];
 
         if (is_root_socket && entry->route->flags & ROUTE_ROOT_SOCKET) return entry;
-        if (entry->route->method[0] == method[0] && strcmp(entry->route->method, method) == 0 &&
+        if (entry->route->method[0] == method[0] &&
             path_matches(entry, request->http, request->captures) &&
+            strcmp(entry->route->method, method) == 0 &&
             (request->is_forwarded || !(entry->route->flags & ROUTE_PEER)))
             return entry;
     }
@@ -109,12 +110,23 @@ static void reply_without_route(struct router *router, struct api_request *reque
 
 /* ---- checks; each returns false after it has finished or postponed the request ------------ */
 
-static bool check_origin(const struct router *router, struct api_request *request)
+/* No setting refuses an address, so the last one need not be parsed again. */
+static bool accepts_host(struct router *router, const char *host)
+{
+    if (strcmp(host, router->address_host) == 0) return true;
+    if (!sdb__host_is_allowed(host, router->allowed_hosts)) return false;
+    if ((*host == '[' || ascii_is_digit(*host)) && strlen(host) < sizeof router->address_host &&
+        sdb__host_is_allowed(host, ""))
+        memcpy(router->address_host, host, strlen(host) + 1);
+    return true;
+}
+
+static bool check_origin(struct router *router, struct api_request *request)
 {
     struct http_request *http = request->http;
     const char *origin = http_request_header(http, "origin");
 
-    if (!sdb__host_is_allowed(http->host, router->allowed_hosts)) {
+    if (!accepts_host(router, http->host)) {
         sdb__api_error(request, 403, SDB_DENIED,
                        "the name in the Host header is not in the setting allowed_hosts");
         return false;

@@ -156,17 +156,6 @@ bool sdb__auth_may_lag(sdb_server *server, const char *text, size_t size)
            sdb__token_has_prefix(text, size, &id) && !sdb__auth_knows(server, id);
 }
 
-bool sdb__auth_postpone(sdb_server *server, const char *text, size_t size,
-                        void (*retry)(void *context), void *context)
-{
-    uint64_t id;
-
-    if (size != SDB_TOKEN_TEXT - 1 || !sdb__token_has_prefix(text, size, &id)) return false;
-    sdb__reads_try(server, context);
-    (void)sdb__auth_knows(server, id);
-    return sdb__reads_postpone(server, retry, context);
-}
-
 uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
 {
     struct authenticator *auth = &server->parts->auth;

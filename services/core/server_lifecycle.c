@@ -204,7 +204,8 @@ const char *sdb_server_token_file(const sdb_server *server)
 static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
-           parts->batcher.queue.first || parts->batcher.running.first || parts->reads.waiting;
+           parts->batcher.queue.first || parts->batcher.running.first ||
+           parts->batcher.blocked.first || parts->reads.waiting;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)
@@ -308,6 +309,7 @@ void sdb_server_close(sdb_server *server)
         if (parts->services[i].service->free)
             parts->services[i].service->free(parts->services[i].state);
     sdb__sql_pool_done(server);
+    sdb__read_owners_done(server);
     sdb__auth_done(server);
     sdb__tls_free(server->tls);
     sdb__logger_done(server);

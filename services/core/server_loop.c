@@ -2,6 +2,7 @@
 /* server_loop.c: sets up the event loop, its threads, and the log of callbacks that block it. */
 #include <dlfcn.h>
 #include <inttypes.h>
+#include <sdb/share.h>
 #include <stdio.h>
 
 #include "engine/base/processors.h"
@@ -47,6 +48,9 @@ sdb_status sdb__server_loop_init(sdb_server *server)
     if (reason)
         SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",
                    LOG_TEXT("reason", reason));
+    if (sdb_share_is_guest(server->db))
+        sdb__log(server, LEVEL_WARN, "another process owns the database, and can delay every "
+                 "request; start the server first", NULL);
     sdb__loop_watch_callbacks(server->loop,
                               sdb__setting_number(server, "log.slow_callback") * NET_MS,
                               log_slow_callback, server);

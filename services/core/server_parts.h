@@ -115,6 +115,7 @@ struct committer {
     struct durable_wait *wait; /* of the commit in flight */
     struct net_task finish_task;
     bool was_refused;         /* the last commit, on the loop; it has changed nothing */
+    bool was_blocked;         /* the same on the thread, by the span of a large commit */
     bool syncs, is_committed; /* these belong to the thread during a commit */
     sdb_status status;
     char message[512];
@@ -126,22 +127,20 @@ struct committer {
     bool is_stopping;
 };
 
-enum { READ_OWNER_SLOTS = 61, READ_ATTEMPT_DEPTH = 8 };
+enum { READ_ATTEMPT_DEPTH = 8 };
 
 struct loop_reads {
     struct no_wait no_wait; /* of sdb__reads_begin */
     struct no_wait *around; /* the attempt that it has suspended */
-    struct no_wait attempt;
-    struct no_wait *outer[READ_ATTEMPT_DEPTH]; /* what each open attempt has suspended */
-    unsigned depth;
-    const void *owner; /* of the outermost one */
-    struct read_owner {
+    struct read_attempt {
         const void *owner;
-        unsigned fetches;
-        uint64_t extent_offset; /* of the large value that was fetched last, or 0 */
-    } owners[READ_OWNER_SLOTS];  /* by address; a collision only restarts a count */
+        struct no_wait *outer; /* what it has suspended */
+        struct no_wait no_wait;
+    } attempts[READ_ATTEMPT_DEPTH];
+    unsigned depth;
+    sdb_table *owners; /* struct read_owner by address; NULL while nothing is held */
+    struct net_timer sweep_timer;
     struct api_request *request; /* that the attempt is for, until its reply is withheld */
-    bool is_fetching;            /* for a timer */
     size_t waiting;              /* retries */
     struct metric postponed;
 };
@@ -166,13 +165,17 @@ struct batcher {
     struct write_list running;  /* their transaction waits for its outcome */
     struct write_list repeated; /* they have asked to run again */
     struct write_list parked;   /* until `missing_keyspace` has been created */
+    struct write_list blocked;  /* until a large commit has been applied */
+    uint64_t blocker;           /* that commit, as sdb__commit_blocker names it */
+    struct net_timer blocked_timer;
+    bool is_screening; /* looks for the writes that have blocked a batch */
     struct net_task start_task;
     struct net_timer pause_timer;
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
     uint64_t start_ns; /* of the last batch */
     sdb_txn *long_txn; /* of the write that runs on a worker */
     struct durable_wait wait;
-    struct metric writes, batches;
+    struct metric writes, batches, blocked_writes;
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
     bool is_creating;
@@ -197,6 +200,7 @@ struct router {
     struct route_entry unmatched;
     struct api_request *requests; /* not finished yet */
     const char *_Atomic allowed_hosts, *_Atomic allowed_origins;
+    char address_host[NET_ADDRESS_TEXT_MAX]; /* the last Host that was an IP address */
     size_t max_body;
     atomic_bool logs_requests;
     struct latency_histogram latency;
@@ -262,6 +266,8 @@ sdb_status sdb__server_loop_init(sdb_server *server);
 sdb_status sdb__server_prepare_io_threads(sdb_server *server);
 void sdb__server_loop_metrics(const sdb_server *server, struct text_writer *out);
 
+void sdb__read_owners_done(sdb_server *server);
+
 sdb_status sdb__auth_init(sdb_server *server);
 /* sdb__auth_create_first_token on a worker, for a member that has become the leader. */
 void sdb__auth_ensure_token(sdb_server *server);
@@ -286,7 +292,7 @@ void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_stat
 sdb_status sdb__committer_init(sdb_server *server);
 /*
  * Commits a local transaction, one at a time. `done` gets a failure of the commit, or else is
- * called as by sdb__durable_wait. After committer.was_refused, the caller repeats the transaction.
+ * called as by sdb__durable_wait. After was_refused or was_blocked, the caller must repeat it.
  */
 void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait);
 /* Ends the thread. Later commits run on the loop. */

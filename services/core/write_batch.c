@@ -7,6 +7,8 @@
  * otherwise each in a transaction of its own, so that no write fails because of another.
  *
  * A write that would wait for the disk or for a large commit is undone, and joins a later batch.
+ * If only its commit would wait, because it changes a key in the span of a large one, the batch is
+ * *blocked*. Its writes then run again and are *screened* one by one, so that the others can pass.
  *
  * The clients of a large batch tend to write again as soon as they have their replies. The next
  * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
@@ -20,6 +22,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/txn/loop_commit.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
@@ -27,6 +30,8 @@
 enum {
     BATCH_WRITES = 1024,
     LOOP_LEAVES = 512, /* that the cursors of a write may visit, if it can leave the loop */
+    LOOP_FETCHES = 16, /* after which such a write leaves it too */
+    SCREENED_WRITES = 64, /* in a batch; screening one costs as much as all before it */
     LARGE_BATCH = 24,
     SHARED_ATTEMPTS = 3, /* later ones run alone */
     MAX_ATTEMPTS = 100
@@ -156,6 +161,61 @@ static void start_creation(sdb_server *server)
     }
 }
 
+/* ---- writes that a large commit blocks ---------------------------------------------------- */
+
+static void release_blocked(void *context)
+{
+    sdb_server *server = context;
+    struct batcher *batcher = &server->parts->batcher;
+
+    if (sdb__commit_blocker(server->db) == batcher->blocker) {
+        sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
+        return;
+    }
+    requeue(batcher, &batcher->blocked);
+    schedule(server);
+}
+
+static void block_write(sdb_server *server, struct server_write *write)
+{
+    struct batcher *batcher = &server->parts->batcher;
+
+    if (!batcher->blocked.first) {
+        const uint64_t blocker = sdb__commit_blocker(server->db);
+
+        batcher->blocker = blocker ? blocker : UINT64_MAX; /* it may have just ended */
+        sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
+    }
+    add_write(&batcher->blocked, write);
+    metric_add(&batcher->blocked_writes, 1);
+}
+
+/* Gives up the running batch, and sets `cause` aside if it is a part of it. */
+static void dissolve_batch(sdb_server *server, const struct server_write *cause)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    struct write_list others = {0};
+
+    for (struct server_write *write; (write = take_write(&batcher->running)) != NULL;) {
+        if (write == cause) block_write(server, write);
+        else add_write(&others, write);
+    }
+    requeue(batcher, &others);
+}
+
+static void retry_blocked_batch(sdb_server *server)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    struct server_write *first = batcher->running.first;
+
+    /* Screening does not see the changes that a data model adds during the commit. */
+    for (struct server_write *write = first; write && batcher->is_screening; write = write->next)
+        if (write->attempts < SHARED_ATTEMPTS) write->attempts = SHARED_ATTEMPTS;
+    batcher->is_screening = true;
+    dissolve_batch(server, first == batcher->running.last ? first : NULL);
+    schedule(server);
+}
+
 /* ---- the end of a batch ------------------------------------------------------------------- */
 
 static void await_returning_clients(sdb_server *server)
@@ -258,6 +318,11 @@ static void after_local_commit(void *context, sdb_status status)
 {
     sdb_server *server = context;
 
+    if (server->parts->committer.was_blocked) {
+        retry_blocked_batch(server);
+        return;
+    }
+    server->parts->batcher.is_screening = false;
     if (server->parts->committer.was_refused) {
         requeue(&server->parts->batcher, &server->parts->batcher.running);
         schedule(server);
@@ -323,15 +388,15 @@ static void resume_write(void *context)
 /* Sets the write's status. Returns false if it has to wait, and will be queued again. */
 static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
 {
-    const bool may_wait = write->fetches >= READS_MAX_FETCHES;
     enum reads_outcome outcome;
 
-    if (!may_wait) sdb__reads_begin(server, write->leave_loop ? LOOP_LEAVES : 0);
+    sdb__reads_begin(server, write->leave_loop ? LOOP_LEAVES : 0);
+    sdb__reads_resume(server, write);
     write->status = write->run(write->context, txn);
-    outcome = may_wait ? READS_DONE : sdb__reads_end(server);
+    outcome = sdb__reads_end(server);
     if (write->leave_loop &&
         (outcome == READS_TOO_LONG || write->status == WRITE_TOO_LONG ||
-         (outcome == READS_NEED_DISK && write->fetches + 1 == READS_MAX_FETCHES))) {
+         (outcome == READS_NEED_DISK && write->fetches + 1 == LOOP_FETCHES))) {
         write->is_long = true;
         add_write(&server->parts->batcher.repeated, write);
         return false;
@@ -370,12 +435,20 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
 {
     struct write_list *queue = &server->parts->batcher.queue;
     const bool is_alone = queue->first->attempts >= SHARED_ATTEMPTS;
+    const bool is_screening = server->parts->batcher.is_screening;
     size_t count = 0;
 
     do {
-        TRY(run_write(server, take_write(queue), txn));
+        struct server_write *write = take_write(queue);
+
+        TRY(run_write(server, write, txn));
+        /* A savepoint does not undo reads, so the other writes need a new transaction. */
+        if (is_screening && sdb__commit_is_blocked(txn)) {
+            dissolve_batch(server, write);
+            break;
+        }
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
-             !queue->first->is_long && ++count < BATCH_WRITES);
+             !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
     return SDB_OK;
 }
 
@@ -423,6 +496,7 @@ static sdb_status begin_batch(sdb_server *server, sdb_txn **out_txn)
 
     if (!sdb__server_is_leader(server)) return sdb__server_refuse_write(server);
     sdb__reads_begin(server, 0);
+    sdb__reads_resume(server, server);
     status = sdb_txn_begin(server->db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, out_txn);
     if (sdb__reads_end(server) == READS_DONE) return status;
     TRY(sdb__reads_retry(server, unblock_batches, server));
@@ -473,9 +547,13 @@ void sdb__batcher_init(sdb_server *server)
 
     batcher->start_task = (struct net_task){.run = start_batch, .context = server};
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
+    batcher->blocked_timer = (struct net_timer){.run = release_blocked, .context = server};
     batcher->wait.context = server;
     sdb__metric_register(server, &batcher->writes, METRIC_COUNTER, "sdb_batched_writes_total",
                          "Small writes that ran on the event loop.");
     sdb__metric_register(server, &batcher->batches, METRIC_COUNTER, "sdb_write_batches_total",
                          "Transactions that those writes shared.");
+    sdb__metric_register(server, &batcher->blocked_writes, METRIC_COUNTER,
+                         "sdb_blocked_writes_total",
+                         "Small writes that were set aside until the end of a large commit.");
 }

@@ -5,18 +5,15 @@
 
 #include <sdb/db.h>
 
-#include "engine/pager/no_wait.h"
+#include "engine/pager/held_reads.h"
 
 /* Resets `no_wait` and sets it for this thread. Calls do not nest. */
 void sdb__loop_read_begin(sdb_db *db, struct no_wait *no_wait, unsigned max_leaves);
 /* Returns true if a read was refused since the call above. */
 bool sdb__loop_read_end(void);
 
-/*
- * On another thread: reads the pages and the large value that were missing, so that the next
- * attempt gets further. That attempt also meets any error again, so none is returned.
- */
-void sdb__loop_read_fetch(sdb_db *db, const struct no_wait *no_wait);
+/* On another thread: sdb__held_fetch from the database's file. */
+void sdb__loop_read_fetch(sdb_db *db, const sdb_allocator *allocator, struct held_read *list);
 
 /* 0 unless a commit waits for the commit lock. Otherwise a number that changes with each commit. */
 uint64_t sdb__commit_backlog(const sdb_db *db);

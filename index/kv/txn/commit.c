@@ -565,6 +565,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     }
     paused = !no_wait && pause_maintenance(db, w);
     is_lent = !no_wait && take_or_borrow_turn(db, w, reads, is_plain && status == SDB_OK);
+    if (is_lent && sdb__span_refusal.is_refused) status = SDB_BUSY;
     if (is_large && !db->prepared.is_active) c.large = &large;
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);

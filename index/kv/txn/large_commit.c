@@ -322,8 +322,10 @@ static bool has_read_unapplied(const struct unapplied *u, const struct read_set 
     return false;
 }
 
-/* Under the lock. Spans only ever become applied, so a yes holds until the large commit ends. */
-static bool may_borrow(struct unapplied *u, const struct write_set *w, const struct read_set *reads)
+_Thread_local struct span_refusal sdb__span_refusal;
+
+bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,
+                            const struct read_set *reads)
 {
     return u->spans && sdb__commit_each_op(w, check_borrowed_op, u) == SDB_OK &&
            !(reads && (has_read_unapplied(u, reads->active ? reads : NULL) ||
@@ -333,10 +335,11 @@ static bool may_borrow(struct unapplied *u, const struct write_set *w, const str
 static bool borrow_lock(struct unapplied *u, const struct write_set *w,
                         const struct read_set *reads)
 {
-    bool has_loan = false;
+    bool has_loan = false, may_pass;
 
     (void)pthread_mutex_lock(&u->lock);
-    if (may_borrow(u, w, reads)) {
+    may_pass = sdb__commit_may_borrow(u, w, reads);
+    if (may_pass || (u->spans && sdb__span_refusal.writes == w)) {
         const uint64_t round = u->rounds;
 
         u->borrowers++;
@@ -346,6 +349,7 @@ static bool borrow_lock(struct unapplied *u, const struct write_set *w,
         if (has_loan) {
             u->borrowers--;
             u->is_lent = true;
+            sdb__span_refusal.is_refused = !may_pass;
         }
     }
     (void)pthread_mutex_unlock(&u->lock);

@@ -64,5 +64,16 @@ void sdb__large_commit_end(struct large_commit *large);
 bool sdb__commit_lock_or_borrow(sdb_db *db, const struct write_set *w,
                                 const struct read_set *reads);
 void sdb__commit_return_loan(sdb_db *db);
+/* Under unapplied.lock. Spans only become applied, so a yes holds until the large commit ends. */
+bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,
+                            const struct read_set *reads);
+
+/* A commit of this thread that would rather fail than wait for a span (loop_commit.h). */
+struct span_refusal {
+    const struct write_set *writes;
+    bool is_refused; /* it has the loan only to end in the usual way, and must change nothing */
+};
+
+extern _Thread_local struct span_refusal sdb__span_refusal;
 
 #endif

@@ -5,6 +5,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/txn.h"
 #include "wal/wal_quick.h"
 
@@ -41,4 +42,38 @@ bool sdb__commit_is_quick(sdb_txn *txn)
         return false;
     (void)pthread_mutex_unlock(&db->commit_lock);
     return sdb__wal_append_is_quick(wal, BODY_HEAD + w->bytes);
+}
+
+bool sdb__commit_is_blocked(sdb_txn *txn)
+{
+    struct unapplied *u = &txn->db->unapplied;
+    bool is_blocked;
+
+    if (txn->writes.spill) return false; /* it is large itself, and cannot be walked yet */
+    (void)pthread_mutex_lock(&u->lock);
+    is_blocked = u->spans && !sdb__commit_may_borrow(u, &txn->writes, &txn->reads);
+    (void)pthread_mutex_unlock(&u->lock);
+    return is_blocked;
+}
+
+sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked)
+{
+    sdb_status status;
+
+    sdb__span_refusal = (struct span_refusal){&txn->writes, false};
+    status = sdb_txn_commit(txn);
+    *out_is_blocked = sdb__span_refusal.is_refused;
+    sdb__span_refusal = (struct span_refusal){NULL, false};
+    return status;
+}
+
+uint64_t sdb__commit_blocker(sdb_db *db)
+{
+    struct unapplied *u = &db->unapplied;
+    uint64_t blocker;
+
+    (void)pthread_mutex_lock(&u->lock);
+    blocker = u->spans ? u->rounds + 1 : 0;
+    (void)pthread_mutex_unlock(&u->lock);
+    return blocker;
 }

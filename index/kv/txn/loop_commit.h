@@ -12,4 +12,11 @@
  */
 bool sdb__commit_is_quick(sdb_txn *txn);
 
+/* True if it has changed or read a key in the span of a large commit that is being applied. */
+bool sdb__commit_is_blocked(sdb_txn *txn);
+/* sdb_txn_commit, but instead of waiting for that span, it fails and changes nothing. */
+sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked);
+/* A number that identifies that large commit, or 0 if there is none. */
+uint64_t sdb__commit_blocker(sdb_db *db);
+
 #endif

@@ -9,6 +9,9 @@
  * The second phase of a commit does not start a batch unless a request waits for a lock. It runs
  * at the front of the next one, so under load it costs no sync of its own.
  *
+ * A batch that would wait for the disk or the commit lock is undone and repeated. It does not grow
+ * then, or new requests could keep it from ever finishing.
+ *
  * A batch takes its time from the host's hybrid clock before it runs, so its replies can carry
  * that.
  */
@@ -100,7 +103,7 @@ static sdb_status run_requests(struct group_replica *replica, struct group_store
 {
     const uint64_t term = sdb__node_status(replica->node)->term;
     struct net_link *at = replica->queue.next;
-    size_t bytes = 0;
+    size_t bytes = 0, count = 0;
 
     TRY(sdb__group_store_begin(store));
     if (replica->batch_term != term) replica->inherited_sequence = store->state.sequence;
@@ -122,7 +125,7 @@ static sdb_status run_requests(struct group_replica *replica, struct group_store
         link_remove(&request->link);
         link_append(&replica->batch, &request->link);
         bytes += request->size + request->reply.buffer.size + store->intent.buffer.size;
-        if (is_alone) break;
+        if (is_alone || ++count == replica->repeated_count) break;
     }
     replica->has_work = at != &replica->queue;
     return SDB_OK;
@@ -164,28 +167,57 @@ static void choose_batch_time(struct group_replica *replica)
                               true);
 }
 
+static void requeue_batch(struct group_replica *replica)
+{
+    struct net_link *front = replica->queue.next;
+    size_t count = 0;
+
+    for (struct net_link *link; (link = link_pop(&replica->batch)) != NULL; count++) {
+        writer_reset(&request_of(link)->reply);
+        link_append(front, link);
+    }
+    if (count) replica->repeated_count = count;
+}
+
+/* Sets *out_commit to the result of sdb__node_commit, if the batch gets that far. */
+static sdb_status propose_batch(struct group_replica *replica, struct group_store *store,
+                                sdb_status *out_commit)
+{
+    sdb_status status;
+
+    TRY(sdb_txn_begin(replica->db, SDB_TXN_WRITE, &store->txn));
+    choose_batch_time(replica);
+    status = sdb__group_store_end(store, run_requests(replica, store));
+    if (status != SDB_OK || link_is_alone(&replica->batch) || replica->host->attempt.has_refused) {
+        sdb_txn_abort(store->txn);
+        return status == SDB_NOMEM ? FAIL(status, "its leader is out of memory") : status;
+    }
+    replica->batch_wait = (struct node_wait){.done = end_batch, .context = replica};
+    *out_commit = sdb__node_commit(replica->node, store->txn, &replica->batch_wait);
+    replica->is_confirming = *out_commit == SDB_END;
+    if (*out_commit == SDB_OK) replica->host->attempt.has_refused = false; /* it must not repeat */
+    return SDB_OK;
+}
+
 static sdb_status start_batch(struct group_replica *replica)
 {
     struct group_store store = {.catalog = sdb__shard_host_catalog(replica->host),
                                 .group = replica->group};
-    sdb_status status;
+    sdb_status status, commit = SDB_OK;
 
     TRY(check_leader(replica));
     TRY(check_nothing_pending(replica));
     TRY(sdb__group_rows(replica, &store.rows));
-    TRY(sdb_txn_begin(replica->db, SDB_TXN_WRITE, &store.txn));
-    choose_batch_time(replica);
-    status = sdb__group_store_end(&store, run_requests(replica, &store));
-    if (status != SDB_OK || link_is_alone(&replica->batch)) {
-        sdb_txn_abort(store.txn);
-        return status == SDB_NOMEM ? FAIL(status, "its leader is out of memory") : status;
+    sdb__group_reads_try(&replica->batch_reads);
+    status = propose_batch(replica, &store, &commit);
+    if (sdb__group_reads_postpone(&replica->batch_reads)) {
+        requeue_batch(replica);
+        return SDB_OK;
     }
-    replica->batch_wait = (struct node_wait){.done = end_batch, .context = replica};
-    status = sdb__node_commit(replica->node, store.txn, &replica->batch_wait);
-    replica->is_confirming = status == SDB_END;
-    if (status == SDB_END) sdb__node_read_barrier(replica->node, &replica->batch_wait);
-    else if (status != SDB_OK) end_batch(replica, status);
-    return SDB_OK;
+    replica->repeated_count = 0;
+    if (commit == SDB_END) sdb__node_read_barrier(replica->node, &replica->batch_wait);
+    else if (commit != SDB_OK) end_batch(replica, commit);
+    return status;
 }
 
 static void run_queue(void *context)
@@ -193,7 +225,7 @@ static void run_queue(void *context)
     struct group_replica *replica = context;
 
     if (!link_is_alone(&replica->batch) || link_is_alone(&replica->queue) ||
-        start_batch(replica) == SDB_OK)
+        group_reads_are_waiting(&replica->batch_reads) || start_batch(replica) == SDB_OK)
         return;
     answer_all(replica, &replica->batch, SDB_READONLY);
     answer_all(replica, &replica->queue, SDB_READONLY);

@@ -105,11 +105,14 @@ static sdb_status sweep(struct group_replica *replica, sdb_keyspace *rows, uint6
     sdb_txn *txn = NULL;
     sdb_status status;
 
-    replica->sweep_ns = host_now_ns(host) + host_election_ns(host);
-    TRY(sdb_txn_begin(replica->db, SDB_TXN_READ, &txn));
-    status = sdb__group_find_unfinished(txn, rows, replica->swept_sequence,
-                                        sdb__shard_commit_recover, host);
+    sdb__group_reads_try(&replica->tick_reads);
+    status = sdb_txn_begin(replica->db, SDB_TXN_READ, &txn);
+    if (status == SDB_OK)
+        status = sdb__group_find_unfinished(txn, rows, replica->swept_sequence,
+                                            sdb__shard_commit_recover, host);
     sdb_txn_abort(txn);
+    if (sdb__group_reads_postpone(&replica->tick_reads)) return SDB_OK;
+    replica->sweep_ns = host_now_ns(host) + host_election_ns(host);
     replica->swept_sequence = sequence;
     if (status != SDB_OK || replica->collected_epoch >= host->catalog->epoch ||
         host->catalog->last_keyspace == host->catalog->keyspace_count)
@@ -123,9 +126,14 @@ static sdb_status lead(struct group_replica *replica)
     const bool is_due = host_now_ns(host) >= replica->sweep_ns;
     struct group_state_row state;
     sdb_keyspace *rows = NULL;
+    sdb_status status;
 
+    if (group_reads_are_waiting(&replica->tick_reads)) return SDB_OK;
     TRY(sdb__group_rows(replica, &rows));
-    TRY(sdb__group_read_state(rows, &state));
+    sdb__group_reads_try(&replica->tick_reads);
+    status = sdb__group_read_state(rows, &state);
+    if (sdb__group_reads_postpone(&replica->tick_reads)) return SDB_OK; /* until the next tick */
+    TRY(status);
     /* A new leader waits for one sweep, because the preferred node may be shutting down. */
     if (!replica->is_changing && host->is_current && state.epoch <= host->catalog->epoch)
         adjust_members(replica, is_due && replica->sweep_ns);

@@ -11,13 +11,6 @@
 
 enum { RETRY_ELECTIONS = 5 };
 
-static sdb_status delete_files(const struct shard_host *host, uint32_t group)
-{
-    TRY(sdb__group_delete_files(host_files(host, group)));
-    host->options.log(host->options.context, NODE_LOG_INFO, group, "deleted this node's replica");
-    return SDB_OK;
-}
-
 /* ---- The Raft member ---- */
 
 static void on_log(void *context, enum node_log_level level, const char *message)
@@ -64,8 +57,6 @@ static sdb_status start_member(struct group_replica *replica)
     sdb_keyspace *rows = NULL;
     char node_id[17];
 
-    TRY(sdb__group_open_database(host_files(host, replica->group), host->options.cache_bytes,
-                                 &replica->db));
     options.db = replica->db;
     options.group = replica->group;
     options.bootstrap = !group->raft_id;
@@ -92,6 +83,8 @@ void sdb__group_replica_stop(struct group_replica *replica)
 {
     replica->is_stopped = true;
     sdb__node_stop(replica->node);
+    sdb__timer_stop(replica->host->loop, &replica->batch_reads.pause);
+    sdb__timer_stop(replica->host->loop, &replica->tick_reads.pause);
     sdb__loop_undefer(replica->host->loop, &replica->batch_task);
     sdb__group_wake(replica);
 }
@@ -101,6 +94,8 @@ void sdb__group_replica_free(struct group_replica *replica)
     struct shard_host *host = replica->host;
 
     host->slots[replica->group].replica = NULL;
+    sdb__group_reads_done(&replica->batch_reads);
+    sdb__group_reads_done(&replica->tick_reads);
     sdb__node_free(replica->node);
     if (replica->db && sdb_close(replica->db) != SDB_OK)
         sdb__shard_warn(host, replica->group, "cannot close the replica");
@@ -143,52 +138,115 @@ static void check_replica(struct group_replica *replica, const struct shard_grou
         sdb__node_set_seeds(replica->node, seeds, find_seeds(host, group, seeds));
 }
 
-/* Returns SDB_NOTFOUND if there is nothing to do, and SDB_END if it is too early to tell. */
-static sdb_status open_replica(struct shard_host *host, uint32_t number)
-{
-    const struct shard_group *group = &host->catalog->groups[number];
-    struct group_slot *slot = &host->slots[number];
-    sdb_status status = sdb__group_find_file(host_files(host, number), GROUP_DELETION_MARKER);
+/* ---- Files ---- */
 
-    if (status != SDB_NOTFOUND) return status == SDB_OK ? delete_files(host, number) : status;
-    if (!may_create(host, group)) {
-        status = sdb__group_find_file(host_files(host, number), GROUP_DATABASE);
-        slot->has_no_files = status == SDB_NOTFOUND;
-        TRY(status);
-        if (is_unneeded(host, group)) return delete_files(host, number);
-    }
-    slot->has_no_files = false;
-    slot->replica = sdb__mem_alloc(host->allocator, sizeof *slot->replica);
-    if (!slot->replica) return FAIL(SDB_NOMEM, "out of memory");
-    *slot->replica = (struct group_replica){.host = host, .group = number};
-    sdb__group_batch_init(slot->replica);
-    status = start_member(slot->replica);
+/* On the worker. Returns SDB_NOTFOUND if there are no files, and none may be created. */
+static sdb_status open_or_delete_files(void *context)
+{
+    struct shard_host *host = context;
+    struct file_work *work = &host->file_work;
+    sdb_status status = sdb__group_find_file(work->files, GROUP_DELETION_MARKER);
+
+    if (status == SDB_OK) return sdb__group_delete_files(work->files);
+    if (status != SDB_NOTFOUND) return status;
+    if (!work->may_create) TRY(sdb__group_find_file(work->files, GROUP_DATABASE));
+    if (work->must_delete) return sdb__group_delete_files(work->files);
+    status = sdb__group_open_database(work->files, host->options.cache_bytes, &work->db);
     return status == SDB_NOTFOUND ? SDB_IO : status;
 }
 
-bool sdb__group_supervise(struct shard_host *host, uint32_t group)
+/* On the worker. */
+static sdb_status close_files(void *context)
 {
-    struct group_slot *slot = &host->slots[group];
-    sdb_status status = SDB_OK;
+    struct file_work *work = &((struct shard_host *)context)->file_work;
+    const sdb_status status = sdb_close(work->db);
 
-    if (host_replica(host, group)) {
-        check_replica(slot->replica, &host->catalog->groups[group]);
-        return false;
+    work->db = NULL;
+    return work->must_delete ? sdb__group_delete_files(work->files) : status;
+}
+
+/* Takes over the database. Returns SDB_END if it is too early to start a member. */
+static sdb_status start_replica(struct shard_host *host, uint32_t group, sdb_db *db)
+{
+    struct group_replica *replica = sdb__mem_alloc(host->allocator, sizeof *replica);
+    sdb_status status;
+
+    if (!replica) {
+        ASIDE(sdb_close(db));
+        return FAIL(SDB_NOMEM, "out of memory");
     }
-    if (slot->replica) {
-        const bool is_obsolete = slot->replica->is_obsolete;
+    *replica = (struct group_replica){.host = host, .group = group, .db = db};
+    host->slots[group].replica = replica;
+    sdb__group_batch_init(replica);
+    sdb__group_reads_init(&replica->batch_reads, replica);
+    sdb__group_reads_init(&replica->tick_reads, replica);
+    status = host->is_draining ? SDB_END : start_member(replica);
+    return status == SDB_NOTFOUND ? SDB_IO : status;
+}
 
-        sdb__group_replica_free(slot->replica);
-        if (is_obsolete) status = delete_files(host, group);
+static void retry_group_later(struct shard_host *host, uint32_t group, sdb_status status)
+{
+    if (status != SDB_END) sdb__shard_warn(host, group, "cannot open, close or delete the replica");
+    if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
+    host->slots[group].open_ns = host_now_ns(host) + RETRY_ELECTIONS * host_election_ns(host);
+}
+
+static void after_file_work(void *context, sdb_status status)
+{
+    struct shard_host *host = context;
+    struct file_work *work = &host->file_work;
+    const uint32_t group = work->files.group;
+    sdb_db *db = work->db;
+
+    work->db = NULL;
+    if (db) status = start_replica(host, group, db);
+    else if (status == SDB_OK && (work->must_delete || work->job.run != close_files))
+        host->options.log(host->options.context, NODE_LOG_INFO, group,
+                          "deleted this node's replica");
+    host->slots[group].has_no_files = status == SDB_NOTFOUND;
+    if (status != SDB_OK && status != SDB_NOTFOUND) retry_group_later(host, group, status);
+    sdb__timer_start(host->loop, &host->tick, NET_MS);
+}
+
+/* A cluster without shards gets no threads for them. */
+static sdb_status start_host_threads(struct shard_host *host)
+{
+    if (host->main->has_no_threads || host->file_worker.has_thread) return SDB_OK;
+    if (!host->read_worker.has_thread)
+        TRY(sdb__node_worker_start_thread(&host->read_worker, "sdb-shard-read"));
+    return sdb__node_worker_start_thread(&host->file_worker, "sdb-shard-files");
+}
+
+void sdb__group_supervise(struct shard_host *host, uint32_t number)
+{
+    const struct shard_group *group = &host->catalog->groups[number];
+    const struct group_slot *slot = &host->slots[number];
+    struct group_replica *replica = slot->replica;
+    struct file_work work = {{open_or_delete_files, after_file_work, .context = host},
+                             host_files(host, number), .may_create = may_create(host, group)};
+
+    if (host_replica(host, number)) {
+        check_replica(replica, group);
+        return;
+    }
+    if (host->file_work.job.is_active) return;
+    if (replica) {
+        if (replica->batch_reads.missing || replica->tick_reads.missing) return;
+        work.job.run = close_files;
+        work.must_delete = replica->is_obsolete;
+        work.db = replica->db;
+        replica->db = NULL;
+        sdb__group_replica_free(replica);
     } else {
-        if (host_now_ns(host) < slot->open_ns || group_is_lost(&host->catalog->groups[group]) ||
-            (slot->has_no_files && !may_create(host, &host->catalog->groups[group])))
-            return false;
-        status = open_replica(host, group);
+        if (host_now_ns(host) < slot->open_ns || group_is_lost(group) ||
+            (slot->has_no_files && !work.may_create))
+            return;
+        if (start_host_threads(host) != SDB_OK) {
+            retry_group_later(host, number, SDB_NOMEM);
+            return;
+        }
+        work.must_delete = !work.may_create && is_unneeded(host, group);
     }
-    if (status == SDB_OK || status == SDB_NOTFOUND) return status == SDB_OK;
-    if (status != SDB_END) sdb__shard_warn(host, group, "cannot open or delete the replica");
-    if (slot->replica) sdb__group_replica_stop(slot->replica);
-    slot->open_ns = host_now_ns(host) + RETRY_ELECTIONS * host_election_ns(host);
-    return true;
+    host->file_work = work;
+    sdb__node_worker_submit(&host->file_worker, &host->file_work.job);
 }

@@ -6,11 +6,22 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
+#include "index/kv/read/loop_read.h"
+#include "services/cluster/node/node_worker.h"
 #include "services/cluster/shard/group_files.h"
 #include "services/cluster/shard/group_store.h"
 #include "services/cluster/shard/shard_host.h"
 
 enum { CALL_BUCKETS = 256 };
+
+/* Work of a replica that is repeated until it no longer needs the disk or the commit lock. */
+struct group_reads {
+    struct group_replica *replica;
+    struct held_reads held;
+    struct held_read *missing; /* that the worker is fetching */
+    struct node_job fetch;
+    struct net_timer pause;
+};
 
 /* This node's member of one group. */
 struct group_replica {
@@ -29,6 +40,8 @@ struct group_replica {
     uint64_t applied_index; /* before the batch */
     struct net_task batch_task;
     struct node_wait batch_wait;
+    struct group_reads batch_reads, tick_reads;
+    size_t repeated_count; /* requests of a batch that was postponed, or 0 */
 
     struct node_wait change_wait; /* a removal or a transfer */
     bool is_changing, has_handed_over;
@@ -76,6 +89,14 @@ struct shard_links {
     struct node_wait handover;
 };
 
+/* Opens, closes or deletes the files of one group at a time. */
+struct file_work {
+    struct node_job job;
+    struct group_files files;
+    sdb_db *db; /* to be closed, or that was opened */
+    bool may_create, must_delete;
+};
+
 struct shard_host {
     struct shard_host_options options;
     const struct node_options *main; /* of the main node */
@@ -98,6 +119,9 @@ struct shard_host {
     size_t call_count, recovery_count;
     uint64_t last_call, last_txn_time;
     uint64_t clock_ms; /* no earlier than any commit that this node has heard of */
+    struct node_worker read_worker, file_worker;
+    struct file_work file_work;
+    struct no_wait attempt;
     struct shard_stats stats;
     struct shard_controller controller;
     struct shard_links links;
@@ -188,10 +212,23 @@ sdb_status sdb__group_send(void *replica, enum peer_channel channel, const struc
                            const struct peer_part parts[2]);
 
 /* group_replica.c */
-/* Opens, stops or deletes the group's replica as the catalog says. Returns true after file work. */
-bool sdb__group_supervise(struct shard_host *host, uint32_t group);
+/* Opens, stops or deletes the group's replica as the catalog says. */
+void sdb__group_supervise(struct shard_host *host, uint32_t number);
 void sdb__group_replica_stop(struct group_replica *replica);
 void sdb__group_replica_free(struct group_replica *replica);
+
+/* group_reads.c */
+void sdb__group_reads_init(struct group_reads *reads, struct group_replica *replica);
+void sdb__group_reads_done(struct group_reads *reads);
+/* Begins an attempt, in which a read or a commit fails instead of waiting. Calls do not nest. */
+void sdb__group_reads_try(struct group_reads *reads);
+/* Ends it. Returns true if it was void; sdb__group_wake is called when it can be repeated. */
+bool sdb__group_reads_postpone(struct group_reads *reads);
+
+static inline bool group_reads_are_waiting(const struct group_reads *reads)
+{
+    return reads->missing || reads->pause.active;
+}
 
 /* group_batch.c */
 void sdb__group_batch_init(struct group_replica *replica);

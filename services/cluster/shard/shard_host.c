@@ -91,7 +91,6 @@ void sdb__shard_catch_up(struct shard_host *host)
     sdb__node_read_barrier(host->options.main_node, &host->barrier);
 }
 
-/* Opening or deleting a database blocks the loop, so the loop turns after each one. */
 static void tick(void *context)
 {
     struct shard_host *host = context;
@@ -101,11 +100,8 @@ static void tick(void *context)
 
     host->tick_count++;
     if (count && !host->is_current) sdb__shard_catch_up(host);
-    for (uint32_t group = 1; group <= count && !host->is_draining && !is_inherited; group++) {
-        if (!sdb__group_supervise(host, group)) continue;
-        sdb__timer_start(host->loop, &host->tick, NET_MS);
-        return;
-    }
+    for (uint32_t group = 1; group <= count && !host->is_draining && !is_inherited; group++)
+        sdb__group_supervise(host, group);
     sdb__timer_start(host->loop, &host->tick, host->main->heartbeat_ms * NET_MS);
     for (uint32_t group = 1; group <= count; group++) {
         struct group_replica *replica = host_replica(host, group);
@@ -140,6 +136,8 @@ sdb_status sdb__shard_host_open(const struct shard_host_options *options,
     host->loop = main->loop;
     host->id = sdb__peer_self(options->transport)->id;
     host->tick = (struct net_timer){.run = tick, .context = host};
+    sdb__node_worker_init(&host->read_worker, host->loop, 0);
+    sdb__node_worker_init(&host->file_worker, host->loop, 0);
     sdb__shard_calls_open(host);
     sdb__shard_relay_open(host);
     sdb__group_channels_open(host);
@@ -162,6 +160,8 @@ void sdb__shard_host_stop(struct shard_host *host)
     sdb__timer_stop(host->loop, &host->tick);
     for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
         if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
+    sdb__node_worker_stop(&host->read_worker);
+    sdb__node_worker_stop(&host->file_worker);
     sdb__shard_calls_stop(host);
     sdb__peer_close_channel(host->options.transport, PEER_CHANNEL_SHARD_RELAY);
     sdb__group_channels_close(host);
@@ -172,18 +172,22 @@ void sdb__shard_host_free(struct shard_host *host)
     if (!host) return;
     for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
         if (host->slots[group].replica) sdb__group_replica_free(host->slots[group].replica);
+    if (host->file_work.db && sdb_close(host->file_work.db) != SDB_OK)
+        sdb__shard_warn(host, host->file_work.files.group, "cannot close the replica");
     sdb__shard_catalog_free(host->catalog);
     sdb__mem_free(host->allocator, host);
 }
 
 struct shard_stats sdb__shard_host_stats(const struct shard_host *host)
 {
+    const struct file_work *work = &host->file_work;
     struct shard_stats stats = host->stats;
 
     for (uint32_t group = 1; group <= host->catalog->group_count; group++) {
         const struct group_replica *replica = host_replica(host, group);
 
-        stats.replicas += host->slots[group].replica != NULL;
+        stats.replicas += host->slots[group].replica ||
+                          (work->job.is_active && work->must_delete && work->files.group == group);
         stats.leaders += replica && sdb__node_status(replica->node)->is_writable;
     }
     return stats;

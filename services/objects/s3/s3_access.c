@@ -113,7 +113,8 @@ sdb_status sdb__s3api_admit_form(struct s3api_request *r)
     TRY(sdb__s3api_form_read_fields(r));
     if (r->service->server->requires_auth) {
         TRY(authenticate(r));
-        TRY(check_rate(r));
+        if (!r->form_admission.has_passed_rate) TRY(check_rate(r));
+        r->form_admission.has_passed_rate = true;
     }
     TRY(authorize(r));
     return sdb__s3api_form_prepare(r);

@@ -141,6 +141,12 @@ struct s3api_request {
 
     struct s3_payload payload;
     struct form_parser *form;
+    struct {
+        bool is_waiting, has_ended; /* for the disk; the body, meanwhile */
+        bool has_passed_rate;
+        sdb_status end_status;
+        struct text_writer content; /* of the file, that has arrived meanwhile */
+    } form_admission;
     struct xml_node *xml;         /* the body; NULL if it is empty */
     struct object_upload *upload; /* if it is set, it owns the writer */
     sdb_object_writer *writer;

@@ -18,6 +18,7 @@ struct s3api_request *sdb__s3api_request_new(struct s3_service *service, struct 
     r->id = ++service->last_request_id;
     r->is_write = !sdb__s3api_is_listed("GET HEAD OPTIONS", ' ', http->method);
     r->arena.allocator = r->out.allocator = r->reply_headers.allocator = allocator;
+    r->form_admission.content.allocator = allocator;
     r->options.size = sizeof r->options;
     link_append(&service->requests, &r->link);
     http->user = r;
@@ -32,6 +33,7 @@ void sdb__s3api_request_free(struct s3api_request *r)
     sdb__s3api_checksum_reset(&r->payload.chunks.hash);
     writer_done(&r->out);
     writer_done(&r->reply_headers);
+    writer_done(&r->form_admission.content);
     sdb__arena_done(&r->arena);
     sdb__mem_free(r->service->server->allocator, r);
 }
@@ -112,12 +114,24 @@ static void after_job(void *request)
     else reply(r, SDB_OK);
 }
 
+static sdb_status submit(struct s3api_request *r);
+
+static void submit_again(void *request)
+{
+    const sdb_status status = submit(request);
+
+    if (status != SDB_OK) reply(request, status);
+}
+
 static sdb_status submit(struct s3api_request *r)
 {
     sdb_server *server = r->service->server;
+    bool is_revoked;
 
-    if (r->credential.token_id && !sdb__auth_knows(server, r->credential.token_id))
-        return S3_DENY(r, "the access key was revoked during the request");
+    sdb__reads_try(server, r);
+    is_revoked = r->credential.token_id && !sdb__auth_knows(server, r->credential.token_id);
+    if (sdb__reads_postpone(server, submit_again, r)) return SDB_OK;
+    if (is_revoked) return S3_DENY(r, "the access key was revoked during the request");
     if (r->operation->flags & S3_BATCHED) {
         r->write = (struct server_write){.run = attempt_in_batch, .done = reply, .context = r};
         sdb__write_submit(server, &r->write);
@@ -160,36 +174,75 @@ static sdb_status run_in_snapshot(struct s3api_request *r, s3_step *step)
     return status;
 }
 
-/* The upload of a form starts after its fields have been admitted. */
-static sdb_status next_data(struct s3api_request *r, sdb_slice *input, sdb_slice *out_data)
+static void after_body(struct http_request *http, sdb_status status)
 {
-    if (!r->form) return sdb__s3api_payload_next(r, input, out_data);
-    TRY(sdb__s3api_form_next(r, input, out_data));
-    if (r->upload || !r->form->filename) return SDB_OK;
-    TRY(run_in_snapshot(r, sdb__s3api_admit_form));
-    return start_upload(r);
+    struct s3api_request *r = http->user;
+
+    if (r->form_admission.is_waiting) {
+        r->form_admission.has_ended = true;
+        r->form_admission.end_status = status;
+        return;
+    }
+    if (status != SDB_OK) status = S3_FAIL(r, 400, "IncompleteBody", "the body did not arrive");
+    else if (r->form) status = sdb__s3api_form_end(r);
+    if (status == SDB_OK && r->upload) sdb__upload_finish(r->upload);
+    else if (status == SDB_OK) status = submit(r);
+    if (status != SDB_OK) reply(r, status);
+}
+
+static void resume_form(void *request);
+
+/* The upload of a form starts after its fields have been admitted. */
+static sdb_status try_form_admission(struct s3api_request *r)
+{
+    sdb_status status;
+
+    sdb__reads_try(r->service->server, r);
+    status = run_in_snapshot(r, sdb__s3api_admit_form);
+    if (sdb__reads_are_void()) status = SDB_BUSY;
+    r->form_admission.is_waiting = sdb__reads_postpone(r->service->server, resume_form, r);
+    if (!r->form_admission.is_waiting) return status == SDB_OK ? start_upload(r) : status;
+    r->http_status = 0;
+    r->error_code = NULL;
+    sdb__http_pause_body(r->http, true);
+    return SDB_OK;
+}
+
+static sdb_status consume_body(struct s3api_request *r, sdb_slice input)
+{
+    while (input.size && !r->form_admission.is_waiting) {
+        sdb_slice data;
+
+        TRY(r->form ? sdb__s3api_form_next(r, &input, &data)
+                    : sdb__s3api_payload_next(r, &input, &data));
+        if (data.size) sdb__upload_write(r->upload, data.data, data.size);
+        if (r->form && r->form->filename && !r->upload) TRY(try_form_admission(r));
+    }
+    if (input.size) sdb__write_bytes(&r->form_admission.content, input.data, input.size);
+    return SDB_OK;
+}
+
+static void resume_form(void *request)
+{
+    struct s3api_request *r = request;
+    const struct buffer *content = &r->form_admission.content.buffer;
+    sdb_status status = try_form_admission(r);
+
+    if (r->form_admission.is_waiting) return;
+    if (r->form_admission.content.failed) status = SDB_NOMEM;
+    sdb__http_pause_body(r->http, false);
+    if (status == SDB_OK) status = consume_body(r, (sdb_slice){content->data, content->size});
+    if (status != SDB_OK) reply(r, status);
+    else if (r->form_admission.has_ended) after_body(r->http, r->form_admission.end_status);
 }
 
 static void on_piece(struct http_request *http, const uint8_t *bytes, size_t size)
 {
     struct s3api_request *r = http->user;
-    sdb_slice input = {bytes, size}, data;
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     metric_add(&r->service->received, (int64_t)size);
-    while (input.size && (status = next_data(r, &input, &data)) == SDB_OK)
-        if (data.size) sdb__upload_write(r->upload, data.data, data.size);
-    if (status != SDB_OK) reply(r, status);
-}
-
-static void after_body(struct http_request *http, sdb_status status)
-{
-    struct s3api_request *r = http->user;
-
-    if (status != SDB_OK) status = S3_FAIL(r, 400, "IncompleteBody", "the body did not arrive");
-    else if (r->form) status = sdb__s3api_form_end(r);
-    if (status == SDB_OK && r->upload) sdb__upload_finish(r->upload);
-    else if (status == SDB_OK) status = submit(r);
+    status = consume_body(r, (sdb_slice){bytes, size});
     if (status != SDB_OK) reply(r, status);
 }
 

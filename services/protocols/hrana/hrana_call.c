@@ -14,6 +14,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
+#include "services/core/loop_reads.h"
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
 
@@ -105,14 +106,22 @@ static sdb_status check_call(const struct hrana_call *call)
     return SDB_OK;
 }
 
-static void admit_call(void *context, sdb_status status)
+static void check_and_run_call(void *context)
 {
     struct hrana_call *call = context;
+    sdb_status status;
 
-    if (status != SDB_OK) status = sdb__status_add(SDB_BUSY, "the request has not run");
-    if (status == SDB_OK) status = check_call(call);
+    sdb__reads_try(call->service->server, call);
+    status = check_call(call);
+    if (sdb__reads_postpone(call->service->server, check_and_run_call, call)) return;
     if (status == SDB_OK) status = sdb__hrana_session_run(call);
     if (status != SDB_OK) sdb__hrana_call_finish(call, status);
+}
+
+static void admit_call(void *call, sdb_status status)
+{
+    if (status == SDB_OK) check_and_run_call(call);
+    else sdb__hrana_call_finish(call, sdb__status_add(SDB_BUSY, "the request has not run"));
 }
 
 static sdb_status decode_call_body(struct hrana_call *call)

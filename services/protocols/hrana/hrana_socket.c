@@ -163,12 +163,10 @@ static void read_incoming(void *context)
 
 /* ---- acting on a message ------------------------------------------------------------------ */
 
-static void answer_hello(struct hrana_socket *socket, const struct buffer *token)
+static void answer_hello(struct hrana_socket *socket, const struct buffer *token, sdb_status status)
 {
     sdb_server *server = socket->service->server;
     struct text_writer out = socket_writer(socket);
-    const sdb_status status = sdb__auth_check(server, (const char *)token->data, token->size,
-                                              &socket->peer, &socket->credential);
 
     if (status == SDB_OK) {
         sdb__timer_stop(server->loop, &socket->timer);
@@ -197,8 +195,6 @@ static bool act_on_message(struct hrana_socket *socket, struct hrana_message *me
         sdb__hrana_respond_error(socket, message, "SQL_STORE_TOO_MANY", socket->error);
     } else if (status != SDB_OK) {
         sdb__hrana_socket_close(socket, WS_PROTOCOL_ERROR, socket->error);
-    } else if (message->is_hello) {
-        answer_hello(socket, &message->body.buffer);
     } else if (is_about_stored_sql(message)) {
         sdb__hrana_respond_ok(socket, message);
     } else {
@@ -209,17 +205,37 @@ static bool act_on_message(struct hrana_socket *socket, struct hrana_message *me
     return false;
 }
 
-/* Without a quorum, a token is checked against what this node has. */
+static void act_on_incoming(void *context)
+{
+    struct hrana_socket *socket = context;
+    sdb_server *server = socket->service->server;
+    const struct buffer *token = &socket->incoming->body.buffer;
+    const bool is_hello = socket->incoming->is_hello && socket->status == SDB_OK;
+
+    if (is_hello && !socket->is_closing) {
+        sdb__reads_try(server, socket);
+        const sdb_status status = sdb__auth_check(server, (const char *)token->data, token->size,
+                                                  &socket->peer, &socket->credential);
+
+        if (sdb__reads_postpone(server, act_on_incoming, socket)) {
+            sdb__ws_pause(socket->ws, true);
+            return;
+        }
+        answer_hello(socket, token, status);
+    }
+    if (is_hello || socket->is_closing || !act_on_message(socket, socket->incoming))
+        sdb__hrana_message_free(socket->incoming);
+    socket->incoming = NULL;
+    sdb__hrana_socket_settle(socket);
+}
+
 static void deliver_incoming(void *context, sdb_status barrier_status)
 {
     struct hrana_socket *socket = context;
 
     if (barrier_status != SDB_OK && !socket->is_closing)
         sdb__hrana_socket_close(socket, WS_INTERNAL_ERROR, "cannot check the token; try again");
-    if (socket->is_closing || !act_on_message(socket, socket->incoming))
-        sdb__hrana_message_free(socket->incoming);
-    socket->incoming = NULL;
-    sdb__hrana_socket_settle(socket);
+    act_on_incoming(socket);
 }
 
 static void after_reading(void *context)
@@ -227,19 +243,19 @@ static void after_reading(void *context)
     struct hrana_socket *socket = context;
     sdb_server *server = socket->service->server;
     const struct buffer *token = &socket->incoming->body.buffer;
+    bool may_lag = false, is_postponed = false;
 
-    if (!socket->is_closing && socket->incoming->is_hello &&
-        sdb__auth_postpone(server, (const char *)token->data, token->size, after_reading, socket)) {
-        sdb__ws_pause(socket->ws, true);
-        return;
+    if (!socket->is_closing && socket->incoming->is_hello) {
+        sdb__reads_try(server, socket);
+        may_lag = sdb__auth_may_lag(server, (const char *)token->data, token->size);
+        is_postponed = sdb__reads_postpone(server, after_reading, socket);
     }
-    if (socket->is_closing || !socket->incoming->is_hello ||
-        !sdb__auth_may_lag(server, (const char *)token->data, token->size)) {
-        deliver_incoming(socket, SDB_OK);
+    if (!may_lag && !is_postponed) {
+        act_on_incoming(socket);
         return;
     }
     sdb__ws_pause(socket->ws, true);
-    sdb__read_barrier(server, &socket->barrier);
+    if (!is_postponed) sdb__read_barrier(server, &socket->barrier);
 }
 
 static void on_socket_message(void *context, enum ws_type type, const uint8_t *data, size_t size)

@@ -58,6 +58,7 @@ struct live_client {
     struct credential credential;
     struct subscriber rooms;
     struct feed *feed;
+    char scope[]; /* of its token; a scope never changes, and a revocation closes the client */
 };
 
 enum live_member {

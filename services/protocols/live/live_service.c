@@ -172,16 +172,21 @@ static void upgrade(struct api_request *request)
     struct live_service *service = request->state;
     sdb_server *server = request->server;
     struct live_client *client;
+    struct token_scope scope;
     bool echoes = false;
+    const sdb_status status = sdb__auth_scope(server, request->credential, &scope);
+    const size_t scope_size = strlen(scope.text) + 1;
 
-    if (!check_upgrade(request, &echoes)) return;
-    client = sdb__mem_alloc(server->allocator, sizeof *client);
+    if (status != SDB_OK) sdb__api_fail(request, status);
+    if (status != SDB_OK || !check_upgrade(request, &echoes)) return;
+    client = sdb__mem_alloc(server->allocator, sizeof *client + scope_size);
     if (!client) {
         sdb__api_error(request, 503, SDB_NOMEM, "out of memory for a connection");
         return;
     }
     *client = (struct live_client){.service = service, .id = ++service->last_id,
                                    .credential = request->credential, .rooms = {.context = client}};
+    memcpy(client->scope, scope.text, scope_size);
     if (sdb__ws_accept(request->http, &service->options, &handlers[echoes], client, &client->ws) !=
         SDB_OK) {
         sdb__mem_free(server->allocator, client);

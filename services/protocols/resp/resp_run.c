@@ -120,14 +120,25 @@ static bool reads_current_keys(const struct resp_call *call)
     return flags & (RESP_READ | RESP_MAY_READ) && !(flags & RESP_WRITE);
 }
 
+/* A barrier does no harm, so a token that is not in memory gets one without a look at the disk. */
+static bool token_may_lag(sdb_server *server, sdb_slice text)
+{
+    bool may_lag;
+
+    sdb__reads_try(server, NULL);
+    may_lag = sdb__auth_may_lag(server, text.data, text.size) || sdb__reads_are_void();
+    sdb__reads_finish(server);
+    return may_lag;
+}
+
 /* Whether the parsed command, at offset `at` of the input, must first wait for a read barrier. */
 static bool needs_barrier(const struct resp_call *call, size_t at)
 {
-    if (!call->command || at + call->service->request.size <= call->connection->confirmed_bytes)
+    if (!call->command || !sdb__server_needs_barrier(call->service->server) ||
+        at + call->service->request.size <= call->connection->confirmed_bytes)
         return false;
     for (size_t i = 1; call->command->flags & RESP_NO_AUTH && i < call->count; i++)
-        if (sdb__auth_may_lag(call->service->server, call->args[i].data, call->args[i].size))
-            return true;
+        if (token_may_lag(call->service->server, call->args[i])) return true;
     return reads_current_keys(call);
 }
 
@@ -185,7 +196,7 @@ static bool admit(struct resp_call *call, bool is_in_write)
                command->flags & (RESP_WRITE | RESP_PUBLISH)) {
         (void)sdb__reply_error(reply, "NOPERM the '%s' command needs a token with the write role",
                                command->name);
-    } else if ((status = sdb__resp_check_scope(call)) != SDB_OK) {
+    } else if (c->credential.is_scoped && (status = sdb__resp_check_scope(call)) != SDB_OK) {
         (void)sdb__reply_error(reply, "%s %s", status == SDB_DENIED ? "NOPERM" : "ERR",
                                sdb_errmsg());
     } else if (!c->is_resp3 && resp_subscription_count(c) && !(command->flags & RESP_SUBSCRIBED)) {
@@ -240,11 +251,11 @@ static size_t run_reads(struct resp_call *call, const uint8_t *data, size_t size
     size_t at = 0, count = 0, admitted = 0;
     sdb_status status = SDB_OK;
 
-    sdb__reads_begin(call->service->server, RESP_LOOP_LEAVES);
+    sdb__reads_begin(call->service->server, RESP_LOOP_LEAVES + 2);
     do {
         at += call->service->request.size;
         count++;
-        sdb__reads_allow(call->service->server, 2);
+        if (count > 1) sdb__reads_allow(call->service->server, 2);
         if (!admit(call, false)) continue;
         admitted++;
         status = call->command->run(call);
@@ -270,6 +281,19 @@ static bool joins_write(struct resp_call *call)
            !(call->command->flags & RESP_CURSOR) && !sdb__resp_blocks(call);
 }
 
+/* A command whose token is not in memory is not admitted here, and waits for it in its turn. */
+static bool admit_to_write(struct resp_call *call)
+{
+    bool is_admitted;
+
+    if (!call->connection->credential.is_scoped) return admit(call, true);
+    sdb__reads_begin(call->service->server, 0);
+    is_admitted = admit(call, true);
+    if (sdb__reads_end(call->service->server) == READS_DONE) return is_admitted;
+    call->connection->prepaid += is_admitted;
+    return false;
+}
+
 /* Submits the admitted command, and those that can follow it. Moves *used past them. */
 static sdb_status start_write(struct resp_call *call, const uint8_t *data, size_t size,
                               size_t *used)
@@ -280,7 +304,7 @@ static sdb_status start_write(struct resp_call *call, const uint8_t *data, size_
     /* A command that is not admitted is left in the input, and gets its reply in its turn. */
     for (; !is_alone && at < size && count < BATCH_COMMANDS &&
            read_command(call, data + at, size - at) == SDB_OK && joins_write(call) &&
-           admit(call, true);
+           admit_to_write(call);
          count++)
         at += call->service->request.size;
     sdb__resp_truncate_reply(call->reply, 0);
@@ -320,6 +344,21 @@ static sdb_status try_command(struct resp_call *call, sdb_status (*run)(struct r
     return status;
 }
 
+/* Returns false if the command stays in the input until its token's scope has been fetched. */
+static bool try_admission(struct resp_call *call, bool *out_is_admitted)
+{
+    struct resp_connection *c = call->connection;
+    const bool reads_token = c->credential.is_scoped;
+
+    if (reads_token) sdb__reads_try(c->service->server, &c->credential);
+    *out_is_admitted = admit(call, false);
+    if (!reads_token || !sdb__reads_postpone(c->service->server, resume_connection, c)) return true;
+    sdb__resp_truncate_reply(call->reply, 0);
+    c->prepaid += *out_is_admitted;
+    c->is_waiting = true;
+    return false;
+}
+
 /* Returns the bytes consumed. */
 static size_t run_one(struct resp_call *call, const uint8_t *data, size_t size)
 {
@@ -327,9 +366,11 @@ static size_t run_one(struct resp_call *call, const uint8_t *data, size_t size)
     const struct resp_command *command = call->command;
     size_t used = call->service->request.size;
     sdb_status status = SDB_OK;
+    bool is_admitted;
 
+    if (!try_admission(call, &is_admitted)) return 0;
     metric_add(&call->service->command_count, 1);
-    if (!admit(call, false)) {
+    if (!is_admitted) {
         c->multi_failed = c->in_multi;
         /* After a WATCH that failed, EXEC must fail too; and a failed EXEC ends its block. */
         if (c->has_barrier_failed && command && command->flags & RESP_MAY_READ) {

@@ -4,7 +4,7 @@
  *
  * A command that needs the disk or many pages runs again on a worker. It gets a service and a
  * connection of its own there, which have only scratch space and settings. A cursor command needs
- * the real ones, so it is retried on the loop when its pages are cached. So is any command that
+ * the real ones, so it is retried on the loop when its pages are fetched. So is any command that
  * waits for a large commit.
  */
 #include "services/core/jobs.h"
@@ -14,18 +14,19 @@
 
 struct slow_read {
     struct resp_connection *connection;
-    unsigned fetches;
     struct resp_service *scratch; /* on a worker */
     size_t size;
     uint8_t command[];
 };
 
-static sdb_status read_without_waiting(struct resp_call *call, enum reads_outcome *out_outcome)
+static sdb_status read_without_waiting(struct resp_call *call, const struct slow_read *resumed,
+                                       enum reads_outcome *out_outcome)
 {
     sdb_server *server = call->service->server;
     sdb_status status;
 
     sdb__reads_begin(server, call->command->flags & RESP_CURSOR ? 0 : RESP_LOOP_LEAVES);
+    if (resumed) sdb__reads_resume(server, resumed);
     status = sdb__resp_read(call, call->command->run);
     *out_outcome = sdb__reads_end(server);
     if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) *out_outcome = READS_TOO_LONG;
@@ -112,7 +113,6 @@ static sdb_status postpone(struct slow_read *read, const struct resp_command *co
 {
     if (outcome != READS_NEED_COMMIT && !(command->flags & RESP_CURSOR))
         return pass_to_worker(read);
-    read->fetches += outcome == READS_NEED_DISK;
     return sdb__reads_retry(read->connection->service->server, retry_on_loop, read);
 }
 
@@ -130,9 +130,7 @@ static void retry_on_loop(void *context)
         return;
     }
     status = load_read(read, c, &call);
-    if (status == SDB_OK)
-        status = read->fetches < READS_MAX_FETCHES ? read_without_waiting(&call, &outcome)
-                                                   : sdb__resp_read(&call, call.command->run);
+    if (status == SDB_OK) status = read_without_waiting(&call, read, &outcome);
     if (outcome != READS_DONE) {
         status = postpone(read, call.command, outcome);
         if (status == SDB_OK) return;
@@ -149,7 +147,7 @@ sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
     sdb_status status;
 
     if (!(call->command->flags & RESP_READ)) return sdb__resp_read(call, call->command->run);
-    status = read_without_waiting(call, &outcome);
+    status = read_without_waiting(call, NULL, &outcome);
     if (outcome == READS_DONE) return status;
     read = sdb__mem_alloc(server->allocator, sizeof *read + command.size);
     if (!read) return FAIL(SDB_NOMEM, "out of memory for a command");

@@ -155,6 +155,7 @@ static void run_upkeep(void *context)
     upkeep->is_busy = false;
     if (upkeep->is_stopped) return;
     sdb__reads_begin(service->server, 0);
+    sdb__reads_resume(service->server, service);
     status = survey(&call, &has_more);
     is_refused = sdb__reads_end(service->server) != READS_DONE;
     sdb_txn_abort(call.txn);

@@ -24,6 +24,7 @@ struct leaderless_keyspace {
     sdb_quorum_stats stats; /* after its last step */
     sdb_keyspace *storage;
     struct net_timer timer;
+    sdb_conflict_policy policy; /* constant, so workers may read it */
 };
 
 struct leaderless {

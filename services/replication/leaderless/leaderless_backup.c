@@ -20,6 +20,7 @@
 #include "services/cluster/backup/backup_format.h"
 #include "services/cluster/backup/backup_link.h"
 #include "services/core/api_job.h"
+#include "services/core/jobs.h"
 
 /* The first byte of a stored key: a hint, after which comes a member's id; and a key's versions. */
 enum { HINT_TAG = 'n', HINT_PREFIX = 9, VERSIONS_TAG = 'r' };
@@ -76,7 +77,7 @@ static sdb_status write_page(struct leaderless *service, sdb_slice name, sdb_sli
     if (status == SDB_OK) {
         sdb__shard_write_bytes(out, next);
         sdb__shard_write_bytes(out, name);
-        sdb__shard_write_number(out, keyspace->stats.policy);
+        sdb__shard_write_number(out, keyspace->policy);
         sdb__shard_write_bytes(out, written_bytes(&batch));
         if (out->failed || batch.failed) status = FAIL(SDB_NOMEM, "out of memory");
     }
@@ -105,24 +106,62 @@ static void on_page_timeout(void *call)
     end_page_call(call, sdb__shard_failure(FAIL(SDB_BUSY, "it has not answered")));
 }
 
+/* Another member's request, which a worker answers. */
+struct page_job {
+    struct job job;
+    struct leaderless *service;
+    struct peer_node from;
+    uint64_t id;
+    struct text_writer reply;
+    size_t size;
+    uint8_t fields[];
+};
+
+static void refuse_page(struct page_job *page)
+{
+    writer_reset(&page->reply);
+    sdb__shard_write_number(&page->reply, PAGE_REFUSAL);
+    sdb__shard_write_number(&page->reply, page->id);
+    write_text(&page->reply, sdb_errmsg());
+}
+
+static void read_page_on_worker(void *context)
+{
+    struct page_job *page = context;
+    struct field_reader in = {.rest = {page->fields, page->size}};
+    const sdb_slice name = sdb__shard_read_bytes(&in, LEADERLESS_NAME_MAX);
+
+    sdb__shard_write_number(&page->reply, PAGE_REPLY);
+    sdb__shard_write_number(&page->reply, page->id);
+    if (write_page(page->service, name, in.rest, &page->reply) != SDB_OK) refuse_page(page);
+}
+
+static void send_page_reply(void *context)
+{
+    struct page_job *page = context;
+    const sdb_server *server = page->service->server;
+
+    if (!page->reply.failed && !sdb__jobs_cancelled(server))
+        ASIDE(sdb__peer_send(page->service->peers, PEER_CHANNEL_LEADERLESS_BACKUP, &page->from,
+                             page->reply.buffer.data, page->reply.buffer.size));
+    writer_done(&page->reply);
+    sdb__mem_free(server->allocator, page);
+}
+
+/* A reply that is lost, or has no memory, makes the caller time out. */
 static void answer_page_request(struct leaderless *service, const struct peer_node *from,
                                 uint64_t id, struct field_reader in)
 {
-    struct text_writer out = {.allocator = service->server->allocator};
-    const sdb_slice name = sdb__shard_read_bytes(&in, LEADERLESS_NAME_MAX);
+    const sdb_allocator *allocator = service->server->allocator;
+    struct page_job *page = sdb__mem_alloc(allocator, sizeof *page + in.rest.size);
 
-    sdb__shard_write_number(&out, PAGE_REPLY);
-    sdb__shard_write_number(&out, id);
-    if (write_page(service, name, in.rest, &out) != SDB_OK) {
-        writer_reset(&out);
-        sdb__shard_write_number(&out, PAGE_REFUSAL);
-        sdb__shard_write_number(&out, id);
-        write_text(&out, sdb_errmsg());
-    }
-    if (!out.failed) /* a reply that is lost makes the caller time out */
-        ASIDE(sdb__peer_send(service->peers, PEER_CHANNEL_LEADERLESS_BACKUP, from, out.buffer.data,
-                             out.buffer.size));
-    writer_done(&out);
+    if (!page) return;
+    *page = (struct page_job){{read_page_on_worker, send_page_reply, .context = page}, service,
+                              *from, id, {.allocator = allocator}, in.rest.size};
+    memcpy(page->fields, in.rest.data, in.rest.size);
+    if (sdb__job_submit(service->server, &page->job) == SDB_OK) return;
+    refuse_page(page);
+    send_page_reply(page);
 }
 
 static void on_page_message(void *context, const struct peer_node *from, const uint8_t *data,
@@ -176,20 +215,14 @@ static void start_page_call(void *context, struct backup_call *call)
     request->call = ++service->backups->last_call;
     link_append(&service->backups->calls, &call->link);
     sdb__timer_start(service->server->loop, &call->timer, PAGE_TIMEOUT_NS);
-    if (request->group == service->self) {
-        status = write_page(service, name, request->lower, &out);
-        if (status == SDB_OK)
-            end_page_call(call, (struct shard_message){.ops = written_bytes(&out)});
-    } else {
-        sdb__shard_write_number(&out, PAGE_REQUEST);
-        sdb__shard_write_number(&out, request->call);
-        sdb__shard_write_bytes(&out, name);
-        sdb__write_bytes(&out, request->lower.data, request->lower.size);
-        status = out.failed ? SDB_NOMEM
-                            : sdb__peer_send(service->peers, PEER_CHANNEL_LEADERLESS_BACKUP,
-                                             &service->members[request->group], out.buffer.data,
-                                             out.buffer.size);
-    }
+    sdb__shard_write_number(&out, PAGE_REQUEST);
+    sdb__shard_write_number(&out, request->call);
+    sdb__shard_write_bytes(&out, name);
+    sdb__write_bytes(&out, request->lower.data, request->lower.size);
+    status = out.failed ? SDB_NOMEM
+                        : sdb__peer_send(service->peers, PEER_CHANNEL_LEADERLESS_BACKUP,
+                                         &service->members[request->group], out.buffer.data,
+                                         out.buffer.size);
     if (status != SDB_OK) end_page_call(call, sdb__shard_failure(status));
     writer_done(&out);
 }
@@ -289,12 +322,23 @@ static sdb_status export_own_file(struct api_job *job, struct leaderless_export 
     return SDB_OK;
 }
 
-static sdb_status export_versions(struct api_job *job, struct leaderless_export *export)
+static sdb_status get_next_page(struct leaderless *service, struct leaderless_export *export)
 {
-    const struct leaderless *service = job->request->state;
+    const char *name = service->keyspaces[export->keyspace].name;
     const struct shard_message request = {.group = export->member, .keyspace = export->keyspace,
                                           .lower = row_slice(&export->cursor)};
-    const sdb_status status = sdb__backup_call(&service->backups->link, &request, &export->answer);
+
+    if (export->member != service->self)
+        return sdb__backup_call(&service->backups->link, &request, &export->answer);
+    writer_reset(&export->answer.data);
+    return write_page(service, (sdb_slice){name, strlen(name)}, request.lower,
+                      &export->answer.data);
+}
+
+static sdb_status export_versions(struct api_job *job, struct leaderless_export *export)
+{
+    struct leaderless *service = job->request->state;
+    const sdb_status status = get_next_page(service, export);
     struct field_reader in = {.rest = written_bytes(&export->answer.data)};
     const sdb_slice next = sdb__shard_read_bytes(&in, MAX_CURSOR);
 

@@ -274,6 +274,7 @@ sdb_status sdb__leaderless_first_step(struct leaderless_keyspace *keyspace)
     TRY(commit_step(keyspace, &event, &output));
     keyspace->stats.size = sizeof keyspace->stats;
     sdb_quorum_stat(keyspace->quorum, &keyspace->stats);
+    keyspace->policy = keyspace->stats.policy;
     return SDB_OK;
 }
 

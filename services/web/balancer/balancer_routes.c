@@ -4,6 +4,7 @@
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
+#include "services/core/loop_reads.h"
 #include "services/web/balancer/balancer_parts.h"
 
 enum { MAX_DEFINITIONS = 1000 }; /* of each kind */
@@ -201,7 +202,7 @@ static void drain_member(struct api_request *request)
     const struct backend_pool *pool;
 
     sdb__balancer_refresh(request->state);
-    pool = sdb__backend_pool_find(request->state, name);
+    pool = sdb__reads_are_void() ? NULL : sdb__backend_pool_find(request->state, name);
     for (size_t i = 0; pool && i < pool->count; i++) {
         if (strcmp(pool->backends[i]->spec.authority, address) != 0) continue;
         sdb__api_job_handle(request);

@@ -313,11 +313,33 @@ static void identify(struct gateway_call *call)
     (void)sdb__http_add_header(call->http, "x-request-id", call->request_id);
 }
 
+static void route_call(void *context)
+{
+    struct gateway_call *call = context;
+    struct gateway *gateway = call->gateway;
+    sdb_status status = gateway->http ? SDB_OK : FAIL(SDB_BUSY, "the server is shutting down");
+
+    if (status == SDB_OK && gateway->has_changed) {
+        sdb__reads_try(gateway->server, gateway);
+        sdb__gateway_refresh(gateway);
+        if (sdb__reads_are_void()) status = SDB_NOMEM; /* unless it can be postponed */
+        if (sdb__reads_postpone(gateway->server, route_call, call)) return;
+    }
+    if (status == SDB_OK)
+        status = sdb__gateway_target_parse(call->http, &call->arena, &call->values.target);
+    if (status == SDB_OK && find_preflight_route(call)) {
+        sdb__gateway_answer_preflight(call);
+        return;
+    }
+    if (status == SDB_OK) status = find_route(call);
+    if (status == SDB_OK) start_routed_call(call);
+    else sdb__gateway_fail(call, status);
+}
+
 void sdb__gateway_on_request(void *gateway, struct http_request *http)
 {
     const sdb_allocator *allocator = ((struct gateway *)gateway)->server->allocator;
     struct gateway_call *call = sdb__mem_alloc(allocator, sizeof *call);
-    sdb_status status;
 
     if (!call) {
         sdb__http_reply_error(http, 503, "out of memory");
@@ -330,13 +352,5 @@ void sdb__gateway_on_request(void *gateway, struct http_request *http)
     link_init(&call->link);
     http->user = call;
     identify(call);
-    sdb__gateway_refresh(gateway);
-    status = sdb__gateway_target_parse(http, &call->arena, &call->values.target);
-    if (status == SDB_OK && find_preflight_route(call)) {
-        sdb__gateway_answer_preflight(call);
-        return;
-    }
-    if (status == SDB_OK) status = find_route(call);
-    if (status == SDB_OK) start_routed_call(call);
-    else sdb__gateway_fail(call, status);
+    route_call(call);
 }

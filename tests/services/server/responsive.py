@@ -167,7 +167,7 @@ def cold_routes() -> None:
 
 
 def uncacheable_value() -> None:
-    """No attempt reads a value of more than 4 MiB, however often it is fetched."""
+    """A first attempt reads no value of more than 4 MiB."""
     large = "y" * 5000000
     with serve(SDB) as server:
         redis = Redis(server)

@@ -78,5 +78,6 @@ void fixture_pause(void);
 void add_query_tests(Suite *suite);
 void add_route_tests(Suite *suite);
 void add_safety_tests(Suite *suite);
+void add_wait_tests(Suite *suite);
 
 #endif

@@ -308,5 +308,6 @@ int main(void)
     add_query_tests(suite);
     add_route_tests(suite);
     add_safety_tests(suite);
+    add_wait_tests(suite);
     return suite_run(suite);
 }

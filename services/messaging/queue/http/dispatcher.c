@@ -43,6 +43,7 @@ struct consumer {
     struct dispatcher *dispatcher;
     struct consumer *next;
     struct outbox_handler handler;
+    struct push_target push; /* unless it is an outbox */
     char name[SDB_MQ_NAME_MAX + 1];
     struct net_link deliveries;
     size_t running;     /* deliveries without an outcome */
@@ -171,6 +172,8 @@ static size_t apply_policy(struct consumer *consumer, struct mq *mq)
     } else {
         handler->max_attempts = mq->options.max_attempts;
         handler->max_running = *mq->options.push_url ? mq->options.push_concurrency : 0;
+        handler->context = &consumer->push;
+        sdb__queue_push_configure(&consumer->push, &mq->options);
     }
     if (consumer->dispatcher->server->is_draining || consumer->running >= handler->max_running)
         return 0;
@@ -199,7 +202,7 @@ static sdb_status record_delivery(struct mq *mq, struct delivery *delivery)
         TRY(sdb_savepoint_set(mq->txn, &savepoint));
         status = store_outcome(mq, delivery, true);
         if (status == SDB_OK) sdb__savepoint_release(mq->txn, savepoint);
-        if (status == SDB_OK || status == SDB_CONFLICT) return status;
+        if (status == SDB_OK || status == SDB_CONFLICT || sdb__reads_are_void()) return status;
         set_outcome(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
         TRY(sdb_savepoint_rollback(mq->txn, savepoint));
     }

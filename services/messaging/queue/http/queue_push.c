@@ -7,8 +7,8 @@
 
 #include "engine/base/status.h"
 #include "engine/remote/http/reply_policy.h"
+#include "engine/text/json.h"
 #include "engine/text/utf8.h"
-#include "services/messaging/queue/store/mq.h"
 #include "services/core/api.h"
 #include "services/core/outbound_http.h"
 
@@ -32,40 +32,44 @@ static const char *content_type(sdb_slice body)
                                                          : "text/plain; charset=utf-8";
 }
 
-static sdb_status post_message(struct mq *mq, void *context)
+static sdb_status post_message(struct outbox_delivery *delivery)
 {
-    struct outbox_delivery *delivery = context;
+    const struct push_target *target = delivery->context;
     const sdb_mq_message *message = delivery->message;
     char id[24], attempt[12], key[SDB_MQ_NAME_MAX + 2 * sizeof id];
     const struct http_header headers[] = {{"User-Agent", "sdb-queue"},
                                           {"Content-Type", content_type(message->body)},
                                           {"Idempotency-Key", key},
-                                          {"Sdb-Queue", mq->name},
+                                          {"Sdb-Queue", delivery->kind},
                                           {"Sdb-Message-Id", id},
                                           {"Sdb-Attempt", attempt},
-                                          {"Authorization", mq->options.push_authorization}};
+                                          {"Authorization", target->authorization}};
     const struct outbound_request request = {
-        "POST", mq->options.push_url, headers,
-        sizeof headers / sizeof *headers - !*mq->options.push_authorization, message->body,
-        mq->options.visibility_ms, on_reply, delivery, 0};
+        "POST", target->url, headers,
+        sizeof headers / sizeof *headers - !*target->authorization, message->body,
+        target->timeout_ms, on_reply, delivery, 0};
     struct outbound_call *call;
 
-    if (!*request.url) {
-        sdb__outbox_finish(delivery, OUTBOX_DEFER, 0, NULL); /* it has just become a pull queue */
-        return SDB_OK;
-    }
     (void)snprintf(id, sizeof id, "%" PRIu64, message->id);
     (void)snprintf(attempt, sizeof attempt, "%u", message->attempts);
     /* The time tells apart the messages of different databases. */
-    (void)snprintf(key, sizeof key, "%s-%s-%" PRIu64, mq->name, id, message->sent_ms);
+    (void)snprintf(key, sizeof key, "%s-%s-%" PRIu64, delivery->kind, id, message->sent_ms);
     TRY(sdb__outbound_http(delivery->server, delivery->outbound, &request, &call));
     delivery->user = call;
     return SDB_OK;
 }
 
+void sdb__queue_push_configure(struct push_target *target, const sdb_mq_options *options)
+{
+    (void)snprintf(target->url, sizeof target->url, "%s", options->push_url);
+    (void)snprintf(target->authorization, sizeof target->authorization, "%s",
+                   options->push_authorization);
+    target->timeout_ms = options->visibility_ms;
+}
+
 void sdb__queue_push_start(struct outbox_delivery *delivery)
 {
-    if (sdb__mq_with(delivery->server->db, NULL, delivery->kind, 0, post_message, delivery))
+    if (post_message(delivery) != SDB_OK)
         sdb__outbox_finish(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
 }
 

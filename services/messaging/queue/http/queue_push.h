@@ -5,6 +5,13 @@
 
 #include "services/messaging/queue/http/dispatcher.h"
 
+/* The handler's context: the queue's options, as of the write that has leased the messages. */
+struct push_target {
+    char url[SDB_MQ_URL_MAX + 1], authorization[SDB_MQ_URL_MAX + 1];
+    uint64_t timeout_ms;
+};
+
+void sdb__queue_push_configure(struct push_target *target, const sdb_mq_options *options);
 void sdb__queue_push_start(struct outbox_delivery *delivery);
 void sdb__queue_push_release(struct outbox_delivery *delivery);
 

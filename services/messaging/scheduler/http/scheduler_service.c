@@ -56,13 +56,19 @@ static sdb_status find_for_slot(struct job_store *store, void *context)
 }
 
 /* Reserves slot->due, or returns false and sets slot->wait_ms. */
-static bool take_job(struct scheduler_slot *slot)
+static bool take_job(struct scheduler_slot *slot, bool may_wait)
 {
     struct scheduler *scheduler = slot->scheduler;
     sdb_status status;
 
     slot->due.due_ms = slot->wait_ms = UINT64_MAX;
-    (void)pthread_mutex_lock(&scheduler->lock);
+    if (may_wait) {
+        (void)pthread_mutex_lock(&scheduler->lock);
+    } else if (pthread_mutex_trylock(&scheduler->lock) != 0) { /* its holder may read the disk */
+        slot->wait_ms = READS_RETRY_MS;
+        if (slot->kind == SLOT_TASKS) scheduler->next_task_check_ns = 0;
+        return false;
+    }
     status = sdb__job_transact(scheduler->server->db, NULL, SDB_TXN_READ, find_for_slot, slot);
     (void)pthread_mutex_unlock(&scheduler->lock);
     if (status != SDB_OK)
@@ -159,7 +165,7 @@ static void run_slot(void *context)
         (void)pthread_mutex_lock(&scheduler->lock);
         sdb__job_readmit(&scheduler->exclusions, slot->due.name, status);
         (void)pthread_mutex_unlock(&scheduler->lock);
-    } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot));
+    } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot, true));
 }
 
 /* ---- on the loop -------------------------------------------------------------------------- */
@@ -184,8 +190,8 @@ static void fill_slots(void *context)
         struct scheduler_slot *slot = &scheduler->slots[i];
 
         if (slot->is_busy || (slot->kind == SLOT_TASKS && !is_time_for_tasks(scheduler))) continue;
-        sdb__reads_try(scheduler->server, scheduler);
-        slot->is_busy = take_job(slot);
+        sdb__reads_try(scheduler->server, slot);
+        slot->is_busy = take_job(slot, false);
         if (slot->is_busy) sdb__reads_finish(scheduler->server);
         else if (sdb__reads_postpone_timer(scheduler->server, &scheduler->timer)) return;
         if (slot->is_busy) {

@@ -148,4 +148,5 @@ def boto3_defaults() -> None:
             assert client.get_object(Bucket="box", Key=name)["Body"].read() == data
 
 
-globals()[sys.argv[2]]()
+if __name__ == "__main__":
+    globals()[sys.argv[2]]()

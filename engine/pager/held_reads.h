@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * held_reads.h: data that a worker has read for a thread that must not wait (no_wait.h).
+ *
+ * That thread repeats its work until no read is refused. No cache is certain to keep the data until
+ * then, so the work holds copies of its own, and each attempt gets further than the one before.
+ * A copy is verified, and is found by its place and checksum, so an outdated one is never used.
+ */
+#ifndef SDB_ENGINE_PAGER_HELD_READS_H
+#define SDB_ENGINE_PAGER_HELD_READS_H
+
+#include <sdb/table.h>
+
+#include "engine/pager/no_wait.h"
+
+/* Beyond either, a read that needs the disk fails with SDB_BUSY, and does not count as refused. */
+enum { HELD_MAX_MIB = 1024, HELD_MAX_FETCHES = 65536 };
+
+struct held_read;
+
+/* For one piece of work. It starts zeroed, except for the allocator. */
+struct held_reads {
+    const sdb_allocator *allocator;
+    sdb_table *copies; /* struct held_read by struct stored_ref; NULL if there are none */
+    uint64_t bytes;
+    unsigned fetches; /* since the last attempt that was complete */
+};
+
+extern const struct no_wait_reader sdb__held_reader;
+
+/* Lists what an attempt has missed, which must be something. Returns NULL without memory. */
+struct held_read *sdb__held_plan(const sdb_allocator *allocator, const struct no_wait *no_wait);
+/* On a worker: reads the list. A failure is kept, and reported to the attempt that needs it. */
+void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct held_read *list);
+/* Takes over a list that was fetched. */
+void sdb__held_add(struct held_reads *held, struct held_read *list, uint64_t now_ns);
+void sdb__held_free_list(const sdb_allocator *allocator, struct held_read *list);
+
+/* After an attempt: frees the copies that it has finished with, and those unused for a second. */
+void sdb__held_trim(struct held_reads *held, bool is_complete, uint64_t now_ns);
+void sdb__held_done(struct held_reads *held);
+
+#endif

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The checks of loop_waits.sh. Usage: loop_waits.py SDB CHECK
+
+The page cache has no large values, so under cold_disk.c each read of one needs the disk.
+"""
+import contextlib
+import os
+import random
+import socket
+import sys
+from pathlib import Path
+from typing import Iterator
+
+from cluster_harness import Cluster, free_address, wait_for
+from scopes_fixture import User, grants, redis_denied
+from sdb_server import Server, serve
+from s3_forms import ANY_KEY, FORM, encode_form, sign_form
+
+SDB = sys.argv[1]
+LARGE = "x" * 20000
+LONG_SCOPE = " ".join([grants("write", "mine"), *(f"read:table:t{i:050}" for i in range(62))])
+LOOP_READS, GATE = Path("loop-reads"), Path("gate")
+
+
+@contextlib.contextmanager
+def no_loop_reads() -> Iterator[None]:
+    LOOP_READS.write_text("")
+    yield
+    stacks = LOOP_READS.read_text()
+    LOOP_READS.unlink()
+    assert not stacks, stacks[:5000]
+
+
+@contextlib.contextmanager
+def cold_server(*options: str) -> Iterator[tuple[Server, User]]:
+    LOOP_READS.write_text("")
+    is_new = not os.path.exists("test.sdb")
+    with serve(SDB, "--set=io_threads=1", "--durability=everysec", *options) as server:
+        assert is_new or LOOP_READS.read_text(), "the reads that open the file were not noticed"
+        with no_loop_reads():
+            yield server, User(server.address, server.facts["resp"], server.token)
+
+
+def store_keys(count: int) -> list[str]:
+    keys = [f"k{i:05}" for i in range(count)]
+    with cold_server() as (_, admin):
+        admin.redis().call("MSET", *(word for key in keys for word in (key, key * 100)))
+    return keys
+
+
+def uncached_data() -> None:
+    keys = store_keys(3000)
+    with cold_server("--cache=1M") as (_, admin):
+        redis = admin.redis()
+        assert redis.call("SCAN", 0, "COUNT", 1000)[1] == keys[:1000]
+        redis.call("MSET", "huge", "y" * 5000000, "large", LARGE)
+        assert redis.call("WATCH", "huge", "large") == "OK"
+        redis.send(["MULTI"], ["APPEND", "huge", "!"], ["GET", "large"], ["EXEC"])
+        assert [redis.read() for _ in range(4)][3] == [5000001, LARGE]
+        assert redis.call("WATCH", *keys[::10]) == "OK"
+        admin.call("PUT", "/v1/queues/q", {})
+        for _ in range(20):
+            admin.call("POST", "/v1/queues/q/messages", {"body": LARGE})
+        messages = admin.call("POST", "/v1/queues/q/receive", {"max": 20})["messages"]
+        assert [message["body"] for message in messages] == [LARGE] * 20
+
+
+def latched_page() -> None:
+    key = store_keys(500)[250]
+    with cold_server() as (_, admin):
+        first, second, third = (admin.redis() for _ in range(3))
+        assert first.call("GET", "k00001") == "k00001" * 100
+        GATE.write_text("")
+        try:
+            first.send(["GET", key])
+            wait_for(GATE.read_text, "the worker's read")
+            second.send(["GET", key])
+            assert [third.call("PING") for _ in range(3)] == ["PONG"] * 3
+        finally:
+            GATE.unlink()
+        assert first.read() == second.read() == key * 100
+
+
+def tokens() -> None:
+    with cold_server() as (_, admin):
+        user = admin.scoped(LONG_SCOPE)
+        redis = user.redis("mine")
+        redis.send(*[["INCR", "n"]] * 3, ["GET", "n"], ["WATCH", "n"])
+        assert [redis.read() for _ in range(5)] == [1, 2, 3, "3", "OK"]
+        redis_denied(user.redis("theirs"), "SET a b", "GET a")
+        assert user.websocket(op="subscribe", keyspaces=["mine"]).read()["type"] == "subscribed"
+        assert user.websocket(op="subscribe", keyspaces=["theirs"]).read()["type"] == "error"
+        for stream in user.streams():
+            assert "42" in str(stream.execute("SELECT 6 * 7"))
+
+
+def configuration() -> None:
+    with cold_server("--gateway=127.0.0.1:0", "--set=outbound.allow=127.0.0.1") as (server, admin):
+        def put_large(path: str, members: str) -> None:
+            server.request("PUT", path, ("{" + " " * 5000 + members + "}").encode())
+
+        gateway = User(server.facts["gateway"], None, "")
+        for name in "health", "ready":
+            put_large(f"/v1/balancer/pools/{name}", f'"backends": ["{server.address}"]')
+            for method in "PUT", "DELETE":
+                admin.call(method, f"/v1/balancer/pools/{name}/draining/{server.address}")
+            put_large(f"/v1/gateway/routes/{name}", f'"path": "/{name}", "pool": "{name}"')
+            assert gateway.request("GET", f"/{name}").status == 200
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(60)
+            admin.call("PUT", "/v1/queues/q", {
+                "push_url": f"http://127.0.0.1:{listener.getsockname()[1]}/{LARGE[:1000]}",
+                "push_authorization": LARGE[:1024]})
+            admin.call("POST", "/v1/queues/q/messages", {"body": "hello"})
+            with listener.accept()[0] as push, push.makefile() as lines:
+                assert lines.readline().split()[:2] == ["POST", f"/{LARGE[:1000]}"]
+
+
+def s3_requests() -> None:
+    with cold_server("--s3=127.0.0.1:0") as (_, admin):
+        admin.s3()("PUT", "/box")
+        s3 = admin.scoped(LONG_SCOPE.replace("mine", "box")).s3()
+        fields = {**sign_form(s3, [ANY_KEY]), "key": "form"}
+        for data in b"", b"data", bytes(range(256)) * 4000:
+            s3.send("POST", "/box", encode_form(fields, data), FORM, 204)
+            assert s3("GET", "/box/form").body == data
+        s3.send("POST", "/box", encode_form({**fields, "acl": "private"}, b""), FORM, 403)
+
+
+def shard_group() -> None:
+    with Cluster(SDB, size=1) as cluster:
+        node = cluster.leader()
+        node.call("PUT", "/v1/shards/keyspaces/s", {"shards": 1})
+        wait_for(lambda: not node.call("GET", "/v1/shards")["pending"], "the group")
+        for key in "abc":
+            node.call("PUT", f"/v1/kv/s/{key}", (key + LARGE).encode())
+        with no_loop_reads():
+            node.call("POST", "/v1/shards/transaction", {"keyspace": "s", "ops": [
+                {"op": "add", "key": "n", "by": 1}, *({"op": "get", "key": key} for key in "abc")]})
+            entries = node.call("GET", "/v1/kv/s")["entries"]
+        assert [entry["value"] for entry in entries] == [*(key + LARGE for key in "abc"), "1"]
+
+
+def leaderless_backup() -> None:
+    addresses = [free_address() for _ in range(2)]
+    with contextlib.ExitStack() as stack:
+        servers = [stack.enter_context(serve(
+            SDB, "--no-auth", "--secret-file=secret", "--set=io_threads=1",
+            f"--set=leaderless.members={','.join(addresses)}", f"--set=leaderless.self={address}",
+            "--set=leaderless.keyspaces=k:n=2", "--set=leaderless.timeout=60s",
+            database=f"{i}.sdb")) for i, address in enumerate(addresses)]
+        user = User(servers[1].address, None, "")
+        value = random.Random(1).randbytes(20000)
+        servers[1].request("PUT", "/v1/leaderless/k/a?w=2", value)
+        with no_loop_reads():
+            backup = user.request("GET", "/v1/cluster/backup").body
+        assert backup.count(value[100:132]) == 3  # in the file, and in each member's page
+
+
+os.environ["LD_PRELOAD"] = os.environ["COLD_DISK"]
+os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+globals()[sys.argv[2]]()

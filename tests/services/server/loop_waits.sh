@@ -1,0 +1,25 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# loop_waits.sh: the event loop does not read the disk, even if nothing stays cached.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+script=tests/services/server/loop_waits.py
+export COLD_DISK="${work:?}/cold_disk.so"
+if ! getconf GNU_LIBC_VERSION >/dev/null 2>&1; then
+    skip "preloading needs glibc"
+    done_testing
+fi
+ok "the preloaded library compiles" \
+    cc -D_GNU_SOURCE -shared -fPIC -o "$COLD_DISK" "${top:?}/tests/services/server/cold_disk.c"
+python_check "large values, and more pages than the cache holds" $script uncached_data
+python_check "a page that a worker is reading" $script latched_page
+python_check "tokens, for Redis, feeds and Hrana" $script tokens
+python_check "the gateway, the balancer and push queues" $script configuration
+if grep -q "define HAVE_EXPAT 1" "${build:?}/config.h"; then
+    python_check "S3 requests and forms" $script s3_requests
+else
+    skip "built without expat"
+fi
+python_check "a shard group" $script shard_group
+python_check "a leaderless backup" $script leaderless_backup
+done_testing
