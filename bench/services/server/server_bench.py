@@ -4,6 +4,8 @@ usage: server_bench.py SDB [SCALE [types]]
 
 The cost of a request is the user and system time of the server's process, with all its threads and
 finished children, divided by the number of requests. sdb runs with authentication on.
+The servers take turns, each with a part of a row's requests, because a machine's speed drifts.
+If $EARLIER names another version's `sdb`, that is a further peer in each row.
 """
 import contextlib
 import os
@@ -11,17 +13,20 @@ import re
 import resource
 import shutil
 import socket
+import statistics
 import subprocess
 import sys
 import tempfile
 import time
-from typing import Callable, Iterator, NamedTuple, Optional
+from typing import Any, Callable, Iterator, NamedTuple, Optional
 
 from cluster_harness import Redis
 from sdb_server import Server, serve
 
 SDB = sys.argv[1]
 SCALE = float(sys.argv[2]) if len(sys.argv) > 2 else 1.0
+PROGRAMS = [SDB, *filter(None, [os.environ.get("EARLIER")])]
+TURNS = 1 if sys.argv[3:] == ["types"] else 4
 WS_ECHO = os.path.abspath(os.path.join(os.path.dirname(__file__), "ws_echo.js"))
 KEYS = 100000
 VALUE = b"v" * 100
@@ -64,6 +69,26 @@ def report(name: str, peer: str, ours: Cost, theirs: Cost) -> None:
           f"{theirs.per_second:,.0f} | {ours.per_second / theirs.per_second:.2f} |", flush=True)
 
 
+def compare(name: str, peer: str, sides: list[tuple[int, Any]], load: Callable[[Any], int]) -> None:
+    """The sides are the pids and addresses of PROGRAMS and the peer. `load` counts its requests."""
+    turns: list[list[Cost]] = [[] for _ in sides]
+    for turn in range(TURNS):
+        for i, (pid, address) in sorted(enumerate(sides), reverse=turn % 2 == 1):
+            turns[i].append(measure(pid, lambda: load(address)))
+    costs = [Cost(statistics.mean(cost.cpu_us for cost in side),
+                  statistics.harmonic_mean([cost.per_second for cost in side])) for side in turns]
+    report(name, peer, costs[0], costs[-1])
+    for earlier in costs[1:-1]:
+        report(name, "earlier sdb", costs[0], earlier)
+
+
+@contextlib.contextmanager
+def serve_all(name: str, *options: str) -> Iterator[list[Server]]:
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(serve(program, *options, database=f"{name}{i}.sdb"))
+               for i, program in enumerate(PROGRAMS)]
+
+
 def free_port() -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -96,7 +121,7 @@ COMMANDS = {
 
 
 def redis_load(port: int, token: str, test: str, count: int, clients: int, pipeline: int) -> int:
-    count = int(count * SCALE)
+    count = int(count * SCALE / TURNS)
     work = COMMANDS.get(test, ["-t", test])
     text = output("redis-benchmark", "-p", port, "-a", token, "-n", count, "-c", clients,
                   "-P", pipeline, "-r", KEYS, "-d", len(VALUE), "-q", *work)
@@ -107,16 +132,16 @@ def redis_load(port: int, token: str, test: str, count: int, clients: int, pipel
 def bench_resp(durability: str, cases: list[tuple[str, str, int, int, int]]) -> None:
     port = free_port()
     os.mkdir(durability)
-    with serve(SDB, "--set", f"durability={durability}", database=f"{durability}.sdb") as server, \
+    with serve_all(durability, "--set", f"durability={durability}") as servers, \
             peer_server(port, "redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "",
                         "--dir", durability, "--appendonly", "yes", "--appendfsync", durability,
-                        "--requirepass", server.token) as redis_pid:
-        sides = [(server.process.pid, server.resp_port), (redis_pid, port)]
+                        "--requirepass", servers[0].token) as redis_pid:
+        sides = [*((each.process.pid, (each.resp_port, each.token)) for each in servers),
+                 (redis_pid, (port, servers[0].token))]
         for name, *load in cases:
-            report(name, f"Redis, {durability}", *(
-                measure(pid, lambda: redis_load(at, server.token, *load)) for pid, at in sides))
-        ours, theirs = (int(output("redis-cli", "-p", at, "--no-auth-warning", "-a", server.token,
-                                   "dbsize")) for _, at in sides)
+            compare(name, f"Redis, {durability}", sides, lambda at: redis_load(*at, *load))
+        ours, *_, theirs = (int(output("redis-cli", "-p", at, "--no-auth-warning", "-a", token,
+                                       "dbsize")) for _, (at, token) in sides)
         assert theirs > 0 and abs(ours - theirs) < 0.05 * theirs, (ours, theirs)
 
 
@@ -147,35 +172,36 @@ def bench_large_set() -> None:
 
 
 def http_load(url: str, token: Optional[str]) -> int:
-    text = output("wrk", "-t1", "-c50", f"-d{max(1, round(4 * SCALE))}s", "-H",
+    text = output("wrk", "-t1", "-c50", f"-d{max(1, round(4 * SCALE / TURNS))}s", "-H",
                   f"Authorization: Bearer {token}", url)
     assert "Non-2xx" not in text and "Socket errors" not in text, text
     return int(re.findall(r"(\d+) requests in", text)[0])
 
 
-def bench_http(server: Server) -> None:
+def bench_http(servers: list[Server]) -> None:
     port, path = free_port(), "/v1/kv/bench/key"
-    server.request("PUT", path, VALUE)
+    for server in servers:
+        server.request("PUT", path, VALUE)
     with open("nginx.conf", "w") as file:
         file.write(NGINX_CONFIG.format(port=port, value=VALUE.decode()))
     with peer_server(port, "nginx", "-e", "stderr", "-p", os.getcwd(), "-c", "nginx.conf") as pid:
-        report("HTTP key read", "nginx, fixed reply",
-               measure(server.process.pid,
-                       lambda: http_load(f"http://{server.address}{path}", server.token)),
-               measure(pid, lambda: http_load(f"http://127.0.0.1:{port}{path}", server.token)))
+        compare("HTTP key read", "nginx, fixed reply",
+                [*((each.process.pid, (each.address, each.token)) for each in servers),
+                 (pid, (f"127.0.0.1:{port}", servers[0].token))],
+                lambda at: http_load(f"http://{at[0]}{path}", at[1]))
 
 
-def bench_websocket(server: Server) -> None:
-    port, count = free_port(), 50 * int(4000 * SCALE)
+def bench_websocket(servers: list[Server]) -> None:
+    port, count = free_port(), 50 * int(4000 * SCALE / TURNS)
 
-    def load(url: str) -> int:
-        output("node", WS_ECHO, "load", url, server.token, 50, count)
+    def load(url_and_token: tuple[str, str]) -> int:
+        output("node", WS_ECHO, "load", *url_and_token, 50, count)
         return count
 
     with peer_server(port, "node", WS_ECHO, "serve", port) as pid:
-        report("WebSocket echo", "ws",
-               measure(server.process.pid, lambda: load(f"ws://{server.address}/v1/ws?echo=true")),
-               measure(pid, lambda: load(f"ws://127.0.0.1:{port}")))
+        compare("WebSocket echo", "ws",
+                [*((each.process.pid, (f"ws://{each.address}/v1/ws?echo=true", each.token))
+                   for each in servers), (pid, (f"ws://127.0.0.1:{port}", servers[0].token))], load)
 
 
 def idle_megabytes(port: int, pid: int, request: str, reply: bytes) -> float:
@@ -230,11 +256,11 @@ def main() -> None:
                                 ("SET, 16 pipelined", "set", 1600000, 50, 16),
                                 ("GET, 16 pipelined", "get", 1600000, 50, 16)])
         bench_resp("always", [("durable SET, 256 clients", "set", 300000, 256, 1)])
-    with serve(SDB) as server:
+    with serve_all("web") as servers:
         if has("nginx", "wrk"):
-            bench_http(server)
+            bench_http(servers)
         if has("node"):
-            bench_websocket(server)
+            bench_websocket(servers)
     if most > IDLE_CONNECTIONS + 100:
         bench_idle()
     else:
