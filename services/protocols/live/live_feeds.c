@@ -167,6 +167,7 @@ static sdb_status read_names(struct feed *feed, const struct json_field *field,
 {
     struct json_steps steps = {.of = field->value};
 
+    *out_count = 0;
     if (!field->value.from) return SDB_OK;
     while (*field->value.from == '[' && sdb__json_next(&steps)) {
         struct json_field item = {field->name, steps.value};

@@ -6,7 +6,6 @@
  * event loop, appends its stack to "loop-reads" if that exists. While "gate" exists, such a read on
  * another thread appends its stack there, and waits.
  */
-#undef _FORTIFY_SOURCE
 #include <errno.h>
 #include <execinfo.h>
 #include <fcntl.h>
