@@ -167,6 +167,7 @@ static sdb_status read_names(struct feed *feed, const struct json_field *field,
 {
     struct json_steps steps = {.of = field->value};
 
+    *out_count = 0;
     if (!field->value.from) return SDB_OK;
     while (*field->value.from == '[' && sdb__json_next(&steps)) {
         struct json_field item = {field->name, steps.value};
@@ -184,7 +185,7 @@ static sdb_status restrict_feed(const struct live_client *client, struct feed_re
 {
     struct scope_need need = {SCOPE_KEYSPACE, .is_any_prefix = true};
 
-    TRY(sdb__auth_scope(client->service->server, client->credential, &reader->scope));
+    memcpy(reader->scope.text, client->scope, strlen(client->scope) + 1);
     for (size_t i = 0; i < reader->keyspace_count; i++) {
         need.name = scope_name(reader->keyspaces[i]);
         TRY(sdb__scope_check(&reader->scope, need));
