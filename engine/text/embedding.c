@@ -70,21 +70,60 @@ static const char *after_type_blanks(const char *at)
     return at;
 }
 
-bool sdb__embedding_find_type(const char *name, struct embedding *out_type)
+/* Parses the type that a text begins with. Returns the rest of the text, or NULL. */
+static const char *parse_vector_type(const char *name, struct embedding *out_type)
 {
     const size_t size = strcspn(name, " \t\r\n(");
     const char *at = after_type_blanks(name + size);
     struct embedding type = {0};
 
-    if (*at != '(' || !find_format_in(column_type_names, name, size, &type.format)) return false;
+    if (*at != '(' || !find_format_in(column_type_names, name, size, &type.format)) return NULL;
     for (at = after_type_blanks(at + 1); ascii_is_digit(*at); at++) {
         type.dimensions = 10 * type.dimensions + (uint32_t)(*at - '0');
-        if (type.dimensions > EMBEDDING_DIMENSIONS_MAX) return false;
+        if (type.dimensions > EMBEDDING_DIMENSIONS_MAX) return NULL;
     }
     at = after_type_blanks(at);
-    if (!type.dimensions || *at != ')' || *after_type_blanks(at + 1)) return false;
+    if (!type.dimensions || *at != ')') return NULL;
+    *out_type = type;
+    return at + 1;
+}
+
+bool sdb__embedding_find_type(const char *name, struct embedding *out_type)
+{
+    struct embedding type;
+    const char *rest = parse_vector_type(name, &type);
+
+    if (!rest || *after_type_blanks(rest)) return false;
     *out_type = type;
     return true;
+}
+
+static bool is_also_number_type(const char *name, const struct embedding *type)
+{
+    enum { BIT_FIELD_MAX = 64 };
+
+    return ascii_ncasecmp(name, "float8", strlen("float8")) == 0 ||
+           (ascii_ncasecmp(name, "bit", strlen("bit")) == 0 && type->dimensions <= BIT_FIELD_MAX);
+}
+
+bool sdb__embedding_find_checked_type(const char *name, struct embedding *out_type)
+{
+    return strchr(name, '(') && sdb__embedding_find_type(name, out_type) &&
+           !is_also_number_type(name, out_type);
+}
+
+bool sdb__embedding_mentions_checked_type(const char *text)
+{
+    for (const char *open = strchr(text, '('); open; open = strchr(open + 1, '(')) {
+        const char *name = open;
+        struct embedding type;
+
+        if (!ascii_is_digit(*after_type_blanks(open + 1))) continue;
+        while (name > text && ascii_is_space(name[-1])) name--;
+        while (name > text && (ascii_is_alnum(name[-1]) || name[-1] == '_')) name--;
+        if (parse_vector_type(name, &type) && !is_also_number_type(name, &type)) return true;
+    }
+    return false;
 }
 
 /* ---- elements ----------------------------------------------------------------------------- */

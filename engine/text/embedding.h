@@ -32,6 +32,13 @@ struct embedding {
 
 /* Parses a column type such as VECTOR(384). False: it is not one, or has no valid size. */
 bool sdb__embedding_find_type(const char *name, struct embedding *out_type);
+/*
+ * The same for the types that are checked outside STRICT tables too. FLOAT8(n), and BIT(n) up to
+ * 64, are not: schemas from PostgreSQL and MySQL use them for numbers.
+ */
+bool sdb__embedding_find_checked_type(const char *name, struct embedding *out_type);
+/* Whether such a type occurs anywhere in SQL text, which is not parsed. */
+bool sdb__embedding_mentions_checked_type(const char *text);
 /* Finds a format by a name such as "float16". */
 bool sdb__embedding_find_format(const char *name, size_t size, enum embedding_format *out);
 const char *sdb__embedding_format_name(enum embedding_format format);

@@ -355,6 +355,7 @@ static bool needs_writing(struct arena *arena, const struct column *c)
     struct value v = c->missing;
 
     return c->generated || column_take(c, arena, &v) != SDB_OK ||
+           sdb__vector_column_check(c, arena, v) != SDB_OK ||
            sdb__value_compare(&v, &c->missing, ORDERED_BYTES) != 0;
 }
 

@@ -56,4 +56,7 @@ SDB_MUST_USE sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *cha
  */
 SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
+/* Sets c->writer->vector_checks, once the targets are known (vector_checks.c). */
+void sdb__vector_checks_plan(const struct changer *c);
+
 #endif

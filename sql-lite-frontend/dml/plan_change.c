@@ -657,6 +657,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     over->names = names;
     if (!good) return NULL;
     spare_checks(c);
+    sdb__vector_checks_plan(c);
     plan_standards(r, c, over);
     sdb__writer_order(c->writer, r->p);
     if (r->p->status != SDB_OK || planner->p->status != SDB_OK || !c->writer->trials) return NULL;

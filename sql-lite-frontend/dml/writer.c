@@ -212,6 +212,7 @@ static sdb_status judge(struct writer *w, bool *out_skip)
         if (*out_skip) return SDB_OK;
         return fails(w, how, "NOT NULL", c->name);
     }
+    if (w->vector_checks) TRY(sdb__vector_checks_run(w));
     for (unsigned i = 0; check; i++, check = check->next) {
         if (!w->checks[i]) continue;
         TRY(sdb__code_value(w->checks[i], &w->eval, &value));

@@ -445,7 +445,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
     made->table->is_stale = made->data_state == INDEX_STALE;
-    return SDB_OK;
+    return sdb__vector_columns_mark(&p, made);
 }
 
 /* Judges what can be without its text, and finds its keyspace. */

@@ -45,12 +45,17 @@ SDB_MUST_USE sdb_status sdb__schema_mark_checked(sdb_db *db, sdb_txn *txn, const
 SDB_MUST_USE sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *entry,
                                               int *out);
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry);
-/* The groups of functions that were not built in in version 0.2.0. These bits are stored. */
-enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2 };
-/* The groups whose names its stored expressions call. */
+/* The groups of names that were not built in in version 0.2.0. These bits are stored. */
+enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4 };
+/* The groups whose names its stored expressions call, or its columns have as types. */
 uint8_t sdb__semantics_calls_new_name(const struct entry *entry);
 /* Whether it is a table or index whose text contains NOCASE. */
 bool sdb__semantics_names_nocase(const struct entry *entry);
+
+/* ---- vector_column.c ---------------------------------------------------------------------- */
+
+/* Marks the columns of a parsed table whose values are checked as vectors. */
+SDB_MUST_USE sdb_status sdb__vector_columns_mark(struct parse *p, const struct made *made);
 
 /* ---- schema_lookup.c ---------------------------------------------------------------------- */
 

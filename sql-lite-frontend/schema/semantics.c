@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
@@ -173,7 +174,11 @@ static int is_call_of_vector_name(const void *context, struct token token, struc
 
 uint8_t sdb__semantics_calls_new_name(const struct entry *entry)
 {
-    return (uint8_t)(highest_score(entry->kind, entry->text, is_call_of_new_name, NULL) |
+    const bool has_vector_type = entry->text && strcmp(entry->kind, "table") == 0 &&
+                                 sdb__embedding_mentions_checked_type(entry->text);
+
+    return (uint8_t)((has_vector_type ? NEW_NAMES_VECTOR_TYPE : 0) |
+                     highest_score(entry->kind, entry->text, is_call_of_new_name, NULL) |
                      highest_score(entry->kind, entry->text, is_call_of_vector_name, NULL));
 }
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector_column.h: VECTOR(n) and the like in a STRICT table.
+ * vector_column.h: columns of the type VECTOR(n) and the like.
  *
- * To queries such a column is a BLOB. Other tables could have these type names before they had a
- * meaning, so there they have none.
+ * In a STRICT table, such a column converts its values, and to queries it is a BLOB. In any other
+ * it only checks them, because programs for earlier releases expect to read back what they wrote.
+ * A table that such a release created is not checked either.
  */
 #ifndef SDB_SQL_SCHEMA_VECTOR_COLUMN_H
 #define SDB_SQL_SCHEMA_VECTOR_COLUMN_H
@@ -11,6 +12,19 @@
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/schema/schema.h"
 
+/* In `struct strict`'s flags: a checked vector column of a table that is not STRICT. */
+enum { TYPE_CHECKED_VECTOR = 128 };
+
+static inline bool column_checks_vectors(const struct column *column)
+{
+    return column->strict.flags & TYPE_CHECKED_VECTOR;
+}
+
+/* SDB_END, with a message: the column is declared as a vector, and the value does not fit it. */
+SDB_MUST_USE sdb_status sdb__vector_column_check(const struct column *column, struct arena *arena,
+                                                 struct value value);
+
+/* Whether it is a vector column of a STRICT table. */
 static inline bool column_is_vector(const struct column *column, struct embedding *out_type)
 {
     return column->strict.type == STRICT_BLOB && strchr(column->type, '(') &&

@@ -4,6 +4,7 @@
 
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 
 static sdb_status convert_to_format(const struct call *call, const struct value *const *args,
                                     unsigned count, struct value *out);
@@ -34,7 +35,8 @@ static sdb_status convert_to_format(const struct call *call, const struct value 
 
 static bool is_vector_column(const struct expr *x)
 {
-    return x && x->kind == EXPR_COLUMN && strict_is_vector(x->strict);
+    return x && x->kind == EXPR_COLUMN &&
+           (strict_is_vector(x->strict) || x->strict.flags & TYPE_CHECKED_VECTOR);
 }
 
 /* Another column stays as it is, so that its indexes apply. */
@@ -42,8 +44,8 @@ static void meet_vector(struct parse *p, const struct expr *column, struct expr 
 {
     const struct format_conversion *conversion = format_conversions;
 
-    if (p->status != SDB_OK || !is_vector_column(column) || (*at)->kind == EXPR_COLUMN ||
-        (*at)->kind == EXPR_ROW || expr_is_null_literal(*at))
+    if (p->status != SDB_OK || !is_vector_column(column) || !strict_is_vector(column->strict) ||
+        (*at)->kind == EXPR_COLUMN || (*at)->kind == EXPR_ROW || expr_is_null_literal(*at))
         return;
     while (conversion->format != column->strict.places) {
         conversion++;

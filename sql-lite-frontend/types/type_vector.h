@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * type_vector.h: the type rules for the vector columns of STRICT tables.
+ * type_vector.h: the type rules for vector columns.
  *
- * Such a column has the static type STRICT_BLOB, with its enum embedding_format in `places`.
+ * One of a STRICT table has the type STRICT_BLOB, with its enum embedding_format in `places`.
  */
 #ifndef SDB_SQL_TYPES_TYPE_VECTOR_H
 #define SDB_SQL_TYPES_TYPE_VECTOR_H
@@ -15,8 +15,8 @@ static inline bool strict_is_vector(struct strict type)
 }
 
 /*
- * Converts what a vector column is tested for equality with. Refuses pgvector's operators and
- * aggregates, which would read the blob as a number or a geometry.
+ * Converts what a STRICT vector column is tested for equality with. Refuses pgvector's operators
+ * and aggregates on any vector column, since they would read it as a number or a geometry.
  */
 void sdb__type_vector_operands(const struct typing *t, struct expr *x);
 

@@ -9,5 +9,10 @@
 void plaintable_write(struct bytebuf *out, const char *definition);
 /* Adds statements that put a virtual table into sqlite_schema without calling its module. */
 void plaintable_write_entry(struct bytebuf *out, const char *name, const char *definition);
+/*
+ * Whether a CREATE TABLE may have a vector column without being STRICT. In SQLite and in earlier
+ * releases such a column holds any value, so its rows are copied under ignore_check_constraints.
+ */
+bool plaintable_has_vector_column(const char *definition);
 
 #endif

@@ -330,6 +330,15 @@ static int copy_rows(struct copy *c, const char *table)
     return done;
 }
 
+static int copy_table_rows(struct copy *c, const struct object *table)
+{
+    const bool has_vectors = c->import && plaintable_has_vector_column(table->sql);
+    int done = has_vectors ? run(c, "PRAGMA ignore_check_constraints = ON") : STATUS_DONE;
+
+    if (!done) done = copy_rows(c, table->name);
+    return !done && has_vectors ? run(c, "PRAGMA ignore_check_constraints = OFF") : done;
+}
+
 int sqlitefile_copy_query(struct copy *c, const char *select, const char *insert)
 {
     return (c->import ? copy_in : copy_out)(c, select, insert);
@@ -393,7 +402,7 @@ static int copy_object(struct copy *c, struct object *o)
     done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
     if (done || !table) return done;
     c->tables++;
-    return copy_rows(c, o->name);
+    return copy_table_rows(c, o);
 }
 
 /* What AUTOINCREMENT remembers; the table is there once a table has needed it. */

@@ -100,7 +100,8 @@ static struct target_column describe_column(const char *name, const char *declar
     const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
 
     /* INT8VEC(n) and FLOAT32(n) only look like the names of number types. */
-    if (is_strict && sdb__embedding_find_type(declared, &(struct embedding){0}))
+    if (is_strict ? sdb__embedding_find_type(declared, &(struct embedding){0})
+                  : sdb__embedding_find_checked_type(declared, &(struct embedding){0}))
         return (struct target_column){name, TYPE_INFERRED, false};
     if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
         return (struct target_column){name, TYPE_INFERRED, false};

@@ -71,6 +71,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (name && sdb__embedding_find_type(name, &type))
         require(type.dimensions >= 1 && type.dimensions <= EMBEDDING_DIMENSIONS_MAX);
+    if (name && !sdb__embedding_mentions_checked_type(name))
+        require(!sdb__embedding_find_checked_type(name, &type));
     exercise(value_text(data, size), &arena);
     exercise(value_blob(data, size), &arena);
     sdb__arena_done(&arena);

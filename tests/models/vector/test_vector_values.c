@@ -183,7 +183,7 @@ END_TEST
 
 START_TEST(pgvector_operators_are_refused)
 {
-    DO("CREATE TABLE s(v VECTOR(2)) STRICT");
+    DO(_i ? "CREATE TABLE s(v VECTOR(2))" : "CREATE TABLE s(v VECTOR(2)) STRICT");
     BALKS("SELECT v + v FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT 2 * v FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT avg(v) FROM s", "avg() is not supported for vectors");
@@ -191,9 +191,64 @@ START_TEST(pgvector_operators_are_refused)
 }
 END_TEST
 
-START_TEST(other_tables_keep_what_they_are_given)
+START_TEST(plain_columns_check_but_do_not_convert)
 {
-    GIVES("CREATE TABLE p(v VECTOR(2)); CREATE TABLE y(v VECTOR(2)) TYPED;"
+    static const char *const tables[] = {
+        "CREATE TABLE p(id, v vector(2))", "CREATE TEMP TABLE p(id, v F32_BLOB (2)) TYPED",
+        "CREATE TABLE p(id PRIMARY KEY, v halfvec(2)) WITHOUT ROWID",
+        "CREATE TABLE p(id, v FLOAT32(2)) ENGINE = column",
+        "CREATE TABLE o(id); ALTER TABLE o ADD v INT8VEC(2); ALTER TABLE o RENAME TO p"};
+
+    DO(tables[_i]);
+    DO("INSERT INTO p VALUES (1, '[1, 2]'), (2, NULL)");
+    BALKS("INSERT INTO p VALUES (3, '[3,4]'), (4, '[1]')",
+          "column p.v: expected a vector of 2 dimensions, got 1");
+    BALKS("INSERT INTO p SELECT id + 2, '[1,NaN]' FROM p", "not a finite number");
+    BALKS("INSERT INTO p SELECT id + 2, id FROM p", "got a number");
+    BALKS("UPDATE p SET v = x'0000807F00000000'", "element 1 is infinite");
+    BALKS("REPLACE INTO p VALUES (1, 'anything')", "SDB_CONSTRAINT");
+    BALKS("ALTER TABLE p ADD w VECTOR(2) DEFAULT '[1]'", "column p.w: expected a vector of 2");
+    GIVES("SELECT * FROM p WHERE v = '[1, 2]' OR id > 1", "1|[1, 2];2|NULL");
+    GIVES("PRAGMA ignore_check_constraints = ON; INSERT INTO p VALUES (3, 'old');"
+          "PRAGMA ignore_check_constraints = OFF; UPDATE p SET id = 4 WHERE id = 3;"
+          "SELECT v FROM p WHERE id = 4", "old");
+}
+END_TEST
+
+START_TEST(plain_bit_fields_stay_numbers)
+{
+    GIVES("CREATE TABLE p(flag BIT(1), mask BIT(64), x FLOAT8(17), b BIT(66), l F1BIT_BLOB(3));"
+          "INSERT INTO p VALUES (1, '255', 0.5, hex(zeroblob(33)), '011');"
+          "ALTER TABLE p ADD d FLOAT1BIT(3) DEFAULT '001';"
+          "SELECT flag + mask + x, vector_dims(b), l, d FROM p WHERE l = '011'",
+          "256.5|66|011|001");
+    BALKS("UPDATE p SET b = '01'", "expected a vector of 66 dimensions, got 2");
+}
+END_TEST
+
+/* Rewrites a schema entry as a release without that group of names stored it. */
+static void unmark_schema_entry(enum name_kind kind, const char *name, uint8_t group)
+{
+    struct made *made;
+
+    GIVES("BEGIN; SELECT count(*) > 0 FROM sqlite_schema", "1");
+    OK(sdb__schema_parse(sql->schema, NULL));
+    made = sdb__lookup_find(sql->schema, DATABASE_MAIN, kind, name);
+    ck_assert_int_eq(made->needs_program, 0);
+    made->needs_program = group;
+    made->is_nocase_unchecked = true; /* so that the entry is written */
+    OK(sdb__schema_mark_checked(db, sql->txns[DATABASE_MAIN], made, false));
+    DO("COMMIT");
+}
+
+START_TEST(tables_of_earlier_releases_keep_what_they_are_given)
+{
+    DO("CREATE TABLE o(v VECTOR(2)); CREATE TABLE y(v VECTOR(2)) TYPED");
+    unmark_schema_entry(NAME_TABLE, "o", NEW_NAMES_VECTOR_TYPE);
+    unmark_schema_entry(NAME_TABLE, "y", NEW_NAMES_VECTOR_TYPE);
+    sdb_sql_close(sql);
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("ALTER TABLE o RENAME TO p; ALTER TABLE p ADD n; ALTER TABLE p DROP n; VACUUM;"
           "INSERT INTO p VALUES ('[1, 2]'), ('anything'); INSERT INTO y SELECT * FROM p;"
           "SELECT * FROM y", "[1, 2];anything");
     BALKS("CREATE INDEX i ON p USING vector(v)", "index i, row 2: a vector must be a JSON array");
@@ -211,21 +266,6 @@ static sdb_status give_seven(sdb_call *call)
     return SDB_OK;
 }
 
-/* Rewrites the index's schema entry as a release without the vector functions stored it. */
-static void unmark_schema_entry(const char *name)
-{
-    struct made *made;
-
-    GIVES("BEGIN; SELECT count(*) > 0 FROM sqlite_schema", "1");
-    OK(sdb__schema_parse(sql->schema, NULL));
-    made = sdb__lookup_find(sql->schema, DATABASE_MAIN, NAME_INDEX, name);
-    ck_assert_int_eq(made->needs_program, 0);
-    made->needs_program = NEW_NAMES_VECTOR;
-    made->is_nocase_unchecked = true; /* so that the entry is written */
-    OK(sdb__schema_mark_checked(db, sql->txns[DATABASE_MAIN], made, false));
-    DO("COMMIT");
-}
-
 START_TEST(a_program_keeps_its_own_functions)
 {
     sdb_sql *const own = sql;
@@ -237,7 +277,7 @@ START_TEST(a_program_keeps_its_own_functions)
        "CREATE TABLE old(a); CREATE INDEX by_own ON old(l2_distance(a, a))");
     model_fill(sql, NULL, 0, 300, 1);
     ck_assert(!plan_has(sql, NEAREST_WHERE(""), "near"));
-    unmark_schema_entry("by_own");
+    unmark_schema_entry(NAME_INDEX, "by_own", NEW_NAMES_VECTOR);
     OK(sdb_sql_open(db, NULL, &sql));
     BALKS("INSERT INTO old VALUES ('[1]')", "by_own needs the one of the program");
     sdb_sql_close(sql);
@@ -359,8 +399,10 @@ int main(void)
     tcase_add_test(cases, bad_vectors_are_refused);
     tcase_add_test(cases, strict_columns_check_and_convert);
     tcase_add_test(cases, comparisons_convert_to_the_column_format);
-    tcase_add_test(cases, pgvector_operators_are_refused);
-    tcase_add_test(cases, other_tables_keep_what_they_are_given);
+    tcase_add_loop_test(cases, pgvector_operators_are_refused, 0, 2);
+    tcase_add_loop_test(cases, plain_columns_check_but_do_not_convert, 0, 5);
+    tcase_add_test(cases, plain_bit_fields_stay_numbers);
+    tcase_add_test(cases, tables_of_earlier_releases_keep_what_they_are_given);
     tcase_add_test(cases, a_program_keeps_its_own_functions);
     tcase_add_loop_test(cases, kernels_match_a_plain_loop, 0, 2);
     tcase_add_loop_test(cases, codes_estimate_inner_products, 0, 2);

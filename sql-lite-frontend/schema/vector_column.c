@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* vector_column.c: the checked vector columns of tables that are not STRICT (vector_column.h). */
+#include "sql-lite-frontend/schema/vector_column.h"
+
+#include "engine/base/mutant.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
+
+sdb_status sdb__vector_columns_mark(struct parse *p, const struct made *made)
+{
+    const struct table *table = made->table;
+
+    if (table->strict ||
+        (made->needs_program & NEW_NAMES_VECTOR_TYPE && !MUTANT(vector_check_covers_old_tables)))
+        return SDB_OK;
+    for (unsigned i = 0; table->columns && i < table->column_count; i++) {
+        struct column *column = &table->columns[i];
+        struct embedding type;
+
+        /* Unless the text shows the type, the entry cannot tell an old table from a new one. */
+        if (column_checks_vectors(column) ||
+            !sdb__embedding_find_checked_type(column->type, &type) ||
+            !sdb__embedding_mentions_checked_type(made->entry.text))
+            continue;
+        column->strict.flags |= TYPE_CHECKED_VECTOR;
+        if (type.format != EMBEDDING_BIT) continue;
+        /* A numeric affinity would round a string of bits to a number. */
+        column->affinity = (uint8_t)sdb__affinity_of("BLOB");
+        if (column->standard) (void)sdb__expr_fold(p, column->standard, &column->missing);
+    }
+    return p->status;
+}
+
+sdb_status sdb__vector_column_check(const struct column *column, struct arena *arena,
+                                    struct value value)
+{
+    struct embedding type;
+    sdb_status status;
+
+    if (!sdb__embedding_find_checked_type(column->type, &type)) return SDB_OK;
+    status = sdb__embedding_cast(&type, arena, &value);
+    return status == SDB_INVALID ? SDB_END : status;
+}
