@@ -21,6 +21,21 @@ SDB_MUST_USE sdb_status sdb__ann_open(sdb_keyspace *keyspace, const struct ann_s
                                       struct ann **out);
 void sdb__ann_close(struct ann *ann);
 
+/* Reads the vectors of an index's table. Maintenance steps call it too, on any thread. */
+struct ann_table_reader {
+    sdb_status (*open)(sdb_db *db, sdb_txn *txn, const sdb_keyspace *index, void **out_table);
+    /* *out lasts until the next call. SDB_NOTFOUND: there is no such row, or it has no vector. */
+    sdb_status (*read)(void *table, sdb_txn *txn, int64_t rowid, enum ann_space space,
+                       struct embedding *out);
+    void (*close)(void *table);
+};
+
+/*
+ * Makes the index compute its codes from the table instead of storing them. Call it after every
+ * open, with a static `reader`. An index that has stored codes keeps them until it is cleared.
+ */
+void sdb__ann_use_derived_codes(struct ann *ann, const struct ann_table_reader *reader);
+
 /* ---- writing ------------------------------------------------------------------------------ */
 
 /* Makes the index empty. It conflicts with concurrent writers. */
@@ -30,10 +45,14 @@ SDB_MUST_USE sdb_status sdb__ann_insert(struct ann *ann, sdb_txn *txn, int64_t r
                                         const struct embedding *vector);
 SDB_MUST_USE sdb_status sdb__ann_delete(struct ann *ann, sdb_txn *txn, int64_t rowid,
                                         bool has_vector);
+/* With derived codes, a row that has a vector must be deleted by this call instead. */
+SDB_MUST_USE sdb_status sdb__ann_delete_derived(struct ann *ann, sdb_txn *txn, int64_t rowid,
+                                                const struct embedding *old);
 /* Call it before the commit, with the number of changes in `txn`, so that they get merged. */
 SDB_MUST_USE sdb_status sdb__ann_schedule(struct ann *ann, sdb_txn *txn, uint64_t changes);
 /* Merges some pending changes now, outside any transaction. SDB_END: more remain. */
-SDB_MUST_USE sdb_status sdb__ann_merge(sdb_keyspace *keyspace);
+SDB_MUST_USE sdb_status sdb__ann_merge(sdb_keyspace *keyspace,
+                                       const struct ann_table_reader *reader);
 
 /* The rows of the table, in rowid order. */
 struct ann_rows {

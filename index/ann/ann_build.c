@@ -3,10 +3,11 @@
  * ann_build.c: creates an index on the rows that a table already has.
  *
  * The first pass draws a sample of codes, which takes at most a quarter of cache_bytes. The second
- * gives each row to the nearest of the sample's centroids. A sample of all rows makes it needless.
+ * gives each row to the nearest of the sample's centroids. A sample of all rows makes it needless,
+ * except for an index with derived codes, whose rowid sets are written in order.
  */
 #include "engine/base/status.h"
-#include "index/ann/ann_store.h"
+#include "index/ann/ann_rowset.h"
 #include "index/kv/core/above.h"
 
 enum { SAMPLE_CACHE_SHARE = 4, SAMPLE_PER_PARTITION = 48, SAMPLE_CODES_MAX = 1 << 28 };
@@ -22,6 +23,7 @@ struct ann_builder {
     size_t partitions;
     uint8_t *centroids;
     uint32_t *sizes;
+    struct ann_chunk *chunks; /* with derived codes: one for each partition, then the locations */
 };
 
 static sdb_status encode_row(struct ann *ann, int64_t rowid, const struct embedding *vector,
@@ -67,7 +69,7 @@ static sdb_status draw_sample(struct ann_builder *b)
 static sdb_status choose_centroids(struct ann_builder *b)
 {
     const struct ann_store *store = &b->ann->store;
-    const uint64_t wanted = 1 + b->count / sdb__ann_target_size(b->count);
+    const uint64_t wanted = 1 + b->count / sdb__ann_target_size(&store->shape, b->count);
     size_t used;
 
     b->partitions = wanted < b->sampled ? (size_t)wanted : b->sampled;
@@ -79,6 +81,26 @@ static sdb_status choose_centroids(struct ann_builder *b)
                           used < b->sampled ? used : b->sampled, b->partitions, b->centroids);
 }
 
+static sdb_status flush_built_chunk(const struct ann_builder *b, size_t number)
+{
+    const struct ann_key set = number == b->partitions
+                                   ? ann_tag_key(ANN_LOCATION)
+                                   : ann_partition_key(ANN_ENTRY, (uint32_t)number);
+
+    return sdb__ann_chunk_flush(&b->ann->store, b->txn, set, &b->chunks[number]);
+}
+
+static sdb_status append_to_chunk(const struct ann_builder *b, size_t number, int64_t rowid,
+                                  size_t partition)
+{
+    struct ann_chunk *chunk = &b->chunks[number];
+
+    assert(!chunk->count || chunk->rowids[chunk->count - 1] < rowid);
+    chunk->rowids[chunk->count] = rowid;
+    chunk->partitions[chunk->count++] = (uint32_t)partition;
+    return chunk->count == ANN_CHUNK_ROWS ? flush_built_chunk(b, number) : SDB_OK;
+}
+
 static sdb_status assign_code(struct ann_builder *b, int64_t rowid, const uint8_t *code)
 {
     size_t partition;
@@ -87,7 +109,10 @@ static sdb_status assign_code(struct ann_builder *b, int64_t rowid, const uint8_
     sdb__ann_decode(&b->ann->store.shape, code, &b->clusterer.point);
     partition = sdb__ann_nearest(&b->clusterer, b->centroids, b->partitions, NULL);
     b->sizes[partition]++;
-    return sdb__ann_write_entry(&b->ann->store, b->txn, (uint32_t)partition, rowid, code);
+    if (!b->chunks)
+        return sdb__ann_write_entry(&b->ann->store, b->txn, (uint32_t)partition, rowid, code);
+    TRY(append_to_chunk(b, partition, rowid, partition));
+    return append_to_chunk(b, b->partitions, rowid, partition);
 }
 
 static sdb_status assign_sample(struct ann_builder *b)
@@ -117,6 +142,15 @@ static sdb_status assign_rows(struct ann_builder *b)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status assign_rows_to_sets(struct ann_builder *b)
+{
+    b->chunks = sdb__mem_zalloc(b->ann->store.allocator, b->partitions + 1, sizeof *b->chunks);
+    if (!b->chunks) return SDB_NOMEM;
+    TRY(assign_rows(b));
+    for (size_t i = 0; i <= b->partitions; i++) TRY(flush_built_chunk(b, i));
+    return SDB_OK;
+}
+
 static sdb_status write_partitions(const struct ann_builder *b)
 {
     const struct ann_store *store = &b->ann->store;
@@ -141,7 +175,8 @@ static sdb_status run_builder(struct ann_builder *b)
     TRY(draw_sample(b));
     if (b->count) {
         TRY(choose_centroids(b));
-        TRY(b->sampled == b->count ? assign_sample(b) : assign_rows(b));
+        if (b->ann->store.is_derived) TRY(assign_rows_to_sets(b));
+        else TRY(b->sampled == b->count ? assign_sample(b) : assign_rows(b));
     }
     return write_partitions(b);
 }
@@ -155,11 +190,13 @@ sdb_status sdb__ann_build(struct ann *ann, sdb_txn *txn, const struct ann_rows *
     sdb_status status;
 
     b.capacity = (size_t)(capacity < SAMPLE_CODES_MAX ? capacity : SAMPLE_CODES_MAX);
+    ann->store.is_derived = ann->wants_derived;
     status = run_builder(&b);
     sdb__ann_clusterer_done(&b.clusterer, a);
     sdb__buffer_done(a, &b.codes);
     sdb__buffer_done(a, &b.rowids);
     sdb__mem_free(a, b.centroids);
     sdb__mem_free(a, b.sizes);
+    sdb__mem_free(a, b.chunks);
     return status;
 }

@@ -5,7 +5,7 @@
  * Each row must have the code that its vector gives. Counts then show that there is nothing else.
  */
 #include "engine/base/status.h"
-#include "index/ann/ann_store.h"
+#include "index/ann/ann_rowset.h"
 
 struct ann_census {
     struct ann_store *store;
@@ -44,18 +44,34 @@ static sdb_status census_partition(struct ann_census *c, sdb_slice key)
     return SDB_OK;
 }
 
-static sdb_status census_entry(struct ann_census *c, sdb_slice key)
+static sdb_status census_entry(struct ann_census *c, uint32_t partition, int64_t rowid)
 {
     uint32_t id = 0;
-    sdb_status status;
+    const sdb_status status = sdb__ann_read_location(c->store, c->txn, rowid, &id);
 
-    if (key.size != ANN_ENTRY_KEY_SIZE) return sdb__ann_corrupt("an entry is invalid");
-    status = sdb__ann_read_location(c->store, c->txn, ann_key_rowid(key, ANN_PARTITION_KEY_SIZE),
-                                    &id);
-    if (status == SDB_NOTFOUND || (status == SDB_OK && id != ann_key_partition(key)))
+    if (status == SDB_NOTFOUND || (status == SDB_OK && id != partition))
         return sdb__ann_corrupt("an entry is not at its recorded location");
     c->stats.entries++;
     return status;
+}
+
+static sdb_status census_chunk(struct ann_census *c, int tag, sdb_slice key, sdb_slice value)
+{
+    struct ann_chunk chunk;
+    uint32_t partition, unused;
+    sdb_status status;
+
+    TRY(sdb__ann_chunk_decode(key, value, &chunk));
+    if (tag == ANN_LOCATION) {
+        c->locations += chunk.count;
+        return SDB_OK;
+    }
+    partition = ann_key_partition(key);
+    for (size_t i = 0; i < chunk.count; i++) TRY(census_entry(c, partition, chunk.rowids[i]));
+    /* A bound that is too high hides the first rows of the next chunk. */
+    status = sdb__ann_rowset_get(c->store, c->txn, ann_partition_key(ANN_ENTRY, partition),
+                                 chunk.rowids[0], &unused);
+    return status == SDB_NOTFOUND ? sdb__ann_corrupt("two lists of rowids overlap") : status;
 }
 
 static sdb_status census_pending(struct ann_census *c, sdb_slice key, sdb_slice value)
@@ -71,8 +87,8 @@ static sdb_status census_pending(struct ann_census *c, sdb_slice key, sdb_slice 
         if (status < SDB_OK) return status;
         c->changed_row_exists = status == SDB_OK;
     }
-    c->pending_growth += (value.size != 0) - c->changed_row_exists;
-    c->changed_row_exists = value.size;
+    c->pending_growth += ann_is_insertion(c->store, value.size) - c->changed_row_exists;
+    c->changed_row_exists = ann_is_insertion(c->store, value.size);
     c->stats.pending++;
     return SDB_OK;
 }
@@ -85,7 +101,10 @@ static sdb_status census_record(void *context, sdb_slice key, sdb_slice value)
     TRY(ann_poll(c->poll));
     c->stats.bytes += key.size + value.size;
     if (tag == ANN_PARTITION) return census_partition(c, key);
-    if (tag == ANN_ENTRY) return census_entry(c, key);
+    if (c->store->is_derived && (tag == ANN_ENTRY || tag == ANN_LOCATION))
+        return census_chunk(c, tag, key, value);
+    if (tag == ANN_ENTRY && key.size == ANN_ENTRY_KEY_SIZE)
+        return census_entry(c, ann_key_partition(key), ann_key_rowid(key, ANN_PARTITION_KEY_SIZE));
     if (tag == ANN_PENDING) return census_pending(c, key, value);
     if (tag == ANN_CENTROID && key.size == ANN_PARTITION_KEY_SIZE &&
         sdb__ann_centroid_is_valid(&c->store->shape, value))
@@ -98,8 +117,12 @@ static sdb_status census_record(void *context, sdb_slice key, sdb_slice value)
 
 static sdb_status take_census(struct ann_census *c)
 {
+    sdb_status status;
+
     TRY(sdb__ann_read_meta(c->store, c->txn, &c->meta));
-    TRY(sdb__ann_scan(c->store, c->txn, (struct ann_key){0}, census_record, c));
+    status = sdb__ann_scan(c->store, c->txn, (struct ann_key){0}, census_record, c);
+    sdb__ann_release_table(c->store);
+    TRY(status);
     if (c->centroids != c->stats.partitions) return sdb__ann_corrupt("a partition is missing");
     if (c->stats.entries != c->meta.entries || c->declared_entries != c->meta.entries ||
         c->locations != c->meta.entries || c->meta.layout_stamp > c->meta.stamp)
@@ -134,16 +157,16 @@ static sdb_status keep_pending_code(void *context, sdb_slice key, sdb_slice valu
     return sdb__buffer_append(l->store->allocator, &l->store->value, value.data, value.size);
 }
 
-/* Leaves the row's code in store->value. */
+/* Leaves the row's code in store->value. SDB_END: the row has an entry, with a derived code. */
 static sdb_status find_code(struct ann_store *store, sdb_txn *txn, int64_t rowid)
 {
     struct code_lookup l = {store, false};
     uint32_t id = 0;
 
     TRY(sdb__ann_scan(store, txn, ann_row_key(ANN_PENDING, rowid), keep_pending_code, &l));
-    if (l.is_pending) return store->value.size ? SDB_OK : SDB_NOTFOUND;
+    if (l.is_pending) return ann_is_insertion(store, store->value.size) ? SDB_OK : SDB_NOTFOUND;
     TRY(sdb__ann_read_location(store, txn, rowid, &id));
-    return sdb__ann_get(store, txn, ann_entry_key(id, rowid));
+    return store->is_derived ? SDB_END : sdb__ann_get(store, txn, ann_entry_key(id, rowid));
 }
 
 static sdb_status check_row(struct ann *ann, sdb_txn *txn, int64_t rowid,
@@ -154,6 +177,7 @@ static sdb_status check_row(struct ann *ann, sdb_txn *txn, int64_t rowid,
                                            : sdb__ann_get(store, txn, ann_row_key(ANN_NULL, rowid));
 
     if (status == SDB_NOTFOUND) return sdb__ann_corrupt("the row is missing from it");
+    if (status == SDB_END) return SDB_OK;
     if (status != SDB_OK || !vector->data) return status;
     TRY(sdb__ann_encode(&ann->encoder, vector, ann->code));
     if (sdb__ann_codes_agree(&store->shape, ann->code, store->value.data)) return SDB_OK;

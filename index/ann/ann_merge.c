@@ -34,6 +34,11 @@ struct merger {
     uint64_t work_bytes;
 };
 
+static uint32_t merge_target_size(const struct merger *m)
+{
+    return sdb__ann_target_size(&m->store.shape, m->meta.entries);
+}
+
 /* ---- the directory ------------------------------------------------------------------------ */
 
 static const uint8_t *centroid_at(const struct merger *m, size_t slot)
@@ -236,7 +241,7 @@ static sdb_status store_neighborhood(struct merger *m, const struct neighborhood
             sizes[n->clusters[i]]++;
             if (n->clusters[i] == k) continue;
             memcpy(&rowid, n->rowids.data + i * sizeof rowid, sizeof rowid);
-            TRY(sdb__ann_del(&m->store, m->txn, ann_entry_key(ids[k], rowid)));
+            TRY(sdb__ann_remove_entry(&m->store, m->txn, ids[k], rowid));
             TRY(sdb__ann_write_entry(&m->store, m->txn, ids[n->clusters[i]], rowid,
                                      n->codes.data + i * shape->code_bytes));
         }
@@ -285,7 +290,7 @@ static sdb_status dissolve_partition(struct merger *m, uint32_t id)
     for (size_t i = 0; status == SDB_OK && i < entries->count; i++) {
         const uint8_t *code = entries->codes + i * m->store.shape.code_bytes;
 
-        status = sdb__ann_del(&m->store, m->txn, ann_entry_key(id, entries->rowids[i]));
+        status = sdb__ann_remove_entry(&m->store, m->txn, id, entries->rowids[i]);
         if (status == SDB_OK)
             status = add_entry(m, m->directory->ids[nearest_slot(m, code)], entries->rowids[i],
                                code, NULL);
@@ -312,7 +317,7 @@ static sdb_status recenter_entries(struct merger *m, size_t slot, const struct a
             sdb__ann_score(&m->clusterer, centroid_at(m, nearest)) >=
                 ann_clearly_below(sdb__ann_score(&m->clusterer, m->centroid)))
             continue;
-        TRY(sdb__ann_del(&m->store, m->txn, ann_entry_key(id, entries->rowids[i])));
+        TRY(sdb__ann_remove_entry(&m->store, m->txn, id, entries->rowids[i]));
         TRY(add_entry(m, m->directory->ids[nearest], entries->rowids[i], code, NULL));
         size--;
     }
@@ -331,8 +336,7 @@ static sdb_status sweep(struct merger *m)
     size_t slot;
 
     m->meta.sweep_credit += SWEEP_RATE;
-    if (m->meta.sweep_credit < sdb__ann_target_size(m->meta.entries) ||
-        MUTANT(vector_centroids_never_move))
+    if (m->meta.sweep_credit < merge_target_size(m) || MUTANT(vector_centroids_never_move))
         return SDB_OK;
     m->meta.sweep_credit = 0;
     if (m->directory->count < 2) return SDB_OK;
@@ -351,12 +355,11 @@ static sdb_status merge_deletion(struct merger *m, int64_t rowid)
 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     if (!MUTANT(vector_deletion_leaves_its_entry))
-        TRY(sdb__ann_del(&m->store, m->txn, ann_entry_key(id, rowid)));
-    TRY(sdb__ann_del(&m->store, m->txn, ann_row_key(ANN_LOCATION, rowid)));
+        TRY(sdb__ann_remove_entry(&m->store, m->txn, id, rowid));
+    TRY(sdb__ann_remove_location(&m->store, m->txn, rowid));
     TRY(resize_partition(m, id, -1, &size));
     m->meta.entries--;
-    if (size && (m->directory->count < 2 ||
-                 size >= sdb__ann_target_size(m->meta.entries) / DISSOLVE_FRACTION))
+    if (size && (m->directory->count < 2 || size >= merge_target_size(m) / DISSOLVE_FRACTION))
         return SDB_OK;
     return dissolve_partition(m, id);
 }
@@ -373,7 +376,7 @@ static sdb_status merge_insertion(struct merger *m, int64_t rowid, const uint8_t
     slot = nearest_slot(m, code);
     TRY(add_entry(m, m->directory->ids[slot], rowid, code, &size));
     m->meta.entries++;
-    if (size <= 2 * sdb__ann_target_size(m->meta.entries) || MUTANT(vector_partitions_never_split))
+    if (size <= 2 * merge_target_size(m) || MUTANT(vector_partitions_never_split))
         return SDB_OK;
     return split_partition(m, slot);
 }
@@ -381,16 +384,17 @@ static sdb_status merge_insertion(struct merger *m, int64_t rowid, const uint8_t
 /* A row's changes come in their order, and each replaces whatever the partitions hold. */
 static sdb_status merge_change(struct merger *m, sdb_slice key, sdb_slice value)
 {
+    const bool is_insertion = ann_is_insertion(&m->store, value.size);
     struct ann_key own = {.size = ANN_PENDING_KEY_SIZE};
     int64_t rowid;
 
     TRY(sdb__ann_check_pending(&m->store, key, value));
     rowid = ann_key_rowid(key, 1);
     memcpy(own.bytes, key.data, own.size); /* writing invalidates both slices */
-    if (value.size) memcpy(m->code, value.data, value.size);
+    if (is_insertion) memcpy(m->code, value.data, value.size);
     TRY(sdb__ann_del(&m->store, m->txn, own));
     TRY(merge_deletion(m, rowid));
-    if (!value.size) return SDB_OK;
+    if (!is_insertion) return SDB_OK;
     TRY(merge_insertion(m, rowid, m->code));
     return sweep(m);
 }
@@ -440,6 +444,7 @@ sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_bac
     TRY(sdb__ann_cursor(&m.store, txn, ann_tag_key(ANN_PENDING), &cursor));
     status = merge_changes(&m, cursor, out_backlog);
     sdb_cursor_close(cursor);
+    sdb__ann_release_table(&m.store);
     sdb__ann_unpin(&m.store, m.pinned);
     sdb__ann_clusterer_done(&m.clusterer, model->allocator);
     sdb__mem_free(model->allocator, m.own);

@@ -31,6 +31,7 @@ struct ann_search {
     uint8_t *bits;  /* the query's code, if it has bits */
     double spread;  /* times an error vector's norm: how far it may move an inner product */
     uint64_t layout_stamp;
+    bool is_derived;
     struct ann_list partitions; /* a heap of those not yet read */
     uint32_t probes, last_useful_probe;
     /* The rows with pending changes, in ascending order. Their entries are outdated. */
@@ -197,8 +198,8 @@ static sdb_status add_pending(void *context, sdb_slice key, sdb_slice value)
         s->changed[s->changed_count++] = rowid;
         if (s->changed_count % 1024 == 0) TRY(poll_search(s));
     }
-    s->has_last_code = value.size;
-    if (value.size) memcpy(s->last_code, value.data, value.size);
+    s->has_last_code = ann_is_insertion(s->store, value.size);
+    if (s->has_last_code) memcpy(s->last_code, value.data, value.size);
     return SDB_OK;
 }
 
@@ -394,6 +395,7 @@ static sdb_status read_directory(struct ann_search *s)
     TRY(sdb__ann_read_meta(s->store, s->query.txn, &meta));
     TRY(sdb__ann_pin_directory(s->store, s->query.txn, &meta, &pinned));
     s->layout_stamp = meta.layout_stamp;
+    s->is_derived = s->store->is_derived;
     status = rank_partitions(s, pinned->value);
     sdb__ann_unpin(s->store, pinned);
     return status;
@@ -426,8 +428,14 @@ bool sdb__ann_search_has_ready(const struct ann_search *s) { return s->ready.cou
 
 sdb_status sdb__ann_search_next(struct ann_search *s, int64_t *out_rowid)
 {
-    if (!s->ready.count && !(s->returned && MUTANT(vector_search_has_one_round)))
-        TRY(run_search_round(s));
+    if (!s->ready.count && !(s->returned && MUTANT(vector_search_has_one_round))) {
+        sdb_status status;
+
+        s->store->is_derived = s->is_derived; /* the store may have seen another snapshot since */
+        status = run_search_round(s);
+        sdb__ann_release_table(s->store);
+        TRY(status);
+    }
     if (!s->ready.count) return SDB_END;
     *out_rowid = s->ready.items[--s->ready.count].id;
     s->returned++;

@@ -6,13 +6,19 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/ann/ann_rowset.h"
 #include "index/kv/core/above.h"
 
-enum { ANN_FORMAT_VERSION = 1, ANN_META_SIZE = 40, ANN_PARTITION_SIZE = 12, TARGET_SIZE_MIN = 32 };
+enum { ANN_FORMAT_STORED = 1, ANN_FORMAT_DERIVED = 2 };
+enum { ANN_META_SIZE = 40, ANN_PARTITION_SIZE = 12 };
+/* A centroid is as large as 8 vectors of bits, so it must stand for more of them. */
+enum { TARGET_SIZE_MIN = 32, TARGET_SIZE_MIN_OF_BITS = 128 };
 
-uint32_t sdb__ann_target_size(uint64_t entries)
+uint32_t sdb__ann_target_size(const struct ann_shape *shape, uint64_t entries)
 {
-    return (uint32_t)fmin(fmax(sqrt((double)entries) / 2, TARGET_SIZE_MIN), 1 << 20);
+    const double least = shape->space == SPACE_BITS ? TARGET_SIZE_MIN_OF_BITS : TARGET_SIZE_MIN;
+
+    return (uint32_t)fmin(fmax(sqrt((double)entries) / 2, least), 1 << 20);
 }
 
 sdb_status sdb__ann_corrupt(const char *what)
@@ -68,8 +74,10 @@ sdb_status sdb__ann_read_meta(struct ann_store *store, sdb_txn *txn, struct ann_
 
     if (status == SDB_NOTFOUND) return sdb__ann_corrupt("its header is missing");
     TRY(status);
-    if (store->value.size != ANN_META_SIZE || bytes[0] != ANN_FORMAT_VERSION)
+    if (store->value.size != ANN_META_SIZE ||
+        (bytes[0] != ANN_FORMAT_STORED && bytes[0] != ANN_FORMAT_DERIVED))
         return sdb__ann_corrupt("its header has an unknown version");
+    store->is_derived = bytes[0] == ANN_FORMAT_DERIVED;
     dimensions = get_u16(bytes + 2);
     if (!store->shape.dimensions && dimensions <= EMBEDDING_DIMENSIONS_MAX &&
         bytes[1] >= SPACE_EUCLIDEAN && bytes[1] <= SPACE_BITS)
@@ -86,7 +94,8 @@ sdb_status sdb__ann_read_meta(struct ann_store *store, sdb_txn *txn, struct ann_
 sdb_status sdb__ann_write_meta(const struct ann_store *store, sdb_txn *txn,
                                const struct ann_meta *meta)
 {
-    uint8_t bytes[ANN_META_SIZE] = {ANN_FORMAT_VERSION, (uint8_t)store->shape.space};
+    uint8_t bytes[ANN_META_SIZE] = {store->is_derived ? ANN_FORMAT_DERIVED : ANN_FORMAT_STORED,
+                                    (uint8_t)store->shape.space};
 
     put_u16(bytes + 2, (uint16_t)store->shape.dimensions);
     put_u32(bytes + 4, meta->next_partition);
@@ -120,6 +129,8 @@ sdb_status sdb__ann_write_partition(const struct ann_store *store, sdb_txn *txn,
 sdb_status sdb__ann_read_location(struct ann_store *store, sdb_txn *txn, int64_t rowid,
                                   uint32_t *out_partition)
 {
+    if (store->is_derived)
+        return sdb__ann_rowset_get(store, txn, ann_tag_key(ANN_LOCATION), rowid, out_partition);
     TRY(sdb__ann_get(store, txn, ann_row_key(ANN_LOCATION, rowid)));
     if (store->value.size != sizeof *out_partition)
         return sdb__ann_corrupt("a location is invalid");
@@ -132,13 +143,31 @@ sdb_status sdb__ann_write_entry(const struct ann_store *store, sdb_txn *txn, uin
 {
     uint8_t location[sizeof partition];
 
+    if (store->is_derived) {
+        TRY(sdb__ann_rowset_put(store, txn, ann_partition_key(ANN_ENTRY, partition), rowid, 0));
+        return sdb__ann_rowset_put(store, txn, ann_tag_key(ANN_LOCATION), rowid, partition);
+    }
     put_u32(location, partition);
     TRY(sdb__ann_put(store, txn, ann_entry_key(partition, rowid), code, store->shape.code_bytes));
     return sdb__ann_put(store, txn, ann_row_key(ANN_LOCATION, rowid), location, sizeof location);
 }
 
+sdb_status sdb__ann_remove_entry(const struct ann_store *store, sdb_txn *txn, uint32_t partition,
+                                 int64_t rowid)
+{
+    if (!store->is_derived) return sdb__ann_del(store, txn, ann_entry_key(partition, rowid));
+    return sdb__ann_rowset_remove(store, txn, ann_partition_key(ANN_ENTRY, partition), rowid);
+}
+
+sdb_status sdb__ann_remove_location(const struct ann_store *store, sdb_txn *txn, int64_t rowid)
+{
+    if (!store->is_derived) return sdb__ann_del(store, txn, ann_row_key(ANN_LOCATION, rowid));
+    return sdb__ann_rowset_remove(store, txn, ann_tag_key(ANN_LOCATION), rowid);
+}
+
 sdb_status sdb__ann_check_pending(const struct ann_store *store, sdb_slice key, sdb_slice value)
 {
+    if (value.size == store->shape.code_bytes + 1) value.size--; /* a deletion with the old code */
     if (key.size == ANN_PENDING_KEY_SIZE &&
         (!value.size || sdb__ann_code_is_valid(&store->shape, value)))
         return SDB_OK;
@@ -158,7 +187,8 @@ static sdb_status read_last_stamp(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t
 }
 
 const struct model_type sdb__ann_model_type = {
-    .name = "vector index", .last_id = read_last_stamp, .step = sdb__ann_merge_step};
+    .name = "vector index", .state_size = sizeof(struct ann_shared), .last_id = read_last_stamp,
+    .step = sdb__ann_merge_step};
 
 /* ---- decoded forms ------------------------------------------------------------------------ */
 
@@ -249,6 +279,22 @@ static sdb_status load_entry(void *context, sdb_slice key, sdb_slice value)
     return SDB_OK;
 }
 
+static sdb_status load_rowid_chunk(void *context, sdb_slice key, sdb_slice value)
+{
+    const struct entry_loader *l = context;
+    struct ann_entries *e = l->entries;
+    struct ann_chunk chunk;
+
+    TRY(sdb__ann_chunk_decode(key, value, &chunk));
+    if (chunk.count > l->capacity - e->count)
+        return sdb__ann_corrupt("a partition has a wrong size");
+    if (e->count && chunk.rowids[0] <= e->rowids[e->count - 1])
+        return sdb__ann_corrupt("a partition's rows are out of order");
+    memcpy(e->rowids + e->count, chunk.rowids, chunk.count * sizeof *e->rowids);
+    e->count += chunk.count;
+    return SDB_OK;
+}
+
 static sdb_status count_record(void *count, sdb_slice key, sdb_slice value)
 {
     (void)key;
@@ -262,7 +308,7 @@ static uint64_t entries_bytes(const struct ann_shape *shape, uint64_t count)
     return sizeof(struct ann_entries) + count * (sizeof(int64_t) + shape->code_bytes);
 }
 
-sdb_status sdb__ann_load_entries(const struct ann_store *store, sdb_txn *txn, uint32_t id,
+sdb_status sdb__ann_load_entries(struct ann_store *store, sdb_txn *txn, uint32_t id,
                                  uint32_t size, struct ann_entries **out)
 {
     enum { TRUSTED_BYTES = 16 << 20 }; /* a larger size is verified before it is allocated */
@@ -274,16 +320,20 @@ sdb_status sdb__ann_load_entries(const struct ann_store *store, sdb_txn *txn, ui
 
     if (bytes > TRUSTED_BYTES) {
         TRY(sdb__ann_scan(store, txn, prefix, count_record, &count));
-        if (count != size) return sdb__ann_corrupt("a partition has a wrong size");
+        if (size > count * (store->is_derived ? ANN_CHUNK_ROWS : 1))
+            return sdb__ann_corrupt("a partition has a wrong size");
     }
     l.entries = sdb__mem_alloc(store->allocator, (size_t)bytes);
     if (!l.entries) return SDB_NOMEM;
     l.entries->count = 0;
     l.entries->rowids = (int64_t *)(l.entries + 1);
     l.entries->codes = (uint8_t *)(l.entries->rowids + size);
-    status = sdb__ann_scan(store, txn, prefix, load_entry, &l);
+    status = sdb__ann_scan(store, txn, prefix, store->is_derived ? load_rowid_chunk : load_entry,
+                           &l);
     if (status == SDB_OK && l.entries->count != size)
         status = sdb__ann_corrupt("a partition has a wrong size");
+    if (status == SDB_OK && store->is_derived)
+        status = sdb__ann_derive_entries(store, txn, l.entries);
     if (status == SDB_OK) *out = l.entries;
     else sdb__mem_free(store->allocator, l.entries);
     return status;
@@ -294,7 +344,7 @@ sdb_status sdb__ann_load_entries(const struct ann_store *store, sdb_txn *txn, ui
 enum { DIRECTORY_CACHE_ID = -1 };
 
 /* `partition` is an id, with its size, or DIRECTORY_CACHE_ID. */
-static sdb_status pin_decoded(const struct ann_store *store, sdb_txn *txn, int64_t partition,
+static sdb_status pin_decoded(struct ann_store *store, sdb_txn *txn, int64_t partition,
                               struct ann_partition state, sdb_cached **out)
 {
     const uint64_t words[] = {sdb__model_cache_id(store->model), (uint64_t)partition,
@@ -321,14 +371,14 @@ static sdb_status pin_decoded(const struct ann_store *store, sdb_txn *txn, int64
     return status;
 }
 
-sdb_status sdb__ann_pin_directory(const struct ann_store *store, sdb_txn *txn,
+sdb_status sdb__ann_pin_directory(struct ann_store *store, sdb_txn *txn,
                                   const struct ann_meta *meta, sdb_cached **out)
 {
     return pin_decoded(store, txn, DIRECTORY_CACHE_ID,
                        (struct ann_partition){.stamp = meta->layout_stamp}, out);
 }
 
-sdb_status sdb__ann_pin_entries(const struct ann_store *store, sdb_txn *txn, uint32_t id,
+sdb_status sdb__ann_pin_entries(struct ann_store *store, sdb_txn *txn, uint32_t id,
                                 struct ann_partition partition, sdb_cached **out)
 {
     return pin_decoded(store, txn, id, partition, out);

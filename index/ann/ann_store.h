@@ -4,6 +4,9 @@
  *
  * Users' transactions write only pending changes and NULL rows. All else is written by maintenance
  * steps, or by a transaction that has the keyspace to itself.
+ *
+ * With derived codes, entries and locations are rowid sets (ann_rowset.h), and a pending deletion
+ * holds the old code and one more byte.
  */
 #ifndef SDB_INDEX_ANN_ANN_STORE_H
 #define SDB_INDEX_ANN_ANN_STORE_H
@@ -32,12 +35,20 @@ struct ann_store {
     sdb_keyspace *keyspace;
     struct ann_shape shape;
     struct buffer value; /* of the last record that was read */
+    bool is_derived;     /* as the header said when it was last read or written */
+    struct ann_deriver *deriver; /* from the first derived code until sdb__ann_release_table */
+};
+
+/* The state of the model. */
+struct ann_shared {
+    _Atomic(const struct ann_table_reader *) reader;
 };
 
 struct ann {
     struct ann_store store;
     struct ann_encoder encoder;
-    uint8_t *code; /* scratch */
+    uint8_t *code; /* scratch, followed by a zero byte */
+    bool wants_derived;
 };
 
 /* A stamp is an id of the model. It identifies one state of something, and so its cached form. */
@@ -71,7 +82,7 @@ struct ann_entries {
 extern const struct model_type sdb__ann_model_type;
 
 /* The size that partitions should have on average. One is split at twice that. */
-uint32_t sdb__ann_target_size(uint64_t entries);
+uint32_t sdb__ann_target_size(const struct ann_shape *shape, uint64_t entries);
 /* Returns SDB_CORRUPT. */
 sdb_status sdb__ann_corrupt(const char *what);
 
@@ -152,7 +163,7 @@ typedef sdb_status ann_record_fn(void *context, sdb_slice key, sdb_slice value);
 SDB_MUST_USE sdb_status sdb__ann_scan(const struct ann_store *store, sdb_txn *txn,
                                       struct ann_key prefix, ann_record_fn *fn, void *context);
 
-/* Sets store->shape if its `dimensions` is 0, and otherwise verifies it. */
+/* Sets store->shape if its `dimensions` is 0, and otherwise verifies it. Sets `is_derived`. */
 SDB_MUST_USE sdb_status sdb__ann_read_meta(struct ann_store *store, sdb_txn *txn,
                                            struct ann_meta *out);
 SDB_MUST_USE sdb_status sdb__ann_write_meta(const struct ann_store *store, sdb_txn *txn,
@@ -167,8 +178,18 @@ SDB_MUST_USE sdb_status sdb__ann_read_location(struct ann_store *store, sdb_txn 
 SDB_MUST_USE sdb_status sdb__ann_write_entry(const struct ann_store *store, sdb_txn *txn,
                                              uint32_t partition, int64_t rowid,
                                              const uint8_t *code);
+SDB_MUST_USE sdb_status sdb__ann_remove_entry(const struct ann_store *store, sdb_txn *txn,
+                                              uint32_t partition, int64_t rowid);
+SDB_MUST_USE sdb_status sdb__ann_remove_location(const struct ann_store *store, sdb_txn *txn,
+                                                 int64_t rowid);
 SDB_MUST_USE sdb_status sdb__ann_check_pending(const struct ann_store *store, sdb_slice key,
                                                sdb_slice value);
+
+/* Whether a pending change with a value of this size adds a vector. */
+static inline bool ann_is_insertion(const struct ann_store *store, size_t value_size)
+{
+    return value_size == store->shape.code_bytes;
+}
 
 /* ---- decoded forms ------------------------------------------------------------------------ */
 
@@ -178,16 +199,25 @@ SDB_MUST_USE sdb_status sdb__ann_load_directory(const struct ann_store *store, s
 SDB_MUST_USE sdb_status sdb__ann_copy_directory(const struct ann_store *store,
                                                 const struct ann_directory *from, size_t spare,
                                                 struct ann_directory **out);
-SDB_MUST_USE sdb_status sdb__ann_load_entries(const struct ann_store *store, sdb_txn *txn,
+SDB_MUST_USE sdb_status sdb__ann_load_entries(struct ann_store *store, sdb_txn *txn,
                                               uint32_t id, uint32_t size, struct ann_entries **out);
 
 /* The same from the cache. (*out)->value stays valid until sdb__ann_unpin, which accepts NULL. */
-SDB_MUST_USE sdb_status sdb__ann_pin_directory(const struct ann_store *store, sdb_txn *txn,
+SDB_MUST_USE sdb_status sdb__ann_pin_directory(struct ann_store *store, sdb_txn *txn,
                                                const struct ann_meta *meta, sdb_cached **out);
-SDB_MUST_USE sdb_status sdb__ann_pin_entries(const struct ann_store *store, sdb_txn *txn,
+SDB_MUST_USE sdb_status sdb__ann_pin_entries(struct ann_store *store, sdb_txn *txn,
                                              uint32_t id, struct ann_partition partition,
                                              sdb_cached **out);
 void sdb__ann_unpin(const struct ann_store *store, sdb_cached *pinned);
+
+/* ---- derived codes (ann_derive.c) --------------------------------------------------------- */
+
+void sdb__ann_set_reader(struct model *model, const struct ann_table_reader *reader);
+/* Fills in the codes for ascending rowids. The table stays open for further partitions. */
+SDB_MUST_USE sdb_status sdb__ann_derive_entries(struct ann_store *store, sdb_txn *txn,
+                                                struct ann_entries *entries);
+/* Any operation that may have loaded entries ends with this, since the schema can change later. */
+void sdb__ann_release_table(struct ann_store *store);
 
 /* The maintenance step (ann_merge.c). */
 sdb_status sdb__ann_merge_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);

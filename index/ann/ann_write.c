@@ -18,7 +18,7 @@ sdb_status sdb__ann_open(sdb_keyspace *keyspace, const struct ann_shape *shape, 
     sdb_status status;
 
     TRY(sdb__model_open(keyspace, &sdb__ann_model_type, &model));
-    ann = sdb__mem_zalloc(model->allocator, 1, sizeof *ann + shape->code_bytes);
+    ann = sdb__mem_zalloc(model->allocator, 1, sizeof *ann + shape->code_bytes + 1);
     if (!ann) return SDB_NOMEM;
     ann->store = (struct ann_store){.model = model, .allocator = model->allocator,
                                     .keyspace = keyspace, .shape = *shape};
@@ -32,9 +32,16 @@ sdb_status sdb__ann_open(sdb_keyspace *keyspace, const struct ann_shape *shape, 
 void sdb__ann_close(struct ann *ann)
 {
     if (!ann) return;
+    assert(!ann->store.deriver);
     sdb__ann_encoder_done(&ann->encoder, ann->store.allocator);
     sdb__buffer_done(ann->store.allocator, &ann->store.value);
     sdb__mem_free(ann->store.allocator, ann);
+}
+
+void sdb__ann_use_derived_codes(struct ann *ann, const struct ann_table_reader *reader)
+{
+    ann->wants_derived = true;
+    sdb__ann_set_reader(ann->store.model, reader);
 }
 
 sdb_status sdb__ann_clear(struct ann *ann, sdb_txn *txn)
@@ -43,6 +50,7 @@ sdb_status sdb__ann_clear(struct ann *ann, sdb_txn *txn)
 
     TRY(sdb__txn_claim(txn, ann->store.keyspace));
     TRY(sdb_del_range(txn, ann->store.keyspace, NULL));
+    ann->store.is_derived = ann->wants_derived;
     stamp = sdb__model_next_id(ann->store.model);
     return sdb__ann_write_meta(&ann->store, txn,
                                &(struct ann_meta){.stamp = stamp, .layout_stamp = stamp});
@@ -87,7 +95,15 @@ sdb_status sdb__ann_insert(struct ann *ann, sdb_txn *txn, int64_t rowid,
 sdb_status sdb__ann_delete(struct ann *ann, sdb_txn *txn, int64_t rowid, bool has_vector)
 {
     if (!has_vector) return sdb__ann_del(&ann->store, txn, ann_row_key(ANN_NULL, rowid));
+    assert(!ann->wants_derived);
     return append_change(ann, txn, rowid, 0);
+}
+
+sdb_status sdb__ann_delete_derived(struct ann *ann, sdb_txn *txn, int64_t rowid,
+                                   const struct embedding *old)
+{
+    TRY(sdb__ann_encode(&ann->encoder, old, ann->code));
+    return append_change(ann, txn, rowid, ann->store.shape.code_bytes + 1);
 }
 
 sdb_status sdb__ann_schedule(struct ann *ann, sdb_txn *txn, uint64_t changes)
@@ -104,11 +120,12 @@ sdb_status sdb__ann_schedule(struct ann *ann, sdb_txn *txn, uint64_t changes)
                                : pending >= ANN_MERGE_DUE   ? MODEL_DUE : MODEL_IDLE);
 }
 
-sdb_status sdb__ann_merge(sdb_keyspace *keyspace)
+sdb_status sdb__ann_merge(sdb_keyspace *keyspace, const struct ann_table_reader *reader)
 {
     struct model *model;
 
     TRY(sdb__model_open(keyspace, &sdb__ann_model_type, &model));
+    sdb__ann_set_reader(model, reader);
     return sdb__model_maintain(keyspace, 1);
 }
 

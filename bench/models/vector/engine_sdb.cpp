@@ -4,44 +4,7 @@
  *
  * Replacing rows includes the merges that follow. Its recall is that of the default effort.
  */
-#include <sdb/sdb.h>
-#include <sdb/sql.h>
-
-#include "bench/models/vector/vector_bench.hpp"
-
-static sdb_db *db;
-static sdb_sql *sql;
-
-static void must(sdb_status status)
-{
-    if (status < SDB_OK) die(sdb_errmsg());
-}
-
-static void run(const std::string &text)
-{
-    must(sdb_sql_exec(sql, text.c_str(), nullptr, nullptr));
-}
-
-struct Statement {
-    sdb_stmt *stmt;
-
-    explicit Statement(const std::string &text)
-    {
-        must(sdb_stmt_prepare(sql, text.data(), text.size(), &stmt, nullptr));
-    }
-    ~Statement() { sdb_stmt_free(stmt); }
-    Search search(const DataSet &data)
-    {
-        return [this, &data](const float *query, std::vector<int64_t> &rows) {
-            sdb_status status;
-
-            must(sdb_stmt_bind_blob(stmt, 1, query, data.vector_bytes()));
-            while ((status = sdb_stmt_step(stmt)) == SDB_OK) rows.push_back(sdb_stmt_int(stmt, 0));
-            must(status);
-            sdb_stmt_reset(stmt);
-        };
-    }
-};
+#include "bench/models/vector/sdb_client.hpp"
 
 /* Writes every `step`-th row from `first` on, in transactions of 1,000. */
 static void write_rows(const DataSet &data, const char *text, const float *vectors, size_t first,
@@ -64,10 +27,7 @@ static void write_rows(const DataSet &data, const char *text, const float *vecto
 /* The pages of the index, as a fraction of the vectors. */
 static double index_size(const DataSet &data)
 {
-    Statement size("SELECT sum(pgsize) FROM dbstat WHERE name = 'near'");
-
-    must(sdb_stmt_step(size.stmt));
-    return sdb_stmt_real(size.stmt, 0) / double(data.rows * data.vector_bytes());
+    return index_bytes() / double(data.rows * data.vector_bytes());
 }
 
 static void measure_exact(const DataSet &data)
@@ -108,13 +68,8 @@ int main(int, char **argv)
     const DataSet data(argv[1]);
     const bool is_online = std::string(argv[2]) == "online";
     const std::string index = "CREATE INDEX near ON items USING vector(v)";
-    sdb_options options = SDB_OPTIONS_INIT;
 
-    options.scan_threads = 1;
-    options.page_size = PAGE_BYTES;
-    options.cache_bytes = data.cache_bytes();
-    must(sdb_open("items.sdb", &options, &db));
-    must(sdb_sql_open(db, nullptr, &sql));
+    open_database(data, "items.sdb");
     run("CREATE TABLE items(id INTEGER PRIMARY KEY, tag INTEGER, v VECTOR(" +
         std::to_string(data.dimensions) + ")) STRICT");
     double start = cpu_seconds();
@@ -131,6 +86,5 @@ int main(int, char **argv)
     report("build", 0, cpu_seconds() - start);
     report("size", 0, index_size(data));
     measure_index(data);
-    sdb_sql_close(sql);
-    must(sdb_close(db));
+    close_database();
 }

@@ -23,12 +23,12 @@ import vector_report
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DEFAULT_ROWS = {"fashion": 60_000, "clustered": 1_000_000}
-ENGINES = ["sdb", "sdb-online", "hnswlib", "faiss", "pgvector", "sqlite-vec"]
+ENGINES = ["sdb", "sdb-online", "hnswlib", "faiss", "pgvector", "sqlite-vec", "sdb-formats"]
 
 
 def compile_program(source: str, folder: Path, flags: list[str]) -> Path:
     program = folder / source
-    sources = [HERE / f"{source}.cpp", HERE / "vector_bench.hpp"]
+    sources = [HERE / f"{source}.cpp", *HERE.glob("*.hpp")]
     if not program.exists() or program.stat().st_mtime < max(s.stat().st_mtime for s in sources):
         subprocess.run([*shlex.split(os.environ.get("CXX", "c++")), "-std=c++17", "-O3",
                         "-march=native", "-DNDEBUG", f"-I{ROOT}", "-o", program, sources[0],
@@ -63,8 +63,9 @@ def engine_setup(engine: str, build: Path) -> tuple[str, list[str], Path | None]
     """Returns the program's source, its compiler flags, and a file that shows it is installed."""
     pg = build / "pgvector"
     if engine.startswith("sdb"):
-        return "engine_sdb", [f"-I{ROOT}/include", f"-I{build}/include", f"-L{build}/.libs",
-                              f"-Wl,-rpath,{build}/.libs", "-lsdb"], build / ".libs/libsdb.so"
+        source = "engine_sdb_formats" if engine == "sdb-formats" else "engine_sdb"
+        return source, [f"-I{ROOT}/include", f"-I{build}/include", f"-L{build}/.libs",
+                        f"-Wl,-rpath,{build}/.libs", "-lsdb"], build / ".libs/libsdb.so"
     if engine == "hnswlib":
         return "engine_hnswlib", [], Path("/usr/include/hnswlib")
     if engine == "faiss":

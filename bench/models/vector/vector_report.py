@@ -43,6 +43,19 @@ def speed_at_recall(lines: list[Line]) -> float | None:
     return None
 
 
+def formats_table(lines: list[Line]) -> list[str]:
+    rows: dict[str, dict[str, Line]] = {}
+    for line in lines:
+        column, codes, what = line.measure.split("/")
+        rows.setdefault(f"`{column}`, {codes}", {})[what] = line
+    return ["", "| type and codes | index / vectors | after replacing half | replaced rows/s | "
+            "recall@10 | queries/s, first pass | cached |", "|---|--:|--:|--:|--:|--:|--:|",
+            *(f"| {name} | {row['size'].value:.2f} | {row['size-replaced'].value:.2f} | "
+              f"{row['updates'].value:,.0f} | {row['cached'].recall:.3f} | "
+              f"{row['first'].value:,.0f} | {row['cached'].value:,.0f} |"
+              for name, row in rows.items())]
+
+
 def tables(results: Results) -> str:
     def cell(lines: list[Line], measure: str, form: str) -> str:
         return "".join(format(line.value, form) for line in select(lines, measure))
@@ -51,6 +64,8 @@ def tables(results: Results) -> str:
            "exact scans/s |",
            "|---|--:|--:|--:|--:|"]
     for engine, lines in results.items():
+        if engine == "sdb-formats":
+            continue
         speed = speed_at_recall(lines)
         shown = f"{speed:,.0f}" if speed else "not reached" if select(lines, "search") else ""
         out.append(f"| {engine} | {shown} | {cell(lines, 'build', '.1f')} | "
@@ -66,6 +81,8 @@ def tables(results: Results) -> str:
                 out.append(f"| {name} | {line.recall:.3f} | {line.value:,.0f} |")
         out += ["", f"Replacing ran at {cell(lines, 'updates', ',.0f')} rows/s, and left the index "
                     f"at {cell(lines, 'size-replaced', '.2f')} of the vectors."]
+    if "sdb-formats" in results:
+        out += formats_table(results["sdb-formats"])
     return "\n".join(out)
 
 

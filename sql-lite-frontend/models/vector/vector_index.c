@@ -16,6 +16,7 @@ struct vector_options {
     uint32_t dimensions;
     enum ann_metric metric;
     double effort;
+    bool derives_codes;
 };
 
 static sdb_status read_metric_option(const char *text, enum ann_metric *out)
@@ -23,6 +24,13 @@ static sdb_status read_metric_option(const char *text, enum ann_metric *out)
     if (sdb__ann_find_metric(text, out)) return SDB_OK;
     return FAIL(SDB_INVALID, "metric must be l2, cosine, inner_product or hamming, got \"%.40s\"",
                 text);
+}
+
+static sdb_status read_codes_option(const char *text, bool *out_is_derived)
+{
+    *out_is_derived = ascii_casecmp(text, "derived") == 0;
+    if (*out_is_derived || ascii_casecmp(text, "stored") == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "codes must be stored or derived, got \"%.40s\"", text);
 }
 
 /* The value in "name = value", or NULL if the option has another name. */
@@ -50,15 +58,20 @@ static sdb_status read_vector_option(const char *option, struct arena *arena,
     const char *metric = vector_option_value(option, "metric");
     const char *effort = vector_option_value(option, "effort");
     const char *dimensions = vector_option_value(option, "dimensions");
+    const char *codes = vector_option_value(option, "codes");
     struct value number;
 
     if (metric) {
         metric = argument_unquote(arena, metric);
         return metric ? read_metric_option(metric, &out->metric) : SDB_NOMEM;
     }
+    if (codes) {
+        codes = argument_unquote(arena, codes);
+        return codes ? read_codes_option(codes, &out->derives_codes) : SDB_NOMEM;
+    }
     if (!effort && !dimensions)
         return FAIL(SDB_INVALID, "invalid vector index option \"%.60s\": expected metric, "
-                    "dimensions or effort = value", option);
+                    "dimensions, codes or effort = value", option);
     number = vector_option_number(effort ? effort : dimensions);
     if (effort) return sdb__vector_read_effort(&number, &out->effort);
     if (number.type != VALUE_INT || number.i < 1 || number.i > EMBEDDING_DIMENSIONS_MAX)
@@ -73,8 +86,11 @@ static sdb_status define_vector_index(const struct instance *instance, struct ve
     struct embedding type = {0};
     const bool is_declared = sdb__embedding_find_type(instance->key_types[0], &type);
     const bool has_bits = is_declared && type.format == EMBEDDING_BIT;
+    /* Stored codes would take more than half as much space as such vectors. */
+    const bool is_compact =
+        has_bits || type.format == EMBEDDING_INT8 || type.format == EMBEDDING_FLOAT8;
     struct vector_options o = {type.dimensions, has_bits ? METRIC_HAMMING : METRIC_L2,
-                               ANN_EFFORT_DEFAULT};
+                               ANN_EFFORT_DEFAULT, is_compact};
 
     for (unsigned i = 0; i < instance->arg_count; i++)
         TRY(read_vector_option(instance->args[i], &index->texts, &o));
@@ -86,6 +102,9 @@ static sdb_status define_vector_index(const struct instance *instance, struct ve
                     instance->key_types[0]);
     if (is_declared && has_bits != (o.metric == METRIC_HAMMING))
         return FAIL(SDB_INVALID, "the metric is hamming for a column of bits, and for no other");
+    if (o.derives_codes && !instance->keys[0])
+        return FAIL(SDB_INVALID, "codes = derived needs a column as the key, not an expression");
+    index->derives_codes = o.derives_codes;
     index->shape = sdb__ann_shape(ann_space_of(o.metric), o.dimensions);
     index->metric = o.metric;
     index->effort = o.effort;
@@ -117,6 +136,8 @@ static sdb_status open_vector_index(struct instance *instance, bool is_new)
     if (status == SDB_OK)
         status = sdb__ann_open(instance->keyspaces[0], &index->shape, &index->ann);
     if (status != SDB_OK) close_vector_index(instance);
+    else if (index->derives_codes)
+        sdb__ann_use_derived_codes(index->ann, &sdb__vector_table_reader);
     return status;
 }
 
@@ -143,6 +164,17 @@ sdb_status sdb__vector_index_read(const struct instance *instance, int64_t rowid
     return blame_vector_row(instance, rowid, status);
 }
 
+static sdb_status delete_vector(struct instance *instance, int64_t rowid, const struct value *key)
+{
+    const struct vector_index *index = instance->self;
+    struct embedding old;
+
+    if (!index->derives_codes || key->type == VALUE_NULL)
+        return sdb__ann_delete(index->ann, instance->txn, rowid, key->type != VALUE_NULL);
+    TRY(sdb__vector_index_read(instance, rowid, key, &old));
+    return sdb__ann_delete_derived(index->ann, instance->txn, rowid, &old);
+}
+
 static sdb_status write_vector(struct instance *instance, struct method_change *change)
 {
     struct vector_index *index = instance->self;
@@ -150,8 +182,7 @@ static sdb_status write_vector(struct instance *instance, struct method_change *
 
     index->changes++;
     if (change->kind == CHANGE_DELETE)
-        return sdb__ann_delete(index->ann, instance->txn, change->old_rowid.i,
-                               change->values[0].type != VALUE_NULL);
+        return delete_vector(instance, change->old_rowid.i, change->values);
     TRY(sdb__vector_index_read(instance, change->rowid.i, change->values, &vector));
     return blame_vector_row(instance, change->rowid.i,
                             sdb__ann_insert(index->ann, instance->txn, change->rowid.i,
@@ -245,7 +276,7 @@ static sdb_status merge_vector_index(struct sdb_sql *sql, const struct index *in
 
     do {
         if (atomic_load(&sql->watch.interrupted)) return FAIL(SDB_CANCELLED, "interrupted");
-        status = sdb__ann_merge(index->keyspace);
+        status = sdb__ann_merge(index->keyspace, &sdb__vector_table_reader);
     } while (status == SDB_END);
     return status;
 }

@@ -28,12 +28,15 @@ struct vector_index {
     struct ann_shape shape;
     enum ann_metric metric; /* of vector_top_k */
     double effort;
+    bool derives_codes;
     struct arena texts;     /* for the key that was read last */
     uint64_t changes;       /* in the open transaction */
 };
 
 extern const struct method sdb__method_vector, sdb__method_vector_top_k,
     sdb__method_vector_index_stat;
+
+extern const struct ann_table_reader sdb__vector_table_reader; /* vector_table_reader.c */
 
 /* Interprets a key, which lasts until the next call. For NULL, out->data is NULL. */
 SDB_MUST_USE sdb_status sdb__vector_index_read(const struct instance *instance, int64_t rowid,

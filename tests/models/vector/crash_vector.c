@@ -21,6 +21,8 @@ static const struct {
 
 enum { LINES = sizeof script / sizeof *script, FATES = 3 };
 
+static bool derives_codes;
+
 static uint32_t seed_in_line(unsigned line, int id)
 {
     return script[line].seed ? script[line].seed + 2 * (uint32_t)id : 0;
@@ -28,13 +30,13 @@ static uint32_t seed_in_line(unsigned line, int id)
 
 static bool run_line(sdb_sql *sql, unsigned line)
 {
-    char text[100];
+    const char *also = !line && derives_codes ? CREATE_DERIVED_INDEX : script[line].also;
+    char text[150];
     bool ok = sdb_sql_exec(sql, line ? "BEGIN" : "BEGIN;" CREATE_TABLE, NULL, NULL) == SDB_OK;
 
     for (int id = script[line].first; ok && id < script[line].end; id++)
         ok = model_write(sql, NULL, id, seed_in_line(line, id)) == SDB_OK;
-    (void)snprintf(text, sizeof text, "%s; PRAGMA user_version = %u; COMMIT", script[line].also,
-                   line + 1);
+    (void)snprintf(text, sizeof text, "%s; PRAGMA user_version = %u; COMMIT", also, line + 1);
     return ok && sdb_sql_exec(sql, text, NULL, NULL) == SDB_OK;
 }
 
@@ -87,7 +89,7 @@ static void expect_recovery(const sdb_options *options, struct io *io, unsigned 
     kv_check_file_sound(io);
 }
 
-/* With `_i`, transactions and merges spill. */
+/* `_i`: from 1 on, transactions and merges spill; with 2, the codes are derived. */
 START_TEST(the_index_matches_the_model_after_a_crash)
 {
     uint64_t random = suite_seed("crash_vector", 1) * 2 + (uint64_t)_i, steps, stride;
@@ -95,6 +97,7 @@ START_TEST(the_index_matches_the_model_after_a_crash)
     unsigned acknowledged;
     struct io *io;
 
+    derives_codes = _i == 2;
     options.checkpoint_bytes = UINT64_C(32) * KIB;
     if (_i) options.txn_memory_bytes = UINT64_C(16) * KIB;
     io = run_script(&options, 0, &acknowledged);
@@ -122,7 +125,7 @@ int main(void)
 
     outage_keep_memory();
     tcase_set_timeout(cases, 900);
-    tcase_add_loop_test(cases, the_index_matches_the_model_after_a_crash, 0, 2);
+    tcase_add_loop_test(cases, the_index_matches_the_model_after_a_crash, 0, 3);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

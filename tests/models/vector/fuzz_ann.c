@@ -4,7 +4,8 @@
  *
  * An input that begins with a letter is the options, in sdb's syntax and in libSQL's. Any other is
  * a list of edits of four bytes: the number of a record, an action, an offset and a byte. Queries,
- * writes and merges must then succeed or report the damage, and REINDEX must repair it.
+ * writes and merges must then succeed or report the damage, and REINDEX must repair it. If the
+ * input has an odd size, the index has derived codes.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { EDITS_MAX = 16, RECORD_MAX = 100, OPTIONS_MAX = 200 };
+enum { EDITS_MAX = 16, RECORD_MAX = 200, OPTIONS_MAX = 200 };
 
 static void require(bool condition)
 {
@@ -74,8 +75,9 @@ static void try_damage(sdb_db *db, sdb_sql *sql, const uint8_t *data, size_t siz
     sdb_keyspace *keyspace;
     sdb_txn *txn;
 
+    require(run(sql, size % 2 ? "CREATE INDEX near ON t USING vector(v) WITH (codes = derived)"
+                              : "CREATE INDEX near ON t USING vector(v)") == SDB_OK);
     require(run(sql,
-                "CREATE INDEX near ON t USING vector(v);"
                 "INSERT INTO t VALUES ('[0,0]'), (NULL); DELETE FROM t WHERE rowid = 2") == SDB_OK);
     require(sdb__schema_parse(sql->schema, NULL) == SDB_OK);
     keyspace = sdb__schema_index(sql->schema, DATABASE_MAIN, "near")->keyspace;

@@ -109,7 +109,9 @@ START_TEST(replaced_rows_keep_recall_and_free_their_space)
 {
     int64_t bytes;
 
-    fill_and_index(FILLED);
+    DO(CREATE_TABLE);
+    model_fill(sql, &model, 0, FILLED, 1);
+    DO(_i ? CREATE_DERIVED_INDEX : CREATE_INDEX);
     bytes = sql_number(sql, "SELECT bytes FROM vector_index_stat('near')");
     for (int first = 0; first < FILLED / 2; first += 100)
         model_fill(sql, &model, first, first + 100, 20000);
@@ -141,9 +143,6 @@ START_TEST(centroids_follow_the_data)
                                                   "ORDER BY d LIMIT 10", 1000, 2, 40), 0.86);
 }
 END_TEST
-
-#define SERIES(count)                                                                              \
-    "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT " #count ") "
 
 /* How many of the distances of 20 queries' results are those of an exact scan. */
 static int64_t agreeing_distances(const char *distance, const char *direction)
@@ -306,7 +305,7 @@ int main(void)
     tcase_add_test(cases, the_planner_uses_the_index_only_for_the_nearest_few);
     tcase_add_loop_test(cases, default_recall_is_high, 0, 3);
     tcase_add_test(cases, filters_and_joins_keep_their_recall);
-    tcase_add_test(cases, replaced_rows_keep_recall_and_free_their_space);
+    tcase_add_loop_test(cases, replaced_rows_keep_recall_and_free_their_space, 0, 2);
     tcase_add_test(cases, centroids_follow_the_data);
     tcase_add_test(cases, every_metric_and_format_is_served);
     tcase_add_test(cases, equal_vectors_are_spread_over_partitions);
@@ -317,5 +316,6 @@ int main(void)
     tcase_add_test(cases, libsql_statements_run_unchanged);
     suite_add_tcase(suite, cases);
     suite_add_tcase(suite, vector_storage_cases());
+    suite_add_tcase(suite, vector_derived_cases());
     return kv_main(suite);
 }

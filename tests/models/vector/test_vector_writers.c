@@ -22,6 +22,12 @@ static void set_up(void)
     DO(CREATE_TABLE CREATE_INDEX);
 }
 
+static void set_up_derived(void)
+{
+    set_up();
+    DO("DROP INDEX near;" CREATE_DERIVED_INDEX);
+}
+
 static void tear_down(void)
 {
     GIVES("PRAGMA integrity_check", "ok");
@@ -189,13 +195,12 @@ START_TEST(threads_write_without_conflicts)
 }
 END_TEST
 
-int main(void)
+static TCase *writer_cases(const char *name, void (*fixture)(void))
 {
-    Suite *suite = suite_create("vector_writers");
-    TCase *cases = tcase_create("writers");
+    TCase *cases = tcase_create(name);
 
     tcase_set_timeout(cases, 900);
-    tcase_add_checked_fixture(cases, set_up, tear_down);
+    tcase_add_checked_fixture(cases, fixture, tear_down);
     if (!suite_is_quick_tsan()) {
         tcase_add_test(cases, each_transaction_sees_its_snapshot_and_its_own_writes);
         tcase_add_test(cases, a_scan_survives_writes_of_its_transaction);
@@ -203,6 +208,14 @@ int main(void)
     tcase_add_test(cases, a_merge_does_not_conflict_with_a_change_of_the_same_row);
     tcase_add_test(cases, a_serializable_search_conflicts_with_a_new_row);
     tcase_add_test(cases, threads_write_without_conflicts);
-    suite_add_tcase(suite, cases);
+    return cases;
+}
+
+int main(void)
+{
+    Suite *suite = suite_create("vector_writers");
+
+    suite_add_tcase(suite, writer_cases("writers", set_up));
+    suite_add_tcase(suite, writer_cases("derived", set_up_derived));
     return kv_main(suite);
 }

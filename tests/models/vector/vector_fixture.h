@@ -13,6 +13,9 @@ enum { DIMS = 24, MODEL_ROWS = 6000, TOP = 10 };
 
 #define CREATE_TABLE "CREATE TABLE t(id INTEGER PRIMARY KEY, tag INTEGER, v VECTOR(24)) STRICT;"
 #define CREATE_INDEX "CREATE INDEX near ON t USING vector(v);"
+#define CREATE_DERIVED_INDEX "CREATE INDEX near ON t USING vector(v) WITH (codes = derived);"
+#define SERIES(count)                                                                              \
+    "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT " #count ") "
 
 struct vector_model {
     uint32_t seeds[MODEL_ROWS]; /* by id; 0: there is no such row */
@@ -44,6 +47,8 @@ bool plan_has(sdb_sql *sql, const char *query, const char *words);
 
 /* vector_storage.c */
 TCase *vector_storage_cases(void);
+/* vector_derived.c */
+TCase *vector_derived_cases(void);
 
 #define NEAREST_WHERE(condition)                                                                   \
     "SELECT id, l2_distance(v, ?1) AS d FROM t " condition " ORDER BY d LIMIT 10"

@@ -20,7 +20,20 @@ static sdb_slice from_hex(const char *hex, uint8_t *room)
     return (sdb_slice){room, size};
 }
 
-/* An index of format 1. The check encodes the rows again, and so verifies the rotation too. */
+static void replace_index_records(sdb_sql *sql, const char *const records[][2], size_t count)
+{
+    sdb_keyspace *keyspace = index_keyspace(sql, "near");
+    uint8_t key[ANN_PENDING_KEY_SIZE], value[200];
+
+    OK(sdb_del_range(NULL, keyspace, NULL));
+    for (size_t i = 0; i < count; i++)
+        OK(sdb_put(NULL, keyspace, from_hex(records[i][0], key), from_hex(records[i][1], value)));
+}
+
+/*
+ * An index of format 1. The check encodes the rows again, and so verifies the rotation too. With
+ * `_i`, a new index of the column would have format 2.
+ */
 START_TEST(format_1_stays_readable)
 {
     static const char *const records[][2] = {
@@ -40,22 +53,48 @@ START_TEST(format_1_stays_readable)
          "65e6cc4013fd3f3e08bf233f868656797d49a6a637593bb6c449c8b679a3b95c474976a66e7c7a83"
          "7149c4b61986598979495fa667586496444931a67cb35c5c49592ab6977caa73fd499aa6"},
     };
-    uint8_t key[ANN_PENDING_KEY_SIZE], value[200];
-    sdb_keyspace *keyspace;
     sdb_sql *sql;
     sdb_db *db;
 
     OK(sdb_open(":memory:", NULL, &db));
     OK(sdb_sql_open(db, NULL, &sql));
-    DO("CREATE TABLE t(v VECTOR(70)) STRICT; INSERT INTO t VALUES (NULL),"
+    DO(_i ? "CREATE TABLE t(v INT8VEC(70)) STRICT" : "CREATE TABLE t(v VECTOR(70)) STRICT");
+    DO("INSERT INTO t VALUES (NULL),"
        "(vector_concat('[1,2,3]', zeroblob(268))), (vector_concat(zeroblob(272), '[-4,5]'));"
        CREATE_INDEX);
-    keyspace = index_keyspace(sql, "near");
-    OK(sdb_del_range(NULL, keyspace, NULL));
-    for (size_t i = 0; i < sizeof records / sizeof *records; i++)
-        OK(sdb_put(NULL, keyspace, from_hex(records[i][0], key), from_hex(records[i][1], value)));
+    replace_index_records(sql, records, sizeof records / sizeof *records);
     GIVES("PRAGMA integrity_check; SELECT id FROM vector_top_k('near', zeroblob(280), 9)",
           "ok;2;3");
+    GIVES("DELETE FROM t WHERE rowid = 2; PRAGMA integrity_check; VACUUM; PRAGMA integrity_check;"
+          "REINDEX; SELECT id FROM vector_top_k('near', zeroblob(280), 9)", "ok;ok;3");
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+}
+END_TEST
+
+/* Rows 2, 5 and 300 are in partition 1, and the deletion of row 5 is pending. */
+START_TEST(format_2_stays_readable)
+{
+    static const char *const records[][2] = {
+        {"6300000001", "0000803f0000803f"
+                       "4140404040404040404040404040404040404040404040404040404040404040"
+                       "4040404040404040404040404040404040404040404040404040404040404040"},
+        {"6400000001", "030000000100000000000000"},
+        {"65000000018000000000000005", "0203"},
+        {"6500000001ffffffffffffffff", "ac02"},
+        {"6c800000000000012c", "02010301a70201"},
+        {"6d", "02030300020000000100000000000000010000000000000003000000000000000000000000000000"},
+        {"7080000000000000050000000000000000", "070000000000000000"},
+    };
+    sdb_sql *sql;
+    sdb_db *db;
+
+    OK(sdb_open(":memory:", NULL, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t(v BIT(3)) STRICT; INSERT INTO t(rowid, v) VALUES (2, '100'), (300, '110');"
+       CREATE_INDEX);
+    replace_index_records(sql, records, sizeof records / sizeof *records);
+    GIVES("PRAGMA integrity_check; SELECT id FROM vector_top_k('near', '111', 9)", "ok;300;2");
     sdb_sql_close(sql);
     OK(sdb_close(db));
 }
@@ -65,7 +104,7 @@ END_TEST
 static void damage_record(sdb_db *db, sdb_keyspace *keyspace, char tag, int how)
 {
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
-    uint8_t own_key[ANN_PENDING_KEY_SIZE], bytes[100] = {0};
+    uint8_t own_key[ANN_PENDING_KEY_SIZE], bytes[300] = {0};
     sdb_slice key, value;
     sdb_cursor *cursor;
 
@@ -93,7 +132,7 @@ START_TEST(damage_is_reported_and_reindex_repairs_it)
     OK(sdb_sql_open(db, NULL, &sql));
     DO(CREATE_TABLE "INSERT INTO t VALUES (5000, 0, NULL);");
     model_fill(sql, &model, 0, 100, 1);
-    DO(CREATE_INDEX);
+    DO(_i ? CREATE_DERIVED_INDEX : CREATE_INDEX);
     for (const char *tag = "cdelmnp"; *tag; tag++)
         for (int how = 0; how < 3; how++) {
             OK(model_write(sql, &model, 200, 1000 + (uint32_t)(*tag * 3 + how)));
@@ -165,7 +204,7 @@ START_TEST(a_failed_allocation_changes_nothing)
     OK(sdb_sql_open(db, NULL, &sql));
     DO(CREATE_TABLE);
     model_fill(sql, NULL, 0, 70, 1);
-    DO(CREATE_INDEX);
+    DO(_i ? CREATE_DERIVED_INDEX : CREATE_INDEX);
     for (size_t i = 0; i < sizeof statements / sizeof *statements; i++) {
         sdb_status status = SDB_NOMEM;
 
@@ -190,9 +229,10 @@ TCase *vector_storage_cases(void)
     TCase *cases = tcase_create("storage");
 
     tcase_set_timeout(cases, 300);
-    tcase_add_test(cases, format_1_stays_readable);
-    tcase_add_test(cases, damage_is_reported_and_reindex_repairs_it);
+    tcase_add_loop_test(cases, format_1_stays_readable, 0, 2);
+    tcase_add_test(cases, format_2_stays_readable);
+    tcase_add_loop_test(cases, damage_is_reported_and_reindex_repairs_it, 0, 2);
     tcase_add_test(cases, an_index_larger_than_the_cache_works_within_it);
-    tcase_add_test(cases, a_failed_allocation_changes_nothing);
+    tcase_add_loop_test(cases, a_failed_allocation_changes_nothing, 0, 2);
     return cases;
 }

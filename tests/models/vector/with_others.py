@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Vector search with other features. Usage: with_others.py SDB CASE"""
+"""Vector search with other features. Usage: with_others.py SDB CASE[-derived]"""
 import base64
 import contextlib
 import json
@@ -16,9 +16,10 @@ import urllib.request
 from cluster_harness import Cluster, wait_for
 from sdb_server import serve
 
-SDB, CASE = sys.argv[1:]
+SDB = sys.argv[1]
+CASE, _, CODES = sys.argv[2].partition("-")
 SCHEMA = ["CREATE TABLE t(id INTEGER PRIMARY KEY, v VECTOR(8)) STRICT",
-          "CREATE INDEX near ON t USING vector(v)"]
+          "CREATE INDEX near ON t USING vector(v)" + (f" WITH (codes = {CODES})" if CODES else "")]
 QUERY = [0.5] * 8
 NEAREST = f"SELECT id FROM t INDEXED BY near ORDER BY l2_distance(v, '{QUERY}', 100) LIMIT 10"
 random.seed(1)
@@ -61,6 +62,22 @@ def copies():
                 (struct.pack("<8f", *ROWS[1]),)]
 
 
+def invalid_rows() -> None:
+    """SQLite, like earlier releases, stores anything in these columns."""
+    types = ("VECTOR halfvec INT8VEC BIT F32_BLOB F64_BLOB F16_BLOB FB16_BLOB F8_BLOB F1BIT_BLOB "
+             "FLOAT32 FLOAT64 FLOAT16 FLOATB16 FLOAT1BIT").split()
+    with contextlib.closing(sqlite3.connect("a.db")) as plain:
+        plain.executescript("BEGIN;" + "".join(
+            f"CREATE TABLE {t}(v {t}(70)); INSERT INTO {t} VALUES ('x');" for t in types) + "END")
+    sdb("import", "imported.sdb", "a.db")
+    sdb("convert", "a.db")
+    sdb("text.sdb", stdin=sdb("a.db", ".dump"))
+    for file in ("imported.sdb", "a.db", "text.sdb"):
+        assert sdb(file, *(f"SELECT v FROM {t}" for t in types)) == "x\n" * len(types), file
+        refused = subprocess.run([SDB, file, "UPDATE vector SET v = '[1]'"], capture_output=True)
+        assert b"expected a vector of 70 dimensions" in refused.stderr, refused
+
+
 def write_inputs():
     with open("rows.csv", "w") as file:
         file.write("id,v\n" + "".join(f'{i},"{v}"\n' for i, v in ROWS.items()))
@@ -96,6 +113,10 @@ def number_like_types():
         sdb(f"{name}.sdb", schema)
         sdb("import", f"{name}.sdb", name, "--table", "t")
         assert sdb(f"{name}.sdb", ".dump") == sdb("a.sdb", ".dump"), name
+        sdb(f"{name}.plain.sdb", schema.removesuffix("STRICT"))
+        sdb("import", f"{name}.plain.sdb", name, "--table", "t")
+        assert sdb(f"{name}.plain.sdb", "SELECT vector_extract(i), vector_extract(f) FROM t") == (
+            "[1,-2]|[0.5,3]\n"), name
 
 
 def parquet():

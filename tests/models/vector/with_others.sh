@@ -7,6 +7,8 @@ script=tests/models/vector/with_others.py
 PATH=$PATH:$build/duckdb/bin:$top/build/duckdb/bin
 
 python_check "backups and dumps hold vectors and their indexes" $script copies
+python_check "they hold an index with derived codes" $script copies-derived
+python_check "copies keep rows that are not valid vectors" $script invalid_rows
 python_check "CSV and JSON arrays are imported as vectors" $script imports
 python_check "INT8VEC and FLOAT32 columns are exported and imported" $script number_like_types
 python_check "a pipeline finds the nearest documents" $script documents
@@ -17,8 +19,12 @@ else
 fi
 if "$sdb" help serve >/dev/null 2>&1; then
     python_check "two processes and HTTP clients share an index" $script processes
+    python_check "they share one with derived codes" $script processes-derived
     python_check "the search engine ranks by vectors and words" $script search
     python_check "every member of a cluster answers from the index" $script cluster
+    if test "${SDB_TEST_FULL-}" = 1; then
+        python_check "also with derived codes" $script cluster-derived
+    fi
 fi
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
