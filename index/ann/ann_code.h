@@ -89,9 +89,10 @@ void sdb__ann_make_centroid(const struct ann_shape *shape, const float *sums, si
 void sdb__ann_centroid_point(const struct ann_shape *shape, const uint8_t *centroid,
                              struct ann_point *out);
 
-/* The inner products of a point and `count` consecutive codes, which are not of bits. */
+/* The inner products of a point and the codes at some positions. They are not codes of bits. */
 void sdb__ann_code_products(const struct ann_shape *shape, const struct ann_point *point,
-                            const uint8_t *codes, size_t count, double *out);
+                            const uint8_t *codes, const uint32_t *positions, size_t count,
+                            double *out);
 void sdb__ann_centroid_products(const struct ann_shape *shape, const struct ann_point *point,
                                 const uint8_t *centroids, size_t count, double *out);
 

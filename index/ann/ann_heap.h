@@ -12,6 +12,7 @@ struct ann_item {
     int64_t id;     /* breaks ties */
     uint32_t probe; /* how many partitions had been read when it was found; 0: it is pending */
     bool is_exact;
+    bool is_group;  /* it stands for the rows of partition `id` whose bounds are at least `key` */
 };
 
 /* Zero it. As a heap, it has the least item first, unless it is reversed. */

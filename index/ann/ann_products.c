@@ -72,28 +72,24 @@ ANN_AVX2 static inline void store_four_totals(const __m256i sums[PRODUCT_WAYS], 
 /* Takes four items at a time. At the end of the list, the last item fills the free places. */
 ANN_AVX2 static inline __attribute__((always_inline)) void
 products_avx2(bool are_codes, const int8_t *point, size_t padded, const uint8_t *items,
-              size_t stride, size_t count, double *out)
+              const uint32_t *positions, size_t stride, size_t count, double *out)
 {
     for (size_t first = 0; first < count; first += PRODUCT_WAYS) {
         const size_t taken = count - first < PRODUCT_WAYS ? count - first : PRODUCT_WAYS;
-        const size_t ahead = first + 3 * (size_t)PRODUCT_WAYS <= count ? 2 * stride * PRODUCT_WAYS
-                                                                       : 0;
         const uint8_t *item[PRODUCT_WAYS];
         __m256i sums[PRODUCT_WAYS];
         double totals[PRODUCT_WAYS];
 
 #pragma GCC unroll 4
         for (size_t k = 0; k < PRODUCT_WAYS; k++) {
-            item[k] = items + (first + (k < taken ? k : taken - 1)) * stride;
+            const size_t number = first + (k < taken ? k : taken - 1);
+
+            item[k] = items + (are_codes ? positions[number] : number) * stride;
             sums[k] = _mm256_setzero_si256();
         }
         for (size_t at = 0; at < padded; at += ANN_BLOCK) {
             const __m256i low = load_32_bytes(point + at), high = load_32_bytes(point + at + 32);
 
-            if (are_codes && ahead) {
-                __builtin_prefetch(item[0] + ahead + 2 * at);
-                __builtin_prefetch(item[0] + ahead + 2 * at + 64);
-            }
 #pragma GCC unroll 4
             for (size_t k = 0; k < PRODUCT_WAYS; k++) {
                 const __m256i product = are_codes ? code_block_product(item[k] + at / 2, low, high)
@@ -108,21 +104,24 @@ products_avx2(bool are_codes, const int8_t *point, size_t padded, const uint8_t 
 }
 
 ANN_AVX2 static void code_products_avx2(const struct ann_shape *shape, const int8_t *point,
-                                        const uint8_t *codes, size_t count, double *out)
+                                        const uint8_t *codes, const uint32_t *positions,
+                                        size_t count, double *out)
 {
-    products_avx2(true, point, shape->padded, codes + CODE_HEADER, shape->code_bytes, count, out);
+    products_avx2(true, point, shape->padded, codes + CODE_HEADER, positions, shape->code_bytes,
+                  count, out);
 }
 
 ANN_AVX2 static void centroid_products_avx2(const struct ann_shape *shape, const int8_t *point,
                                             const uint8_t *centroids, size_t count, double *out)
 {
-    products_avx2(false, point, shape->padded, centroids + CENTROID_HEADER, shape->centroid_bytes,
-                  count, out);
+    products_avx2(false, point, shape->padded, centroids + CENTROID_HEADER, NULL,
+                  shape->centroid_bytes, count, out);
 }
 #endif
 
 void sdb__ann_code_products(const struct ann_shape *shape, const struct ann_point *point,
-                            const uint8_t *codes, size_t count, double *out)
+                            const uint8_t *codes, const uint32_t *positions, size_t count,
+                            double *out)
 {
     const double offset = CODE_OFFSET * point->sum, scale = point->scale;
     const size_t stride = shape->code_bytes;
@@ -130,13 +129,14 @@ void sdb__ann_code_products(const struct ann_shape *shape, const struct ann_poin
 
     assert(shape->space != SPACE_BITS);
 #ifdef ANN_AVX2
-    if (has_simd && count) code_products_avx2(shape, point->values, codes, count, out);
+    if (has_simd && count) code_products_avx2(shape, point->values, codes, positions, count, out);
 #endif
     for (size_t i = 0; !has_simd && i < count; i++)
-        out[i] = code_product_portable(point->values, codes + i * stride + CODE_HEADER,
+        out[i] = code_product_portable(point->values, codes + positions[i] * stride + CODE_HEADER,
                                        shape->padded);
     for (size_t i = 0; i < count; i++)
-        out[i] = (out[i] - offset) * scale * ann_get_float(codes + i * stride + CODE_SCALE);
+        out[i] = (out[i] - offset) * scale *
+                 ann_get_float(codes + positions[i] * stride + CODE_SCALE);
 }
 
 void sdb__ann_centroid_products(const struct ann_shape *shape, const struct ann_point *point,

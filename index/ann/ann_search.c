@@ -10,12 +10,16 @@
  * measured exactly in the order of those bounds, until no bound is below the worst row of the
  * round. Nothing is discarded, so later rounds return all the other rows.
  *
+ * A sketch gives a cheaper and looser bound. The rows of a partition that it rules out wait as one
+ * group, and their codes are read only if the round's worst row comes to exceed that bound.
+ *
  * All keys are distances, except that L2 distances are squared.
  */
 #include <math.h>
 
 #include "engine/base/mutant.h"
 #include "index/ann/ann_heap.h"
+#include "index/ann/ann_sketch.h"
 #include "index/ann/ann_store.h"
 
 enum { WINDOW_MIN = 10, ESTIMATE_BATCH = 64 };
@@ -28,7 +32,8 @@ struct ann_search {
     struct ann_store *store;
     struct ann_query query;
     struct ann_point point;
-    uint8_t *bits;  /* the query's code, if it has bits */
+    struct ann_sketch_query sketch;
+    uint8_t *bits;  /* the query's code if it has bits, and otherwise its signs */
     double spread;  /* times an error vector's norm: how far it may move an inner product */
     uint64_t layout_stamp;
     bool is_derived;
@@ -68,7 +73,7 @@ sdb_status sdb__ann_search_new(struct ann *ann, struct ann_search **out)
     s->ann = ann;
     s->store = &ann->store;
     s->point.values = (int8_t *)(s + 1);
-    s->bits = (uint8_t *)(s + 1) + shape->padded;
+    s->bits = s->sketch.signs = (uint8_t *)(s + 1) + shape->padded;
     s->last_code = s->bits + shape->code_bytes;
     s->estimates.is_reversed = s->best.is_reversed = true;
     *out = s;
@@ -148,8 +153,9 @@ static bool has_changed(const struct ann_search *s, int64_t rowid)
            !MUTANT(vector_search_keeps_outdated_entries);
 }
 
-static sdb_status add_candidates(struct ann_search *s, const int64_t *rowids, const uint8_t *codes,
-                                 size_t count)
+/* Estimates the entries at some positions, which probe number `probe` has found. */
+static sdb_status add_candidates(struct ann_search *s, const struct ann_entries *entries,
+                                 const uint32_t *positions, size_t count, uint32_t probe)
 {
     const struct ann_shape *shape = &s->store->shape;
     const bool is_binary = shape->space == SPACE_BITS;
@@ -157,18 +163,21 @@ static sdb_status add_candidates(struct ann_search *s, const int64_t *rowids, co
     double products[ESTIMATE_BATCH];
 
     assert(count <= ESTIMATE_BATCH);
-    if (!is_binary) sdb__ann_code_products(shape, &s->point, codes, count, products);
+    if (!is_binary)
+        sdb__ann_code_products(shape, &s->point, entries->codes, positions, count, products);
     TRY(ann_list_reserve(s->store->allocator, &s->far, count));
-    for (size_t i = 0; i < count; i++, codes += shape->code_bytes) {
+    for (size_t i = 0; i < count; i++) {
+        const uint8_t *code = entries->codes + positions[i] * shape->code_bytes;
         const struct estimate e =
-            is_binary ? (struct estimate){sdb__ann_hamming(s->bits, codes, shape->code_bytes), 0}
-                      : estimate_code(s, codes, products[i]);
-        const struct ann_item item = {e.key - e.margin, rowids[i], s->probes, false};
+            is_binary ? (struct estimate){sdb__ann_hamming(s->bits, code, shape->code_bytes), 0}
+                      : estimate_code(s, code, products[i]);
+        const struct ann_item item = {
+            .key = e.key - e.margin, .id = entries->rowids[positions[i]], .probe = probe};
 
         if (e.key - e.margin * doubt < s->threshold) {
             /* An outdated entry must not lower the threshold, or the search would stop early. */
-            if (s->probes && has_changed(s, item.id)) continue;
-            s->last_useful_probe = s->probes;
+            if (probe && has_changed(s, item.id)) continue;
+            if (probe > s->last_useful_probe) s->last_useful_probe = probe;
             if (e.key < s->threshold) TRY(note_estimate(s, e));
         }
         s->far.items[s->far.count++] = item;
@@ -180,7 +189,65 @@ static sdb_status add_candidates(struct ann_search *s, const int64_t *rowids, co
 static sdb_status add_last_code(struct ann_search *s)
 {
     if (!s->has_last_code) return SDB_OK;
-    return add_candidates(s, &s->changed[s->changed_count - 1], s->last_code, 1);
+    const struct ann_entries row = {1, &s->changed[s->changed_count - 1], s->last_code, NULL};
+
+    return add_candidates(s, &row, &(uint32_t){0}, 1, 0);
+}
+
+/* The bounds of consecutive entries. For vectors of bits they are the exact distances. */
+static void bound_entries(const struct ann_search *s, const struct ann_entries *entries,
+                          size_t first, size_t count, double *out)
+{
+    const struct ann_shape *shape = &s->store->shape;
+    const size_t size = ann_sketch_bytes(shape);
+
+    if (size)
+        sdb__ann_sketch_bounds(shape, &s->sketch, entries->sketches + first * size, count, out);
+    for (size_t i = 0; !size && i < count; i++)
+        out[i] = sdb__ann_hamming(s->bits, entries->codes + (first + i) * shape->code_bytes,
+                                  shape->code_bytes);
+}
+
+static inline void prefetch_entry(const struct ann_entries *entries, size_t position, size_t size)
+{
+    enum { CACHE_LINE = 64 };
+    const uint8_t *code = entries->codes + position * size;
+
+    for (size_t at = 0; at < size; at += CACHE_LINE) __builtin_prefetch(code + at);
+    __builtin_prefetch(code + size - 1);
+    __builtin_prefetch(entries->rowids + position);
+}
+
+/* Makes candidates of a group's rows whose bounds are at most `limit`. The rest stay a group. */
+static sdb_status add_group_rows(struct ann_search *s, const struct ann_entries *entries,
+                                 struct ann_item group, double limit)
+{
+    double bounds[ESTIMATE_BATCH], rest_min = INFINITY;
+    uint32_t positions[ESTIMATE_BATCH];
+    size_t chosen = 0;
+
+    assert(group.is_group && group.key <= limit);
+    for (size_t first = 0; first < entries->count; first += ESTIMATE_BATCH) {
+        const size_t left = entries->count - first;
+        const size_t count = left < ESTIMATE_BATCH ? left : ESTIMATE_BATCH;
+
+        bound_entries(s, entries, first, count, bounds);
+        for (size_t i = 0; i < count; i++) {
+            if (bounds[i] > limit) {
+                rest_min = bounds[i] < rest_min ? bounds[i] : rest_min;
+            } else if (bounds[i] >= group.key) {
+                prefetch_entry(entries, first + i, s->store->shape.code_bytes);
+                positions[chosen++] = (uint32_t)(first + i);
+                if (chosen < ESTIMATE_BATCH) continue;
+                TRY(add_candidates(s, entries, positions, chosen, group.probe));
+                chosen = 0;
+            }
+        }
+    }
+    if (chosen) TRY(add_candidates(s, entries, positions, chosen, group.probe));
+    if (isinf(rest_min) || MUTANT(vector_search_drops_far_rows)) return SDB_OK;
+    group.key = rest_min;
+    return ann_heap_push(s->store->allocator, &s->near, group);
 }
 
 /* Only a row's last change counts, so its code is held until the next row's changes begin. */
@@ -246,27 +313,26 @@ static sdb_status explain_missing_partition(struct ann_search *s)
     return SDB_OK;
 }
 
-static sdb_status probe_partition(struct ann_search *s)
+static sdb_status expand_group(struct ann_search *s, struct ann_item group, double limit)
 {
-    const uint32_t id = (uint32_t)ann_heap_pop(&s->partitions).id;
+    const uint32_t id = (uint32_t)group.id;
     struct ann_partition partition = {0};
-    const struct ann_entries *entries;
     sdb_status status = sdb__ann_read_partition(s->store, s->query.txn, id, &partition);
     sdb_cached *pinned;
 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? explain_missing_partition(s) : status;
     TRY(sdb__ann_pin_entries(s->store, s->query.txn, id, partition, &pinned));
-    entries = pinned->value;
-    s->probes++;
-    for (size_t first = 0; first < entries->count && status == SDB_OK; first += ESTIMATE_BATCH) {
-        const size_t left = entries->count - first;
-
-        status = add_candidates(s, entries->rowids + first,
-                                entries->codes + first * s->store->shape.code_bytes,
-                                left < ESTIMATE_BATCH ? left : ESTIMATE_BATCH);
-    }
+    status = add_group_rows(s, pinned->value, group, limit);
     sdb__ann_unpin(s->store, pinned);
     return status == SDB_OK ? poll_search(s) : status;
+}
+
+static sdb_status probe_partition(struct ann_search *s)
+{
+    const struct ann_item all = {.key = -INFINITY, .id = ann_heap_pop(&s->partitions).id,
+                                 .probe = ++s->probes, .is_group = true};
+
+    return expand_group(s, all, s->best.count == s->window ? s->best.items[0].key : s->threshold);
 }
 
 static bool wants_probe(const struct ann_search *s)
@@ -337,6 +403,10 @@ static sdb_status rerank(struct ann_search *s)
         if (!s->near.count || (is_full && !ann_item_is_less(s->near.items, s->best.items)))
             return SDB_OK;
         item = ann_heap_pop(&s->near);
+        if (item.is_group) {
+            TRY(expand_group(s, item, worst));
+            continue;
+        }
         status = item.is_exact ? SDB_OK : measure_item(s, &item);
         if (status == SDB_OK) status = offer_item(s, item);
         if (status != SDB_OK && status != SDB_NOTFOUND) return status;
@@ -417,7 +487,10 @@ sdb_status sdb__ann_search_start(struct ann_search *s, const struct ann_query *q
     s->window = round_window(s);
     s->spread = fmin(1 + sqrt(query->effort), DEVIATIONS_MAX) / sqrt((double)shape->padded);
     TRY(sdb__ann_encode_query(&s->ann->encoder, query->vector, &s->point));
+    s->sketch.metric = query->metric;
+    s->sketch.norm = s->point.norm;
     if (shape->space == SPACE_BITS) TRY(sdb__ann_encode(&s->ann->encoder, query->vector, s->bits));
+    else sdb__ann_sketch_query(&s->ann->encoder, 1 + sqrt(query->effort), &s->sketch);
     track_content(s);
     TRY(read_directory(s));
     TRY(sdb__ann_scan(s->store, query->txn, ann_tag_key(ANN_PENDING), add_pending, s));

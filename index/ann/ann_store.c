@@ -7,6 +7,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/ann/ann_rowset.h"
+#include "index/ann/ann_sketch.h"
 #include "index/kv/core/above.h"
 
 enum { ANN_FORMAT_STORED = 1, ANN_FORMAT_DERIVED = 2 };
@@ -305,7 +306,8 @@ static sdb_status count_record(void *count, sdb_slice key, sdb_slice value)
 
 static uint64_t entries_bytes(const struct ann_shape *shape, uint64_t count)
 {
-    return sizeof(struct ann_entries) + count * (sizeof(int64_t) + shape->code_bytes);
+    return sizeof(struct ann_entries) +
+           count * (sizeof(int64_t) + shape->code_bytes + ann_sketch_bytes(shape));
 }
 
 sdb_status sdb__ann_load_entries(struct ann_store *store, sdb_txn *txn, uint32_t id,
@@ -327,13 +329,16 @@ sdb_status sdb__ann_load_entries(struct ann_store *store, sdb_txn *txn, uint32_t
     if (!l.entries) return SDB_NOMEM;
     l.entries->count = 0;
     l.entries->rowids = (int64_t *)(l.entries + 1);
-    l.entries->codes = (uint8_t *)(l.entries->rowids + size);
+    l.entries->sketches = (uint8_t *)(l.entries->rowids + size);
+    l.entries->codes = l.entries->sketches + size * ann_sketch_bytes(&store->shape);
     status = sdb__ann_scan(store, txn, prefix, store->is_derived ? load_rowid_chunk : load_entry,
                            &l);
     if (status == SDB_OK && l.entries->count != size)
         status = sdb__ann_corrupt("a partition has a wrong size");
     if (status == SDB_OK && store->is_derived)
         status = sdb__ann_derive_entries(store, txn, l.entries);
+    if (status == SDB_OK)
+        sdb__ann_sketch_codes(&store->shape, l.entries->codes, size, l.entries->sketches);
     if (status == SDB_OK) *out = l.entries;
     else sdb__mem_free(store->allocator, l.entries);
     return status;

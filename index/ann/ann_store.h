@@ -76,7 +76,7 @@ struct ann_directory {
 struct ann_entries {
     size_t count;
     int64_t *rowids;
-    uint8_t *codes;
+    uint8_t *codes, *sketches;
 };
 
 extern const struct model_type sdb__ann_model_type;

@@ -358,6 +358,7 @@ START_TEST(codes_estimate_inner_products)
         struct ann_point point = {.values = sdb__arena_alloc(&arena, shape.padded)};
         uint8_t *codes = sdb__arena_alloc(&arena, CODES * shape.code_bytes);
         double wanted[CODES], found[CODES];
+        uint32_t positions[CODES];
         struct ann_encoder encoder;
 
         MUST(sdb__ann_encoder_init(&encoder, &sdb__mem_default, &shape));
@@ -367,9 +368,10 @@ START_TEST(codes_estimate_inner_products)
                 i ? random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena) : query;
 
             MUST(sdb__ann_encode(&encoder, &v, codes + i * shape.code_bytes));
+            positions[i] = (uint32_t)i;
             wanted[i] = -plain_distance(METRIC_NEGATIVE_DOT, &v, &query);
         }
-        sdb__ann_code_products(&shape, &point, codes, CODES, found);
+        sdb__ann_code_products(&shape, &point, codes, positions, CODES, found);
         for (size_t i = 0; i < CODES; i++) {
             const double norm = ann_get_float(codes + i * shape.code_bytes + CODE_NORM);
             const double error = ann_get_float(codes + i * shape.code_bytes + CODE_ERROR);
