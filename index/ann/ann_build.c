@@ -10,7 +10,7 @@
 #include "index/ann/ann_rowset.h"
 #include "index/kv/core/above.h"
 
-enum { SAMPLE_CACHE_SHARE = 4, SAMPLE_PER_PARTITION = 48, SAMPLE_CODES_MAX = 1 << 28 };
+enum { SAMPLE_CACHE_SHARE = 4, SAMPLE_PER_PARTITION = 128, SAMPLE_CODES_MAX = 1 << 28 };
 
 struct ann_builder {
     struct ann *ann;

@@ -11,7 +11,8 @@
 
 #include "engine/base/status.h"
 
-enum { BISECT_SAMPLE = 128, BISECT_ROUNDS = 4, LLOYD_ROUNDS = 2, SCORE_BATCH = 64 };
+enum { BISECT_SAMPLE = 128, BISECT_ROUNDS = 4, SCORE_BATCH = 64 };
+enum { REFINING_ROUNDS = 2, TRAINING_ROUNDS = 5 }; /* of Lloyd's algorithm */
 
 sdb_status sdb__ann_clusterer_init(struct ann_clusterer *c, const sdb_allocator *a,
                                    const struct ann_shape *shape)
@@ -182,7 +183,7 @@ void sdb__ann_refine(struct ann_clusterer *c, const uint8_t *codes, uint8_t *clu
             decode_member(c, codes, i);
             clusters[i] = better_cluster(c, centroids, centroid_count, clusters[i]);
         }
-        if (round == LLOYD_ROUNDS) return;
+        if (round == REFINING_ROUNDS) return;
         for (size_t k = 0; k < centroid_count; k++) {
             size_t size = 0;
 
@@ -269,7 +270,7 @@ sdb_status sdb__ann_train(struct ann_clusterer *c, const sdb_allocator *a,
     if (!scratch) return SDB_NOMEM;
     for (size_t i = 0; i < count; i++) scratch[i] = (uint32_t)i;
     status = bisect_into(&t, scratch, count, wanted, out_centroids);
-    for (int round = 0; round < LLOYD_ROUNDS && status == SDB_OK; round++)
+    for (int round = 0; round < TRAINING_ROUNDS && status == SDB_OK; round++)
         status = lloyd_round(&t, count, wanted, scratch, out_centroids);
     sdb__mem_free(a, scratch);
     return status;

@@ -23,8 +23,7 @@
 #include "index/ann/ann_store.h"
 
 enum { WINDOW_MIN = 10, ESTIMATE_BATCH = 64 };
-/* After an improvement at probe p, a search goes on for effort * (p + PATIENCE_BASE) probes. */
-#define PATIENCE_BASE 6.0
+#define PATIENCE_MIN 6.0
 #define DEVIATIONS_MAX 4.0
 
 struct ann_search {
@@ -39,6 +38,7 @@ struct ann_search {
     bool is_derived;
     struct ann_list partitions; /* a heap of those not yet read */
     uint32_t probes, last_useful_probe;
+    double patience; /* after an improvement at probe p, effort * (p + patience) probes follow */
     /* The rows with pending changes, in ascending order. Their entries are outdated. */
     int64_t *changed;
     size_t changed_count, changed_capacity;
@@ -299,6 +299,7 @@ static sdb_status rank_partitions(struct ann_search *s, const struct ann_directo
                 .id = d->ids[first + i]};
     }
     ann_heap_arrange(&s->partitions);
+    s->patience = fmax(sqrt((double)d->count) / 4, PATIENCE_MIN);
     return SDB_OK;
 }
 
@@ -337,7 +338,7 @@ static sdb_status probe_partition(struct ann_search *s)
 
 static bool wants_probe(const struct ann_search *s)
 {
-    const double patience = s->query.effort * (s->last_useful_probe + PATIENCE_BASE);
+    const double patience = s->query.effort * (s->last_useful_probe + s->patience);
 
     return s->partitions.count && (s->probes == 0 || s->probes + 0.5 < s->last_useful_probe +
                                    (MUTANT(vector_search_stops_early) ? 0 : patience));
