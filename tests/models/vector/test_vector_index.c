@@ -140,7 +140,7 @@ START_TEST(centroids_follow_the_data)
         DO("COMMIT; VACUUM");
     }
     ck_assert_double_ge(model_recall(sql, &model, "SELECT id, l2_distance(v, ?1, 0.3) AS d FROM t "
-                                                  "ORDER BY d LIMIT 10", 1000, 2, 40), 0.86);
+                                                  "ORDER BY d LIMIT 10", 1000, 2, 300), 0.86);
 }
 END_TEST
 
