@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "index/ann/ann_code.h"
+#include "index/ann/ann_sketch.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
@@ -387,6 +388,46 @@ START_TEST(codes_estimate_inner_products)
 }
 END_TEST
 
+/* A bound must not exceed the distance, and must be tight enough to rule out unrelated vectors. */
+START_TEST(sketches_bound_distances_from_below)
+{
+    static const enum ann_metric metrics[] = {METRIC_L2, METRIC_COSINE, METRIC_NEGATIVE_DOT};
+    struct arena arena = {.allocator = &sdb__mem_default};
+    uint64_t random = 3;
+
+    sdb__ann_disable_simd(_i);
+    for (size_t s = 0; s < sizeof sizes / sizeof *sizes; s++) {
+        const struct ann_shape shape = sdb__ann_shape(SPACE_EUCLIDEAN, sizes[s]);
+        const struct embedding q = random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena);
+        struct ann_point point = {.values = sdb__arena_alloc(&arena, shape.padded)};
+        struct ann_sketch_query query = {.signs = sdb__arena_alloc(&arena, shape.padded / 8)};
+        uint8_t *code = sdb__arena_alloc(&arena, shape.code_bytes + ann_sketch_bytes(&shape));
+        struct ann_encoder encoder;
+
+        MUST(sdb__ann_encoder_init(&encoder, &sdb__mem_default, &shape));
+        MUST(sdb__ann_encode_query(&encoder, &q, &point));
+        sdb__ann_sketch_query(&encoder, 4, &query);
+        query.norm = point.norm;
+        for (size_t i = 0; i < 12; i++) {
+            const struct embedding v =
+                i < 3 ? q : random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena);
+            double bound, exact = plain_distance(metrics[i % 3], &q, &v);
+
+            query.metric = metrics[i % 3];
+            if (query.metric == METRIC_L2) exact *= exact;
+            MUST(sdb__ann_encode(&encoder, &v, code));
+            sdb__ann_sketch_codes(&shape, code, 1, code + shape.code_bytes);
+            sdb__ann_sketch_bounds(&shape, &query, code + shape.code_bytes, 1, &bound);
+            ck_assert_double_le(bound, exact + 1e-4 * (1 + fabs(exact)));
+            if (i >= 3 && sizes[s] >= 784 && query.metric != METRIC_NEGATIVE_DOT)
+                ck_assert_double_gt(bound, exact / 2);
+        }
+        sdb__ann_encoder_done(&encoder, &sdb__mem_default);
+    }
+    sdb__arena_done(&arena);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("vector_values");
@@ -408,6 +449,7 @@ int main(void)
     tcase_add_test(cases, a_program_keeps_its_own_functions);
     tcase_add_loop_test(cases, kernels_match_a_plain_loop, 0, 2);
     tcase_add_loop_test(cases, codes_estimate_inner_products, 0, 2);
+    tcase_add_loop_test(cases, sketches_bound_distances_from_below, 0, 2);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
