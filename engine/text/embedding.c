@@ -236,11 +236,21 @@ static bool are_finite_floats(const uint8_t *data, size_t count)
     return !(carries & UINT64_C(0x8000000080000000));
 }
 
+static bool are_finite_halves(const uint8_t *data, size_t count)
+{
+    unsigned carries = 0;
+
+    for (size_t i = 0; i < count; i++) carries |= (data[2 * i + 1] & 0x7cu) + 4;
+    return !(carries & 0x80);
+}
+
 sdb_status sdb__embedding_check(const struct embedding *vector)
 {
     if (vector->format == EMBEDDING_INT8 || vector->format == EMBEDDING_BIT ||
         (vector->format == EMBEDDING_FLOAT32 &&
-         are_finite_floats(vector->data, vector->dimensions)))
+         are_finite_floats(vector->data, vector->dimensions)) ||
+        (vector->format == EMBEDDING_FLOAT16 &&
+         are_finite_halves(vector->data, vector->dimensions)))
         return SDB_OK;
     for (uint32_t i = 0; i < vector->dimensions; i++)
         TRY(check_element(i, sdb__embedding_at(vector, i)));

@@ -135,7 +135,7 @@ static double rotate_vector(struct ann_encoder *encoder, const struct embedding 
     int exponent;
 
     static_assert(ROTATION_ROUNDS % 2, "the last round must write to `rotated`");
-    sdb__embedding_floats(vector, 0, vector->dimensions, from);
+    sdb__ann_widen(vector, 0, vector->dimensions, from);
     memset(from + vector->dimensions, 0, (padded - vector->dimensions) * sizeof *from);
     /* Scaling by two powers of two keeps the squares in range, even for subnormal numbers. */
     (void)frexpf(largest_magnitude(from, padded), &exponent);
@@ -310,11 +310,20 @@ static void decode_block(const uint8_t *restrict from, int8_t *restrict to)
     }
 }
 
+/* Byte i of the result is 1 if bit i is set, and otherwise -1. */
+static uint64_t signs_of_bits(uint8_t bits)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    const uint64_t own_bits = bits * ones & UINT64_C(0x8040201008040201);
+
+    return ~(((own_bits + 0x7f * ones) >> 7 & ones) * 0xfe);
+}
+
 void sdb__ann_decode(const struct ann_shape *shape, const uint8_t *code, struct ann_point *out)
 {
     if (shape->space == SPACE_BITS) {
-        for (size_t i = 0; i < shape->padded; i++)
-            out->values[i] = (int8_t)(2 * (code[i / 8] >> i % 8 & 1) - 1);
+        for (size_t i = 0; i < shape->code_bytes; i++)
+            put_u64((uint8_t *)out->values + 8 * i, signs_of_bits(code[i]));
         out->scale = 1;
     } else {
         for (size_t at = 0; at < shape->padded; at += ANN_BLOCK)

@@ -157,18 +157,23 @@ ANN_AVX2 static uint32_t widen_avx2(const struct embedding *vector, size_t first
 }
 #endif
 
+void sdb__ann_widen(const struct embedding *vector, uint32_t first, uint32_t count, float *out)
+{
+    uint32_t done = 0;
+
+#ifdef ANN_AVX2
+    if (sdb__ann_has_simd()) done = widen_avx2(vector, first, count, out);
+#endif
+    sdb__embedding_floats(vector, first + done, count - done, out + done);
+}
+
 /* Returns the elements as floats, which are in the vector or in `room`. */
 static const void *block_floats(const struct embedding *vector, uint32_t first, uint32_t count,
                                 float *room)
 {
-    uint32_t done = 0;
-
     if (vector->format == EMBEDDING_FLOAT32 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
         return vector->data + first * sizeof(float);
-#ifdef ANN_AVX2
-    if (sdb__ann_has_simd()) done = widen_avx2(vector, first, count, room);
-#endif
-    sdb__embedding_floats(vector, first + done, count - done, room + done);
+    sdb__ann_widen(vector, first, count, room);
     return room;
 }
 

@@ -45,6 +45,8 @@ bool sdb__ann_has_simd(void);
 /* For tests: makes the whole process use the portable kernels, or undoes that. */
 void sdb__ann_disable_simd(bool is_disabled);
 
+/* sdb__embedding_floats, with SIMD for 16-bit floats and 8-bit integers. */
+void sdb__ann_widen(const struct embedding *vector, uint32_t first, uint32_t count, float *out);
 /* Reads an operand of a metric. For a binary one, an array of 0 and 1 becomes bits. */
 SDB_MUST_USE sdb_status sdb__ann_read_operand(enum ann_metric metric, const struct value *value,
                                               struct arena *arena, struct embedding *out);

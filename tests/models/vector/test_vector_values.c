@@ -102,6 +102,7 @@ START_TEST(every_half_float_converts_both_ways)
         struct value blob;
 
         sdb__arena_reset(&arena);
+        IS(sdb__embedding_check(&vector), exponent == 31 ? SDB_INVALID : SDB_OK);
         IS(sdb__embedding_write(&vector, EMBEDDING_FLOAT16, &arena, &blob),
            exponent == 31 ? SDB_INVALID : SDB_OK);
         if (exponent == 31) continue;
@@ -388,6 +389,19 @@ START_TEST(codes_estimate_inner_products)
 }
 END_TEST
 
+START_TEST(bits_decode_to_one_and_minus_one)
+{
+    const struct ann_shape shape = sdb__ann_shape(SPACE_BITS, 8 * 256);
+    int8_t values[8 * 256];
+    uint8_t code[256];
+
+    for (size_t i = 0; i < sizeof code; i++) code[i] = (uint8_t)i;
+    sdb__ann_decode(&shape, code, &(struct ann_point){.values = values});
+    for (size_t i = 0; i < sizeof values; i++)
+        ck_assert(values[i] == (code[i / 8] >> i % 8 & 1 ? 1 : -1));
+}
+END_TEST
+
 /* A bound must not exceed the distance, and must be tight enough to rule out unrelated vectors. */
 START_TEST(sketches_bound_distances_from_below)
 {
@@ -450,6 +464,7 @@ int main(void)
     tcase_add_loop_test(cases, kernels_match_a_plain_loop, 0, 2);
     tcase_add_loop_test(cases, codes_estimate_inner_products, 0, 2);
     tcase_add_loop_test(cases, sketches_bound_distances_from_below, 0, 2);
+    tcase_add_test(cases, bits_decode_to_one_and_minus_one);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
