@@ -12,6 +12,7 @@ import contextlib
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -104,6 +105,7 @@ def main() -> None:
     parser.add_argument("--queries", type=int, default=1000)
     parser.add_argument("--engines", default=",".join(ENGINES), help="default: %(default)s")
     args = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that PostgreSQL is stopped too
     engines = [name for name in args.engines.split(",") if name]
     rows = args.rows or DEFAULT_ROWS[args.data]
     if set(engines) - set(ENGINES) or rows < 100 or args.queries < 1:
