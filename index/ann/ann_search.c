@@ -24,6 +24,8 @@
 
 enum { WINDOW_MIN = 10, ESTIMATE_BATCH = 64 };
 #define PATIENCE_MIN 6.0
+/* Codes of bits have no error, so no near miss prolongs their search. This makes up for it. */
+#define PATIENCE_FACTOR_OF_BITS 3.0
 #define DEVIATIONS_MAX 4.0
 
 struct ann_search {
@@ -300,6 +302,7 @@ static sdb_status rank_partitions(struct ann_search *s, const struct ann_directo
     }
     ann_heap_arrange(&s->partitions);
     s->patience = fmax(sqrt((double)d->count) / 4, PATIENCE_MIN);
+    if (s->store->shape.space == SPACE_BITS) s->patience *= PATIENCE_FACTOR_OF_BITS;
     return SDB_OK;
 }
 
