@@ -539,6 +539,7 @@ static void spare_checks(struct changer *c)
         if (c->writer->eval.run->sql->ignores_checks ||
             (c->kind == STATEMENT_UPDATE && sdb__expr_walk(check->expr, stays_as_it_is, c)))
             *code = NULL;
+    sdb__vector_checks_plan(c);
 }
 
 /* May a column get its DEFAULT: because it is given nothing, or in place of a NULL? */
@@ -657,7 +658,6 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     over->names = names;
     if (!good) return NULL;
     spare_checks(c);
-    sdb__vector_checks_plan(c);
     plan_standards(r, c, over);
     sdb__writer_order(c->writer, r->p);
     if (r->p->status != SDB_OK || planner->p->status != SDB_OK || !c->writer->trials) return NULL;
