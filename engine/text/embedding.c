@@ -70,21 +70,60 @@ static const char *after_type_blanks(const char *at)
     return at;
 }
 
-bool sdb__embedding_find_type(const char *name, struct embedding *out_type)
+/* Parses the type that a text begins with. Returns the rest of the text, or NULL. */
+static const char *parse_vector_type(const char *name, struct embedding *out_type)
 {
     const size_t size = strcspn(name, " \t\r\n(");
     const char *at = after_type_blanks(name + size);
     struct embedding type = {0};
 
-    if (*at != '(' || !find_format_in(column_type_names, name, size, &type.format)) return false;
+    if (*at != '(' || !find_format_in(column_type_names, name, size, &type.format)) return NULL;
     for (at = after_type_blanks(at + 1); ascii_is_digit(*at); at++) {
         type.dimensions = 10 * type.dimensions + (uint32_t)(*at - '0');
-        if (type.dimensions > EMBEDDING_DIMENSIONS_MAX) return false;
+        if (type.dimensions > EMBEDDING_DIMENSIONS_MAX) return NULL;
     }
     at = after_type_blanks(at);
-    if (!type.dimensions || *at != ')' || *after_type_blanks(at + 1)) return false;
+    if (!type.dimensions || *at != ')') return NULL;
+    *out_type = type;
+    return at + 1;
+}
+
+bool sdb__embedding_find_type(const char *name, struct embedding *out_type)
+{
+    struct embedding type;
+    const char *rest = parse_vector_type(name, &type);
+
+    if (!rest || *after_type_blanks(rest)) return false;
     *out_type = type;
     return true;
+}
+
+static bool is_also_number_type(const char *name, const struct embedding *type)
+{
+    enum { BIT_FIELD_MAX = 64 };
+
+    return ascii_ncasecmp(name, "float8", strlen("float8")) == 0 ||
+           (ascii_ncasecmp(name, "bit", strlen("bit")) == 0 && type->dimensions <= BIT_FIELD_MAX);
+}
+
+bool sdb__embedding_find_checked_type(const char *name, struct embedding *out_type)
+{
+    return strchr(name, '(') && sdb__embedding_find_type(name, out_type) &&
+           !is_also_number_type(name, out_type);
+}
+
+bool sdb__embedding_mentions_checked_type(const char *text)
+{
+    for (const char *open = strchr(text, '('); open; open = strchr(open + 1, '(')) {
+        const char *name = open;
+        struct embedding type;
+
+        if (!ascii_is_digit(*after_type_blanks(open + 1))) continue;
+        while (name > text && ascii_is_space(name[-1])) name--;
+        while (name > text && (ascii_is_alnum(name[-1]) || name[-1] == '_')) name--;
+        if (parse_vector_type(name, &type) && !is_also_number_type(name, &type)) return true;
+    }
+    return false;
 }
 
 /* ---- elements ----------------------------------------------------------------------------- */
@@ -197,11 +236,21 @@ static bool are_finite_floats(const uint8_t *data, size_t count)
     return !(carries & UINT64_C(0x8000000080000000));
 }
 
+static bool are_finite_halves(const uint8_t *data, size_t count)
+{
+    unsigned carries = 0;
+
+    for (size_t i = 0; i < count; i++) carries |= (data[2 * i + 1] & 0x7cu) + 4;
+    return !(carries & 0x80);
+}
+
 sdb_status sdb__embedding_check(const struct embedding *vector)
 {
     if (vector->format == EMBEDDING_INT8 || vector->format == EMBEDDING_BIT ||
         (vector->format == EMBEDDING_FLOAT32 &&
-         are_finite_floats(vector->data, vector->dimensions)))
+         are_finite_floats(vector->data, vector->dimensions)) ||
+        (vector->format == EMBEDDING_FLOAT16 &&
+         are_finite_halves(vector->data, vector->dimensions)))
         return SDB_OK;
     for (uint32_t i = 0; i < vector->dimensions; i++)
         TRY(check_element(i, sdb__embedding_at(vector, i)));

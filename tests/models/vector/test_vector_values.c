@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "index/ann/ann_code.h"
+#include "index/ann/ann_sketch.h"
 #include "sql-lite-frontend/models/vector/vector_model.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 #include "sql-lite-frontend/schema/semantics.h"
@@ -101,6 +102,7 @@ START_TEST(every_half_float_converts_both_ways)
         struct value blob;
 
         sdb__arena_reset(&arena);
+        IS(sdb__embedding_check(&vector), exponent == 31 ? SDB_INVALID : SDB_OK);
         IS(sdb__embedding_write(&vector, EMBEDDING_FLOAT16, &arena, &blob),
            exponent == 31 ? SDB_INVALID : SDB_OK);
         if (exponent == 31) continue;
@@ -183,7 +185,7 @@ END_TEST
 
 START_TEST(pgvector_operators_are_refused)
 {
-    DO("CREATE TABLE s(v VECTOR(2)) STRICT");
+    DO(_i ? "CREATE TABLE s(v VECTOR(2))" : "CREATE TABLE s(v VECTOR(2)) STRICT");
     BALKS("SELECT v + v FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT 2 * v FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT avg(v) FROM s", "avg() is not supported for vectors");
@@ -191,9 +193,64 @@ START_TEST(pgvector_operators_are_refused)
 }
 END_TEST
 
-START_TEST(other_tables_keep_what_they_are_given)
+START_TEST(plain_columns_check_but_do_not_convert)
 {
-    GIVES("CREATE TABLE p(v VECTOR(2)); CREATE TABLE y(v VECTOR(2)) TYPED;"
+    static const char *const tables[] = {
+        "CREATE TABLE p(id, v vector(2))", "CREATE TEMP TABLE p(id, v F32_BLOB (2)) TYPED",
+        "CREATE TABLE p(id PRIMARY KEY, v halfvec(2)) WITHOUT ROWID",
+        "CREATE TABLE p(id, v FLOAT32(2)) ENGINE = column",
+        "CREATE TABLE o(id); ALTER TABLE o ADD v INT8VEC(2); ALTER TABLE o RENAME TO p"};
+
+    DO(tables[_i]);
+    DO("INSERT INTO p VALUES (1, '[1, 2]'), (2, NULL)");
+    BALKS("INSERT INTO p VALUES (3, '[3,4]'), (4, '[1]')",
+          "column p.v: expected a vector of 2 dimensions, got 1");
+    BALKS("INSERT INTO p SELECT id + 2, '[1,NaN]' FROM p", "not a finite number");
+    BALKS("INSERT INTO p SELECT id + 2, id FROM p", "got a number");
+    BALKS("UPDATE p SET v = x'0000807F00000000'", "element 1 is infinite");
+    BALKS("REPLACE INTO p VALUES (1, 'anything')", "SDB_CONSTRAINT");
+    BALKS("ALTER TABLE p ADD w VECTOR(2) DEFAULT '[1]'", "column p.w: expected a vector of 2");
+    GIVES("SELECT * FROM p WHERE v = '[1, 2]' OR id > 1", "1|[1, 2];2|NULL");
+    GIVES("PRAGMA ignore_check_constraints = ON; INSERT INTO p VALUES (3, 'old');"
+          "PRAGMA ignore_check_constraints = OFF; UPDATE p SET id = 4 WHERE id = 3;"
+          "SELECT v FROM p WHERE id = 4", "old");
+}
+END_TEST
+
+START_TEST(plain_bit_fields_stay_numbers)
+{
+    GIVES("CREATE TABLE p(flag BIT(1), mask BIT(64), x FLOAT8(17), b BIT(66), l F1BIT_BLOB(3));"
+          "INSERT INTO p VALUES (1, '255', 0.5, hex(zeroblob(33)), '011');"
+          "ALTER TABLE p ADD d FLOAT1BIT(3) DEFAULT '001';"
+          "SELECT flag + mask + x, vector_dims(b), l, d FROM p WHERE l = '011'",
+          "256.5|66|011|001");
+    BALKS("UPDATE p SET b = '01'", "expected a vector of 66 dimensions, got 2");
+}
+END_TEST
+
+/* Rewrites a schema entry as a release without that group of names stored it. */
+static void unmark_schema_entry(enum name_kind kind, const char *name, uint8_t group)
+{
+    struct made *made;
+
+    GIVES("BEGIN; SELECT count(*) > 0 FROM sqlite_schema", "1");
+    OK(sdb__schema_parse(sql->schema, NULL));
+    made = sdb__lookup_find(sql->schema, DATABASE_MAIN, kind, name);
+    ck_assert_int_eq(made->needs_program, 0);
+    made->needs_program = group;
+    made->is_nocase_unchecked = true; /* so that the entry is written */
+    OK(sdb__schema_mark_checked(db, sql->txns[DATABASE_MAIN], made, false));
+    DO("COMMIT");
+}
+
+START_TEST(tables_of_earlier_releases_keep_what_they_are_given)
+{
+    DO("CREATE TABLE o(v VECTOR(2)); CREATE TABLE y(v VECTOR(2)) TYPED");
+    unmark_schema_entry(NAME_TABLE, "o", NEW_NAMES_VECTOR_TYPE);
+    unmark_schema_entry(NAME_TABLE, "y", NEW_NAMES_VECTOR_TYPE);
+    sdb_sql_close(sql);
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("ALTER TABLE o RENAME TO p; ALTER TABLE p ADD n; ALTER TABLE p DROP n; VACUUM;"
           "INSERT INTO p VALUES ('[1, 2]'), ('anything'); INSERT INTO y SELECT * FROM p;"
           "SELECT * FROM y", "[1, 2];anything");
     BALKS("CREATE INDEX i ON p USING vector(v)", "index i, row 2: a vector must be a JSON array");
@@ -211,21 +268,6 @@ static sdb_status give_seven(sdb_call *call)
     return SDB_OK;
 }
 
-/* Rewrites the index's schema entry as a release without the vector functions stored it. */
-static void unmark_schema_entry(const char *name)
-{
-    struct made *made;
-
-    GIVES("BEGIN; SELECT count(*) > 0 FROM sqlite_schema", "1");
-    OK(sdb__schema_parse(sql->schema, NULL));
-    made = sdb__lookup_find(sql->schema, DATABASE_MAIN, NAME_INDEX, name);
-    ck_assert_int_eq(made->needs_program, 0);
-    made->needs_program = NEW_NAMES_VECTOR;
-    made->is_nocase_unchecked = true; /* so that the entry is written */
-    OK(sdb__schema_mark_checked(db, sql->txns[DATABASE_MAIN], made, false));
-    DO("COMMIT");
-}
-
 START_TEST(a_program_keeps_its_own_functions)
 {
     sdb_sql *const own = sql;
@@ -237,7 +279,7 @@ START_TEST(a_program_keeps_its_own_functions)
        "CREATE TABLE old(a); CREATE INDEX by_own ON old(l2_distance(a, a))");
     model_fill(sql, NULL, 0, 300, 1);
     ck_assert(!plan_has(sql, NEAREST_WHERE(""), "near"));
-    unmark_schema_entry("by_own");
+    unmark_schema_entry(NAME_INDEX, "by_own", NEW_NAMES_VECTOR);
     OK(sdb_sql_open(db, NULL, &sql));
     BALKS("INSERT INTO old VALUES ('[1]')", "by_own needs the one of the program");
     sdb_sql_close(sql);
@@ -318,6 +360,7 @@ START_TEST(codes_estimate_inner_products)
         struct ann_point point = {.values = sdb__arena_alloc(&arena, shape.padded)};
         uint8_t *codes = sdb__arena_alloc(&arena, CODES * shape.code_bytes);
         double wanted[CODES], found[CODES];
+        uint32_t positions[CODES];
         struct ann_encoder encoder;
 
         MUST(sdb__ann_encoder_init(&encoder, &sdb__mem_default, &shape));
@@ -327,9 +370,10 @@ START_TEST(codes_estimate_inner_products)
                 i ? random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena) : query;
 
             MUST(sdb__ann_encode(&encoder, &v, codes + i * shape.code_bytes));
+            positions[i] = (uint32_t)i;
             wanted[i] = -plain_distance(METRIC_NEGATIVE_DOT, &v, &query);
         }
-        sdb__ann_code_products(&shape, &point, codes, CODES, found);
+        sdb__ann_code_products(&shape, &point, codes, positions, CODES, found);
         for (size_t i = 0; i < CODES; i++) {
             const double norm = ann_get_float(codes + i * shape.code_bytes + CODE_NORM);
             const double error = ann_get_float(codes + i * shape.code_bytes + CODE_ERROR);
@@ -338,6 +382,59 @@ START_TEST(codes_estimate_inner_products)
             ck_assert_double_eq_tol(found[i], wanted[i],
                                     6 * (error * point.norm + norm * point.error) /
                                         sqrt((double)shape.padded));
+        }
+        sdb__ann_encoder_done(&encoder, &sdb__mem_default);
+    }
+    sdb__arena_done(&arena);
+}
+END_TEST
+
+START_TEST(bits_decode_to_one_and_minus_one)
+{
+    const struct ann_shape shape = sdb__ann_shape(SPACE_BITS, 8 * 256);
+    int8_t values[8 * 256];
+    uint8_t code[256];
+
+    for (size_t i = 0; i < sizeof code; i++) code[i] = (uint8_t)i;
+    sdb__ann_decode(&shape, code, &(struct ann_point){.values = values});
+    for (size_t i = 0; i < sizeof values; i++)
+        ck_assert(values[i] == (code[i / 8] >> i % 8 & 1 ? 1 : -1));
+}
+END_TEST
+
+/* A bound must not exceed the distance, and must be tight enough to rule out unrelated vectors. */
+START_TEST(sketches_bound_distances_from_below)
+{
+    static const enum ann_metric metrics[] = {METRIC_L2, METRIC_COSINE, METRIC_NEGATIVE_DOT};
+    struct arena arena = {.allocator = &sdb__mem_default};
+    uint64_t random = 3;
+
+    sdb__ann_disable_simd(_i);
+    for (size_t s = 0; s < sizeof sizes / sizeof *sizes; s++) {
+        const struct ann_shape shape = sdb__ann_shape(SPACE_EUCLIDEAN, sizes[s]);
+        const struct embedding q = random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena);
+        struct ann_point point = {.values = sdb__arena_alloc(&arena, shape.padded)};
+        struct ann_sketch_query query = {.signs = sdb__arena_alloc(&arena, shape.padded / 8)};
+        uint8_t *code = sdb__arena_alloc(&arena, shape.code_bytes + ann_sketch_bytes(&shape));
+        struct ann_encoder encoder;
+
+        MUST(sdb__ann_encoder_init(&encoder, &sdb__mem_default, &shape));
+        MUST(sdb__ann_encode_query(&encoder, &q, &point));
+        sdb__ann_sketch_query(&encoder, 4, &query);
+        query.norm = point.norm;
+        for (size_t i = 0; i < 12; i++) {
+            const struct embedding v =
+                i < 3 ? q : random_embedding(&random, sizes[s], EMBEDDING_INT8, &arena);
+            double bound, exact = plain_distance(metrics[i % 3], &q, &v);
+
+            query.metric = metrics[i % 3];
+            if (query.metric == METRIC_L2) exact *= exact;
+            MUST(sdb__ann_encode(&encoder, &v, code));
+            sdb__ann_sketch_codes(&shape, code, 1, code + shape.code_bytes);
+            sdb__ann_sketch_bounds(&shape, &query, code + shape.code_bytes, 1, &bound);
+            ck_assert_double_le(bound, exact + 1e-4 * (1 + fabs(exact)));
+            if (i >= 3 && sizes[s] >= 784 && query.metric != METRIC_NEGATIVE_DOT)
+                ck_assert_double_gt(bound, exact / 2);
         }
         sdb__ann_encoder_done(&encoder, &sdb__mem_default);
     }
@@ -359,11 +456,15 @@ int main(void)
     tcase_add_test(cases, bad_vectors_are_refused);
     tcase_add_test(cases, strict_columns_check_and_convert);
     tcase_add_test(cases, comparisons_convert_to_the_column_format);
-    tcase_add_test(cases, pgvector_operators_are_refused);
-    tcase_add_test(cases, other_tables_keep_what_they_are_given);
+    tcase_add_loop_test(cases, pgvector_operators_are_refused, 0, 2);
+    tcase_add_loop_test(cases, plain_columns_check_but_do_not_convert, 0, 5);
+    tcase_add_test(cases, plain_bit_fields_stay_numbers);
+    tcase_add_test(cases, tables_of_earlier_releases_keep_what_they_are_given);
     tcase_add_test(cases, a_program_keeps_its_own_functions);
     tcase_add_loop_test(cases, kernels_match_a_plain_loop, 0, 2);
     tcase_add_loop_test(cases, codes_estimate_inner_products, 0, 2);
+    tcase_add_loop_test(cases, sketches_bound_distances_from_below, 0, 2);
+    tcase_add_test(cases, bits_decode_to_one_and_minus_one);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
