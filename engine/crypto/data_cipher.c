@@ -5,8 +5,12 @@
  * A nonce is a salt, which is random for each cipher, and a counter. The salt and the counter's
  * high bits select a subkey, and the counter is the IV under it.
  *
- * An OpenSSL context serves one thread at a time, so a cipher has several for each direction. Each
- * remembers its subkey, because changing that costs about as much as a small message.
+ * Short log records use libsodium's AES-256-GCM, whose fixed cost is lower. The top bit of their
+ * counter says so, and gives them subkeys of their own. OpenSSL decrypts them, on any processor.
+ *
+ * A context serves one thread at a time, so a cipher has several for each direction. Each of them
+ * keeps several subkeys ready: the pages of a file come from different openings, and changing the
+ * subkey costs a third as much as decrypting one.
  */
 #include "engine/crypto/data_cipher.h"
 
@@ -27,17 +31,25 @@
 
 enum { SALT_BYTES = 16, NONCE_BYTES = SALT_BYTES + 8, TAG_BYTES = 16, IV_BYTES = 12 };
 enum { SUBKEY_BYTES = 32, SUBKEY_SHIFT = 20, LABEL_BYTES = 40 };
-enum { CONTEXTS = 32, UPDATE_MAX = 1 << 30 }; /* OpenSSL takes sizes as int */
+enum { CONTEXTS = 32, SUBKEYS = 16, GCM_MAX_BYTES = 384, AES_BLOCK_BYTES = 16 };
 enum direction { DECRYPTING = 0, ENCRYPTING = 1 };
+
+#define COUNTER_GCM (UINT64_C(1) << 63)
 
 static_assert(NONCE_BYTES + TAG_BYTES == SEAL_BYTES, "a seal is a nonce and a tag");
 
+struct subkey {
+    void *state;             /* NULL: the entry is free */
+    const struct aead *aead; /* NULL: the state is libsodium's */
+    uint8_t name[NONCE_BYTES];
+};
+
 struct context {
-    EVP_CIPHER_CTX *evp; /* NULL before its first use */
-    uint8_t subkey_name[NONCE_BYTES];
+    struct subkey *subkeys; /* SUBKEYS of them, or NULL before the first use */
+    struct subkey *current; /* of the last message */
+    unsigned replaced;      /* entries are replaced in turn */
     _Atomic bool is_busy;
-    bool has_subkey;
-    uint8_t padding[30]; /* to a cache line */
+    uint8_t padding[43]; /* to a cache line */
 };
 
 struct data_cipher {
@@ -109,56 +121,131 @@ static struct context *take_context(struct data_cipher *cipher, enum direction d
     }
 }
 
-static bool start_message(const struct data_cipher *cipher, struct context *context,
-                          enum direction direction, const uint8_t *nonce)
+static bool has_name(const struct subkey *subkey, const uint8_t *name)
 {
-    uint8_t name[NONCE_BYTES], iv[IV_BYTES] = {0}, subkey[SUBKEY_BYTES];
-
-    memcpy(name, nonce, SALT_BYTES);
-    put_u64(name + SALT_BYTES, get_u64(nonce + SALT_BYTES) >> SUBKEY_SHIFT);
-    memcpy(iv, nonce + SALT_BYTES, NONCE_BYTES - SALT_BYTES);
-    if (context->has_subkey && memcmp(context->subkey_name, name, sizeof name) == 0)
-        return sdb__crypto.EVP_CipherInit_ex2(context->evp, NULL, NULL, iv, (int)direction, NULL);
-    if (!context->evp) context->evp = sdb__crypto.EVP_CIPHER_CTX_new();
-    if (!context->evp) return false;
-    derive(cipher->data_key, CIPHER_SUBKEY, name, sizeof name, subkey);
-    context->has_subkey = sdb__crypto.EVP_CipherInit_ex2(
-        context->evp, context->has_subkey ? NULL : sdb__crypto.aes_ocb, subkey, iv, (int)direction,
-        NULL);
-    sdb__crypto.sodium_memzero(subkey, sizeof subkey);
-    memcpy(context->subkey_name, name, sizeof name);
-    return context->has_subkey;
+    return memcmp(subkey->name, name, sizeof subkey->name) == 0 && subkey->state;
 }
 
-/* Transforms all but a last partial block, and advances *to past its output. */
-static bool feed_message(EVP_CIPHER_CTX *evp, const struct cipher_label *label, const uint8_t *from,
-                         uint8_t **to, size_t size)
+static void free_subkey(struct subkey *subkey)
 {
-    uint8_t encoded[LABEL_BYTES];
-    int done;
-
-    put_u64(encoded, label->purpose);
-    for (size_t i = 0; i < sizeof label->fields / sizeof *label->fields; i++)
-        put_u64(encoded + 8 + 8 * i, MUTANT(cipher_label_ignored) ? 0 : label->fields[i]);
-    if (!sdb__crypto.EVP_CipherUpdate(evp, NULL, &done, encoded, sizeof encoded)) return false;
-    for (size_t at = 0; at < size; at += UPDATE_MAX) {
-        const int piece = size - at < UPDATE_MAX ? (int)(size - at) : UPDATE_MAX;
-
-        if (!sdb__crypto.EVP_CipherUpdate(evp, *to, &done, from + at, piece)) return false;
-        *to += done;
+    if (!subkey->state) return;
+    if (subkey->aead) {
+        subkey->aead->freectx(subkey->state); /* which wipes it */
+    } else {
+        sdb__crypto.sodium_memzero(subkey->state, sizeof(crypto_aead_aes256gcm_state));
+        sdb__mem_free(&sdb__mem_default, subkey->state);
     }
-    return true;
+    subkey->state = NULL;
+}
+
+static bool set_subkey(struct subkey *subkey, enum direction direction, const uint8_t *bytes)
+{
+    const struct aead *aead = subkey->aead;
+
+    if (!subkey->state)
+        subkey->state = aead ? aead->newctx(aead->provider)
+                             : sdb__mem_alloc(&sdb__mem_default,
+                                              sizeof(crypto_aead_aes256gcm_state));
+    if (!subkey->state) return false;
+    if (aead)
+        return (direction == ENCRYPTING ? aead->encrypt_init : aead->decrypt_init)(
+            subkey->state, bytes, SUBKEY_BYTES, NULL, 0, NULL);
+    assert((uintptr_t)subkey->state % _Alignof(crypto_aead_aes256gcm_state) == 0);
+    return sdb__crypto.crypto_aead_aes256gcm_beforenm(subkey->state, bytes) == 0;
+}
+
+/* Sets context->current. After a failure, end_message frees that entry. */
+static bool select_subkey(const struct data_cipher *cipher, struct context *context,
+                          enum direction direction, const uint8_t *name)
+{
+    const struct aead *aead = &sdb__crypto.aes_ocb;
+    uint8_t bytes[SUBKEY_BYTES];
+    struct subkey *subkey;
+    bool is_done;
+
+    if (!context->subkeys)
+        context->subkeys = sdb__mem_zalloc(&sdb__mem_default, SUBKEYS, sizeof *subkey);
+    if (!context->subkeys) return false;
+    for (size_t i = 0; i < SUBKEYS; i++) {
+        context->current = &context->subkeys[i];
+        if (has_name(context->current, name)) return true;
+    }
+    if (get_u64(name + SALT_BYTES) & COUNTER_GCM >> SUBKEY_SHIFT)
+        aead = direction == DECRYPTING ? &sdb__crypto.aes_gcm : NULL;
+    context->current = subkey = &context->subkeys[context->replaced++ % SUBKEYS];
+    if (subkey->aead != aead) free_subkey(subkey);
+    subkey->aead = aead;
+    memcpy(subkey->name, name, sizeof subkey->name);
+    derive(cipher->data_key, CIPHER_SUBKEY, name, sizeof subkey->name, bytes);
+    is_done = set_subkey(subkey, direction, bytes);
+    sdb__crypto.sodium_memzero(bytes, sizeof bytes);
+    return is_done;
+}
+
+/* ---- messages ----------------------------------------------------------------------------- */
+
+struct message {
+    uint8_t label[LABEL_BYTES], iv[IV_BYTES];
+};
+
+/* Returns the subkey of the nonce, or NULL. */
+static inline const struct subkey *start_message(const struct data_cipher *cipher,
+                                                 struct context *context, enum direction direction,
+                                                 const struct cipher_label *label,
+                                                 const uint8_t *nonce, struct message *out)
+{
+    const uint64_t counter = get_u64(nonce + SALT_BYTES);
+    uint8_t name[NONCE_BYTES];
+
+    put_u64(out->label, label->purpose);
+    for (size_t i = 0; i < sizeof label->fields / sizeof *label->fields; i++)
+        put_u64(out->label + 8 + 8 * i, MUTANT(cipher_label_ignored) ? 0 : label->fields[i]);
+    put_u64(out->iv, counter);
+    put_u32(out->iv + 8, 0);
+    memcpy(name, nonce, SALT_BYTES);
+    put_u64(name + SALT_BYTES, counter >> SUBKEY_SHIFT);
+    if (context->current && has_name(context->current, name)) return context->current;
+    return select_subkey(cipher, context, direction, name) ? context->current : NULL;
+}
+
+/* SDB_CORRUPT if the last step fails, which in decryption compares the tag. */
+static sdb_status transform_message(const struct subkey *subkey, const struct message *message,
+                                    const uint8_t *from, uint8_t *to, size_t size)
+{
+    const struct aead *aead = subkey->aead;
+    size_t done = 0, ignored;
+
+    if (!aead->update(subkey->state, NULL, &ignored, LABEL_BYTES, message->label, LABEL_BYTES) ||
+        (size && !aead->update(subkey->state, to, &done, size, from, size)))
+        return SDB_NOMEM;
+    assert(size - done < AES_BLOCK_BYTES);
+    return aead->final(subkey->state, to + done, &ignored, size - done) ? SDB_OK : SDB_CORRUPT;
 }
 
 /* An error that stays in OpenSSL's queue would be blamed on this thread's next TLS call. */
 static sdb_status end_message(struct context *context, sdb_status status)
 {
-    if (status != SDB_OK) context->has_subkey = false;
+    if (status != SDB_OK && context->current) free_subkey(context->current);
     atomic_store_explicit(&context->is_busy, false, memory_order_release);
     if (status == SDB_OK) return SDB_OK;
     sdb__crypto.ERR_clear_error();
     return FAIL(status, status == SDB_CORRUPT ? "encrypted data failed authentication"
-                                              : "OpenSSL failed, probably for lack of memory");
+                                              : "the cipher failed, probably for lack of memory");
+}
+
+static bool encrypt_with(const struct subkey *subkey, const struct message *message,
+                         const void *from, void *to, size_t size, uint8_t *out_tag)
+{
+    if (!subkey->aead)
+        return sdb__crypto.crypto_aead_aes256gcm_encrypt_detached_afternm(
+                   to, out_tag, NULL, from, size, message->label, LABEL_BYTES, NULL, message->iv,
+                   subkey->state) == 0;
+    OSSL_PARAM tag[] = {OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, out_tag, TAG_BYTES),
+                        OSSL_PARAM_END};
+
+    return subkey->aead->encrypt_init(subkey->state, NULL, 0, message->iv, IV_BYTES, NULL) &&
+           transform_message(subkey, message, from, to, size) == SDB_OK &&
+           subkey->aead->get_ctx_params(subkey->state, tag);
 }
 
 static sdb_status encrypt_message(struct cipher *base, const struct cipher_label *label,
@@ -166,21 +253,19 @@ static sdb_status encrypt_message(struct cipher *base, const struct cipher_label
 {
     struct data_cipher *cipher = (struct data_cipher *)base;
     struct context *context = take_context(cipher, ENCRYPTING);
-    OSSL_PARAM tag[] = {
-        OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, out_seal + NONCE_BYTES, TAG_BYTES),
-        OSSL_PARAM_END};
-    uint8_t *end = to;
+    uint64_t counter = atomic_fetch_add_explicit(&cipher->counter, !MUTANT(nonce_counter_stuck),
+                                                 memory_order_relaxed);
+    const struct subkey *subkey;
+    struct message message;
     bool is_done;
-    int rest;
 
+    assert(counter < COUNTER_GCM);
+    if (label->purpose == CIPHER_LOG && size <= GCM_MAX_BYTES && sdb__crypto.has_sodium_gcm)
+        counter |= COUNTER_GCM;
     memcpy(out_seal, cipher->salt, SALT_BYTES);
-    put_u64(out_seal + SALT_BYTES,
-            atomic_fetch_add_explicit(&cipher->counter, !MUTANT(nonce_counter_stuck),
-                                      memory_order_relaxed));
-    is_done = start_message(cipher, context, ENCRYPTING, out_seal) &&
-              feed_message(context->evp, label, from, &end, size) &&
-              sdb__crypto.EVP_CipherFinal_ex(context->evp, end, &rest) &&
-              sdb__crypto.EVP_CIPHER_CTX_get_params(context->evp, tag);
+    put_u64(out_seal + SALT_BYTES, counter);
+    subkey = start_message(cipher, context, ENCRYPTING, label, out_seal, &message);
+    is_done = subkey && encrypt_with(subkey, &message, from, to, size, out_seal + NONCE_BYTES);
     return end_message(context, is_done ? SDB_OK : SDB_NOMEM);
 }
 
@@ -193,28 +278,32 @@ static sdb_status decrypt_message(struct cipher *base, const struct cipher_label
         OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, (void *)(seal + NONCE_BYTES),
                                 TAG_BYTES),
         OSSL_PARAM_END};
-    uint8_t *end = to;
-    int rest;
+    struct message message;
+    const struct subkey *subkey = start_message(cipher, context, DECRYPTING, label, seal, &message);
+    sdb_status status = SDB_NOMEM;
 
-    if (!start_message(cipher, context, DECRYPTING, seal) ||
-        !sdb__crypto.EVP_CIPHER_CTX_set_params(context->evp, tag) ||
-        !feed_message(context->evp, label, from, &end, size))
-        return end_message(context, SDB_NOMEM);
-    if (sdb__crypto.EVP_CipherFinal_ex(context->evp, end, &rest) || MUTANT(cipher_tag_ignored))
-        return end_message(context, SDB_OK);
-    sdb__crypto.sodium_memzero(to, size);
-    return end_message(context, SDB_CORRUPT);
+    if (subkey && subkey->aead->decrypt_init(subkey->state, NULL, 0, message.iv, IV_BYTES, tag))
+        status = transform_message(subkey, &message, from, to, size);
+    if (status == SDB_CORRUPT && MUTANT(cipher_tag_ignored)) status = SDB_OK;
+    if (status == SDB_CORRUPT) sdb__crypto.sodium_memzero(to, size);
+    return end_message(context, status);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
+
+static void free_subkeys(struct context *context)
+{
+    for (size_t i = 0; context->subkeys && i < SUBKEYS; i++) free_subkey(&context->subkeys[i]);
+    sdb__mem_free(&sdb__mem_default, context->subkeys);
+}
 
 static void close_cipher(struct cipher *base)
 {
     struct data_cipher *cipher = (struct data_cipher *)base;
 
-    for (size_t i = 0; i < CONTEXTS; i++) { /* OpenSSL wipes the subkeys */
-        sdb__crypto.EVP_CIPHER_CTX_free(cipher->contexts[DECRYPTING][i].evp);
-        sdb__crypto.EVP_CIPHER_CTX_free(cipher->contexts[ENCRYPTING][i].evp);
+    for (size_t i = 0; i < CONTEXTS; i++) {
+        free_subkeys(&cipher->contexts[DECRYPTING][i]);
+        free_subkeys(&cipher->contexts[ENCRYPTING][i]);
     }
     sdb__crypto.sodium_free(cipher->data_key);
     sdb__user_key_release(cipher->user_key);

@@ -90,6 +90,10 @@ struct map_entry sdb__pool_entry(struct pager *p, uint64_t id)
 
     (void)pthread_mutex_lock(&p->map_lock);
     entry = sdb__map_get(&p->map, id);
+    if (p->map.has_seals && entry.place) { /* a read needs the seal next; it may span two lines */
+        __builtin_prefetch(map_seal(&p->map, id));
+        __builtin_prefetch(map_seal(&p->map, id) + 1);
+    }
     (void)pthread_mutex_unlock(&p->map_lock);
     return entry;
 }

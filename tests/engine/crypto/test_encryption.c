@@ -258,6 +258,60 @@ START_TEST(a_guest_with_a_key_refuses_a_plain_owner)
 }
 END_TEST
 
+START_TEST(messages_of_more_openings_than_there_are_cached_subkeys_decrypt)
+{
+    enum { OPENINGS = 41 };
+    const struct cipher_label label = {CIPHER_PAGE, {0}};
+    uint8_t sealed[OPENINGS][1 + SEAL_BYTES], plain;
+    struct cipher *reader, *writer;
+
+    OK(first_key->open(first_key, NULL, &reader));
+    for (unsigned i = 0; i < OPENINGS; i++) {
+        sealed[i][0] = (uint8_t)i;
+        OK(reader->key.open(&reader->key, NULL, &writer));
+        OK(cipher_seal(writer, &label, sealed[i], 1));
+        writer->close(writer);
+    }
+    for (unsigned round = 0; round < 500; round++) {
+        const unsigned i = round * round / 3 % OPENINGS;
+        const uint8_t stored = sealed[i][0] ^ (round % 7 == 0);
+
+        ck_assert_int_eq(reader->decrypt(reader, &label, &stored, &plain, 1, sealed[i] + 1),
+                         round % 7 ? SDB_OK : SDB_CORRUPT);
+        ck_assert_uint_eq(plain, round % 7 ? i : 0);
+    }
+    reader->close(reader);
+}
+END_TEST
+
+/* Short ones go from libsodium's GCM to OpenSSL's. */
+START_TEST(log_records_of_each_size_are_authenticated)
+{
+    enum { SIZE_MAX_BYTES = 450, AT_MODE = 23 };
+    const struct cipher_label label = {CIPHER_LOG, {1, 2, 3, 4}}, moved = {CIPHER_LOG, {1, 2, 3}};
+    uint8_t plain[SIZE_MAX_BYTES], sealed[SIZE_MAX_BYTES + SEAL_BYTES], opened[SIZE_MAX_BYTES];
+    struct cipher *cipher;
+
+    OK(first_key->open(first_key, NULL, &cipher));
+    for (size_t size = 0; size <= SIZE_MAX_BYTES; size++) {
+        const size_t changed[] = {size / 2, size + AT_MODE, size + SEAL_BYTES - 1};
+
+        memset(plain, (int)size, sizeof plain);
+        memcpy(sealed, plain, size);
+        OK(cipher_seal(cipher, &label, sealed, size));
+        IS(cipher->decrypt(cipher, &moved, sealed, opened, size, sealed + size), SDB_CORRUPT);
+        for (size_t i = 0; i < sizeof changed / sizeof *changed; i++) {
+            sealed[changed[i]] ^= 0x80;
+            IS(cipher->decrypt(cipher, &label, sealed, opened, size, sealed + size), SDB_CORRUPT);
+            sealed[changed[i]] ^= 0x80;
+        }
+        OK(cipher_unseal(cipher, &label, sealed, size));
+        ck_assert(memcmp(sealed, plain, size) == 0);
+    }
+    cipher->close(cipher);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("encryption");
@@ -272,6 +326,8 @@ int main(void)
                         5);
     tcase_add_loop_test(cases, a_log_of_many_segments_is_recovered, 0, 12);
     tcase_add_test(cases, a_checkpoint_has_the_seals_of_its_cut);
+    tcase_add_test(cases, messages_of_more_openings_than_there_are_cached_subkeys_decrypt);
+    tcase_add_test(cases, log_records_of_each_size_are_authenticated);
     cases = encryption_case(suite, "sharing");
     tcase_add_test(cases, a_guest_must_prove_that_it_has_the_key);
     tcase_add_test(cases, a_guest_with_a_key_refuses_a_plain_owner);
