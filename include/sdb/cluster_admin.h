@@ -30,6 +30,13 @@ typedef struct sdb_cluster_options {
     void *context;
     uint64_t until_ms; /* to restore an archive: a Unix time; default: its end */
     int accepts_loss;  /* to recover despite lost groups, which become empty, or incomplete ones */
+    /*
+     * The key of an encrypted cluster. A backup needs none, but is authenticated if it has one. A
+     * wrong or missing key, or one for a plain cluster, gives SDB_WRONG_KEY.
+     */
+    const sdb_encryption_key *encryption_key;
+    /* To restore or recover: encrypts the new files with this key, and with a new data key. */
+    const sdb_encryption_key *new_encryption_key;
 } sdb_cluster_options;
 
 typedef struct sdb_cluster_result {

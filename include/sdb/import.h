@@ -116,7 +116,7 @@ typedef struct sdb_import_options {
     size_t max_row_bytes;  /* default SDB_IMPORT_ROW_BYTES_DEFAULT */
     uint64_t batch_rows;   /* sdb_import_table: commit after so many rows; default: once */
     const char *name;      /* of the file in messages; default: its path */
-    const char *temp_folder; /* for the copy of a pipe; default /tmp */
+    const char *temp_folder; /* for the copy of a pipe; default /tmp; ":memory:" holds 1 GiB */
     const sdb_allocator *allocator;
     /* `text` is one line without control characters, valid during the call. */
     void (*notice)(void *context, sdb_import_notice kind, const char *text);

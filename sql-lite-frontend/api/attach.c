@@ -12,9 +12,11 @@
  */
 #include <sdb/encryption.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
@@ -43,12 +45,21 @@ static sdb_status open_memory(const struct sdb_sql *sql, uint64_t cache_bytes, s
     return sdb_open(":memory:", &options, out);
 }
 
+/* Statements are traced and logged. Earlier releases took such a name for that of a file. */
+static sdb_status refuse_uri_key(const char *path)
+{
+    if (!uri_has_key(path) || access(path, F_OK) == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "a URI in a statement cannot have a key; attached files and copies "
+                             "use the key of the main database");
+}
+
 static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
 {
     const sdb_sql_options *o = &sql->options;
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_status opened;
 
+    TRY(refuse_uri_key(path));
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(sql, 0, out);
     EACH_FEATURE(feature) {
@@ -398,6 +409,7 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     TRY(sdb__session_may_write(sql));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
     if (!sql->hooks.omission) TRY(sdb_kinds_require_local(sql->databases[place].db));
+    TRY(refuse_uri_key(path));
     status = find_target(sql, path, &target);
     if (status == SDB_OK)
         status = sdb__db_remove_unused_with_key(

@@ -477,7 +477,8 @@ const char *sdb__pragma_name(int64_t number)
 /* Ignoring one of these like any unknown pragma would leave the user's data in plain text. */
 static bool sets_key(const struct statement *pragma)
 {
-    static const char *const names[] = {"key", "rekey", "hexkey", "hexrekey", "textkey"};
+    static const char *const names[] = {"key", "rekey", "hexkey", "hexrekey", "textkey",
+                                        "textrekey"};
 
     for (size_t i = 0; pragma->expr && i < sizeof names / sizeof *names; i++)
         if (sdb__name_compare(pragma->name, names[i]) == 0) return true;

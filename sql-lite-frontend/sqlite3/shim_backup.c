@@ -13,6 +13,7 @@
  *   I3 no module of the program is called: its tables are copied as definitions, and whatever it
  *   stores as ordinary tables. vtab_copy.h describes how FTS5 and R*Tree tables are copied.
  */
+#include <sdb/encryption.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sdb/convert.h>
@@ -430,6 +431,16 @@ static void free_backup(sqlite3_backup *b)
     free(b);
 }
 
+static bool is_schema_encrypted(sqlite3 *db, const char *schema)
+{
+    shim_lock(db);
+    const struct database *database = shim_database_named(db, schema);
+    const bool is_encrypted = database && sdb_is_encrypted(database->db);
+
+    shim_unlock(db);
+    return is_encrypted;
+}
+
 sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 *from,
                                     const char *from_schema)
 {
@@ -458,6 +469,8 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
         (void)shim_fail(to, SQLITE_ERROR, "destination database is in use");
         return NULL;
     }
+    if (is_schema_encrypted(from, from_schema) && !is_schema_encrypted(to, to_schema))
+        sqlite3_log(SQLITE_WARNING, "the database is encrypted, but this backup is plain text");
     b = shim_new(sizeof *b);
     if (b) *b = (sqlite3_backup){.to = to, .from = from, .left = 2,
                                  .schema = sqlite3_mprintf("%s", from_schema),

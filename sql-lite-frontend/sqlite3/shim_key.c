@@ -44,8 +44,8 @@ int shim_open_locked(sqlite3 *db, const struct place *place, int code)
     db->database->is_placeholder = true;
     db->database->name = shim_resolve_path(place->name);
     if (!db->database->name) return shim_note(db, SDB_NOMEM);
-    (void)shim_failf(db, SQLITE_NOTADB, "%s: it is encrypted, and no key was given",
-                     sqlite3_errstr(SQLITE_NOTADB));
+    (void)shim_failf(db, SQLITE_NOTADB, "%s: %s", sqlite3_errstr(SQLITE_NOTADB),
+                     place->key ? "wrong encryption key" : "it is encrypted, and no key was given");
     return note_lock(db);
 }
 

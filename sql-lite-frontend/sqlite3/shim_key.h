@@ -1,11 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* shim_key.h: SQLCipher's way to give a key: after the database has been opened. */
+/* shim_key.h: SQLCipher's ways to give a key: in a URI, or after the database has been opened. */
 #ifndef SDB_SQLITE3_SHIM_KEY_H
 #define SDB_SQLITE3_SHIM_KEY_H
 
 #include <sdb/encryption.h>
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
+
+/*
+ * Moves the key of a URI from place->name to the connection, and sets place->key. If the place has
+ * a program's VFS, the parameter is left for that.
+ */
+int shim_take_uri_key(sqlite3 *db, struct place *place);
+/* Wipes and frees place->name. */
+void shim_place_done(struct place *place);
 
 /* After an open has failed: if the file is encrypted, gives the connection a placeholder. */
 int shim_open_locked(sqlite3 *db, const struct place *place, int code);

@@ -181,7 +181,7 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
         if (place->memory || !shim_has_moved(d)) break;
         code = release_path(db, d);
     }
-    if (d && code == SQLITE_OK && !place->memory)
+    if (d && code == SQLITE_OK && (!place->memory || place->has_uri_key))
         code = shim_note_open(db, sdb_encryption_key_check(d->db, place->key));
     if (code != SQLITE_OK) {
         free(name);
@@ -457,13 +457,14 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     struct place place;
     int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
+    if (code == SQLITE_OK) code = shim_take_uri_key(db, &place);
     if (code == SQLITE_OK) code = shim_find_database(db, &place, &db->database);
     code = shim_open_locked(db, &place, code);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
     db->vfs = place.vfs;
     db->flags = flags;
     db->readonly = place.readonly;
-    free(place.name);
+    shim_place_done(&place);
     if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
     if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
     return code == SQLITE_OK ? shim_start_extensions(db) : code;

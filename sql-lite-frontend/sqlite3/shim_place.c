@@ -11,6 +11,8 @@
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
+#include "engine/text/uri_key.h"
+
 enum { ACCESS_FLAGS = SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE };
 
 static atomic_bool shares_cache;
@@ -49,12 +51,14 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place, int *flags
 {
     int code = SQLITE_OK;
 
+    place->has_uri_key = uri_has_key(at);
     at += strlen("file:");
     if (strncmp(at, "//", 2) == 0) {
         const size_t size = strcspn(at += 2, "/");
 
         if (size && (size != strlen("localhost") || strncmp(at, "localhost", size) != 0))
-            return shim_failf(db, SQLITE_ERROR, "invalid uri authority: %.*s", (int)size, at);
+            return shim_failf(db, SQLITE_ERROR, "invalid uri authority: %.*s",
+                              (int)strcspn(at, place->has_uri_key ? "/?" : "/"), at);
         at += size;
     }
     place->name = shim_uri_read(at);

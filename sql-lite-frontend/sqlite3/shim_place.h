@@ -11,6 +11,7 @@ struct place {
     bool joined;         /* in memory, and shared by name */
     bool may_skip_locks; /* if the file system has none */
     bool is_attached;
+    bool has_uri_key;    /* among the options of `name` */
     sqlite3_vfs *vfs;    /* NULL: the built-in one */
     const sdb_encryption_key *key; /* NULL: none */
 };
@@ -18,6 +19,8 @@ struct place {
 /* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
 
+/* Whether the place is opened through a program's VFS (vfs/vfs_open.c). */
+bool shim_vfs_opens(const struct place *place);
 /*
  * If only a program's VFS can read the file, copies it to a temporary file, which the caller then
  * owns (vfs/vfs_open.c). *out_image is NULL if sdb can open the path itself.

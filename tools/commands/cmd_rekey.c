@@ -2,11 +2,15 @@
 /* cmd_rekey.c: sdb encrypt, sdb decrypt and sdb rekey, which all call sdb_rekey. */
 #include "tools/commands/cmd_rekey.h"
 
+#include <sdb/kinds.h>
+#include <string.h>
+
 #include "tools/common/keys.h"
 #include "tools/common/progress.h"
 
 const struct tool_option rekey_options[] = {
-    {"new-key-file", "FILE", "file with the new key", .commands = "rekey", .rank = 1},
+    {"new-key-file", "FILE", "file with the new key", .commands = "rekey,cluster restore",
+     .rank = 1},
     {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
      .rank = 2},
     {0},
@@ -38,6 +42,13 @@ static int change_key(struct tool *tool, const struct args *args, struct key_cha
     return STATUS_DONE;
 }
 
+static void note_drives(void *context, const char *message)
+{
+    (void)context;
+    if (strstr(message, "object-drives"))
+        tool_note("sdb: the objects on drives stay plain text until you run 'sdb objects claim'");
+}
+
 /* Opens the database once, so that a wrong path or key is reported before a prompt. */
 static int check_old_key(struct tool *tool, const struct args *args, const sdb_encryption_key *key)
 {
@@ -48,7 +59,13 @@ static int check_old_key(struct tool *tool, const struct args *args, const sdb_e
     tool->path = args->operand[0].text;
     probe.options.encryption_key = key;
     done = tool_open(&probe, tool->path, TOOL_WRITE, &db);
-    return done ? done : tool_close(&probe, db, done);
+    if (done) return done;
+    if (strcmp(args->command->name, "encrypt") == 0) {
+        const sdb_status status = sdb_kinds_omitted(db, SDB_COPY_BACKUP, note_drives, NULL);
+
+        if (status != SDB_OK) done = tool_fail_status(tool, status);
+    }
+    return tool_close(&probe, db, done);
 }
 
 int cmd_encrypt(struct tool *tool, const struct args *args)

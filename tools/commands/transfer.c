@@ -4,8 +4,6 @@
  *
  * Each model has its own entry point, which opens and closes the database.
  */
-#include <string.h>
-
 #include "tools/commands/commands.h"
 #include "tools/common/keys.h"
 #include "tools/common/tool_feature.h"
@@ -42,8 +40,6 @@ static int run_transfer(struct tool *tool, const struct args *args, bool is_impo
 
 int cmd_import_any(struct tool *tool, const struct args *args)
 {
-    if (tool->options.encryption_key && strcmp(args->operand[args->count - 1].text, "-") == 0)
-        tool_note("sdb: standard input may be buffered in a temporary file, as plain text");
     return run_transfer(tool, args, true);
 }
 
@@ -51,6 +47,6 @@ int cmd_export_any(struct tool *tool, const struct args *args)
 {
     const int done = run_transfer(tool, args, false);
 
-    if (!done) keys_note_plain_export(tool);
+    if (!done && !tool_is_url(args->operand[0].text)) keys_note_plain_export(tool);
     return done;
 }

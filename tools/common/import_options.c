@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/formats/tabular/memory_copy.h"
 #include "tools/common/encode.h"
+#include "tools/common/keys.h"
 
 void import_print_notice(void *context, sdb_import_notice kind, const char *text)
 {
@@ -45,6 +47,7 @@ int import_options_from_args(const struct tool *tool, const struct args *args,
     *out = (sdb_import_options){.size = sizeof *out, .notice = import_print_notice,
                                 .progress = show_progress, .context = feedback,
                                 .temp_folder = getenv("TMPDIR")};
+    if (keys_is_encrypted(tool)) out->temp_folder = MEMORY_COPY_FOLDER;
     if (args_has(args, OPTION_HEADER) && args_has(args, OPTION_NO_HEADER))
         return tool_misuse(tool, "--header and --no-header cannot be used together");
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {

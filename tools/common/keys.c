@@ -8,6 +8,11 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "engine/base/ascii.h"
+#include "engine/text/uri_key.h"
+
+static bool is_server_encrypted;
+
 struct passphrase {
     char text[SDB_PASSPHRASE_MAX + 1]; /* if it is full, the passphrase is too long */
     size_t size;
@@ -77,13 +82,47 @@ static bool may_prompt(void)
     return isatty(STDERR_FILENO);
 }
 
+/* Earlier releases took such a name for that of a file, which still opens. */
+int keys_refuse_in_uri(const struct tool *tool, const char *name)
+{
+    if (!uri_has_key(name) || access(name, F_OK) == 0) return STATUS_DONE;
+    return tool_misuse(tool, "a URI cannot have a key here, where others could see it; use "
+                             "--key-file or $SDB_KEY_FILE");
+}
+
+/* Other operands, such as a value to store, may be any text. */
+static int refuse_key_operands(const struct tool *tool, const struct args *args)
+{
+    static const char *const copying[] = {"backup", "restore", "recover", "import", "export",
+                                          "sync", "cluster backup", "cluster restore",
+                                          "cluster recover"};
+    size_t count = args->count ? 1 : 0;
+    int done = STATUS_DONE;
+
+    for (size_t i = 0; i < sizeof copying / sizeof *copying; i++)
+        if (strcmp(args->command->name, copying[i]) == 0) count = args->count;
+    for (size_t i = 0; i < count && !done; i++)
+        done = keys_refuse_in_uri(tool, args->operand[i].text);
+    return done;
+}
+
+bool keys_may_be_in(const char *command)
+{
+    if (!strcasestr(command, "pragma") && !strstr(command, "file:")) return false;
+    for (const char *at = command; (at = strcasestr(at, "key"));) {
+        for (at += strlen("key"); ascii_is_space(*at);) at++;
+        if (*at && strchr("=('\"", *at)) return true;
+    }
+    return false;
+}
+
 int keys_take(struct tool *tool, const struct args *args)
 {
     const char *path = args_text(args, OPTION_KEY_FILE);
     sdb_encryption_key *key = NULL;
-    int done = STATUS_DONE;
+    int done = refuse_key_operands(tool, args);
 
-    if (!(args->command->accepts & ACCEPT(KEY_FILE))) return STATUS_DONE;
+    if (done || !(args->command->accepts & ACCEPT(KEY_FILE))) return done;
     if (!path) path = getenv("SDB_KEY_FILE");
     if (path && (*path || args_has(args, OPTION_KEY_FILE)))
         done = read_key(tool, path, &key);
@@ -91,6 +130,17 @@ int keys_take(struct tool *tool, const struct args *args)
         done = ask_for_key(tool, "Passphrase: ", NULL, &key);
     tool->options.encryption_key = key;
     return done;
+}
+
+bool keys_ask_if_missing(struct tool *tool)
+{
+    sdb_encryption_key *key = NULL;
+
+    if (tool->options.encryption_key || !may_prompt() ||
+        ask_for_key(tool, "Passphrase: ", NULL, &key))
+        return false;
+    tool->options.encryption_key = key;
+    return true;
 }
 
 void keys_release(struct tool *tool)
@@ -107,8 +157,18 @@ int keys_read_new(const struct tool *tool, const char *path, const char *option,
     return ask_for_key(tool, "New passphrase: ", "Repeat it: ", out_key);
 }
 
+void keys_note_encrypted_server(void)
+{
+    is_server_encrypted = true;
+}
+
+bool keys_is_encrypted(const struct tool *tool)
+{
+    return tool->options.encryption_key || is_server_encrypted;
+}
+
 void keys_note_plain_export(const struct tool *tool)
 {
-    if (tool->options.encryption_key)
+    if (keys_is_encrypted(tool))
         tool_note("sdb: the database is encrypted, but this export is plain text");
 }

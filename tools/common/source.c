@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/formats/tabular/memory_copy.h"
 #include "tools/common/tool.h"
 
 #define BLOCK_BYTES ((size_t)256 << 10)
@@ -105,12 +106,17 @@ static bool write_all(int fd, const uint8_t *data, size_t size)
 }
 
 /* Copies the whole source into an unnamed file and goes on from there. */
-static bool spool(struct source *source)
+static bool spool(struct source *source, bool in_memory)
 {
-    int fd = open_unnamed();
+    int fd = in_memory ? memory_copy_create() : open_unnamed();
 
     if (fd < 0) return fail(source, "cannot create a temporary file");
     while (source_fill(source)) {
+        if (in_memory && source->consumed + source->have > MEMORY_COPY_MAX_BYTES) {
+            (void)close(fd);
+            errno = EFBIG;
+            return fail(source, MEMORY_COPY_TOO_LARGE);
+        }
         if (!write_all(fd, source->block, source->have)) {
             (void)fail(source, "cannot write a temporary file");
             (void)close(fd);
@@ -125,6 +131,12 @@ static bool spool(struct source *source)
 }
 
 bool source_open(struct source *source, const char *path, bool rewindable)
+{
+    return source_open_for_import(source, path, rewindable, NULL);
+}
+
+bool source_open_for_import(struct source *source, const char *path, bool rewindable,
+                            const char *temp_folder)
 {
     struct stat facts;
 
@@ -142,7 +154,7 @@ bool source_open(struct source *source, const char *path, bool rewindable)
     if (S_ISREG(facts.st_mode) && lseek(source->fd, 0, SEEK_CUR) == 0)
         source->size = (uint64_t)facts.st_size;
     else if (rewindable)
-        return spool(source);
+        return spool(source, memory_copy_is_wanted(temp_folder));
     return true;
 }
 

@@ -31,6 +31,9 @@ struct source {
  * both.
  */
 bool source_open(struct source *source, const char *path, bool rewindable);
+/* The same, with the copy in memory if `temp_folder` asks for that (memory_copy.h). */
+bool source_open_for_import(struct source *source, const char *path, bool rewindable,
+                            const char *temp_folder);
 void source_close(struct source *source);
 /* Back to the first byte; only if it was opened for that. */
 bool source_rewind(struct source *source);

@@ -331,7 +331,8 @@ bool rows_open(struct rows *rows, const char *path, const struct rows_config *co
     memset(rows, 0, sizeof *rows);
     rows->config = *config;
     if (config->format == FORMAT_DUMP) {
-        if (source_open(&rows->source, path, rewindable)) return true;
+        if (source_open_for_import(&rows->source, path, rewindable, config->options.temp_folder))
+            return true;
         (void)rows__fatal(rows, "%s", rows->source.problem);
         return false;
     }

@@ -295,6 +295,12 @@ void lineedit_remember(struct lineedit *edit, const struct bytebuf *command)
     if (text[strspn(text, " \t\r\n")]) (void)history(edit->history, &event, H_ENTER, text);
 }
 
+void lineedit_never_save(struct lineedit *edit)
+{
+    free(edit->path);
+    edit->path = NULL;
+}
+
 void lineedit_free(struct lineedit *edit)
 {
     HistEvent event;
@@ -347,6 +353,11 @@ void lineedit_remember(struct lineedit *edit, const struct bytebuf *command)
 {
     (void)edit;
     (void)command;
+}
+
+void lineedit_never_save(struct lineedit *edit)
+{
+    (void)edit;
 }
 
 void lineedit_free(struct lineedit *edit)

@@ -36,6 +36,8 @@ struct lineedit *lineedit_new(lineedit_complete_fn complete, void *context);
 enum lineedit_answer lineedit_read(struct lineedit *edit, const char *prompt, struct bytebuf *out);
 /* Adds a whole command, which may have several lines, to the history. */
 void lineedit_remember(struct lineedit *edit, const struct bytebuf *command);
+/* Keeps the history in memory, and leaves its file as it is. */
+void lineedit_never_save(struct lineedit *edit);
 void lineedit_free(struct lineedit *edit);
 
 #endif

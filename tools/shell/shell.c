@@ -18,6 +18,7 @@
 #include <sdb/convert.h>
 
 #include "tools/commands/data.h"
+#include "tools/common/keys.h"
 #include "tools/shell/file_uri.h"
 #include "tools/shell/reader.h"
 
@@ -127,14 +128,23 @@ int shell_close(struct shell *shell, int status)
     return status;
 }
 
+/* The history file is plain text, so it gets no key, and nothing of an encrypted database. */
+static void remember(const struct shell *shell, struct lineedit *edit, const struct bytebuf *text)
+{
+    if (keys_is_encrypted(shell->tool)) lineedit_never_save(edit);
+    if (!keys_may_be_in(bytebuf_text(text))) lineedit_remember(edit, text);
+}
+
 /* Opens `name` without touching the shell's database. *out_path is owned. */
 static int open_named(struct tool *tool, const char *name, char **out_path, sdb_db **out_db)
 {
     const char *before = tool->path, *problem = NULL;
     unsigned flags = tool->options.flags;
     struct bytebuf path = {0};
-    int done;
+    int done = keys_refuse_in_uri(tool, name);
 
+    *out_path = NULL;
+    if (done) return done;
     /* Older releases created files with such names, and those still open. */
     if (strncmp(name, "file:", 5) == 0 && access(name, F_OK) != 0)
         problem = file_uri_parse(name, &path, &tool->options.flags);
@@ -248,7 +258,7 @@ static void run_typed(struct shell *shell, struct lineedit *edit, struct reader 
     int done;
 
     if (result == READER_MORE) return;
-    lineedit_remember(edit, &reader->text);
+    remember(shell, edit, &reader->text);
     done = shell_run_command(shell, reader, result);
     if (done == STATUS_FAILED || done == STATUS_MISUSED) after_failure(shell);
     tool_flush_output();
@@ -279,7 +289,7 @@ static int talk(struct shell *shell)
         shell->in_sql = reader->kind == KIND_SQL;
         answer = lineedit_read(edit, prompt, &reader->text);
         if (answer == LINE_INTERRUPTED) {
-            lineedit_remember(edit, &reader->text);
+            remember(shell, edit, &reader->text);
             reader_reset(reader);
         } else if (answer == LINE_END) {
             /* Ctrl-D ends the last statement. After a hangup, isatty fails and nothing runs. */

@@ -15,6 +15,7 @@
 
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
+#include "tools/common/keys.h"
 #include "tools/shell/shell.h"
 
 int shell_needs_no_transaction(const struct shell *shell)
@@ -133,6 +134,7 @@ static int run_check(struct shell *shell, const struct args *args)
 static int run_backup(struct shell *shell, const struct args *args)
 {
     if (shell_needs_no_transaction(shell)) return STATUS_FAILED;
+    if (keys_refuse_in_uri(shell->tool, args->operand[0].text)) return STATUS_MISUSED;
     return backup_to(shell->tool, shell->db, args->operand[0].text, shell->mode == RENDER_JSON);
 }
 

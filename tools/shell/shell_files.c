@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "tools/common/files.h"
+#include "tools/common/keys.h"
 #include "tools/shell/shell.h"
 
 enum { READ_DEPTH = 25 };
@@ -103,6 +104,7 @@ static int redirect(struct shell *shell, const char *target)
     output->saved = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     if (output->target && output->saved >= 0) fd = open_target(shell->tool, output);
     output->redirected = fd >= 0 && dup2(fd, STDOUT_FILENO) >= 0;
+    if (output->redirected) keys_note_plain_export(shell->tool);
     if (output->redirected) return STATUS_DONE;
     done = tool_fail(shell->tool, "cannot write \"%s\": %s", target, strerror(errno));
     if (output->saved >= 0) (void)close(output->saved);

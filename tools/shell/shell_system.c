@@ -117,6 +117,7 @@ static const char *file_operand(const struct shell *shell, const struct args *ar
         (void)tool_fail(shell->tool, "%s works on the main database only", args->command->name);
         return NULL;
     }
+    if (keys_refuse_in_uri(shell->tool, file)) return NULL;
     if (tool_is_database(shell->tool, file)) {
         (void)tool_fail(shell->tool, "%s is the database itself; choose another file", file);
         return NULL;

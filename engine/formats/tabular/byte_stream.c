@@ -21,6 +21,8 @@
 #include <zlib.h>
 #endif
 
+#include "engine/formats/tabular/memory_copy.h"
+
 enum { STORED_BYTES = 64 << 10, MAGIC_BYTES = 4, POLL_MS = 100 };
 
 static sdb_status fail_system(const struct byte_stream *s, const char *what)
@@ -61,11 +63,14 @@ static sdb_status create_copy(struct byte_stream *s)
     int fd = -1;
 
     errno = ENAMETOOLONG;
-    if (snprintf(name, sizeof name, "%s/sdb-XXXXXX", folder && *folder ? folder : "/tmp") <
-        (int)sizeof name)
+    if (memory_copy_is_wanted(folder)) {
+        fd = memory_copy_create();
+    } else if (snprintf(name, sizeof name, "%s/sdb-XXXXXX", folder && *folder ? folder : "/tmp") <
+               (int)sizeof name) {
         fd = mkostemp(name, O_CLOEXEC);
+        if (fd >= 0) (void)unlink(name);
+    }
     if (fd >= 0) {
-        (void)unlink(name);
         s->fd = duplicate(fd);
         (void)close(fd);
     }
@@ -181,6 +186,8 @@ sdb_status sdb__stream_rewind(struct byte_stream *s)
 
 sdb_status sdb__stream_append(struct byte_stream *s, const void *data, size_t size)
 {
+    if (s->size + size > MEMORY_COPY_MAX_BYTES && memory_copy_is_wanted(s->options->temp_folder))
+        return IMPORT_FAIL(s->options, SDB_LIMIT, "%s", MEMORY_COPY_TOO_LARGE);
     while (size) {
         const ssize_t written = pwrite(s->fd, data, size, (off_t)s->size);
 

@@ -21,9 +21,3 @@ struct cipher *sdb__db_cipher(const sdb_db *db)
 {
     return sdb__io_cipher(db->file);
 }
-
-sdb_status sdb__db_require_plain(const sdb_db *db, const char *what)
-{
-    if (!sdb__db_cipher(db)) return SDB_OK;
-    return FAIL(SDB_INVALID, "%s is encrypted, and %s does not support encryption", db->path, what);
-}

@@ -15,7 +15,4 @@ SDB_MUST_USE sdb_status sdb__db_unlock(sdb_db *db, bool is_new);
 /* NULL if the database is not encrypted. It lasts as long as the handle. */
 struct cipher *sdb__db_cipher(const sdb_db *db);
 
-/* SDB_INVALID if the database is encrypted: `what` would store its contents as plain text. */
-SDB_MUST_USE sdb_status sdb__db_require_plain(const sdb_db *db, const char *what);
-
 #endif

@@ -5,12 +5,17 @@
  * A new passphrase is a checkpoint whose superblocks have a new key header. Everything else is a
  * backup under the new key, which is verified and then renamed over the file. The database stays
  * open, and so locked, from before the copy until after the rename.
+ *
+ * The shards of a cluster's member get a new passphrase after its main database. They open through
+ * the shared data key, so those that a crash leaves out are changed when they are next opened.
  */
 #include "index/kv/extras/rekey.h"
 
+#include <assert.h>
 #include <limits.h>
 #include <sdb/rados.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "engine/base/mutant.h"
@@ -59,6 +64,26 @@ sdb_status sdb_encryption_key_check(const sdb_db *db, const sdb_encryption_key *
     return SDB_OK;
 }
 
+/* Whether the header has the cipher's data key, but was wrapped before or after its own. */
+static bool is_rewrapped(const struct cipher *cipher, const uint8_t *header)
+{
+    return memcmp(cipher->header + KEY_ID_AT, header + KEY_ID_AT, KEY_ID_BYTES) == 0 &&
+           memcmp(cipher->header, header, KEY_HEADER_BYTES) != 0;
+}
+
+sdb_status sdb__rekey_check_header(const sdb_db *db, const uint8_t *header)
+{
+    const struct cipher *own = sdb__db_cipher(db);
+    struct cipher *opened;
+
+    if (!own && !header) return SDB_OK;
+    if (!own || !header || is_rewrapped(own, header))
+        return FAIL(SDB_WRONG_KEY, "%s has another encryption key", db->path);
+    TRY(own->key.open(&own->key, header, &opened));
+    opened->close(opened);
+    return SDB_OK;
+}
+
 /* ---- what stands in the way --------------------------------------------------------------- */
 
 static sdb_status stop_at_first_name(void *context, const char *name)
@@ -85,6 +110,7 @@ static sdb_status expect_no_folder(const sdb_db *db, const char *suffix, const c
 
 static sdb_status check_rewritable(sdb_db *db)
 {
+    const sdb_status sharded = expect_no_folder(db, "-shards", "its shards");
     struct stat facts;
 
     if (sdb_rados_is_url(db->path))
@@ -98,6 +124,10 @@ static sdb_status check_rewritable(sdb_db *db)
                     db->path);
     if (sdb__io_is_native(db->io) && fstat(posix_fd(db->file), &facts) == 0 && facts.st_nlink > 1)
         return FAIL(SDB_INVALID, "%s has hard links, which would keep the old contents", db->path);
+    if (sharded == SDB_INVALID)
+        return FAIL(SDB_INVALID, "%s has shards, and cannot be rewritten in place: back up the "
+                    "cluster, and use 'sdb cluster restore --new-key-file'", db->path);
+    TRY(sharded);
     TRY(expect_no_folder(db, "-raft", "its Raft log"));
     TRY(expect_no_folder(db, "-transfer", "a snapshot for replication"));
     TRY(expect_no_folder(db, "-changes", "the log of a change stream"));
@@ -106,11 +136,61 @@ static sdb_status check_rewritable(sdb_db *db)
 
 /* ---- changing the key --------------------------------------------------------------------- */
 
-static sdb_status rewrap_data_key(sdb_db *db, const sdb_encryption_key *new_key)
+static sdb_status store_key_header(sdb_db *db)
 {
-    TRY(sdb__user_key_rewrap(new_key, sdb__io_cipher(db->file)));
     db->changed = true;
     return sdb__db_checkpoint(db, true);
+}
+
+sdb_status sdb__rekey_shard(const sdb_db *main_db, const char *path)
+{
+    const struct cipher *wanted = sdb__db_cipher(main_db);
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+    sdb_db *db;
+
+    assert(wanted);
+    options.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
+    options.encryption_key = &wanted->key;
+    status = sdb__db_open(main_db->owns_io ? NULL : main_db->io, path, &options, &db);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (db_is_deferred(db)) status = sdb__recover_store(db);
+    if (status == SDB_OK && is_rewrapped(wanted, sdb__db_cipher(db)->header)) {
+        memcpy(sdb__db_cipher(db)->header, wanted->header, KEY_HEADER_BYTES);
+        status = store_key_header(db);
+    }
+    sdb__db_free(db);
+    return status;
+}
+
+bool sdb__rekey_is_pending(const sdb_db *main_db, const sdb_db *shard)
+{
+    const struct cipher *wanted = sdb__db_cipher(main_db);
+
+    return wanted && is_rewrapped(wanted, sdb__db_cipher(shard)->header);
+}
+
+static sdb_status rekey_listed_shard(void *context, const char *name)
+{
+    const sdb_db *db = context;
+    char path[PATH_MAX + NAME_MAX + 32];
+
+    if (strchr(name, '.')) return SDB_OK; /* a marker file */
+    (void)snprintf(path, sizeof path, "%s-shards/%s/data.sdb", db->real_path, name);
+    return sdb__rekey_shard(db, path);
+}
+
+static sdb_status rewrap_data_key(sdb_db *db, const sdb_encryption_key *new_key)
+{
+    char folder[PATH_MAX + 32];
+    sdb_status status;
+
+    TRY(sdb__user_key_rewrap(new_key, sdb__io_cipher(db->file)));
+    TRY(store_key_header(db));
+    (void)snprintf(folder, sizeof folder, "%s-shards", db->real_path);
+    status = sdb__io_folder_list(db->io, folder, rekey_listed_shard, db);
+    if (status == SDB_OK || status == SDB_NOTFOUND) return SDB_OK;
+    return sdb__status_add(status, "%s has the new key, but not all of its shards", db->path);
 }
 
 static sdb_status write_copy(sdb_db *db, const char *path, const sdb_encryption_key *key,
@@ -179,7 +259,6 @@ sdb_status sdb__rekey(struct io *io, const char *path, const sdb_options *option
                     (opening.flags & (SDB_OPEN_SQLITE_NAMES | SDB_OPEN_EMPTY_OK));
     TRY(sdb__db_open(io, path, &opening, &db));
     status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
-    if (status == SDB_OK) status = expect_no_folder(db, "-shards", "its shards");
     if (status == SDB_OK)
         status = opening.encryption_key && new_key && !(flags & SDB_REKEY_DATA_KEY)
                      ? rewrap_data_key(db, new_key) : rewrite(db, new_key, progress, context);

@@ -131,6 +131,7 @@ sdb_status sdb_cluster_backup(sdb_client *client, const char *target,
 
     if (!client || !target) return FAIL(SDB_INVALID, "sdb_cluster_backup: an argument is NULL");
     TRY(sdb__cluster_options_copy(options, &download.options));
+    download.reader.key = download.options.encryption_key;
     status = sdb_s3_is_url(target) ? back_up_to_object(client, &download)
                                    : back_up_to_file(client, &download);
     const sdb_cluster_result result = {.time_ms = end->time_ms, .bytes = download.bytes,
@@ -159,7 +160,7 @@ struct restore_job {
 static struct backup_reader reader_for(const struct restore_job *job)
 {
     return (struct backup_reader){&sdb__mem_default, sdb__restoration_visit,
-                                  .context = job->restoration};
+                                  .context = job->restoration, .key = job->options.encryption_key};
 }
 
 static sdb_status read_piece(struct restore_job *job, uint8_t *piece, size_t *out_size)
@@ -252,7 +253,8 @@ static sdb_status restore_archive(struct restore_job *job)
     for (uint64_t at = survey.chosen.sequence; at <= last && r->cut.time_ms < r->until_ms; at++) {
         const sdb_status status = apply_object(job, sdb__cluster_increment_key(at, key));
 
-        if (status == SDB_CONFLICT || status == SDB_NOTFOUND || status == SDB_CORRUPT)
+        if (status == SDB_CONFLICT || status == SDB_NOTFOUND || status == SDB_CORRUPT ||
+            status == SDB_WRONG_KEY)
             return sdb__status_add(status == SDB_CONFLICT ? SDB_NOTFOUND : status,
                                    "cannot restore past %s",
                                    sdb__backup_format_time(r->cut.time_ms, time));
@@ -287,8 +289,10 @@ sdb_status sdb_cluster_restore(const char *source, const char *path,
     TRY(sdb__cluster_options_copy(options, &job.options));
     status = sdb__restoration_new(path, job.options.until_ms ? job.options.until_ms : UINT64_MAX,
                                   &job.restoration);
-    if (status == SDB_OK)
+    if (status == SDB_OK) {
+        job.restoration->files.options = job.options;
         status = sdb_s3_is_url(source) ? restore_from_store(&job) : restore_from_file(&job);
+    }
     if (status == SDB_OK) status = sdb__restoration_finish(job.restoration, &job.result);
     if (status == SDB_OK && out_result) sdb__mem_give(out_result, &job.result, sizeof job.result);
     sdb__restoration_free(job.restoration);

@@ -20,6 +20,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/extras/rekey.h"
 #include "services/cluster/backup/backup_bucket.h"
 #include "services/cluster/backup/backup_collect.h"
 #include "services/core/leadership.h"
@@ -152,16 +153,23 @@ static void rest(struct cluster_archive *archive, uint64_t ms, bool ends_for_flu
 
 /* ---- Increments ---- */
 
-static sdb_status read_last_cut(struct archive_thread *thread, uint64_t sequence)
+static sdb_status read_last_cut(struct archive_thread *thread, uint64_t sequence,
+                                bool *out_has_other_key)
 {
-    struct backup_reader reader = {.allocator = thread->archive->server->allocator};
+    const sdb_server *server = thread->archive->server;
+    struct backup_reader reader = {.allocator = server->allocator};
     char key[CLUSTER_KEY_MAX];
-    const sdb_status status = sdb__cluster_bucket_read(
+    sdb_status status = sdb__cluster_bucket_read(
         &thread->bucket, sdb__cluster_increment_key(sequence, key), &reader);
 
-    if (status == SDB_OK) thread->collector.cut = reader.end;
+    if (status == SDB_OK) {
+        thread->collector.cut = reader.end;
+        status = sdb__rekey_check_header(server->db,
+                                         reader.is_encrypted ? reader.key_header : NULL);
+        *out_has_other_key = status == SDB_WRONG_KEY;
+    }
     sdb__backup_reader_done(&reader);
-    return status;
+    return *out_has_other_key ? SDB_OK : status;
 }
 
 /* Two clusters would each start a new run whenever the other had written. */
@@ -184,6 +192,7 @@ static sdb_status resume_archive(struct archive_thread *thread)
 {
     struct cluster_archive *archive = thread->archive;
     struct bucket_survey survey;
+    bool has_other_key = false;
     uint64_t last, bytes;
 
     reset_collector(thread);
@@ -193,11 +202,16 @@ static sdb_status resume_archive(struct archive_thread *thread)
     const uint64_t first = survey.newest.sequence;
 
     TRY(sdb__cluster_bucket_tail(&thread->bucket, first ? first - 1 : 0, &last, &bytes));
-    if (last) TRY(read_last_cut(thread, last));
+    if (last) TRY(read_last_cut(thread, last, &has_other_key));
     if (last) TRY(check_owner(thread));
+    if (has_other_key) { /* one key must restore a whole run */
+        SERVER_LOG(archive->server, LEVEL_WARN, "the archive was written with another encryption "
+                   "key, so a full backup starts now", LOG_TEXT("url", archive->store->url));
+        reset_collector(thread);
+    }
     (void)pthread_mutex_lock(&archive->lock);
     archive->sequence = (last ? last : first) + 1;
-    archive->run = last ? thread->collector.cut.run : archive->sequence;
+    archive->run = last && !has_other_key ? thread->collector.cut.run : archive->sequence;
     archive->log_bytes = bytes;
     archive->newest = survey.newest;
     archive->status.earliest_ms = survey.oldest.time_ms;

@@ -4,10 +4,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sdb/encryption.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/unlock.h"
 
 enum { ASSEMBLY_CACHE_BYTES = 8 * 1024 * 1024, MAIN_CACHE_BYTES = 64 * 1024 * 1024 };
 
@@ -70,6 +72,7 @@ sdb_status sdb__assembly_open(struct assembly *assembly, uint32_t group)
     if (assembly->dbs[group]) return SDB_OK;
     options.flags = SDB_OPEN_NO_THREADS;
     options.backend = SDB_BACKEND_POSIX;
+    options.encryption_key = assembly->options.encryption_key;
     options.durability = SDB_DURABILITY_NONE;
     options.cache_bytes = group ? ASSEMBLY_CACHE_BYTES : MAIN_CACHE_BYTES;
     return sdb_open(sdb__assembly_path(assembly, group, path), &options, &assembly->dbs[group]);
@@ -91,33 +94,60 @@ sdb_status sdb__assembly_catalog(struct assembly *assembly, struct shard_catalog
     return status;
 }
 
+/* Unless `new_key` is NULL, the file is rewritten with that key, which checks it too. */
 static sdb_status close_and_check(struct assembly *assembly, uint32_t group,
-                                  char out_path[NODE_PATH_MAX])
+                                  const sdb_encryption_key *key, const sdb_encryption_key *new_key)
 {
+    sdb_options options = SDB_OPTIONS_INIT;
     sdb_db *db = assembly->dbs[group];
+    char path[NODE_PATH_MAX];
 
     assert(db);
     assembly->dbs[group] = NULL;
     TRY(sdb_close(db));
-    (void)sdb__assembly_path(assembly, group, out_path);
-    if (chmod(out_path, S_IRUSR | S_IWUSR) != 0)
-        return FAIL(SDB_IO, "cannot protect %s: %s", out_path, strerror(errno));
-    return sdb_check_file(out_path, NULL, NULL, NULL, NULL, NULL);
+    if (chmod(sdb__assembly_path(assembly, group, path), S_IRUSR | S_IWUSR) != 0)
+        return FAIL(SDB_IO, "cannot protect %s: %s", path, strerror(errno));
+    options.encryption_key = key;
+    if (!new_key) return sdb_check_file(path, &options, NULL, NULL, NULL, NULL);
+    return sdb_rekey(path, &options, new_key, SDB_REKEY_DATA_KEY, assembly->options.progress,
+                     assembly->options.context);
+}
+
+/*
+ * The shards of a member share the data key of its main database, but this copy may come from
+ * another member. Returns the key with which to rewrite it, or NULL.
+ */
+static const sdb_encryption_key *new_key_of_group(const struct assembly *assembly, uint32_t group)
+{
+    const struct cipher *wanted = sdb__db_cipher(assembly->dbs[0]);
+    const struct cipher *own = sdb__db_cipher(assembly->dbs[group]);
+
+    if (!wanted || (own && memcmp(own->header, wanted->header, KEY_HEADER_BYTES) == 0)) return NULL;
+    return &wanted->key;
 }
 
 sdb_status sdb__assembly_finish(struct assembly *assembly, const struct shard_catalog *catalog)
 {
     char path[NODE_PATH_MAX], from[NODE_PATH_MAX + sizeof GROUP_FOLDERS_SUFFIX], to[NODE_PATH_MAX];
+    sdb_cluster_options *options = &assembly->options;
+    const sdb_encryption_key *source_key = options->encryption_key;
 
+    if (options->new_encryption_key) {
+        TRY(close_and_check(assembly, 0, source_key, options->new_encryption_key));
+        options->encryption_key = options->new_encryption_key;
+        TRY(sdb__assembly_open(assembly, 0));
+    }
     for (uint32_t g = 1; g <= catalog->group_count; g++) {
         const struct group_files files = {assembly->dbs[0], catalog->id, g};
 
-        TRY(close_and_check(assembly, g, path));
+        TRY(close_and_check(assembly, g, source_key, new_key_of_group(assembly, g)));
+        (void)sdb__assembly_path(assembly, g, path);
         TRY(sdb__group_create_folder(files));
         TRY(sdb__io_rename(assembly->io, path, sdb__group_path(files, GROUP_DATABASE, to)));
         TRY(sdb__io_parent_sync(assembly->io, to));
     }
-    TRY(close_and_check(assembly, 0, path));
+    TRY(close_and_check(assembly, 0, options->encryption_key, NULL));
+    (void)sdb__assembly_path(assembly, 0, path);
     TRY(check_unused(assembly->path));
     (void)snprintf(from, sizeof from, "%s" GROUP_FOLDERS_SUFFIX, path);
     (void)snprintf(to, sizeof to, "%s" GROUP_FOLDERS_SUFFIX, assembly->path);

@@ -17,6 +17,7 @@ enum { ASSEMBLY_SCRATCH = SDB_SHARD_MAX_GROUPS + 1, ASSEMBLY_MAX_PATH = 3800 };
 
 struct assembly {
     const char *path;
+    sdb_cluster_options options; /* for its keys and progress; set it after sdb__assembly_begin */
     struct io *io;
     bool has_folder;
     char folder[ASSEMBLY_MAX_PATH + 16];

@@ -15,6 +15,7 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/unlock.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/backup/backup_extension.h"
 #include "services/cluster/shard/host_state.h"
@@ -282,7 +283,7 @@ sdb_status sdb__collector_begin(struct backup_collector *c, enum backup_kind kin
     assert(kind == BACKUP_FULL || kind == BACKUP_INCREMENT);
     c->answer.data.allocator = c->payload.allocator = sdb__db_allocator(c->db);
     while (!c->id) c->id = sdb__random_seed();
-    c->writer = (struct backup_writer){0};
+    c->writer = (struct backup_writer){.cipher = sdb__db_cipher(c->db)};
     c->phase = COLLECT_START;
     c->group = 0;
     c->copy_id = c->offset = c->restarts = c->idle_polls = 0;

@@ -8,11 +8,13 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 #define BACKUP_MAGIC "sdb-cluster\n"
 
-enum { BACKUP_VERSION = 1, MAGIC_BYTES = sizeof BACKUP_MAGIC - 1, ERROR_BYTES = 511 };
+enum { PLAIN_VERSION = 1, ENCRYPTED_VERSION = 2 };
+enum { MAGIC_BYTES = sizeof BACKUP_MAGIC - 1, ERROR_BYTES = 511 };
 enum { AT_GROUP = 2, AT_STORED = 4, AT_RAW = 8, AT_DIGEST = 12, RECORD_HEADER = 20 };
 
 sdb_status sdb__backup_malformed(void)
@@ -33,44 +35,94 @@ const char *sdb__backup_format_time(uint64_t time_ms, char out_text[BACKUP_TIME_
     return out_text;
 }
 
+/* The bytes that follow a header. */
+static size_t body_size(const uint8_t *header)
+{
+    return (size_t)get_u32(header + AT_STORED) + (header[0] == ENCRYPTED_VERSION ? SEAL_BYTES : 0);
+}
+
 /* Each digest covers the one before, so a missing or repeated record is noticed. */
 static uint64_t record_digest(const uint8_t *header, uint64_t previous)
 {
-    return sdb__digest(header + RECORD_HEADER, get_u32(header + AT_STORED),
+    return sdb__digest(header + RECORD_HEADER, body_size(header),
                        sdb__digest(header, AT_DIGEST, previous));
+}
+
+/* ---- Encryption ---- */
+
+/* The other records are only authenticated, so that downloading a backup needs no key. */
+static bool holds_user_data(const uint8_t *header)
+{
+    return header[1] >= RECORD_COPY && header[1] <= RECORD_VERSIONS;
+}
+
+/*
+ * Applies cipher_seal or cipher_unseal to a record. The label covers the previous seal, so a record
+ * is valid only at its own place in its own stream.
+ */
+static sdb_status transform_record(__typeof__(cipher_seal) *transform, struct cipher *cipher,
+                                   uint8_t *header, uint8_t last_seal[SEAL_BYTES])
+{
+    const size_t stored = get_u32(header + AT_STORED), plain = holds_user_data(header) ? 0 : stored;
+    uint8_t covered[SEAL_BYTES + AT_DIGEST + CIPHER_MAC_BYTES], mac[CIPHER_MAC_BYTES];
+    struct cipher_label label = {CIPHER_CLUSTER_BACKUP, {0}};
+    uint8_t *payload = header + RECORD_HEADER;
+
+    assert(header[0] == ENCRYPTED_VERSION);
+    memcpy(covered, last_seal, SEAL_BYTES);
+    memcpy(covered + SEAL_BYTES, header, AT_DIGEST);
+    cipher->sign(cipher, label.purpose, payload, plain, covered + SEAL_BYTES + AT_DIGEST);
+    cipher->sign(cipher, label.purpose, covered, sizeof covered, mac);
+    for (size_t i = 0; i < sizeof mac / 8; i++) label.fields[i] = get_u64(mac + 8 * i);
+    TRY(transform(cipher, &label, payload + plain, stored - plain));
+    if (!MUTANT(backup_seals_not_chained)) memcpy(last_seal, payload + stored, SEAL_BYTES);
+    return SDB_OK;
 }
 
 /* ---- Writing ---- */
 
-void sdb__backup_write(struct backup_writer *writer, struct text_writer *out,
-                       struct backup_record record)
+static sdb_status append_record(struct backup_writer *writer, struct text_writer *out,
+                                struct backup_record record)
 {
     const size_t raw = record.payload.size;
     uint8_t *header;
     int stored = 0;
 
     assert(raw <= BACKUP_MAX_RECORD && record.group <= SDB_SHARD_MAX_GROUPS);
-    if (!writer->has_begun) write_text(out, BACKUP_MAGIC);
-    writer->has_begun = true;
-    if (out->failed || sdb__buffer_reserve(out->allocator, &out->buffer,
-                                           out->buffer.size + RECORD_HEADER + raw) != SDB_OK) {
-        out->failed = true;
-        return;
-    }
+    if (out->failed) return SDB_NOMEM;
+    TRY(sdb__buffer_reserve(out->allocator, &out->buffer,
+                            out->buffer.size + RECORD_HEADER + raw + SEAL_BYTES));
     header = out->buffer.data + out->buffer.size;
-    if (raw > 1)
+    if (raw > 1 && record.type != RECORD_KEY)
         stored = LZ4_compress_default(record.payload.data, (char *)header + RECORD_HEADER, (int)raw,
                                       (int)raw - 1);
     if (!stored && raw) memcpy(header + RECORD_HEADER, record.payload.data, raw);
     if (!stored) stored = (int)raw;
-    header[0] = BACKUP_VERSION;
+    header[0] = writer->cipher ? ENCRYPTED_VERSION : PLAIN_VERSION;
     header[1] = (uint8_t)record.type;
     put_u16(header + AT_GROUP, (uint16_t)record.group);
     put_u32(header + AT_STORED, (uint32_t)stored);
     put_u32(header + AT_RAW, (uint32_t)raw);
+    if (writer->cipher)
+        TRY(transform_record(cipher_seal, writer->cipher, header, writer->last_seal));
     writer->digest = record_digest(header, writer->digest);
     put_u64(header + AT_DIGEST, writer->digest);
-    out->buffer.size += RECORD_HEADER + (size_t)stored;
+    out->buffer.size += RECORD_HEADER + body_size(header);
+    return SDB_OK;
+}
+
+void sdb__backup_write(struct backup_writer *writer, struct text_writer *out,
+                       struct backup_record record)
+{
+    if (!writer->has_begun) write_text(out, BACKUP_MAGIC);
+    if (!writer->has_begun && writer->cipher) {
+        const struct backup_record key = {RECORD_KEY, 0,
+                                          {writer->cipher->header, KEY_HEADER_BYTES}};
+
+        out->failed = append_record(writer, out, key) != SDB_OK;
+    }
+    writer->has_begun = true;
+    out->failed = append_record(writer, out, record) != SDB_OK;
 }
 
 static void write_payload(struct backup_writer *writer, struct text_writer *out,
@@ -127,7 +179,7 @@ static sdb_status read_cut(sdb_slice payload, struct backup_cut *out_cut)
 static sdb_status read_error(sdb_slice payload)
 {
     struct field_reader in = {.rest = payload};
-    const int code = (int)sdb__shard_read_number(&in, (uint64_t)-SDB_IN_DOUBT);
+    const int code = (int)sdb__shard_read_number(&in, (uint64_t)-SDB_WRONG_KEY);
 
     if (!code || in.rest.size > ERROR_BYTES) return sdb__backup_malformed();
     return FAIL((sdb_status)-code, "%.*s", (int)in.rest.size, (const char *)in.rest.data);
@@ -155,8 +207,41 @@ static sdb_status damaged_at(const struct backup_reader *reader)
                 reader->offset);
 }
 
+/* The first record decides whether the stream is encrypted. */
+static sdb_status open_stream_key(struct backup_reader *reader, const uint8_t *header)
+{
+    reader->is_encrypted = header[1] == RECORD_KEY;
+    if (reader->is_encrypted ? reader->visit && !reader->key : reader->key != NULL)
+        return FAIL(SDB_WRONG_KEY, reader->key ? "the backup is not encrypted, but a key was given"
+                                               : "the backup is encrypted, and no key was given");
+    if (!reader->is_encrypted) return SDB_OK;
+    if (get_u32(header + AT_STORED) != KEY_HEADER_BYTES) return sdb__backup_malformed();
+    memcpy(reader->key_header, header + RECORD_HEADER, KEY_HEADER_BYTES);
+    return reader->key ? reader->key->open(reader->key, reader->key_header, &reader->cipher)
+                       : SDB_OK;
+}
+
+/* Verifies a whole record, and decrypts it in place if there is a key. */
+static sdb_status open_record(struct backup_reader *reader, uint8_t *header)
+{
+    const bool is_first = reader->offset == MAGIC_BYTES;
+    sdb_status status;
+
+    reader->digest = record_digest(header, reader->digest);
+    if (reader->digest != get_u64(header + AT_DIGEST)) return damaged_at(reader);
+    if (is_first) TRY(open_stream_key(reader, header));
+    if (header[0] != (reader->is_encrypted ? ENCRYPTED_VERSION : PLAIN_VERSION) ||
+        header[1] < RECORD_START || header[1] > (is_first ? RECORD_KEY : RECORD_ERROR))
+        return sdb__backup_malformed();
+    if (!reader->cipher) return SDB_OK;
+    status = transform_record(cipher_unseal, reader->cipher, header, reader->last_seal);
+    if (status != SDB_CORRUPT) return status;
+    return FAIL(status, "the record at byte %" PRIu64 " of the backup failed authentication",
+                reader->offset);
+}
+
 /* Sets *out_used to the size of the record, or to 0 if it is incomplete. */
-static sdb_status read_record(struct backup_reader *reader, const uint8_t *header, size_t size,
+static sdb_status read_record(struct backup_reader *reader, uint8_t *header, size_t size,
                               size_t *out_used)
 {
     const uint32_t stored = get_u32(header + AT_STORED), raw = get_u32(header + AT_RAW);
@@ -164,22 +249,23 @@ static sdb_status read_record(struct backup_reader *reader, const uint8_t *heade
                                    {header + RECORD_HEADER, raw}};
 
     *out_used = 0;
-    if (!reader->has_start && header[0] > BACKUP_VERSION)
+    if (!reader->has_start && header[0] > ENCRYPTED_VERSION)
         return FAIL(SDB_INVALID, "the backup has format %d, which needs a newer sdb", header[0]);
     if (raw > BACKUP_MAX_RECORD || stored > raw) return damaged_at(reader);
-    if (size - RECORD_HEADER < stored) return SDB_OK;
-    reader->digest = record_digest(header, reader->digest);
-    if (reader->digest != get_u64(header + AT_DIGEST)) return damaged_at(reader);
-    if (header[0] != BACKUP_VERSION || header[1] < RECORD_START || header[1] > RECORD_ERROR)
-        return sdb__backup_malformed();
-    if (stored < raw) {
+    if (size - RECORD_HEADER < body_size(header)) return SDB_OK;
+    TRY(open_record(reader, header));
+    *out_used = RECORD_HEADER + body_size(header);
+    if (record.type == RECORD_KEY) return SDB_OK;
+    if (reader->is_encrypted && !reader->cipher && holds_user_data(header)) {
+        assert(!reader->visit);
+        record.payload.size = 0;
+    } else if (stored < raw) {
         TRY(sdb__buffer_reserve(reader->allocator, &reader->payload, raw));
         if (LZ4_decompress_safe(record.payload.data, (char *)reader->payload.data, (int)stored,
                                 (int)raw) != (int)raw)
             return damaged_at(reader);
         record.payload.data = reader->payload.data;
     }
-    *out_used = RECORD_HEADER + (size_t)stored;
     return take_record(reader, &record);
 }
 
@@ -213,6 +299,8 @@ sdb_status sdb__backup_reader_finish(const struct backup_reader *reader)
 
 void sdb__backup_reader_done(struct backup_reader *reader)
 {
+    if (reader->cipher) reader->cipher->close(reader->cipher);
+    reader->cipher = NULL;
     sdb__buffer_done(reader->allocator, &reader->input);
     sdb__buffer_done(reader->allocator, &reader->payload);
 }

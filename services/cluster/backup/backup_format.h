@@ -6,6 +6,7 @@
 #ifndef SDB_SERVICES_CLUSTER_BACKUP_BACKUP_FORMAT_H
 #define SDB_SERVICES_CLUSTER_BACKUP_BACKUP_FORMAT_H
 
+#include "engine/io/cipher.h"
 #include "services/cluster/shard/shard_wire.h"
 
 enum { BACKUP_MAX_RECORD = 72 * 1024 * 1024, BACKUP_TIME_TEXT = 64 };
@@ -18,7 +19,8 @@ enum backup_record_type {
     RECORD_EXTERNAL,  /* a key, and data that the main database refers to */
     RECORD_VERSIONS,  /* keys of a leaderless keyspace */
     RECORD_END,       /* a cut: where it ends */
-    RECORD_ERROR      /* a status and a message: the server could not finish the stream */
+    RECORD_ERROR,     /* a status and a message: the server could not finish the stream */
+    RECORD_KEY        /* a key header; it precedes the start of an encrypted stream */
 };
 enum backup_kind { BACKUP_FULL, BACKUP_INCREMENT, BACKUP_LEADERLESS };
 
@@ -39,8 +41,10 @@ struct backup_record {
     sdb_slice payload;
 };
 
-/* Zero it for each stream. */
+/* For each stream, set the first field and zero the rest. */
 struct backup_writer {
+    struct cipher *cipher; /* borrowed; NULL: the stream is plain */
+    uint8_t last_seal[SEAL_BYTES];
     uint64_t digest;
     bool has_begun;
 };
@@ -54,21 +58,25 @@ void sdb__backup_write_cut(struct backup_writer *writer, struct text_writer *out
 void sdb__backup_write_error(struct backup_writer *writer, struct text_writer *out,
                              sdb_status status);
 
-/* Set the first three fields, zero the rest, and end with sdb__backup_reader_done. */
+/* Set the first four fields, zero the rest, and end with sdb__backup_reader_done. */
 struct backup_reader {
     const sdb_allocator *allocator;
     /* Optional. Gets each record once its checksum and its place in the stream are verified. */
     sdb_status (*visit)(void *context, const struct backup_reader *reader,
                         const struct backup_record *record);
     void *context;
+    /* With a key, a plain stream is refused. An encrypted one needs it only if it is visited. */
+    const sdb_encryption_key *key;
 
     struct backup_cut start, end; /* valid from their records on */
     uint64_t offset, digest;
-    bool has_start, has_end;
+    bool has_start, has_end, is_encrypted;
+    uint8_t key_header[KEY_HEADER_BYTES], last_seal[SEAL_BYTES];
+    struct cipher *cipher;
     struct buffer input, payload;
 };
 
-/* Takes the next bytes. Fails with SDB_CORRUPT, SDB_INVALID, or the error that the stream holds. */
+/* Takes the next bytes. Errors: SDB_CORRUPT, SDB_INVALID, SDB_WRONG_KEY, or one in the stream. */
 sdb_status sdb__backup_read(struct backup_reader *reader, sdb_slice bytes);
 /* Fails with SDB_CORRUPT unless the stream is complete. */
 sdb_status sdb__backup_reader_finish(const struct backup_reader *reader);

@@ -174,7 +174,9 @@ static sdb_status recover(struct recovery *recovery, const char *const *survivor
     sdb_status status;
 
     options.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
+    options.encryption_key = recovery->options.encryption_key;
     TRY(sdb__assembly_begin(&recovery->files, path));
+    recovery->files.options = recovery->options;
     for (; recovery->count < count; recovery->count++)
         TRY(sdb_open(survivors[recovery->count], &options, &recovery->survivors[recovery->count]));
     TRY(recover_main(recovery));

@@ -4,7 +4,6 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "index/kv/core/unlock.h"
 #include "services/cluster/backup/backup_archive.h"
 #include "services/cluster/backup/backup_collect.h"
 #include "services/cluster/shard/shard_service.h"
@@ -44,7 +43,6 @@ static sdb_status step_cluster_backup(struct api_job *job)
     sdb_status status;
 
     if (!job->is_streaming) {
-        TRY(sdb__db_require_plain(job->server->db, "a cluster backup"));
         *collector = (struct backup_collector){job->server->db, ask_for_job, pause_job,
                                                .context = job};
         job->timeout_ms = UINT64_MAX / NET_MS; /* the size of the data bounds the work */
@@ -210,7 +208,6 @@ static sdb_status start_archive(void *state)
     struct backup_service *service = state;
 
     if (!*sdb__setting_text(service->server, "archive.url")) return SDB_OK;
-    TRY(sdb__db_require_plain(service->server->db, "the archive of a cluster"));
     return sdb__cluster_archive_start(service->server, &service->link, &service->archive);
 }
 

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/extras/rekey.h"
 #include "services/cluster/shard/group_store.h"
 
 enum { LOG_LIMIT_BYTES = 64 * 1024 * 1024, STOPPED_CACHE_BYTES = 8 * 1024 * 1024 };
@@ -62,8 +63,7 @@ sdb_status sdb__group_create_folder(struct group_files files)
     return create_folder(sdb__db_io(files.main), sdb__group_path(files, "", path));
 }
 
-sdb_status sdb__group_open_database(struct group_files files, uint64_t cache_bytes,
-                                    sdb_db **out_db)
+static sdb_status open_group_file(struct group_files files, uint64_t cache_bytes, sdb_db **out_db)
 {
     const sdb_options *model = sdb__db_options(files.main);
     struct io *io = sdb__db_io(files.main);
@@ -82,6 +82,22 @@ sdb_status sdb__group_open_database(struct group_files files, uint64_t cache_byt
     (void)sdb__group_path(files, GROUP_DATABASE, path);
     return sdb__io_is_native(io) ? sdb_open(path, &options, out_db)
                                  : sdb__db_open(io, path, &options, out_db);
+}
+
+sdb_status sdb__group_open_database(struct group_files files, uint64_t cache_bytes,
+                                    sdb_db **out_db)
+{
+    char path[NODE_PATH_MAX];
+    sdb_db *db = NULL;
+
+    TRY(open_group_file(files, cache_bytes, &db));
+    if (sdb__rekey_is_pending(files.main, db)) {
+        TRY(sdb_close(db));
+        TRY(sdb__rekey_shard(files.main, sdb__group_path(files, GROUP_DATABASE, path)));
+        TRY(open_group_file(files, cache_bytes, &db));
+    }
+    *out_db = db;
+    return SDB_OK;
 }
 
 sdb_status sdb__group_open_stopped(struct group_files files, sdb_db **out_db,

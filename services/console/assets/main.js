@@ -116,7 +116,8 @@ async function start() {
     byId("sign-in").hidden = true;
     byId("sign-out").hidden = !me.id;
     const rights = me.scope ? "scoped token" : me.id ? me.role : "no authentication";
-    byId("identity").textContent = `${rights} · sdb ${me.version}`;
+    byId("identity").textContent = `${rights} · sdb ${me.version}` +
+      (me.encrypted ? " · encrypted, but exports are plain text" : "");
     setScope(me.scope);
     setTabs(await availablePanels(me.role));
   } catch (error) {

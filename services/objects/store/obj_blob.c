@@ -3,14 +3,16 @@
 #include "services/objects/store/obj_blob.h"
 
 enum { AT_STORAGE = 1, AT_SIZE = 2, AT_REFERENCES = 10, AT_TIME = 18, AT_DRIVES = 26 };
-enum { BLOB_BYTES = AT_DRIVES + OBJ_SHARDS };
+enum { BLOB_BYTES = AT_DRIVES + OBJ_SHARDS, LATE_KEY_FORMAT = 2 };
 
 static sdb_status decode_blob(sdb_slice value, struct obj_blob *blob)
 {
     const uint8_t *at = value.data;
 
-    if (value.size != BLOB_BYTES || at[0] != OBJ_FORMAT || at[AT_STORAGE] > SDB_STORAGE_ERASURE)
+    if (value.size != BLOB_BYTES || (at[0] != OBJ_FORMAT && at[0] != LATE_KEY_FORMAT) ||
+        at[AT_STORAGE] > SDB_STORAGE_ERASURE)
         return obj_damaged();
+    blob->uses_late_key = at[0] == LATE_KEY_FORMAT;
     blob->storage = at[AT_STORAGE];
     blob->size = get_u64(at + AT_SIZE);
     blob->references = get_u64(at + AT_REFERENCES);
@@ -66,7 +68,8 @@ sdb_status sdb__obj_next_blob(sdb_db *db, enum obj_table table, struct obj_blob 
 sdb_status sdb__obj_save_blob(struct obj_store *store, enum obj_table table,
                               const struct obj_blob *blob)
 {
-    uint8_t value[BLOB_BYTES] = {OBJ_FORMAT, (uint8_t)blob->storage};
+    uint8_t value[BLOB_BYTES] = {blob->uses_late_key ? LATE_KEY_FORMAT : OBJ_FORMAT,
+                                 (uint8_t)blob->storage};
     struct obj_key key;
 
     put_u64(value + AT_SIZE, blob->size);

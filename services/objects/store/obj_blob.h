@@ -19,6 +19,7 @@ struct obj_blob {
     uint64_t size, references;
     uint64_t time_ms;           /* when it was staged or released */
     uint8_t drives[OBJ_SHARDS]; /* of each shard: a position in the drive table */
+    bool uses_late_key;         /* see obj_drive_key.c */
 };
 
 /* As stored in a manifest. */

@@ -90,6 +90,7 @@ static sdb_status delete_shards(sdb_db *db, const struct obj_blob *blob)
     TRY(sdb_sync(db)); /* a power failure must not bring the object back */
     TRY(sdb__obj_drives_open(db, &shards.drives));
     sdb__obj_shards_apply(&shards, obj_all_shards(blob), DRIVE_REMOVE);
+    sdb__obj_shards_remove_plain(&shards);
     for (size_t i = 0; i < OBJ_SHARDS; i++)
         if (shards.failed >> i & 1 && blob->drives[i] < shards.drives->count &&
             shards.drives->is_active[blob->drives[i]])

@@ -5,6 +5,9 @@
  * It is a record of the database, and not the file's data key. So it reaches every member of a
  * cluster and every backup, and shards need not be rewritten when the data key changes. The record
  * is a key header whose raw key is all zeros: the database's own encryption protects it.
+ *
+ * A key is *late* if the drives were in use before the database was encrypted. Each blob then says
+ * whether it is encrypted, and a scrub converts those that are not.
  */
 #include <assert.h>
 #include <sdb/encryption.h>
@@ -26,18 +29,25 @@ static sdb_status open_drive_key(const uint8_t *header, struct cipher **out_ciph
     return status == SDB_WRONG_KEY ? obj_damaged() : status;
 }
 
-sdb_status sdb__obj_create_drive_key(struct obj_store *store)
+static sdb_status create_key(struct obj_store *store, bool is_late)
 {
+    uint8_t value[KEY_HEADER_BYTES + 1] = {[KEY_HEADER_BYTES] = 1};
     struct cipher *cipher;
     struct obj_key key;
     sdb_status status;
 
-    if (!sdb__db_cipher(store->db)) return SDB_OK;
     TRY(open_drive_key(NULL, &cipher));
+    memcpy(value, cipher->header, KEY_HEADER_BYTES);
     status = obj_put(store, obj_table_key(&key, OBJ_DRIVE_KEY),
-                     (sdb_slice){cipher->header, KEY_HEADER_BYTES});
+                     (sdb_slice){value, is_late ? sizeof value : KEY_HEADER_BYTES});
+    explicit_bzero(value, sizeof value);
     cipher->close(cipher);
     return status;
+}
+
+sdb_status sdb__obj_create_drive_key(struct obj_store *store)
+{
+    return sdb__db_cipher(store->db) ? create_key(store, false) : SDB_OK;
 }
 
 sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *drives)
@@ -49,16 +59,33 @@ sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *d
     if (drives->cipher) return SDB_OK;
     status =
         sdb__model_get(store->txn, store->keyspace, obj_table_key(&key, OBJ_DRIVE_KEY), &header);
+    drives->is_key_late = header.size == KEY_HEADER_BYTES + 1 && header.data[KEY_HEADER_BYTES] == 1;
     if (status == SDB_OK)
-        status = header.size == KEY_HEADER_BYTES ? open_drive_key(header.data, &drives->cipher)
-                                                 : obj_damaged();
+        status = header.size == KEY_HEADER_BYTES || drives->is_key_late
+                     ? open_drive_key(header.data, &drives->cipher) : obj_damaged();
     if (header.data) explicit_bzero(header.data, header.size);
     sdb__buffer_done(store->db->allocator, &header);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-sdb_status sdb__obj_check_drive_key(const struct obj_drives *drives)
+static sdb_status load_committed_key(struct obj_store *store, void *drives)
 {
-    if (drives->cipher) return SDB_OK;
-    return sdb__db_require_plain(drives->db, "a set of drives from before it was encrypted");
+    return sdb__obj_load_drive_key(store, drives);
+}
+
+/* Another writer may have been first. */
+static sdb_status add_late_key(struct obj_store *store, void *context)
+{
+    struct obj_drives *drives = context;
+
+    TRY(sdb__obj_load_drive_key(store, drives));
+    return drives->cipher ? SDB_OK : create_key(store, true);
+}
+
+sdb_status sdb__obj_require_drive_key(struct obj_drives *drives)
+{
+    if (drives->cipher || !drives->count || !sdb__db_cipher(drives->db)) return SDB_OK;
+    TRY(sdb__obj_with(drives->db, NULL, NULL, OBJ_WRITE, add_late_key, drives));
+    TRY(sdb__obj_with(drives->db, NULL, NULL, 0, load_committed_key, drives));
+    return drives->cipher ? SDB_OK : obj_damaged();
 }

@@ -204,7 +204,6 @@ sdb_status sdb__obj_place(const struct obj_drives *drives, struct obj_blob *blob
         nodes[count++] = (sdb_ring_node){drives->names[i], 1};
     }
     TRY(sdb__obj_check_drives(blob->storage, count));
-    TRY(sdb__obj_check_drive_key(drives));
     TRY(sdb_ring_new(drives->db->allocator, SDB_RING_RENDEZVOUS, nodes, count, &ring));
     count = sdb_ring_order(ring, (sdb_slice){blob->id.bytes, OBJ_ID_BYTES}, order,
                            obj_shard_count(blob->storage));

@@ -175,7 +175,9 @@ static sdb_status read_from_drives(sdb_object_reader *reader)
         /* A scrub may have moved the shards since the reader was opened. */
         if (status == SDB_CORRUPT)
             ASIDE(sdb__obj_reload_blob(reader->keyspace, OBJ_BLOBS, &latest));
-        if (memcmp(latest.drives, shards->blob.drives, OBJ_SHARDS) == 0) return status;
+        if (memcmp(latest.drives, shards->blob.drives, OBJ_SHARDS) == 0 &&
+            latest.uses_late_key == shards->blob.uses_late_key)
+            return status;
         sdb__obj_shards_close(shards);
         sdb__obj_drives_close(shards->drives);
         *shards = (struct obj_shards){.blob = latest};

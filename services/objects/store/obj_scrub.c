@@ -4,7 +4,11 @@
  *
  * A shard is repaired in place. Its intact pieces are rewritten with the same bytes, so concurrent
  * readers and crashes do no harm. A moved shard is removed after its new place is durable.
+ *
+ * Plain shards of an encrypted database are encrypted like a move of all of them, to other names.
  */
+#include <sdb/encryption.h>
+
 #include "services/objects/store/obj_shards.h"
 
 enum {
@@ -61,7 +65,10 @@ static sdb_status record_moves(struct obj_store *store, void *context)
     struct obj_blob blob = scrub->source.blob;
 
     TRY(load_current(store, &blob));
-    if (memcmp(blob.drives, scrub->source.blob.drives, OBJ_SHARDS) != 0) return SDB_END;
+    if (memcmp(blob.drives, scrub->source.blob.drives, OBJ_SHARDS) != 0 ||
+        blob.uses_late_key != scrub->source.blob.uses_late_key)
+        return SDB_END;
+    blob.uses_late_key = scrub->target.blob.uses_late_key;
     for (size_t i = 0; i < OBJ_SHARDS; i++)
         if (!(scrub->target.failed >> i & 1)) blob.drives[i] = scrub->target.blob.drives[i];
     sdb_txn_set_durability(store->txn, SDB_DURABILITY_FULL);
@@ -93,6 +100,16 @@ static void remove_shards(struct obj_shards *shards, unsigned mask)
     sdb__obj_shards_apply(shards, mask, DRIVE_REMOVE);
 }
 
+/* The encrypted shards must survive one more loss, and be no fewer than the intact ones. */
+static bool may_replace_plain_shards(const struct scrub *scrub, unsigned bad)
+{
+    const unsigned failed = obj_mask_size(scrub->target.failed);
+    const bool is_erasure = scrub->target.blob.storage == SDB_STORAGE_ERASURE;
+
+    return failed <= obj_mask_size(bad) &&
+           failed < (is_erasure ? OBJ_PARITY_SHARDS : OBJ_COPIES - 1);
+}
+
 static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
 {
     const sdb_status rebuilt = rebuild(scrub, bad | moved);
@@ -101,6 +118,11 @@ static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
     sdb_status status;
 
     if (rebuilt != SDB_CORRUPT) TRY(rebuilt);
+    if (rebuilt == SDB_OK && current.uses_late_key != scrub->target.blob.uses_late_key &&
+        !may_replace_plain_shards(scrub, bad)) {
+        scrub->task->degraded_blobs++;
+        return SDB_OK;
+    }
     status = rebuilt == SDB_OK && moved & written
                  ? sdb__obj_with(scrub->db, NULL, NULL, OBJ_WRITE, record_moves, scrub)
                  : sdb__obj_with(scrub->db, NULL, NULL, 0, load_current, &current);
@@ -120,8 +142,16 @@ static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
 static sdb_status check_blob(struct scrub *scrub)
 {
     struct obj_shards *source = &scrub->source;
-    const unsigned moved = scrub->may_move ? plan_moves(source->drives, &scrub->target.blob) : 0;
+    unsigned moved = scrub->may_move ? plan_moves(source->drives, &scrub->target.blob) : 0;
 
+    if (scrub->may_move && sdb_is_encrypted(scrub->db)) {
+        TRY(sdb__obj_require_drive_key(source->drives));
+        if (source->blob.uses_late_key) TRY(sdb_sync(scrub->db)); /* its record must be durable */
+        sdb__obj_shards_remove_plain(source);
+        scrub->target.blob.uses_late_key = source->drives->is_key_late;
+        if (scrub->target.blob.uses_late_key != source->blob.uses_late_key)
+            moved = obj_all_shards(&source->blob);
+    }
     for (uint64_t block = 0; block * OBJ_BLOCK_BYTES < source->blob.size; block++) {
         TRY(sdb__obj_poll(scrub->task));
         sdb__obj_shards_verify(source, block, scrub->buffer);

@@ -2,6 +2,7 @@
 /* obj_shards.c: splits blocks into checksummed pieces, and puts them together again. */
 #include "services/objects/store/obj_shards.h"
 
+#include <sdb/encryption.h>
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
@@ -27,13 +28,13 @@ static void mark_failed(struct obj_shards *shards, unsigned shard, const char *e
 
 static bool call_drive(struct obj_shards *shards, unsigned shard, struct drive_request request)
 {
-    enum { DIGITS = 2 * OBJ_ID_BYTES };
+    enum { DIGITS = 2 * OBJ_ID_BYTES, LATE_KEY_OFFSET = 500 };
     char name[DIGITS + 16];
 
     hex_encode(shards->blob.id.bytes, sizeof shards->blob.id.bytes, name);
     /* If two drives are names of one folder, a move between them must not remove its own result. */
     (void)snprintf(name + DIGITS, sizeof name - DIGITS, ".%u%03u", shard,
-                   shards->blob.drives[shard]);
+                   shards->blob.drives[shard] + (shards->blob.uses_late_key ? LATE_KEY_OFFSET : 0));
     request.shard = name;
     request.run_id = &shards->run_ids[shard];
     if (sdb__obj_drive_call(shards->drives, shards->blob.drives[shard], &shards->files[shard],
@@ -84,9 +85,12 @@ static bool transfer(struct obj_shards *shards, enum drive_operation operation, 
     uint8_t saved[OBJ_CHECKSUM_BYTES];
     bool is_done;
 
-    if (shards->drives->cipher) return transfer_sealed(shards, operation, shard, block, piece);
-    if (operation == DRIVE_WRITE && sdb__obj_check_drive_key(shards->drives) != SDB_OK) {
-        mark_failed(shards, shard, sdb_errmsg());
+    if (shards->drives->cipher && blob->uses_late_key == shards->drives->is_key_late)
+        return transfer_sealed(shards, operation, shard, block, piece);
+    if (blob->uses_late_key || (operation == DRIVE_WRITE && sdb_is_encrypted(shards->drives->db))) {
+        mark_failed(shards, shard, blob->uses_late_key
+                                       ? "the key of the drives is missing"
+                                       : "an encrypted database writes no plain shard");
         return false;
     }
     memcpy(saved, piece + size, sizeof saved);
@@ -122,6 +126,15 @@ void sdb__obj_shards_apply(struct obj_shards *shards, unsigned mask, enum drive_
     /* This precedes the object's commit in the log. If it fails, a server repeats it later. */
     if (operation == DRIVE_SYNC && shards->failed && !shards->is_maintenance)
         ASIDE(sdb__obj_request_repair(shards->drives->db));
+}
+
+void sdb__obj_shards_remove_plain(const struct obj_shards *shards)
+{
+    struct obj_shards plain = {shards->drives, shards->blob, .is_maintenance = true};
+
+    if (!plain.blob.uses_late_key) return;
+    plain.blob.uses_late_key = false;
+    sdb__obj_shards_apply(&plain, obj_all_shards(&plain.blob), DRIVE_REMOVE);
 }
 
 sdb_status sdb__obj_shards_read(struct obj_shards *shards, uint64_t block, uint8_t *buffer)

@@ -20,6 +20,7 @@ struct obj_drives {
     struct io_queue *queue;
     struct buffer stored;
     struct cipher *cipher; /* of the drive key; NULL: pieces are plain */
+    bool is_key_late;      /* then it applies only to blobs with `uses_late_key` */
     struct buffer sealed;  /* a piece as it is stored */
     size_t count;
     const char *names[SDB_OBJECT_DRIVES_MAX];
@@ -63,8 +64,8 @@ sdb_status sdb__obj_drive_call(struct obj_drives *drives, unsigned drive, struct
 sdb_status sdb__obj_create_drive_key(struct obj_store *store);
 /* Sets drives->cipher if there is a drive key. */
 sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *drives);
-/* SDB_INVALID if the database is encrypted and its drives are not. */
-sdb_status sdb__obj_check_drive_key(const struct obj_drives *drives);
+/* Before shards are written: if only the database is encrypted, gives the drives a late key. */
+sdb_status sdb__obj_require_drive_key(struct obj_drives *drives);
 
 /* ---- obj_owner.c -------------------------------------------------------------------------- */
 
@@ -80,6 +81,8 @@ void sdb__obj_shards_write(struct obj_shards *shards, unsigned mask, uint64_t bl
                            uint8_t *buffer);
 void sdb__obj_shards_apply(struct obj_shards *shards, unsigned mask,
                            enum drive_operation operation);
+/* If the blob uses a late key, removes any plain shards that an interrupted scrub has left. */
+void sdb__obj_shards_remove_plain(const struct obj_shards *shards);
 /* Reads a block from as few shards as possible. SDB_CORRUPT if too few are intact. */
 sdb_status sdb__obj_shards_read(struct obj_shards *shards, uint64_t block, uint8_t *buffer);
 /* Checks a block in each shard that has not failed yet. */

@@ -87,6 +87,8 @@ static sdb_status begin_blob(sdb_object_writer *writer, uint64_t now_ms)
     if (blob->storage == SDB_STORAGE_DATABASE) return SDB_OK;
     TRY(sdb__buffer_reserve(writer->db->allocator, &writer->block, OBJ_STRIPE_BYTES));
     TRY(sdb__obj_drives_open(writer->db, &writer->shards.drives));
+    TRY(sdb__obj_require_drive_key(writer->shards.drives));
+    blob->uses_late_key = writer->shards.drives->is_key_late;
     return sdb__obj_place(writer->shards.drives, blob);
 }
 

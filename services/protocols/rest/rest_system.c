@@ -2,6 +2,7 @@
 /* rest_system.c: health, metrics, the OpenAPI description, running statements, and tokens. */
 #include <inttypes.h>
 #include <openssl/crypto.h>
+#include <sdb/encryption.h>
 
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
@@ -73,6 +74,7 @@ static void get_whoami(struct api_request *request)
         sdb__write_format(&out, "\"%016" PRIx64 "\"", request->credential.token_id);
     else
         write_text(&out, "null");
+    if (sdb_is_encrypted(request->server->db)) write_text(&out, ",\"encrypted\":true");
     write_scope_member(&out, scope.text);
     write_text(&out, "}");
     sdb__api_reply(request, 200, &out);
@@ -260,6 +262,7 @@ static const struct route routes[] = {
      .summary = "The role, id and scope of the request's token, and the server's version",
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"role\":{\"type\":\"string\"},"
                              "\"version\":{\"type\":\"string\"},\"scope\":{\"type\":\"string\"},"
+                             "\"encrypted\":{\"type\":\"boolean\"},"
                              "\"id\":{\"type\":[\"string\",\"null\"]}}}"},
      .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", "/v1/tokens", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &list_job,

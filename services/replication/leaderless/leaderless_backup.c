@@ -251,7 +251,7 @@ static sdb_status begin_export(struct api_job *job, struct leaderless_export *ex
 {
     char path[PATH_MAX];
 
-    TRY(sdb__db_require_plain(job->server->db, "a backup of leaderless keyspaces"));
+    export->writer.cipher = sdb__db_cipher(job->server->db);
     job->timeout_ms = UINT64_MAX / NET_MS; /* the size of the data bounds the work */
     export->answer.data.allocator = job->server->allocator;
     export->cut = (struct backup_cut){BACKUP_LEADERLESS, .time_ms = sdb__clock_unix_ms()};

@@ -220,6 +220,11 @@ static sdb_status copy_to_file(struct copy_job *job)
     sdb_status status = prepare_copied_query(job, &query);
 
     if (status == SDB_OK) status = write_copy(job, query);
+    if (status == SDB_OK && sdb__file_is_for_encrypted(job->stmt->sql)) {
+        sdb__file_route_notices(job->stmt->sql, &job->options);
+        job->options.notice(job->options.context, SDB_NOTICE_WARNING,
+                            "the database is encrypted, but this export is plain text");
+    }
     sdb_stmt_free(query);
     return status;
 }

@@ -8,7 +8,10 @@
  */
 #include "sql-lite-frontend/files/import/file_rows.h"
 
+#include <sdb/encryption.h>
+
 #include "engine/formats/tabular/file_list.h"
+#include "engine/formats/tabular/memory_copy.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -99,6 +102,11 @@ static bool is_builtin_reader(const struct method *method)
     return false;
 }
 
+bool sdb__file_is_for_encrypted(const sdb_sql *sql)
+{
+    return sdb_is_encrypted(sql->databases[DATABASE_MAIN].db);
+}
+
 static sdb_status take_options(struct file_table *table, sdb_import_options *options)
 {
     const struct instance *instance = table->instance;
@@ -111,6 +119,7 @@ static sdb_status take_options(struct file_table *table, sdb_import_options *opt
                                     .allocator = instance->allocator, .context = table,
                                     .notice = is_builtin ? NULL : forward_notice,
                                     .progress = check_preparation};
+    if (sdb__file_is_for_encrypted(instance->sql)) options->temp_folder = MEMORY_COPY_FOLDER;
     if (strcmp(instance->method->name, "read_json") == 0) options->format = SDB_IMPORT_JSON;
     if (strcmp(instance->method->name, "read_geojson") == 0) options->format = SDB_IMPORT_GEOJSON;
     for (unsigned i = 0; sdb__file_option(instance, i, &name, &value); i++)

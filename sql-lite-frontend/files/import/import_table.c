@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #include "engine/base/ascii.h"
+#include "engine/formats/tabular/memory_copy.h"
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/files/import/file_rows.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/strict.h"
@@ -467,6 +469,7 @@ sdb_status sdb__load_table(struct table_load *load, const sdb_import_options *op
 
     TRY(sdb__import_configure(options, load->path, &load->options));
     if (!options || !options->allocator) load->options.allocator = sql->allocator;
+    if (sdb__file_is_for_encrypted(sql)) load->options.temp_folder = MEMORY_COPY_FOLDER;
     load->arena.allocator = load->options.allocator;
     TRY(check_engine(load));
     TRY(sdb_sql_exec(sql, "SAVEPOINT " LOAD_SAVEPOINT, NULL, NULL));

@@ -93,9 +93,16 @@ static int open_through_vfs(sqlite3 *db, const struct place *place, const char *
         code = fail_in_vfs(db, SQLITE_CANTOPEN);
     else if (code == SQLITE_OK && !shim_vfs_is_plain_file(file, place->name))
         code = copy_through_vfs(db, place, name, file, out_image);
+    else if (code == SQLITE_OK && place->has_uri_key)
+        code = shim_fail(db, SQLITE_CANTOPEN, "a key in a URI needs the built-in VFS");
     if (file->pMethods) (void)file->pMethods->xClose(file);
     free(file);
     return code;
+}
+
+bool shim_vfs_opens(const struct place *place)
+{
+    return place->vfs && !place->memory && !shim_vfs_is_builtin(place->vfs);
 }
 
 int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image)
@@ -105,7 +112,7 @@ int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image)
     int code;
 
     *out_image = NULL;
-    if (!vfs || place->memory || shim_vfs_is_builtin(vfs)) return SQLITE_OK;
+    if (!shim_vfs_opens(place)) return SQLITE_OK;
     path = shim_new((size_t)vfs->path_size + 1);
     code = path ? vfs->full_path(vfs, place->name, vfs->path_size + 1, path) : SQLITE_NOMEM;
     if ((code & 0xff) == SQLITE_OK) { /* or SQLITE_OK_SYMLINK */

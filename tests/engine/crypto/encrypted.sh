@@ -30,6 +30,20 @@ like "$status $err" "1 *more than one line*" "a key file has one line"
 run "$sdb" p.sdb "PRAGMA key = 'secret'"
 like "$status $err" "1 *--key-file*" "the shell does not ignore PRAGMA key"
 
+refuses_uri()
+{
+    run "$sdb" "$@"
+    like "$(printf %s "$out$err" | grep -c secret) $(echo ./*u.sdb*) $err" \
+        '0 ./[*]u.sdb[*] *cannot have a key*' "refused without quoting the key: $*"
+}
+refuses_uri 'file:u.sdb?key=secret' "CREATE TABLE t(a)"
+refuses_uri kv put 'file:u.sdb?mode=rwc&hexkey=secret' users ann tea
+refuses_uri backup p.sdb 'file:u.sdb?key=secret'
+refuses_uri p.sdb '.open file:u.sdb?key=secret'
+refuses_uri p.sdb '.backup file:u.sdb?key=secret'
+refuses_uri p.sdb "ATTACH 'file:u.sdb?key=secret' AS u"
+ok "a value may look like such a URI" "$sdb" kv put p.sdb users ann 'file:u.sdb?key=secret'
+
 if /usr/bin/python3 -c 'import nacl, cryptography.hazmat.primitives.ciphers.aead as a; a.AESOCB3' \
     2>/dev/null; then
     /usr/bin/python3 -B "$top/tests/engine/crypto/decrypt_page.py" a.sdb phrase.key 2 >page
@@ -49,6 +63,10 @@ run "$sdb" export a.sdb users users.csv
 like "$status $err" "0 *this export is plain text*" "an export says that it is plain text"
 run "$sdb" a.sdb .dump
 like "$status $err" "0 *this export is plain text*" "so does .dump"
+run "$sdb" a.sdb "COPY (SELECT 1) TO 'one.csv'"
+like "$status $err" "0 *this export is plain text*" "and COPY TO"
+run "$sdb" a.sdb ".once once.txt" "SELECT 1"
+like "$status $err" "0 *this export is plain text*" "and output to a file"
 "$sdb" backup a.sdb backup.sdb >/dev/null
 "$sdb" a.sdb --archive archive "put users bob later-secret"
 run "$sdb" restore backup.sdb b.sdb --archive archive
@@ -67,7 +85,11 @@ check "no spilled sort, transaction or undo file has the marker" spills
 if grep -q "define WITH_SERVER 1" "$build/config.h"; then
     check "no kind of data is found in any file" every_kind_of_data
     check "backups, exports and imports of a server take a key file" transfers
-    check "no file of a cluster has the marker, and its backup is refused" cluster
+    check "a piped import leaves no plain copy in a file" piped_imports
+    check "drives from before the encryption take new shards, and convert the old" earlier_drives
+    script=tests/engine/crypto/encrypted_clusters.py
+    python_check "no file or backup of a cluster has the marker, and it restores" $script cluster
+    python_check "the same holds for leaderless keyspaces" $script leaderless
 fi
 
 export SDB_TEST_ENCRYPTED=1 CRASH_POINTS

@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The checks of encrypted.sh: encrypted_checks.py SDB CHECK
-
-Each search for plain text has a control: the same work without a key, where it must be found.
-"""
+"""The checks of encrypted.sh: encrypted_checks.py SDB CHECK"""
 import contextlib
+import glob
 import os
 import pathlib
 import pty
@@ -11,53 +9,9 @@ import re
 import subprocess
 import sys
 
-from cluster_harness import FAST_TIMERS, Cluster, wait_for
+from marker_search import (MARKER, ROWS, SDB, errors_of, every_kind, expect_marked, marked,
+                           new_folder, sdb, stored_files)
 from sdb_server import serve
-
-sys.path.append(os.path.join(os.path.dirname(__file__), "../../sql/kinds"))
-import every_kind  # noqa: E402
-
-SDB = sys.argv[1]
-MARKER = "a-secret-marker"
-ROWS = f"SELECT value, printf('%d {MARKER} %.200c', random(), 'x') FROM generate_series(1, 8000)"
-
-
-def sdb(*arguments, **options):
-    return every_kind.run(SDB, *arguments, **options)[0]
-
-
-@contextlib.contextmanager
-def new_folder(is_encrypted):
-    name = "encrypted" if is_encrypted else "plain"
-    pathlib.Path("key").write_text("x'" + "5a" * 32 + "'\n")
-    os.environ["SDB_KEY_FILE"] = os.path.abspath("key") if is_encrypted else ""
-    os.mkdir(name)
-    os.chdir(name)
-    os.environ["TMPDIR"] = os.getcwd()
-    yield
-    os.chdir("..")
-
-
-def stored_files():
-    """Maps each file in the current folder to its contents."""
-    found = {}
-    for path in pathlib.Path().rglob("*"):
-        with contextlib.suppress(FileNotFoundError):
-            if path.is_file():
-                found[str(path)] = path.read_bytes()
-    return found
-
-
-def marked(files):
-    return sorted(name for name, data in files.items() if MARKER.encode() in data)
-
-
-def expect_marked(files, is_encrypted, *patterns):
-    names = marked(files)
-    for pattern in patterns:
-        assert any(re.search(pattern, name) for name in (files if is_encrypted else names)), (
-            pattern, names)
-    assert not (is_encrypted and names), names
 
 
 def prompts():
@@ -69,7 +23,7 @@ def prompts():
         with contextlib.suppress(OSError):
             while data := os.read(terminal, 4096):
                 shown += data
-                if lines and re.search(rb"(phrase|it): $", shown):
+                if lines and re.search(rb"((phrase|it):|>) $", shown):
                     os.write(terminal, lines.pop(0) + b"\n")
         return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), shown
 
@@ -80,6 +34,12 @@ def prompts():
     assert status == 0 and b"hidden" not in shown, shown
     status, shown = type_into(["kv", "get", "a.sdb", "users", "ann"], b"hidden")
     assert status == 0 and b"tea" in shown and b"hidden" not in shown, shown
+
+    os.environ.update(HOME=os.getcwd(), XDG_STATE_HOME="", TERM="dumb")
+    type_into(["plain.sdb"], b"PRAGMA key = 'hidden';", b"SELECT 'kept';", b".quit")
+    assert b"tea" in type_into(["a.sdb"], b"hidden", b"get users ann", b".quit")[1]
+    for history in pathlib.Path().glob(".sdb_history"):  # there is none without libedit
+        assert re.findall("kept|hidden|users", history.read_text()) == ["kept"]
 
 
 def recovery():
@@ -186,31 +146,58 @@ def transfers():
         assert not marked(stored_files())
         assert sdb("copy.sdb", *key, "SELECT v FROM t") == f"{MARKER}\n".encode()
         for name in ("t.csv", "t.parquet"):
-            sdb("export", url, name, "--table", "t", *key)
+            assert errors_of("export", url, name, "--table", "t", *key).count("plain text") == 1
             sdb("import", url, name, "--table", "t", *key)
         assert sdb(url, "SELECT count(*) FROM t") == b"4\n"
+        assert "plain text" in errors_of("export", url, "keyless.csv", "--table", "t")
 
 
-def cluster():
+def piped_imports() -> None:
+    """$TMPDIR does not exist, so an import fails if it copies the pipe to a file."""
+    text = f"id,v\n1,{MARKER}\n".encode()
+    sdb("source.sdb", f"put users ann {MARKER}")
+    dump = sdb("export", "source.sdb", "-", "--format", "dump")
     for is_encrypted in (False, True):
-        with new_folder(is_encrypted), Cluster(SDB, FAST_TIMERS, size=1) as nodes:
-            first = nodes.leader()
-            first.sql(f"CREATE TABLE t AS {ROWS}")
-            second = nodes.add()  # it receives a snapshot
-            first.sql(f"INSERT INTO t {ROWS}")
-            first.call("PUT", "/v1/shards/keyspaces/bank", {})
-            first.call("PUT", "/v1/kv/bank/ann", MARKER.encode())
-            second.stop()
-            assert second.start(), second.log()
-            wait_for(lambda: second.request("POST", "/v1/sql", {"sql": "SELECT 1"}).status == 200,
-                     "the restarted node")
-            assert second.sql("SELECT count(*) FROM t") == [[16000]]
-            assert second.call("GET", "/v1/kv/bank/ann") == MARKER.encode()
-            expect_marked(stored_files(), is_encrypted, r"node2\.sdb-raft/", r"node1\.sdb-wal/",
-                          "-shards/.*-raft/")
+        with new_folder(is_encrypted):
+            os.environ["TMPDIR"] += "/missing"
+            for source, *words in ((text, "-", "--table", "t"), (text, "--nodes", "N=-"),
+                                   (dump, "-", "--format", "dump")):
+                result = subprocess.run([SDB, "import", "a.sdb", *words], input=source,
+                                        capture_output=True)
+                assert result.returncode == 0 if is_encrypted else b"temporary" in result.stderr, (
+                    result)
             if is_encrypted:
-                reply = nodes.leader().request("GET", "/v1/cluster/backup")
-                assert reply.status == 400 and b"does not support encryption" in reply.body, reply
+                assert sdb("a.sdb", "SELECT v FROM t", "get users ann").count(MARKER.encode()) == 2
+
+
+def earlier_drives() -> None:
+    def put(name: str) -> None:
+        sdb("a.sdb", f"SELECT object_put('far', '{name}', printf('%.900000c{MARKER}', 'x'))")
+
+    def expect_shards(plain: int, total: int) -> None:
+        assert len(marked(stored_files())) == plain and len(glob.glob("drive?/*.*")) == total
+        for name in ("old", "new"):
+            assert sdb("objects", "get", "a.sdb", "far", name).endswith(MARKER.encode())
+
+    with new_folder(False):
+        sdb("a.sdb", "SELECT bucket_create('far', '{\"storage\": \"replicated\"}')")
+        sdb("objects", "drives", "a.sdb", "drive1", "drive2", "drive3")
+        put("old")
+        before = stored_files()
+        os.environ["SDB_KEY_FILE"] = "../key"
+        assert "sdb objects claim" in errors_of("encrypt", "a.sdb")
+        put("new")
+        expect_shards(3, 6)
+        lost, left = marked(before)[:2]
+        os.remove(lost)
+        sdb("objects", "claim", "a.sdb")
+        expect_shards(0, 6)
+        pathlib.Path(left).write_bytes(before[left])  # as after a crash before its removal
+        sdb("objects", "maintain", "a.sdb")
+        expect_shards(0, 6)
+        sdb("decrypt", "a.sdb")
+        os.environ["SDB_KEY_FILE"] = ""
+        expect_shards(0, 6)
 
 
 globals()[sys.argv[2]]()

@@ -2,6 +2,7 @@
 /* test_sqlcipher_api.c: PRAGMA key, sqlite3_key and their relatives in the drop-in library. */
 #include <stdbool.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/abi.h"
@@ -251,6 +252,79 @@ START_TEST(pragmas_that_give_no_key_still_run)
 }
 END_TEST
 
+START_TEST(a_key_in_a_uri_encrypts_and_is_not_kept_in_the_name)
+{
+    sqlite3 *db = open_and_run("file:a.db?mode=rwc&key=a%26b&colour=red", "CREATE TABLE t(a)");
+    const char *name = sqlite3_db_filename(db, "main");
+
+    ck_assert_ptr_null(sqlite3_uri_parameter(name, "key"));
+    ck_assert_str_eq(sqlite3_uri_parameter(name, "colour"), "red");
+    run_and_close("file:a.db?hexkey=612662", "INSERT INTO t VALUES (1)");
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    expect_locked("a.db", "", "no key was given");
+    run_and_close("a.db", "PRAGMA key = 'a&b'; PRAGMA rekey = " KEY_A);
+    expect_locked("file:a.db?key=x'" DIGITS "b'", "", "wrong encryption key");
+    run_and_close("file:a.db?text%4Bey=x'" DIGITS "a'&mode=ro", "SELECT * FROM t");
+}
+END_TEST
+
+static int open_through_default_vfs(sqlite3_vfs *vfs, const char *name, void *file,
+                                    int flags, int *out_flags)
+{
+    vfs = sqlite3_vfs_find(NULL);
+    return vfs->open(vfs, name, file, flags, out_flags);
+}
+
+START_TEST(a_key_in_a_uri_is_never_ignored_or_quoted)
+{
+    static const char *const names[] = {
+        "file:a.db?key=", "file:a.db?key", "file:a.db?hexkey=secret", "file:a.db?hexkey=616",
+        "file:a.db?key=secret&key=secret", "file://a.db?key=secret", "file:b.db?key=secret",
+        "file:a.db?key=secret&vfs=wrapper"};
+    sqlite3 *plain = open_and_run("b.db", "CREATE TABLE t(a)"), *db;
+    sqlite3_vfs wrapper = *sqlite3_vfs_find(NULL);
+    struct stat facts;
+
+    wrapper.name = "wrapper";
+    wrapper.open = open_through_default_vfs;
+    ck_assert_int_eq(sqlite3_vfs_register(&wrapper, 0), SQLITE_OK);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        ck_assert_msg(sqlite3_open(names[i], &db) != SQLITE_OK, "%s", names[i]);
+        ck_assert_ptr_null(strstr(sqlite3_errmsg(db), "secret"));
+        ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    }
+    ck_assert_int_eq(sqlite3_vfs_unregister(&wrapper), SQLITE_OK);
+    RUNS(plain, "ATTACH 'file:a.db?key=secret' AS a", SQLITE_ERROR);
+    ck_assert_ptr_null(strstr(sqlite3_errmsg(plain), "secret"));
+    RUNS(plain, "ATTACH 'a.db' AS a KEY 'secret'", SQLITE_ERROR);
+    RUNS(plain, "VACUUM INTO 'file:a.db?hexkey=61'", SQLITE_ERROR);
+    ck_assert(stat("a.db", &facts) != 0 || facts.st_size == 0);
+    ck_assert_int_eq(sqlite3_close(plain), SQLITE_OK);
+}
+END_TEST
+
+static void count_notice(void *count, int code, const char *message)
+{
+    *(int *)count += code == SQLITE_WARNING && strstr(message, "plain text");
+}
+
+START_TEST(a_backup_into_a_plain_database_logs_a_warning)
+{
+    enum { CONFIG_LOG = 16 };
+    int notices = 0;
+
+    ck_assert_int_eq(sqlite3_config(CONFIG_LOG, count_notice, &notices), SQLITE_OK);
+    sqlite3 *from = open_and_run("a.db", "PRAGMA key = " KEY_A "; CREATE TABLE t(a)");
+    sqlite3 *to = open_and_run("b.db", _i ? "" : "PRAGMA key = " KEY_B);
+    sqlite3_backup *backup = sqlite3_backup_init(to, "main", from, "main");
+
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    ck_assert(!sqlite3_backup_finish(backup) && !sqlite3_close(from) && !sqlite3_close(to));
+    ck_assert_int_eq(notices, _i);
+    ck_assert_int_eq(sqlite3_config(CONFIG_LOG, NULL, NULL), SQLITE_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlcipher_api");
@@ -268,6 +342,9 @@ int main(void)
     tcase_add_test(cases, a_database_in_memory_keeps_its_key_and_its_data);
     tcase_add_test(cases, cipher_integrity_check_reports_a_changed_page);
     tcase_add_test(cases, pragmas_that_give_no_key_still_run);
+    tcase_add_test(cases, a_key_in_a_uri_encrypts_and_is_not_kept_in_the_name);
+    tcase_add_test(cases, a_key_in_a_uri_is_never_ignored_or_quoted);
+    tcase_add_loop_test(cases, a_backup_into_a_plain_database_logs_a_warning, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/common/keys.h"
+
 /* The file has one token. White space and a byte order mark around it are ignored. */
 static int read_token(const struct tool *tool, const char *path, char text[REMOTE_TOKEN_BYTES],
                       const char **out_token)
@@ -66,11 +68,13 @@ int remote_connect_with(struct tool *tool, const struct args *args,
                         const sdb_client_options *options, sdb_client **out_client)
 {
     sdb_client *client = NULL;
+    sdb_slice reply;
     sdb_status status = sdb_client_open(args->operand[0].text, options, &client);
 
     if (status != SDB_OK) return tool_fail_status(tool, status);
     tool->path = args->operand[0].text;
-    status = sdb_client_call(client, "GET", "/v1/whoami", (sdb_slice){NULL, 0}, NULL);
+    status = sdb_client_call(client, "GET", "/v1/whoami", (sdb_slice){NULL, 0}, &reply);
+    if (status == SDB_OK && strstr(reply.data, "\"encrypted\":true")) keys_note_encrypted_server();
     if (status == SDB_OK) status = sdb_client_set_fence(client, args_text(args, OPTION_FENCE), 0);
     if (status == SDB_OK) {
         *out_client = client;

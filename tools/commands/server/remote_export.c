@@ -18,6 +18,7 @@
 #include "tools/commands/commands.h"
 #include "tools/commands/server/remote_transfer.h"
 #include "tools/common/files.h"
+#include "tools/common/keys.h"
 #include "tools/shell/reader.h"
 
 /* ---- backups ------------------------------------------------------------------------------ */
@@ -227,6 +228,7 @@ static int export_result(struct remote_transfer *transfer, const char *table, co
     done = status == SDB_OK
                ? export_table(transfer->tool, transfer->scratch, &args, NULL, transfer->file)
                : tool_fail_status(transfer->tool, status);
+    if (!done) keys_note_plain_export(transfer->tool);
     sdb_stmt_free(copy.stmt);
     bytebuf_done(&copy.query);
     bytebuf_done(&copy.describe);

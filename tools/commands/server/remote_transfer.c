@@ -6,6 +6,10 @@
 #include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "engine/base/status.h"
+#include "tools/common/keys.h"
 
 int remote_name_scratch(struct remote_transfer *transfer)
 {
@@ -23,14 +27,30 @@ int remote_name_scratch(struct remote_transfer *transfer)
     return transfer->scratch_path.failed ? tool_fail(transfer->tool, "out of memory") : STATUS_DONE;
 }
 
+static sdb_status create_random_key(sdb_encryption_key **out_key)
+{
+    uint8_t bytes[SDB_RAW_KEY_BYTES];
+    const sdb_status status = getentropy(bytes, sizeof bytes) == 0
+                                  ? sdb_encryption_key_from_bytes(bytes, sizeof bytes, out_key)
+                                  : FAIL(SDB_IO, "cannot get random bytes: %s", strerror(errno));
+
+    explicit_bzero(bytes, sizeof bytes);
+    return status;
+}
+
 int remote_open_scratch(struct remote_transfer *transfer)
 {
     sdb_options options = transfer->tool->options;
-    sdb_status status;
+    sdb_encryption_key *key = NULL;
+    sdb_status status = SDB_OK;
 
     if (remote_name_scratch(transfer)) return STATUS_FAILED;
     options.durability = SDB_DURABILITY_NONE;
-    status = sdb_open(transfer->scratch_path.data, &options, &transfer->scratch);
+    if (keys_is_encrypted(transfer->tool)) status = create_random_key(&key);
+    options.encryption_key = key;
+    if (status == SDB_OK)
+        status = sdb_open(transfer->scratch_path.data, &options, &transfer->scratch);
+    sdb_encryption_key_free(key);
     if (status == SDB_OK) status = sdb_sql_open(transfer->scratch, NULL, &transfer->sql);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(transfer->tool, status);
 }
@@ -98,7 +118,7 @@ int remote_transfer_run(struct tool *tool, const struct args *args)
     char token[REMOTE_TOKEN_BYTES];
     int done;
 
-    /* The key opens a downloaded backup, and encrypts the scratch database. */
+    /* The key opens a downloaded backup. */
     for (int id = 0; id < OPTION_TOTAL; id++)
         if ((ACCEPT_OPENING | ACCEPT(SNAPSHOT)) >> id & 1 && id != OPTION_KEY_FILE &&
             args_has(args, (enum option_id)id))

@@ -8,6 +8,7 @@
 #include "tools/commands/cluster/members/cluster_tool.h"
 #include "tools/commands/commands.h"
 #include "tools/common/escape.h"
+#include "tools/common/keys.h"
 #include "tools/common/progress.h"
 
 struct cluster_task {
@@ -17,12 +18,13 @@ struct cluster_task {
     sdb_cluster_result result;
 };
 
-static void begin_task(struct cluster_task *task, const char *what)
+static void begin_task(const struct tool *tool, struct cluster_task *task, const char *what)
 {
     task->s3 = SDB_S3_OPTIONS_INIT;
     task->s3.is_cancelled = tool_poll_interrupt;
     task->options = (sdb_cluster_options){sizeof task->options, &task->s3, progress_report,
-                                          .context = &task->progress};
+                                          .context = &task->progress,
+                                          .encryption_key = tool->options.encryption_key};
     task->result = (sdb_cluster_result){.size = sizeof task->result};
     progress_begin(&task->progress, what, PROGRESS_BYTES);
 }
@@ -69,7 +71,7 @@ int cmd_cluster_backup(struct tool *tool, const struct args *args)
     int done = cluster_connect(tool, args, &client);
 
     if (done) return done;
-    begin_task(&task, "backing up");
+    begin_task(tool, &task, "backing up");
     done = end_task(tool, args, &task,
                     sdb_cluster_backup(client, target, &task.options, &task.result),
                     "backed up to", target);
@@ -77,21 +79,36 @@ int cmd_cluster_backup(struct tool *tool, const struct args *args)
     return done;
 }
 
+/* Whether the source is encrypted shows only once it is read. True: try again. */
+static bool ask_for_missing_key(struct tool *tool, struct cluster_task *task, sdb_status status)
+{
+    if (status != SDB_WRONG_KEY || !keys_ask_if_missing(tool)) return false;
+    task->options.encryption_key = tool->options.encryption_key;
+    return true;
+}
+
 int cmd_cluster_restore(struct tool *tool, const struct args *args)
 {
     const char *path = args->operand[1].text, *until = args_text(args, OPTION_UNTIL);
+    const char *new_key_file = args_value(args, "new-key-file");
     struct cluster_task task;
+    sdb_encryption_key *new_key = NULL;
     uint64_t until_ms = 0;
+    sdb_status status;
     int done;
 
     if (until && !restore_read_time(until, &until_ms))
         return tool_misuse(tool, "--until must be a time such as 2026-01-31T12:34:56.789Z or "
                                  "2026-01-31T14:34:56+02:00, got '%s'", until);
-    begin_task(&task, "restoring");
+    if (new_key_file && keys_read_new(tool, new_key_file, "--new-key-file", &new_key))
+        return STATUS_FAILED;
+    begin_task(tool, &task, "restoring");
     task.options.until_ms = until_ms;
-    done = end_task(tool, args, &task,
-                    sdb_cluster_restore(args->operand[0].text, path, &task.options, &task.result),
-                    "restored", path);
+    task.options.new_encryption_key = new_key;
+    do status = sdb_cluster_restore(args->operand[0].text, path, &task.options, &task.result);
+    while (ask_for_missing_key(tool, &task, status));
+    done = end_task(tool, args, &task, status, "restored", path);
+    sdb_encryption_key_free(new_key);
     if (!done && task.result.time_ms < until_ms)
         tool_note("sdb: warning: the archive ends before %s; any later commits are missing", until);
     return done;
@@ -101,14 +118,15 @@ int cmd_cluster_recover(struct tool *tool, const struct args *args)
 {
     const char *path = args->operand[0].text, *survivors[ARGS_MAX];
     struct cluster_task task;
+    sdb_status status;
     int done;
 
     for (size_t i = 1; i < args->count; i++) survivors[i - 1] = args->operand[i].text;
-    begin_task(&task, "copying");
+    begin_task(tool, &task, "copying");
     task.options.accepts_loss = args_has(args, OPTION_FORCE);
-    done = end_task(tool, args, &task,
-                    sdb_cluster_recover(survivors, args->count - 1, path, &task.options,
-                                        &task.result), "recovered", path);
+    do status = sdb_cluster_recover(survivors, args->count - 1, path, &task.options, &task.result);
+    while (ask_for_missing_key(tool, &task, status));
+    done = end_task(tool, args, &task, status, "recovered", path);
     if (!done && task.result.lost_groups)
         tool_note("sdb: warning: %u of %u shard groups had no copy left, and are now empty",
                   task.result.lost_groups, task.result.groups);

@@ -11,6 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/formats/tabular/memory_copy.h"
+
 sdb_status graph_file_reject(struct graph_file *file, const char *format, ...)
 {
     const int used = snprintf(file->problem, sizeof file->problem, "%.100s: line %llu: ",
@@ -183,6 +185,17 @@ static int copy_pipe(struct graph_file *file)
                  : STATUS_DONE;
 }
 
+static int copy_pipe_to_memory(struct graph_file *file)
+{
+    char name[32];
+
+    if (!source_open_for_import(&file->in_memory, file->path, true, MEMORY_COPY_FOLDER))
+        return tool_fail(file->tool, "%s: %s", file->path, file->in_memory.problem);
+    (void)snprintf(name, sizeof name, "/proc/self/fd/%d", file->in_memory.fd);
+    file->copy = strdup(name);
+    return file->copy ? STATUS_DONE : tool_fail(file->tool, "out of memory");
+}
+
 /* An edge list has blanks between its fields, and either comments or integers as its keys. */
 static bool is_edge_list(const struct graph_file *file, const char *line)
 {
@@ -284,7 +297,8 @@ int graph_file_open(struct graph_file *file, const char *spec, sdb_import_option
     if (!done && (!strcmp(file->path, "-") ||
                   (stat(file->path, &about) == 0 && !S_ISREG(about.st_mode) &&
                    !S_ISDIR(about.st_mode))))
-        done = copy_pipe(file);
+        done = memory_copy_is_wanted(options.temp_folder) ? copy_pipe_to_memory(file)
+                                                          : copy_pipe(file);
     if (done) return done;
     options.name = file->path;
     status = open_input(file, &options);
@@ -295,7 +309,8 @@ void graph_file_close(struct graph_file *file)
 {
     sdb_reader_close(file->reader);
     sdb_input_close(file->lines);
-    if (file->copy) (void)unlink(file->copy);
+    if (file->in_memory.block) source_close(&file->in_memory);
+    else if (file->copy) (void)unlink(file->copy);
     for (unsigned i = 0; i < file->column_count; i++) free(file->columns[i].name);
     for (unsigned role = 0; role < ROLE_NAME; role++) free(file->spaces[role]);
     free(file->columns);

@@ -13,6 +13,7 @@
 #include <sdb/import.h>
 
 #include "tools/common/bytebuf.h"
+#include "tools/common/source.h"
 #include "tools/common/tool.h"
 
 enum { EDGE_LIST_FIELDS_MAX = 16 };
@@ -43,6 +44,7 @@ struct graph_file {
     sdb_reader *reader; /* or else: */
     sdb_input *lines;
     char *copy;         /* the temporary file that holds a pipe */
+    struct source in_memory; /* if it is open, `copy` is a name of its descriptor */
     sdb_reader_value fields[EDGE_LIST_FIELDS_MAX];
     sdb_reader_row row;
     sdb_graph_value *items; /* of the lists in the row */
