@@ -5,6 +5,7 @@ import glob
 import http.client
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -133,12 +134,15 @@ def leaderless() -> None:
 
 
 def s3_objects(prefix: str) -> dict[str, bytes]:
-    import boto3  # the other checks run without it
+    def get(target: str) -> bytes:
+        return subprocess.check_output([
+            "curl", "-qfsS", "--noproxy", "*", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user",
+            "{AWS_ACCESS_KEY_ID}:{AWS_SECRET_ACCESS_KEY}".format_map(os.environ),
+            f"{os.environ['AWS_ENDPOINT_URL']}/sdb-test/{target}"])
 
-    client = boto3.client("s3", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
-    pages = client.get_paginator("list_objects_v2").paginate(Bucket="sdb-test", Prefix=prefix)
-    return {item["Key"]: client.get_object(Bucket="sdb-test", Key=item["Key"])["Body"].read()
-            for page in pages for item in page["Contents"]}
+    listing = get(f"?prefix={prefix}").decode()
+    assert "<IsTruncated>false" in listing
+    return {key: get(key) for key in re.findall("<Key>(.*?)</Key>", listing)}
 
 
 def s3_archive() -> None:

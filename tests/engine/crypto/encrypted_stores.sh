@@ -28,8 +28,8 @@ start()
     [ "$status" -eq 0 ] && eval "$out"
 }
 
-if [ "${SDB_TEST_FULL:-}" != 1 ] || ! /usr/bin/python3 -c 'import boto3' 2>/dev/null; then
-    skip "needs SDB_TEST_FULL=1 and python3-boto3"
+if [ "${SDB_TEST_FULL:-}" != 1 ] || ! [ -x /usr/bin/python3 ]; then
+    skip "needs SDB_TEST_FULL=1 and python3"
     done_testing
 fi
 trap 'server stop s3; server stop ceph; tap_end' EXIT
