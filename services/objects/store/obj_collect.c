@@ -5,6 +5,8 @@
  * Marking moves a staged or released blob without references to OBJ_GARBAGE. Sweeping deletes its
  * data, and then that entry. A crash at any point leaves an entry for the next run.
  */
+#include <sdb/encryption.h>
+
 #include "engine/base/mutant.h"
 #include "services/objects/store/obj_shards.h"
 
@@ -13,6 +15,7 @@ enum { BLOCKS_PER_COMMIT = 8 };
 struct marking {
     enum obj_table table;
     uint64_t now_ms, delay_ms;
+    bool purges_plain; /* plain shards of an encrypted database get no delay */
     struct obj_blob blob;
 };
 
@@ -20,6 +23,7 @@ static sdb_status mark_blob(struct obj_store *store, void *context)
 {
     const struct marking *marking = context;
     struct obj_blob blob = marking->blob;
+    bool is_plain = false;
     struct obj_key key;
     sdb_status status;
 
@@ -29,7 +33,9 @@ static sdb_status mark_blob(struct obj_store *store, void *context)
         status = sdb__obj_get(store, obj_id_key(&key, OBJ_RELEASED, blob.id));
     if (status == SDB_OK) return obj_delete(store, obj_id_key(&key, marking->table, blob.id));
     if (status != SDB_NOTFOUND) return status;
-    if (marking->now_ms < blob.time_ms || marking->now_ms - blob.time_ms < marking->delay_ms)
+    if (marking->purges_plain) TRY(sdb__obj_has_plain_shards(store, &blob, &is_plain));
+    if (!is_plain &&
+        (marking->now_ms < blob.time_ms || marking->now_ms - blob.time_ms < marking->delay_ms))
         return SDB_END;
     if (!MUTANT(objects_collect_without_lock))
         TRY(sdb__model_lock_key(store->txn, store->keyspace, obj_id_key(&key, OBJ_BLOBS, blob.id)));
@@ -45,6 +51,7 @@ static sdb_status mark_table(sdb_db *db, const sdb_objects_task *task, enum obj_
                               .delay_ms = delay_ms};
     sdb_status status;
 
+    marking.purges_plain = sdb_is_encrypted(db) && sdb__obj_check_owner(db) == SDB_OK;
     while ((status = sdb__obj_next_blob(db, table, &marking.blob)) == SDB_OK) {
         TRY(sdb__obj_poll(task));
         if (sdb__obj_is_pinned(db, marking.blob.id)) continue;

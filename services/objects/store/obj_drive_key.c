@@ -50,6 +50,11 @@ sdb_status sdb__obj_create_drive_key(struct obj_store *store)
     return sdb__db_cipher(store->db) ? create_key(store, false) : SDB_OK;
 }
 
+static bool is_late_key(const struct buffer *record)
+{
+    return record->size == KEY_HEADER_BYTES + 1 && record->data[KEY_HEADER_BYTES] == 1;
+}
+
 sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *drives)
 {
     struct buffer header = {0};
@@ -59,7 +64,7 @@ sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *d
     if (drives->cipher) return SDB_OK;
     status =
         sdb__model_get(store->txn, store->keyspace, obj_table_key(&key, OBJ_DRIVE_KEY), &header);
-    drives->is_key_late = header.size == KEY_HEADER_BYTES + 1 && header.data[KEY_HEADER_BYTES] == 1;
+    drives->is_key_late = is_late_key(&header);
     if (status == SDB_OK)
         status = header.size == KEY_HEADER_BYTES || drives->is_key_late
                      ? open_drive_key(header.data, &drives->cipher) : obj_damaged();
@@ -88,4 +93,19 @@ sdb_status sdb__obj_require_drive_key(struct obj_drives *drives)
     TRY(sdb__obj_with(drives->db, NULL, NULL, OBJ_WRITE, add_late_key, drives));
     TRY(sdb__obj_with(drives->db, NULL, NULL, 0, load_committed_key, drives));
     return drives->cipher ? SDB_OK : obj_damaged();
+}
+
+sdb_status sdb__obj_has_plain_shards(struct obj_store *store, const struct obj_blob *blob,
+                                     bool *out_is_plain)
+{
+    struct obj_key key;
+    sdb_status status;
+
+    *out_is_plain = obj_shard_count(blob->storage) && !blob->uses_late_key;
+    if (!*out_is_plain) return SDB_OK;
+    status = sdb__obj_get(store, obj_table_key(&key, OBJ_DRIVE_KEY));
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    *out_is_plain = is_late_key(&store->value);
+    if (store->value.size) explicit_bzero(store->value.data, store->value.size);
+    return SDB_OK;
 }

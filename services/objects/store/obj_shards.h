@@ -66,6 +66,9 @@ sdb_status sdb__obj_create_drive_key(struct obj_store *store);
 sdb_status sdb__obj_load_drive_key(struct obj_store *store, struct obj_drives *drives);
 /* Before shards are written: if only the database is encrypted, gives the drives a late key. */
 sdb_status sdb__obj_require_drive_key(struct obj_drives *drives);
+/* Whether a blob has shards that are not encrypted. */
+sdb_status sdb__obj_has_plain_shards(struct obj_store *store, const struct obj_blob *blob,
+                                     bool *out_is_plain);
 
 /* ---- obj_owner.c -------------------------------------------------------------------------- */
 
