@@ -92,7 +92,7 @@ static void on_failure(struct raft_node *node, sdb_status status)
 {
     struct snapshot_receiver *receiver = &node->receiver;
 
-    if (status == SDB_IO || status == SDB_FULL) {
+    if (status == SDB_IO || status == SDB_FULL || status == SDB_WRONG_KEY) {
         sdb__node_end(node, NODE_FAILED, sdb__status_add(status, "cannot store a snapshot"));
         return;
     }

@@ -18,6 +18,7 @@
 #include "engine/base/thread.h"
 
 enum { RETRY_MS = 200 };
+enum { WRONG_KEY_RETRY_MS = 10 * 60 * 1000 }; /* each attempt downloads a whole snapshot */
 enum { REQUEST_TIMEOUT_MS = 30000, IDLE_TIMEOUT_MS = 5000, FENCE_TIMEOUT_MS = 5000 };
 
 static void report(const sdb_replica *r, bool is_warning, const char *format, ...)
@@ -394,7 +395,7 @@ void *sdb__replica_run(void *replica)
             status = follow_once(r, !is_wanted && state != SDB_REPLICA_CONNECTING);
         if (status == SDB_OK || status == SDB_END || status == SDB_CANCELLED) continue;
         set_state(r, state == SDB_REPLICA_FENCING ? state : SDB_REPLICA_CONNECTING, status);
-        pause_for(r, RETRY_MS);
+        pause_for(r, status == SDB_WRONG_KEY ? WRONG_KEY_RETRY_MS : RETRY_MS);
     }
     return NULL;
 }

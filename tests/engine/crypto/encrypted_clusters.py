@@ -74,6 +74,10 @@ def fill_cluster(is_encrypted: bool) -> None:
                       "-shards/.*-raft/")
         back_up(second, "all.backup")
         expect_marked(stored_files(), is_encrypted, "all.backup")
+        stranger = nodes.new_node("--join", first.address, "--key-file", write_key("33"))
+        stranger.start()
+        assert stranger.process.wait(timeout=120) == 1
+        assert re.search("wrong encryption key|would copy is not", stranger.log()), stranger.log()
 
 
 def cluster() -> None:
