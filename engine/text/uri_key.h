@@ -14,19 +14,24 @@ static inline bool uri_is_key_parameter(const char *name)
            !ascii_casecmp(name, "textkey");
 }
 
-/* Whether `name` is a file: URI with such a parameter. */
-static inline bool uri_has_key(const char *name)
+/* Returns the first such parameter of a file: URI, or NULL. */
+static inline const char *uri_find_key(const char *name)
 {
-    if (strncmp(name, "file:", strlen("file:")) != 0) return false;
+    if (strncmp(name, "file:", strlen("file:")) != 0) return NULL;
     for (name += strcspn(name, "?#"); *name && *name != '#'; name += strcspn(name, "&#")) {
         const size_t size = strcspn(++name, "=&#");
         char decoded[sizeof "textkey" + 1] = "";
 
         for (size_t at = 0, count = 0; at < size && count < sizeof decoded - 1; count++)
             decoded[count] = (char)percent_next(name, size, &at, false);
-        if (uri_is_key_parameter(decoded)) return true;
+        if (uri_is_key_parameter(decoded)) return name;
     }
-    return false;
+    return NULL;
+}
+
+static inline bool uri_has_key(const char *name)
+{
+    return uri_find_key(name) != NULL;
 }
 
 #endif

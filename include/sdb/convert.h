@@ -75,6 +75,11 @@ SDB_API SDB_MUST_USE sdb_status sdb_convert_into(const char *path, sdb_db *db,
 SDB_API SDB_MUST_USE sdb_status sdb_convert_open(const char *path,
                                                  const sdb_convert_options *options,
                                                  sdb_db **out_db);
+/* The same, but the copy is encrypted with `key` unless that is NULL (sdb/encryption.h). */
+SDB_API SDB_MUST_USE sdb_status sdb_convert_open_with_key(const char *path,
+                                                          const sdb_convert_options *options,
+                                                          const sdb_encryption_key *key,
+                                                          sdb_db **out_db);
 
 /*
  * Registers a module whose tables cannot be read. With it, CREATE VIRTUAL TABLE and DROP TABLE

@@ -76,6 +76,14 @@ SDB_API SDB_MUST_USE sdb_status sdb_rekey(const char *path, const sdb_options *o
                                           const sdb_encryption_key *new_key, unsigned flags,
                                           sdb_progress_fn progress, void *context);
 
+/*
+ * Like sdb_backup, but the copy is encrypted with `key` and a new data key, even if `db` is plain.
+ * SDB_INVALID: `db` has named snapshots or prepared transactions, or another process owns it.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_backup_with_key(sdb_db *db, const char *path,
+                                                    const sdb_encryption_key *key,
+                                                    sdb_progress_fn progress, void *context);
+
 #ifdef __cplusplus
 }
 #endif

@@ -64,7 +64,7 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(sql, 0, out);
     EACH_FEATURE(feature) {
         const sdb_status status =
-            (*feature)->open_file ? (*feature)->open_file(path, out) : SDB_END;
+            (*feature)->open_file ? (*feature)->open_file(path, main_key(sql), out) : SDB_END;
 
         if (status != SDB_END) return status;
     }

@@ -47,8 +47,8 @@ struct sql_feature {
     struct table *(*find_table)(struct resolver *r, struct source *source);
     /* May change a SELECT before its FROM is planned, and set *stage. False: planning failed. */
     bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
-    /* For ATTACH of a file in another format. SDB_END: it is not in this feature's format. */
-    sdb_status (*open_file)(const char *path, sdb_db **out_db);
+    /* For ATTACH; `key` encrypts any copy. SDB_END: the file is not in this feature's format. */
+    sdb_status (*open_file)(const char *path, const sdb_encryption_key *key, sdb_db **out_db);
     /* Runs a COPY statement, and may run others for it. */
     sdb_status (*copy)(struct sdb_stmt *stmt);
     /* Writes the rows of COPY TO in `file_format`. `compression` may be NULL. */

@@ -491,8 +491,8 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
 
     if (sets_key(pragma))
         return FAIL(SDB_INVALID, "PRAGMA %s cannot be used here: give the key when the database is "
-                    "opened, as with --key-file, and change it with 'sdb encrypt' or 'sdb rekey'",
-                    pragma->name);
+                    "opened, with --key-file or the drop-in library's PRAGMA key, and change it "
+                    "with 'sdb encrypt' or 'sdb rekey'", pragma->name);
     if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
     return which->set(sql, pragma);
 }

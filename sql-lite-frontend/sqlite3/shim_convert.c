@@ -179,7 +179,7 @@ int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *pa
                             "%s', or set SDB_SQLITE_CONVERT=1", sqlite3_errstr(SQLITE_CANTOPEN),
                             path);
     stamp = shim_file_stamp(path);
-    status = sdb_convert_open(path, &options, &d->db);
+    status = sdb_convert_open_with_key(path, &options, place->key, &d->db);
     if (status == SDB_OK) d->copy_stamp = stamp;
     /* Another process may have converted it meanwhile. */
     return status == SDB_OK || !sdb_convert_is_sqlite(path) ? SQLITE_OK

@@ -7,9 +7,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <sdb/convert.h>
 #include <sdb/kinds.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -191,32 +193,97 @@ static int fail_temporary(sqlite3 *db, int error)
                          : is_full             ? SQLITE_FULL : SQLITE_IOERR, message);
 }
 
+enum { IMAGE_PART_BYTES = 16384 }; /* the first part has both superblocks */
+
+struct image_source {
+    shim_read_fn read_part;
+    void *context;
+    sqlite3_int64 size;
+};
+
+/* Appends the bytes of the image from `at` up to `end`. */
+static int append_image(sqlite3 *db, const struct image_source *image, sqlite3_int64 at,
+                        sqlite3_int64 end, int file)
+{
+    unsigned char part[IMAGE_PART_BYTES];
+
+    for (; at < end; at += IMAGE_PART_BYTES) {
+        const int count = end - at < IMAGE_PART_BYTES ? (int)(end - at) : IMAGE_PART_BYTES;
+        const int code = image->read_part(image->context, part, count, at);
+        int error;
+
+        if (code != SQLITE_OK) return shim_fail(db, code, sqlite3_errstr(code));
+        error = write_whole(file, part, count);
+        if (error) return fail_temporary(db, error);
+    }
+    return SQLITE_OK;
+}
+
+/* Replaces the empty file `to` with an encrypted copy of a plain sdb or SQLite file. */
+static int encrypt_image(sqlite3 *db, const char *from, const char *to)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *source = NULL;
+    int code;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS;
+    code = shim_note_open(db, sdb_convert_is_sqlite(from)
+                                  ? sdb_convert_open_with_key(from, NULL, db->key, &source)
+                                  : sdb_open(from, &options, &source));
+    if (code == SQLITE_OK && unlink(to) != 0) code = fail_temporary(db, errno);
+    if (code == SQLITE_OK)
+        code = shim_note(db, sdb_backup_with_key(source, to, db->key, NULL, NULL));
+    if (code == SQLITE_OK && chmod(to, S_IRUSR | S_IWUSR) != 0) code = fail_temporary(db, errno);
+    (void)sdb_close(source);
+    return code;
+}
+
+/* Plain text goes only to a file in memory. `file` and `path` are the empty target. */
+static int write_encrypted_image(sqlite3 *db, const struct image_source *image, int file,
+                                 const char *path)
+{
+    const sqlite3_int64 head = image->size < IMAGE_PART_BYTES ? image->size : IMAGE_PART_BYTES;
+    const int memory = shim_above_standard(memfd_create("sdb-image", MFD_CLOEXEC));
+    char name[32];
+    int code;
+
+    if (memory < 0) return fail_temporary(db, errno);
+    (void)sqlite3_snprintf(sizeof name, name, "/proc/self/fd/%d", memory);
+    code = chmod(name, S_IRUSR | S_IWUSR) == 0 /* the copy inherits this mode */
+               ? append_image(db, image, 0, head, memory)
+               : shim_failf(db, SQLITE_CANTOPEN, "loading an image with a key needs /proc: %s",
+                            strerror(errno));
+    if (code == SQLITE_OK && sdb_file_is_encrypted(name)) {
+        code = append_image(db, image, 0, image->size, file);
+    } else if (code == SQLITE_OK) {
+        code = append_image(db, image, head, image->size, memory);
+        if (code == SQLITE_OK) code = encrypt_image(db, name, path);
+    }
+    (void)close(memory);
+    return code;
+}
+
 int shim_write_image(sqlite3 *db, shim_read_fn read_part, void *source, sqlite3_int64 size,
                      char **out_path)
 {
-    enum { PART_BYTES = 16384 };
-    unsigned char part[PART_BYTES];
+    const struct image_source image = {read_part, source, size};
     char *path = temporary_name("image");
-    int created, file, error, code = SQLITE_OK;
+    int created, file, code;
 
     if (!path) return shim_note(db, SDB_NOMEM);
     created = mkostemp(path, O_CLOEXEC);
     file = shim_above_standard(created);
-    error = file < 0 ? errno : 0;
-    for (sqlite3_int64 at = 0; at < size && !error && code == SQLITE_OK; at += PART_BYTES) {
-        const int count = size - at < PART_BYTES ? (int)(size - at) : PART_BYTES;
-
-        code = read_part(source, part, count, at);
-        if (code == SQLITE_OK) error = write_whole(file, part, count);
-    }
-    if (file >= 0 && close(file) != 0 && !error) error = errno;
-    if (!error && code == SQLITE_OK) {
+    if (file < 0) code = fail_temporary(db, errno);
+    else if (db->key && size) code = write_encrypted_image(db, &image, file, path);
+    else code = append_image(db, &image, 0, size, file);
+    if (file >= 0 && close(file) != 0 && code == SQLITE_OK) code = fail_temporary(db, errno);
+    if (code == SQLITE_OK) {
         *out_path = path;
         return SQLITE_OK;
     }
     if (created >= 0) (void)unlink(path);
     sqlite3_free(path);
-    return error ? fail_temporary(db, error) : shim_fail(db, code, sqlite3_errstr(code));
+    return code;
 }
 
 static int read_memory(void *data, void *to, int size, sqlite3_int64 offset)
@@ -232,8 +299,7 @@ static int load_image(sqlite3 *db, const char *schema, unsigned char *data, sqli
     int code = shim_write_image(db, read_memory, data, size, &path);
 
     if (!path) return code;
-    if (!readonly) code = shim_encrypt_image(db, path);
-    if (code == SQLITE_OK) code = shim_replace(db, schema, path, readonly);
+    code = shim_replace(db, schema, path, readonly);
     if (code == SQLITE_OK) return code;
     (void)unlink(path);
     sqlite3_free(path);

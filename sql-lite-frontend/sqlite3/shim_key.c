@@ -81,12 +81,6 @@ static int change_file_key(sqlite3 *db, const char *path, const sdb_encryption_k
     return shim_note(db, sdb_rekey(path, &options, to, 0, NULL, NULL));
 }
 
-int shim_encrypt_image(sqlite3 *db, const char *path)
-{
-    if (!db->key || sdb_file_is_encrypted(path) || sdb_convert_is_sqlite(path)) return SQLITE_OK;
-    return change_file_key(db, path, NULL, db->key);
-}
-
 static bool is_new_and_plain(const sqlite3 *db)
 {
     sdb_stats stats = {.size = sizeof stats};
@@ -109,8 +103,11 @@ static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
 {
     if (sdb_is_encrypted(db->database->db))
         return shim_note(db, sdb_encryption_key_check(db->database->db, key));
-    if (db->database->name || !is_new_and_plain(db)) return SQLITE_OK;
-    return shim_reopen(db, &(struct place){.memory = true, .key = key});
+    if (!db->database->name && is_new_and_plain(db))
+        return shim_reopen(db, &(struct place){.memory = true, .key = key});
+    sqlite3_log(SQLITE_WARNING, "the database in memory is shared or in use, so its copies stay "
+                                "plain text; give the key in its URI");
+    return SQLITE_OK;
 }
 
 /* Takes `key` over. */

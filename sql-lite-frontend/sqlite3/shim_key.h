@@ -11,7 +11,7 @@
  * Moves the key of a URI from place->name to the connection, and sets place->key. If the place has
  * a program's VFS, the parameter is left for that.
  */
-int shim_take_uri_key(sqlite3 *db, struct place *place);
+int shim_take_uri_key(sqlite3 *db, const char *uri, struct place *place);
 /* Wipes and frees place->name. */
 void shim_place_done(struct place *place);
 
@@ -25,8 +25,6 @@ int shim_open_locked(sqlite3 *db, const struct place *place, int code);
  */
 int shim_key_prepare(sqlite3 *db, const char *text, size_t size, const char **out_substitute,
                      size_t *out_size, char **out_new_key);
-/* If the connection has a key, encrypts a temporary file that holds a plain sdb database. */
-int shim_encrypt_image(sqlite3 *db, const char *path);
 /* Wipes and frees a string. NULL is allowed. */
 void shim_free_secret(char *text);
 

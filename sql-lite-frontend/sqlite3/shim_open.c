@@ -147,7 +147,8 @@ static bool is_shared(const struct database *d, const struct place *place, const
 {
     if (strcmp(d->name, name) != 0 || d->has_moved) return false;
     if (d->copy_stamp)
-        return shim_reads_copy(place, name) && d->copy_stamp == shim_file_stamp(name);
+        return shim_reads_copy(place, name) && d->copy_stamp == shim_file_stamp(name) &&
+               sdb_encryption_key_check(d->db, place->key) == SDB_OK;
     return !d->for_readers || place->readonly;
 }
 
@@ -204,7 +205,7 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     return SQLITE_OK;
 }
 
-/* A plain image that is only read needs no key. */
+/* With a key, shim_write_image has encrypted the file, unless it is empty. */
 static sdb_status open_image(const char *path, bool readonly, const sdb_encryption_key *key,
                              sdb_db **out)
 {
@@ -457,7 +458,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     struct place place;
     int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
-    if (code == SQLITE_OK) code = shim_take_uri_key(db, &place);
+    if (code == SQLITE_OK) code = shim_take_uri_key(db, name, &place);
     if (code == SQLITE_OK) code = shim_find_database(db, &place, &db->database);
     code = shim_open_locked(db, &place, code);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);

@@ -51,12 +51,16 @@ static int create_uri_key(sqlite3 *db, const char *name, const char *value)
     return code;
 }
 
-int shim_take_uri_key(sqlite3 *db, struct place *place)
+int shim_take_uri_key(sqlite3 *db, const char *uri, struct place *place)
 {
     int code = SQLITE_OK;
 
     assert(!db->key);
     if (!place->has_uri_key || shim_vfs_opens(place)) return code;
+    uri = uri_find_key(uri);
+    assert(uri);
+    if (memmem(uri, strcspn(uri, "&#"), "%00", strlen("%00"))) /* it would end the key */
+        return shim_fail(db, SQLITE_ERROR, "a key in a URI cannot contain %00; use hexkey");
     for (char *at = place->name + strlen(place->name) + 1; *at && code == SQLITE_OK;) {
         if (uri_is_key_parameter(at)) {
             code = create_uri_key(db, at, shim_behind(at));

@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sdb/encryption.h>
 #include <sdb/s3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -362,6 +363,10 @@ static int restore(const struct restore *job, bool force)
 
     if (!done) done = check_backup(job);
     if (done) return done;
+    if (sdb_file_is_encrypted(job->file) && !sdb_file_is_encrypted(job->backup))
+        return tool_fail(job->tool, "%s is encrypted, and would be replaced by plain text; run "
+                         "'sdb encrypt' on the backup, or restore it under another name",
+                         job->file);
     done = copy_backup(job);
     if (!done) done = verify_file(job, job->part, "checking the copy");
     if (!done) done = take_place(job, force);

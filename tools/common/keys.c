@@ -108,10 +108,12 @@ static int refuse_key_operands(const struct tool *tool, const struct args *args)
 
 bool keys_may_be_in(const char *command)
 {
-    if (!strcasestr(command, "pragma") && !strstr(command, "file:")) return false;
+    if (!strcasestr(command, "pragma") && !strcasestr(command, "attach") &&
+        !strstr(command, "file:"))
+        return false;
     for (const char *at = command; (at = strcasestr(at, "key"));) {
         for (at += strlen("key"); ascii_is_space(*at);) at++;
-        if (*at && strchr("=('\"", *at)) return true;
+        if ((*at && strchr("=('\"", *at)) || !ascii_ncasecmp(at, "x'", 2)) return true;
     }
     return false;
 }

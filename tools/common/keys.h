@@ -22,7 +22,7 @@ int keys_read_new(const struct tool *tool, const char *path, const char *option,
 
 /* Fails, without quoting it, if the name of a database is a URI with a key. */
 int keys_refuse_in_uri(const struct tool *tool, const char *name);
-/* Whether a command may contain a key, in a pragma or a URI. */
+/* Whether a command may contain a key, in a pragma, in ATTACH or in a URI. */
 bool keys_may_be_in(const char *command);
 
 /* Records that this process is a client of an encrypted database, whose key it need not have. */

@@ -163,7 +163,7 @@ static int open_sqlite_file(const struct tool *tool, enum tool_access access, sd
         return tool_fail(tool, "this is an SQLite database; run 'sdb convert %s' first",
                          tool->path);
     progress_begin(&progress, "reading the SQLite file", PROGRESS_PAGES);
-    status = sdb_convert_open(tool->path, &options, out_db);
+    status = sdb_convert_open_with_key(tool->path, &options, tool->options.encryption_key, out_db);
     (void)progress_end(&progress);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 }

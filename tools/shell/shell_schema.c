@@ -481,7 +481,7 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     if (shell->output.redirected && !shell->output.pipe)
         tool_restrict_access(shell->tool, shell->output.fd);
     shell->met_damage = false;
-    if (!shell->output.redirected) keys_note_plain_export(shell->tool); /* or .output has */
+    if (!shell->output.redirected) keys_note_plain_export(shell->tool); /* .output says it too */
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
                   IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);

@@ -23,6 +23,7 @@
 #include "engine/crypto/user_key.h"
 #include "engine/io/backend.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/recovery/backup.h"
 #include "index/kv/verify/verify.h"
@@ -108,6 +109,17 @@ static sdb_status expect_no_folder(const sdb_db *db, const char *suffix, const c
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
+static sdb_status check_copy_is_complete(sdb_db *db)
+{
+    if (sdb__pager_superblock(db->pager)->kept_count)
+        return FAIL(SDB_INVALID, "%s has named snapshots, which rewriting it would lose: back them "
+                    "up if you need them, and drop them", db->path);
+    if (db->prepared.count)
+        return FAIL(SDB_INVALID, "%s has prepared transactions: commit them or roll them back",
+                    db->path);
+    return SDB_OK;
+}
+
 static sdb_status check_rewritable(sdb_db *db)
 {
     const sdb_status sharded = expect_no_folder(db, "-shards", "its shards");
@@ -116,12 +128,7 @@ static sdb_status check_rewritable(sdb_db *db)
     if (sdb_rados_is_url(db->path))
         return FAIL(SDB_INVALID, "a database in Ceph cannot be rewritten in place: back it up to a "
                     "file, change that, and restore it");
-    if (sdb__pager_superblock(db->pager)->kept_count)
-        return FAIL(SDB_INVALID, "%s has named snapshots, which rewriting it would lose: back them "
-                    "up if you need them, and drop them", db->path);
-    if (db->prepared.count)
-        return FAIL(SDB_INVALID, "%s has prepared transactions: commit them or roll them back",
-                    db->path);
+    TRY(check_copy_is_complete(db));
     if (sdb__io_is_native(db->io) && fstat(posix_fd(db->file), &facts) == 0 && facts.st_nlink > 1)
         return FAIL(SDB_INVALID, "%s has hard links, which would keep the old contents", db->path);
     if (sharded == SDB_INVALID)
@@ -272,4 +279,20 @@ sdb_status sdb_rekey(const char *path, const sdb_options *options,
                      void *context)
 {
     return sdb__rekey(NULL, path, options, new_key, flags, progress, context);
+}
+
+sdb_status sdb_backup_with_key(sdb_db *db, const char *path, const sdb_encryption_key *key,
+                               sdb_progress_fn progress, void *context)
+{
+    sdb_status status;
+
+    if (!db || !key) return FAIL(SDB_INVALID, "sdb_backup_with_key: an argument is NULL");
+    TRY(sdb__db_alive(db));
+    if (!sdb__share_stay_local(db))
+        return FAIL(SDB_INVALID, "only the process that owns %s can copy it with another key",
+                    db->path);
+    status = check_copy_is_complete(db);
+    if (status == SDB_OK) status = sdb__backup_with_key(db, path, true, key, progress, context);
+    db_leave(db);
+    return status;
 }

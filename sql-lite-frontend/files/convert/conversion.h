@@ -20,6 +20,7 @@ struct source_object {
 struct conversion {
     struct sqlite_file *file;
     sdb_convert_options options;
+    const sdb_encryption_key *key; /* of the file that sdb__convert_to_file creates, or NULL */
     uint64_t tables, rows;
     /* The rest is set by sdb__convert_copy. */
     sdb_db *db;

@@ -24,6 +24,7 @@ sdb_status sdb__convert_to_file(struct conversion *c, const char *path)
     options.flags = SDB_OPEN_MUST_MAKE | SDB_OPEN_NO_THREADS;
     options.durability = SDB_DURABILITY_NONE; /* sdb_close syncs */
     options.checkpoint_bytes = LOG_BYTES;
+    options.encryption_key = c->key;
     TRY(sdb_open(path, &options, &db));
     status = sdb__convert_copy(c, db);
     if (status == SDB_OK) return sdb_close(db);
@@ -70,12 +71,19 @@ static sdb_status open_copy(struct conversion *c, const char *folder, sdb_db **o
 
     (void)snprintf(path, sizeof path, "%s/copy", folder);
     options.flags = SDB_OPEN_READONLY;
+    options.encryption_key = c->key;
     TRY(sdb__convert_to_file(c, path));
     TRY(sdb_open(path, &options, out_db));
     return sdb__db_set_path(*out_db, c->file->path, sdb__sqlite_name(c->file, note, path));
 }
 
 sdb_status sdb_convert_open(const char *path, const sdb_convert_options *options, sdb_db **out_db)
+{
+    return sdb_convert_open_with_key(path, options, NULL, out_db);
+}
+
+sdb_status sdb_convert_open_with_key(const char *path, const sdb_convert_options *options,
+                                     const sdb_encryption_key *key, sdb_db **out_db)
 {
     const char *parent = secure_getenv("TMPDIR");
     char folder[SQLITE_PATH_MAX];
@@ -84,6 +92,7 @@ sdb_status sdb_convert_open(const char *path, const sdb_convert_options *options
     struct conversion c = sdb__convert_begin(&file, options);
     sdb_db *db = NULL;
 
+    c.key = key;
     (void)snprintf(folder, sizeof folder, "%s/sdb-copy-XXXXXX",
                    parent && *parent ? parent : "/tmp");
     if (status == SDB_OK) status = open_snapshot(&file);
@@ -98,12 +107,14 @@ sdb_status sdb_convert_open(const char *path, const sdb_convert_options *options
     return status;
 }
 
-static sdb_status attach_sqlite_file(const char *path, sdb_db **out_db)
+static sdb_status attach_sqlite_file(const char *path, const sdb_encryption_key *key,
+                                     sdb_db **out_db)
 {
     const sdb_convert_options lenient = {.size = sizeof lenient,
                                          .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
 
-    return sdb_convert_is_sqlite(path) ? sdb_convert_open(path, &lenient, out_db) : SDB_END;
+    if (!sdb_convert_is_sqlite(path)) return SDB_END;
+    return sdb_convert_open_with_key(path, &lenient, key, out_db);
 }
 
 const struct sql_feature sdb__feature_convert = {

@@ -53,7 +53,14 @@ sdb_status sdb__sqlite_init(struct sqlite_file *file, const char *path)
     *file = (struct sqlite_file){.allocator = &sdb__mem_default, .fd = -1, .sidecar_fd = -1,
                                  .shm_fd = -1};
     if (!path) return FAIL(SDB_INVALID, "the path of the SQLite file is NULL");
-    if (!realpath(path, file->path)) return sdb__posix_fail("open", path, errno);
+    if (!realpath(path, file->path)) {
+        const int error = errno;
+        struct stat about;
+
+        /* A file without a name can still be read, through /proc/self/fd. */
+        if (stat(path, &about) != 0 || about.st_nlink) return sdb__posix_fail("open", path, error);
+        (void)snprintf(file->path, sizeof file->path, "%s", path);
+    }
     if (strlen(file->path) + SQLITE_SUFFIX_MAX >= SQLITE_PATH_MAX)
         return sdb__posix_fail("open", path, ENAMETOOLONG);
     return SDB_OK;

@@ -75,6 +75,9 @@ is "$(cat backup.sdb b.sdb archive/*/* | grep -c 'secret')" 0 "and have no plain
 run "$sdb" decrypt a.sdb
 unset SDB_KEY_FILE
 is "$status $("$sdb" kv get a.sdb users ann)" "0 secret-value" "decrypt gives a plain database"
+run "$sdb" restore --force a.sdb b.sdb
+like "$status $(grep -c secret b.sdb) $err" "1 0 *replaced by plain text*" \
+    "a plain backup does not replace an encrypted database"
 cp a.sdb rekey
 is "$("$sdb" rekey "get users ann")" secret-value "a database named like a new command opens"
 rm rekey
@@ -82,6 +85,7 @@ rm rekey
 check "the passphrase is asked for, twice if it is new, and not echoed" prompts
 check "sdb recover corrects a flipped bit, and its copy is encrypted" recovery
 check "no spilled sort, transaction or undo file has the marker" spills
+check "nor has the temporary copy of an SQLite file" sqlite_copies
 if grep -q "define WITH_SERVER 1" "$build/config.h"; then
     check "no kind of data is found in any file" every_kind_of_data
     check "backups, exports and imports of a server take a key file" transfers

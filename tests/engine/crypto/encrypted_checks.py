@@ -6,6 +6,7 @@ import os
 import pathlib
 import pty
 import re
+import sqlite3
 import subprocess
 import sys
 
@@ -36,7 +37,8 @@ def prompts():
     assert status == 0 and b"tea" in shown and b"hidden" not in shown, shown
 
     os.environ.update(HOME=os.getcwd(), XDG_STATE_HOME="", TERM="dumb")
-    type_into(["plain.sdb"], b"PRAGMA key = 'hidden';", b"SELECT 'kept';", b".quit")
+    type_into(["plain.sdb"], b"PRAGMA key = 'hidden';", b"ATTACH 'b' AS b KEY 'hidden';",
+              b"SELECT 'kept';", b".quit")
     assert b"tea" in type_into(["a.sdb"], b"hidden", b"get users ann", b".quit")[1]
     for history in pathlib.Path().glob(".sdb_history"):  # there is none without libedit
         assert re.findall("kept|hidden|users", history.read_text()) == ["kept"]
@@ -64,10 +66,10 @@ class Shell:
         print(sql, file=self.process.stdin, flush=True)
         return self.process.stdout.readline().strip()
 
-    def unnamed_files(self):
+    def unnamed_files(self, prefix="sdb-spill"):
         links = pathlib.Path(f"/proc/{self.process.pid}/fd").iterdir()
         return {os.readlink(link): link.read_bytes() for link in links
-                if "sdb-spill" in os.readlink(link)}
+                if prefix in os.readlink(link)}
 
     def close(self):
         self.process.stdin.close()
@@ -96,6 +98,20 @@ def spills():
             expect_marked(stored_files(), is_encrypted, "sdbundo")
             assert guest.ask(f"SELECT count(*) FROM t WHERE v GLOB '*{MARKER}*'; END;") == "8000"
             guest.close()
+
+
+def sqlite_copies() -> None:
+    with contextlib.closing(sqlite3.connect("old.db")) as source:
+        source.execute(f"CREATE TABLE t AS SELECT '{MARKER}' AS v")
+    for is_encrypted in (False, True):
+        with new_folder(is_encrypted):
+            shell = Shell()
+            for command in ("ATTACH '../old.db' AS old;", ".open ../old.db"):
+                assert shell.ask(f"{command}\nSELECT v FROM t;") == MARKER
+                expect_marked(shell.unnamed_files("/copy (deleted)"), is_encrypted, "sdb-copy")
+            shell.close()
+            sdb("../old.db", "VACUUM INTO 'new.sdb'")
+            expect_marked(stored_files(), is_encrypted, "new.sdb")
 
 
 def fill_every_kind():
@@ -184,20 +200,23 @@ def earlier_drives() -> None:
         sdb("objects", "drives", "a.sdb", "drive1", "drive2", "drive3")
         put("old")
         before = stored_files()
+        put("gone")
+        sdb("objects", "delete", "a.sdb", "far", "gone")
         os.environ["SDB_KEY_FILE"] = "../key"
         assert "sdb objects claim" in errors_of("encrypt", "a.sdb")
         put("new")
-        expect_shards(3, 6)
+        expect_shards(6, 9)
         lost, left = marked(before)[:2]
         os.remove(lost)
         sdb("objects", "claim", "a.sdb")
         expect_shards(0, 6)
         pathlib.Path(left).write_bytes(before[left])  # as after a crash before its removal
+        put("new")  # the shards that it replaces are encrypted, and keep their grace period
         sdb("objects", "maintain", "a.sdb")
-        expect_shards(0, 6)
+        expect_shards(0, 9)
         sdb("decrypt", "a.sdb")
         os.environ["SDB_KEY_FILE"] = ""
-        expect_shards(0, 6)
+        expect_shards(0, 9)
 
 
 globals()[sys.argv[2]]()

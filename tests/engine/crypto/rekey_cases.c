@@ -99,6 +99,7 @@ START_TEST(a_rewrite_refuses_what_it_would_lose)
 
     sample_write(db, 1);
     OK(sdb_snapshot_make(db, "monday"));
+    SAYS(sdb_backup_with_key(db, "copy", second_key, NULL, NULL), SDB_INVALID, "named snapshots");
     IS(run_change(disk, NEW_PASSPHRASE), SDB_BUSY);
     OK(sdb_close(db));
     SAYS(run_change(disk, DECRYPT), SDB_INVALID, "named snapshots");

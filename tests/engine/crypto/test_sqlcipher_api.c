@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_sqlcipher_api.c: PRAGMA key, sqlite3_key and their relatives in the drop-in library. */
+#include <glob.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -193,6 +194,94 @@ START_TEST(a_plain_image_is_encrypted_before_it_is_written_to)
 }
 END_TEST
 
+/* What SQLite stores for CREATE_MARKED: two leaf pages, each with one cell. */
+static struct image sqlite_image(void)
+{
+    enum { PAGE = 512, CELL_AT = 256, BYTES = 2 * PAGE };
+    static const char header[] = "SQLite format 3\0\2\0\1\1\0@  ", leaf[] = "\15\0\0\0\1\1\0\0\1";
+    static const char schema[] = "\37\1\6\27\17\17\1\57tablett\2CREATE TABLE t(a)";
+    static const char row[] = "\21\1\2\53" MARKER;
+    const struct image image = {sqlite3_malloc(BYTES), BYTES};
+
+    ck_assert_ptr_nonnull(image.bytes);
+    memset(image.bytes, 0, BYTES);
+    memcpy(image.bytes, header, sizeof header);
+    memcpy(image.bytes + 100, leaf, sizeof leaf);
+    memcpy(image.bytes + CELL_AT, schema, sizeof schema);
+    memcpy(image.bytes + PAGE, leaf, sizeof leaf);
+    memcpy(image.bytes + PAGE + CELL_AT, row, sizeof row);
+    return image;
+}
+
+/* Searches the images in the current folder, and all open files, which may have no name. */
+static bool has_plain_copy(void)
+{
+    static char bytes[1 << 20];
+    bool is_found = false;
+    glob_t files;
+
+    ck_assert_int_eq(glob("{sdb-image-*,/proc/self/fd/*}", GLOB_BRACE, NULL, &files), 0);
+    for (char **path = files.gl_pathv; *path && !is_found; path++) {
+        struct stat facts;
+        FILE *file = stat(*path, &facts) == 0 && S_ISREG(facts.st_mode) ? fopen(*path, "r") : NULL;
+
+        if (!file) continue;
+        is_found = memmem(bytes, fread(bytes, 1, sizeof bytes, file), MARKER, strlen(MARKER));
+        ck_assert_int_eq(fclose(file), 0);
+    }
+    globfree(&files);
+    return is_found;
+}
+
+static void expect_marked_row(sqlite3 *db)
+{
+    sqlite3_stmt *stmt;
+
+    ck_assert_int_eq(sqlite3_prepare_v2(db, "SELECT a FROM t", -1, &stmt, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_step(stmt), SQLITE_ROW);
+    ck_assert(strcmp((const char *)sqlite3_column_text(stmt, 0), MARKER) == 0);
+    ck_assert_int_eq(sqlite3_finalize(stmt), SQLITE_OK);
+}
+
+START_TEST(a_plain_image_reaches_a_file_only_without_a_key)
+{
+    const bool has_key = _i & 1, is_readonly = _i & 2, is_sqlite = _i & 4;
+    sqlite3 *db = open_and_run(":memory:", CREATE_MARKED);
+    const struct image image = is_sqlite ? sqlite_image() : serialize(db, true);
+
+    RUNS(db, has_key ? "DROP TABLE t; PRAGMA key = " KEY_A : "DROP TABLE t", SQLITE_OK);
+    sqlite3_temp_directory = folder;
+    ck_assert_int_ne(deserialize(db, (struct image){image.bytes, 300}, 0), SQLITE_OK);
+    ck_assert_msg(!deserialize(db, image, is_readonly ? SQLITE_DESERIALIZE_READONLY : 0), "%s",
+                  sqlite3_errmsg(db));
+    sqlite3_temp_directory = NULL;
+    expect_marked_row(db);
+    RUNS(db, "INSERT INTO t SELECT * FROM t", is_readonly ? SQLITE_READONLY : SQLITE_OK);
+    ck_assert_int_eq(has_plain_copy(), !has_key);
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+    sqlite3_free(image.bytes);
+}
+END_TEST
+
+START_TEST(the_copy_of_an_attached_sqlite_file_has_the_key_of_its_connection)
+{
+    static const char *const keys[] = {"PRAGMA key = " KEY_A, "PRAGMA key = " KEY_B, ""};
+    const struct image image = sqlite_image();
+    FILE *file = fopen("a.db", "w");
+    sqlite3 *dbs[3];
+
+    ck_assert(file && fwrite(image.bytes, (size_t)image.size, 1, file) == 1 && !fclose(file));
+    for (size_t i = 0; i < 3; i++) {
+        dbs[i] = open_and_run(":memory:", keys[i]);
+        RUNS(dbs[i], "ATTACH 'a.db' AS a", SQLITE_OK);
+        expect_marked_row(dbs[i]);
+        ck_assert_int_eq(has_plain_copy(), !*keys[i]);
+    }
+    for (size_t i = 0; i < 3; i++) ck_assert_int_eq(sqlite3_close(dbs[i]), SQLITE_OK);
+    sqlite3_free(image.bytes);
+}
+END_TEST
+
 START_TEST(a_database_in_memory_keeps_its_key_and_its_data)
 {
     sqlite3 *db = open_and_run(":memory:", "PRAGMA key = " KEY_A ";" CREATE_MARKED);
@@ -280,7 +369,7 @@ START_TEST(a_key_in_a_uri_is_never_ignored_or_quoted)
     static const char *const names[] = {
         "file:a.db?key=", "file:a.db?key", "file:a.db?hexkey=secret", "file:a.db?hexkey=616",
         "file:a.db?key=secret&key=secret", "file://a.db?key=secret", "file:b.db?key=secret",
-        "file:a.db?key=secret&vfs=wrapper"};
+        "file:a.db?key=secret&vfs=wrapper", "file:a.db?key=a%00secret"};
     sqlite3 *plain = open_and_run("b.db", "CREATE TABLE t(a)"), *db;
     sqlite3_vfs wrapper = *sqlite3_vfs_find(NULL);
     struct stat facts;
@@ -308,7 +397,7 @@ static void count_notice(void *count, int code, const char *message)
     *(int *)count += code == SQLITE_WARNING && strstr(message, "plain text");
 }
 
-START_TEST(a_backup_into_a_plain_database_logs_a_warning)
+START_TEST(copies_that_stay_plain_log_a_warning)
 {
     enum { CONFIG_LOG = 16 };
     int notices = 0;
@@ -321,6 +410,8 @@ START_TEST(a_backup_into_a_plain_database_logs_a_warning)
     ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
     ck_assert(!sqlite3_backup_finish(backup) && !sqlite3_close(from) && !sqlite3_close(to));
     ck_assert_int_eq(notices, _i);
+    run_and_close("file:m?mode=memory&cache=shared", "PRAGMA key = " KEY_A);
+    ck_assert_int_eq(notices, _i + 1);
     ck_assert_int_eq(sqlite3_config(CONFIG_LOG, NULL, NULL), SQLITE_OK);
 }
 END_TEST
@@ -339,12 +430,14 @@ int main(void)
     tcase_add_loop_test(cases, attached_files_get_the_key_or_are_read_only, 0, 2);
     tcase_add_loop_test(cases, a_serialized_database_is_encrypted_and_loads_with_the_key, 0, 3);
     tcase_add_test(cases, a_plain_image_is_encrypted_before_it_is_written_to);
+    tcase_add_loop_test(cases, a_plain_image_reaches_a_file_only_without_a_key, 0, 8);
+    tcase_add_test(cases, the_copy_of_an_attached_sqlite_file_has_the_key_of_its_connection);
     tcase_add_test(cases, a_database_in_memory_keeps_its_key_and_its_data);
     tcase_add_test(cases, cipher_integrity_check_reports_a_changed_page);
     tcase_add_test(cases, pragmas_that_give_no_key_still_run);
     tcase_add_test(cases, a_key_in_a_uri_encrypts_and_is_not_kept_in_the_name);
     tcase_add_test(cases, a_key_in_a_uri_is_never_ignored_or_quoted);
-    tcase_add_loop_test(cases, a_backup_into_a_plain_database_logs_a_warning, 0, 2);
+    tcase_add_loop_test(cases, copies_that_stay_plain_log_a_warning, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
