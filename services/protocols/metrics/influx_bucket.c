@@ -60,6 +60,7 @@ sdb_status sdb__influx_bucket_open(struct api_job *job, bool is_version_1,
     TRY(read_influx_name(job, is_version_1 ? "db" : "bucket", &out->name));
     if (is_version_1) {
         if (!*out->name) return FAIL(SDB_INVALID, "database is required");
+        out->database = out->name;
         TRY(read_influx_name(job, "rp", &policy));
         TRY(sdb__influx_bucket_name(&job->arena, out->name, policy, &out->name));
     } else {
@@ -207,6 +208,25 @@ sdb_status sdb__influx_each_owner(sdb_txn *txn, sdb_keyspace *owners,
                                   void *context)
 {
     return owners ? visit_owners(txn, owners, fn, context, "") : SDB_OK;
+}
+
+static sdb_status stop_at_database(void *context, const struct influx_owner *owner)
+{
+    const struct influx_bucket *bucket = context;
+
+    return strcmp(owner->bucket, bucket->database) == 0 || strcmp(owner->bucket, bucket->name) == 0
+               ? SDB_EXISTS : SDB_OK;
+}
+
+/* The records of created databases sort first, so the search is usually short. */
+sdb_status sdb__influx_require_database(const struct influx_bucket *bucket)
+{
+    const sdb_status status = sdb__influx_each_owner(sdb_sql_txn(bucket->job->connection->sql),
+                                                     bucket->owners, stop_at_database,
+                                                     (void *)bucket);
+
+    if (status != SDB_OK) return status == SDB_EXISTS ? SDB_OK : status;
+    return FAIL(SDB_NOTFOUND, "database not found: \"%s\"", bucket->database);
 }
 
 sdb_status sdb__influx_drop_bucket(sdb_txn *txn, sdb_keyspace *owners, const char *name)

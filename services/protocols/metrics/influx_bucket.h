@@ -11,6 +11,7 @@ struct influx_bucket {
     struct api_job *job;
     sdb_keyspace *owners; /* NULL if the request names no bucket */
     const char *org, *name;
+    const char *database; /* of version 1: the name without the retention policy */
 };
 
 /* Reads `org` and `bucket`, or of version 1 `db` and `rp`. Call it before the transaction. */
@@ -34,6 +35,8 @@ struct influx_owner {
 sdb_status sdb__influx_each_owner(sdb_txn *txn, sdb_keyspace *owners,
                                   sdb_status (*fn)(void *context, const struct influx_owner *owner),
                                   void *context);
+/* SDB_NOTFOUND unless the bucket's database was created, or the bucket has a table. */
+sdb_status sdb__influx_require_database(const struct influx_bucket *bucket);
 sdb_status sdb__influx_create_bucket(sdb_txn *txn, sdb_keyspace *owners, const char *name);
 /* Removes the bucket's claims. The caller drops its tables. */
 sdb_status sdb__influx_drop_bucket(sdb_txn *txn, sdb_keyspace *owners, const char *name);

@@ -117,6 +117,7 @@ static sdb_status write_lines(struct api_job *job)
     const struct line_router router = {choose_table, &write->bucket};
     sdb_series_result result = {.size = sizeof result};
 
+    if (is_version_1(job)) TRY(sdb__influx_require_database(&write->bucket));
     TRY(sdb__series_route_lines(job->connection->sql, write->text.size ? write->text.data : "",
                                 write->text.size, &write->options, &router, &result));
     if (job->request->route->reply.type)

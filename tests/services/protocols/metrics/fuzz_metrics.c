@@ -71,7 +71,7 @@ static void send_input(sdb_client *client, uint8_t way, const uint8_t *data, siz
                                 "prometheus,name=up,labels={\"k\":\"v\"} value=1,nan_bits=0i 1";
     static const char all[] = "SELECT * FROM /./; SHOW SERIES", read_all[] = "\n\2\20\177";
 
-    (void)post(client, "/write?db=db", lines, sizeof lines - 1);
+    (void)post(client, "/api/v2/write?bucket=db", lines, sizeof lines - 1);
     if (way == 'l') (void)post(client, "/write?db=db", data, size);
     if (way == 's') (void)post(client, "/api/v1/prom/write", data, size);
     if (way == 'w') post_message(client, "/api/v1/prom/write", data, size);

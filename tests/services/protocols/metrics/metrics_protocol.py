@@ -16,6 +16,7 @@ def answers(server, client):
 
 
 def refusals(server, client):
+    assert client.values("CREATE DATABASE db") == []
     client.write("m,k=a v=1,s=\"x\" 1")
     for query, named in [
             ("SELECT derivative(v) FROM m", "derivative"),
@@ -49,6 +50,9 @@ def refusals(server, client):
 
 
 def databases(server, client):
+    status, body = client.send("POST", "/write", b"m v=1", db="one")
+    assert status == 404 and json.loads(body)["error"] == 'database not found: "one"'
+    assert client.values("CREATE DATABASE one") == []
     for precision, time in [("h", 2), ("m", 121), ("s", 7262), ("ms", 7263000), ("u", 7264000000)]:
         client.write(f"m v={time}i {time}", db="one", precision=precision)
     assert [row[0] for row in client.values("SELECT v FROM m", db="one", epoch="s")] == [
@@ -73,6 +77,7 @@ def databases(server, client):
 
 
 def access(server, client):
+    assert client.values("CREATE DATABASE db") == []
     client.write("mine v=1 1\nother v=2 1")
     sample = [({"__name__": "up"}, [(1, 1)])]
     assert client.remote_write(sample)[0] == client.remote_write(sample, table="own")[0] == 204
