@@ -143,8 +143,8 @@ doc_ref sdb__doc_date_from_string(const struct doc_call *call)
     if ((given[FORMAT] && doc_is_nullish(format)) || !sdb__doc_zone_arg(call, ZONE, &zone))
         return sdb__doc_null;
     if (format && (!doc_is_string(format) || !is_supported_format(doc_payload(format))))
-        return EVAL_FAIL(call->env, "unsupported format of $dateFromString; after %% it takes one "
-                         "of Y m d H M S L b B z Z %%");
+        return EVAL_FAIL(call->env, "unsupported format of $dateFromString: %s; after %% it takes "
+                         "one of Y m d H M S L b B z Z %%", sdb__doc_excerpt(format, excerpt));
     if (doc_is_string(call->args[TEXT])) text = doc_payload(call->args[TEXT]);
     r.at = text.data;
     r.end = r.at + text.size;

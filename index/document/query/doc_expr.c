@@ -31,6 +31,15 @@ sdb_status sdb__doc_declare(struct doc_program *p, sdb_slice name)
     return SDB_OK;
 }
 
+/* Without a text, the path is the whole document. */
+static sdb_status compile_field_path(struct doc_program *p, struct doc_expr *x, sdb_slice text)
+{
+    TRY(text.data ? sdb__doc_path(p, text, PATH_FIELD, &x->path) : sdb__doc_note_read(p, NULL));
+    sdb__doc_allow_reference(p->reads);
+    if (p->notes_reads) x->program = p;
+    return SDB_OK;
+}
+
 /* `text` follows the first $. */
 static sdb_status compile_path(struct doc_program *p, struct doc_expr *x, sdb_slice text)
 {
@@ -38,15 +47,13 @@ static sdb_status compile_path(struct doc_program *p, struct doc_expr *x, sdb_sl
     const struct doc_binding *binding = p->scope;
 
     x->form = FORM_PATH;
-    if (!slice_is_operator(text)) return sdb__doc_path(p, text, PATH_FIELD, &x->path);
+    if (!slice_is_operator(text)) return compile_field_path(p, x, text);
     dot = memchr(at, '.', text.size);
     x->variable = (sdb_slice){at + 1, dot ? (size_t)(dot - at) - 1 : text.size - 1};
-    if (dot)
-        TRY(sdb__doc_path(p, (sdb_slice){dot + 1, text.size - x->variable.size - 2}, PATH_FIELD,
-                          &x->path));
+    if (dot) TRY(compile_field_path(p, x, (sdb_slice){dot + 1, text.size - x->variable.size - 2}));
     if (slice_is(x->variable, "ROOT") || slice_is(x->variable, "CURRENT")) {
         x->variable.size = 0;
-        return dot ? SDB_OK : sdb__doc_note_read(p, NULL);
+        return dot ? SDB_OK : compile_field_path(p, x, (sdb_slice){NULL, 0});
     }
     if (slice_is(x->variable, "REMOVE")) x->form = FORM_LITERAL;
     while (binding && !slice_equals(binding->name, x->variable)) binding = binding->outer;
@@ -138,6 +145,7 @@ static sdb_status compile_call(struct doc_program *p, struct doc_expr *x, doc_re
 static sdb_status compile_node(struct doc_program *p, struct doc_expr *x, doc_ref spec)
 {
     const sdb_slice text = doc_payload(spec);
+    unsigned literals = 0;
 
     if (doc_is_string(spec) && slice_is_operator(text))
         return compile_path(p, x, (sdb_slice){(const char *)text.data + 1, text.size - 1});
@@ -147,7 +155,15 @@ static sdb_status compile_node(struct doc_program *p, struct doc_expr *x, doc_re
         return SDB_OK;
     }
     x->form = doc_is_array(spec) ? FORM_ARRAY : FORM_OBJECT;
-    return compile_elements(p, x, spec);
+    TRY(compile_elements(p, x, spec));
+    if (x->form != FORM_ARRAY || !p->notes_reads || text.size <= UINT8_MAX) return SDB_OK;
+    for (struct doc_iter it = doc_iterate(spec); doc_next(&it); literals++)
+        if (x->args[literals]->form != FORM_LITERAL || x->args[literals]->literal != it.value)
+            return SDB_OK;
+    x->constant = sdb__doc_alloc(p, sizeof *x->constant);
+    if (!x->constant) return SDB_NOMEM;
+    *x->constant = (struct doc_view){.arena = &p->arena, .value = spec, .is_shared = true};
+    return SDB_OK;
 }
 
 sdb_status sdb__doc_expr(struct doc_program *p, doc_ref spec, const struct doc_expr **out)
@@ -183,15 +199,89 @@ static doc_ref follow(doc_ref v, const struct doc_path *path, unsigned from, str
     return doc_env_close(env, &b);
 }
 
-static doc_ref read_variable(sdb_slice name, struct doc_env *env)
+static struct doc_operand plain_operand(doc_ref v) { return (struct doc_operand){v, NULL}; }
+
+static struct doc_operand read_variable(sdb_slice name, struct doc_env *env)
 {
     struct doc_number now;
 
-    if (!name.size) return env->root;
+    if (!name.size) return plain_operand(env->root);
     for (const struct doc_binding *b = env->scope; b; b = b->outer)
-        if (slice_equals(b->name, name)) return b->value;
-    if (!slice_is(name, "NOW")) return sdb__doc_field(env->variables, name);
-    return sdb__doc_keep(env, number_of_int64(&now, TAG_DATE, env->host->now_ms));
+        if (slice_equals(b->name, name))
+            return b->view ? doc_operand_of(b->view) : plain_operand(b->value);
+    if (!slice_is(name, "NOW")) return plain_operand(sdb__doc_field(env->variables, name));
+    return plain_operand(sdb__doc_keep(env, number_of_int64(&now, TAG_DATE, env->host->now_ms)));
+}
+
+/* What a path gives for the first `count` elements of an array. */
+struct doc_mapped {
+    struct doc_mapped *next;
+    const struct doc_expr *path;
+    unsigned from;
+    size_t count;
+    struct doc_view view;
+};
+
+/* As follow(), but it visits only the elements that were appended since the last call. */
+static struct doc_view *follow_in_view(struct doc_view *array, const struct doc_expr *x,
+                                       unsigned from, struct doc_env *env)
+{
+    const size_t count = sdb__doc_view_count(array, env);
+    struct doc_builder b = doc_env_builder(env);
+    struct doc_mapped *m = array->mapped;
+    sdb_slice known;
+    doc_ref more;
+
+    while (m && (m->path != x || m->from != from)) m = m->next;
+    if (!m) {
+        m = sdb__doc_view_alloc(env->arena, sizeof *m, env);
+        if (!m) return NULL;
+        *m = (struct doc_mapped){array->mapped, x, from, 0, {.value = sdb__doc_empty_array}};
+        array->mapped = m;
+    }
+    if (m->count == count) return &m->view;
+    known = doc_payload(m->view.value);
+    sdb__doc_open(&b, TAG_ARRAY);
+    if (known.size <= UINT8_MAX) doc_append(&b, known.data, known.size);
+    for (; m->count < count; m->count++) {
+        const doc_ref element = sdb__doc_view_element(array, m->count, env);
+        const doc_ref found = doc_is_object(element) ? follow(element, &x->path, from, env) : NULL;
+
+        if (found) sdb__doc_add(&b, found);
+    }
+    more = doc_env_close(env, &b);
+    if (!more) return NULL;
+    if (known.size <= UINT8_MAX) m->view = (struct doc_view){.arena = env->arena, .value = more};
+    else sdb__doc_view_extend(&m->view, more, false, env);
+    return &m->view;
+}
+
+static struct doc_operand read_path(const struct doc_expr *x, struct doc_env *env)
+{
+    struct doc_operand at = read_variable(x->variable, env);
+    struct doc_view *known;
+    unsigned from = 0;
+
+    if (x->program && !x->path.count)
+        return plain_operand(sdb__doc_unshare(x->program, at.value, env));
+    for (; from < x->path.count && !doc_is_array(at.value); from++) {
+        const sdb_slice name = x->path.parts[from].name;
+
+        if (at.view && doc_is_object(at.value) && sdb__doc_view_is_indexed(at.view))
+            at = doc_operand_of(sdb__doc_view_field(at.view, name, env));
+        else
+            at = plain_operand(sdb__doc_field(at.value, name));
+        known = x->program ? sdb__doc_find_shared(x->program, at.value) : NULL;
+        if (known) at = doc_operand_of(known);
+    }
+    if (from == x->path.count) return at;
+    if (at.view && !at.view->is_shared && !at.view->is_set && sdb__doc_view_is_indexed(at.view))
+        return doc_operand_of(follow_in_view(at.view, x, from, env));
+    known = at.view ? sdb__doc_find_derived(at.view, x) : NULL;
+    if (known) return doc_operand_of(known);
+    at.value = follow(doc_operand_value(at, env), &x->path, from, env);
+    if (at.view) sdb__doc_keep_derived(at.view, x, at.value, env);
+    return plain_operand(at.value);
 }
 
 static doc_ref build_container(const struct doc_expr *x, struct doc_env *env)
@@ -208,40 +298,63 @@ static doc_ref build_container(const struct doc_expr *x, struct doc_env *env)
     return doc_env_close(env, &b);
 }
 
-static doc_ref run_call(const struct doc_expr *x, struct doc_env *env)
+static struct doc_operand run_operator(const struct doc_call *call)
+{
+    struct doc_view *source = call->count == 1 ? call->views[0] : NULL;
+    struct doc_view *known = source ? sdb__doc_find_derived(source, call->expr) : NULL;
+    doc_ref result;
+
+    if (known) return doc_operand_of(known);
+    result = call->expr->op->run(call);
+    if (source) sdb__doc_keep_derived(source, call->expr, result, call->env);
+    return plain_operand(result);
+}
+
+static struct doc_operand run_call(const struct doc_expr *x, struct doc_env *env)
 {
     enum { FEW = 4 };
     const unsigned flags = x->op->flags;
     doc_ref few[FEW] = {NULL}, *args = few;
+    struct doc_call call = {x, env, few, x->count, x->op->name, x->op->variant, {NULL, NULL}};
     bool has_null = false;
 
     if (x->count > FEW && !(flags & CALL_LAZY)) {
-        args = (doc_ref *)sdb__arena_alloc(env->arena, x->count * sizeof *args);
-        if (!args) return sdb__doc_fail(env, FAIL(SDB_NOMEM, "out of memory in an expression"));
+        call.args = args = (doc_ref *)sdb__doc_view_alloc(env->arena, x->count * sizeof *args, env);
+        if (!args) return plain_operand(NULL);
     }
     for (unsigned i = 0; i < x->count && !(flags & CALL_LAZY); i++) {
-        args[i] = sdb__doc_eval(x->args[i], env);
+        const struct doc_operand operand = sdb__doc_operand(x->args[i], env);
+
+        if (i < 2) call.views[i] = operand.view;
+        args[i] = flags & LAST_MAY_BE_STALE && i + 1 == x->count && operand.view
+                      ? operand.view->value : doc_operand_value(operand, env);
         has_null |= x->args[i] && doc_is_nullish(args[i]);
     }
-    if (!doc_env_step(env)) return NULL;
+    if (!doc_env_step(env)) return plain_operand(NULL);
     if ((flags & NULL_IF_ANY && has_null) || (flags & NULL_IF_FIRST && doc_is_nullish(*args)))
-        return sdb__doc_null;
-    return x->op->run(&(struct doc_call){x, env, args, x->count, x->op->name, x->op->variant});
+        return plain_operand(sdb__doc_null);
+    return run_operator(&call);
 }
 
 doc_ref sdb__doc_eval(const struct doc_expr *x, struct doc_env *env)
 {
-    if (!x || env->status != SDB_OK) return NULL;
+    return doc_operand_value(sdb__doc_operand(x, env), env);
+}
+
+struct doc_operand sdb__doc_operand(const struct doc_expr *x, struct doc_env *env)
+{
+    if (!x || env->status != SDB_OK) return plain_operand(NULL);
     return x->invariant ? sdb__doc_eval_invariant(x, env) : sdb__doc_compute(x, env);
 }
 
-doc_ref sdb__doc_compute(const struct doc_expr *x, struct doc_env *env)
+struct doc_operand sdb__doc_compute(const struct doc_expr *x, struct doc_env *env)
 {
+    if (x->constant) return doc_operand_of(x->constant);
     switch (x->form) {
-    case FORM_LITERAL: return x->literal;
-    case FORM_PATH: return follow(read_variable(x->variable, env), &x->path, 0, env);
-    case FORM_CALL: return run_call(x, env);
-    default: return build_container(x, env);
+    case FORM_LITERAL: return plain_operand(x->literal);
+    case FORM_PATH: return read_path(x, env);
+    case FORM_CALL: return x->op->flags & CALL_SELECTS ? sdb__doc_select(x, env) : run_call(x, env);
+    default: return plain_operand(build_container(x, env));
     }
 }
 

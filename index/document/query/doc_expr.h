@@ -8,7 +8,7 @@
 #ifndef SDB_INDEX_DOCUMENT_DOC_EXPR_H
 #define SDB_INDEX_DOCUMENT_DOC_EXPR_H
 
-#include "index/document/query/doc_query.h"
+#include "index/document/query/doc_view.h"
 #include "index/document/value/doc_number.h"
 
 enum expr_form { FORM_LITERAL, FORM_PATH, FORM_OBJECT, FORM_ARRAY, FORM_CALL };
@@ -25,7 +25,25 @@ struct doc_expr {
     void *compiled;               /* what the operator's `compile` left */
     uint64_t variables;           /* a bit for the scope depth of each free variable */
     struct doc_invariant *invariant; /* not NULL: a loop around it keeps its value */
+    const struct doc_program *program; /* of a path that may meet a shared value */
+    struct doc_view *constant;         /* of a long array of literals after $unwind, or NULL */
 };
+
+/* A value, and its view if it has one. The value is then as stale as the view. */
+struct doc_operand {
+    doc_ref value;
+    struct doc_view *view;
+};
+
+static inline struct doc_operand doc_operand_of(struct doc_view *view)
+{
+    return (struct doc_operand){view ? view->value : NULL, view};
+}
+
+static inline doc_ref doc_operand_value(struct doc_operand operand, struct doc_env *env)
+{
+    return operand.view ? sdb__doc_view_value(operand.view, env) : operand.value;
+}
 
 /* A call with its evaluated arguments. */
 struct doc_call {
@@ -35,12 +53,15 @@ struct doc_call {
     unsigned count;
     const char *name;
     int variant;
+    struct doc_view *views[2]; /* of the first two arguments; each may be NULL */
 };
 
 enum {
     CALL_LAZY = 1,        /* it evaluates its own arguments */
     NULL_IF_ANY = 2, /* the result is null if any argument is null or missing */
     NULL_IF_FIRST = 4,
+    LAST_MAY_BE_STALE = 8, /* it reads its last argument, of one or two, through the view */
+    CALL_SELECTS = 16,     /* it returns one of its arguments, and has sdb__doc_select for `run` */
     ANY_COUNT = 255
 };
 
@@ -64,6 +85,8 @@ SDB_MUST_USE sdb_status sdb__doc_expr(struct doc_program *p, doc_ref spec,
                                       const struct doc_expr **out);
 /* Returns NULL for a missing value, and after an error (env->status). `x` may be NULL. */
 doc_ref sdb__doc_eval(const struct doc_expr *x, struct doc_env *env);
+/* The same, without encoding a stale view. */
+struct doc_operand sdb__doc_operand(const struct doc_expr *x, struct doc_env *env);
 
 /* ---- for operators ------------------------------------------------------------------------ */
 
@@ -101,12 +124,31 @@ unsigned sdb__doc_scope_depth(const struct doc_binding *scope);
 /* Marks what uses only the variables now in scope. The loop increments *run each time it starts. */
 SDB_MUST_USE sdb_status sdb__doc_mark_invariants(struct doc_program *p, const struct doc_expr *body,
                                                  const uint64_t *run);
-/* sdb__doc_eval is one of these two, for an expression with and without the mark. */
-doc_ref sdb__doc_eval_invariant(const struct doc_expr *x, struct doc_env *env);
-doc_ref sdb__doc_compute(const struct doc_expr *x, struct doc_env *env);
-/* As sdb__doc_list, if `array` is a large invariant among the call's first two arguments. */
-bool sdb__doc_invariant_list(const struct doc_call *call, doc_ref array, bool is_sorted,
-                             doc_ref **out_values, size_t *out_count);
+/* sdb__doc_operand is one of these two, for an expression with and without the mark. */
+struct doc_operand sdb__doc_eval_invariant(const struct doc_expr *x, struct doc_env *env);
+struct doc_operand sdb__doc_compute(const struct doc_expr *x, struct doc_env *env);
+
+/* ---- $reduce and branches (doc_reduce.c, doc_op_logic.c) ---------------------------------- */
+
+doc_ref sdb__doc_reduce(const struct doc_expr *body, doc_ref input, doc_ref initial,
+                        struct doc_env *env);
+/* Evaluates $cond, $switch, $let or $ifNull, whose result keeps its view. */
+struct doc_operand sdb__doc_select(const struct doc_expr *x, struct doc_env *env);
+/* What gives the result of nested $cond, $switch and $let. The caller restores env->scope. */
+const struct doc_expr *sdb__doc_enter_branch(const struct doc_expr *x, struct doc_env *env);
+
+/* ---- shared values (doc_shared.c) --------------------------------------------------------- */
+
+/* Returns a reference to a copy of `v`, or `v` itself if the program has no room for one. */
+doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env);
+/* A document with the values in the place of its references. */
+doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct doc_env *env);
+/* NULL unless `v` is such a reference. */
+struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v);
+/* If `source` is shared, these remember the result of an expression that reads nothing else. */
+struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const struct doc_expr *x);
+void sdb__doc_keep_derived(struct doc_view *source, const struct doc_expr *x, doc_ref v,
+                           struct doc_env *env);
 
 /* ---- accumulators ------------------------------------------------------------------------- */
 

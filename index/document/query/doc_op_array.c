@@ -31,10 +31,20 @@ static struct list list_of(const struct doc_call *call, doc_ref array, bool is_s
 {
     struct list list = {NULL, 0};
 
-    if (sdb__doc_invariant_list(call, array, is_sorted, &list.values, &list.count)) return list;
     sdb__doc_fail(call->env,
                   sdb__doc_list(call->env->arena, array, is_sorted, &list.values, &list.count));
     return list;
+}
+
+/* The view of argument `i`, or NULL if the argument should be scanned. */
+static struct doc_view *indexed_arg(const struct doc_call *call, unsigned i)
+{
+    return i < 2 && sdb__doc_view_is_indexed(call->views[i]) ? call->views[i] : NULL;
+}
+
+static int64_t count_of_first(const struct doc_call *call, struct doc_view *view)
+{
+    return (int64_t)(view ? sdb__doc_view_count(view, call->env) : sdb__doc_count(call->args[0]));
 }
 
 /* ---- arrays ------------------------------------------------------------------------------- */
@@ -42,7 +52,7 @@ static struct list list_of(const struct doc_call *call, doc_ref array, bool is_s
 static doc_ref run_size(const struct doc_call *call)
 {
     if (!all_arrays(call, 0, 1)) return NULL;
-    return sdb__doc_return_integer(call, (int64_t)sdb__doc_count(call->args[0]));
+    return sdb__doc_return_integer(call, count_of_first(call, indexed_arg(call, 0)));
 }
 
 static doc_ref run_is_array(const struct doc_call *call)
@@ -54,16 +64,14 @@ static doc_ref run_is_array(const struct doc_call *call)
 static doc_ref run_element(const struct doc_call *call)
 {
     int64_t position = call->variant;
-    struct list list;
+    struct doc_view *view = indexed_arg(call, 0);
 
     if (!all_arrays(call, 0, 1) || !sdb__doc_integer_arg(call, 1, INT32_MIN, &position))
         return NULL;
-    if (sdb__doc_invariant_list(call, call->args[0], false, &list.values, &list.count)) {
-        if (position < 0) position += (int64_t)list.count;
-        return (uint64_t)position < list.count ? list.values[position] : NULL;
-    }
-    if (position < 0) position += (int64_t)sdb__doc_count(call->args[0]);
-    return position < 0 ? NULL : sdb__doc_element(call->args[0], (size_t)position);
+    if (position < 0) position += count_of_first(call, view);
+    if (position < 0) return NULL;
+    return view ? sdb__doc_view_element(view, (size_t)position, call->env)
+                : sdb__doc_element(call->args[0], (size_t)position);
 }
 
 static doc_ref run_concat(const struct doc_call *call)
@@ -76,34 +84,26 @@ static doc_ref run_concat(const struct doc_call *call)
     return doc_env_close(call->env, &b);
 }
 
-/* The position of an element, found by its address. */
-static int64_t position_in(struct list list, doc_ref element)
-{
-    size_t low = 0;
-
-    for (size_t end = list.count; low < end;) {
-        const size_t middle = low + (end - low) / 2;
-
-        if (list.values[middle] < element) low = middle + 1;
-        else end = middle;
-    }
-    return (int64_t)low;
-}
-
-static int64_t index_of(const struct doc_call *call, doc_ref array, doc_ref v, int64_t start,
+/* Searches the argument number `array`. */
+static int64_t index_of(const struct doc_call *call, unsigned array, doc_ref v, int64_t start,
                         int64_t end)
 {
-    struct list sorted;
+    struct doc_view *view = indexed_arg(call, array);
     int64_t i = 0;
 
-    if (!start && sdb__doc_invariant_list(call, array, true, &sorted.values, &sorted.count)) {
-        const size_t first = sdb__doc_search(sorted.values, sorted.count, v);
+    if (view) {
+        i = sdb__doc_view_find(view, v, call->env);
+        if (i < 0 || i >= start) return i < end ? i : -1;
+        for (i = start; i < end && doc_env_step(call->env); i++) {
+            const doc_ref element = sdb__doc_view_element(view, (size_t)i, call->env);
 
-        if (first == sorted.count) return -1;
-        i = position_in(list_of(call, array, false), sorted.values[first]);
-        return i < end ? i : -1;
+            if (!element) break;
+            if (!sdb__doc_compare(element, v)) return i;
+        }
+        return -1;
     }
-    for (struct doc_iter it = doc_iterate(array); i < end && doc_next(&it); i++)
+    for (struct doc_iter it = doc_iterate(call->args[array]);
+         i < end && doc_next(&it) && doc_env_step(call->env); i++)
         if (i >= start && !sdb__doc_compare(it.value, v)) return i;
     return -1;
 }
@@ -111,7 +111,7 @@ static int64_t index_of(const struct doc_call *call, doc_ref array, doc_ref v, i
 static doc_ref run_in(const struct doc_call *call)
 {
     if (!all_arrays(call, 1, 2)) return NULL;
-    return doc_of_bool(index_of(call, call->args[1], call->args[0], 0, INT64_MAX) >= 0);
+    return doc_of_bool(index_of(call, 1, call->args[0], 0, INT64_MAX) >= 0);
 }
 
 static doc_ref run_index_of(const struct doc_call *call)
@@ -121,7 +121,7 @@ static doc_ref run_index_of(const struct doc_call *call)
     if (!all_arrays(call, 0, 1) || !sdb__doc_integer_arg(call, 2, 0, &start) ||
         !sdb__doc_integer_arg(call, 3, 0, &end))
         return NULL;
-    return sdb__doc_return_integer(call, index_of(call, call->args[0], call->args[1], start, end));
+    return sdb__doc_return_integer(call, index_of(call, 0, call->args[1], start, end));
 }
 
 static doc_ref run_slice(const struct doc_call *call)
@@ -129,23 +129,22 @@ static doc_ref run_slice(const struct doc_call *call)
     struct doc_builder b = start_array(call);
     int64_t start = 0, count = INT32_MAX, i = 0;
     struct doc_iter it = doc_iterate(call->args[0]);
-    struct list list = {NULL, 0};
-    const bool is_listed = sdb__doc_invariant_list(call, call->args[0], false, &list.values,
-                                                   &list.count);
+    struct doc_view *view = indexed_arg(call, 0);
 
     if (!all_arrays(call, 0, 1) || !sdb__doc_integer_arg(call, 1, INT32_MIN, &start) ||
         !sdb__doc_integer_arg(call, 2, 1, &count))
         return NULL;
     if (start < 0) {
-        start += (int64_t)(is_listed ? list.count : sdb__doc_count(call->args[0]));
+        start += count_of_first(call, view);
         if (start < 0) start = 0;
     } else if (call->count == 2) {
         count = start;
         start = 0;
     }
-    if (is_listed) {
-        it.at = (uint64_t)start < list.count ? list.values[start] : it.end;
-        i = start;
+    if (view) {
+        for (i = start; i < start + count && i < count_of_first(call, view); i++)
+            sdb__doc_add(&b, sdb__doc_view_element(view, (size_t)i, call->env));
+        return doc_env_close(call->env, &b);
     }
     for (; i < start + count && doc_next(&it); i++)
         if (i >= start) sdb__doc_add(&b, it.value);
@@ -253,16 +252,36 @@ static doc_ref run_sort(const struct doc_call *call)
 
 /* ---- sets --------------------------------------------------------------------------------- */
 
-/* Returns the elements of `array` that are in `other`, or those that are not. */
-static doc_ref select_members(const struct doc_call *call, doc_ref array, doc_ref other,
+/* Returns the elements of `array` that are in argument `other`, or those that are not. */
+static doc_ref select_members(const struct doc_call *call, doc_ref array, unsigned other,
                               bool is_member)
 {
-    const struct list sorted = list_of(call, other, true);
+    struct doc_view *view = indexed_arg(call, other);
+    const struct list sorted = view ? (struct list){NULL, 0}
+                                    : list_of(call, call->args[other], true);
     struct doc_builder b = start_array(call);
 
-    for (struct doc_iter it = doc_iterate(array); doc_next(&it) && doc_env_step(call->env);)
-        if ((sdb__doc_search(sorted.values, sorted.count, it.value) < sorted.count) == is_member)
-            sdb__doc_add(&b, it.value);
+    for (struct doc_iter it = doc_iterate(array); doc_next(&it) && doc_env_step(call->env);) {
+        const bool is_found =
+            view ? sdb__doc_view_find(view, it.value, call->env) >= 0
+                 : sdb__doc_search(sorted.values, sorted.count, it.value) < sorted.count;
+
+        if (is_found == is_member) sdb__doc_add(&b, it.value);
+    }
+    return doc_env_close(call->env, &b);
+}
+
+/* Returns the elements of a large first argument that are in the second, without a scan. */
+static doc_ref probe_members(const struct doc_call *call, struct doc_view *view)
+{
+    struct doc_builder b = start_array(call);
+
+    for (struct doc_iter it = doc_iterate(call->args[1]);
+         doc_next(&it) && doc_env_step(call->env);) {
+        const int64_t found = sdb__doc_view_find(view, it.value, call->env);
+
+        if (found >= 0) sdb__doc_add(&b, sdb__doc_view_element(view, (size_t)found, call->env));
+    }
     return doc_env_close(call->env, &b);
 }
 
@@ -276,14 +295,17 @@ static doc_ref run_set(const struct doc_call *call)
     if (!all_arrays(call, 0, call->count)) return NULL;
     set = call->variant == SET_UNION ? run_concat(call) : call->args[0];
     for (unsigned i = 1; call->variant != SET_UNION && i < call->count; i++)
-        set = select_members(call, set, call->args[i], call->variant == SET_INTERSECTION);
+        set = i == 1 && call->variant == SET_INTERSECTION &&
+                      doc_size(call->args[0]) > doc_size(call->args[1]) && indexed_arg(call, 0)
+                  ? probe_members(call, call->views[0])
+                  : select_members(call, set, i, call->variant == SET_INTERSECTION);
     if (call->variant != SET_DIFFERENCE)
         set = sdb__doc_sort_array(call->env, set, &(struct doc_order){NULL, 0}, false);
     sdb__doc_add_distinct(&b, set, call->env);
     return doc_env_finish(call->env, &b);
 }
 
-static bool is_subset(const struct doc_call *call, doc_ref a, doc_ref b)
+static bool is_subset(const struct doc_call *call, doc_ref a, unsigned b)
 {
     return !sdb__doc_element(select_members(call, a, b, false), 0);
 }
@@ -293,8 +315,8 @@ static doc_ref run_subset(const struct doc_call *call)
 {
     if (!all_arrays(call, 0, call->count)) return NULL;
     for (unsigned i = 1; i < call->count; i++)
-        if (!is_subset(call, call->args[0], call->args[i]) ||
-            (call->variant && !is_subset(call, call->args[i], call->args[0])))
+        if (!is_subset(call, call->args[0], i) ||
+            (call->variant && !is_subset(call, call->args[i], 0)))
             return sdb__doc_false;
     return sdb__doc_true;
 }
@@ -351,6 +373,12 @@ static doc_ref run_get_field(const struct doc_call *call)
 
     if (!doc_is_string(call->args[0])) return sdb__doc_wrong_type(call, "a string", call->args[0]);
     if (input && doc_is_nullish(input)) return sdb__doc_null;
+    if (doc_is_object(input) && indexed_arg(call, 1)) {
+        struct doc_view *field = sdb__doc_view_field(call->views[1], doc_payload(call->args[0]),
+                                                     call->env);
+
+        return doc_operand_value(doc_operand_of(field), call->env);
+    }
     return sdb__doc_field(input, doc_payload(call->args[0]));
 }
 
@@ -370,13 +398,13 @@ static doc_ref run_set_field(const struct doc_call *call)
 }
 
 const struct doc_operator sdb__doc_ops_array[] = {
-    {"$size", run_size, 1, 1, .flags = 0},
+    {"$size", run_size, 1, 1, .flags = LAST_MAY_BE_STALE},
     {"$isArray", run_is_array, 1, 1, .flags = 0},
     {"$arrayElemAt", run_element, 2, 2, .flags = NULL_IF_ANY},
     {"$first", run_element, 1, 1, NULL_IF_ANY, .variant = 0},
     {"$last", run_element, 1, 1, NULL_IF_ANY, .variant = -1},
     {"$concatArrays", run_concat, 0, ANY_COUNT, .flags = NULL_IF_ANY},
-    {"$in", run_in, 2, 2, .flags = 0},
+    {"$in", run_in, 2, 2, .flags = LAST_MAY_BE_STALE},
     {"$indexOfArray", run_index_of, 2, 4, .flags = NULL_IF_FIRST},
     {"$slice", run_slice, 2, 3, .flags = NULL_IF_ANY},
     {"$reverseArray", run_reverse, 1, 1, .flags = NULL_IF_ANY},
@@ -392,7 +420,7 @@ const struct doc_operator sdb__doc_ops_array[] = {
     {"$setEquals", run_subset, 2, ANY_COUNT, .variant = true},
     {"$objectToArray", run_object_to_array, 1, 1, .flags = NULL_IF_ANY},
     {"$arrayToObject", run_array_to_object, 1, 1, .flags = NULL_IF_ANY},
-    {"$getField", run_get_field, 1, 2, .names = "field input", .compile = compile_get_field},
+    {"$getField", run_get_field, 1, 2, LAST_MAY_BE_STALE, 0, "field input", compile_get_field},
     {"$setField", run_set_field, 3, 3, .names = "field input value"},
     {"$unsetField", run_set_field, 2, 2, .names = "field input"},
     {.name = NULL}};

@@ -3,7 +3,6 @@
 #include <math.h>
 
 #include "index/document/query/doc_expr.h"
-#include "index/document/value/doc_key.h"
 
 static doc_ref eval_arg(const struct doc_call *call, unsigned i)
 {
@@ -33,23 +32,6 @@ static doc_ref run_and_or(const struct doc_call *call)
 static doc_ref run_not(const struct doc_call *call)
 {
     return doc_of_bool(!sdb__doc_is_true(call->args[0]));
-}
-
-static doc_ref run_if_null(const struct doc_call *call)
-{
-    doc_ref v = NULL;
-
-    for (unsigned i = 0; i < call->count && doc_is_nullish(v); i++) v = eval_arg(call, i);
-    return v;
-}
-
-/* The arguments are pairs of a condition and a result, and then the default. */
-static doc_ref run_switch(const struct doc_call *call)
-{
-    for (unsigned i = 0; i + 1 < call->count; i += 2)
-        if (sdb__doc_is_true(eval_arg(call, i))) return eval_arg(call, i + 1);
-    if (call->expr->args[call->count - 1]) return eval_arg(call, call->count - 1);
-    return EVAL_FAIL(call->env, "no branch of $switch matches, and it has no default");
 }
 
 static sdb_status compile_required(struct doc_program *p, struct doc_expr *x, doc_ref spec,
@@ -122,48 +104,76 @@ static doc_ref eval_with(const struct doc_call *call, unsigned i,
     return v;
 }
 
-/* A variable may be wrapped in an array again and again, so its depth must be checked. */
-static doc_ref check_depth(const struct doc_call *call, doc_ref v)
+/* The value for a variable. It may be wrapped again and again, so its depth must be checked. */
+static struct doc_operand bound_operand(const struct doc_expr *x, struct doc_env *env)
 {
-    if (doc_is_container(v) && call->env->status == SDB_OK)
-        sdb__doc_fail(call->env, sdb__doc_validate(v, doc_size(v)));
-    return v;
+    const struct doc_operand operand = sdb__doc_operand(x, env);
+
+    if (doc_is_container(operand.value) && !operand.view && x->form != FORM_PATH &&
+        env->status == SDB_OK)
+        sdb__doc_fail(env, sdb__doc_validate(operand.value, doc_size(operand.value)));
+    return operand;
 }
 
-static doc_ref run_let(const struct doc_call *call)
+static const struct doc_expr *enter_let(const struct doc_expr *x, struct doc_env *env)
 {
-    struct doc_binding *bindings = sdb__arena_alloc(call->env->arena,
-                                                    call->count * sizeof *bindings);
-    const struct doc_binding *innermost = call->env->scope;
+    const unsigned count = x->count - 1;
+    struct doc_binding *bindings = sdb__doc_view_alloc(env->arena, count * sizeof *bindings + 1,
+                                                       env);
+    const struct doc_binding *innermost = env->scope;
 
-    if (!bindings) return sdb__doc_fail(call->env, FAIL(SDB_NOMEM, "out of memory in $let"));
-    for (unsigned i = 0; i + 1 < call->count; i++) {
-        bindings[i] = (struct doc_binding){innermost, call->expr->names[i],
-                                           check_depth(call, eval_arg(call, i))};
+    for (unsigned i = 0; bindings && i < count; i++) {
+        const struct doc_operand operand = bound_operand(x->args[i], env);
+
+        bindings[i] = (struct doc_binding){innermost, x->names[i], operand.value, operand.view};
         innermost = &bindings[i];
     }
-    return eval_with(call, call->count - 1, innermost);
+    env->scope = innermost;
+    return x->args[count];
+}
+
+/* The arguments are pairs of a condition and a result, and then the default. */
+static const struct doc_expr *enter_switch(const struct doc_expr *x, struct doc_env *env)
+{
+    for (unsigned i = 0; i + 1 < x->count; i += 2)
+        if (sdb__doc_is_true(sdb__doc_eval(x->args[i], env))) return x->args[i + 1];
+    if (x->args[x->count - 1]) return x->args[x->count - 1];
+    EVAL_FAIL(env, "no branch of $switch matches, and it has no default");
+    return x;
+}
+
+enum { SELECT_BRANCH, SELECT_LET, SELECT_NOT_NULL };
+
+static const struct doc_expr *enter_selector(const struct doc_expr *x, struct doc_env *env)
+{
+    return x->op->variant == SELECT_LET ? enter_let(x, env) : enter_switch(x, env);
+}
+
+const struct doc_expr *sdb__doc_enter_branch(const struct doc_expr *x, struct doc_env *env)
+{
+    while (x->form == FORM_CALL && x->op->flags & CALL_SELECTS && !x->invariant &&
+           x->op->variant != SELECT_NOT_NULL && doc_env_step(env))
+        x = enter_selector(x, env);
+    return x;
+}
+
+struct doc_operand sdb__doc_select(const struct doc_expr *x, struct doc_env *env)
+{
+    const struct doc_binding *outer = env->scope;
+    struct doc_operand result = {NULL, NULL};
+
+    if (!doc_env_step(env)) return result;
+    if (x->op->variant != SELECT_NOT_NULL)
+        result = sdb__doc_operand(enter_selector(x, env), env);
+    else
+        for (unsigned i = 0; i < x->count && doc_is_nullish(result.value); i++)
+            result = sdb__doc_operand(x->args[i], env);
+    env->scope = outer;
+    return result;
 }
 
 enum { LOOP_MAP, LOOP_FILTER, LOOP_REDUCE };
 enum { LOOP_INPUT, LOOP_BODY, LOOP_EXTRA /* the limit or the initial value */, LOOP_ARGS };
-
-static bool is_total(const struct doc_expr *x)
-{
-    return x->form == FORM_PATH && !x->path.count && slice_is(x->variable, "value");
-}
-
-/* Whether the body is an associative operator whose first operand alone uses $$value. */
-static bool only_appends(const struct doc_expr *body, unsigned value_depth)
-{
-    if (body->form != FORM_CALL || body->count < 2 || value_depth >= DOC_SCOPE_DEPTH_MAX ||
-        !sdb__doc_is_listed(slice_of(body->op->name),
-                            "$concat $concatArrays $setUnion $mergeObjects"))
-        return false;
-    for (unsigned i = 1; i < body->count; i++)
-        if (body->args[i]->variables >> value_depth) return false;
-    return is_total(body->args[0]);
-}
 
 static sdb_status compile_loop(struct doc_program *p, struct doc_expr *x, doc_ref spec)
 {
@@ -186,107 +196,20 @@ static sdb_status compile_loop(struct doc_program *p, struct doc_expr *x, doc_re
     p->scope = outer;
     x->compiled = sdb__doc_alloc(p, sizeof(uint64_t)); /* counts its runs */
     if (!x->compiled) return SDB_NOMEM;
-    if (loop == LOOP_REDUCE && only_appends(x->args[LOOP_BODY], sdb__doc_scope_depth(outer) + 1))
-        x->literal = sdb__doc_true;
     return sdb__doc_mark_invariants(p, x->args[LOOP_BODY], x->compiled);
 }
 
-/* Such a $reduce collects all operands for one call, instead of copying $$value for each. */
-static doc_ref reduce_at_once(const struct doc_call *call, doc_ref input,
-                              struct doc_binding *element, const struct doc_binding *total)
+static doc_ref bound_arg(const struct doc_call *call, unsigned i)
 {
-    const struct doc_expr *body = call->expr->args[LOOP_BODY];
-    const struct doc_binding *outer = call->env->scope;
-    struct doc_builder operands = {.arena = call->env->arena, .max_size = DOC_KEY_BYTES_MAX};
-    bool has_null = doc_is_nullish(total->value);
-    unsigned count = 1, count_before_null = 1;
-    doc_ref result = NULL;
+    const struct doc_expr *x = call->expr->args[i];
 
-    doc_append(&operands, (const void *)&total->value, sizeof(doc_ref));
-    call->env->scope = total;
-    for (struct doc_iter it = doc_iterate(input); doc_next(&it) && doc_env_step(call->env);) {
-        element->value = it.value;
-        for (unsigned i = 1; i < body->count; i++, count++) {
-            const doc_ref v = sdb__doc_eval(body->args[i], call->env);
-
-            has_null |= doc_is_nullish(v);
-            doc_append(&operands, (const void *)&v, sizeof v);
-        }
-        if (!has_null) count_before_null = count;
-    }
-    call->env->scope = outer;
-    doc_append(&operands, (const void *)(doc_ref[4]){NULL}, 4 * sizeof(doc_ref));
-    if (!doc_env_finish(call->env, &operands) || call->env->status != SDB_OK) return NULL;
-    /* The steps before the first null still run, because they can fail. */
-    has_null = has_null && body->op->flags & NULL_IF_ANY;
-    if (has_null) count = count_before_null;
-    if (count > 1 || !has_null)
-        result = body->op->run(&(struct doc_call){body, call->env, (void *)operands.data, count,
-                                                  body->op->name, body->op->variant});
-    return has_null ? sdb__doc_null : result;
-}
-
-/* The branch of nested $cond and $switch that gives their result, or the one that has none. */
-static const struct doc_expr *chosen_branch(const struct doc_expr *x, struct doc_env *env)
-{
-    while (x->form == FORM_CALL && x->op->run == run_switch) {
-        unsigned i = 0;
-
-        while (i + 1 < x->count && !sdb__doc_is_true(sdb__doc_eval(x->args[i], env))) i += 2;
-        if (i + 1 < x->count) i++;
-        if (!x->args[i]) break;
-        x = x->args[i];
-    }
-    return x;
-}
-
-/* Whether `x` concatenates `total` with a few values, and `total` has a size of 32 bits. */
-static bool can_grow(const struct doc_expr *x, doc_ref total, unsigned operands_max)
-{
-    if (!(doc_is_array(total) || doc_is_string(total)) || doc_payload(total).size <= UINT8_MAX)
-        return false;
-    return x->form == FORM_CALL && x->count > 1 && x->count <= operands_max &&
-           !strcmp(x->op->name, doc_is_array(total) ? "$concatArrays" : "$concat") &&
-           is_total(x->args[0]);
-}
-
-/*
- * One step of a $reduce whose body may read $$value anywhere. If the step's result is $$value with
- * something appended, nothing needs the old value any more, so it grows in place in `grown`.
- */
-static doc_ref reduce_step(const struct doc_call *call, doc_ref total, struct doc_builder *grown)
-{
-    enum { OPERANDS_MAX = 8 };
-    const struct doc_expr *x = chosen_branch(call->expr->args[LOOP_BODY], call->env);
-    doc_ref operands[OPERANDS_MAX] = {total};
-    bool has_null = false, has_one_type = true;
-
-    if (is_total(x)) return total;
-    if (!can_grow(x, total, OPERANDS_MAX)) return check_depth(call, sdb__doc_eval(x, call->env));
-    for (unsigned i = 1; i < x->count; i++) {
-        operands[i] = check_depth(call, sdb__doc_eval(x->args[i], call->env));
-        has_null |= doc_is_nullish(operands[i]);
-        has_one_type &= doc_type(operands[i]) == doc_type(total);
-    }
-    if (call->env->status != SDB_OK || has_null) return sdb__doc_null;
-    if (!has_one_type) /* the operator reports it */
-        return x->op->run(&(struct doc_call){x, call->env, operands, x->count, x->op->name,
-                                             x->op->variant});
-    if (total != grown->data) {
-        *grown = doc_env_builder(call->env);
-        sdb__doc_add(grown, total);
-    }
-    for (unsigned i = 1; i < x->count; i++)
-        doc_append(grown, doc_payload(operands[i]).data, doc_payload(operands[i]).size);
-    if (grown->status == SDB_OK) put_u32(grown->data + 1, (uint32_t)(grown->size - 1 - 4));
-    return doc_env_finish(call->env, grown);
+    return x ? doc_operand_value(bound_operand(x, call->env), call->env) : NULL;
 }
 
 static doc_ref run_loop(const struct doc_call *call)
 {
-    const doc_ref input = eval_arg(call, LOOP_INPUT), extra = eval_arg(call, LOOP_EXTRA);
-    struct doc_binding element = {call->env->scope, call->expr->names[0], NULL};
-    struct doc_binding total = {&element, slice_of("value"), extra};
+    const doc_ref input = bound_arg(call, LOOP_INPUT), extra = bound_arg(call, LOOP_EXTRA);
+    struct doc_binding element = {.outer = call->env->scope, .name = call->expr->names[0]};
     struct doc_builder b = doc_env_builder(call->env);
     int64_t limit = INT64_MAX;
 
@@ -296,26 +219,20 @@ static doc_ref run_loop(const struct doc_call *call)
         (!sdb__number_exact(extra, &limit) || limit < 1))
         return EVAL_FAIL(call->env, "the limit of $filter must be a positive integer");
     ++*(uint64_t *)call->expr->compiled;
-    check_depth(call, input);
-    if (call->expr->literal && doc_payload(input).size)
-        return check_depth(call, reduce_at_once(call, input, &element, &total));
-    if (call->variant == LOOP_REDUCE) check_depth(call, extra);
-    else sdb__doc_open(&b, TAG_ARRAY);
+    if (call->variant == LOOP_REDUCE)
+        return sdb__doc_reduce(call->expr->args[LOOP_BODY], input, extra, call->env);
+    sdb__doc_open(&b, TAG_ARRAY);
     for (struct doc_iter it = doc_iterate(input);
          limit && doc_next(&it) && doc_env_step(call->env);) {
         element.value = it.value;
-        if (call->variant == LOOP_REDUCE) {
-            call->env->scope = &total;
-            total.value = reduce_step(call, total.value, &b);
-            call->env->scope = element.outer;
-        } else if (call->variant == LOOP_MAP) {
+        if (call->variant == LOOP_MAP) {
             sdb__doc_add(&b, eval_with(call, LOOP_BODY, &element));
         } else if (sdb__doc_is_true(eval_with(call, LOOP_BODY, &element))) {
             sdb__doc_add(&b, it.value);
             limit--;
         }
     }
-    return call->variant == LOOP_REDUCE ? total.value : doc_env_close(call->env, &b);
+    return doc_env_close(call->env, &b);
 }
 
 /* ---- metadata ----------------------------------------------------------------------------- */
@@ -364,10 +281,10 @@ const struct doc_operator sdb__doc_ops_logic[] = {
     {"$and", run_and_or, 0, ANY_COUNT, CALL_LAZY, .variant = false},
     {"$or", run_and_or, 0, ANY_COUNT, CALL_LAZY, .variant = true},
     {"$not", run_not, 1, 1, .flags = 0},
-    {"$ifNull", run_if_null, 2, ANY_COUNT, .flags = CALL_LAZY},
-    {"$cond", run_switch, 3, 3, CALL_LAZY, .compile = compile_cond},
-    {"$switch", run_switch, .flags = CALL_LAZY, .compile = compile_switch},
-    {"$let", run_let, .flags = CALL_LAZY, .compile = compile_let},
+    {"$ifNull", NULL, 2, ANY_COUNT, CALL_SELECTS, .variant = SELECT_NOT_NULL},
+    {"$cond", NULL, 3, 3, CALL_SELECTS, SELECT_BRANCH, .compile = compile_cond},
+    {"$switch", NULL, 0, 0, CALL_SELECTS, SELECT_BRANCH, .compile = compile_switch},
+    {"$let", NULL, 0, 0, CALL_SELECTS, SELECT_LET, .compile = compile_let},
     {"$map", run_loop, 0, 0, CALL_LAZY, LOOP_MAP, "input as in", compile_loop},
     {"$filter", run_loop, 0, 0, CALL_LAZY, LOOP_FILTER, "input as cond limit", compile_loop},
     {"$reduce", run_loop, 0, 0, CALL_LAZY, LOOP_REDUCE, "input initialValue in", compile_loop},

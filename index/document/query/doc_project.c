@@ -18,6 +18,7 @@ struct compiler {
     sdb_slice included, excluded; /* the first such path, other than _id */
     bool has_match, has_slice;    /* $elemMatch alone is an inclusion, and $slice is not */
     struct doc_tree *root;
+    uint64_t *runs;
 };
 
 struct slice_range {
@@ -59,10 +60,13 @@ static sdb_status compile_leaf(struct compiler *c, struct doc_tree *leaf, sdb_sl
 {
     const bool is_find = c->syntax == PROJECTION_FIND;
     const doc_ref slice = doc_get(v, "$slice"), match = doc_get(v, "$elemMatch");
+    struct doc_read *target = c->program->reads;
     const struct doc_expr *expr;
 
     if (c->syntax != PROJECTION_ADD && (doc_is_number(v) || doc_type(v) == DOC_BOOL)) {
         leaf->operation = sdb__doc_is_true(v) ? INCLUDE : EXCLUDE;
+        if (leaf->operation == EXCLUDE && doc_tree_child(c->root, leaf->part.name) == leaf)
+            sdb__doc_allow_reference(target);
         if (leaf != doc_tree_child(c->root, slice_of("_id")))
             *(leaf->operation == INCLUDE ? &c->included : &c->excluded) = path;
         return SDB_OK;
@@ -75,7 +79,13 @@ static sdb_status compile_leaf(struct compiler *c, struct doc_tree *leaf, sdb_sl
     leaf->operation = COMPUTE;
     leaf->compiled = (void *)expr;
     leaf->creates = true;
-    return SDB_OK;
+    if (doc_tree_child(c->root, leaf->part.name) == leaf) {
+        sdb__doc_allow_reference(target); /* the old value is only replaced */
+        return SDB_OK;
+    }
+    /* If the path crosses an array, each element gets the same value. */
+    if (!c->runs) c->runs = sdb__doc_alloc(c->program, sizeof *c->runs);
+    return c->runs ? sdb__doc_mark_invariants(c->program, expr, c->runs) : SDB_NOMEM;
 }
 
 static sdb_status add_path(struct compiler *c, struct doc_tree *node, unsigned *depth,
@@ -122,6 +132,7 @@ static sdb_status compile_unset(struct compiler *c, doc_ref name)
         return FAIL(SDB_INVALID, "$unset needs a path or a non-empty array of paths");
     TRY(add_path(c, c->root, &depth, doc_payload(name), &leaf));
     leaf->operation = EXCLUDE;
+    if (depth == 1) sdb__doc_allow_reference(c->program->reads);
     return SDB_OK;
 }
 
@@ -142,6 +153,7 @@ sdb_status sdb__doc_projection(struct doc_program *p, doc_ref spec, enum project
         return FAIL(SDB_INVALID, "a projection must be an object with at least one field");
     TRY(compile_fields(&c, &out->root, 0, spec));
     sdb__doc_tree_finish(&out->root);
+    out->runs = c.runs;
     if (syntax == PROJECTION_ADD) return SDB_OK;
     if (c.included.data && c.excluded.data)
         return FAIL(SDB_INVALID, "a projection cannot both include \"%.*s\" and exclude \"%.*s\"",
@@ -264,6 +276,7 @@ doc_ref sdb__doc_project(const struct doc_projection *projection, struct doc_env
 {
     struct projector p = {doc_env_builder(env), env, projection->keeps_others};
 
+    if (projection->runs) ++*projection->runs;
     add_object(&p, &projection->root, env->root);
     return doc_env_finish(env, &p.out);
 }

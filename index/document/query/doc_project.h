@@ -15,6 +15,7 @@ enum projection_syntax {
 struct doc_projection {
     struct doc_tree root;
     bool keeps_others; /* fields that the tree does not name */
+    uint64_t *runs; /* counts documents, if a nested field is computed; otherwise NULL */
 };
 
 SDB_MUST_USE sdb_status sdb__doc_projection(struct doc_program *p, doc_ref spec,

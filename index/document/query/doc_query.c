@@ -69,6 +69,7 @@ void sdb__doc_program_reset(struct doc_program *p)
     p->scope = NULL;
     p->zones = NULL;
     p->reads = NULL;
+    p->shared = NULL;
     p->notes_reads = false;
     p->tree_nodes = p->regex_count = 0;
 }

@@ -41,6 +41,7 @@ struct doc_binding {
     const struct doc_binding *outer;
     sdb_slice name;
     doc_ref value; /* unused while compiling */
+    struct doc_view *view; /* if it is not NULL, it has the value */
 };
 
 /* Set arena.allocator, and zero the rest. */
@@ -51,13 +52,16 @@ struct doc_program {
     struct doc_loaded_zone *zones;
     const struct doc_binding *scope;
     unsigned tree_nodes, regex_count;
-    const struct doc_read *reads; /* the latest; see doc_reads.c */
+    struct doc_read *reads; /* the latest; see doc_reads.c */
+    struct doc_shared *shared; /* see doc_shared.c */
     bool notes_reads;
 };
 
 /* Notes that what is being compiled reads this path, or with NULL, the whole document. */
 struct doc_path;
 SDB_MUST_USE sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path);
+/* Notes that a read can do with a reference to a shared value. `read` may be NULL. */
+void sdb__doc_allow_reference(struct doc_read *read);
 
 /* Frees all that was compiled. `reset` keeps some memory for the next use. */
 void sdb__doc_program_reset(struct doc_program *p);

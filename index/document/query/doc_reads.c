@@ -5,14 +5,23 @@
  * $unwind copies the document for each element, which is quadratic if it has a second large array.
  * Once a pipeline has an $unwind, the program lists each path that it compiles.
  * If a later stage builds new documents, the fields that are not listed up to there are not copied.
- * Paths into other values are listed too, which only keeps more.
+ * Paths into other values are listed too, which only keeps more. A large field that only
+ * expressions read is not copied either, but shared (doc_shared.c).
  */
 #include "index/document/query/doc_stage_compile.h"
 
 struct doc_read {
     const struct doc_read *earlier;
     struct doc_path path; /* without parts: the whole document */
+    bool allows_reference;
 };
+
+enum { SMALL_BYTES = 1024, COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
+
+void sdb__doc_allow_reference(struct doc_read *read)
+{
+    if (read) read->allows_reference = true;
+}
 
 sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path)
 {
@@ -33,7 +42,9 @@ void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first)
         const struct doc_read *read = p->reads;
 
         if (s->kind != STAGE_UNWIND) continue;
-        while (read != s->unwind.earlier_reads && read->path.count) read = read->earlier;
+        for (; read != s->unwind.earlier_reads && (read->path.count || read->allows_reference);
+             read = read->earlier)
+            s->unwind.keeps_unread_fields |= !read->path.count;
         if (read == s->unwind.earlier_reads) s->unwind.reads = p->reads;
     }
 }
@@ -70,9 +81,22 @@ static enum field_use use_of_field(const struct doc_stage *stage, const struct f
     return use;
 }
 
+static bool should_share(const struct doc_stage *stage, const struct field_place *field, doc_ref v,
+                         size_t copies)
+{
+    if (doc_size(v) <= SMALL_BYTES || copies <= 2 + COPIED_BYTES_MAX / doc_size(v) ||
+        (!field->depth && slice_is(field->name, "_id")))
+        return false;
+    for (const struct doc_read *read = stage->unwind.reads; read != stage->unwind.earlier_reads;
+         read = read->earlier)
+        if (!read->allows_reference && use_by_path(&read->path, field) != FIELD_UNUSED)
+            return false;
+    return true;
+}
+
 /* Recurses at most as deep as a path has parts. */
 static void add_used_fields(struct doc_builder *b, const struct doc_stage *stage, doc_ref object,
-                            const struct field_place *outer, struct doc_env *env)
+                            const struct field_place *outer, size_t copies, struct doc_env *env)
 {
     for (struct doc_iter it = doc_iterate(object); doc_next(&it);) {
         const struct field_place field = {outer, it.name, outer ? outer->depth + 1 : 0};
@@ -83,21 +107,23 @@ static void add_used_fields(struct doc_builder *b, const struct doc_stage *stage
 
             sdb__doc_add_name(b, it.name);
             start = sdb__doc_open(b, TAG_OBJECT);
-            add_used_fields(b, stage, it.value, &field, env);
+            add_used_fields(b, stage, it.value, &field, copies, env);
             sdb__doc_close(b, start);
-        } else if (use != FIELD_UNUSED) {
-            sdb__doc_add_field(b, it.name, it.value);
+        } else if (use != FIELD_UNUSED || stage->unwind.keeps_unread_fields) {
+            sdb__doc_add_field(b, it.name, should_share(stage, &field, it.value, copies)
+                                             ? sdb__doc_share(stage->unwind.program, it.value, env)
+                                             : it.value);
         }
     }
 }
 
 doc_ref sdb__doc_unwind_input(const struct doc_stage *stage, doc_ref document, struct doc_env *env)
 {
-    enum { SMALL_BYTES = 1024 };
     struct doc_builder b = doc_env_builder(env);
 
     if (!stage->unwind.reads || doc_size(document) <= SMALL_BYTES) return document;
     sdb__doc_open(&b, TAG_OBJECT);
-    add_used_fields(&b, stage, document, NULL, env);
+    add_used_fields(&b, stage, document, NULL,
+                    sdb__doc_count(sdb__doc_follow(document, &stage->unwind.path)), env);
     return doc_env_close(env, &b);
 }

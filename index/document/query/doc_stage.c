@@ -280,6 +280,27 @@ static const struct stage_type {
     {"$merge", sdb__doc_compile_merge, STAGE_WRITE, 0},
     {NULL, NULL, STAGE_MATCH, 0}};
 
+/*
+ * Lets $unwind share fields even if no later stage builds new documents, by a final
+ * {$replaceWith: "$$ROOT"}. A long pipeline goes without, so that it stays within its limit.
+ */
+static sdb_status end_sharing(struct stage_compiler *c, struct doc_stage *unended)
+{
+    enum { STAGES_MAX = 15 };
+    const struct doc_stage *unwind = unended;
+    struct doc_stage *last;
+    doc_ref root;
+
+    while (unwind && unwind->kind != STAGE_UNWIND) unwind = unwind->next;
+    if (!unwind || !unwind->next || *c->stage_count > STAGES_MAX) return SDB_OK;
+    last = sdb__doc_add_stage(c->program, &c->end, STAGE_REPLACE);
+    if (!last) return SDB_NOMEM;
+    TRY(sdb__doc_program_parse(c->program, "$unwind", slice_of("\"$$ROOT\""), &root));
+    TRY(sdb__doc_expr(c->program, root, &last->new_root));
+    sdb__doc_end_reads(c->program, unended);
+    return SDB_OK;
+}
+
 static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
 {
     struct doc_stage *const *first = c->end, *const *unended = first;
@@ -299,10 +320,15 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
             return FAIL(SDB_LIMIT, "a pipeline may have at most %d stages", DOC_STAGES_MAX);
         if (type->kind == STAGE_WRITE && (c->depth || it.at != it.end))
             return FAIL(SDB_INVALID, "%s must be the last stage of the whole pipeline", type->name);
+        if (type->kind == STAGE_WRITE) {
+            TRY(end_sharing(c, *unended));
+            unended = c->end;
+        }
         stage = sdb__doc_add_stage(c->program, &c->end, type->kind);
         if (!stage) return SDB_NOMEM;
         if (type->kind == STAGE_UNWIND) {
             c->program->notes_reads = true;
+            stage->unwind.program = c->program;
             stage->unwind.earlier_reads = c->program->reads;
         }
         TRY(type->compile(c, stage, sdb__doc_field(it.value, name),
@@ -315,7 +341,7 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
             unended = c->end;
         }
     }
-    return SDB_OK;
+    return end_sharing(c, *unended);
 }
 
 sdb_status sdb__doc_pipeline(struct doc_program *p, doc_ref spec, struct doc_stage **out_first)

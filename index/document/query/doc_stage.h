@@ -67,7 +67,8 @@ struct doc_stage {
         int64_t count; /* of $skip and $limit */
         struct {
             struct doc_path path, index_path;
-            bool keeps_empty;
+            bool keeps_empty, keeps_unread_fields;
+            struct doc_program *program;
             const struct doc_read *reads, *earlier_reads; /* without `reads`, all fields count */
         } unwind;
         struct {
@@ -121,7 +122,7 @@ struct doc_unwinder {
     int64_t position;
 };
 
-/* The input without the fields that no later stage reads. */
+/* The input without the fields that no later stage reads, and with large ones shared. */
 doc_ref sdb__doc_unwind_input(const struct doc_stage *stage, doc_ref document, struct doc_env *env);
 struct doc_unwinder sdb__doc_unwind(const struct doc_stage *stage, doc_ref document);
 /* Returns NULL after the last. */

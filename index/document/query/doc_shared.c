@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * doc_shared.c: large fields that all results of one $unwind have in common.
+ *
+ * If only expressions read such a field (doc_reads.c), the program keeps one copy, and each result
+ * has a reference in its place. That is a binary value with a random marker and a number. Paths
+ * and $$ROOT resolve it, and a later stage builds new documents, so none leaves the pipeline.
+ */
+#include <assert.h>
+
+#include "engine/base/clock.h"
+#include "index/document/query/doc_expr.h"
+
+enum { MARKER_SIZE = 16, REFERENCE_SIZE = MARKER_SIZE + 4 };
+
+struct doc_shared {
+    uint8_t marker[MARKER_SIZE];
+    struct doc_builder views; /* pointers, by number */
+};
+
+struct doc_derived {
+    struct doc_derived *next;
+    const struct doc_expr *expr;
+    struct doc_view view;
+};
+
+/* Shared values and their indexes stay until the query ends, so they get 1/4 of its memory. */
+static bool has_room_to_share(const struct doc_program *p, doc_ref v, struct doc_env *env)
+{
+    const size_t bytes = p->arena.used_bytes + doc_size(v) +
+                         sdb__doc_count(v) * 2 * sizeof(doc_ref);
+    const sdb_status status = env->host->poll(env->host->context, 4 * bytes);
+
+    if (status != SDB_LIMIT) sdb__doc_fail(env, status);
+    return status == SDB_OK;
+}
+
+doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env)
+{
+    uint8_t reference[2 + REFERENCE_SIZE] = {TAG_BINARY, REFERENCE_SIZE};
+    struct doc_view *view;
+
+    if (!has_room_to_share(p, v, env)) return v;
+    if (!p->shared) {
+        p->shared = sdb__doc_view_alloc(&p->arena, sizeof *p->shared, env);
+        if (!p->shared) return NULL;
+        sdb__random_fill(p->shared->marker + 1, MARKER_SIZE - 1); /* after the subtype */
+        p->shared->views.arena = &p->arena;
+    }
+    view = sdb__doc_view_new(&p->arena, NULL, env);
+    if (!view) return NULL;
+    view->is_shared = true;
+    sdb__doc_fail(env, sdb__doc_copy(&p->arena, v, &view->value));
+    memcpy(reference + 2, p->shared->marker, MARKER_SIZE);
+    put_u32(reference + 2 + MARKER_SIZE, (uint32_t)(p->shared->views.size / sizeof(void *)));
+    doc_append(&p->shared->views, (const void *)&view, sizeof(void *));
+    sdb__doc_fail(env, p->shared->views.status);
+    return sdb__doc_keep(env, reference);
+}
+
+struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v)
+{
+    uint32_t number;
+
+    if (!p->shared || !v || *v != TAG_BINARY || v[1] != REFERENCE_SIZE ||
+        memcmp(v + 2, p->shared->marker, MARKER_SIZE) != 0)
+        return NULL;
+    number = get_u32(v + 2 + MARKER_SIZE);
+    assert(number < p->shared->views.size / sizeof(void *));
+    return ((struct doc_view **)(void *)p->shared->views.data)[number];
+}
+
+/* References lie only in objects, which include those that a later $unwind has shared. */
+static void add_unshared(struct doc_builder *b, const struct doc_program *p, doc_ref v)
+{
+    const struct doc_view *view = sdb__doc_find_shared(p, v);
+    size_t start;
+
+    if (view) v = view->value;
+    if (!doc_is_object(v)) {
+        sdb__doc_add(b, v);
+        return;
+    }
+    start = sdb__doc_open(b, TAG_OBJECT);
+    for (struct doc_iter it = doc_iterate(v); doc_next(&it);) {
+        sdb__doc_add_name(b, it.name);
+        add_unshared(b, p, it.value);
+    }
+    sdb__doc_close(b, start);
+}
+
+doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct doc_env *env)
+{
+    struct doc_builder b = doc_env_builder(env);
+
+    if (!p->shared || !document) return document;
+    add_unshared(&b, p, document);
+    return doc_env_finish(env, &b);
+}
+
+struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const struct doc_expr *x)
+{
+    for (struct doc_derived *d = source->derived; d; d = d->next)
+        if (d->expr == x) return &d->view;
+    return NULL;
+}
+
+void sdb__doc_keep_derived(struct doc_view *source, const struct doc_expr *x, doc_ref v,
+                           struct doc_env *env)
+{
+    struct doc_derived *d;
+
+    if (!source->is_shared || env->status != SDB_OK) return;
+    d = sdb__doc_view_alloc(source->arena, sizeof *d, env);
+    if (!d) return;
+    *d = (struct doc_derived){source->derived, x, {.arena = source->arena, .is_shared = true}};
+    sdb__doc_fail(env, sdb__doc_copy(source->arena, v, &d->view.value));
+    sdb__doc_fail(env, env->host->poll(env->host->context, source->arena->used_bytes));
+    source->derived = d;
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_long_arrays.c: the work and the results of expressions that read or build long arrays. */
+#include "tests/models/document/doc_fixture.h"
+#include "tests/models/work_count.h"
+
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+#define APPEND(to, item) "{'$concatArrays':['" to "',[" item "]]}"
+#define IF_ODD(then, otherwise) "{'$cond':[{'$mod':['$$this',2]}," then "," otherwise "]}"
+#define KEY "{'$toString':{'$floor':{'$divide':['$$this',2]}}}"
+
+/* An initial value and a body. The first LINEAR_BODIES must take linear work. */
+enum { LINEAR_BODIES = 11 };
+static const char *const reductions[][2] = {
+    {"[]", "{'$concatArrays':[['$$this',1],[2],'$$value',[{'$first':'$$value'}]]}"},
+    {"''", "{'$concat':[" KEY ",'-','$$value','+']}"},
+    {"[]", "{'$cond':[{'$in':[" KEY ",'$$value']},'$$value'," APPEND("$$value", KEY) "]}"},
+    {"[]", "{'$cond':[{'$in':[" KEY ",'$$value.k']},'$$value',"
+           APPEND("$$value", "{'k':" KEY "},1") "]}"},
+    {"[0]", APPEND("$$value", "{'$add':[{'$last':'$$value'},{'$size':'$$value'}]}")},
+    {"[]", "{'$concatArrays':[[" KEY "],'$$value',[{'$indexOfArray':['$$value'," KEY "]}]]}"},
+    {"{'n':0,'l':[]}", "{'l':" APPEND("$$value.l", "'$$value.n'") ",'n':{'$size':'$$value.l'}}"},
+    {"{'l':[],'k':1}", "{'$let':{'vars':{'v':'$$value'},'in':{'$mergeObjects':['$$v',"
+                       "{'k':'$none','l':" APPEND("$$v.l", "'$$this'") "}]}}}"},
+    {"[]", IF_ODD("{'$setUnion':['$$value',[" KEY ",{'$size':'$$value'},7]]}", "'$$value'")},
+    {"{}", IF_ODD("{'$mergeObjects':['$$value',{'$arrayToObject':[[[" KEY ",1]]]}]}", "'$$value'")},
+    {"{}", "{'$setField':{'input':'$$value','field':" KEY ",'value':{'$sum':[1,"
+           "{'$getField':{'input':'$$value','field':" KEY "}}]}}}"},
+    {"{'l':[]}", "{'l':" APPEND("$$value.l", "'$$this'") ",'old':'$$value.l'}"},
+    {"{'l':[],'m':[]}", IF_ODD("{'m':'$$value.l','l':'$$value.m','x':1}",
+                               "{'l':" APPEND("$$value.l", KEY) ",'m':'$$value.l'}")},
+    {"[]", "{'$cond':[{'$mod':['$$this',5]},{'$setUnion':['$$value',[" KEY ",'$$this']]},"
+           APPEND("$$value", "{'$last':'$$value'}") "]}"},
+    {"[]", "{'$concatArrays':['$$value',{'$cond':[{'$eq':['$$this',290]},null,['$$this']]}]}"},
+    {"[]", "{'$concatArrays':['$$value',{'$cond':[{'$eq':['$$this',290]},1,['$$this']]}]}"},
+};
+
+/* Stages that get a = [0, n) and b = [n, 2n), and must give the result 2n - 1. */
+#define MAX_OVER_A(body) "{'$project':{'r':{'$max':{'$map':{'input':'$a','in':" body "}}}}}"
+#define MAX_OF(field) "{'$group':{'_id':0,'r':{'$max':" field "}}},{'$unset':'_id'}"
+static const char *const readers[] = {
+    MAX_OVER_A("{'$let':{'vars':{'v':'$b','i':'$$this'},'in':{'$arrayElemAt':['$$v','$$i']}}}"),
+    MAX_OVER_A("{'$first':{'$setIntersection':['$b',[{'$add':['$$this',{'$size':'$b'}]}]]}}"),
+    "{'$unwind':'$a'},{'$project':{'b':{'$arrayElemAt':['$b','$a']}}}," MAX_OF("'$b'"),
+    "{'$unwind':'$a'},{'$sort':{'a':-1}}," MAX_OF("{'$add':['$a',{'$min':'$b'}]}"),
+    "{'$unwind':'$a'},{'$group':{'_id':0,'b':{'$first':'$b'}}}," MAX_OF("{'$last':'$b'}"),
+    "{'$unwind':'$a'},{'$group':{'_id':0,'d':{'$first':'$$ROOT'}}}," MAX_OF("{'$last':'$d.b'}"),
+    "{'$unwind':'$a'},{'$set':{'r':{'$last':'$b'}}},{'$sort':{'a':-1}},{'$limit':1},"
+    "{'$unset':['a','b']}",
+    "{'$set':{'a.x':{'$max':{'$reverseArray':'$b'}}}}," MAX_OF("{'$max':'$a.x'}"),
+};
+
+static void open_counted(void)
+{
+    work_open(&db, &sql);
+    c = open_collection(sql, "c");
+    SUCCEEDS(insert(c, "{}"));
+}
+
+static void close_counted(void)
+{
+    sdb_collection_close(c);
+    work_close(db, sql);
+}
+
+static const char *run_on_ranges(const char *stages, int n)
+{
+    char pipeline[1200];
+
+    (void)snprintf(pipeline, sizeof pipeline, "[{'$replaceWith':{'a':{'$range':[0,%d]},"
+                   "'b':{'$range':[%d,%d]}}},%s]", n, n, 2 * n, stages);
+    return aggregate(c, pipeline);
+}
+
+/* Inside $first, a body is evaluated as a whole. */
+START_TEST(changes_in_place_give_the_result_of_copying)
+{
+    char stage[1000], *copied = NULL;
+
+    for (int copies = 1; copies >= 0; copies--) {
+        (void)snprintf(stage, sizeof stage, "{'$project':{'r':{'$reduce':{'input':'$a',"
+                       "'initialValue':%s,'in':%s%s%s}}}}", reductions[_i][0],
+                       copies ? "{'$first':[[" : "", reductions[_i][1], copies ? "]]}" : "");
+        if (copies) copied = strdup(run_on_ranges(stage, 300));
+    }
+    ck_assert(copied && strcmp(run_on_ranges(stage, 300), copied) == 0);
+    ck_assert_int_eq(*copied == '{', _i < COUNT(reductions) - 1);
+    free(copied);
+}
+END_TEST
+
+START_TEST(reduce_takes_linear_work)
+{
+    struct work work[2];
+    char stage[1000];
+
+    (void)snprintf(stage, sizeof stage, "{'$project':{'r':{'$not':{'$reduce':{'input':'$a',"
+                   "'initialValue':%s,'in':%s}}}}}", reductions[_i][0], reductions[_i][1]);
+    for (int i = 0; i < 2; i++) {
+        (void)work_take();
+        EXPECT(run_on_ranges(stage, i ? 10000 : 1000), "{'r':false}");
+        work[i] = work_take();
+    }
+    work_check_tenfold(work, stage);
+}
+END_TEST
+
+START_TEST(a_second_array_is_not_read_for_each_element)
+{
+    struct work work[2];
+
+    for (int i = 0; i < 2; i++) {
+        (void)work_take();
+        EXPECT(run_on_ranges(readers[_i], i ? 10000 : 1000), i ? "{'r':19999}" : "{'r':1999}");
+        work[i] = work_take();
+    }
+    work_check_tenfold(work, readers[_i]);
+}
+END_TEST
+
+START_TEST(shared_fields_return_to_the_results)
+{
+#define NESTED(a) "{'$replaceWith':{'o':{'a':" a ",'b':'$b'},'p':" a ",'q':'$b'}}"
+    char *expected = strdup(run_on_ranges(NESTED("7"), 600));
+
+    ck_assert(expected && *expected == '{');
+    ck_assert(strcmp(run_on_ranges(NESTED("'$a'") ",{'$unwind':'$o.a'},{'$match':{'o.a':7}},"
+                                   "{'$unwind':'$p'},{'$match':{'p':7}}", 600), expected) == 0);
+    free(expected);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("long arrays");
+    TCase *cases = tcase_create("long arrays");
+
+    tcase_set_timeout(cases, 120);
+    tcase_add_checked_fixture(cases, open_counted, close_counted);
+    tcase_add_loop_test(cases, changes_in_place_give_the_result_of_copying, 0, COUNT(reductions));
+    tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_BODIES);
+    tcase_add_loop_test(cases, a_second_array_is_not_read_for_each_element, 0, COUNT(readers));
+    tcase_add_test(cases, shared_fields_return_to_the_results);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
