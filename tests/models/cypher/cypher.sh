@@ -90,4 +90,7 @@ is "$(cat out)" "a';|['x']
 [{\"l\":[true]}]" "the shell mixes Cypher, SQL and its own commands"
 run "$sdb" cypher --readonly ro.sdb "CREATE (n)"
 is "$status$(find . -name 'ro.sdb*')" 1 "--readonly creates and changes nothing"
+run "$sdb" :memory: 'CYPHER 25 UNWIND [1, 2, 3] AS x FILTER x > 1 FILTER WHERE x < 3 RETURN x'
+is "$status:$out" 0:2 "a version and FILTER are accepted"
+
 done_testing

@@ -16,6 +16,7 @@ void cypher_close(sdb_sql *sql);
 #define RETURNS(text, expected) ck_assert_str_eq(cypher_rows(sql, text), expected)
 #define RUN(text) RETURNS(text, "")
 
+TCase *cypher_lists_case(void);
 TCase *cypher_model_case(void);
 
 #endif

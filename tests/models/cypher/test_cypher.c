@@ -252,7 +252,7 @@ START_TEST(long_queries_can_be_cancelled)
         "UNWIND range(1, 9223372036854775807) AS i RETURN count(*)",
         "MATCH (a)-[*40..]-(b) WHERE b = a RETURN count(*)",
         "MATCH (a), (b), (c), (d), (e), (f), (g), (h), (i), (j) RETURN count(*)",
-        "WITH range(1, 5000) AS l RETURN any(a IN l WHERE any(b IN l WHERE 0 IN l))",
+        "WITH range(1, 5000) AS l RETURN any(a IN l WHERE any(b IN l WHERE -a - b IN l))",
         "UNWIND range(1, 1000000000) AS i CREATE ()"};
     sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
     sdb_sql *sql = cypher_open(NULL);
@@ -388,5 +388,6 @@ int main(void)
     tcase_add_test(c, running_out_of_memory_is_an_error);
     suite_add_tcase(suite, c);
     suite_add_tcase(suite, cypher_model_case());
+    suite_add_tcase(suite, cypher_lists_case());
     return kv_main(suite);
 }

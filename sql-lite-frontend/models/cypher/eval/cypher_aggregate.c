@@ -200,6 +200,7 @@ static sdb_status extreme_step(STEP)
 
     if (cy_is_null(v)) return SDB_OK;
     if (!cy_is_null(&s->best)) {
+        if (cy_stamp(v) && cy_stamp(v) == cy_stamp(&s->best)) return SDB_OK;
         TRY(order_of(e.context, v, &s->best, &order));
         if (variant_of(call) ? order <= 0 : order >= 0) return SDB_OK;
     }

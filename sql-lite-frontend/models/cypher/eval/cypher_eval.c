@@ -89,7 +89,7 @@ static sdb_status eval_comparison(struct cy_eval *e, const struct cy_expr *x, st
     return SDB_OK;
 }
 
-static sdb_status eval_case(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+sdb_status sdb__cy_choose(struct cy_eval *e, const struct cy_expr *x, const struct cy_expr **out)
 {
     struct value operand, candidate;
     unsigned i = x->flag;
@@ -103,9 +103,16 @@ static sdb_status eval_case(struct cy_eval *e, const struct cy_expr *x, struct v
         } else {
             TRY(sdb__cy_test(e, x->args.at[i], &truth));
         }
-        if (truth == 1) return cy_eval(e, x->args.at[i + 1], out);
+        if (truth == 1) break;
     }
-    return cy_eval(e, x->args.at[i], out);
+    *out = x->args.at[i + 1 < x->args.count ? i + 1 : i];
+    return SDB_OK;
+}
+
+static sdb_status eval_case(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    TRY(sdb__cy_choose(e, x, &x));
+    return cy_eval(e, x, out);
 }
 
 static sdb_status eval_labels(struct cy_eval *e, const struct cy_expr *x, struct value *out)
@@ -234,81 +241,20 @@ static sdb_status quantify(struct cy_eval *inner, const struct cy_expr *x, const
     return SDB_OK;
 }
 
-/* Is it accumulator + a + b …, where only the first operand uses the accumulator? */
-static bool only_appends(const struct cy_expr *x, const struct cy_variable *accumulator)
-{
-    if (x->kind != X_ADD) return x->kind == X_VARIABLE && x->variable == accumulator;
-    return !sdb__cy_uses(x->args.at[1], accumulator) && only_appends(x->args.at[0], accumulator);
-}
-
-static sdb_status collect_operands(struct cy_eval *e, struct cy_eval *inner,
-                                   const struct cy_expr *x, struct cy_array *operands)
-{
-    struct value v;
-
-    if (x->kind != X_ADD) return SDB_OK;
-    TRY(collect_operands(e, inner, x->args.at[0], operands));
-    TRY(cy_eval(inner, x->args.at[1], &v));
-    TRY(sdb__cy_keep(e, &v));
-    return sdb__cy_array_add(e, operands, v);
-}
-
-/* A reduce that extends a list or string joins all operands at once, and so takes linear time. */
-static sdb_status reduce_by_joining(struct cy_eval *e, struct cy_eval *inner,
-                                    const struct cy_expr *x, const struct value *list,
-                                    struct value *out)
-{
-    struct cy_array operands = {0};
-
-    TRY(sdb__cy_array_add(e, &operands, *out));
-    for (size_t i = 0; i < cy_count(list); i++) {
-        TRY(cy_tick(e->context));
-        sdb__arena_reset(inner->arena);
-        x->values[0] = cy_item(list, i);
-        TRY(collect_operands(e, inner, x->args.at[2], &operands));
-    }
-    e->at = x->args.at[2]->at;
-    return sdb__cy_join(e, operands.items, operands.count, out);
-}
-
-/* The accumulator alternates between two arenas. */
-static sdb_status reduce(struct cy_eval *e, struct arena arenas[2], const struct cy_expr *x,
-                         const struct value *list, struct value *out)
-{
-    struct cy_eval inner = *e;
-
-    TRY(cy_eval(e, x->args.at[1], out));
-    inner.arena = arenas;
-    if (cy_is(out, T_LIST | T_STRING) && only_appends(x->args.at[2], x->accumulator))
-        return reduce_by_joining(e, &inner, x, list, out);
-    for (size_t i = 0; i < cy_count(list); i++) {
-        TRY(cy_tick(e->context));
-        inner.arena = &arenas[i % 2];
-        sdb__arena_reset(inner.arena);
-        x->values[0] = cy_item(list, i);
-        x->values[1] = *out;
-        TRY(cy_eval(&inner, x->args.at[2], out));
-        TRY(sdb__cy_keep(&inner, out));
-    }
-    return sdb__cy_keep(e, out);
-}
-
 static sdb_status eval_loop(struct cy_eval *e, const struct cy_expr *x, struct value *out)
 {
-    const sdb_allocator *allocator = e->context->run->allocator;
-    struct arena arenas[2] = {{.allocator = allocator}, {.allocator = allocator}};
-    struct cy_eval inner = {e->context, &arenas[0], e->row, x->at};
+    struct arena scratch = {.allocator = e->context->run->allocator};
+    struct cy_eval inner = {e->context, &scratch, e->row, x->at};
     struct value list;
     sdb_status status;
 
     TRY(eval_typed(e, x->args.at[0], T_LIST, "the operand after IN", &list));
     *out = value_null();
     if (cy_is_null(&list)) return SDB_OK;
-    status = x->kind == X_REDUCE          ? reduce(e, arenas, x, &list, out)
+    status = x->kind == X_REDUCE          ? sdb__cy_reduce(e, &inner, x, &list, out)
              : x->kind == X_COMPREHENSION ? comprehend(e, &inner, x, &list, out)
                                           : quantify(&inner, x, &list, out);
-    sdb__arena_done(&arenas[0]);
-    sdb__arena_done(&arenas[1]);
+    sdb__arena_done(&scratch);
     return status;
 }
 
@@ -370,12 +316,22 @@ static sdb_status eval_call(struct cy_eval *e, const struct cy_expr *x, struct v
     return x->function->scalar(e, &call, out);
 }
 
+/* Whether the result may lie in a memo, which the next evaluation can replace. */
+static bool may_lend(const struct cy_expr *x)
+{
+    return x->memo || x->kind == X_CASE || x->kind == X_COALESCE;
+}
+
 static sdb_status eval_operator(struct cy_eval *e, const struct cy_expr *x, struct value *out)
 {
     struct value args[CY_ARGS_MAX] = {0};
 
     for (unsigned i = 0; i < x->args.count; i++) TRY(cy_eval(e, x->args.at[i], &args[i]));
     e->at = x->at;
+    if (x->kind == X_INDEX && may_lend(x->args.at[0])) {
+        TRY(sdb__cy_operate(e, X_INDEX, args, out));
+        return sdb__cy_keep(e, out);
+    }
     if (x->kind != X_IS_NULL && x->kind != X_IS_NOT_NULL)
         return sdb__cy_operate(e, (enum cy_expr_kind)x->kind, args, out);
     *out = cy_bool(cy_is_null(&args[0]) == (x->kind == X_IS_NULL));
@@ -403,6 +359,11 @@ static sdb_status eval_coalesce(struct cy_eval *e, const struct cy_expr *x, stru
 }
 
 sdb_status sdb__cy_eval(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    return x->memo ? sdb__cy_eval_memo(e, x, out) : sdb__cy_compute(e, x, out);
+}
+
+sdb_status sdb__cy_compute(struct cy_eval *e, const struct cy_expr *x, struct value *out)
 {
     /* A table and not a switch, so that the recursion has the small frame of one case. */
     static sdb_status (*const cases[])(struct cy_eval *, const struct cy_expr *, struct value *) = {

@@ -29,9 +29,9 @@ SDB_MUST_USE sdb_status sdb__cy_require(const struct cy_eval *e, const struct va
 /* The operators from X_ADD to X_REGEX, X_INDEX and X_SLICE, given their operands. */
 SDB_MUST_USE sdb_status sdb__cy_operate(struct cy_eval *e, enum cy_expr_kind kind,
                                         const struct value *args, struct value *out);
-/* The + of `count` operands, of which the first is a list or a string. It may change them. */
-SDB_MUST_USE sdb_status sdb__cy_join(struct cy_eval *e, struct value *operands, size_t count,
-                                     struct value *out);
+/* The result expression that a CASE selects. */
+SDB_MUST_USE sdb_status sdb__cy_choose(struct cy_eval *e, const struct cy_expr *x,
+                                       const struct cy_expr **out);
 /* Frees what evaluations have cached. */
 void sdb__cy_context_done(struct cy_context *context);
 /* Milliseconds since 1970, which stay the same throughout the statement. */
@@ -44,7 +44,33 @@ SDB_MUST_USE sdb_status sdb__cy_search_cached(struct cy_context *context, const 
                                               const struct value *list, int *out_truth);
 /* Sets context->scratch to a key with the equivalence of sdb__cy_key(), but not its order. */
 SDB_MUST_USE sdb_status sdb__cy_group_key(struct cy_context *context, const struct value *v);
+/* Notes that `list` is the one that had `old_stamp`, with one more item. */
+SDB_MUST_USE sdb_status sdb__cy_list_grew(struct cy_context *context, uint64_t old_stamp,
+                                          const struct value *list, const struct value *item);
 void sdb__cy_list_cache_done(struct cy_context *context);
+
+/* ---- memoization (cypher_memo.c) ---------------------------------------------------------- */
+
+/* For a bound expression. `is_lent`: its result is not used after its next evaluation. */
+void sdb__cy_add_memos(struct cy_compiler *c, struct cy_expr *x, bool is_lent);
+/* sdb__cy_eval is one of these two, for an expression with and without a memo. */
+SDB_MUST_USE sdb_status sdb__cy_eval_memo(struct cy_eval *e, const struct cy_expr *x,
+                                          struct value *out);
+SDB_MUST_USE sdb_status sdb__cy_compute(struct cy_eval *e, const struct cy_expr *x,
+                                        struct value *out);
+void sdb__cy_memos_done(struct cy_context *context);
+
+/* ---- reduce (cypher_reduce.c) ------------------------------------------------------------- */
+
+/* The `values` of a loop are its item, its accumulator, and the members of a split one. */
+enum { CY_MEMBERS_MAX = 16, CY_LOOP_VALUES = 2 + CY_MEMBERS_MAX };
+
+/* For a bound X_REDUCE, before it gets memos. */
+void sdb__cy_split_accumulator(struct cy_expr *loop);
+/* It resets the arena of `inner`, and returns its result in that of `e`. */
+SDB_MUST_USE sdb_status sdb__cy_reduce(struct cy_eval *e, struct cy_eval *inner,
+                                       const struct cy_expr *loop, const struct value *list,
+                                       struct value *out);
 
 /* ---- functions ---------------------------------------------------------------------------- */
 

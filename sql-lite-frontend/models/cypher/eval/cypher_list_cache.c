@@ -45,28 +45,63 @@ static sdb_status scratch_key(struct cy_context *context, const struct value *v)
 }
 
 /* An item that does not equal itself is or contains null or NaN, and stays out of the set. */
+static sdb_status add_to_set(struct cy_context *context, struct cy_list_entry *entry,
+                             const struct value *item)
+{
+    const struct buffer *key = &context->scratch;
+    size_t number;
+    bool is_new;
+
+    if (sdb__cy_equal(item, item) != 1) {
+        entry->has_null |= cy_is_null(item);
+        entry->has_nested_unknown |= item->type == VALUE_BLOB;
+        return SDB_OK;
+    }
+    TRY(scratch_key(context, item));
+    return sdb__keyset_add(&entry->set, context->run, key->data, key->size, &number, &is_new);
+}
+
 static sdb_status build_set(struct cy_context *context, struct cy_list_entry *entry,
                             const struct value *list)
 {
-    const struct buffer *key = &context->scratch;
-
     sdb__keyset_init(&entry->set, context->run);
     entry->has_set = true;
     for (size_t i = 0; i < cy_count(list); i++) {
         const struct value item = cy_item(list, i);
-        size_t number;
-        bool is_new;
 
         TRY(cy_tick(context));
-        if (sdb__cy_equal(&item, &item) != 1) {
-            entry->has_null |= cy_is_null(&item);
-            entry->has_nested_unknown |= item.type == VALUE_BLOB;
-            continue;
-        }
-        TRY(scratch_key(context, &item));
-        TRY(sdb__keyset_add(&entry->set, context->run, key->data, key->size, &number, &is_new));
+        TRY(add_to_set(context, entry, &item));
     }
     return SDB_OK;
+}
+
+/* Drops a set that has failed. A scan gives the same answers without memory. */
+static sdb_status check_set(struct cy_context *context, struct cy_list_entry *entry,
+                            sdb_status status)
+{
+    if (status != SDB_OK) sdb__keyset_done(&entry->set, context->run);
+    entry->has_set = status == SDB_OK;
+    return status == SDB_LIMIT ? SDB_OK : status;
+}
+
+sdb_status sdb__cy_list_grew(struct cy_context *context, uint64_t old_stamp,
+                             const struct value *list, const struct value *item)
+{
+    for (unsigned i = 0; old_stamp && i < CY_LIST_CACHE; i++) {
+        struct cy_list_entry *entry = &context->lists[i];
+
+        if (entry->stamp != old_stamp) continue;
+        assert(cy_stamp(list));
+        entry->stamp = cy_stamp(list);
+        entry->has_digest = false;
+        if (entry->has_set) TRY(check_set(context, entry, add_to_set(context, entry, item)));
+    }
+    return SDB_OK;
+}
+
+static bool has_many_items(const struct value *v)
+{
+    return cy_stamp(v) && cy_count(v) >= CY_LARGE_COUNT;
 }
 
 sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value *item,
@@ -75,16 +110,11 @@ sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value 
     struct cy_list_entry *entry;
 
     *out_truth = CY_UNKNOWN;
-    if (!cy_stamp(list)) return SDB_END;
+    if (!has_many_items(list)) return SDB_END;
     if (cy_is_null(item)) return SDB_OK;
     entry = entry_of(context, cy_stamp(list));
-    if (++entry->searches == SEARCHES_BEFORE_SET) {
-        const sdb_status status = build_set(context, entry, list);
-
-        if (status != SDB_OK) sdb__keyset_done(&entry->set, context->run);
-        entry->has_set = status == SDB_OK;
-        if (status != SDB_LIMIT) TRY(status); /* a scan gives the same answer without memory */
-    }
+    if (++entry->searches == SEARCHES_BEFORE_SET)
+        TRY(check_set(context, entry, build_set(context, entry, list)));
     if (!entry->has_set || sdb__cy_equal(item, item) != 1) return SDB_END;
     TRY(scratch_key(context, item));
     if (sdb__keyset_find(&entry->set, context->scratch.data, context->scratch.size) != SIZE_MAX)
@@ -96,18 +126,49 @@ sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value 
     return SDB_OK;
 }
 
-sdb_status sdb__cy_group_key(struct cy_context *context, const struct value *v)
+/* The key of a list, map or path begins with 0, as no other does. */
+static sdb_status add_group_key(struct cy_context *context, const struct value *v)
 {
+    const sdb_allocator *allocator = context->run->allocator;
+    struct buffer *key = &context->scratch;
+    const size_t start = key->size;
     struct cy_list_entry *entry;
 
-    if (!cy_stamp(v)) return scratch_key(context, v);
-    entry = entry_of(context, cy_stamp(v));
-    if (!entry->has_digest) { /* its first byte stays 0, which begins no other key */
-        TRY(scratch_key(context, v));
-        sdb__sha1(context->scratch.data, context->scratch.size, "", 0, entry->digest + 1);
-        entry->has_digest = true;
+    if (!cy_is(v, T_CONTAINER)) return sdb__cy_key(allocator, key, v);
+    TRY(sdb__buffer_append(allocator, key, (const uint8_t[]){0, v->subtype}, 2));
+    if (!has_many_items(v)) {
+        TRY(sdb__buffer_append(allocator, key, &(uint8_t){(uint8_t)(cy_count(v) + 1)}, 1));
+        for (size_t i = 0; i < cy_count(v); i++) {
+            const struct value item = cy_item(v, i);
+
+            TRY(add_group_key(context, &item));
+        }
+        return SDB_OK;
     }
+    entry = entry_of(context, cy_stamp(v));
+    if (!entry->has_digest) { /* its first byte stays 0, in place of the count */
+        TRY(sdb__cy_key(allocator, key, v));
+        sdb__sha1(key->data + start, key->size - start, "", 0, entry->digest + 1);
+        entry->has_digest = true;
+        key->size = start + 2;
+    }
+    return sdb__buffer_append(allocator, key, entry->digest, sizeof entry->digest);
+}
+
+/* Unlike a stamp, this is the same for all equivalent values. */
+static bool contains_many_items(const struct value *v)
+{
+    if (has_many_items(v)) return true;
+    for (size_t i = 0; cy_is(v, T_CONTAINER) && v->spare > 1 && i < cy_count(v); i++) {
+        const struct value item = cy_item(v, i);
+
+        if (contains_many_items(&item)) return true;
+    }
+    return false;
+}
+
+sdb_status sdb__cy_group_key(struct cy_context *context, const struct value *v)
+{
     context->scratch.size = 0;
-    return sdb__buffer_append(context->run->allocator, &context->scratch, entry->digest,
-                              sizeof entry->digest);
+    return contains_many_items(v) ? add_group_key(context, v) : scratch_key(context, v);
 }

@@ -98,21 +98,6 @@ static sdb_status join_strings(struct cy_eval *e, struct value *parts, size_t co
     return SDB_OK;
 }
 
-sdb_status sdb__cy_join(struct cy_eval *e, struct value *operands, size_t count, struct value *out)
-{
-    size_t strings = 0; /* the operands before the first list */
-
-    *out = value_null();
-    for (size_t i = 0; i < count; i++)
-        if (cy_is_null(&operands[i])) return SDB_OK;
-    while (strings < count && !cy_is(&operands[strings], T_LIST)) strings++;
-    if (!strings) return join_lists(e, operands, count, out);
-    TRY(join_strings(e, operands, strings, out));
-    operands[strings - 1] = *out;
-    return strings < count ? join_lists(e, operands + strings - 1, count - strings + 1, out)
-                           : SDB_OK;
-}
-
 static sdb_status add(struct cy_eval *e, const struct value *args, struct value *out)
 {
     if (cy_is(&args[0], T_LIST) || cy_is(&args[1], T_LIST)) return join_lists(e, args, 2, out);
@@ -140,7 +125,9 @@ void sdb__cy_context_done(struct cy_context *context)
         context->zones[i].rules = NULL;
     }
     sdb__cy_list_cache_done(context);
-    sdb__cy_property_cache_done(context);
+    sdb__cy_memos_done(context);
+    sdb__cy_cache_done(context, &context->properties);
+    sdb__cy_cache_done(context, &context->shared);
     sdb__buffer_done(context->run->allocator, &context->scratch);
     sdb__buffer_done(context->run->allocator, &context->postponed);
     context->run->memory -= context->postponed_bytes;

@@ -8,6 +8,7 @@ struct cy_code {
     const struct cy_expr *expr;
     enum cy_code_kind kind;
     struct op *writer;
+    struct cy_repeats repeats;
 };
 
 /* ---- binding ------------------------------------------------------------------------------ */
@@ -43,17 +44,18 @@ static void fold_list(struct cy_planner *p, struct cy_expr *x)
     x->args.count = 0;
 }
 
-struct cy_expr *sdb__cy_bind(struct cy_planner *p, const struct cy_expr *x,
-                             const struct scope *scope)
+static struct cy_expr *bind_tree(struct cy_planner *p, const struct cy_expr *x,
+                                 const struct scope *scope)
 {
+    const unsigned random_count = p->random_count;
     struct cy_expr *copy;
 
-    if (!x) return NULL;
+    p->random_count += x->is_random || (x->kind == X_CALL && strstr(x->function->name, "realtime"));
     copy = memcpy(sdb__cy_new(p->c, 1, sizeof *copy), x, sizeof *copy);
     if (x->kind == X_VARIABLE) {
         bind_variable(p, copy, scope);
     } else if (x->variable) {
-        x->variable->slot = copy->values = sdb__cy_new(p->c, 2, sizeof *copy->values);
+        x->variable->slot = copy->values = sdb__cy_new(p->c, CY_LOOP_VALUES, sizeof *copy->values);
         if (x->accumulator) x->accumulator->slot = copy->values + 1;
     }
     if (x->kind == X_LIST && x->args.count >= CY_LARGE_COUNT) fold_list(p, copy);
@@ -63,11 +65,23 @@ struct cy_expr *sdb__cy_bind(struct cy_planner *p, const struct cy_expr *x,
                                         x->kind == X_EXISTS  ? "EXISTS"
                                         : x->kind == X_COUNT ? "COUNT" : "COLLECT",
                                         x->kind == X_EXISTS);
-    } else if (copy->args.count) {
+    }
+    if (copy->args.count) {
         copy->args.at = sdb__cy_new(p->c, x->args.count, sizeof(void *));
         for (unsigned i = 0; i < x->args.count; i++)
-            copy->args.at[i] = sdb__cy_bind(p, x->args.at[i], scope);
+            copy->args.at[i] = bind_tree(p, x->args.at[i], scope);
     }
+    copy->is_random = p->random_count != random_count;
+    if (x->kind == X_REDUCE) sdb__cy_split_accumulator(copy);
+    return copy;
+}
+
+struct cy_expr *sdb__cy_bind(struct cy_planner *p, const struct cy_expr *x,
+                             const struct scope *scope)
+{
+    struct cy_expr *copy = x ? bind_tree(p, x, scope) : NULL;
+
+    if (copy) sdb__cy_add_memos(p->c, copy, false);
     return copy;
 }
 
@@ -116,11 +130,20 @@ static sdb_status to_result(struct cy_eval *e, enum cy_code_kind kind, struct va
 }
 
 /* Temporary values go to a scratch arena. Only the result of each row stays with the batch. */
-static sdb_status compute(const struct cy_code *c, struct cy_eval *e, struct cy_eval *batch,
+static sdb_status compute(struct cy_code *c, struct cy_eval *e, struct cy_eval *batch,
                           struct value *out)
 {
     TRY(cy_eval(e, c->expr, out));
     e->at = c->expr->at;
+    if (c->kind == CY_CODE_SHARE) return sdb__cy_share(c->context, &c->repeats, out);
+    if (c->kind == CY_CODE_UNSHARE || (c->kind == CY_CODE_VALUE && cy_stamp(out))) {
+        if (c->kind == CY_CODE_VALUE) {
+            TRY(sdb__cy_share(c->context, &c->repeats, out));
+            TRY(sdb__cy_keep(batch, out));
+        }
+        *out = sdb__cy_unshare(c->context, *out);
+        return SDB_OK;
+    }
     if (c->kind == CY_CODE_KEY || c->kind == CY_CODE_ORDER)
         TRY(to_key(e, c->kind, out));
     else if (c->kind != CY_CODE_VALUE)
@@ -131,7 +154,7 @@ static sdb_status compute(const struct cy_code *c, struct cy_eval *e, struct cy_
 static sdb_status run_code(struct code *code, struct eval *eval, const uint16_t *rows,
                            unsigned count)
 {
-    const struct cy_code *c = (const struct cy_code *)code;
+    struct cy_code *c = (struct cy_code *)code;
     struct arena scratch = {.allocator = eval->run->allocator};
     struct cy_eval e = {c->context, &scratch, 0, 0}, batch = {c->context, &eval->texts, 0, 0};
     sdb_status status = SDB_OK;
@@ -187,6 +210,7 @@ static bool needs_no_conversion(unsigned types, enum cy_code_kind kind)
 {
     if (kind == CY_CODE_KEY || kind == CY_CODE_ORDER)
         return types == T_INT || types == T_STRING || types == T_BOOL || types == T_NODE;
+    if (kind == CY_CODE_SHARE || kind == CY_CODE_UNSHARE) return !(types & T_CONTAINER);
     return kind == CY_CODE_VALUE ||
            (kind != CY_CODE_LITERAL && !(types & ~(unsigned)(T_INT | T_STRING)));
 }
@@ -195,8 +219,9 @@ struct code *sdb__cy_code(struct cy_planner *p, const struct cy_expr *x, const s
                           enum cy_code_kind kind)
 {
     struct cy_code *c = sdb__cy_new(p->c, 1, sizeof *c);
-    struct cy_expr *bound = sdb__cy_bind(p, x, scope);
+    struct cy_expr *bound = bind_tree(p, x, scope);
 
+    sdb__cy_add_memos(p->c, bound, true);
     c->context = p->context;
     c->expr = bound;
     c->kind = needs_no_conversion(x->types, kind) ? CY_CODE_VALUE : kind;
@@ -223,6 +248,6 @@ struct code *sdb__cy_count_code(struct cy_planner *p, const struct cy_expr *x, s
     if (!x) return NULL;
     c = sdb__cy_new(p->c, 1, sizeof *c);
     *c = (struct cy_code){{.run = run_count, .out = sdb__cy_new(p->c, 1, sizeof(struct value))},
-                          p->context, sdb__cy_bind(p, x, &nothing), CY_CODE_VALUE, writer};
+                          p->context, sdb__cy_bind(p, x, &nothing), CY_CODE_VALUE, writer, {0, 0}};
     return &c->code;
 }

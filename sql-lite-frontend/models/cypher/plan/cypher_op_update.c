@@ -13,14 +13,6 @@
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
-enum { SHARED_SUBTYPE = CY_SUBTYPE + CY_DURATION + 1 };
-
-/* The last large value of a column, and its copy once a second row has had it. */
-struct shared_value {
-    uint64_t stamp;
-    struct value *copy;
-};
-
 struct update_op {
     struct op op;
     struct op *child;
@@ -41,41 +33,11 @@ struct update_op {
     /* For buffering a row of any of the three lists. */
     struct value *buffered;
     struct binding *buffered_columns;
-    struct shared_value *shared; /* by column, of each list in turn */
+    struct cy_repeats *repeats; /* by column, of each list in turn */
     unsigned max_width;
-    struct arena copies;
-    uint64_t copy_bytes;
 };
 
 /* ---- buffers ------------------------------------------------------------------------------ */
-
-static sdb_status share_value(struct update_op *u, struct shared_value *shared, struct value *v)
-{
-    struct run *run = u->context->run;
-    const uint64_t stamp = cy_stamp(v);
-
-    if (!stamp) return SDB_OK;
-    if (stamp != shared->stamp) {
-        *shared = (struct shared_value){stamp, NULL};
-        return SDB_OK;
-    }
-    if (!shared->copy) {
-        if (u->copy_bytes + v->size > run->memory_most / 4) return SDB_OK; /* the rows can spill */
-        shared->copy = sdb__arena_alloc(&u->copies, sizeof *v);
-        if (!shared->copy) return SDB_NOMEM;
-        *shared->copy = *v;
-        TRY(sdb__value_keep(&u->copies, shared->copy));
-        TRY(sdb__run_hold(run, &u->copy_bytes, u->copies.used_bytes));
-    }
-    *v = (struct value){.data = (const uint8_t *)shared->copy, .type = VALUE_INT,
-                        .subtype = SHARED_SUBTYPE};
-    return SDB_OK;
-}
-
-static struct value unshared(struct value v)
-{
-    return v.subtype == SHARED_SUBTYPE ? *(const struct value *)(const void *)v.data : v;
-}
 
 static sdb_status buffer_row(struct update_op *u, struct rowlist *list,
                              const struct binding *columns, unsigned row)
@@ -84,7 +46,7 @@ static sdb_status buffer_row(struct update_op *u, struct rowlist *list,
 
     for (unsigned i = 0; i < list->rows.width; i++) {
         u->buffered[i] = columns[i].values[row & columns[i].mask];
-        TRY(share_value(u, &u->shared[first + i], &u->buffered[i]));
+        TRY(sdb__cy_share(u->context, &u->repeats[first + i], &u->buffered[i]));
     }
     return sdb__rowlist_add(list, u->context->run, u->buffered_columns, 0);
 }
@@ -127,7 +89,7 @@ static sdb_status update_matches(struct update_op *u, struct cy_eval *e)
     TRY(drain(u, u->subplan, &u->matches, u->subplan->bindings));
     while ((status = sdb__rowlist_next(&u->matches, &match)) == SDB_OK) {
         for (unsigned i = 0; i < u->creations.count; i++)
-            *u->creations.at[i]->slot = unshared(match[i]);
+            *u->creations.at[i]->slot = sdb__cy_unshare(u->context, match[i]);
         sdb__arena_reset(e->arena);
         TRY(cy_tick(e->context));
         TRY(finish_row(u, e, true));
@@ -185,7 +147,8 @@ static sdb_status apply_buffered(struct update_op *u)
 
     TRY(drain(u, u->child, &u->input, u->inputs));
     while ((status = sdb__rowlist_next(&u->input, &row)) == SDB_OK) {
-        for (unsigned i = 0; i < u->input_count; i++) u->row[i] = unshared(row[i]);
+        for (unsigned i = 0; i < u->input_count; i++)
+            u->row[i] = sdb__cy_unshare(u->context, row[i]);
         TRY(apply(u));
     }
     sdb__rowlist_done(&u->input, u->context->run);
@@ -213,12 +176,6 @@ static void update_close(struct op *op)
     sdb__rowlist_done(&u->output, op->eval.run);
     sdb__rowlist_done(&u->matches, op->eval.run);
     u->output_count = 0;
-    if (!u->copies.head) return;
-    sdb__arena_done(&u->copies);
-    u->copies = (struct arena){.allocator = op->eval.run->allocator};
-    op->eval.run->memory -= u->copy_bytes;
-    u->copy_bytes = 0;
-    memset(u->shared, 0, 3 * (size_t)u->max_width * sizeof *u->shared);
 }
 
 static sdb_status update_open(struct op *op)
@@ -248,7 +205,7 @@ static sdb_status update_next(struct op *op, unsigned want)
 
             *v = row[i];
             if (u->output.rest.sorter) TRY(sdb__value_keep(&op->eval.texts, v));
-            *v = unshared(*v);
+            *v = sdb__cy_unshare(u->context, *v);
         }
     }
     return SDB_OK;
@@ -387,9 +344,8 @@ static void plan_buffers(struct cy_planner *p, struct update_op *u)
     u->max_width = u->input_count + u->creations.count;
     u->buffered = sdb__cy_new(p->c, u->max_width, sizeof *u->buffered);
     u->buffered_columns = sdb__cy_new(p->c, u->max_width, sizeof *u->buffered_columns);
-    u->shared = sdb__cy_new(p->c, 3 * (size_t)u->max_width, sizeof *u->shared);
+    u->repeats = sdb__cy_new(p->c, 3 * (size_t)u->max_width, sizeof *u->repeats);
     for (unsigned i = 0; i < u->max_width; i++) u->buffered_columns[i].values = &u->buffered[i];
-    u->copies.allocator = p->context->run->allocator;
 }
 
 void sdb__cy_plan_update(struct cy_planner *p, struct cy_stream *s, const struct cy_clause *clause)

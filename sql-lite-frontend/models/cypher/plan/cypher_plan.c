@@ -114,6 +114,27 @@ static struct code *variable_code(struct cy_planner *p, const struct cy_stream *
     return sdb__cy_code(p, sdb__cy_reference(p->c, variable, 0), &scope, kind);
 }
 
+/* Adds a code for each column of the stream, whose types are those of `query`'s results. */
+static void add_converted(struct cy_planner *p, struct cy_columns *columns,
+                          const struct cy_stream *s, const struct cy_query *query,
+                          enum cy_code_kind kind)
+{
+    const struct cy_clause *result = cy_returned(query);
+
+    for (unsigned i = 0; i < s->op->width; i++) {
+        const struct cy_item *item = result->items.at[i];
+        struct cy_variable *v = sdb__cy_variable(p->c, NULL,
+                                                 query->next ? T_ANY : item->variable->types);
+        const struct cy_expr *x = sdb__cy_reference(p->c, v, item->expr->at);
+        struct binding column = s->op->bindings[i];
+        const struct scope scope = {&column, 1, NULL};
+
+        column.source = CY_SOURCE;
+        column.column = v->id;
+        sdb__cy_add_column(p, columns, sdb__cy_code(p, x, &scope, kind), NULL);
+    }
+}
+
 /* ---- joins -------------------------------------------------------------------------------- */
 
 static struct op *begin_join(struct cy_planner *p, const struct cy_stream *left,
@@ -162,13 +183,19 @@ static void plan_call(struct cy_planner *p, struct cy_stream *s, const struct cy
     struct cells *cells;
     struct op *join = begin_join(p, s, clause->is_optional ? JOIN_LEFT : JOIN_INNER,
                                  clause->items.count, &cells);
+    struct cy_stream right = {sdb__cy_plan_query(p, clause->query, cells, "CALL", false), cells,
+                              false};
+    struct cy_columns columns = {0};
 
-    sdb__join_right(join, sdb__cy_plan_query(p, clause->query, cells, "CALL", false));
+    add_converted(p, &columns, &right, clause->query, CY_CODE_SHARE);
+    sdb__cy_project(p, &right, &columns);
+    sdb__join_right(join, right.op);
     for (unsigned i = 0; i < clause->items.count; i++) {
         join->bindings[first + i].source = CY_SOURCE;
         join->bindings[first + i].column = clause->items.at[i]->variable->id;
     }
     s->op = join;
+    sdb__cy_resolve_shared(p, s);
 }
 
 /* ---- queries ------------------------------------------------------------------------------ */
@@ -216,27 +243,6 @@ static struct op *plan_branch(struct cy_planner *p, const struct cy_query *branc
                            NULL);
     sdb__cy_project(p, &s, &columns);
     return s.op;
-}
-
-/* Adds a code for each column of the stream, whose types are those of `query`'s results. */
-static void add_converted(struct cy_planner *p, struct cy_columns *columns,
-                          const struct cy_stream *s, const struct cy_query *query,
-                          enum cy_code_kind kind)
-{
-    const struct cy_clause *result = cy_returned(query);
-
-    for (unsigned i = 0; i < s->op->width; i++) {
-        const struct cy_item *item = result->items.at[i];
-        struct cy_variable *v = sdb__cy_variable(p->c, NULL,
-                                                 query->next ? T_ANY : item->variable->types);
-        const struct cy_expr *x = sdb__cy_reference(p->c, v, item->expr->at);
-        struct binding column = s->op->bindings[i];
-        const struct scope scope = {&column, 1, NULL};
-
-        column.source = CY_SOURCE;
-        column.column = v->id;
-        sdb__cy_add_column(p, columns, sdb__cy_code(p, x, &scope, kind), NULL);
-    }
 }
 
 static void remove_duplicates(struct cy_planner *p, struct cy_stream *s,

@@ -20,6 +20,7 @@ struct cy_planner {
     const struct graph_index *indexes;
     size_t index_count;
     unsigned operator_count;
+    unsigned random_count; /* of the bound expressions whose results can vary */
     bool describes;    /* for EXPLAIN */
     bool uses_graph;   /* some operator so far reads or writes the graph */
 };
@@ -55,6 +56,7 @@ enum cy_code_kind {
     CY_CODE_VALUE,
     CY_CODE_KEY,   /* a value that SQL groups as Cypher does the expression */
     CY_CODE_ORDER, /* one that it also sorts so */
+    CY_CODE_SHARE, CY_CODE_UNSHARE, /* a variable, before and after an operator that buffers it */
     CY_CODE_JSON, CY_CODE_DISPLAY, CY_CODE_LITERAL /* a result column, by sdb_cypher_notation */
 };
 
@@ -111,6 +113,8 @@ void sdb__cy_plan_match(struct cy_planner *p, struct cy_stream *s, const struct 
 /* WITH and RETURN (cypher_plan_projection.c). */
 void sdb__cy_plan_projection(struct cy_planner *p, struct cy_stream *s,
                              const struct cy_clause *clause);
+/* Follows an operator whose input has CY_CODE_SHARE. */
+void sdb__cy_resolve_shared(struct cy_planner *p, struct cy_stream *s);
 /* Does the result of WITH or RETURN stay the same if input rows are repeated? */
 bool sdb__cy_ignores_duplicates(const struct cy_clause *clause);
 /* The clauses that write (cypher_op_update.c). */

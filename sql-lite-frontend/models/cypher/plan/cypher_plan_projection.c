@@ -55,6 +55,29 @@ static void extend(struct cy_planner *p, struct cy_stream *s, const struct cy_cl
     sdb__cy_project(p, s, columns);
 }
 
+/* Adds the columns that clause `number` or a later one uses. Returns whether any is converted. */
+static bool add_live_as(struct cy_planner *p, struct cy_columns *columns, const struct cy_stream *s,
+                        unsigned number, enum cy_code_kind kind)
+{
+    bool converts = false;
+
+    for (const struct binding *b = s->op->bindings; b < s->op->bindings + s->op->width; b++) {
+        struct cy_variable *v = cy_is_live(p, b, number) ? p->c->variables.at[b->column] : NULL;
+
+        if (!v) continue;
+        sdb__cy_add_column(p, columns, code_of_variable(p, s, v, kind), v);
+        converts |= (v->types & T_CONTAINER) != 0;
+    }
+    return converts;
+}
+
+void sdb__cy_resolve_shared(struct cy_planner *p, struct cy_stream *s)
+{
+    struct cy_columns columns = {0};
+
+    if (add_live_as(p, &columns, s, 0, CY_CODE_UNSHARE)) sdb__cy_project(p, s, &columns);
+}
+
 /* ---- grouping ----------------------------------------------------------------------------- */
 
 /* `operand`: the variable that holds the first argument of a DISTINCT aggregate. */
@@ -104,7 +127,7 @@ static void plan_grouping(struct cy_planner *p, struct cy_stream *s, const struc
 
         if (!clause->items.at[i]->is_key) continue;
         sdb__cy_add_column(p, &keys, code_of_variable(p, s, v, CY_CODE_KEY), NULL);
-        sdb__cy_add_column(p, &values, code_of_variable(p, s, v, CY_CODE_VALUE), v);
+        sdb__cy_add_column(p, &values, code_of_variable(p, s, v, CY_CODE_SHARE), v);
     }
     by.keys = keys.codes.at;
     by.bare = values.codes.at;
@@ -120,6 +143,7 @@ static void plan_grouping(struct cy_planner *p, struct cy_stream *s, const struc
         b[i].column = i < by.count ? clause->aggregates.at[i]->variable->id
                                    : values.variables.at[i - by.count]->id;
     }
+    if (by.key_count) sdb__cy_resolve_shared(p, s);
 }
 
 /* ---- the clause --------------------------------------------------------------------------- */
@@ -147,7 +171,7 @@ static void plan_order(struct cy_planner *p, struct cy_stream *s, const struct c
     struct cy_columns columns = {0};
     unsigned width;
 
-    sdb__cy_add_live(p, &columns, s, clause->last + 1);
+    (void)add_live_as(p, &columns, s, clause->last + 1, CY_CODE_SHARE);
     width = columns.codes.count;
     for (unsigned i = 0; i < clause->orders.count; i++) {
         const struct cy_item *item = clause->orders.at[i];
@@ -178,5 +202,6 @@ void sdb__cy_plan_projection(struct cy_planner *p, struct cy_stream *s,
         s->op = sdb__cy_add_op(p, sdb__op_limit(p->planner, s->op, limit,
                                                 sdb__cy_count_code(p, clause->skip, NULL), true));
     }
+    if (clause->orders.count) sdb__cy_resolve_shared(p, s); /* LIMIT must follow the sort */
     sdb__cy_filter(p, s, &clause->where, clause->where != NULL);
 }

@@ -192,6 +192,7 @@ sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
                                    : eval_properties(e, update->value, &p));
     e->at = update->target->at;
     e->context->counts[SDB_CYPHER_PROPERTIES_SET] += p.count;
+    e->context->property_updates++;
     if (cy_is(&target, T_NODE))
         return sdb__cy_locate(e, sdb__graph_set_node_properties(graph, cy_id_of(&target), p.items,
                                                                 p.count, replaces));

@@ -57,7 +57,7 @@ enum cy_expr_kind {
     X_CALL, X_COALESCE,
     X_COMPREHENSION,    /* list, condition, result */
     X_ALL, X_ANY, X_NONE, X_SINGLE, /* list, condition */
-    X_REDUCE,           /* list, initial value, step */
+    X_REDUCE,           /* list, initial value, step; `flag`: the accumulator is split */
     X_EXISTS, X_COUNT, X_COLLECT, /* `query`; the args are the outer variables that it uses */
     X_PATH              /* a node, then relationships or lists of them */
 };
@@ -84,6 +84,7 @@ struct cy_expr {
     uint32_t mask;
     struct op *plan;
     struct cells *cells;
+    struct cy_memo *memo; /* may be NULL */
 };
 
 /* A node or relationship of a pattern. */

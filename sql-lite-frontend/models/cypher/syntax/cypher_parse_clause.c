@@ -204,6 +204,14 @@ static void parse_foreach(struct cy_parser *p, struct cy_clause *clause)
     clause->is_foreach = unwind->is_foreach = true;
 }
 
+/* FILTER is WITH * WHERE. */
+static void parse_filter(struct cy_parser *p, struct cy_clause *clause)
+{
+    (void)sdb__cy_accept_word(p, "WHERE");
+    clause->has_star = true;
+    clause->where = sdb__cy_parse_expr(p);
+}
+
 /* Consecutive CREATE clauses are joined, so that a script of thousands needs one operator. */
 static struct cy_clause *create_clause(struct cy_parser *p, struct cy_query *query, uint32_t at)
 {
@@ -216,7 +224,7 @@ static struct cy_clause *create_clause(struct cy_parser *p, struct cy_query *que
 /* ---- queries ------------------------------------------------------------------------------ */
 
 static const char *const unsupported_clauses[] = {
-    "USE", "USING", "FINISH", "INSERT", "LET", "FILTER", "NEXT", "ALTER", "GRANT", "DENY", "REVOKE",
+    "USE", "USING", "FINISH", "INSERT", "LET", "NEXT", "ALTER", "GRANT", "DENY", "REVOKE",
     "START", "STOP", "TERMINATE", NULL};
 
 static bool parse_clause(struct cy_parser *p, struct cy_query *query)
@@ -238,6 +246,8 @@ static bool parse_clause(struct cy_parser *p, struct cy_query *query)
         parse_projection(p, sdb__cy_add_clause(p, query, C_RETURN, at));
     } else if (sdb__cy_accept_word(p, "WITH")) {
         parse_projection(p, sdb__cy_add_clause(p, query, C_WITH, at));
+    } else if (sdb__cy_accept_word(p, "FILTER")) {
+        parse_filter(p, sdb__cy_add_clause(p, query, C_WITH, at));
     } else if (sdb__cy_accept_word(p, "UNWIND")) {
         parse_unwind(p, sdb__cy_add_clause(p, query, C_UNWIND, at));
     } else if (sdb__cy_accept_word(p, "CREATE")) {
@@ -383,12 +393,26 @@ static void parse_show(struct cy_parser *p, struct cy_command *command)
     sdb__cy_refuse_words(p, (const char *const[]){"YIELD", "WHERE", NULL}, "", " after SHOW");
 }
 
+static void skip_version(struct cy_parser *p)
+{
+    const uint32_t at = cy_peek(p, 0)->at;
+    const struct cy_expr *version;
+
+    if (!sdb__cy_accept_word(p, "CYPHER")) return;
+    version = sdb__cy_parse_expr(p);
+    if (version->kind != X_LITERAL || !cy_is(&version->value, T_INT) ||
+        (version->value.i != 5 && version->value.i != 25))
+        sdb__cy_stop(p->c, at, CY_E_UNSUPPORTED,
+                     "CYPHER options other than the versions 5 and 25 are not supported");
+}
+
 static struct cy_command *parse_command(struct cy_parser *p)
 {
     struct cy_command *command;
 
     if (cy_peek(p, 0)->kind == TK_END) return NULL;
     command = sdb__cy_new(p->c, 1, sizeof *command);
+    skip_version(p);
     command->at = cy_peek(p, 0)->at;
     if (sdb__cy_accept_word(p, "SHOW")) {
         parse_show(p, command);

@@ -2,7 +2,8 @@
 /* cypher_entity.c: the labels and properties of nodes and relationships, as Cypher values. */
 #include "sql-lite-frontend/models/cypher/value/cypher_value.h"
 
-enum { CACHED_ITEMS_MIN = 256 };
+enum { CACHED_ITEMS_MIN = 256, CACHE_ENTRY_BYTES = 128 };
+#define ANY_LIST UINT64_MAX /* in place of a property: the element has a large list */
 
 sdb_status sdb__cy_check_deleted(const struct cy_eval *e, sdb_status status)
 {
@@ -81,51 +82,48 @@ sdb_status sdb__cy_to_stored(struct cy_eval *e, const struct value *v, sdb_graph
     return SDB_OK;
 }
 
-void sdb__cy_property_cache_done(struct cy_context *context)
-{
-    struct cy_property_cache *cache = &context->properties;
-
-    if (!cache->arena.allocator) return;
-    sdb__keyset_done(&cache->keys, context->run);
-    sdb__buffer_done(cache->arena.allocator, &cache->values);
-    sdb__arena_done(&cache->arena);
-    context->run->memory -= cache->counted;
-    *cache = (struct cy_property_cache){0};
-}
-
 struct property_place {
     uint64_t id, is_edge, key, changes;
 };
 
-static struct property_place place_of(const struct cy_eval *e, const struct value *v, uint32_t key)
+static struct property_place place_of(const struct cy_eval *e, const struct value *v, uint64_t key)
 {
-    return (struct property_place){cy_id_of(v), cy_is(v, T_EDGE), key, cy_change_count(e->context)};
+    const struct cy_context *context = e->context;
+
+    return (struct property_place){cy_id_of(v), cy_is(v, T_EDGE), key,
+                                   context->property_updates +
+                                       context->counts[SDB_CYPHER_NODES_DELETED] +
+                                       context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED]};
 }
 
 /* Values borrow from the cache, so nothing leaves it. It stops growing at 1/8 of the budget. */
 static sdb_status cache_property(struct cy_eval *e, struct property_place place, struct value *v)
 {
-    struct cy_property_cache *cache = &e->context->properties;
-    struct run *run = e->context->run;
-    size_t number;
-    bool is_new;
+    struct cy_context *context = e->context;
+    const size_t size = (value_is_bytes(v) ? v->size : 0) +
+                        context->properties.keys.count * CACHE_ENTRY_BYTES;
 
-    if (run->memory + v->size > run->memory_most / 8) return SDB_OK;
-    if (!cache->arena.allocator) sdb__keyset_init(&cache->keys, run);
-    cache->arena.allocator = run->allocator;
-    TRY(sdb__value_keep(&cache->arena, v));
-    TRY(sdb__buffer_append(run->allocator, &cache->values, v, sizeof *v));
-    TRY(sdb__keyset_add(&cache->keys, run, &place, sizeof place, &number, &is_new));
-    return sdb__run_hold(run, &cache->counted, cache->arena.used_bytes);
+    if (context->properties.counted + size > context->run->memory_most / 8 ||
+        context->run->memory + size > context->run->memory_most / 8 * 7)
+        return SDB_OK;
+    return sdb__cy_cache_add(context, &context->properties, (sdb_slice){&place, sizeof place}, v);
 }
 
 static bool find_cached(const struct cy_eval *e, struct property_place place, struct value *out)
 {
-    const struct cy_property_cache *cache = &e->context->properties;
+    const struct cy_value_cache *cache = &e->context->properties;
     const size_t number = sdb__keyset_find(&cache->keys, &place, sizeof place);
 
     if (number != SIZE_MAX) memcpy(out, cache->values.data + number * sizeof *out, sizeof *out);
     return number != SIZE_MAX;
+}
+
+/* Its other properties are then cached too, because finding one means skipping the list. */
+static bool has_cached_list(const struct cy_eval *e, const struct value *v)
+{
+    struct value ignored;
+
+    return e->context->properties.keys.count && find_cached(e, place_of(e, v, ANY_LIST), &ignored);
 }
 
 sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_name *key,
@@ -150,10 +148,13 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
         if (number) TRY(sdb__graph_edge_property(graph, cy_id_of(v), number, e->arena, &stored));
         if (stored.type == SDB_GRAPH_NULL) TRY(check_edge(e, cy_id_of(v)));
     }
-    if (stored.type == SDB_GRAPH_LIST && stored.size >= CACHED_ITEMS_MIN) {
+    if ((stored.type == SDB_GRAPH_LIST && stored.size >= CACHED_ITEMS_MIN) ||
+        has_cached_list(e, v)) {
         const struct property_place place = place_of(e, v, number);
 
         TRY(from_stored(e, &stored, out));
+        if (!has_cached_list(e, v))
+            TRY(cache_property(e, place_of(e, v, ANY_LIST), &(struct value){.type = VALUE_NULL}));
         return cache_property(e, place, out);
     }
     return from_stored(e, &stored, out);

@@ -148,28 +148,40 @@ struct value sdb__cy_map_get(const struct value *map, const void *key, size_t si
     return value_null();
 }
 
+uint64_t sdb__cy_new_stamp(void)
+{
+    static _Atomic uint64_t last_stamp;
+
+    return atomic_fetch_add_explicit(&last_stamp, 1, memory_order_relaxed) + 1;
+}
+
+sdb_status sdb__cy_check_nesting(const struct cy_eval *e, unsigned depth)
+{
+    if (depth < CY_VALUE_DEPTH_MAX) return SDB_OK;
+    return CY_FAIL(e, CY_E_LIMIT, "lists and maps may be nested at most %d levels deep",
+                   CY_VALUE_DEPTH_MAX);
+}
+
 sdb_status sdb__cy_pack(struct cy_eval *e, enum cy_type type, struct value *items, size_t count,
                         struct value *out)
 {
-    static _Atomic uint64_t last_stamp;
-    uint64_t header, stamp = 0;
+    struct cy_header header = {0};
+    uint64_t stamp = 0;
     size_t size, at;
     uint16_t depth = 0;
     uint8_t *data;
 
     if (type == CY_MAP) TRY(sort_entries(e, items, &count));
-    header = count;
+    header.count = (uint32_t)count;
     size = at = sizeof header + count * sizeof *items;
     for (size_t i = 0; i < count; i++) {
         if (value_is_bytes(&items[i])) size += items[i].size;
         if (items[i].type == VALUE_BLOB && depth < items[i].spare) depth = items[i].spare;
     }
-    if (depth >= CY_VALUE_DEPTH_MAX)
-        return CY_FAIL(e, CY_E_LIMIT, "lists and maps may be nested at most %d levels deep",
-                       CY_VALUE_DEPTH_MAX);
+    TRY(sdb__cy_check_nesting(e, depth));
     if (count > ROWS) TRY(run_check(e->context->run));
-    if (count >= CY_LARGE_COUNT) {
-        stamp = atomic_fetch_add_explicit(&last_stamp, 1, memory_order_relaxed) + 1;
+    if (count >= CY_LARGE_COUNT || size >= CY_LARGE_BYTES) {
+        stamp = sdb__cy_new_stamp();
         size += sizeof stamp;
     }
     TRY(sdb__cy_alloc(e, size, 1, &data));

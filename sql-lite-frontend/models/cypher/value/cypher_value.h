@@ -7,7 +7,7 @@
  *     boolean, node     VALUE_INT: 0 or 1; the node's id
  *     relationship      VALUE_BLOB: a struct graph_edge
  *     temporal values   VALUE_BLOB: a struct temporal, up to the end of its zone
- *     list, map, path   VALUE_BLOB: a uint64 count, that many `struct value`, and then the bytes of
+ *     list, map, path   VALUE_BLOB: a cy_header, a `struct value` per item, and then the bytes of
  *                       those items, which refer to them by offset; a large one ends with a stamp
  *
  * A map alternates keys and values, sorted by key. A path alternates nodes and relationships. No
@@ -41,11 +41,12 @@ enum {
     T_POINT = T_DATETIME | T_LOCAL_DATETIME | T_DATE | T_TIME | T_LOCAL_TIME, /* in time */
     T_TEMPORAL = T_POINT | T_DURATION,
     T_NUMBER = T_INT | T_FLOAT, T_ENTITY = T_NODE | T_EDGE, T_KEYED = T_MAP | T_ENTITY,
-    T_SCALAR = T_BOOL | T_NUMBER | T_STRING,
+    T_SCALAR = T_BOOL | T_NUMBER | T_STRING, T_CONTAINER = T_LIST | T_MAP | T_PATH,
     T_ANY = T_SCALAR | T_LIST | T_KEYED | T_PATH | T_TEMPORAL
 };
 
 enum { CY_SUBTYPE = 16 /* plus the type */, CY_VALUE_DEPTH_MAX = 200, CY_REGEX_CACHE = 4 };
+enum { CY_LARGE_BYTES = 2048 };
 enum { CY_ZONE_CACHE = 4, CY_LIST_CACHE = 8, CY_LARGE_COUNT = 32, CY_TYPES_TEXT_MAX = 224 };
 
 /* What is known of a large list (eval/cypher_list_cache.c). */
@@ -56,9 +57,9 @@ struct cy_list_entry {
     uint8_t digest[1 + SHA1_SIZE];
 };
 
-/* Large lists that were read from properties, so that n.list[i] does not decode one each time. */
-struct cy_property_cache {
-    struct keyset keys;   /* the element, the property, and the count of changes */
+/* Values that stay until the statement ends. Zeroed, it is empty. */
+struct cy_value_cache {
+    struct keyset keys;
     struct buffer values; /* a struct value for each key */
     struct arena arena;   /* which has an allocator once the cache is in use */
     uint64_t counted;
@@ -83,7 +84,11 @@ struct cy_context {
     unsigned next_zone;
     struct cy_list_entry lists[CY_LIST_CACHE];
     uint64_t list_uses;
-    struct cy_property_cache properties;
+    struct cy_value_cache properties; /* large lists, so that n.list[i] decodes one only once */
+    struct cy_value_cache shared;     /* by stamp (cypher_shared.c) */
+    struct cy_memo *memos;            /* those that hold memory (eval/cypher_memo.c) */
+    uint64_t memo_bytes;
+    uint64_t property_updates;        /* by SET and REMOVE */
     struct buffer postponed;   /* deletions of nodes that still had relationships */
     uint64_t postponed_bytes;
     uint64_t counts[SDB_CYPHER_INDEXES_DROPPED + 1];
@@ -183,37 +188,49 @@ SDB_MUST_USE sdb_status sdb__cy_temporal(struct cy_eval *e, const struct tempora
 
 /* ---- lists, maps and paths (cypher_value.c) ----------------------------------------------- */
 
-/* The number of items. A map has two for each entry. */
-static inline size_t cy_count(const struct value *v)
-{
-    uint64_t count;
+struct cy_header {
+    uint32_t count;
+    uint32_t first; /* the number of unused items before them (cypher_growing.h) */
+};
 
-    memcpy(&count, v->data, sizeof count);
-    return (size_t)count;
+static inline struct cy_header cy_header_of(const struct value *v)
+{
+    struct cy_header header;
+
+    memcpy(&header, v->data, sizeof header);
+    return header;
 }
+
+/* The number of items. A map has two for each entry. */
+static inline size_t cy_count(const struct value *v) { return cy_header_of(v).count; }
 
 /* The item borrows the bytes of `v`. */
 static inline struct value cy_item(const struct value *v, size_t index)
 {
     struct value item;
 
-    memcpy(&item, v->data + sizeof(uint64_t) + index * sizeof item, sizeof item);
+    index += cy_header_of(v).first;
+    memcpy(&item, v->data + sizeof(struct cy_header) + index * sizeof item, sizeof item);
     if (value_is_bytes(&item)) item.data = v->data + item.i;
     return item;
 }
 
 /*
- * A list or map of at least CY_LARGE_COUNT items gets a number that no other in the process has,
- * and keeps it when it is copied. Returns 0 for any other value.
+ * A list, map or path of at least CY_LARGE_COUNT items or CY_LARGE_BYTES gets a number that no
+ * other in the process has, and keeps it when it is copied. Returns 0 for any other value.
  */
 static inline uint64_t cy_stamp(const struct value *v)
 {
     uint64_t stamp = 0;
 
-    if (cy_is(v, T_LIST | T_MAP) && cy_count(v) >= CY_LARGE_COUNT)
+    if (cy_is(v, T_CONTAINER) && (cy_count(v) >= CY_LARGE_COUNT || v->size >= CY_LARGE_BYTES))
         memcpy(&stamp, v->data + v->size - sizeof stamp, sizeof stamp);
     return stamp;
 }
+
+uint64_t sdb__cy_new_stamp(void);
+/* Fails if a value of this depth may not become an item. */
+SDB_MUST_USE sdb_status sdb__cy_check_nesting(const struct cy_eval *e, unsigned depth);
 
 /* Items that are being collected. Zeroed, it is empty. It lives in the evaluation's arena. */
 struct cy_array {
@@ -254,6 +271,23 @@ static inline sdb_status cy_tick(struct cy_context *context)
     return ++context->ticks % 256 ? SDB_OK : run_check(context->run);
 }
 
+/* ---- shared values (cypher_shared.c) ------------------------------------------------------ */
+
+/* The last large value of a column, and the bytes of its repetitions. */
+struct cy_repeats {
+    uint64_t stamp, bytes;
+};
+
+/* May replace *v by a reference, which only sdb__cy_unshare can read. */
+SDB_MUST_USE sdb_status sdb__cy_share(struct cy_context *context, struct cy_repeats *repeats,
+                                      struct value *v);
+/* Returns any other value as it is. */
+struct value sdb__cy_unshare(const struct cy_context *context, struct value v);
+/* Stores a copy under a new key. *v then borrows from the cache. */
+SDB_MUST_USE sdb_status sdb__cy_cache_add(struct cy_context *context, struct cy_value_cache *cache,
+                                          sdb_slice key, struct value *v);
+void sdb__cy_cache_done(struct cy_context *context, struct cy_value_cache *cache);
+
 /* ---- comparison (cypher_compare.c) -------------------------------------------------------- */
 
 /* The = operator: 1, 0 or CY_UNKNOWN. */
@@ -288,7 +322,6 @@ SDB_MUST_USE sdb_status sdb__cy_properties(struct cy_eval *e, const struct value
 /* Returns a node's labels as a list, and its properties as a map. Either output may be NULL. */
 SDB_MUST_USE sdb_status sdb__cy_read_node(struct cy_eval *e, uint64_t id, struct value *out_labels,
                                           struct value *out_map);
-void sdb__cy_property_cache_done(struct cy_context *context);
 /* Turns SDB_NOTFOUND from the graph into the error for a deleted entity. */
 SDB_MUST_USE sdb_status sdb__cy_check_deleted(const struct cy_eval *e, sdb_status status);
 /* Converts a value for storage. SDB_END: it is or contains a map, node, relationship or path. */

@@ -116,7 +116,8 @@ sdb_status cypher_shell_prepare(sdb_sql *sql, bool as_json, const char **text, c
         if (!graph) return SDB_NOMEM;
         (void)take_word(&rest, NULL);
     }
-    *text = rest.at;
+    if (graph || rest.at == end || *rest.at < '0' || *rest.at > '9') /* not CYPHER 25 */
+        *text = rest.at;
     options.graph = graph;
     options.notation = as_json ? SDB_CYPHER_JSON : SDB_CYPHER_DISPLAY;
     status = sdb_cypher_prepare(sql, &options, *text, (size_t)(end - *text), out_stmt, out_size);

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cypher_lists.c: the work and the results of queries that read or build long lists. */
+#include "tests/models/cypher/cypher_fixture.h"
+#include "tests/models/work_count.h"
+
+#define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
+
+static sdb_db *db;
+static sdb_sql *sql;
+
+static void open_counted(void) { work_open(&db, &sql); }
+static void close_counted(void) { work_close(db, sql); }
+
+/* An initial value and a step. The first LINEAR_STEPS must take linear work. */
+enum { LINEAR_STEPS = 7 };
+static const char *const reductions[][2] = {
+    {"[]", "[x, toString(x)] + a + [[x]]"},
+    {"''", "x + a + CASE a WHEN '' THEN '' ELSE ',' END"},
+    {"[]", "CASE WHEN x / 2 IN a THEN a ELSE a + x / 2 END"},
+    {"[0]", "a + (last(a) + size(a))"},
+    {"{n: 0, all: []}", "{all: a.all + a.n, n: size(a.all)}"},
+    {"[[], []]", "CASE x % 3 WHEN 0 THEN a WHEN 1 THEN [a[0] + x, a[1]] ELSE [a[0], x + a[1]] END"},
+    {"[]", "CASE WHEN x % 2 = 0 THEN a ELSE 0 + a END + x"},
+    {"{p: [], q: []}", "{p: a.p + x, q: a.p}"},
+    {"{p: [], q: ['a']}", "{p: a.q + x, q: a.p + size([y IN a.p WHERE y > 5])}"},
+    {"{p: []}", "{p: a.p + size(keys(a))}"},
+    {"{p: []}", "{p: a.p + COUNT { UNWIND a.p AS y RETURN y }}"},
+    {"''", "a + CASE x WHEN 90 THEN [x] ELSE x END"},
+    {"[]", "CASE WHEN x % 40 = 0 THEN a + a ELSE a + x END"},
+};
+
+/* Clauses that get l = [1, n], and must give n rows. */
+static const char *const readers[] = {
+    "UNWIND l AS x WITH l, x ORDER BY -x WHERE l[x - 1] = x",
+    "UNWIND l AS x WITH l, x, count(*) AS k WHERE l[x - k] = x",
+    "UNWIND l AS x WITH x WHERE -x IN [y IN l | -y]",
+    "UNWIND l AS x WITH x WHERE x IN tail(l) + 1 AND reverse(l)[-x] = x",
+    "UNWIND l AS x WITH x WHERE x <= reduce(s = 0, y IN l | s + 1) AND size(l[1..]) > 0",
+    "UNWIND l AS x WITH x WHERE x IN COLLECT { UNWIND l AS y RETURN y }",
+    "WITH {l: l} AS m UNWIND m.l AS x WITH m.l AS k, x WHERE x IN k",
+    "UNWIND l AS x CALL (l) { RETURN l AS k } WITH x WHERE k = l",
+    "WITH {l: l} AS m UNWIND m.l AS x WITH m, max(m.l) AS k UNWIND k AS y",
+    "CREATE (n {l: l, k: 1}) WITH n UNWIND n.l AS x CREATE ({v: n.l[x - n.k]})",
+    "UNWIND [x IN l WHERE x IN range(1, size(l))] AS y",
+};
+
+/* Inside head(), a step is evaluated as a whole. */
+START_TEST(growth_in_place_gives_the_result_of_copying)
+{
+    const char *initial = reductions[_i][0], *step = reductions[_i][1];
+    char query[600];
+
+    (void)snprintf(query, sizeof query, "WITH range(1, 150) AS l UNWIND [reduce(a = %s, x IN l | "
+                   "%s), reduce(a = %s, x IN l | head([%s]))] AS r RETURN count(r), "
+                   "count(DISTINCT r)", initial, step, initial, step);
+    RETURNS(query, "2|1");
+}
+END_TEST
+
+static void check_linear(const char *clauses)
+{
+    struct work work[2];
+    char query[600];
+
+    for (int i = 0; i < 2; i++) {
+        const char *n = i ? "20000" : "2000";
+
+        (void)snprintf(query, sizeof query, "WITH range(1, %s) AS l %s RETURN count(*)", n,
+                       clauses);
+        (void)work_take();
+        RETURNS(query, n);
+        work[i] = work_take();
+    }
+    work_check_tenfold(work, clauses);
+}
+
+START_TEST(reduce_takes_linear_work)
+{
+    char clauses[400];
+
+    (void)snprintf(clauses, sizeof clauses, "WHERE reduce(a = %s, x IN l | %s) IS NOT NULL "
+                   "UNWIND l AS y", reductions[_i][0], reductions[_i][1]);
+    check_linear(clauses);
+}
+END_TEST
+
+START_TEST(a_list_is_not_read_for_each_row) { check_linear(readers[_i]); }
+END_TEST
+
+START_TEST(a_kept_result_follows_its_inputs)
+{
+    RETURNS("UNWIND [1, 1, 1, 1, 1.0, 'a', 'a', 'a', 'b'] AS k "
+            "RETURN collect([y IN range(1, 40) | k][3])",
+            "[1, 1, 1, 1, 1.0, 'a', 'a', 'a', 'b']");
+    RETURNS("UNWIND range(1, 9) AS i WITH [y IN range(1, 40) | rand()] AS p, "
+            "COLLECT { UNWIND range(1, 40) AS y RETURN rand() } AS q "
+            "RETURN count(DISTINCT p), count(DISTINCT q)", "9|9");
+    RETURNS("CREATE (n {v: 0}) FOREACH (i IN range(1, 9) | "
+            "SET n.v = [y IN range(1, 40) | n.v + 1][0]) RETURN n.v", "9");
+    RETURNS("CREATE (n {l: range(1, 3000), v: 0}) FOREACH (i IN range(1, 9) | SET n.v = n.v + 1) "
+            "RETURN n.v", "9");
+    RETURNS("RETURN reduce(a = [], x IN range(1, 50) | a + CASE WHEN x <> 45 THEN x END)", "null");
+}
+END_TEST
+
+TCase *cypher_lists_case(void)
+{
+    TCase *cases = tcase_create("lists");
+
+    tcase_set_timeout(cases, 120);
+    tcase_add_checked_fixture(cases, open_counted, close_counted);
+    tcase_add_loop_test(cases, growth_in_place_gives_the_result_of_copying, 0, COUNT(reductions));
+    tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_STEPS);
+    tcase_add_loop_test(cases, a_list_is_not_read_for_each_row, 0, COUNT(readers));
+    tcase_add_test(cases, a_kept_result_follows_its_inputs);
+    return cases;
+}
