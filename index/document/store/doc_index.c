@@ -57,6 +57,7 @@ static sdb_status choose_tokenizer(struct doc_index *index, sdb_slice language, 
     if (version && (!index->is_text || !sdb__number_exact(version, &number) ||
                     number != DOC_TEXT_VERSION))
         return FAIL(SDB_INVALID, "textIndexVersion must be %d, for a text index", DOC_TEXT_VERSION);
+    index->scores_by_bm25 = !version;
     if (slice_is(language, "none")) language = slice_of("unicode61");
     c_snprintf(index->tokenizer, sizeof index->tokenizer, "%s%s%.*s%s", version ? "unspaced " : "",
                is_snowball ? "snowball " : "", SLICE_ARGS(language), version ? options : "");

@@ -50,6 +50,7 @@ struct doc_scan {
     const struct doc_range *range;
     sdb_cursor *cursor;
     sdb_text_results *text;
+    struct doc_text_scorer *text_scorer; /* may be NULL */
     sdb_table *seen;
     size_t seen_bytes;
 };

@@ -6,7 +6,7 @@
  * its record, and a key maps the number back to its _id. Each indexed field is one column.
  */
 #include "engine/base/ascii.h"
-#include "index/document/store/doc_index.h"
+#include "index/document/store/doc_text_score.h"
 #include "index/inverted/search/text_api.h"
 #include "index/kv/core/above.h"
 #include "index/model/model.h"
@@ -112,7 +112,7 @@ sdb_status sdb__doc_text_clear(struct doc_collection *c)
 
 /* ---- searching ---------------------------------------------------------------------------- */
 
-enum { WORDS, PHRASES, EXCLUDED, TERM_KINDS };
+enum { WORDS, PHRASES, EXCLUDED, SCORED /* the first two, as plain text */, TERM_KINDS };
 
 static void put(struct doc_builder *b, const char *text) { doc_append(b, text, strlen(text)); }
 
@@ -136,9 +136,11 @@ static void split_search(sdb_slice search, struct doc_builder lists[TERM_KINDS])
         put(list, !list->size ? "\"" : kind == PHRASES ? " AND \"" : " OR \"");
         for (at += is_phrase; at < end && (is_phrase ? *at != '"' : is_word_byte(*at)); at++) {
             doc_append_byte(list, *at ? (uint8_t)*at : ' ');
+            if (!is_excluded) doc_append_byte(&lists[SCORED], (uint8_t)*at);
             has_word |= is_word_byte(*at);
         }
         put(list, "\"");
+        put(&lists[SCORED], "\n");
         if (!has_word) list->size = start;
         at -= !is_phrase || at == end;
     }
@@ -154,11 +156,12 @@ static int is_cancelled(void *host, uint64_t done, uint64_t total)
 
 /* A document needs all phrases or, if there are none, one of the words. Words add to the score. */
 sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
-                                const struct doc_host *host, sdb_text_results **out)
+                                const struct doc_host *host, sdb_text_results **out,
+                                struct doc_text_scorer **out_scorer)
 {
     const struct doc_index *index = c->catalog->text_index;
     const struct doc_builder empty = {.arena = &c->scratch};
-    struct doc_builder lists[TERM_KINDS] = {empty, empty, empty}, query = empty;
+    struct doc_builder lists[TERM_KINDS] = {empty, empty, empty, empty}, query = empty;
     const struct doc_builder *phrases = &lists[PHRASES], *words = &lists[WORDS];
 
     *out = NULL;
@@ -183,6 +186,8 @@ sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
     doc_append_byte(&query, 0);
     TRY(query.status);
     TRY(sdb__doc_text_open(c));
+    if (!index->scores_by_bm25)
+        TRY(sdb__text_scorer_new(c, doc_builder_bytes(&lists[SCORED]), out_scorer));
     return sdb_text_search(c->txn, c->catalog->text, (const char *)query.data,
                            &(sdb_text_search_options){.size = sizeof(sdb_text_search_options),
                                                       .order = SDB_TEXT_BY_ID,

@@ -38,6 +38,19 @@ run "$sdb" doc insert s.sdb c \
 run "$sdb" doc update s.sdb c '{s: /^IT/i}' '{$inc: {"a.$[e]": 1}}' --array-filters '[{e: 5}]'
 run "$sdb" doc find s.sdb c '{} // all' '{s: 0}' --sort '{a: 1}'
 is "$out" '{"_id":1,"a":[1,6],"d":{"$date":"2020-01-02T00:00:00Z"}}' "the shell's syntax works"
+run env TZ=EST5 "$sdb" doc find s.sdb c '{a: 2*3}' \
+    '{_id: 0, r: [9 / 5, -2 * 3/4, new Date("01/05/2020")]}'
+is "$out" '{"r":[1.8,-1.5,{"$date":"2020-01-05T05:00:00Z"}]}' "products and local dates work"
+for value in '1 + 2*3' '1+2*3' '2**3' '1/0' '010*2' 'new Date("02/30/2020")'; do
+    run "$sdb" doc find s.sdb c "{a: $value}"
+    is "$status:$out" 1: "$value is refused"
+done
+run "$sdb" doc insert s.sdb teas '[{t: "Tea"}, {t: ["green teas", "tea and tea", "mint"]}]'
+run "$sdb" doc index s.sdb teas '{t: "text"}'
+run "$sdb" doc find s.sdb teas '{$text: {$search: "tea green -red"}}' \
+    '{_id: 0, s: {$meta: "textScore"}}'
+is "$out" '{"s":1.1}
+{"s":3.0}' "text scores are those of MongoDB"
 run "$sdb" doc find s.sdb c '{a: process.exit()}'
 like "$status:$out:$err" '1::*process*' "other JavaScript is refused"
 run "$sdb" doc index s.sdb c '{s: "text"}' '{p: "2dsphere"}'

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * shell_syntax.c: rewrites one token at a time: unquoted keys, single-quoted strings, /patterns/,
- * constructors such as ISODate("…"), comments and trailing commas. Nothing is evaluated.
+ * constructors such as ISODate("…"), comments and trailing commas. Only products and quotients of
+ * numbers are evaluated.
  */
 #include "tools/commands/models/document/shell_syntax.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
+#include <time.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
 
 static const struct constructor {
     const char *name, *wrapper;
@@ -33,6 +37,21 @@ static size_t word_size(const char *at)
     while (at[size] && (ascii_is_alnum(at[size]) || at[size] & 0x80 || strchr("_$.+-", at[size])))
         size++;
     return size;
+}
+
+/* JavaScript reads "MM/DD/YYYY" as local midnight. Returns NULL for any other string. */
+static const char *add_local_date(const char *quote, struct bytebuf *out)
+{
+    struct tm date = {.tm_isdst = -1};
+    const char *end = strptime(quote + 1, "%m/%d/%Y", &date);
+    const int day = date.tm_mday;
+    int64_t seconds;
+
+    if (!end || *end != *quote || date.tm_year + 1900 < 1000) return NULL;
+    seconds = mktime(&date);
+    if (date.tm_mday != day) return NULL;
+    bytebuf_add_format(out, "%" PRId64, seconds * 1000);
+    return end + 1;
 }
 
 /* Skips spaces and comments. A comment without an end takes the rest of the text. */
@@ -98,7 +117,9 @@ static const char *add_call(const char *name, size_t size, bool is_new, int64_t 
     size = word_size(at);
     bytebuf_add_format(out, "{\"%s\":", c->wrapper);
     if (*at == '"' || *at == '\'') {
-        at = add_string(at, out);
+        const char *after = strcmp(c->name, "Date") == 0 ? add_local_date(at, out) : NULL;
+
+        at = after ? after : add_string(at, out);
     } else if (size) {
         if (is_date) bytebuf_add(out, at, size);
         else bytebuf_add_quoted(out, at, size, '"');
@@ -113,12 +134,45 @@ static const char *add_call(const char *name, size_t size, bool is_new, int64_t 
     return *at == ')' ? at + 1 : NULL;
 }
 
+/* Reads a word that is a decimal number. JavaScript would read 010 as octal. */
+static bool read_factor(const char *at, double *out)
+{
+    const char *digits = at + (*at == '-');
+    char *end;
+
+    if (!ascii_is_digit(*digits) || (*digits == '0' && ascii_is_alnum(digits[1]))) return false;
+    *out = c_strtod(at, &end);
+    return end == at + word_size(at);
+}
+
+/* Computes 24 * 60 / 5 in doubles. Returns its end, or NULL unless it is a finite number. */
+static const char *add_product(const char *at, struct bytebuf *out)
+{
+    char text[32];
+    double result, factor;
+
+    if (!read_factor(at, &result)) return NULL;
+    for (;;) {
+        const char *sign = skip_blanks(at + word_size(at));
+
+        if (*sign != '*' && *sign != '/') break;
+        at = skip_blanks(sign + 1);
+        if (!read_factor(at, &factor) || (*sign == '/' && factor == 0)) return NULL;
+        result = *sign == '*' ? result * factor : result / factor;
+    }
+    if (!isfinite(result)) return NULL;
+    (void)c_snprintf(text, sizeof text, "%.17g", result);
+    bytebuf_add(out, text, strlen(text));
+    return at + word_size(at);
+}
+
 /* Returns the end of what the word begins, or NULL as add_call does. */
 static const char *add_word(const char *at, int64_t now_ms, struct bytebuf *out)
 {
     const size_t size = word_size(at);
     const char *next = skip_blanks(at + size);
 
+    if (*next == '*' || *next == '/') return add_product(at, out);
     if (*next == '(') return add_call(at, size, false, now_ms, out);
     if (is_shell_word(at, size, "new") && *skip_blanks(next + word_size(next)) == '(')
         return add_call(next, word_size(next), true, now_ms, out);
