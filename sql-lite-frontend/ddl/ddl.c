@@ -21,6 +21,7 @@
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -346,6 +347,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__ddl_text(&stmt->parse, &text));
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
+    EACH_FEATURE(feature)
+        if ((*feature)->adapt_table) TRY((*feature)->adapt_table(&own, &text));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
     for (unsigned i = 0; i < table->column_count; i++)

@@ -41,6 +41,8 @@ struct sql_feature {
     const struct function *(*bind_function)(struct resolver *r, const struct function *found);
     /* May rewrite a call or a cast before it and its operands are resolved. */
     void (*expand)(struct resolver *r, struct expr *x, const struct select *core);
+    /* May replace the text of a new table before it is stored, and `p`, which has parsed it. */
+    sdb_status (*adapt_table)(struct parse *p, const char **text);
     /* Resolves a call in FROM. NULL: the function is not this feature's, or r->p has failed. */
     const struct row_function *(*find_source)(struct resolver *r, const struct source *source);
     /* Resolves a name in FROM that is no table's, such as a file's. NULL as above. */

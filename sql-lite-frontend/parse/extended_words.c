@@ -45,6 +45,7 @@ static const struct contextual_keyword {
     {"grouping sets", TK_GROUPING_SETS}, {"( )", TK_EMPTY_SET}, {"(", TK_ALIASES_LP},
     {"asof", TK_ASOF}, {"semi", TK_SEMI_OR_ANTI}, {"anti", TK_SEMI_OR_ANTI},
     {"describe", TK_DESCRIBE}, {"summarize", TK_SUMMARIZE}, {"show tables", TK_SHOW_TABLES},
+    {"& & &", TK_SPATIAL_OPERATOR}, {"~ =", TK_SPATIAL_OPERATOR},
     {"< ->", TK_SPATIAL_OPERATOR}, {"& &", TK_SPATIAL_OPERATOR}, {"st_asmvt (", TK_ROW_CALL},
     {"copy", TK_COPY}, {"create or replace", TK_CREATE},
 };

@@ -1148,7 +1148,9 @@ unit_count(A) ::= VARIABLE(T). { A = sdb__parse_param(p, T); }
 unit_count(A) ::= LP expr(X) RP. { A = X; }
 
 expr(A) ::= expr(X) SPATIAL_OPERATOR(T) expr(Y). {
-    A = sdb__parse_named_call(p, *T.text == '<' ? "<->" : "&&",
+    const char *boxes = sdb__phrase_match(T.text, T.text + T.size, "& & &") ? "&&&" : "&&";
+
+    A = sdb__parse_named_call(p, *T.text == '<' ? "<->" : *T.text == '~' ? "~=" : boxes,
                               items_with(p, items_of_one(p, X), Y), PLACE(T));
 }
 // ST_AsMVT(t.*) is ST_AsMVT(t).

@@ -65,6 +65,7 @@
     X(st_covers, 2, 2, 2, predicate, GEO_COVERS, globe)                                            \
     X(st_coveredby, 2, 2, 2, predicate, GEO_COVERED_BY, globe)                                     \
     X(st_distance, 2, 3, 2, distance, GEO_PLANAR, metres)                                          \
+    X(st_3ddistance, 2, 2, 2, distance_3d, 0, globe)                                               \
     X(st_dwithin, 3, 4, 2, dwithin, 0, metres)                                                     \
     X(st_area, 1, 2, 1, measure, GEO_AREA, metres)                                                 \
     X(st_length, 1, 2, 1, measure, GEO_LENGTH, metres)                                             \
@@ -189,7 +190,9 @@ SCALARS(DEFINE_SCALAR)
 BOUND_SCALARS(DEFINE_BOUND)
 GEOGRAPHY_FORMS(DEFINE_BOUND)
 DEFINE_SCALAR(as_geometry, 1, 2, 1, cast, GEO_CAST_GEOMETRY)
-DEFINE_SCALAR(boxes_intersect, 2, 2, 2, boxes_meet, 0)
+DEFINE_SCALAR(boxes_intersect, 2, 2, 2, compare_boxes, GEO_BOXES_MEET)
+DEFINE_SCALAR(boxes_intersect_nd, 2, 2, 2, compare_boxes, GEO_BOXES_MEET_ND)
+DEFINE_SCALAR(boxes_equal, 2, 2, 2, compare_boxes, GEO_BOXES_EQUAL)
 
 #define DEFINE_AGGREGATE(id, variant, binder)                                                      \
     static sdb_status id##_finish(const struct call *call, void *state, struct value *out)         \
@@ -214,6 +217,9 @@ static const struct function geo_functions[] = {
      .bind = sdb__geo_bind_srid},
     {"&&", 2, 2, PURE, boxes_intersect_row, .loop = boxes_intersect_batch,
      .bind = sdb__geo_bind_globe},
+    {"&&&", 2, 2, PURE, boxes_intersect_nd_row, .loop = boxes_intersect_nd_batch,
+     .bind = sdb__geo_bind_globe},
+    {"~=", 2, 2, PURE, boxes_equal_row, .loop = boxes_equal_batch, .bind = sdb__geo_bind_globe},
     {"<->", 2, 2, PURE, st_distance_row, .bind = sdb__geo_bind_nearness},
     {"st_extent", 1, 1, PURE, NULL, sdb__st_extent_step, sdb__st_extent_finish,
      .state = sizeof(struct geo_extent), .bind = sdb__geo_bind_plane},
@@ -235,4 +241,5 @@ const struct function *sdb__geography_form(const char *name)
 const struct sql_feature sdb__feature_geo = {
     .functions = geo_functions,
     .expand = sdb__geo_expand,
+    .adapt_table = sdb__geo_adapt_table,
 };

@@ -168,13 +168,6 @@ sdb_status sdb__st_same_vertices(struct geo_call *c, struct value *out)
     return SDB_OK;
 }
 
-sdb_status sdb__st_boxes_meet(struct geo_call *c, struct value *out)
-{
-    TRY(sdb__geo_check_srids(&c->g[0], &c->g[1]));
-    *out = value_int(geo_box_intersects(&c->g[0].box, &c->g[1].box));
-    return SDB_OK;
-}
-
 /* ---- ST_Extent ---------------------------------------------------------------------------- */
 
 sdb_status sdb__st_extent_step(const struct call *call, void *state,

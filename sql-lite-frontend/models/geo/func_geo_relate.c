@@ -180,3 +180,21 @@ sdb_status sdb__st_buffer(struct geo_call *c, struct value *out)
         c->env, GEO_BUFFER, &c->g[0], NULL, &style, c->scratch));
     return sdb__geo_sql_return(c, VALUE_BLOB, c->scratch->data, c->scratch->size, out);
 }
+
+/* As in PostGIS, a geometry without Z is at every height. */
+sdb_status sdb__st_distance_3d(struct geo_call *c, struct value *out)
+{
+    struct geo_walk a = geo_walk_begin(&c->g[0]), b = geo_walk_begin(&c->g[1]);
+    double distance, height = 0;
+
+    if (!sdb__geo_walk_next(&a) || !sdb__geo_walk_next(&b)) return SDB_OK;
+    if (c->g[0].ordinates & c->g[1].ordinates & GEO_HAS_Z) {
+        if (c->g[0].point_count > 1 || c->g[1].point_count > 1)
+            return FAIL(SDB_INVALID, "distances in 3D are supported only between two points");
+        height = path_ordinate(&a.path, 0, GEO_ORDINATE_Z) -
+                 path_ordinate(&b.path, 0, GEO_ORDINATE_Z);
+    }
+    TRY(sdb__geo_distance(c->env, &c->g[0], &c->g[1], GEO_PLANAR, &distance));
+    *out = value_real(hypot(distance, height));
+    return SDB_OK;
+}

@@ -93,6 +93,7 @@ enum { GEO_GET_SRID, GEO_GET_POINTS, GEO_GET_MEMBERS, GEO_GET_DIMENSION, GEO_GET
 enum { GEO_MAKE_ENVELOPE, GEO_MAKE_CENTROID, GEO_MAKE_2D };
 enum { GEO_GATHER_COLLECTION, GEO_GATHER_LINE, GEO_GATHER_UNION, GEO_GATHER_POLYGONS };
 enum { GEO_CAST_GEOMETRY, GEO_CAST_GEOGRAPHY, GEO_CAST_DEFAULT_SRID };
+enum { GEO_BOXES_MEET, GEO_BOXES_MEET_ND, GEO_BOXES_EQUAL };
 enum { GEO_TRANSLATE, GEO_SCALE, GEO_ROTATE, GEO_MATRIX, GEO_FLIP };
 enum { GEO_COUNT_RINGS, GEO_COUNT_HOLES, GEO_COUNT_LINE_POINTS, GEO_COUNT_ORDINATES };
 
@@ -103,7 +104,7 @@ geo_body sdb__st_point, sdb__st_make_point, sdb__st_make_envelope, sdb__st_from_
     sdb__st_geohash, sdb__st_from_geohash, sdb__st_geohash_neighbors;
 /* func_geo_relate.c */
 geo_body sdb__st_predicate, sdb__st_relate, sdb__st_validity, sdb__st_distance, sdb__st_dwithin,
-    sdb__st_measure, sdb__st_overlay, sdb__st_buffer;
+    sdb__st_measure, sdb__st_overlay, sdb__st_buffer, sdb__st_distance_3d;
 /* func_geo_gather.c */
 geo_body sdb__st_gather_pair;
 /* func_geo_edit.c */
@@ -112,7 +113,9 @@ geo_body sdb__st_edit, sdb__st_affine, sdb__st_expand, sdb__st_line_part, sdb__s
 /* func_geo_parts.c */
 geo_body sdb__st_point_n, sdb__st_ring_n, sdb__st_count, sdb__st_is_closed, sdb__st_is_collection,
     sdb__st_type_keyword, sdb__st_multi, sdb__st_extract, sdb__st_points, sdb__st_make_polygon,
-    sdb__st_same_vertices, sdb__st_boxes_meet;
+    sdb__st_same_vertices;
+/* func_geo_boxes.c */
+geo_body sdb__st_compare_boxes;
 /* func_geography.c */
 geo_body sdb__st_cast, sdb__st_globe_predicate, sdb__st_globe_intersection, sdb__st_globe_centroid,
     sdb__st_globe_closest, sdb__st_azimuth, sdb__st_project, sdb__st_planar_operand;
@@ -174,5 +177,7 @@ geo_binder sdb__geo_bind_metres, /* adds use_spheroid for a geography */
 const struct function *sdb__geography_form(const char *name);
 /* For struct sql_feature: turns casts into calls, and the row of ST_AsMVT into its columns. */
 void sdb__geo_expand(struct resolver *r, struct expr *x, const struct select *core);
+/* For struct sql_feature too (geo_serial.c). */
+SDB_MUST_USE sdb_status sdb__geo_adapt_table(struct parse *p, const char **text);
 
 #endif

@@ -53,7 +53,8 @@ static void define_column(struct parse *p, const struct table *table, struct col
     if (column->strict.type == STRICT_NONE)
         sdb__parse_fail(p, SDB_INVALID, at, "column %s.%s must be TIMESTAMP, TEXT for a tag, or "
                         "REAL, INTEGER, BOOLEAN or STRING for a metric; a tag in the PRIMARY KEY "
-                        "may also be DATE, UUID or BLOB", table->name, column->name);
+                        "may also be DATE, UUID or BLOB; its type is \"%.40s\"", table->name,
+                        column->name, column->type);
     if (column->collation_text && column->collation != ORDERED_BYTES)
         sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES does not support COLLATE");
     column->collation = ORDERED_BYTES;

@@ -8,6 +8,7 @@
  * Each is read and measured, and waits in a heap until the bound has passed its distance (Seidl and
  * Kriegel, "Optimal multi-step k-nearest neighbor search", 1998). Ties come in rowid order.
  */
+#include <float.h>
 #include <math.h>
 
 #include "engine/base/heap.h"
@@ -18,7 +19,7 @@
 #include "sql-lite-frontend/models/geo/geo_sql.h"
 #include "sql-lite-frontend/models/spatial/geo_index.h"
 
-enum use { USE_BOXES, USE_EQUALS, USE_GLOBE, USE_RADIUS, USE_NEAREST };
+enum use { USE_BOXES, USE_ROUNDED_BOXES, USE_EQUALS, USE_GLOBE, USE_RADIUS, USE_NEAREST };
 
 /* A function that the index serves. Its column is one of the first two arguments. */
 struct form {
@@ -38,7 +39,8 @@ static const struct form forms[] = {
     {"st_touches", USE_BOXES, 1, false, GEO_PLANAR},
     {"st_crosses", USE_BOXES, 1, false, GEO_PLANAR},
     {"st_overlaps", USE_BOXES, 1, false, GEO_PLANAR},
-    {"&&", USE_BOXES, 1, false, GEO_PLANAR},
+    {"&&&", USE_ROUNDED_BOXES, 1, false, GEO_PLANAR},
+    {"&&", USE_ROUNDED_BOXES, 1, false, GEO_PLANAR},
     {"st_intersects_geography", USE_GLOBE, 1, false, GEO_SPHERE},
     {"st_covers_geography", USE_GLOBE, 1, false, GEO_SPHERE},
     {"st_coveredby_geography", USE_GLOBE, 1, false, GEO_SPHERE},
@@ -52,6 +54,18 @@ static const struct form forms[] = {
     {"st_distance", USE_NEAREST, 1, true, GEO_PLANAR},
     {"st_distancesphere", USE_NEAREST, 1, false, GEO_SPHERE},
     {"st_distancespheroid", USE_NEAREST, 1, false, GEO_SPHEROID}};
+
+/* Covers the rounding of two bounds to single precision. */
+static double bound_below(double x)
+{
+    return fmax(x - fabs(x) * 4 * FLT_EPSILON - FLT_MIN, -DBL_MAX);
+}
+
+static struct geo_box widened(struct geo_box b)
+{
+    return (struct geo_box){.min_x = bound_below(b.min_x), .min_y = bound_below(b.min_y),
+                            .max_x = -bound_below(-b.max_x), .max_y = -bound_below(-b.max_y)};
+}
 
 /* A scan returns the rows of each of its stages in turn. */
 enum stage { STAGE_END, STAGE_EMPTY, STAGE_WINDOW, STAGE_SECOND_WINDOW, STAGE_NEAREST };
@@ -200,7 +214,7 @@ static sdb_status choose_stages(struct index_cursor *c, const struct form *form,
 
         return start_radius(c, &tolerance, metric);
     } else if (!geo_is_empty(&c->operand)) {
-        c->windows[0] = c->operand.box;
+        c->windows[0] = form->use == USE_ROUNDED_BOXES ? widened(c->operand.box) : c->operand.box;
         set_stages(c, STAGE_WINDOW, STAGE_END);
     } else if (form->use == USE_EQUALS) {
         set_stages(c, STAGE_EMPTY, STAGE_END);

@@ -92,4 +92,6 @@ is "$("$sdb" export t.sdb --table log --format influx -)" "$(cat in.lp)" "line p
 seq 900 | sed 's/.*/f&=&i/' | paste -s -d , | sed 's/.*/wide & 1/' >wide.lp
 "$sdb" import t.sdb wide.lp >/dev/null 2>&1
 gives "SELECT f1 + f900 FROM wide" 901 "and hundreds of fields"
+run "$sdb" t.sdb "ALTER TABLE wide SET (retention = '1d')"
+like "$status:$err" "1:*does not support changing the options*" "a change of options is refused"
 done_testing

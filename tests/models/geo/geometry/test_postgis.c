@@ -27,6 +27,9 @@ static const char *const results[][2] = {
      "POINT(-175.9852 20.6441)|POINT(0 60.3783)"},
     {"ST_AsEWKT('POINT(1 2)'::geometry(Point, 3857)), " LINE " && 'POINT(1 2)'::geometry, "
      "'POINT(0 0)'::geometry <-> 'POINT(3 4)'::geometry", "SRID=3857;POINT(1 2)|1|5.0"},
+    {LINE " ~= ST_Envelope(" LINE "), " LINE " ~= " RING ", " LINE " &&& ST_MakePoint(1, 1, 9), "
+     "ST_MakePoint(1, 1, 8) &&& ST_MakePoint(1, 1, 9), "
+     "ST_3DDistance(ST_MakePoint(0, 0, 0), ST_MakePoint(3, 4, 12))", "1|0|1|0|13.0"},
     {"ST_AsText(ST_Simplify(" LINE ", 0.5)), ST_Simplify(" RING ", 9), "
      "ST_AsText(ST_Simplify(" RING ", 9, true))",
      "LINESTRING(0 0,4 0,4 3)|NULL|POLYGON((0 0,4 0,4 4,0 0))"},
@@ -99,6 +102,8 @@ static const char *const errors[][2] = {
     {"ST_Point(1, 2, 4326)::geometry(Point, 3857)", "has SRID 4326, not 3857"},
     {"ST_Segmentize(" OSLO ", 1)", "ST_Segmentize is not supported for a geography"},
     {OSLO " && " PARIS, "&& is not supported for a geography"},
+    {"ST_3DDistance('POINT(0 0 0)', 'LINESTRING(1 1 1,2 2 2)')", "only between two points"},
+    {"(ST_Dump(" RING ")).geom", "does not support ST_Dump"},
     {"ST_Dump(" RING ")", "no such function: ST_Dump"},
     {"ST_Segmentize(" LINE ", 1e-9)", "more than 10000000 vertices"},
     {"ST_Scale(" LINE ", 1e308, 1)", "not finite"},
@@ -237,6 +242,28 @@ START_TEST(a_tile_shares_keys_and_values_between_features)
 }
 END_TEST
 
+START_TEST(boxes_have_single_precision_with_and_without_an_index)
+{
+    DO("CREATE TABLE t(g geometry); "
+       "INSERT INTO t VALUES ('POINT(0 4500000.9)'), ('POINT(0 4500001.1)')");
+    for (int i = 0; i < 2; i++) {
+        GIVES("SELECT rowid FROM t WHERE g && ST_Point(0, 4500000.1)", "1");
+        GIVES("SELECT rowid FROM t WHERE g &&& ST_Point(0, 4500000.1)", "1");
+        DO("CREATE INDEX IF NOT EXISTS i ON t USING gist(g)");
+    }
+}
+END_TEST
+
+START_TEST(a_serial_key_numbers_the_rows_of_a_spatial_table)
+{
+    DO("CREATE TABLE a(id serial PRIMARY KEY, g geometry(Point)); "
+       "CREATE TABLE b(g GEOGRAPHY, \"id\" BIGSERIAL, PRIMARY KEY(id)); "
+       "CREATE TABLE c(id serial PRIMARY KEY, g); INSERT INTO a(g) VALUES (NULL), (NULL); "
+       "INSERT INTO b(g) VALUES (NULL); INSERT INTO c(g) VALUES (NULL)");
+    GIVES("SELECT a.id, b.id, c.id FROM a, b, c ORDER BY 1", "1|1|NULL;2|1|NULL");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgis");
@@ -251,6 +278,8 @@ int main(void)
     tcase_add_test(cases, a_geography_column_in_another_system_can_be_read_and_converted);
     tcase_add_test(cases, an_index_serves_geography_and_the_operators);
     tcase_add_test(cases, a_tile_shares_keys_and_values_between_features);
+    tcase_add_test(cases, boxes_have_single_precision_with_and_without_an_index);
+    tcase_add_test(cases, a_serial_key_numbers_the_rows_of_a_spatial_table);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
