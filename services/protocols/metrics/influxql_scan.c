@@ -249,7 +249,8 @@ static void write_order(struct text_writer *sql, const struct iql_query *q,
         if (!m->columns[i].is_tag) continue;
         write_text(sql, ", ");
         sdb__metrics_write_name(sql, m->columns[i].name);
-        write_text(sql, direction);
+        /* In the order of series keys, a=1,b=2 comes before b=1. */
+        write_text(sql, *direction ? " DESC NULLS FIRST" : " NULLS LAST");
     }
 }
 

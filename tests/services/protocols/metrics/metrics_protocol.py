@@ -70,6 +70,8 @@ def databases(server, client):
                              params=json.dumps({"k": value, "t": 5})) == rows
     assert "error" in client.influxql("DROP MEASUREMENT m; DELETE FROM m2 WHERE (", db="one")
     assert client.values("SELECT count(v) FROM m", db="one", epoch="s") == [[0, 5]]
+    client.write("tie,b=2 v=2 1\ntie,a=1,b=1 v=1 1", db="one")
+    assert client.values("SELECT v FROM tie", db="one", epoch="ns") == [[1, 1], [1, 2]]
     assert client.values("DROP DATABASE one") == []
     assert client.values("SHOW DATABASES") == [["two"]]
     assert server.sql("SELECT name FROM sqlite_schema WHERE type = 'table'") == [["two.m"]]
