@@ -41,6 +41,7 @@ static const char *const readers[] = {
     "UNWIND l AS x CALL (l) { RETURN l AS k } WITH x WHERE k = l",
     "WITH {l: l} AS m UNWIND m.l AS x WITH m, max(m.l) AS k UNWIND k AS y",
     "CREATE (n {l: l, k: 1}) WITH n UNWIND n.l AS x CREATE ({v: n.l[x - n.k]})",
+    "UNWIND l AS x WITH x WHERE any(y IN l WHERE y = x) AND none(y IN l WHERE -x = y)",
     "UNWIND [x IN l WHERE x IN range(1, size(l))] AS y",
 };
 

@@ -218,6 +218,27 @@ static sdb_status comprehend(struct cy_eval *e, struct cy_eval *inner, const str
     return sdb__cy_pack(e, CY_LIST, result.items, result.count, out);
 }
 
+/* Answers any(y IN list WHERE y = v) as v IN list. SDB_END: the caller must scan the list. */
+static sdb_status search_equal(struct cy_eval *inner, const struct cy_expr *x,
+                               const struct value *list, int *out_truth)
+{
+    const struct cy_expr *test = x->args.at[1];
+    struct value v;
+
+    if (test->kind != X_COMPARE || test->args.count != 2 || *test->ops != CY_EQ || test->is_random)
+        return SDB_END;
+    for (unsigned i = 0; i < 2; i++) {
+        const struct cy_expr *item = test->args.at[i], *other = test->args.at[1 - i];
+
+        if (item->kind != X_VARIABLE || item->variable != x->variable ||
+            sdb__cy_uses(other, x->variable))
+            continue;
+        TRY(cy_eval(inner, other, &v));
+        return sdb__cy_search_cached(inner->context, &v, list, out_truth);
+    }
+    return SDB_END;
+}
+
 static sdb_status quantify(struct cy_eval *inner, const struct cy_expr *x, const struct value *list,
                            struct value *out)
 {
@@ -226,6 +247,13 @@ static sdb_status quantify(struct cy_eval *inner, const struct cy_expr *x, const
     bool has_unknown = false;
     int truth;
 
+    if ((x->kind == X_ANY || x->kind == X_NONE) && cy_count(list) >= CY_LARGE_COUNT) {
+        const sdb_status status = search_equal(inner, x, list, &truth);
+
+        if (status == SDB_OK)
+            *out = truth == CY_UNKNOWN ? value_null() : cy_bool(truth == (x->kind == X_ANY));
+        if (status != SDB_END) return status;
+    }
     for (size_t i = 0; i < cy_count(list) && hits < decisive; i++) {
         TRY(cy_tick(inner->context));
         sdb__arena_reset(inner->arena);

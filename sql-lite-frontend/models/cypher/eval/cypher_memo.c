@@ -9,12 +9,13 @@
 #include "engine/base/bytes.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
 
-enum { COSTLY_BYTES = 16 * 1024 };
+enum { COSTLY_BYTES = 16 * 1024, CALLS_PER_COST_CHECK = 31 };
 
 struct cy_memo {
     CY_LIST_OF(const struct cy_expr) inputs;
     bool is_lent; /* the reader is done with the result before the next evaluation */
     bool reads_graph;
+    unsigned unchecked_calls; /* left before its cost is next checked */
     bool is_costly, has_result;
     struct cy_memo *next_costly;
     struct buffer key;
@@ -161,7 +162,8 @@ static bool has_large_input(const struct cy_eval *e, const struct cy_memo *memo)
     return false;
 }
 
-sdb_status sdb__cy_eval_memo(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+__attribute__((noinline)) static sdb_status eval_checked(struct cy_eval *e, const struct cy_expr *x,
+                                                         struct value *out)
 {
     struct cy_context *context = e->context;
     struct cy_memo *memo = x->memo;
@@ -183,5 +185,13 @@ sdb_status sdb__cy_eval_memo(struct cy_eval *e, const struct cy_expr *x, struct 
         memo->next_costly = context->memos;
         context->memos = memo;
     }
+    if (!memo->is_costly) memo->unchecked_calls = CALLS_PER_COST_CHECK - 1;
     return SDB_OK;
+}
+
+sdb_status sdb__cy_eval_memo(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    if (!x->memo->unchecked_calls) return eval_checked(e, x, out);
+    x->memo->unchecked_calls--;
+    return sdb__cy_compute(e, x, out);
 }

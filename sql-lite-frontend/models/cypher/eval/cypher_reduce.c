@@ -180,6 +180,14 @@ static sdb_status reduce_step(struct cy_eval *e, const struct cy_expr *loop,
     sdb__arena_reset(e->arena);
     while (x->kind == X_CASE) TRY(sdb__cy_choose(e, x, &x));
     if (is_accumulator(loop, x)) return SDB_OK;
+    if (!loop->flag && !value_is_bytes(members->value)) { /* nothing can borrow from a number */
+        struct value v;
+
+        TRY(cy_eval(e, x, &v));
+        *members->value = v;
+        return value_is_bytes(&v) ? sdb__cy_growing_set(e, &members->storage, members->value)
+                                  : SDB_OK;
+    }
     for (unsigned i = 0; i < count; i++) {
         members[i].changes = (struct cy_array){0};
         TRY(plan_member(e, &members[i], loop->flag ? x->args.at[member_position(loop, x, i)] : x));
@@ -214,10 +222,10 @@ sdb_status sdb__cy_reduce(struct cy_eval *e, struct cy_eval *inner, const struct
                           const struct value *list, struct value *out)
 {
     const unsigned count = loop->flag ? loop->args.at[REDUCE_INITIAL]->args.count : 1;
-    struct reduce_member *members;
+    struct reduce_member only, *members = &only;
     sdb_status status;
 
-    TRY(sdb__cy_alloc(e, count, sizeof *members, &members));
+    if (count > 1) TRY(sdb__cy_alloc(e, count, sizeof *members, &members));
     for (unsigned i = 0; i < count; i++)
         members[i] = (struct reduce_member){.value = loop->values + 1 + loop->flag + i,
                                             .storage.arena.allocator = e->context->run->allocator};
