@@ -48,7 +48,7 @@ done
 run "$sdb" doc insert s.sdb teas '[{t: "Tea"}, {t: ["green teas", "tea and tea", "mint"]}]'
 run "$sdb" doc index s.sdb teas '{t: "text"}'
 run "$sdb" doc find s.sdb teas '{$text: {$search: "tea green -red"}}' \
-    '{_id: 0, s: {$meta: "textScore"}}'
+    '{_id: 0, t: 0, s: {$meta: "textScore"}}'
 is "$out" '{"s":1.1}
 {"s":3.0}' "text scores are those of MongoDB"
 run "$sdb" doc find s.sdb c '{a: process.exit()}'
