@@ -121,6 +121,7 @@ function create(section) {
     if (!parameters.has("q") || !index.value) return;
     parameters.delete("index");
     parameters.set("facet", facet.value);
+    parameters.set("strict", "false"); // only crawled pages have the default facets
     const reply = await getJson(`${pathOf(index.value)}/query?${parameters}`);
     if (asked === location.search) results.replaceChildren(...resultView(reply, index.value, go));
   });

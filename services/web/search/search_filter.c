@@ -5,6 +5,7 @@
  * No schema gives a member a type. A filter is read in every way that its text allows, as a number,
  * a period of time and a string, and the type of each value selects one of these readings.
  */
+#include <assert.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -173,17 +174,61 @@ sdb_status sdb__site_check_fields(const struct query_run *run)
     return SDB_OK;
 }
 
-void sdb__site_write_absent(const struct query_parameters *p, uint64_t fields,
-                            struct text_writer *out)
+/* ---- members without values --------------------------------------------------------------- */
+
+void sdb__site_write_names(const struct query_parameters *p, const char *member, uint64_t fields,
+                           struct text_writer *out)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < p->name_count; i++) {
         if (!(fields >> i & 1)) continue;
-        write_text(out, count++ ? "," : ",\"absent\":[");
+        if (count++) write_text(out, ",");
+        else sdb__write_format(out, ",\"%s\":[", member);
         sdb__write_string(out, p->names[i].data, p->names[i].size);
     }
     if (count) write_text(out, "]");
+}
+
+static uint64_t unseen_fields(const struct field_reader *reader)
+{
+    assert(reader->name_count < 64);
+    return ~reader->present & ((UINT64_C(1) << reader->name_count) - 1);
+}
+
+static sdb_status look_for_fields(void *context, uint64_t rowid, sdb_slice attributes)
+{
+    struct field_reader *reader = context;
+
+    if (attributes.size < ATTRIBUTES_HEADER)
+        return FAIL(SDB_CORRUPT, "the search index %s has damaged attributes", reader->index->name);
+    TRY(sdb__field_reader_load(reader, rowid,
+                               (sdb_slice){(const uint8_t *)attributes.data + ATTRIBUTES_HEADER,
+                                           attributes.size - ATTRIBUTES_HEADER}));
+    return unseen_fields(reader) ? SDB_OK : SDB_END;
+}
+
+sdb_status sdb__site_find_unknown(const struct query_run *run, uint64_t *out_fields)
+{
+    struct field_reader reader = {run->index, run->txn, run->fields.names, run->fields.name_count,
+                                  .present = run->fields.present};
+    sdb_status status = SDB_OK;
+
+    if (unseen_fields(&reader))
+        status = sdb__site_scan(run->txn, run->index, RECORD_ATTRIBUTES, look_for_fields, &reader);
+    *out_fields = unseen_fields(&reader);
+    sdb__field_reader_done(&reader);
+    return status;
+}
+
+sdb_status sdb__site_refuse_unknown(const struct query_parameters *p, uint64_t fields)
+{
+    for (size_t i = 0; i < p->name_count; i++)
+        if (fields >> i & 1)
+            return FAIL(SDB_INVALID, "no document has a value for the member '%.*s'; check the "
+                        "name, or pass strict=false", (int)p->names[i].size,
+                        (const char *)p->names[i].data);
+    return SDB_OK;
 }
 
 /* ---- facets ------------------------------------------------------------------------------- */

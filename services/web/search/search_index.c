@@ -135,7 +135,8 @@ static sdb_status read_options(sdb_slice json, struct arena *arena, struct index
     struct json_field members[] = {{.name = "fields"},  {.name = "tokenizer"},
                                    {.name = "pagerank"}, {.name = "recency"},
                                    {.name = "half_life_days"}, {.name = "distributed"},
-                                   {.name = "public"},  {.name = "vector"}};
+                                   {.name = "public"},  {.name = "vector"},
+                                   {.name = "strict"}};
 
     *out = (struct index_options){{"*", "body", "headings", "title"}, {1, 1, 2, 5}, 4,
                                   default_tokenizer, 0.2, 0.1, 365, .is_public = false};
@@ -149,6 +150,7 @@ static sdb_status read_options(sdb_slice json, struct arena *arena, struct index
     TRY(sdb__field_flag(&members[5], &out->is_distributed));
     TRY(sdb__field_flag(&members[6], &out->is_public));
     TRY(sdb__site_read_vector_option(&members[7], arena, &out->vector));
+    TRY(sdb__field_flag(&members[8], &out->is_strict));
     if (out->vector.field && out->is_distributed)
         return FAIL(SDB_INVALID, "a distributed index cannot have vectors");
     if (!out->is_public || !out->is_distributed) return SDB_OK;
@@ -172,6 +174,7 @@ void sdb__site_write_options(const struct index_options *options, struct text_wr
     write_text(out, ",\"half_life_days\":");
     sdb__write_real(out, options->half_life_days);
     sdb__site_write_vector_option(&options->vector, out);
+    if (options->is_strict) write_text(out, ",\"strict\":true");
     if (options->is_public) write_text(out, ",\"public\":true");
     sdb__write_format(out, ",\"distributed\":%s}", options->is_distributed ? "true" : "false");
 }

@@ -47,7 +47,7 @@ struct index_options {
     size_t field_count;
     const char *tokenizer;
     double pagerank, recency, half_life_days;
-    bool is_distributed, is_public;
+    bool is_distributed, is_public, is_strict;
     struct vector_option vector;
 };
 

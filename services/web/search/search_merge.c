@@ -97,30 +97,40 @@ static sdb_status add_hit(struct merger *m, struct json json)
     return SDB_OK;
 }
 
-/* A member is absent if every node says so. */
-static void merge_absent(const struct merger *m, struct text_writer *out)
+/* Returns a bit for each name that all replies have in their member `list`. */
+static uint64_t listed_by_all(const struct merger *m, const char *list)
 {
     const struct query_parameters *p = m->parameters;
-    uint64_t absent = 0, present = 0;
+    uint64_t by_some = 0, not_by_all = 0;
 
     for (size_t i = 0; i < m->count; i++) {
-        struct json_steps names = {.of = json_member(m->replies[i], "absent")};
+        struct json_steps names = {.of = json_member(m->replies[i], list)};
         uint64_t listed = 0;
 
         while (starts_with(names.of, '[') && sdb__json_next(&names))
             for (size_t k = 0; starts_with(names.value, '"') && k < p->name_count; k++)
                 if (sdb__json_is_key(names.value, p->names[k].data, p->names[k].size))
                     listed |= UINT64_C(1) << k;
-        absent |= listed;
-        if (m->replies[i].from) present |= ~listed;
+        by_some |= listed;
+        if (m->replies[i].from) not_by_all |= ~listed;
     }
-    sdb__site_write_absent(p, absent & ~present, out);
+    return by_some & ~not_by_all;
+}
+
+/* A node that did not answer may have any member. */
+static uint64_t unknown_to_all(const struct merger *m)
+{
+    for (size_t i = 0; i < m->count; i++)
+        if (!m->replies[i].from) return 0;
+    return listed_by_all(m, "unknown");
 }
 
 static sdb_status merge_results(struct merger *m, struct text_writer *out)
 {
     const struct query_parameters *p = m->parameters;
+    const uint64_t unknown = unknown_to_all(m);
 
+    if (p->unknown_members == UNKNOWN_REFUSED) TRY(sdb__site_refuse_unknown(p, unknown));
     TRY(choose_spelling(m, out));
     for (size_t i = 0; i < m->count; i++) {
         struct json_steps steps = {.of = json_member(m->replies[i], "hits")};
@@ -134,7 +144,8 @@ static sdb_status merge_results(struct merger *m, struct text_writer *out)
         sdb__write_bytes(out, m->hits[i].json.from, json_size(m->hits[i].json));
     }
     write_text(out, "]");
-    merge_absent(m, out);
+    sdb__site_write_names(p, "absent", listed_by_all(m, "absent"), out);
+    sdb__site_write_names(p, "unknown", unknown, out);
     for (size_t i = 0; i < p->facet_count; i++) {
         write_text(out, i ? "," : ",\"facets\":{");
         sdb__write_string(out, p->facets[i].data, p->facets[i].size);

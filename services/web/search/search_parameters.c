@@ -32,6 +32,18 @@ static sdb_status read_flag(const char *name, const char *value, bool *out)
     return FAIL(SDB_INVALID, "%s must be true or false", name);
 }
 
+static sdb_status read_strict(const char *value, enum unknown_members *out)
+{
+    bool is_strict;
+
+    *out = UNKNOWN_REPORTED;
+    if (!strcmp(value, "report")) return SDB_OK;
+    if (read_flag("strict", value, &is_strict) != SDB_OK)
+        return FAIL(SDB_INVALID, "strict must be true, false or report");
+    *out = is_strict ? UNKNOWN_REFUSED : UNKNOWN_ALLOWED;
+    return SDB_OK;
+}
+
 size_t sdb__site_use_field(struct query_parameters *parameters, sdb_slice name)
 {
     size_t field = 0;
@@ -67,6 +79,7 @@ static sdb_status read_parameter(const char *name, const char *value, struct que
     if (!strcmp(name, "highlight")) return read_flag(name, value, &out->highlights);
     if (!strcmp(name, "local")) return read_flag(name, value, &out->is_local);
     if (!strcmp(name, "prefix")) return read_flag(name, value, &out->completes_last_word);
+    if (!strcmp(name, "strict")) return read_strict(value, &out->unknown_members);
     if (!strcmp(name, "filter")) return sdb__site_read_filter(value, out);
     if (!strcmp(name, "facet")) return read_facets(value, out);
     if (!strcmp(name, "neighbors"))

@@ -182,6 +182,8 @@ static sdb_status answer_query(struct query_run *run, struct text_writer *out)
     const struct query_parameters *p = &run->parameters;
     const char *text = p->text;
     const bool has_text = !p->vector || text[strspn(text, " *")];
+    const bool is_strict = query_is_strict(p, run->index);
+    uint64_t unknown = 0;
 
     if (p->vector) TRY(sdb__site_find_neighbors(run));
     if (has_text) TRY(collect(run, text));
@@ -193,13 +195,17 @@ static sdb_status answer_query(struct query_run *run, struct text_writer *out)
         TRY(sdb__site_fuse(run, has_text));
     }
     TRY(sdb__site_check_fields(run));
+    if (is_strict || p->unknown_members == UNKNOWN_REPORTED)
+        TRY(sdb__site_find_unknown(run, &unknown));
+    if (is_strict) TRY(sdb__site_refuse_unknown(p, unknown));
     sdb__write_format(out, "{\"total\":%" PRIu64, run->total);
     if (text != p->text) {
         write_text(out, ",\"corrected\":");
         write_cstring(out, text);
     }
     TRY(write_hits(run, out));
-    if (run->unfiltered) sdb__site_write_absent(p, ~run->fields.present, out);
+    if (run->unfiltered) sdb__site_write_names(p, "absent", ~run->fields.present, out);
+    sdb__site_write_names(p, "unknown", unknown, out);
     for (size_t i = 0; i < p->facet_count; i++) {
         write_text(out, i ? "," : ",\"facets\":{");
         sdb__write_string(out, p->facets[i].data, p->facets[i].size);

@@ -40,10 +40,19 @@ struct query_sort {
     bool is_descending;
 };
 
+/* What becomes of a member in a filter, facet or sort that no document of the index has. */
+enum unknown_members {
+    UNKNOWN_BY_INDEX, /* the index's option "strict" decides */
+    UNKNOWN_ALLOWED,
+    UNKNOWN_REFUSED,
+    UNKNOWN_REPORTED /* for the node that merges replies, since another node may have the member */
+};
+
 struct query_parameters {
     const char *text;
     uint64_t offset, limit, facet_limit;
     bool matches_any, corrects_typos, highlights, is_local, completes_last_word;
+    enum unknown_members unknown_members;
     /* The members in use. A `field` is a position in this list. */
     sdb_slice names[QUERY_FILTERS_MAX + QUERY_FACETS_MAX + QUERY_SORTS_MAX];
     size_t name_count, date_field; /* SIZE_MAX without the member "date" */
@@ -138,9 +147,19 @@ bool sdb__site_passes_filters(struct query_run *run, double date);
 sdb_status sdb__site_count_facets(struct query_run *run);
 /* After the last match: fails if the type of a member does not suit its filter, facet or sort. */
 sdb_status sdb__site_check_fields(const struct query_run *run);
-/* Writes the member "absent" of a reply, unless no bit is set for any of the names. */
-void sdb__site_write_absent(const struct query_parameters *p, uint64_t fields,
-                            struct text_writer *out);
+/* Writes a member of a reply that lists the names whose bits are set, unless there are none. */
+void sdb__site_write_names(const struct query_parameters *p, const char *member, uint64_t fields,
+                           struct text_writer *out);
+/* After the last match: sets a bit for each name that has no value in any document of the index. */
+sdb_status sdb__site_find_unknown(const struct query_run *run, uint64_t *out_fields);
+/* Fails with SDB_INVALID if the bit of any name is set. */
+sdb_status sdb__site_refuse_unknown(const struct query_parameters *p, uint64_t fields);
+
+static inline bool query_is_strict(const struct query_parameters *p, const sdb_search *index)
+{
+    return p->unknown_members == UNKNOWN_BY_INDEX ? index->options.is_strict
+                                                  : p->unknown_members == UNKNOWN_REFUSED;
+}
 
 /* ---- search_order.c ----------------------------------------------------------------------- */
 

@@ -250,6 +250,7 @@ static const struct route_parameter query_parameters[] = {
     {"facet", "string", "The members whose values are counted, separated by commas"},
     {"facet_limit", "integer", "The values to return for each facet; default 10"},
     {"sort", "string", "Members, separated by commas; a leading - reverses the order of one"},
+    {"strict", "string", "true refuses a member that no document has, and report lists it"},
     {"typos", "boolean", "Whether a query without matches is corrected; default true"},
     {"highlight", "boolean", "Whether hits have a title and a snippet; default true"},
     {"local", "boolean", "Leaves out the other nodes of a distributed index"},
@@ -280,7 +281,8 @@ static const struct route_parameter suggest_parameters[] = {
 #define NODES ",\"nodes\":" SCHEMA_INTEGER ",\"missing\":" SCHEMA_ARRAY(ANY)
 #define RESULT                                                                                     \
     "\"total\":" SCHEMA_INTEGER ",\"corrected\":" SCHEMA_STRING ",\"hits\":" SCHEMA_ARRAY(HIT)     \
-    ",\"absent\":" SCHEMA_ARRAY(SCHEMA_STRING) ",\"facets\":" ANY
+    ",\"absent\":" SCHEMA_ARRAY(SCHEMA_STRING) ",\"unknown\":" SCHEMA_ARRAY(SCHEMA_STRING)         \
+    ",\"facets\":" ANY
 #define INDEX "/v1/search/{index}"
 
 const struct route sdb__site_routes[] = {
@@ -295,7 +297,7 @@ const struct route sdb__site_routes[] = {
      .body = OBJECT("\"fields\":" ANY ",\"tokenizer\":" SCHEMA_STRING ",\"pagerank\":" NUMBER
                     ",\"recency\":" NUMBER ",\"half_life_days\":" NUMBER
                     ",\"distributed\":" SCHEMA_BOOLEAN ",\"public\":" SCHEMA_BOOLEAN
-                    ",\"vector\":" ANY)},
+                    ",\"strict\":" SCHEMA_BOOLEAN ",\"vector\":" ANY)},
     {"DELETE", INDEX, SDB_ROLE_WRITE, JOB(INDEX_UNUSED, .run = drop_index),
      .summary = "Delete a search index", .status = 204},
     {"GET", INDEX "/query", SDB_ROLE_READ, 0, handle_query, ACTION(INDEX_EXISTING, .run = query),

@@ -182,6 +182,10 @@ static sdb_status begin(struct scatter *s)
                       s->is_suggestion && p->limit < 100 ? 100 : p->offset + p->limit);
     if (!s->is_suggestion)
         sdb__write_format(&s->target, "&offset=0&facet_limit=%d", QUERY_LIMIT_MAX);
+    if (p->name_count && query_is_strict(p, s->index)) {
+        s->parameters.unknown_members = UNKNOWN_REFUSED;
+        write_text(&s->target, "&strict=report");
+    }
     sdb__write_bytes(&s->target, "", 1);
     if (s->target.failed) return SDB_NOMEM;
     *s->replies = (struct node_reply){"local", .body.allocator = s->out.allocator};

@@ -93,10 +93,30 @@ def check_books(server):
     refused(400, "sort must list", query, server, sort="-")
 
 
+def check_unknown_members(server, **options):
+    uses = {"filter": "colour:red"}, {"filter": "colour!=red"}, {"facet": "price,colour"}, \
+        {"sort": "id,-colour"}
+    for use in uses:
+        same(query(server, **use)["absent"], ["colour"])
+        refused(400, "member 'colour'", query, server, strict=1, **use)
+    server.request("PUT", INDEX, {"strict": True, **options})
+    for use in uses:
+        for text in "", "zebra", "xylophone":
+            refused(400, "member 'colour'", query, server, text, **use)
+        same(query(server, strict="false", **use)["absent"], ["colour"])
+        same(query(server, strict="report", **use)["unknown"], ["colour"])
+    # Only other documents have these members. With two nodes, each has one of them.
+    same(ids(server, "zebra", sort="note"), "a")
+    same(ids(server, "xylophone", facet="many,new"), "")
+    refused(400, "strict must be", query, server, strict="maybe")
+
+
 def types():
     with serve(SDB) as server:
         add(server, BOOKS)
         check_books(server)
+        check_unknown_members(server)
+        server.request("PUT", INDEX, {})
         add(server, {"id": "e", "note": "x" * 3000})
         refused(413, "2048", query, server, sort="note")
         refused(413, "2048", query, server, facet="note")
@@ -113,6 +133,7 @@ def nodes():
             add(server, BOOKS[::2])
             add(other, BOOKS[1::2])
             check_books(server)
+            check_unknown_members(server, distributed=True)
 
 
 def paging():

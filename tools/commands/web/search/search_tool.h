@@ -22,7 +22,7 @@
 #define SEARCH_QUERY_DETAILS                                                                       \
     "TEXT may have \"phrases\", AND, OR, NOT, -word, (groups), title:word, wild*cards and\n"       \
     "fuzzy~ words. The parameters are match=any, offset=N, filter=NAME:VALUE, facet=NAME,\n"       \
-    "sort=-NAME,NAME, prefix=true, typos=false and highlight=false.\n" SEARCH_DETAILS
+    "sort=-NAME,NAME, prefix=true, strict=true, typos=false and highlight=false.\n" SEARCH_DETAILS
 
 /* Runs any of the subcommands. */
 int cmd_search(struct tool *tool, const struct args *args);
