@@ -567,6 +567,12 @@ sdb_status sdb__http_call_start(struct http_client *client, const struct http_ca
 
 /* Clients */
 
+void sdb__http_client_add_address(struct http_client *client, const struct net_address *address)
+{
+    assert(client->address_count < HTTP_MAX_ADDRESSES);
+    client->addresses[client->address_count++] = *address;
+}
+
 static sdb_status set_up(struct http_client *client, const struct http_client_options *options)
 {
     const sdb_allocator *allocator = client->loop->allocator;

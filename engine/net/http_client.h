@@ -29,4 +29,7 @@ struct http_client {
     struct buffer fetched_body;
 };
 
+/* Adds an address for when the earlier ones take no connection. Call it before the first call. */
+void sdb__http_client_add_address(struct http_client *client, const struct net_address *address);
+
 #endif

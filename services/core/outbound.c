@@ -2,11 +2,16 @@
 /* outbound.c: resolves host names on the workers, and checks the results against the allow list. */
 #include "services/core/outbound.h"
 
+#include <assert.h>
 #include <stdio.h>
+#include <unistd.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/net/http_client.h"
 #include "engine/net/list.h"
+#include "engine/net/net_socket.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
 #include "services/core/jobs.h"
@@ -55,29 +60,68 @@ static sdb_status fail_denied(const char *host, uint16_t port)
                 host);
 }
 
+static bool is_own_address(struct net_address address)
+{
+    const int fd = socket(address.is_v6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    union socket_address name;
+    bool is_bound;
+
+    if (fd < 0) return false;
+    address.port = 0;
+    is_bound = bind(fd, &name.any, sdb__address_to_socket(&address, &name)) == 0;
+    (void)close(fd);
+    return is_bound;
+}
+
+/* Returns 0 for a name that needs a lookup. localhost includes ::1 if the machine has IPv6. */
+static size_t addresses_without_lookup(const char *host, uint16_t port, struct net_address out[2])
+{
+    if (!sdb__address_from_host(host, port, &out[0])) return 0;
+    if (ascii_casecmp(host, "localhost") != 0) return 1;
+    return sdb__address_from_host("::1", port, &out[1]) && is_own_address(out[1]) ? 2 : 1;
+}
+
+static struct outbound_addresses select_allowed(const struct outbound *outbound,
+                                                const struct net_address *all, size_t count)
+{
+    struct outbound_addresses allowed = {.count = 0};
+
+    for (size_t i = 0; i < count && allowed.count < OUTBOUND_MAX_ADDRESSES; i++)
+        if (sdb__allow_list_permits(&outbound->list, &all[i]) ||
+            MUTANT(resolved_address_not_checked))
+            allowed.at[allowed.count++] = all[i];
+    return allowed;
+}
+
+sdb_status sdb__outbound_fixed_addresses(const struct outbound *outbound, const char *host,
+                                         uint16_t port, struct outbound_addresses *out)
+{
+    struct net_address all[2];
+    const size_t count = addresses_without_lookup(host, port, all);
+
+    *out = select_allowed(outbound, all, count);
+    return out->count || !count ? SDB_OK : fail_denied(host, port);
+}
+
 sdb_status sdb__outbound_precheck(const struct outbound *outbound, const char *host, uint16_t port)
 {
-    struct net_address address;
+    struct outbound_addresses addresses;
 
-    if (!sdb__address_from_host(host, port, &address)) return SDB_OK;
-    return sdb__allow_list_permits(&outbound->list, &address) ? SDB_OK : fail_denied(host, port);
+    return sdb__outbound_fixed_addresses(outbound, host, port, &addresses);
 }
 
 static void report(void *context)
 {
     struct outbound_lookup *lookup = context;
-    const struct net_address *allowed = NULL;
     sdb_status status = lookup->status;
+    const struct outbound_addresses allowed =
+        select_allowed(lookup->outbound, lookup->addresses, status == SDB_OK ? lookup->count : 0);
 
-    for (size_t i = lookup->count; status == SDB_OK && i--;)
-        if (sdb__allow_list_permits(&lookup->outbound->list, &lookup->addresses[i]) ||
-            MUTANT(resolved_address_not_checked))
-            allowed = &lookup->addresses[i];
     if (status != SDB_OK)
         status = FAIL(status, "%s", lookup->message);
-    else if (!allowed)
+    else if (!allowed.count)
         status = fail_denied(lookup->host, lookup->port);
-    if (lookup->done) lookup->done(lookup->context, status, allowed);
+    if (lookup->done) lookup->done(lookup->context, status, &allowed);
     sdb__mem_free(lookup->outbound->server->allocator, lookup);
 }
 
@@ -136,8 +180,8 @@ sdb_status sdb__outbound_resolve(struct outbound *outbound, const char *host, ui
         .job = {.run = run_resolver, .done = after_resolver, .context = lookup}, .port = port};
     memcpy(lookup->host, host, strlen(host));
     link_init(&lookup->link);
-    if (sdb__address_from_host(host, port, &lookup->addresses[0])) {
-        lookup->count = 1;
+    lookup->count = addresses_without_lookup(host, port, lookup->addresses);
+    if (lookup->count) {
         sdb__loop_defer(outbound->server->loop, &lookup->task);
     } else {
         link_append(&outbound->queue, &lookup->link);
@@ -165,6 +209,21 @@ sdb_status sdb__outbound_tls(struct outbound *outbound, struct net_tls **out_tls
     if (!outbound->tls)
         TRY(sdb__tls_new_client(outbound->server->allocator, &options, &outbound->tls));
     *out_tls = outbound->tls;
+    return SDB_OK;
+}
+
+sdb_status sdb__outbound_new_client(const struct outbound *outbound,
+                                    struct http_client_options options,
+                                    const struct outbound_addresses *addresses,
+                                    struct http_client **out_client)
+{
+    _Static_assert((int)OUTBOUND_MAX_ADDRESSES <= (int)HTTP_MAX_ADDRESSES, "a client takes all");
+
+    assert(addresses->count);
+    options.address = addresses->at;
+    TRY(sdb__http_client_new(outbound->server->loop, &options, out_client));
+    for (size_t i = 1; i < addresses->count; i++)
+        sdb__http_client_add_address(*out_client, &addresses->at[i]);
     return SDB_OK;
 }
 

@@ -4,12 +4,13 @@
  * in the setting outbound.allow.
  *
  * A service resolves the host with sdb__outbound_resolve before every connection, including each
- * redirect, and connects to exactly the address that it gets. A name that changes its address
+ * redirect, and connects only to the addresses that it gets. A name that changes its address
  * between the check and the connection therefore gains nothing.
  */
 #ifndef SDB_SERVICES_CORE_OUTBOUND_H
 #define SDB_SERVICES_CORE_OUTBOUND_H
 
+#include "engine/net/http.h"
 #include "services/core/service.h"
 
 /* It only declares the settings. */
@@ -48,6 +49,14 @@ bool sdb__allow_list_permits(const struct allow_list *list, const struct net_add
 struct outbound;
 struct outbound_lookup;
 
+enum { OUTBOUND_MAX_ADDRESSES = 4 };
+
+/* The first allowed addresses of a host, in the order in which to try them. */
+struct outbound_addresses {
+    struct net_address at[OUTBOUND_MAX_ADDRESSES];
+    size_t count;
+};
+
 /* Like sdb__address_resolve. It runs on a worker. */
 typedef sdb_status outbound_resolver(const char *host, uint16_t port,
                                      struct net_address *out_addresses, size_t max,
@@ -61,9 +70,13 @@ void sdb__outbound_set_resolver(struct outbound *outbound, outbound_resolver *re
 
 /* Fails with SDB_DENIED if the host is an IP address, or localhost, that is not allowed. */
 sdb_status sdb__outbound_precheck(const struct outbound *outbound, const char *host, uint16_t port);
+/* The same, and returns the addresses. There are none if the host needs a lookup. */
+sdb_status sdb__outbound_fixed_addresses(const struct outbound *outbound, const char *host,
+                                         uint16_t port, struct outbound_addresses *out);
 
-/* On SDB_OK, `address` is the first allowed one. SDB_DENIED: there is none. SDB_IO: no answer. */
-typedef void outbound_resolved(void *context, sdb_status status, const struct net_address *address);
+/* On SDB_OK, there is at least one address. SDB_DENIED: none is allowed. SDB_IO: no answer. */
+typedef void outbound_resolved(void *context, sdb_status status,
+                               const struct outbound_addresses *addresses);
 
 /*
  * Calls `done` once, never before this returns, unless it fails with SDB_INVALID or SDB_NOMEM. At
@@ -77,5 +90,10 @@ void sdb__outbound_cancel(struct outbound_lookup *lookup);
 
 /* The client context for https, with the setting outbound.ca_file. `outbound` owns it. */
 sdb_status sdb__outbound_tls(struct outbound *outbound, struct net_tls **out_tls);
+/* Like sdb__http_client_new, for a client that connects only to these addresses. */
+sdb_status sdb__outbound_new_client(const struct outbound *outbound,
+                                    struct http_client_options options,
+                                    const struct outbound_addresses *addresses,
+                                    struct http_client **out_client);
 
 #endif

@@ -107,7 +107,8 @@ static void on_body(void *context, const uint8_t *data, size_t size)
     if (size >= room) end_call(call, SDB_OK);
 }
 
-static sdb_status send_request(struct outbound_call *call, const struct net_address *address)
+static sdb_status send_request(struct outbound_call *call,
+                               const struct outbound_addresses *addresses)
 {
     static const struct http_call_handler handler = {.response = on_response, .body = on_body,
                                                      .done = end_call};
@@ -117,7 +118,7 @@ static sdb_status send_request(struct outbound_call *call, const struct net_addr
     const struct http_call_options options = {
         request->method, target, request->headers, request->header_count,
         .body = request->body.data, .body_size = request->body.size, .timeout_ns = NET_FOREVER};
-    struct http_client_options client = {request->url, .address = address, .max_connections = 1};
+    struct http_client_options client = {request->url, .max_connections = 1};
     struct http_call *http;
 
     if (!target) return SDB_NOMEM;
@@ -125,16 +126,17 @@ static sdb_status send_request(struct outbound_call *call, const struct net_addr
                    url->target_size && *url->target == '/' ? "" : "/", (int)url->target_size,
                    url->target);
     if (url->is_secure) TRY(sdb__outbound_tls(call->outbound, &client.tls));
-    TRY(sdb__http_client_new(call->server->loop, &client, &call->client));
+    TRY(sdb__outbound_new_client(call->outbound, client, addresses, &call->client));
     return sdb__http_call_start(call->client, &options, &handler, call, &http);
 }
 
-static void on_resolved(void *context, sdb_status status, const struct net_address *address)
+static void on_resolved(void *context, sdb_status status,
+                        const struct outbound_addresses *addresses)
 {
     struct outbound_call *call = context;
 
     call->lookup = NULL;
-    if (status == SDB_OK) status = send_request(call, address);
+    if (status == SDB_OK) status = send_request(call, addresses);
     if (status != SDB_OK) end_call(call, status);
 }
 

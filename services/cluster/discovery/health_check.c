@@ -29,6 +29,8 @@ struct health_check {
     enum probe_state state;
     char reason[CATALOG_OUTPUT_MAX + 1];
     struct outbound_lookup *lookup;
+    struct outbound_addresses addresses;
+    size_t tried_addresses; /* by a TCP probe */
     struct net_stream *stream;
     struct http_client *client;
     size_t body_bytes;
@@ -82,10 +84,17 @@ static size_t ignore_input(void *context, uint8_t *data, size_t size) /* NOLINT(
     return size;
 }
 
+static sdb_status connect_stream(struct health_check *check);
+
 static void on_closed(void *context, sdb_status status)
 {
-    ((struct health_check *)context)->stream = NULL;
-    finish_soon(context, status == SDB_OK ? "the connection was closed" : sdb_errmsg());
+    struct health_check *check = context;
+
+    check->stream = NULL;
+    while (status != SDB_CANCELLED && check->state == PROBE_RUNNING &&
+           check->tried_addresses < check->addresses.count)
+        if (connect_stream(check) == SDB_OK) return;
+    finish_soon(check, status == SDB_OK ? "the connection was closed" : sdb_errmsg());
 }
 
 static void on_response(void *context, const struct http_response *response)
@@ -114,13 +123,12 @@ static void on_call_done(void *context, sdb_status status)
 
 /* ---- probes ------------------------------------------------------------------------------- */
 
-static sdb_status send_request(struct health_check *check, const struct net_address *address)
+static sdb_status send_request(struct health_check *check)
 {
     static const struct http_header headers[] = {{"User-Agent", "sdb-health-check"}};
     static const struct http_call_handler handler = {
         .response = on_response, .body = on_body, .done = on_call_done};
-    struct http_client_options options = {.url = check->target, .address = address,
-                                          .max_connections = 1,
+    struct http_client_options options = {.url = check->target, .max_connections = 1,
                                           .connect_timeout_ns = check->spec.timeout_ms * NET_MS};
     char path[CATALOG_TEXT_MAX + 2];
     const struct http_call_options call = {.target = path, .headers = headers, .header_count = 1,
@@ -131,29 +139,32 @@ static sdb_status send_request(struct health_check *check, const struct net_addr
     (void)snprintf(path, sizeof path, "%s%.*s", url.target_size && *url.target == '/' ? "" : "/",
                    (int)url.target_size, url.target);
     if (url.is_secure) TRY(sdb__outbound_tls(check->checker->outbound, &options.tls));
-    TRY(sdb__http_client_new(check->checker->server->loop, &options, &check->client));
+    TRY(sdb__outbound_new_client(check->checker->outbound, options, &check->addresses,
+                                 &check->client));
     return sdb__http_call_start(check->client, &call, &handler, check, NULL);
 }
 
-static sdb_status connect_stream(struct health_check *check, const struct net_address *address)
+static sdb_status connect_stream(struct health_check *check)
 {
     static const struct net_stream_handler handler = {
         .data = ignore_input, .connected = on_connected, .closed = on_closed};
-    const struct net_connect_options options = {*address, check->spec.timeout_ms * NET_MS, NULL,
-                                                NULL};
+    const struct net_connect_options options = {check->addresses.at[check->tried_addresses++],
+                                                check->spec.timeout_ms * NET_MS, NULL, NULL};
 
     return sdb__stream_connect(check->checker->server->loop, &options, &handler, check,
                                &check->stream);
 }
 
-static void on_resolved(void *context, sdb_status status, const struct net_address *address)
+static void on_resolved(void *context, sdb_status status,
+                        const struct outbound_addresses *addresses)
 {
     struct health_check *check = context;
 
     check->lookup = NULL;
+    check->addresses = *addresses;
+    check->tried_addresses = 0;
     if (status == SDB_OK)
-        status = check->spec.type == CHECK_HTTP ? send_request(check, address)
-                                                : connect_stream(check, address);
+        status = check->spec.type == CHECK_HTTP ? send_request(check) : connect_stream(check);
     if (status != SDB_OK) finish_soon(check, status == SDB_NOMEM ? "out of memory" : sdb_errmsg());
 }
 

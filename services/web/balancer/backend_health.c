@@ -46,13 +46,36 @@ static void end_lookup(struct backend *backend)
                         &NET_CONTAINER(link, struct pool_waiter, link)->task);
 }
 
-/* While the name server does not answer, the last address stays in use. */
-static void on_resolved(void *context, sdb_status status, const struct net_address *address)
+bool sdb__backend_next_address(struct backend_pick *pick, const char *reason)
+{
+    struct backend *backend = pick->backend;
+
+    if (++pick->failed_addresses >= backend->addresses.count) return false;
+    backend->current_address =
+        (pick->first_address + pick->failed_addresses) % backend->addresses.count;
+    log_backend(backend, LEVEL_INFO, "trying another address of a back end", reason);
+    return true;
+}
+
+/* An address that has replaced the first one stays in use while the host has it. */
+static void set_addresses(struct backend *backend, const struct outbound_addresses *addresses)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; backend->current_address && i < addresses->count; i++)
+        if (sdb__address_same_host(&addresses->at[i], backend_address(backend))) kept = i;
+    backend->addresses = *addresses;
+    backend->current_address = kept;
+}
+
+/* While the name server does not answer, the last addresses stay in use. */
+static void on_resolved(void *context, sdb_status status,
+                        const struct outbound_addresses *addresses)
 {
     struct backend *backend = context;
 
     if (status == SDB_OK) {
-        backend->address = *address;
+        set_addresses(backend, addresses);
         backend->is_resolved = true;
     } else if (status == SDB_DENIED || !backend->is_resolved) {
         if (backend->is_resolved || !*backend->reason)
@@ -70,16 +93,13 @@ static void resolve(void *context)
     struct backend *backend = context;
     struct outbound *outbound = backend->pool->balancer->checker.outbound;
     const struct backend_spec *spec = &backend->spec;
-    struct net_address address = {.port = 0};
-    sdb_status status;
+    struct outbound_addresses fixed;
+    sdb_status status = sdb__outbound_fixed_addresses(outbound, spec->host, spec->port, &fixed);
 
-    if (sdb__address_from_host(spec->host, spec->port, &address)) {
-        on_resolved(backend, sdb__outbound_precheck(outbound, spec->host, spec->port), &address);
-        return;
-    }
-    status = sdb__outbound_resolve(outbound, spec->host, spec->port, on_resolved, backend,
-                                   &backend->lookup);
-    if (status != SDB_OK) on_resolved(backend, status, &address);
+    if (status == SDB_OK && !fixed.count)
+        status = sdb__outbound_resolve(outbound, spec->host, spec->port, on_resolved, backend,
+                                       &backend->lookup);
+    if (status != SDB_OK || fixed.count) on_resolved(backend, status, &fixed);
 }
 
 /* ---- active checks ------------------------------------------------------------------------ */

@@ -218,6 +218,8 @@ static void begin_attempt(struct backend_pick *pick, struct backend *backend)
 {
     pick->backend = backend;
     pick->tried[pick->attempts++] = backend->serial;
+    pick->first_address = backend->current_address;
+    pick->failed_addresses = 0;
     backend->active++;
     backend->requests++;
     sdb__backend_pool_retain(backend->pool);
@@ -290,7 +292,8 @@ void sdb__backend_release(struct backend_pick *pick, enum backend_outcome outcom
 struct net_connect_options sdb__backend_connect_options(const struct backend *backend)
 {
     return (struct net_connect_options){
-        .address = backend->address, .timeout_ns = backend->pool->spec.connect_timeout_ms * NET_MS,
+        .address = *backend_address(backend),
+        .timeout_ns = backend->pool->spec.connect_timeout_ms * NET_MS,
         .tls = backend->tls, .server_name = backend->spec.host};
 }
 

@@ -62,6 +62,7 @@ struct backend_pick {
     unsigned attempts;       /* so far */
     unsigned ticket;         /* private from here on */
     uint32_t tried[POOL_MAX_RETRIES + 1];
+    size_t first_address, failed_addresses; /* of the current attempt */
 };
 
 enum backend_outcome {
@@ -78,6 +79,11 @@ enum backend_outcome {
  */
 sdb_status sdb__backend_pick(struct backend_pool *pool, const struct net_address *peer,
                              const struct http_request *request, struct backend_pick *pick);
+/*
+ * After a failure to connect: moves the back end to its next address, within the same attempt.
+ * Returns false if the attempt has tried them all.
+ */
+bool sdb__backend_next_address(struct backend_pick *pick, const char *reason);
 /* Ends an attempt. It does nothing if none is running. */
 void sdb__backend_release(struct backend_pick *pick, enum backend_outcome outcome);
 

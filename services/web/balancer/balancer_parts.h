@@ -64,7 +64,8 @@ struct backend {
     struct net_link idle; /* connections, the most recently used last */
     size_t idle_count;
 
-    struct net_address address;
+    struct outbound_addresses addresses;
+    size_t current_address; /* the position of the one that new connections use */
     struct net_tls *tls;
     struct outbound_lookup *lookup;
     struct net_timer resolve_timer;
@@ -84,6 +85,11 @@ static inline struct net_loop *pool_loop(const struct backend_pool *pool)
 static inline const sdb_allocator *pool_allocator(const struct backend_pool *pool)
 {
     return pool->balancer->server->allocator;
+}
+
+static inline const struct net_address *backend_address(const struct backend *backend)
+{
+    return &backend->addresses.at[backend->current_address];
 }
 
 static inline bool backend_is_removed(const struct backend *backend)

@@ -159,10 +159,11 @@ static bool may_retry(const struct proxy *proxy)
     return may_send_again(proxy) && proxy->pick.attempts <= proxy->retries;
 }
 
-/* After a failed attempt: picks the next back end, or ends the request and returns false. */
+/* After a failed attempt: picks another address or back end, or fails and returns false. */
 static bool pick_next(struct proxy *proxy, int status, const char *reason)
 {
     drop_connection(proxy);
+    if (!proxy->attempt.is_sent && sdb__backend_next_address(&proxy->pick, reason)) return true;
     if (may_retry(proxy) && sdb__backend_pick_again(&proxy->pick, NULL, proxy->origin, false))
         return true;
     sdb__backend_report(&proxy->pick, BACKEND_FAILED);

@@ -59,6 +59,7 @@ static void log_refusal(const struct backend_pool *pool, const char *reason)
 /* After a failure to connect: picks the next back end, or closes the tunnel and returns false. */
 static bool pick_next(struct tunnel *tunnel)
 {
+    if (sdb__backend_next_address(&tunnel->pick, sdb_errmsg())) return true;
     if (tunnel->pick.attempts <= tunnel->pool->spec.retries &&
         sdb__backend_pick_again(&tunnel->pick, sdb__stream_peer(tunnel->client.stream), NULL,
                                 false))

@@ -91,7 +91,7 @@ static struct upstream *take_idle(struct backend *backend)
         link_remove(&upstream->link);
         backend->idle_count--;
         if (sdb__stream_is_open(upstream->stream) && !upstream->stream->has_eof &&
-            sdb__address_same_host(sdb__stream_peer(upstream->stream), &backend->address))
+            sdb__address_same_host(sdb__stream_peer(upstream->stream), backend_address(backend)))
             return upstream;
         close_connection(upstream);
     }

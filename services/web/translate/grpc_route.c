@@ -418,6 +418,9 @@ static bool prepare_retry(struct grpc_call *call)
                          (outcome == GRPC_BROKEN && call->is_idempotent) ||
                          MUTANT(grpc_repeats_any_call);
 
+    if (outcome == GRPC_UNREACHABLE &&
+        sdb__backend_next_address(&call->pick, call->exchange.problem))
+        return true;
     /* A connection that the server has retired says nothing about the server's health. */
     if (is_safe && !call->has_reconnected &&
         (outcome == GRPC_REFUSED || call->exchange.was_reused)) {

@@ -147,7 +147,8 @@ static void on_writable(void *context)
     sdb__http_call_end(call->http);
 }
 
-static sdb_status send_request(struct saga_http_call *call, const struct net_address *address)
+static sdb_status send_request(struct saga_http_call *call,
+                               const struct outbound_addresses *addresses)
 {
     static const struct http_call_handler handler = {
         .response = on_response, .body = on_body, .writable = on_writable, .done = on_done};
@@ -162,7 +163,7 @@ static sdb_status send_request(struct saga_http_call *call, const struct net_add
     struct http_call_options request = {
         "POST", target, headers, sizeof headers / sizeof *headers - !*step->authorization,
         .stream_body = true, .timeout_ns = NET_FOREVER};
-    struct http_client_options client = {url_of(call), .address = address, .max_connections = 1,
+    struct http_client_options client = {url_of(call), .max_connections = 1,
                                          .connect_timeout_ns = step->timeout_ms * NET_MS};
     struct url url;
 
@@ -175,16 +176,17 @@ static sdb_status send_request(struct saga_http_call *call, const struct net_add
     if (call->request.failed) return SDB_NOMEM;
     request.body_size = call->request.buffer.size;
     if (url.is_secure) TRY(sdb__outbound_tls(call->service->outbound, &client.tls));
-    TRY(sdb__http_client_new(call->service->server->loop, &client, &call->client));
+    TRY(sdb__outbound_new_client(call->service->outbound, client, addresses, &call->client));
     return sdb__http_call_start(call->client, &request, &handler, call, &call->http);
 }
 
-static void on_resolved(void *context, sdb_status status, const struct net_address *address)
+static void on_resolved(void *context, sdb_status status,
+                        const struct outbound_addresses *addresses)
 {
     struct saga_http_call *call = context;
 
     call->lookup = NULL;
-    if (status == SDB_OK) status = send_request(call, address);
+    if (status == SDB_OK) status = send_request(call, addresses);
     if (status != SDB_OK) fail_call(call, status);
 }
 

@@ -402,6 +402,27 @@ def check_routes(server, a, b):
     assert "in use" in admin(server, "GET", LISTENERS + site.name).json()["error"]
 
 
+def ipv6():
+    """The back end listens only on the second address of localhost."""
+    port = refusing.getsockname()[1]
+    backend = Backend(listener=socket.create_server(("::1", port), family=socket.AF_INET6))
+    name = f"localhost:{port}"
+    with serve(SDB, "--set=outbound.allow=127.0.0.1", database="denied.sdb") as server:
+        assert Site(server, [name]).ask().status == 502 and not backend.connections
+    with serve(SDB) as server:
+        for protocol in "http", "tcp":
+            site = Site(server, [name], {"protocol": protocol}, retries=0)
+            waiting = [send(site.address, "POST", body=b"abc") for _ in range(8)]
+            assert [receive(one).json()["size"] for one in waiting] == [3] * 8
+            assert site.column("failures") == [0]
+        for probe in {}, {"http": "/health"}:
+            before = backend.connections
+            site = Site(server, [name], health={"interval_ms": 100, **probe})
+            wait_for(lambda: backend.connections >= before + 3, "the probes")
+            assert site.column() == ["up"]
+            site.define([name])
+
+
 def alone(*settings):
     settings += ("outbound.allow=127.0.0.1", "durability=everysec")
     if shutil.which("openssl"):

@@ -6,6 +6,11 @@
 script=tests/services/web/balancer/balancer.py
 python_check "proxying, algorithms, health checks, draining, TLS and the routes" $script alone
 python_check "back ends are killed under load, and no idempotent request fails" $script kills
+if grep -q '^0*1 ' /proc/net/if_inet6 2>/dev/null; then
+    python_check "localhost reaches a back end on ::1, if that is allowed" $script ipv6
+else
+    skip "this machine has no IPv6 loopback address"
+fi
 if grep -q 'define HAVE_NGHTTP2' "${build:?}/config.h" && command -v openssl >/dev/null &&
     /usr/bin/python3 -c 'import h2' 2>/dev/null; then
     clients=tests/services/web/balancer/http2_clients.py

@@ -32,8 +32,8 @@ def read_body(stream, headers):
 class Backend:
     """Describes each request in JSON, unless `script` has raw bytes to send before closing."""
 
-    def __init__(self, tls=None):
-        self.listener = socket.create_server(("127.0.0.1", 0), backlog=256)
+    def __init__(self, tls=None, listener=None):
+        self.listener = listener or socket.create_server(("127.0.0.1", 0), backlog=256)
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.tls, self.health, self.connections, self.blocks_sent = tls, 200, 0, 0
         self.script, self.seen, self.gate = [], [], threading.Event()
