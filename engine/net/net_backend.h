@@ -327,6 +327,8 @@ void sdb__tls_detach(struct net_stream *stream);
 void sdb__tls_receive(struct net_stream *stream, const uint8_t *data, size_t size);
 /* Encrypts stream->plain, followed by a close_notify alert if `is_last`. */
 void sdb__tls_encrypt(struct net_stream *stream, bool is_last);
+/* After the end of the input: whether it is TLS that ended without a close_notify alert. */
+bool sdb__tls_ended_abruptly(const struct net_stream *stream);
 
 /* The real back ends. On failure the loop is left without one. */
 

@@ -364,6 +364,11 @@ static void handle_result(struct net_stream *stream, int result)
         fail_session(stream);
 }
 
+bool sdb__tls_ended_abruptly(const struct net_stream *stream)
+{
+    return stream->tls && !(SSL_get_shutdown(stream->tls->ssl) & SSL_RECEIVED_SHUTDOWN);
+}
+
 void sdb__tls_receive(struct net_stream *stream, const uint8_t *data, size_t size)
 {
     struct tls_session *session = stream->tls;

@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/net/http_parser.h"
 #include "engine/net/http_writer.h"
+#include "engine/net/net_backend.h"
 #include "services/web/balancer/balancer_parts.h"
 #include "services/web/balancer/proxy_headers.h"
 #include "services/core/log.h"
@@ -26,7 +27,7 @@ enum { MAX_INTERIM_RESPONSES = 16, DEFAULT_MAX_RESPONSE = 8 << 20 };
 
 /* What is reset for each connection that the request is sent on. */
 struct attempt {
-    bool is_sent, has_input, has_head, is_paused, wants_close;
+    bool is_sent, has_input, has_head, is_paused, wants_close, may_be_truncated;
     unsigned interim_responses;
     size_t examined, awaited; /* of the head; the input at which a held response is complete */
     struct http_body body;
@@ -105,7 +106,7 @@ static void report(const struct proxy *proxy, int status, const char *error)
 {
     const struct proxy_result result = {proxy->has_replied ? proxy->response.status : status, error,
                                         backend_name(proxy), proxy->pick.attempts,
-                                        proxy->body_bytes};
+                                        proxy->body_bytes, proxy->attempt.may_be_truncated};
 
     if (!proxy->request) {
         proxy->call_done(proxy->context, &result, error ? NULL : &proxy->response);
@@ -407,10 +408,12 @@ static void on_upstream_eof(void *context)
 {
     struct proxy *proxy = context;
 
-    if (proxy->attempt.body.state == BODY_UNTIL_EOF)
+    if (proxy->attempt.body.state == BODY_UNTIL_EOF) {
+        proxy->attempt.may_be_truncated = sdb__tls_ended_abruptly(proxy->upstream->stream);
         complete(proxy, false);
-    else
+    } else {
         lose_connection(proxy, 502, "the connection closed before the end of the response");
+    }
 }
 
 static void on_upstream_closed(void *context, sdb_status status)
@@ -607,7 +610,7 @@ void sdb__proxy_request(struct backend_pool *pool, struct http_request *request,
     proxy = new_proxy(pool, request, request, options, context);
     if (!proxy) {
         if (hooks && hooks->done)
-            hooks->done(context, &(struct proxy_result){503, "out of memory", "", 0, 0});
+            hooks->done(context, &(struct proxy_result){503, "out of memory", .backend = ""});
         sdb__http_reply_error(request, 503, "out of memory");
         return;
     }

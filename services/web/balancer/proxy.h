@@ -50,6 +50,8 @@ struct proxy_result {
     const char *backend; /* the authority of the last one tried, or "" */
     unsigned attempts;
     uint64_t body_bytes; /* of the reply */
+    /* The body had no framing, and TLS ended without close_notify (RFC 9112, 9.8). */
+    bool may_be_truncated;
 };
 
 enum proxy_mode { PROXY_STREAM, PROXY_BUFFER };

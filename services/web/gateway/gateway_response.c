@@ -51,7 +51,9 @@ static void conclude(struct gateway_call *call, const struct proxy_result *resul
     sdb__gateway_record(call, result);
     /* A client that left, or whose body was refused, says nothing about the back end. */
     if (!result->error || result->status >= 500) leave_breaker(call, result->status);
-    sdb__gateway_cache_end(call, !result->error);
+    if (result->may_be_truncated && call->filling)
+        sdb__gateway_flight_end(call, FLIGHT_UNCACHEABLE);
+    sdb__gateway_cache_end(call, !result->error && !result->may_be_truncated);
     if (call->flight.is_leader)
         sdb__gateway_flight_end(call, result->status >= 500 ? FLIGHT_FAILED : FLIGHT_CANCELLED);
 }
@@ -160,7 +162,7 @@ void sdb__gateway_deliver(struct gateway_call *call, const struct proxy_response
     edit_headers(call, &response);
     add_headers(call->http, headers, response.header_count);
     conclude(call, &(struct proxy_result){response.status, NULL, "", 0,
-                                          call->http->is_head ? 0 : response.body.size});
+                                          call->http->is_head ? 0 : response.body.size, false});
     sdb__http_reply(call->http, response.status, NULL, response.body.data, response.body.size);
     free_call(call);
 }

@@ -369,6 +369,32 @@ def check_tls(server, a, _):
     assert Site(server, [secure.replace("127.0.0.1", "localhost")]).ask().status == 502
 
 
+def check_cache_needs_close_notify(server, *_):
+    def answer(listener, sends_alert):
+        while True:
+            with contextlib.suppress(OSError), \
+                    context.wrap_socket(listener.accept()[0], server_side=True) as connection:
+                with connection.makefile("rb") as stream:
+                    read_head(stream)
+                connection.sendall(b"HTTP/1.1 200 OK\r\n\r\nabc")
+                if sends_alert:
+                    connection.unwrap()
+
+    if not os.path.exists("cert.pem"):
+        return
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("cert.pem", "key.pem")
+    for sends_alert, second in (False, "MISS"), (True, "HIT"):
+        listener = socket.create_server(("127.0.0.1", 0))
+        threading.Thread(target=answer, args=(listener, sends_alert), daemon=True).start()
+        site = Site(server, [f"https://127.0.0.1:{listener.getsockname()[1]}"])
+        site.change("PUT", f"/v1/gateway/routes/{site.name}",
+                    {"path": f"/{site.name}", "pool": site.name, "cache": {"ttl_ms": 600000}})
+        for expected in "MISS", second:
+            reply = receive(send(server.facts["gateway"], target=f"/{site.name}"))
+            assert (reply.body, reply.headers["X-Cache"]) == (b"abc", expected), reply
+
+
 def check_routes(server, a, b):
     site, pool = Site(server, [a]), POOLS + "p"
     for path, body, status, text in (
@@ -432,7 +458,7 @@ def alone(*settings):
         settings += ("balancer.certificate=cert.pem", "balancer.key=key.pem",
                      "outbound.ca_file=cert.pem")
     options = [f"--set={setting}" for setting in settings]
-    with serve(SDB, *options) as server:
+    with serve(SDB, *options, "--gateway=127.0.0.1:0") as server:
         for name, check in list(globals().items()):
             if name.startswith("check_"):
                 check(server, Backend(), Backend())
