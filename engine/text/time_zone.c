@@ -327,7 +327,8 @@ sdb_status sdb__time_zone_load(const sdb_allocator *allocator, const char *name,
     sdb__mem_free(allocator, data);
     if (error == ENOENT || error == ENOTDIR || error == EISDIR)
         return FAIL(SDB_INVALID, "unknown time zone \"%.64s\"; use UTC, or a name from the "
-                    "installed tzdata such as Europe/Berlin", name);
+                    "installed tzdata such as Europe/Berlin (former names may need the package "
+                    "tzdata-legacy)", name);
     if (error) return FAIL(SDB_IO, "cannot read the time zone %s (errno %d)", name, error);
     return status == SDB_INVALID ? sdb__status_add(status, "time zone %s", name) : status;
 }
