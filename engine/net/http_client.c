@@ -11,6 +11,8 @@
  */
 #include "engine/net/http_client.h"
 
+#include <assert.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/net/http_parser.h"
