@@ -153,7 +153,7 @@ static sdb_status open_context(struct geo_env *env)
     (void)pthread_once(&once, load_library);
     if (!geos.is_loaded) {
         (void)FAIL(SDB_INVALID, "this operation needs the GEOS library; install the package "
-                   "libgeos-c1v5 on Debian, or geos elsewhere (%s)", geos.problem);
+                   "libgeos-c1t64 or libgeos-c1v5 on Debian, or geos elsewhere (%s)", geos.problem);
         return SDB_INVALID;
     }
     c = env->geos = sdb__mem_zalloc(env->allocator, 1, sizeof *c);
