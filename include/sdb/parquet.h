@@ -35,11 +35,13 @@ typedef struct sdb_parquet_options {
     unsigned version;
     /* Default 122,880; at most 2^24. Fewer are written if they would need over about 64 MiB. */
     uint64_t row_group_rows;
+    /* Nonzero: all times are in nanoseconds, which limits timestamps to the years 1678 to 2261. */
+    unsigned nanoseconds;
 } sdb_parquet_options;
 
 #ifdef __cplusplus
 #define SDB_PARQUET_OPTIONS_INIT                                                                   \
-    sdb_parquet_options{sizeof(sdb_parquet_options), SDB_PARQUET_ZSTD, 0, 0, 0}
+    sdb_parquet_options{sizeof(sdb_parquet_options), SDB_PARQUET_ZSTD, 0, 0, 0, 0}
 #else
 #define SDB_PARQUET_OPTIONS_INIT ((sdb_parquet_options){.size = sizeof(sdb_parquet_options)})
 #endif

@@ -30,6 +30,7 @@
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
 enum { GROWN_ROWS_MAX = 1 << 30 };
+enum { FLAG_NANOS = 1 << 30 }; /* an internal flag beside those of sdb_stmt_arrow_resume */
 enum { DECIMAL128_MOST = 38 }; /* digits */
 
 static const sdb_allocator *const memory = &sdb__mem_default;
@@ -357,6 +358,7 @@ static sdb_status begin(struct reader *r, bool resumes)
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
         r->columns[i].is_declared = r->columns[i].format != 0;
+        r->columns[i].has_nanos = r->flags & FLAG_NANOS;
         r->columns[i].is_duration =
             r->columns[i].format == 'i' && r->flags & SDB_ARROW_INTERVALS_AS_DURATIONS;
         if (!r->columns[i].name) return SDB_NOMEM;
@@ -371,7 +373,7 @@ static sdb_status begin(struct reader *r, bool resumes)
 
 sdb_status sdb_stmt_arrow(sdb_stmt *stmt, uint64_t rows, struct ArrowArrayStream *out_stream)
 {
-    return sdb__arrow_open(stmt, rows, TEXT_MOST, out_stream);
+    return sdb__arrow_open(stmt, rows, TEXT_MOST, false, out_stream);
 }
 
 sdb_status sdb__arrow_next(struct ArrowArrayStream *stream, struct ArrowArray *out)
@@ -418,10 +420,10 @@ static sdb_status open_arrow_stream(sdb_stmt *stmt, uint64_t rows, uint64_t byte
     return SDB_OK;
 }
 
-sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
+sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes, bool uses_nanos,
                            struct ArrowArrayStream *out_stream)
 {
-    return open_arrow_stream(stmt, rows, bytes, false, 0, out_stream);
+    return open_arrow_stream(stmt, rows, bytes, false, uses_nanos ? FLAG_NANOS : 0, out_stream);
 }
 
 sdb_status sdb_stmt_arrow_resume(sdb_stmt *stmt, uint64_t rows, unsigned flags,

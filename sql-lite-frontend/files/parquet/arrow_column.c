@@ -156,12 +156,16 @@ static sdb_status put_timestamp(struct arrow_column *c, const struct value *v, u
         c->numbers[row] = datetime_micros(t);
         return SDB_OK;
     }
-    for (uint64_t i = 0; !c->has_nanos && !is_settled && i < row; i++)
+    if (!c->has_nanos && is_settled)
+        return FAIL(SDB_INVALID, "column \"%s\" has nanoseconds, but its first rows chose "
+                    "microseconds; use a larger batch, CAST it AS TEXT, or export Parquet with "
+                    "--nanoseconds", c->name);
+    for (uint64_t i = 0; !c->has_nanos && i < row; i++)
         if (__builtin_mul_overflow(c->numbers[i], 1000, &c->numbers[i])) return fail_inexact(c);
-    c->has_nanos = c->has_nanos || !is_settled;
+    c->has_nanos = true;
     nanos = (int128)t.seconds * 1000000000 + t.nanos;
     c->numbers[row] = (int64_t)nanos;
-    return c->has_nanos && c->numbers[row] == nanos ? SDB_OK : fail_inexact(c);
+    return c->numbers[row] == nanos ? SDB_OK : fail_inexact(c);
 }
 
 /* Arrow's layout is months, days and nanoseconds. */

@@ -20,6 +20,7 @@ struct exporter {
     sdb_stmt *stmt;
     struct ArrowArrayStream stream;
     struct parquet_writer writer;
+    bool uses_nanos;
     struct arena arena;
     struct buffer values, wide; /* the raw values of one column, and their bytes if not Arrow's */
 };
@@ -60,6 +61,7 @@ static sdb_status apply_options(struct exporter *e, const sdb_parquet_options *g
     e->writer.codec = codecs[o.codec].codec;
     e->writer.level = o.level;
     e->writer.is_version_2 = o.version == 2;
+    e->uses_nanos = o.nanoseconds != 0;
     *out_rows = o.row_group_rows ? o.row_group_rows : GROUP_ROWS_DEFAULT;
     if (*out_rows > fitting) *out_rows = fitting;
     return sdb__parquet_codec_check(e->writer.codec, true);
@@ -234,7 +236,7 @@ sdb_status sdb__parquet_export(sdb_stmt *stmt, const sdb_parquet_options *option
     e.writer = (struct parquet_writer){.allocator = e.arena.allocator, .write = write,
                                        .context = context};
     TRY(apply_options(&e, options, &group_rows));
-    TRY(sdb__arrow_open(stmt, group_rows, GROUP_MEMORY, &e.stream));
+    TRY(sdb__arrow_open(stmt, group_rows, GROUP_MEMORY, e.uses_nanos, &e.stream));
     status = write_file(&e);
     if (status == SDB_OK && out_rows) *out_rows = e.writer.rows;
     e.stream.release(&e.stream);

@@ -32,6 +32,14 @@ run "$sdb" export a.sdb x.parquet --row-group 1 --query "SELECT iif(id = 1, 1, '
 like "$status $err" '1 *column "v" has values of several types*' "a mixed column is named"
 is "$(echo x.parquet*)" "x.parquet*" "a failed export leaves no file"
 
+"$sdb" a.sdb "CREATE TABLE times(at TIMESTAMP) STRICT;
+    INSERT INTO times VALUES('2024-01-01 00:00:00'), ('2024-01-01 00:00:00.000000001')"
+run "$sdb" export a.sdb n.parquet --table times --row-group 1
+like "$status $err" '1 *column "at"*--nanoseconds*' "a late nanosecond names the option for it"
+"$sdb" export a.sdb n.parquet --table times --row-group 1 --nanoseconds >/dev/null
+run "$sdb" a.sdb "SELECT count(*) FROM times JOIN 'n.parquet' USING (at)"
+is "$out" 2 "--nanoseconds keeps a nanosecond in a later row group"
+
 printf '\377' | dd of=t.parquet bs=1 seek=40 conv=notrunc 2>/dev/null
 run "$sdb" import b.sdb t.parquet --table v
 like "$status $err" '1 *column "id"*checksum*' "a damaged file's error names the column and cause"

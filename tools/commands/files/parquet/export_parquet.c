@@ -63,6 +63,7 @@ static int take_parquet_options(const struct tool *tool, const struct args *args
     if (!done) done = args_named_number(tool, args, "parquet-version", 1, &version);
     if (!done && version > 2) done = tool_misuse(tool, "--parquet-version is 1 or 2");
     out->version = (unsigned)version;
+    out->nanoseconds = args_given(args, "nanoseconds");
     if (done || !args_has(args, OPTION_COMPRESSION)) return done;
     return take_compression(tool, args_text(args, OPTION_COMPRESSION), out);
 }
@@ -115,6 +116,8 @@ static const struct tool_option parquet_tool_options[] = {
     {"row-group", "N", "rows in a Parquet row group (default 122880)",
      .commands = "export,shell:export"},
     {"parquet-version", "1|2", "2 writes version 2 pages and delta encodings (default 1)",
+     .commands = "export,shell:export"},
+    {"nanoseconds", NULL, "write all times to Parquet in nanoseconds",
      .commands = "export,shell:export"},
     {0},
 };
