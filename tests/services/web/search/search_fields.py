@@ -116,7 +116,7 @@ def types():
         add(server, BOOKS)
         check_books(server)
         check_unknown_members(server)
-        server.request("PUT", INDEX, {})
+        server.request("PUT", INDEX, {"strict": False})
         add(server, {"id": "e", "note": "x" * 3000})
         refused(413, "2048", query, server, sort="note")
         refused(413, "2048", query, server, facet="note")
