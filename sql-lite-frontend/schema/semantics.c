@@ -80,7 +80,8 @@ static bool may_have_generated_column(const char *text)
         while (end > text && ascii_is_space(end[-1])) end--;
         if (end - text >= 2 && ascii_ncasecmp(end - 2, "as", 2) == 0) return true;
     }
-    return strstr(text, "--") || strstr(text, "/*");
+    text = strpbrk(text, "-/");
+    return text && (strstr(text, "--") || strstr(text, "/*"));
 }
 
 typedef int (*token_score_fn)(const void *context, struct token token, struct token next);
@@ -122,10 +123,13 @@ int sdb__semantics_needed(const char *kind, const char *text)
     return highest_score(kind, text, version_of, NULL);
 }
 
+/* Every open runs this on each definition, so it skips to a letter that keywords seldom have. */
 bool sdb__semantics_names_nocase(const struct entry *entry)
 {
-    for (const char *at = entry->keyspace ? entry->text : NULL; at && *at; at++)
-        if (ascii_ncasecmp(at, "nocase", strlen("nocase")) == 0) return true;
+    for (const char *at = entry->keyspace ? entry->text : NULL;
+         at && (at = strpbrk(at, "oO")) != NULL; at++)
+        if (at > entry->text && ascii_ncasecmp(at - 1, "nocase", strlen("nocase")) == 0)
+            return true;
     return false;
 }
 
@@ -328,7 +332,7 @@ int sdb__semantics_loaded(const struct made_list *list, const struct entry *entr
     const struct entry *table = strcmp(entry->kind, "table") == 0 ? entry : NULL;
 
     if (!stores_expressions(entry->kind, entry->text))
-        return sdb__semantics_needed(entry->kind, entry->text);
+        return table ? 0 : sdb__semantics_needed(entry->kind, entry->text);
     for (size_t i = list->count; !table && i--;) {
         const struct made *made = &list->items[i];
 
