@@ -24,7 +24,7 @@ static bool is_token_byte(uint8_t c)
     /* Bits of the ASCII codes of letters, digits and !#$%&'*+-.^_`|~ */
     static const uint64_t tokens[4] = {0x03ff6cfa00000000, 0x57ffffffc7fffffe, 0, 0};
 
-    return tokens[c >> 6] >> (c & 63) & 1;
+    return ascii_is_lower(c) || tokens[c >> 6] >> (c & 63) & 1;
 }
 
 static bool is_value_byte(uint8_t c) { return c >= ' ' ? c != 0x7f : c == '\t'; }
@@ -124,8 +124,12 @@ static inline int expect(struct parser *p, const char *pattern, const char *erro
     return HTTP_COMPLETE;
 }
 
-static int expect_line_end(struct parser *p, const char *error)
+static inline int expect_line_end(struct parser *p, const char *error)
 {
+    if (p->end - p->at >= 2 && memcmp(p->at, "\r\n", 2) == 0) {
+        p->at += 2;
+        return HTTP_COMPLETE;
+    }
     if (p->is_request || p->at == p->end || *p->at != '\n') return expect(p, "\r\n", error);
     p->at++;
     p->head->wants_close = true;

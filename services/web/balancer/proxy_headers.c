@@ -9,16 +9,16 @@
 enum { FIXED_ROOM = 384 }; /* for the literal text, numbers and address that are written here */
 
 /* CGI and WSGI give X_User and X-User the same variable, so '_' matches '-'. */
-static const char *skip_prefix(const char *name, const char *prefix)
+static inline const char *skip_prefix(const char *name, const char *prefix)
 {
     for (; *prefix; name++, prefix++)
-        if ((*name == '_' ? '-' : ascii_to_lower(*name)) !=
-            (*prefix == '_' ? '-' : ascii_to_lower(*prefix)))
+        if (*name != *prefix && (*name == '_' ? '-' : ascii_to_lower(*name)) !=
+                                    (*prefix == '_' ? '-' : ascii_to_lower(*prefix)))
             return NULL;
     return name;
 }
 
-static bool is_named(const char *name, const char *other)
+static inline bool is_named(const char *name, const char *other)
 {
     const char *rest = skip_prefix(name, other);
 
