@@ -161,8 +161,15 @@ size_t sdb__json_unescape(struct json string, uint8_t *to)
 {
     size_t size = 0;
 
-    for (const uint8_t *at = string.from + 1, *end = string.to - 1; at < end;)
-        size += unescape_one(&at, end, to + size);
+    for (const uint8_t *at = string.from + 1, *end = string.to - 1; at < end;) {
+        const uint8_t *escape = *at == '\\' ? at : memchr(at, '\\', (size_t)(end - at));
+        const size_t plain = (size_t)((escape ? escape : end) - at);
+
+        if (plain) memmove(to + size, at, plain);
+        size += plain;
+        at += plain;
+        if (escape) size += unescape_one(&at, end, to + size);
+    }
     return size;
 }
 

@@ -4,6 +4,9 @@
 #define SDB_ENGINE_TEXT_JSON_SCAN_H
 
 #include <stdbool.h>
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
@@ -17,6 +20,18 @@ static inline const uint8_t *json_skip_plain(const uint8_t *at, const uint8_t *e
 {
     const uint64_t ones = UINT64_MAX / 0xff, high_bits = ones * 0x80;
 
+#ifdef __SSE2__
+    for (; end - at > 16; at += 16) {
+        const __m128i bytes = _mm_loadu_si128((const void *)at);
+        const __m128i controls = _mm_cmpeq_epi8(_mm_min_epu8(bytes, _mm_set1_epi8(0x1f)), bytes);
+        const __m128i marks = _mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')) |
+                              _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')) | controls;
+        const unsigned found =
+            (unsigned)(_mm_movemask_epi8(marks) | (only_ascii ? _mm_movemask_epi8(bytes) : 0));
+
+        if (found) return at + __builtin_ctz(found);
+    }
+#endif
     for (; end - at > 8; at += 8) {
         const uint64_t word = get_u64(at);
         /* A borrow can mark further bytes, but only after one that matches. */

@@ -12,6 +12,7 @@
  * A phrase therefore matches exactly the substrings of a run, and needs no dictionary, whose next
  * release could split stored text differently. All other text goes to the inner tokenizer.
  */
+#include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "index/inverted/analysis/tokenizer_builtin.h"
 
@@ -60,13 +61,20 @@ static bool is_in_unspaced_block(uint32_t code)
     return false;
 }
 
+/* Whether any of 8 bytes is 0xe0 or above, and so starts a character of 3 or 4 bytes. */
+static bool has_long_sequence(uint64_t bytes)
+{
+    return bytes & bytes << 1 & bytes << 2 & UINT64_C(0x8080808080808080);
+}
+
 /* The offset of the next character in one of the blocks, or `size`. */
 static uint32_t find_unspaced(const uint8_t *text, uint32_t size, uint32_t offset)
 {
     while (offset < size) {
         const uint32_t start = offset;
 
-        if (text[offset] < 0xe0) offset++;
+        if (size - offset >= 8 && !has_long_sequence(get_u64(text + offset))) offset += 8;
+        else if (text[offset] < 0xe0) offset++;
         else if (is_in_unspaced_block(unicode_decode(text, size, &offset))) return start;
     }
     return size;

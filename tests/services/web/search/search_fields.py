@@ -153,8 +153,24 @@ def paging():
                      everything[offset:offset + 5])
 
 
+def check_every_offset(server):
+    """Strings are scanned many bytes at a time, and a special character may be at any of them."""
+    path = "/v1/search/offsets"
+    texts = [f"{'a' * i}{mark}{'b' * (40 - i)}"
+             for i in range(41) for mark in ('"', "\\", "\x1f", "é", "東京")]
+    documents = [{"id": i, "body": text} for i, text in enumerate(texts)]
+    server.request("POST", f"{path}/documents", json.dumps(documents, ensure_ascii=False).encode())
+    values = query(server, path=path, facet="body", facet_limit=1000, limit=0)["facets"]["body"]
+    same(sorted(item["value"] for item in values), sorted(texts))
+    same(query(server, "東京", path, limit=0)["total"], 41)
+    for text in texts[2::5]:
+        refused(400, "JSON", server.request, "POST", f"{path}/documents",
+                f'{{"id": 1, "body": "{text}"}}'.encode())
+
+
 def words():
     with serve(SDB) as server:
+        check_every_offset(server)
         add(server, [{"id": "chart", "title": "Organization chart"},
                      {"id": "apples", "title": "Organic red apples from the café"},
                      {"id": "both", "body": "An organic organization, and its long chart"}])
