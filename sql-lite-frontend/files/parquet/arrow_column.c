@@ -157,9 +157,9 @@ static sdb_status put_timestamp(struct arrow_column *c, const struct value *v, u
         return SDB_OK;
     }
     if (!c->has_nanos && is_settled)
-        return FAIL(SDB_INVALID, "column \"%s\" has nanoseconds, but its first rows chose "
-                    "microseconds; use a larger batch, CAST it AS TEXT, or export Parquet with "
-                    "--nanoseconds", c->name);
+        return FAIL(SDB_INVALID, "column \"%s\" has a value that needs nanoseconds, but its first "
+                    "rows chose microseconds; use a larger batch, CAST it AS TEXT, or export "
+                    "Parquet with --nanoseconds", c->name);
     for (uint64_t i = 0; !c->has_nanos && i < row; i++)
         if (__builtin_mul_overflow(c->numbers[i], 1000, &c->numbers[i])) return fail_inexact(c);
     c->has_nanos = true;
