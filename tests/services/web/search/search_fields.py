@@ -93,10 +93,30 @@ def check_books(server):
     refused(400, "sort must list", query, server, sort="-")
 
 
+def check_unknown_members(server, **options):
+    uses = {"filter": "colour:red"}, {"filter": "colour!=red"}, {"facet": "price,colour"}, \
+        {"sort": "id,-colour"}
+    for use in uses:
+        same(query(server, **use)["absent"], ["colour"])
+        refused(400, "member 'colour'", query, server, strict=1, **use)
+    server.request("PUT", INDEX, {"strict": True, **options})
+    for use in uses:
+        for text in "", "zebra", "xylophone":
+            refused(400, "member 'colour'", query, server, text, **use)
+        same(query(server, strict="false", **use)["absent"], ["colour"])
+        same(query(server, strict="report", **use)["unknown"], ["colour"])
+    # Only other documents have these members. With two nodes, each has one of them.
+    same(ids(server, "zebra", sort="note"), "a")
+    same(ids(server, "xylophone", facet="many,new"), "")
+    refused(400, "strict must be", query, server, strict="maybe")
+
+
 def types():
     with serve(SDB) as server:
         add(server, BOOKS)
         check_books(server)
+        check_unknown_members(server)
+        server.request("PUT", INDEX, {"strict": False})
         add(server, {"id": "e", "note": "x" * 3000})
         refused(413, "2048", query, server, sort="note")
         refused(413, "2048", query, server, facet="note")
@@ -113,6 +133,7 @@ def nodes():
             add(server, BOOKS[::2])
             add(other, BOOKS[1::2])
             check_books(server)
+            check_unknown_members(server, distributed=True)
 
 
 def paging():
@@ -132,8 +153,24 @@ def paging():
                      everything[offset:offset + 5])
 
 
+def check_every_offset(server):
+    """Strings are scanned many bytes at a time, and a special character may be at any of them."""
+    path = "/v1/search/offsets"
+    texts = [f"{'a' * i}{mark}{'b' * (40 - i)}"
+             for i in range(41) for mark in ('"', "\\", "\x1f", "é", "東京")]
+    documents = [{"id": i, "body": text} for i, text in enumerate(texts)]
+    server.request("POST", f"{path}/documents", json.dumps(documents, ensure_ascii=False).encode())
+    values = query(server, path=path, facet="body", facet_limit=1000, limit=0)["facets"]["body"]
+    same(sorted(item["value"] for item in values), sorted(texts))
+    same(query(server, "東京", path, limit=0)["total"], 41)
+    for text in texts[2::5]:
+        refused(400, "JSON", server.request, "POST", f"{path}/documents",
+                f'{{"id": 1, "body": "{text}"}}'.encode())
+
+
 def words():
     with serve(SDB) as server:
+        check_every_offset(server)
         add(server, [{"id": "chart", "title": "Organization chart"},
                      {"id": "apples", "title": "Organic red apples from the café"},
                      {"id": "both", "body": "An organic organization, and its long chart"}])
