@@ -223,8 +223,12 @@ static bool has_plain_copy(void)
     ck_assert_int_eq(glob("{sdb-image-*,/proc/self/fd/*}", GLOB_BRACE, NULL, &files), 0);
     for (char **path = files.gl_pathv; *path && !is_found; path++) {
         struct stat facts;
-        FILE *file = stat(*path, &facts) == 0 && S_ISREG(facts.st_mode) ? fopen(*path, "r") : NULL;
+        FILE *file;
 
+        /* Valgrind keeps this program open, which has the marker too. */
+        if (stat(*path, &facts) != 0 || !S_ISREG(facts.st_mode) || facts.st_mode & S_IXUSR)
+            continue;
+        file = fopen(*path, "r");
         if (!file) continue;
         is_found = memmem(bytes, fread(bytes, 1, sizeof bytes, file), MARKER, strlen(MARKER));
         ck_assert_int_eq(fclose(file), 0);
