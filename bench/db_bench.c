@@ -68,11 +68,23 @@ static const char *translate_cache_size(const char *bytes, char buffer[BENCH_OPT
     char *end;
     const unsigned long long size = strtoull(bytes, &end, 10);
 
-    if (*bytes == '-' || *end || !size || size % (1 << 20)) {
-        (void)fprintf(stderr, "sdb_bench: --cache_size must be a positive multiple of 1048576\n");
+    if (*bytes == '-' || *end || size < (1 << 20)) {
+        (void)fprintf(stderr, "sdb_bench: --cache_size must be at least 1048576\n");
         return NULL;
     }
     (void)snprintf(buffer, BENCH_OPTION_SIZE, "--cache_mb=%llu", size >> 20);
+    return buffer;
+}
+
+const char *bench_db_bench_next(char **argv, int *at, char *buffer, size_t size)
+{
+    const char *flag = argv[*at], *value = argv[*at + 1];
+    const bool joins = !strchr(flag, '=') && value && (*value != '-' || strcmp(value, "-1") == 0);
+
+    if (*flag != '-' || snprintf(buffer, size, "%s%s%s%s", flag[1] == '-' ? "" : "-", flag,
+                                 joins ? "=" : "", joins ? value : "") >= (int)size)
+        return flag;
+    *at += joins;
     return buffer;
 }
 
@@ -111,9 +123,9 @@ static void print_histogram(const bench_histogram *latency, bool is_write)
 
     printf("Microseconds per %s:\nCount: %" PRIu64 " Average: %.4f\n", is_write ? "write" : "read",
            latency->count, bench_histogram_mean(latency) / 1000);
-    printf("Min: %.0f  Median: %.4f  Max: %.0f\nPercentiles:",
-           (double)bench_histogram_percentile(latency, 0) / 1000,
-           (double)bench_histogram_percentile(latency, 50) / 1000, (double)latency->max / 1000);
+    printf("Min: %" PRIu64 "  Median: %.4f  Max: %" PRIu64 "\nPercentiles:",
+           bench_histogram_percentile(latency, 0) / 1000,
+           (double)bench_histogram_percentile(latency, 50) / 1000, (latency->max + 999) / 1000);
     for (size_t i = 0; i < sizeof percents / sizeof *percents; i++)
         printf(" P%g: %.2f", percents[i],
                (double)bench_histogram_percentile(latency, percents[i]) / 1000);

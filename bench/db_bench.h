@@ -14,6 +14,9 @@ enum { BENCH_OPTION_SIZE = 64 };
  */
 const char *bench_db_bench_translate(const char *argument, char buffer[BENCH_OPTION_SIZE]);
 
+/* Returns argv[*at] as --name=value, also if it is -name=value or --name value. May advance *at. */
+const char *bench_db_bench_next(char **argv, int *at, char *buffer, size_t size);
+
 void bench_db_bench_head(const bench_config *config);
 void bench_db_bench_result(const bench_config *config, const bench_result *result,
                            bool with_histogram);

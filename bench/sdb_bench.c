@@ -211,7 +211,10 @@ static bool argument_parse(arguments *a, const char *name, size_t length, const 
         return config->zstd || strcmp(value, "none") == 0;
     }
     if (strcmp(known, "label") == 0) {
-        config->label = value;
+        static char label[BENCH_DIRECTORY_SIZE];
+
+        snprintf(label, sizeof label, "%s", value);
+        config->label = label;
         return label_good(value);
     }
     if (strcmp(known, "cache_policy") == 0 && strlen(value) < sizeof config->cache_policy) {
@@ -289,12 +292,13 @@ static int arguments_parse(arguments *a, int argc, char **argv)
         .value_size = 100,
     };
     for (int i = 1; i < argc; i++) {
-        char translated[BENCH_OPTION_SIZE];
-        const char *text = bench_db_bench_translate(argv[i], translated);
+        char joined[BENCH_DIRECTORY_SIZE], translated[BENCH_OPTION_SIZE];
+        const char *given = bench_db_bench_next(argv, &i, joined, sizeof joined);
+        const char *text = bench_db_bench_translate(given, translated);
         const char *value = text ? strchr(text, '=') : NULL;
 
         if (!text) return 2;
-        if (!*text && *argv[i]) continue;
+        if (!*text && *given) continue;
         if (strcmp(text, "--json") == 0) {
             a->json = true;
             continue;
@@ -305,7 +309,7 @@ static int arguments_parse(arguments *a, int argc, char **argv)
         }
         if (strncmp(text, "--", 2) != 0 || value == NULL ||
             !argument_parse(a, text + 2, (size_t)(value - text - 2), value + 1))
-            return usage_error("unknown option or invalid value", argv[i]);
+            return usage_error("unknown option or invalid value", given);
     }
     wrong = arguments_complete(a);
     return wrong == NULL ? 0 : usage_error(wrong, "");

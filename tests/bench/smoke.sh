@@ -106,7 +106,7 @@ case $err in
 esac
 ok "its file is removed" test ! -e "$work/db"
 
-run "$bench" --engine=sdb --num=2000 --batch_size=10 --cache_size=8388608 --seek_nexts=3 --nosync \
+run "$bench" --engine=sdb --num 2000 -batch_size=10 --cache_size=9000000 --seek_nexts=3 --nosync \
     --compression_type=none --histogram --reads=-1 --use_existing_db=false --db="$work/db" \
     --benchmarks=fillbatch,readrandom,readmissing,updaterandom,readrandomwriterandom,deleteseq
 is "$status:$(lines '^[a-z]* *: *[0-9.]* micros/op [0-9]* ops/sec [0-9.]* seconds 2000 oper')" 0:6 \
