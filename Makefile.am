@@ -52,7 +52,11 @@ SMALL_FILES = engine/pager/checkpoint engine/pager/kept wal/wal_archive wal/wal_
 SMALL_FILES += wal/wal_stage wal/wal_damage wal/wal_find wal/wal_window wal/wal_cipher \
   index/kv/writeset/spill_find index/kv/writeset/spill_heap index/btree/btree_build \
   index/btree/btree_ahead index/kv/lsm/lsm index/kv/lsm/lsm_build index/kv/lsm/lsm_common \
-  engine/pager/bulk engine/pager/extent engine/pager/frames engine/pager/pager index/kv/txn/expiry
+  engine/pager/bulk engine/pager/extent engine/pager/frames engine/pager/pager index/kv/txn/expiry \
+  engine/pager/change_buffer engine/pager/budget engine/pager/map engine/pager/pack \
+  engine/pager/readahead engine/base/trie engine/base/trie_find index/lsm/plan \
+  index/kv/lsm/lsm_merge index/kv/writeset/gaps index/kv/read/scan_gaps index/kv/txn/bring \
+  index/kv/txn/merge_commit index/kv/writeset/readset index/btree/btree_balance
 $(eval $(addsuffix .lo,$(SMALL_FILES)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
