@@ -6,6 +6,7 @@
  * the body. A client without a valid token therefore cannot make the server buffer a body.
  */
 #include <inttypes.h>
+#include <sdb/trie.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
@@ -56,15 +57,17 @@ static bool path_matches(const struct route_entry *entry, const struct http_requ
     return !*path;
 }
 
+/* The first match in the table wins. Similar paths are adjacent there, so the scan is short. */
 static struct route_entry *find_route(struct router *router, struct api_request *request)
 {
     const char *method = request->http->is_head ? "GET" : request->http->method;
     const bool is_root_socket =
         strcmp(request->http->path, "/") == 0 && sdb__ws_is_upgrade(request->http);
+    const sdb_slice path = {request->http->path, request->http->path_size + 1};
+    struct route_entry *entry =
+        is_root_socket ? router->entries : sdb_trie_longest(router->first_entries, path, NULL);
 
-    for (size_t i = 0; i < router->count; i++) {
-        struct route_entry *entry = &router->entries[i];
-
+    for (; entry && entry < router->entries + router->count; entry++) {
         if (is_root_socket && entry->route->flags & ROUTE_ROOT_SOCKET) return entry;
         if (entry->route->method[0] == method[0] &&
             path_matches(entry, request->http, request->captures) &&
@@ -530,6 +533,21 @@ static sdb_status add_route(sdb_server *server, const struct running_service *ow
     return SDB_OK;
 }
 
+/* The key of a path without captures includes its NUL, so that "/" is no prefix of the others. */
+static sdb_status index_routes(struct router *router, const sdb_allocator *allocator)
+{
+    TRY(sdb_trie_new(allocator, &router->first_entries));
+    for (size_t i = 0; i < router->count; i++) {
+        struct route_entry *entry = &router->entries[i];
+        const char *path = entry->route->path;
+        const sdb_slice prefix = {path, entry->prefix_size + !path[entry->prefix_size]};
+
+        if (!sdb_trie_longest(router->first_entries, prefix, NULL))
+            TRY(sdb_trie_put(router->first_entries, prefix, entry, NULL));
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__router_init(sdb_server *server, const struct net_address *address)
 {
     struct server_parts *parts = server->parts;
@@ -552,6 +570,7 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
     for (size_t i = 0; i < parts->service_count; i++)
         for (const struct route *r = parts->services[i].service->routes; r && r->method; r++)
             TRY(add_route(server, &parts->services[i], r, &capacity));
+    TRY(index_routes(router, server->allocator));
     router->max_body = sdb__setting_number(server, "max_body");
     if (router->max_body > (size_t)128 << 20) options.max_body_memory = 2 * router->max_body;
     TRY(sdb__http_server_open(server->loop, &options, &router->http));
@@ -574,5 +593,6 @@ void sdb__router_done(sdb_server *server)
 
     /* on_finish is not called for the requests that were cut off at shutdown. */
     while (router->requests) free_request(server, router->requests);
+    sdb_trie_free(router->first_entries);
     sdb__mem_free(server->allocator, router->entries);
 }

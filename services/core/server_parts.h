@@ -197,6 +197,7 @@ struct router {
     struct http_server *forwarded; /* for requests from other nodes; NULL if there are none */
     struct route_entry *entries;
     size_t count;
+    struct sdb_trie *first_entries; /* by path prefix: the first entry that can match */
     struct route_entry unmatched;
     struct api_request *requests; /* not finished yet */
     const char *_Atomic allowed_hosts, *_Atomic allowed_origins;
