@@ -207,12 +207,14 @@ static void retry_blocked_batch(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
     struct server_write *first = batcher->running.first;
+    /* Without screening, the cause may be the reads of a write that has left the batch. */
+    const bool is_cause = !first->next && (batcher->is_screening || first->is_long);
 
     /* Screening does not see the changes that a data model adds during the commit. */
     for (struct server_write *write = first; write && batcher->is_screening; write = write->next)
         if (write->attempts < SHARED_ATTEMPTS) write->attempts = SHARED_ATTEMPTS;
     batcher->is_screening = true;
-    dissolve_batch(server, first == batcher->running.last ? first : NULL);
+    dissolve_batch(server, is_cause ? first : NULL);
     schedule(server);
 }
 

@@ -153,24 +153,32 @@ static int submit_write(const char *method_and_target)
     return fd;
 }
 
-/* This thread plays the large commit. The first write has a batch alone, and the rest share one. */
+/* This thread plays a large commit of the keys that start with "m". It has the commit lock. */
+static void publish_span(const sdb_keyspace *keyspace)
+{
+    static uint8_t bounds[] = "mn";
+    static struct key_span span = {.lower = {bounds, 1, 1}, .upper = {bounds + 1, 1, 1}};
+
+    (void)pthread_mutex_lock(&served.db->unapplied.lock);
+    span.keyspace = keyspace->tree.id;
+    served.db->unapplied.spans = &span;
+    served.db->unapplied.span_count = 1;
+    (void)pthread_mutex_unlock(&served.db->unapplied.lock);
+}
+
+/* The first write has a batch alone, and the rest share one. */
 START_TEST(a_write_in_the_span_of_a_large_commit_delays_no_other)
 {
     static const char *const targets[] = {"PUT /v1/kv/k/m1", "PUT /v1/kv/k/a", "PUT /v1/kv/k/m2",
                                           "PUT /v1/kv/k/z"};
-    struct key_span span = {.lower = {(uint8_t[]){'m'}, 1, 1}, .upper = {(uint8_t[]){'n'}, 1, 1}};
     sdb_keyspace *keyspace;
     int clients[4];
 
     server_start(NULL, "");
     keyspace = kv_keyspace(served.db, "k");
-    span.keyspace = keyspace->tree.id;
     (void)pthread_mutex_lock(&served.db->commit_lock);
     for (size_t i = 0; i < 4; i++) clients[i] = submit_write(targets[i]);
-    (void)pthread_mutex_lock(&served.db->unapplied.lock);
-    served.db->unapplied.spans = &span;
-    served.db->unapplied.span_count = 1;
-    (void)pthread_mutex_unlock(&served.db->unapplied.lock);
+    publish_span(keyspace);
     WAIT_UNTIL(lend_until_stored(keyspace, TEXT("z")));
     for (size_t i = 1; i < 4; i += 2) EXPECT(client_receive(clients[i]), 204, "");
     EXPECT(client_call(READER, "GET /v1/kv/k/m1", ""), 404, "");
@@ -181,6 +189,59 @@ START_TEST(a_write_in_the_span_of_a_large_commit_delays_no_other)
     kv_expect(keyspace, "m1", "new");
     kv_expect(keyspace, "m2", "new");
     ck_assert_int_eq(server_metric("sdb_blocked_writes_total"), 2);
+    server_finish();
+}
+END_TEST
+
+static struct {
+    struct server_write reader, writer;
+    atomic_int done;
+} pair;
+
+static sdb_status read_span_and_leave_batch(void *keyspace, sdb_txn *txn)
+{
+    sdb_slice value;
+    const sdb_status status = sdb_get(txn, keyspace, TEXT("m1"), &value);
+
+    if (status != SDB_NOTFOUND) return status;
+    return pair.reader.attempts ? sdb_put(txn, keyspace, TEXT("b"), TEXT("new")) : SDB_CONFLICT;
+}
+
+static sdb_status write_outside_span(void *keyspace, sdb_txn *txn)
+{
+    return sdb_put(txn, keyspace, TEXT("a"), TEXT("new"));
+}
+
+static void count_success(void *keyspace, sdb_status status)
+{
+    (void)keyspace;
+    pair.done += status == SDB_OK;
+}
+
+static void submit_pair(void *keyspace)
+{
+    pair.reader =
+        (struct server_write){read_span_and_leave_batch, count_success, .context = keyspace};
+    pair.writer = (struct server_write){write_outside_span, count_success, .context = keyspace};
+    sdb__write_submit(served.server, &pair.reader);
+    sdb__write_submit(served.server, &pair.writer);
+}
+
+START_TEST(a_write_is_not_blocked_by_the_reads_of_one_that_left_its_batch)
+{
+    struct net_task task = {.run = submit_pair};
+    sdb_keyspace *keyspace;
+
+    server_start(NULL, "");
+    task.context = keyspace = kv_keyspace(served.db, "k");
+    (void)pthread_mutex_lock(&served.db->commit_lock);
+    publish_span(keyspace);
+    sdb__loop_post(served.server->loop, &task);
+    WAIT_UNTIL(lend_until_stored(keyspace, TEXT("a")));
+    sdb__large_commit_end(&(struct large_commit){.db = served.db});
+    (void)pthread_mutex_unlock(&served.db->commit_lock);
+    WAIT_UNTIL(pair.done == 2);
+    kv_expect(keyspace, "b", "new");
     server_finish();
 }
 END_TEST
@@ -210,6 +271,7 @@ void add_wait_tests(Suite *suite)
     tcase_add_loop_test(tcase, an_outdated_copy_is_neither_used_nor_taken_for_damage, 0, 2);
     tcase_add_test(tcase, a_failing_disk_or_the_limit_ends_the_attempts);
     tcase_add_test(tcase, a_write_in_the_span_of_a_large_commit_delays_no_other);
+    tcase_add_test(tcase, a_write_is_not_blocked_by_the_reads_of_one_that_left_its_batch);
     tcase_add_test(tcase, the_loop_passes_a_worker_that_looks_for_a_job);
     suite_add_tcase(suite, tcase);
 }
