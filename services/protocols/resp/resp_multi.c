@@ -123,6 +123,13 @@ static sdb_status run_unwatch(struct resp_call *call)
     return sdb__reply_simple(call->reply, "OK");
 }
 
+/* Such a block starts again after each fetch, so a fetch for each key would be too slow. */
+bool sdb__resp_reads_ahead(const struct resp_call *call, sdb_status status)
+{
+    return status == SDB_BUSY && !(call->txn_flags & SDB_TXN_WRITE) &&
+           sdb__reads_can_fetch_more() && call->connection->in_multi;
+}
+
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
 {
     char selected[RESP_SPACE_NAME_MAX + 1], space[RESP_SPACE_NAME_MAX + 1];
@@ -132,7 +139,8 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
     for (size_t at = 0; at < watches.size;) {
         const uint8_t *watch = (const uint8_t *)watches.data + at;
         const size_t left = watches.size - at;
-        uint64_t digest;
+        uint64_t digest = 0;
+        sdb_status status;
 
         if (left < WATCH_HEAD || (uint64_t)watch[8] + get_u32(watch + 9) > left - WATCH_HEAD ||
             !sdb__resp_is_space_name((sdb_slice){watch + WATCH_HEAD, watch[8]}))
@@ -140,9 +148,11 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
         memcpy(space, watch + WATCH_HEAD, watch[8]);
         space[watch[8]] = '\0';
         sdb__resp_use_space(call, space);
-        TRY(state_digest(call, (sdb_slice){watch + WATCH_HEAD + watch[8], get_u32(watch + 9)},
-                         &digest));
+        status = state_digest(call, (sdb_slice){watch + WATCH_HEAD + watch[8], get_u32(watch + 9)},
+                              &digest);
         at += WATCH_HEAD + (size_t)watch[8] + get_u32(watch + 9);
+        if (sdb__resp_reads_ahead(call, status)) continue;
+        TRY(status);
         if (digest != get_u64(watch) && !MUTANT(resp_watch_ignores_other_writers)) return SDB_END;
     }
     sdb__resp_use_space(call, selected);
@@ -154,8 +164,9 @@ static sdb_status read_block(struct resp_call *call)
 {
     const struct resp_connection *c = call->connection;
 
-    return sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
-                               (sdb_slice){c->queued.data, c->queued.size});
+    TRY(sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
+                            (sdb_slice){c->queued.data, c->queued.size}));
+    return sdb__reads_are_void() ? FAIL(SDB_BUSY, "the block would have to wait") : SDB_OK;
 }
 
 /* A block that writes is discarded when it has been answered. */

@@ -56,14 +56,15 @@ static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t
 sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_slice commands)
 {
     const size_t start = call->reply->bytes.size;
-    const sdb_status status = sdb__resp_check_watches(call, watches);
+    sdb_status status = sdb__resp_check_watches(call, watches);
     size_t count = 0;
 
     if (status != SDB_OK) return status == SDB_END ? sdb__reply_null_array(call->reply) : status;
     for (size_t at = 0; at < commands.size; count++) {
         TRY(sdb__resp_load_command(call, commands, at));
         at += call->service->request.size;
-        TRY(run_command(call, commands, &at, &count));
+        status = run_command(call, commands, &at, &count);
+        if (status != SDB_OK && !sdb__resp_reads_ahead(call, status)) return status;
     }
     return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
 }

@@ -65,6 +65,33 @@ def uncached_data() -> None:
         assert [message["body"] for message in messages] == [LARGE] * 20
 
 
+def read_only_block() -> None:
+    keys = [f"k{i}" for i in range(300)]
+    values = [key + LARGE[:5000] for key in keys]
+    with cold_server() as (_, admin):
+        def attempts() -> int:
+            metrics = admin.request("GET", "/metrics").body
+            return int(metrics.split(b"\nsdb_postponed_reads_total ")[1].split()[0])
+
+        def execute(*commands: list[str]) -> object:
+            before = attempts()
+            redis.send(["MULTI"], *commands, ["EXEC"])
+            replies = [redis.read() for _ in range(len(commands) + 2)]
+            assert attempts() - before < len(keys) / 2
+            return replies[-1]
+
+        redis = admin.redis()
+        redis.call("MSET", *(word for pair in zip(keys, values) for word in pair))
+        assert execute(*(["GET", key] for key in keys)) == values
+        assert execute(["MGET", *keys], ["PING"]) == [values, "PONG"]
+        redis.call("WATCH", *keys)
+        assert execute(["PING"]) == ["PONG"]
+        redis.call("WATCH", *keys[:3])
+        admin.call("DELETE", f"/v1/kv/redis/{keys[2]}")
+        assert execute(["PING"]) is None
+        assert attempts() > 0
+
+
 def latched_page() -> None:
     key = store_keys(500)[250]
     with cold_server() as (_, admin):

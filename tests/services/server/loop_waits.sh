@@ -12,6 +12,7 @@ fi
 ok "the preloaded library compiles" \
     cc -D_GNU_SOURCE -shared -fPIC -o "$COLD_DISK" "${top:?}/tests/services/server/cold_disk.c"
 python_check "large values, and more pages than the cache holds" $script uncached_data
+python_check "a read-only MULTI block fetches many keys at once" $script read_only_block
 python_check "a page that a worker is reading" $script latched_page
 python_check "tokens, for Redis, feeds and Hrana" $script tokens
 python_check "the gateway, the balancer and push queues" $script configuration
