@@ -202,6 +202,7 @@ doc_ref sdb__doc_accumulated(const struct doc_accumulator *a, enum accumulator_k
     const uint64_t freedom = a->count - (kind == ACC_STDDEV_SAMP && a->count);
     struct doc_number n, count;
 
+    if (kind == ACC_LAST && a->values.shared) return a->values.shared;
     sdb__number_of_integer(&count, (int64_t)a->count);
     switch (kind) {
     case ACC_COUNT: return sdb__doc_keep(env, count.bytes);

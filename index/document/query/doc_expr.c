@@ -36,7 +36,6 @@ static sdb_status compile_field_path(struct doc_program *p, struct doc_expr *x, 
 {
     TRY(text.data ? sdb__doc_path(p, text, PATH_FIELD, &x->path) : sdb__doc_note_read(p, NULL));
     sdb__doc_allow_reference(p->reads);
-    if (p->notes_reads) x->program = p;
     return SDB_OK;
 }
 
@@ -47,6 +46,7 @@ static sdb_status compile_path(struct doc_program *p, struct doc_expr *x, sdb_sl
     const struct doc_binding *binding = p->scope;
 
     x->form = FORM_PATH;
+    if (p->notes_reads) x->program = p;
     if (!slice_is_operator(text)) return compile_field_path(p, x, text);
     dot = memchr(at, '.', text.size);
     x->variable = (sdb_slice){at + 1, dot ? (size_t)(dot - at) - 1 : text.size - 1};
@@ -201,15 +201,25 @@ static doc_ref follow(doc_ref v, const struct doc_path *path, unsigned from, str
 
 static struct doc_operand plain_operand(doc_ref v) { return (struct doc_operand){v, NULL}; }
 
-static struct doc_operand read_variable(sdb_slice name, struct doc_env *env)
+/* Replaces a reference by its shared value. */
+static struct doc_operand resolved_operand(const struct doc_expr *x, struct doc_operand operand)
 {
+    struct doc_view *shared = x->program ? sdb__doc_find_shared(x->program, operand.value) : NULL;
+
+    return shared ? doc_operand_of(shared) : operand;
+}
+
+static struct doc_operand read_variable(const struct doc_expr *x, struct doc_env *env)
+{
+    const sdb_slice name = x->variable;
     struct doc_number now;
 
     if (!name.size) return plain_operand(env->root);
     for (const struct doc_binding *b = env->scope; b; b = b->outer)
         if (slice_equals(b->name, name))
             return b->view ? doc_operand_of(b->view) : plain_operand(b->value);
-    if (!slice_is(name, "NOW")) return plain_operand(sdb__doc_field(env->variables, name));
+    if (!slice_is(name, "NOW"))
+        return resolved_operand(x, plain_operand(sdb__doc_field(env->variables, name)));
     return plain_operand(sdb__doc_keep(env, number_of_int64(&now, TAG_DATE, env->host->now_ms)));
 }
 
@@ -258,11 +268,11 @@ static struct doc_view *follow_in_view(struct doc_view *array, const struct doc_
 
 static struct doc_operand read_path(const struct doc_expr *x, struct doc_env *env)
 {
-    struct doc_operand at = read_variable(x->variable, env);
+    struct doc_operand at = read_variable(x, env);
     struct doc_view *known;
     unsigned from = 0;
 
-    if (x->program && !x->path.count)
+    if (x->program && !x->variable.size && !x->path.count)
         return plain_operand(sdb__doc_unshare(x->program, at.value, env));
     for (; from < x->path.count && !doc_is_array(at.value); from++) {
         const sdb_slice name = x->path.parts[from].name;
@@ -271,16 +281,15 @@ static struct doc_operand read_path(const struct doc_expr *x, struct doc_env *en
             at = doc_operand_of(sdb__doc_view_field(at.view, name, env));
         else
             at = plain_operand(sdb__doc_field(at.value, name));
-        known = x->program ? sdb__doc_find_shared(x->program, at.value) : NULL;
-        if (known) at = doc_operand_of(known);
+        at = resolved_operand(x, at);
     }
     if (from == x->path.count) return at;
     if (at.view && !at.view->is_shared && !at.view->is_set && sdb__doc_view_is_indexed(at.view))
         return doc_operand_of(follow_in_view(at.view, x, from, env));
-    known = at.view ? sdb__doc_find_derived(at.view, x) : NULL;
+    known = at.view ? sdb__doc_find_derived(at.view, &x->path.parts[from]) : NULL;
     if (known) return doc_operand_of(known);
     at.value = follow(doc_operand_value(at, env), &x->path, from, env);
-    if (at.view) sdb__doc_keep_derived(at.view, x, at.value, env);
+    if (at.view) sdb__doc_keep_derived(at.view, &x->path.parts[from], at.value, env);
     return plain_operand(at.value);
 }
 

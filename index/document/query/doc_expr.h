@@ -26,7 +26,7 @@ struct doc_expr {
     uint64_t variables;           /* a bit for the scope depth of each free variable */
     struct doc_invariant *invariant; /* not NULL: a loop around it keeps its value */
     const struct doc_program *program; /* of a path that may meet a shared value */
-    struct doc_view *constant;         /* of a long array of literals after $unwind, or NULL */
+    struct doc_view *constant;         /* of a long literal array in such a program, or NULL */
 };
 
 /* A value, and its view if it has one. The value is then as stale as the view. */
@@ -139,15 +139,17 @@ const struct doc_expr *sdb__doc_enter_branch(const struct doc_expr *x, struct do
 
 /* ---- shared values (doc_shared.c) --------------------------------------------------------- */
 
+enum { DOC_UNSHARED_BYTES_MAX = 1024 }; /* a value up to this size is not worth sharing */
+
 /* Returns a reference to a copy of `v`, or `v` itself if the program has no room for one. */
 doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env);
 /* A document with the values in the place of its references. */
 doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct doc_env *env);
 /* NULL unless `v` is such a reference. */
 struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v);
-/* If `source` is shared, these remember the result of an expression that reads nothing else. */
-struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const struct doc_expr *x);
-void sdb__doc_keep_derived(struct doc_view *source, const struct doc_expr *x, doc_ref v,
+/* If `source` is shared, these cache what `reader`, a part of the program, computes from it. */
+struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader);
+void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref v,
                            struct doc_env *env);
 
 /* ---- accumulators ------------------------------------------------------------------------- */
@@ -172,6 +174,7 @@ struct doc_accumulator {
         struct {
             uint8_t *data;
             uint32_t size, capacity, compacted_size;
+            doc_ref shared; /* the last input of a group if it is shared, or NULL */
         } values;
     };
 };

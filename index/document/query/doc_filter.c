@@ -27,6 +27,7 @@ static sdb_status add_node(struct list *list, enum filter_kind kind, doc_ref ope
     *out = sdb__doc_alloc(list->program, sizeof **out);
     if (!*out) return SDB_NOMEM;
     **out = (struct doc_filter){.kind = kind, .path = list->path, .operand = operand};
+    if (list->program->notes_reads && kind >= FILTER_GEO) (*out)->program = list->program;
     *list->end = *out;
     list->end = &(*out)->next;
     return SDB_OK;
@@ -397,6 +398,7 @@ static sdb_status add_clauses(struct list *list, doc_ref spec)
             continue;
         }
         TRY(sdb__doc_path(list->program, it.name, PATH_ANY, &list->path));
+        sdb__doc_allow_reference(list->program->reads);
         TRY(is_operator_object(it.value) ? add_operators(list, it.value)
                                          : add_literal(list, it.value));
     }

@@ -31,6 +31,7 @@ struct doc_filter {
     struct doc_filter *first, *next; /* of FILTER_IN: its regular expressions */
     struct doc_path path;
     doc_ref operand;
+    const struct doc_program *program; /* of a leaf whose path may meet a shared value, or NULL */
     union {
         struct {
             doc_ref *values; /* sorted */

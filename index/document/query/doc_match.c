@@ -186,10 +186,37 @@ static bool test_expression(const struct doc_filter *f, struct doc_env *env)
     return sdb__doc_is_true(sdb__doc_eval(f->expr, env));
 }
 
+static struct doc_view *shared_on_path(const struct doc_filter *leaf, doc_ref v)
+{
+    struct doc_view *shared = NULL;
+
+    for (unsigned i = 0; leaf->program->shared && !shared && i < leaf->path.count; i++) {
+        v = sdb__doc_field(v, leaf->path.parts[i].name);
+        shared = sdb__doc_find_shared(leaf->program, v);
+    }
+    return shared;
+}
+
+/* The result is the same for all documents that share the value. */
+static bool match_shared(const struct doc_filter *leaf, struct doc_view *shared, doc_ref document,
+                         struct doc_env *env)
+{
+    const struct doc_view *known = sdb__doc_find_derived(shared, leaf);
+    bool matches;
+
+    if (known) return sdb__doc_is_true(known->value);
+    document = sdb__doc_unshare(leaf->program, document, env);
+    matches = document && match(leaf, document, false, env);
+    sdb__doc_keep_derived(shared, leaf, doc_of_bool(matches), env);
+    return matches;
+}
+
 static bool match(const struct doc_filter *f, doc_ref v, bool is_element, struct doc_env *env)
 {
+    struct doc_view *shared = f->program ? shared_on_path(f, v) : NULL;
     struct test test = {f, env};
 
+    if (shared) return match_shared(f, shared, v, env);
     switch (f->kind) {
     case FILTER_AND: return match_all(f->first, v, is_element, env);
     case FILTER_OR: case FILTER_NOR:

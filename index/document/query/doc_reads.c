@@ -3,10 +3,10 @@
  * doc_reads.c: which fields of a document the stages after $unwind read.
  *
  * $unwind copies the document for each element, which is quadratic if it has a second large array.
- * Once a pipeline has an $unwind, the program lists each path that it compiles.
+ * Once a pipeline has an $unwind or a `let`, the program lists each path that it compiles.
  * If a later stage builds new documents, the fields that are not listed up to there are not copied.
  * Paths into other values are listed too, which only keeps more. A large field that only
- * expressions read is not copied either, but shared (doc_shared.c).
+ * expressions and filters read is not copied either, but shared (doc_shared.c).
  */
 #include "index/document/query/doc_stage_compile.h"
 
@@ -16,7 +16,7 @@ struct doc_read {
     bool allows_reference;
 };
 
-enum { SMALL_BYTES = 1024, COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
+enum { COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
 
 void sdb__doc_allow_reference(struct doc_read *read)
 {
@@ -84,7 +84,7 @@ static enum field_use use_of_field(const struct doc_stage *stage, const struct f
 static bool should_share(const struct doc_stage *stage, const struct field_place *field, doc_ref v,
                          size_t copies)
 {
-    if (doc_size(v) <= SMALL_BYTES || copies <= 2 + COPIED_BYTES_MAX / doc_size(v) ||
+    if (doc_size(v) <= DOC_UNSHARED_BYTES_MAX || copies <= 2 + COPIED_BYTES_MAX / doc_size(v) ||
         (!field->depth && slice_is(field->name, "_id")))
         return false;
     for (const struct doc_read *read = stage->unwind.reads; read != stage->unwind.earlier_reads;
@@ -121,7 +121,7 @@ doc_ref sdb__doc_unwind_input(const struct doc_stage *stage, doc_ref document, s
 {
     struct doc_builder b = doc_env_builder(env);
 
-    if (!stage->unwind.reads || doc_size(document) <= SMALL_BYTES) return document;
+    if (!stage->unwind.reads || doc_size(document) <= DOC_UNSHARED_BYTES_MAX) return document;
     sdb__doc_open(&b, TAG_OBJECT);
     add_used_fields(&b, stage, document, NULL,
                     sdb__doc_count(sdb__doc_follow(document, &stage->unwind.path)), env);

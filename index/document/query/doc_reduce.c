@@ -17,7 +17,8 @@
 #include "index/document/value/doc_key.h"
 
 enum total_action {
-    TOTAL_ASSIGN, TOTAL_ASSIGN_SET, TOTAL_PREPEND, TOTAL_APPEND, TOTAL_UNITE, TOTAL_CLEAR, TOTAL_PUT
+    TOTAL_ASSIGN, TOTAL_ASSIGN_SET, TOTAL_PREPEND, TOTAL_APPEND, TOTAL_UNITE, TOTAL_CLEAR,
+    TOTAL_PUT, TOTAL_PUT_FIRST
 };
 
 struct total_change {
@@ -89,30 +90,62 @@ static void plan_field(struct reducer *r, struct doc_view *view, sdb_slice name,
     field->changed_in = r->step;
 }
 
+static struct doc_iter fields_to_merge(const struct doc_expr *x, struct doc_env *env)
+{
+    const doc_ref object = sdb__doc_eval(x, env);
+
+    if (!doc_is_object(object) && !doc_is_nullish(object))
+        EVAL_FAIL(env, "$mergeObjects needs objects, got %s", sdb__doc_type_name(doc_type(object)));
+    return doc_iterate(doc_is_object(object) ? object : NULL);
+}
+
 static void plan_fields(struct reducer *r, const struct doc_expr *x, struct doc_view *view)
 {
-    doc_ref object;
-
     if (x->form == FORM_OBJECT) {
         for (unsigned i = 0; i < x->count; i++) plan_field(r, view, x->names[i], x->args[i], NULL);
         return;
     }
-    object = sdb__doc_eval(x, r->env);
-    if (!doc_is_object(object) && !doc_is_nullish(object))
-        EVAL_FAIL(r->env, "$mergeObjects needs objects, got %s",
-                  sdb__doc_type_name(doc_type(object)));
-    for (struct doc_iter it = doc_iterate(object); it.has_names && doc_next(&it);)
+    for (struct doc_iter it = fields_to_merge(x, r->env); doc_next(&it);)
         plan_field(r, view, it.name, NULL, it.value);
 }
 
-/* These two return false if `x` must be evaluated as a whole. */
+static void reverse_changes(struct reducer *r, size_t first)
+{
+    struct total_change *changes = (void *)r->changes.data;
+
+    for (size_t end = r->changes.size / sizeof *changes; first + 1 < end; first++) {
+        const struct total_change last = changes[--end];
+
+        changes[end] = changes[first];
+        changes[first] = last;
+    }
+}
+
+/* These three return false if `x` must be evaluated as a whole. */
+static bool plan_object_merge(struct reducer *r, const struct doc_expr *x, struct doc_view *view)
+{
+    const unsigned self = find_total(r, x, view);
+    size_t planned;
+
+    if (self == x->count) return false;
+    for (unsigned i = self + 1; i < x->count; i++) plan_fields(r, x->args[i], view);
+    planned = r->changes.size / sizeof(struct total_change);
+    for (unsigned i = 0; i < self; i++)
+        for (struct doc_iter it = fields_to_merge(x->args[i], r->env);
+             doc_next(&it) && doc_env_step(r->env);)
+            add_change(r, (struct total_change){TOTAL_PUT_FIRST, view, it.value,
+                                                sdb__doc_view_slot(view, it.name, r->env)});
+    reverse_changes(r, planned); /* a field has its first position and its last value */
+    return true;
+}
+
 static bool plan_object_edit(struct reducer *r, const struct doc_expr *x, struct doc_view *view)
 {
     if (x->form == FORM_OBJECT) {
         add_change(r, (struct total_change){TOTAL_CLEAR, view, NULL, NULL});
         plan_fields(r, x, view);
-    } else if (calls(x, "$mergeObjects") && x->count && find_total(r, x, view) == 0) {
-        for (unsigned i = 1; i < x->count; i++) plan_fields(r, x->args[i], view);
+    } else if (calls(x, "$mergeObjects")) {
+        return plan_object_merge(r, x, view);
     } else if (calls(x, "$setField") && find_total(r, x, view) == 1) {
         const doc_ref name = sdb__doc_eval(x->args[0], r->env);
         const doc_ref v = sdb__doc_eval(x->args[2], r->env);
@@ -196,6 +229,7 @@ static void apply_change(const struct total_change *change, struct doc_env *env)
     case TOTAL_UNITE: sdb__doc_view_unite(view, change->value, env); break;
     case TOTAL_CLEAR: sdb__doc_view_clear(view, env); break;
     case TOTAL_PUT: sdb__doc_view_put(view, change->field); break;
+    case TOTAL_PUT_FIRST: sdb__doc_view_put_first(view, change->field, change->value); break;
     }
 }
 

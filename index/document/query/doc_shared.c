@@ -2,9 +2,10 @@
 /*
  * doc_shared.c: large fields that all results of one $unwind have in common.
  *
- * If only expressions read such a field (doc_reads.c), the program keeps one copy, and each result
- * has a reference in its place. That is a binary value with a random marker and a number. Paths
+ * If only expressions and filters read such a field (doc_reads.c), the program keeps one copy, and
+ * each result has a reference in its place: a binary value with a random marker and a number. Paths
  * and $$ROOT resolve it, and a later stage builds new documents, so none leaves the pipeline.
+ * Large variables of $lookup are shared in the same way.
  */
 #include <assert.h>
 
@@ -20,7 +21,7 @@ struct doc_shared {
 
 struct doc_derived {
     struct doc_derived *next;
-    const struct doc_expr *expr;
+    const void *reader;
     struct doc_view view;
 };
 
@@ -98,14 +99,14 @@ doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct d
     return doc_env_finish(env, &b);
 }
 
-struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const struct doc_expr *x)
+struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader)
 {
     for (struct doc_derived *d = source->derived; d; d = d->next)
-        if (d->expr == x) return &d->view;
+        if (d->reader == reader) return &d->view;
     return NULL;
 }
 
-void sdb__doc_keep_derived(struct doc_view *source, const struct doc_expr *x, doc_ref v,
+void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref v,
                            struct doc_env *env)
 {
     struct doc_derived *d;
@@ -113,7 +114,7 @@ void sdb__doc_keep_derived(struct doc_view *source, const struct doc_expr *x, do
     if (!source->is_shared || env->status != SDB_OK) return;
     d = sdb__doc_view_alloc(source->arena, sizeof *d, env);
     if (!d) return;
-    *d = (struct doc_derived){source->derived, x, {.arena = source->arena, .is_shared = true}};
+    *d = (struct doc_derived){source->derived, reader, {.arena = source->arena, .is_shared = true}};
     sdb__doc_fail(env, sdb__doc_copy(source->arena, v, &d->view.value));
     sdb__doc_fail(env, env->host->poll(env->host->context, source->arena->used_bytes));
     source->derived = d;

@@ -220,6 +220,8 @@ static sdb_status compile_lookup_pipeline(struct stage_compiler *c, struct doc_s
 
     if (variables && (!doc_is_object(variables) || !pipeline))
         return FAIL(SDB_INVALID, "the argument let of $lookup must be an object, with a pipeline");
+    s->lookup.program = c->program;
+    c->program->notes_reads |= variables != NULL;
     if (variables) TRY(sdb__doc_expr(c->program, variables, &s->lookup.variables));
     for (struct doc_iter it = doc_iterate(variables); doc_next(&it);)
         TRY(sdb__doc_declare(c->program, it.name));
@@ -427,6 +429,33 @@ doc_ref sdb__doc_unwind_next(struct doc_unwinder *u, struct doc_env *env)
     return sdb__doc_checked(with_value(result, &stage->unwind.index_path, index, env), env);
 }
 
+/* {$last: "$$ROOT"} resolves references to shared values only in its result. */
+static bool keeps_references(const struct doc_output *output)
+{
+    const struct doc_expr *x = output->expr;
+
+    return output->kind == ACC_LAST && x->form == FORM_PATH && x->program && !x->variable.size &&
+           !x->path.count;
+}
+
+/* $last borrows a shared value. The others skip its repetitions, if those change nothing. */
+static void add_to_output(const struct doc_output *output, struct doc_accumulator *a,
+                          struct arena *arena, struct doc_env *env)
+{
+    const enum accumulator_kind kind = output->kind;
+    const struct doc_operand input = keeps_references(output)
+                                         ? (struct doc_operand){env->root, NULL}
+                                         : sdb__doc_operand(output->expr, env);
+
+    if (kind >= ACC_MIN && kind != ACC_PUSH) {
+        const doc_ref previous = a->values.shared;
+
+        a->values.shared = input.view && input.view->is_shared ? input.value : NULL;
+        if (a->values.shared && (kind == ACC_LAST || a->values.shared == previous)) return;
+    }
+    sdb__doc_accumulate(a, kind, doc_operand_value(input, env), arena, env);
+}
+
 void sdb__doc_group_add(const struct doc_stage *stage, struct doc_accumulator *accumulators,
                         struct arena *arena, struct doc_env *env)
 {
@@ -434,8 +463,7 @@ void sdb__doc_group_add(const struct doc_stage *stage, struct doc_accumulator *a
         const struct doc_output *output = &stage->group.outputs[i];
 
         if (output->kind != ACC_FIRST || !accumulators[i].count)
-            sdb__doc_accumulate(&accumulators[i], output->kind, sdb__doc_eval(output->expr, env),
-                                arena, env);
+            add_to_output(output, &accumulators[i], arena, env);
     }
 }
 
@@ -447,9 +475,10 @@ doc_ref sdb__doc_group_result(const struct doc_stage *stage,
     sdb__doc_open(&b, TAG_OBJECT);
     for (unsigned i = 0; i < stage->group.count; i++) {
         const struct doc_output *output = &stage->group.outputs[i];
+        doc_ref v = sdb__doc_accumulated(&accumulators[i], output->kind, env);
 
-        sdb__doc_add_field(&b, output->name,
-                           sdb__doc_accumulated(&accumulators[i], output->kind, env));
+        if (keeps_references(output)) v = sdb__doc_unshare(output->expr->program, v, env);
+        sdb__doc_add_field(&b, output->name, v);
     }
     return sdb__doc_checked(doc_env_close(env, &b), env);
 }
@@ -495,6 +524,21 @@ doc_ref sdb__doc_lookup_result(const struct doc_stage *stage, doc_ref found, str
     return sdb__doc_checked(with_value(env->root, &stage->lookup.as, found, env), env);
 }
 
+/* A large value is shared, so that the inner pipeline indexes it once for all its documents. */
+static doc_ref lookup_variable(const struct doc_stage *stage, unsigned i, struct doc_env *env)
+{
+    const struct doc_operand operand = sdb__doc_operand(stage->lookup.variables->args[i], env);
+    const struct doc_view *known = operand.view ? sdb__doc_find_derived(operand.view, stage) : NULL;
+    doc_ref v, reference;
+
+    if (known) return known->value;
+    v = sdb__doc_checked(doc_operand_value(operand, env), env);
+    if (!doc_is_container(v) || doc_size(v) <= DOC_UNSHARED_BYTES_MAX) return v;
+    reference = sdb__doc_share(stage->lookup.program, v, env);
+    if (operand.view && reference != v) sdb__doc_keep_derived(operand.view, stage, reference, env);
+    return reference;
+}
+
 doc_ref sdb__doc_lookup_variables(const struct doc_stage *stage, struct doc_env *env)
 {
     const struct doc_expr *own = stage->lookup.variables;
@@ -502,8 +546,7 @@ doc_ref sdb__doc_lookup_variables(const struct doc_stage *stage, struct doc_env 
 
     sdb__doc_open(&b, TAG_OBJECT);
     for (unsigned i = 0; own && i < own->count; i++)
-        sdb__doc_add_field(&b, own->names[i],
-                           sdb__doc_checked(sdb__doc_eval(own->args[i], env), env));
+        sdb__doc_add_field(&b, own->names[i], lookup_variable(stage, i, env));
     for (struct doc_iter it = doc_iterate(env->variables); doc_next(&it);) {
         bool is_hidden = false;
 

@@ -324,8 +324,26 @@ void sdb__doc_view_put(struct doc_view *view, struct doc_field_view *field)
     if (field->is_present) return;
     field->is_present = true;
     field->next_present = NULL;
-    *view->fields->present_end = field;
+    field->link = view->fields->present_end;
+    *field->link = field;
     view->fields->present_end = &field->next_present;
+}
+
+void sdb__doc_view_put_first(struct doc_view *view, struct doc_field_view *field, doc_ref v)
+{
+    struct doc_fields *fields = view->fields;
+
+    if (!field->is_present) field->view = (struct doc_view){.arena = view->arena, .value = v};
+    sdb__doc_view_put(view, field);
+    assert(*field->link == field);
+    if (fields->present == field) return;
+    *field->link = field->next_present;
+    if (field->next_present) field->next_present->link = field->link;
+    else fields->present_end = field->link;
+    field->next_present = fields->present;
+    field->next_present->link = &field->next_present;
+    field->link = &fields->present;
+    fields->present = field;
 }
 
 void sdb__doc_view_clear(struct doc_view *view, struct doc_env *env)

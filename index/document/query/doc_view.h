@@ -30,6 +30,7 @@ struct doc_field_view {
     bool is_present;
     uint64_t changed_in; /* the step of $reduce */
     struct doc_field_view *next_present, *next_known;
+    struct doc_field_view **link; /* what points to it while it is present */
 };
 
 /* Zeroed memory, or NULL. */
@@ -62,6 +63,8 @@ struct doc_field_view *sdb__doc_view_slot(struct doc_view *view, sdb_slice name,
                                           struct doc_env *env);
 /* Notes that a slot has changed, and makes it the last field unless it is present. */
 void sdb__doc_view_put(struct doc_view *view, struct doc_field_view *field);
+/* Makes a slot the first field. Unless it is present, it gets the value `v`, and borrows it. */
+void sdb__doc_view_put_first(struct doc_view *view, struct doc_field_view *field, doc_ref v);
 /* Removes all fields. Their slots keep their values. */
 void sdb__doc_view_clear(struct doc_view *view, struct doc_env *env);
 

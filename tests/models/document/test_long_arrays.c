@@ -9,7 +9,7 @@
 #define KEY "{'$toString':{'$floor':{'$divide':['$$this',2]}}}"
 
 /* An initial value and a body. The first LINEAR_BODIES must take linear work. */
-enum { LINEAR_BODIES = 11 };
+enum { LINEAR_BODIES = 12 };
 static const char *const reductions[][2] = {
     {"[]", "{'$concatArrays':[['$$this',1],[2],'$$value',[{'$first':'$$value'}]]}"},
     {"''", "{'$concat':[" KEY ",'-','$$value','+']}"},
@@ -25,6 +25,10 @@ static const char *const reductions[][2] = {
     {"{}", IF_ODD("{'$mergeObjects':['$$value',{'$arrayToObject':[[[" KEY ",1]]]}]}", "'$$value'")},
     {"{}", "{'$setField':{'input':'$$value','field':" KEY ",'value':{'$sum':[1,"
            "{'$getField':{'input':'$$value','field':" KEY "}}]}}}"},
+    {"{}", "{'$mergeObjects':[{'$arrayToObject':[[[" KEY ",'$$this']]]},'$$value']}"},
+    {"{}", "{'$mergeObjects':[{'7':0,'z':1},{'$arrayToObject':[[[" KEY ",1],['9',2]]]},null,"
+           "{'$arrayToObject':[[[" KEY ",3]]]},'$$value',"
+           "{'$arrayToObject':[[[{'$toString':{'$multiply':['$$this',3]}},4]]]}]}"},
     {"{'l':[]}", "{'l':" APPEND("$$value.l", "'$$this'") ",'old':'$$value.l'}"},
     {"{'l':[],'m':[]}", IF_ODD("{'m':'$$value.l','l':'$$value.m','x':1}",
                                "{'l':" APPEND("$$value.l", KEY) ",'m':'$$value.l'}")},
@@ -46,6 +50,16 @@ static const char *const readers[] = {
     "{'$unwind':'$a'},{'$group':{'_id':0,'d':{'$first':'$$ROOT'}}}," MAX_OF("{'$last':'$d.b'}"),
     "{'$unwind':'$a'},{'$set':{'r':{'$last':'$b'}}},{'$sort':{'a':-1}},{'$limit':1},"
     "{'$unset':['a','b']}",
+    "{'$unwind':'$a'},{'$match':{'b':{'$ne':0,'$elemMatch':{'$gt':9}},'b.1':{'$exists':true}}},"
+    MAX_OF("{'$last':'$b'}"),
+    "{'$unwind':'$a'},{'$group':{'_id':0,'b':{'$last':'$b'},'s':{'$addToSet':'$b'}}},"
+    MAX_OF("{'$min':[{'$last':'$b'},{'$last':{'$last':'$s'}}]}"),
+    "{'$unwind':'$a'},{'$group':{'_id':0,'d':{'$last':'$$ROOT'}}},"
+    MAX_OF("{'$add':['$d.a',{'$first':'$d.b'}]}"),
+    "{'$lookup':{'from':'c','as':'f','let':{'v':'$b'},'pipeline':[{'$set':{'x':'$$v'}},"
+    "{'$unwind':'$x'},{'$match':{'$expr':{'$in':['$x','$$v']}}}]}}," MAX_OF("{'$max':'$f.x'}"),
+    "{'$unwind':'$a'},{'$lookup':{'from':'c','as':'f','let':{'v':'$b','i':'$a'},'pipeline':["
+    "{'$set':{'x':{'$arrayElemAt':['$$v','$$i']}}}]}}," MAX_OF("{'$max':'$f.x'}"),
     "{'$set':{'a.x':{'$max':{'$reverseArray':'$b'}}}}," MAX_OF("{'$max':'$a.x'}"),
 };
 
@@ -129,6 +143,19 @@ START_TEST(shared_fields_return_to_the_results)
 }
 END_TEST
 
+START_TEST(cached_results_follow_their_shared_value)
+{
+    /* One path meets one array after a different number of its parts. */
+    EXPECT(run_on_ranges("{'$set':{'o':{'p':{'$map':{'input':'$b','in':{'q':1}}}}}},"
+                         "{'$unwind':'$a'}," MAX_OF("{'$let':{'vars':{'v':{'$cond':["
+                         "{'$lt':['$a',9]},'$o.p','$o']}},'in':{'$size':'$$v.p.q'}}}"), 600),
+           "{'r':600}");
+    EXPECT(run_on_ranges("{'$set':{'b':['$a','$b',[700]]}},{'$unwind':'$b'},{'$unwind':'$a'},"
+                         "{'$match':{'b':700}},{'$group':{'_id':0,'n':{'$sum':1},"
+                         "'b':{'$last':'$b'}}}", 600), "{'_id':0,'n':1200,'b':[700]}");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("long arrays");
@@ -140,6 +167,7 @@ int main(void)
     tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_BODIES);
     tcase_add_loop_test(cases, a_second_array_is_not_read_for_each_element, 0, COUNT(readers));
     tcase_add_test(cases, shared_fields_return_to_the_results);
+    tcase_add_test(cases, cached_results_follow_their_shared_value);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
