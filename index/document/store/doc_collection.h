@@ -50,7 +50,7 @@ struct doc_index {
     const struct doc_filter *partial;
     double weights[DOC_INDEX_FIELDS_MAX]; /* of a text index */
     char tokenizer[96];
-    bool scores_by_bm25; /* it has no textIndexVersion */
+    bool scores_by_bm25; /* and not by MongoDB's formula */
     enum multikey multikey; /* in the attached transaction: has any document had an array here? */
 };
 

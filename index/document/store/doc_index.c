@@ -57,11 +57,20 @@ static sdb_status choose_tokenizer(struct doc_index *index, sdb_slice language, 
     if (version && (!index->is_text || !sdb__number_exact(version, &number) ||
                     number != DOC_TEXT_VERSION))
         return FAIL(SDB_INVALID, "textIndexVersion must be %d, for a text index", DOC_TEXT_VERSION);
-    index->scores_by_bm25 = !version;
     if (slice_is(language, "none")) language = slice_of("unicode61");
     c_snprintf(index->tokenizer, sizeof index->tokenizer, "%s%s%.*s%s", version ? "unspaced " : "",
                is_snowball ? "snowball " : "", SLICE_ARGS(language), version ? options : "");
     return SDB_OK;
+}
+
+static sdb_status choose_scoring(struct doc_index *index, doc_ref scoring)
+{
+    const sdb_slice name = doc_is_string(scoring) ? doc_payload(scoring) : slice_of("");
+
+    index->scores_by_bm25 = !slice_is(name, "mongodb");
+    if (!scoring || (index->is_text && (!index->scores_by_bm25 || slice_is(name, "bm25"))))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "scoring must be \"bm25\" or \"mongodb\", for a text index");
 }
 
 static sdb_status compile_text_options(struct doc_index *index, doc_ref spec)
@@ -75,6 +84,7 @@ static sdb_status compile_text_options(struct doc_index *index, doc_ref spec)
     for (size_t i = 0; i < name.size; i++) is_valid &= ascii_is_lower(((const char *)name.data)[i]);
     if (!is_valid) return FAIL(SDB_INVALID, "default_language must be \"none\" or a language");
     TRY(choose_tokenizer(index, name, doc_get(spec, "textIndexVersion")));
+    TRY(choose_scoring(index, doc_get(spec, "scoring")));
     if (weights && !doc_is_object(weights)) return FAIL(SDB_INVALID, "weights must be an object");
     for (struct doc_iter it = doc_iterate(weights); doc_next(&it);) {
         const double weight = doc_is_number(it.value) ? sdb__doc_double(it.value) : 0;
@@ -157,7 +167,7 @@ sdb_status sdb__index_compile(struct doc_program *p, doc_ref spec, struct doc_in
     struct doc_index *index = *out = sdb__doc_alloc(p, sizeof *index);
 
     if (!index) return SDB_NOMEM;
-    TRY(sdb__doc_check_names(spec, "an index", "key name unique sparse expireAfterSeconds "
+    TRY(sdb__doc_check_names(spec, "an index", "key name unique sparse expireAfterSeconds scoring "
                              "partialFilterExpression weights default_language textIndexVersion"));
     if (!doc_is_object(key) || !doc_payload(key).size)
         return FAIL(SDB_INVALID, "an index needs a key, such as {\"name\":1}");

@@ -57,13 +57,10 @@ SDB_MUST_USE sdb_status sdb__doc_text_open(struct doc_collection *c);
 SDB_MUST_USE sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record *old,
                                             struct doc_record *record);
 SDB_MUST_USE sdb_status sdb__doc_text_clear(struct doc_collection *c);
-/*
- * Starts a search in $text's syntax. *out is NULL if nothing can match. `host` must outlive it.
- * Unless the results have the scores, it sets *out_scorer, which the caller frees.
- */
-struct doc_text_scorer;
-SDB_MUST_USE sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
-                                             const struct doc_host *host, sdb_text_results **out,
-                                             struct doc_text_scorer **out_scorer);
+/* Appends the strings that an indexed path reaches, each with a line feed. */
+void sdb__doc_add_text(struct doc_builder *b, doc_ref document, const struct doc_path *path);
+/* Starts a search in $text's syntax. scan->text stays NULL if nothing can match. */
+struct doc_scan;
+SDB_MUST_USE sdb_status sdb__doc_text_search(struct doc_scan *scan, sdb_slice search);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doc_scan.c: reads the ranges that the planner chose, and applies the filter to each document. */
 #include "index/document/store/doc_geo_index.h"
+#include "index/document/store/doc_text_phrases.h"
 #include "index/document/store/doc_text_score.h"
 
 enum { SEEN_ENTRY_BYTES = 48 };
@@ -16,7 +17,9 @@ void sdb__doc_scan_stop(struct doc_scan *scan)
     close_cursor(scan);
     if (scan->text) sdb_text_results_close(scan->text);
     sdb__text_scorer_free(scan->text_scorer);
+    sdb__text_phrases_done(scan->text_phrases);
     scan->text_scorer = NULL;
+    scan->text_phrases = NULL;
     if (scan->seen) sdb_table_free(scan->seen);
     sdb__catalog_release(scan->catalog);
     scan->text = NULL;
@@ -51,8 +54,7 @@ sdb_status sdb__doc_scan_start(struct doc_scan *scan, struct doc_collection *c,
     TRY(sdb__doc_choose(c, search, &scan->env, &scan->access));
     scan->env.arena = &scan->scratch;
     if (!scan->access.text) return SDB_OK;
-    return sdb__doc_text_search(c, doc_payload(scan->access.text->operand), &scan->host,
-                                &scan->text, &scan->text_scorer);
+    return sdb__doc_text_search(scan, doc_payload(scan->access.text->operand));
 }
 
 /* ---- candidates --------------------------------------------------------------------------- */
@@ -171,10 +173,13 @@ sdb_status sdb__doc_scan_next_match(struct doc_scan *scan, struct doc_record *ou
         if (status == SDB_NOTFOUND) continue;
         TRY(status);
         TRY(sdb__record_decode(scan->collection, key, value, out));
-        if (scan->text_scorer) {
+        if (scan->text_scorer || scan->text_phrases)
             TRY(sdb__record_validate(scan->collection, out));
-            TRY(sdb__text_scorer_run(scan->text_scorer, out->document, &score));
-        }
+        if (scan->text_phrases && !sdb__text_phrases_match(scan->text_phrases,
+                                                           scan->catalog->text_index,
+                                                           out->document, env))
+            continue;
+        if (scan->text_scorer) TRY(sdb__text_scorer_run(scan->text_scorer, out->document, &score));
         out->meta.text_score = score;
         env->meta = out->meta;
         if (sdb__doc_matches(scan->search.filter, out->document, env) && env->status == SDB_OK)

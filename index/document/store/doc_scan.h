@@ -50,7 +50,8 @@ struct doc_scan {
     const struct doc_range *range;
     sdb_cursor *cursor;
     sdb_text_results *text;
-    struct doc_text_scorer *text_scorer; /* may be NULL */
+    struct doc_text_scorer *text_scorer;   /* may be NULL */
+    struct doc_text_phrases *text_phrases; /* may be NULL */
     sdb_table *seen;
     size_t seen_bytes;
 };

@@ -6,6 +6,7 @@
  * its record, and a key maps the number back to its _id. Each indexed field is one column.
  */
 #include "engine/base/ascii.h"
+#include "index/document/store/doc_text_phrases.h"
 #include "index/document/store/doc_text_score.h"
 #include "index/inverted/search/text_api.h"
 #include "index/kv/core/above.h"
@@ -50,6 +51,12 @@ static bool add_field_strings(void *builder, doc_ref v, bool is_element)
     return false;
 }
 
+void sdb__doc_add_text(struct doc_builder *b, doc_ref document, const struct doc_path *path)
+{
+    if (path->count) (void)sdb__doc_walk(document, path, 0, add_field_strings, b);
+    else add_strings(b, document, true);
+}
+
 static sdb_status next_number(struct doc_collection *c, uint64_t *out)
 {
     const unsigned saved = sdb__model_untracked_begin(c->txn);
@@ -85,11 +92,9 @@ sdb_status sdb__doc_text_write(struct doc_collection *c, const struct doc_record
     TRY(sdb__doc_text_open(c));
     if (!record) return remove_document(c, old->text_number);
     for (unsigned i = 0; i < index->field_count; i++) {
-        const struct doc_path *path = &index->fields[i].path;
         struct doc_builder b = {.arena = &c->scratch};
 
-        if (path->count) (void)sdb__doc_walk(record->document, path, 0, add_field_strings, &b);
-        else add_strings(&b, record->document, true);
+        sdb__doc_add_text(&b, record->document, &index->fields[i].path);
         TRY(b.status);
         columns[i] = doc_builder_bytes(&b);
     }
@@ -119,8 +124,10 @@ static void put(struct doc_builder *b, const char *text) { doc_append(b, text, s
 static bool is_word_byte(char c) { return ascii_is_alnum(c) || c & 0x80; }
 
 /* Sorts the terms of a search into lists. A term is quoted, and has no quote or NUL inside. */
-static void split_search(sdb_slice search, struct doc_builder lists[TERM_KINDS])
+static sdb_status split_search(struct doc_scan *scan, sdb_slice search,
+                               struct doc_builder lists[TERM_KINDS])
 {
+    const bool has_literal_phrases = doc_get(scan->catalog->text_index->spec, "textIndexVersion");
     const char *const text = search.data, *const end = text + search.size;
 
     for (const char *at = text; at < end; at++) {
@@ -130,11 +137,12 @@ static void split_search(sdb_slice search, struct doc_builder lists[TERM_KINDS])
         const int kind = is_excluded ? EXCLUDED : is_phrase ? PHRASES : WORDS;
         struct doc_builder *list = &lists[kind];
         const size_t start = list->size;
+        const char *const term = at + is_phrase;
         bool has_word = false;
 
         if (!is_phrase && !is_word_byte(*at)) continue;
         put(list, !list->size ? "\"" : kind == PHRASES ? " AND \"" : " OR \"");
-        for (at += is_phrase; at < end && (is_phrase ? *at != '"' : is_word_byte(*at)); at++) {
+        for (at = term; at < end && (is_phrase ? *at != '"' : is_word_byte(*at)); at++) {
             doc_append_byte(list, *at ? (uint8_t)*at : ' ');
             if (!is_excluded) doc_append_byte(&lists[SCORED], (uint8_t)*at);
             has_word |= is_word_byte(*at);
@@ -142,8 +150,14 @@ static void split_search(sdb_slice search, struct doc_builder lists[TERM_KINDS])
         put(list, "\"");
         put(&lists[SCORED], "\n");
         if (!has_word) list->size = start;
+        if (has_word && is_phrase && has_literal_phrases) {
+            TRY(sdb__text_phrases_add(&scan->plan, &scan->text_phrases,
+                                      (sdb_slice){term, (size_t)(at - term)}, is_excluded));
+            if (is_excluded) list->size = start; /* its stems would exclude too much */
+        }
         at -= !is_phrase || at == end;
     }
+    return SDB_OK;
 }
 
 static int is_cancelled(void *host, uint64_t done, uint64_t total)
@@ -155,10 +169,11 @@ static int is_cancelled(void *host, uint64_t done, uint64_t total)
 }
 
 /* A document needs all phrases or, if there are none, one of the words. Words add to the score. */
-sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
-                                const struct doc_host *host, sdb_text_results **out,
-                                struct doc_text_scorer **out_scorer)
+sdb_status sdb__doc_text_search(struct doc_scan *scan, sdb_slice search)
 {
+    struct doc_collection *c = scan->collection;
+    const struct doc_host *host = &scan->host;
+    sdb_text_results **out = &scan->text;
     const struct doc_index *index = c->catalog->text_index;
     const struct doc_builder empty = {.arena = &c->scratch};
     struct doc_builder lists[TERM_KINDS] = {empty, empty, empty, empty}, query = empty;
@@ -166,7 +181,7 @@ sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
 
     *out = NULL;
     sdb__arena_reset(&c->scratch);
-    split_search(search, lists);
+    TRY(split_search(scan, search, lists));
     for (int kind = 0; kind < TERM_KINDS; kind++) TRY(lists[kind].status);
     if (!words->size && !phrases->size) return SDB_OK;
     put(&query, "(");
@@ -187,7 +202,7 @@ sdb_status sdb__doc_text_search(struct doc_collection *c, sdb_slice search,
     TRY(query.status);
     TRY(sdb__doc_text_open(c));
     if (!index->scores_by_bm25)
-        TRY(sdb__text_scorer_new(c, doc_builder_bytes(&lists[SCORED]), out_scorer));
+        TRY(sdb__text_scorer_new(c, doc_builder_bytes(&lists[SCORED]), &scan->text_scorer));
     return sdb_text_search(c->txn, c->catalog->text, (const char *)query.data,
                            &(sdb_text_search_options){.size = sizeof(sdb_text_search_options),
                                                       .order = SDB_TEXT_BY_ID,

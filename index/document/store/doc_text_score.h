@@ -3,7 +3,7 @@
 #ifndef SDB_INDEX_DOCUMENT_DOC_TEXT_SCORE_H
 #define SDB_INDEX_DOCUMENT_DOC_TEXT_SCORE_H
 
-#include "index/document/store/doc_index.h"
+#include "index/document/store/doc_scan.h"
 
 /* `words` are those of a search that are not excluded. The index must outlive the scorer. */
 SDB_MUST_USE sdb_status sdb__text_scorer_new(struct doc_collection *c, sdb_slice words,

@@ -46,11 +46,22 @@ for value in '1 + 2*3' '1+2*3' '2**3' '1/0' '010*2' 'new Date("02/30/2020")'; do
     is "$status:$out" 1: "$value is refused"
 done
 run "$sdb" doc insert s.sdb teas '[{t: "Tea"}, {t: ["green teas", "tea and tea", "mint"]}]'
-run "$sdb" doc index s.sdb teas '{t: "text"}'
+run "$sdb" doc index s.sdb teas '{key: {t: "text"}, scoring: "other"}'
+like "$status:$err" '1:*scoring must be*' "an unknown scoring is refused"
+run "$sdb" doc index s.sdb teas '{key: {t: "text"}, scoring: "mongodb"}'
 run "$sdb" doc find s.sdb teas '{$text: {$search: "tea green -red"}}' \
     '{_id: 0, t: 0, s: {$meta: "textScore"}}'
 is "$out" '{"s":1.1}
-{"s":3.0}' "text scores are those of MongoDB"
+{"s":3.0}' "text scores can be those of MongoDB"
+run "$sdb" doc insert s.sdb shops '[{_id: 1, t: "CAFÉ shop"}, {_id: 2, t: "cafe, shopping"},
+    {_id: 3, t: ["cafe", "shop"]}, {_id: 4, t: "green tea"}]'
+run "$sdb" doc index s.sdb shops '{t: "text"}'
+run "$sdb" doc find s.sdb shops '{$text: {$search: "tea"}}' '{s: {$meta: "textScore"}}'
+like "$out" '*"s":1.20397*' "the default score is BM25: ln(1 + 3.5 / 1.5)"
+run "$sdb" doc find s.sdb shops '{$text: {$search: "\"cafe shop\""}}' '{t: 0}'
+is "$out" '{"_id":1}' "a phrase matches literally, except for case and accents"
+run "$sdb" doc find s.sdb shops '{$text: {$search: "cafe -\"cafe shop\""}}' --count
+is "$out" '{"count":2}' "an excluded phrase does too"
 run "$sdb" doc find s.sdb c '{a: process.exit()}'
 like "$status:$out:$err" '1::*process*' "other JavaScript is refused"
 run "$sdb" doc index s.sdb c '{s: "text"}' '{p: "2dsphere"}'
