@@ -8,8 +8,27 @@
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 
-const char *const sdb__cy_show_columns[CY_SHOW_WIDTH] = {"name", "type", "entity", "label",
-                                                         "property"};
+/* The columns from SHOW_ID on are Neo4j's. Those that sdb has no value for are null. */
+enum {
+    SHOW_PROPERTY = 4, SHOW_ID, SHOW_ENTITY_TYPE, SHOW_LABELS, SHOW_PROPERTIES, SHOW_OWNER,
+    SHOW_STATE, SHOW_PERCENT, SHOW_CONSTRAINTS_WIDTH = 11, SHOW_INDEXES_WIDTH = 15
+};
+
+unsigned sdb__cy_show_width(bool only_constraints)
+{
+    return only_constraints ? SHOW_CONSTRAINTS_WIDTH : SHOW_INDEXES_WIDTH;
+}
+
+const char *sdb__cy_show_column(bool only_constraints, unsigned column)
+{
+    static const char *const names[SHOW_INDEXES_WIDTH] = {
+        "name", "type", "entity", "label", "property", "id", "entityType", "labelsOrTypes",
+        "properties", "owningConstraint", "state", "populationPercent", "indexProvider", "lastRead",
+        "readCount"};
+
+    if (!only_constraints || column < SHOW_OWNER) return names[column];
+    return column == SHOW_OWNER ? "ownedIndex" : "propertyType";
+}
 
 static const char *noun_of(bool is_unique)
 {
@@ -105,17 +124,42 @@ static struct value name_value(const struct graph *graph, uint32_t number)
     return value_text(name.data, name.size);
 }
 
-/* The keys of a composite index are separated by commas. */
-static sdb_status show_index(struct cy_context *context, const struct graph_index *index,
-                             struct rowset *rows)
+static sdb_status add_neo4j_columns(struct cy_eval *e, const struct graph_index *index,
+                                    sdb_cypher_notation notation, struct value *row, unsigned width)
 {
+    const struct graph *graph = e->context->graph;
+    const char *entity = index->on_edges ? "RELATIONSHIP" : "NODE";
+    struct value label = name_value(graph, index->label), keys[GRAPH_INDEX_KEYS_MAX];
+    const unsigned count = graph_index_key_count(index);
+
+    for (unsigned i = 0; i < count; i++) keys[i] = name_value(graph, graph_index_key(index, i));
+    row[SHOW_ENTITY_TYPE] = value_text(entity, strlen(entity));
+    if (index->label) TRY(sdb__cy_pack(e, CY_LIST, &label, 1, &row[SHOW_LABELS]));
+    TRY(sdb__cy_pack(e, CY_LIST, keys, count, &row[SHOW_PROPERTIES]));
+    if (index->is_unique) row[SHOW_OWNER] = name_value(graph, index->name);
+    if (width == SHOW_INDEXES_WIDTH) { /* CREATE INDEX fills an index before it returns */
+        row[SHOW_STATE] = value_text("ONLINE", strlen("ONLINE"));
+        row[SHOW_PERCENT] = value_real(100);
+    }
+    for (unsigned i = SHOW_ID; i < width; i++)
+        TRY(sdb__cy_to_result(e, (enum cy_code_kind)(CY_CODE_JSON + (int)notation), &row[i]));
+    return SDB_OK;
+}
+
+/* The keys of a composite index are separated by commas. */
+static sdb_status show_index(struct cy_eval *e, const struct graph_index *index, size_t id,
+                             sdb_cypher_notation notation, struct rowset *rows)
+{
+    struct cy_context *context = e->context;
     const char *type = index->is_unique ? "unique" : "index";
     const char *entity = index->on_edges ? "relationship" : "node";
-    struct value row[CY_SHOW_WIDTH] = {
+    struct value row[SHOW_INDEXES_WIDTH] = {
         name_value(context->graph, index->name), value_text(type, strlen(type)),
         value_text(entity, strlen(entity)), name_value(context->graph, index->label)};
     struct buffer *keys = &context->scratch;
 
+    row[SHOW_ID] = value_int((int64_t)id);
+    TRY(add_neo4j_columns(e, index, notation, row, rows->width));
     keys->size = 0;
     for (unsigned i = 0; i < graph_index_key_count(index); i++) {
         const sdb_slice key = sdb__graph_name(context->graph, graph_index_key(index, i));
@@ -123,17 +167,23 @@ static sdb_status show_index(struct cy_context *context, const struct graph_inde
         if (i) TRY(sdb__buffer_append(context->run->allocator, keys, ", ", 2));
         TRY(sdb__buffer_append(context->run->allocator, keys, key.data, key.size));
     }
-    row[CY_SHOW_WIDTH - 1] = value_text(keys->size ? keys->data : (const uint8_t *)"", keys->size);
+    row[SHOW_PROPERTY] = value_text(keys->size ? keys->data : (const uint8_t *)"", keys->size);
     return sdb__rowset_copy(rows, context->run, row);
 }
 
-sdb_status sdb__cy_show(struct cy_context *context, bool only_constraints, struct rowset *rows)
+sdb_status sdb__cy_show(struct cy_context *context, bool only_constraints,
+                        sdb_cypher_notation notation, struct rowset *rows)
 {
+    struct arena arena = {.allocator = context->run->allocator};
+    struct cy_eval e = {context, &arena, 0, 0};
+    sdb_status status = SDB_OK;
     const struct graph_index *indexes = NULL;
     size_t count = 0;
 
     if (context->graph) TRY(sdb__graph_indexes(context->graph, &indexes, &count));
-    for (size_t i = 0; i < count; i++)
-        if (indexes[i].is_unique || !only_constraints) TRY(show_index(context, &indexes[i], rows));
-    return SDB_OK;
+    for (size_t i = 0; i < count && status == SDB_OK; i++)
+        if (indexes[i].is_unique || !only_constraints)
+            status = show_index(&e, &indexes[i], i + 1, notation, rows);
+    sdb__arena_done(&arena);
+    return status;
 }

@@ -92,11 +92,12 @@ static void check_statement(struct sdb_stmt *s)
     is_plan = command->is_explain || command->is_profile;
     result = command->query && !is_plan ? cy_returned(command->query) : NULL;
     s->column_count = result                             ? result->items.count
-                      : command->kind == CY_SHOW_INDEXES ? CY_SHOW_WIDTH : is_plan;
+                      : command->kind == CY_SHOW_INDEXES ? sdb__cy_show_width(command->is_unique)
+                                                         : is_plan;
     s->columns = columns = sdb__parse_array(&s->parse, s->column_count, sizeof *columns);
     for (unsigned i = 0; columns && i < s->column_count; i++)
         columns[i].name = result ? result->items.at[i]->name
-                          : is_plan ? "plan" : sdb__cy_show_columns[i];
+                          : is_plan ? "plan" : sdb__cy_show_column(command->is_unique, i);
     if (columns && is_plan) columns[0].type = "PLAN";
 }
 
@@ -153,7 +154,9 @@ static sdb_status root_open(struct op *op)
 
     if (!r->is_report) return op_open(r->query);
     r->next = 0;
-    if (!r->query) return sdb__cy_show(&c->context, c->command->is_unique, &r->report);
+    if (!r->query)
+        return sdb__cy_show(&c->context, c->command->is_unique, options_of(r->stmt)->notation,
+                            &r->report);
     return c->command->is_profile ? profile(r) : report_plan(r, false);
 }
 

@@ -46,10 +46,10 @@ static inline void cy_unbind(struct sdb_stmt *stmt)
 /* CREATE and DROP of an index or constraint. */
 SDB_MUST_USE sdb_status sdb__cy_define(struct cy_context *context,
                                        const struct cy_command *command);
-/* The rows of SHOW INDEXES and SHOW CONSTRAINTS, which have these columns. */
-enum { CY_SHOW_WIDTH = 5 };
-extern const char *const sdb__cy_show_columns[CY_SHOW_WIDTH];
+/* The columns and rows of SHOW INDEXES and SHOW CONSTRAINTS. */
+unsigned sdb__cy_show_width(bool only_constraints);
+const char *sdb__cy_show_column(bool only_constraints, unsigned column);
 SDB_MUST_USE sdb_status sdb__cy_show(struct cy_context *context, bool only_constraints,
-                                     struct rowset *rows);
+                                     sdb_cypher_notation notation, struct rowset *rows);
 
 #endif

@@ -45,7 +45,11 @@ like "$status:$err" "1:*time limit*" "a query has a time limit"
 run "$sdb" cypher h.sdb 'MATCH (n) RETURN n'
 like "$status:$err" "1:*name a graph, such as roads" "a forgotten --graph is noticed"
 run "$sdb" cypher h.sdb --graph roads --csv 'SHOW CONSTRAINTS; DROP INDEX c'
-like "$status:$out:$err" "1:*c,unique,node,A,k:*use DROP CONSTRAINT" "constraints have names"
+like "$status:$out:$err" "1:*c,unique,node,A,k,*:*use DROP CONSTRAINT" "constraints have names"
+run "$sdb" cypher h.sdb --graph roads --csv 'SHOW CONSTRAINTS; SHOW INDEXES'
+columns=name,type,entity,label,property,id,entityType,labelsOrTypes,properties
+like "$out" "$columns,ownedIndex,propertyType*k,1,NODE,*A*k*,c,*$columns,owningConstraint,state,\
+populationPercent,indexProvider,lastRead,readCount*,c,ONLINE,100.0,,,*" "SHOW has Neo4j's columns"
 
 "$sdb" cypher t.sdb 'CREATE CONSTRAINT pair FOR (n:A) REQUIRE (n.a, n.b) IS UNIQUE;
     CREATE (:A {a: 1, b: date("2024-02-29")}), (:A {a: 1, b: [duration("P1D")]}), (:A {a: 1}),

@@ -43,6 +43,10 @@ static const char *const readers[] = {
     "CREATE (n {l: l, k: 1}) WITH n UNWIND n.l AS x CREATE ({v: n.l[x - n.k]})",
     "UNWIND l AS x WITH x WHERE any(y IN l WHERE y = x) AND none(y IN l WHERE -x = y)",
     "UNWIND [x IN l WHERE x IN range(1, size(l))] AS y",
+    "UNWIND l AS x WITH l, x ORDER BY l, -x",
+    "UNWIND [l + 2, l + 1] AS k UNWIND l AS x WITH k, x ORDER BY k DESC WHERE last(k) = 1",
+    "UNWIND l AS x WITH x WHERE size(l[..x]) = last(l[..x]) AND head(l[x - 1..]) = l[..x][-1]",
+    "UNWIND l AS x WITH x WHERE x IN l[..x] AND NOT x IN l[x..] AND NOT x IN l[..x - 1]",
 };
 
 /* Inside head(), a step is evaluated as a whole. */
@@ -101,6 +105,36 @@ START_TEST(a_kept_result_follows_its_inputs)
     RETURNS("CREATE (n {l: range(1, 3000), v: 0}) FOREACH (i IN range(1, 9) | SET n.v = n.v + 1) "
             "RETURN n.v", "9");
     RETURNS("RETURN reduce(a = [], x IN range(1, 50) | a + CASE WHEN x <> 45 THEN x END)", "null");
+    RETURNS("CREATE (n {v: 1}) WITH n UNWIND range(1, 6) AS i CALL (n, i) { "
+            "FOREACH (j IN CASE i WHEN 6 THEN [1] ELSE [] END | SET n = {}) "
+            "RETURN [y IN range(1, 40) | n.v][0] AS v } RETURN count(v)", "5");
+}
+END_TEST
+
+START_TEST(a_slice_is_read_as_its_copy_is)
+{
+    RETURNS("WITH [x IN range(0, 119) | CASE x WHEN 9 THEN null WHEN 99 THEN null WHEN 60 THEN "
+            "[null] WHEN 3 THEN [1] ELSE x % 70 END] AS l UNWIND range(-130, 130, 10) + [null] "
+            "AS i UNWIND [0, 50, 75, 76, 99, 100, 200, -1, null] AS j WITH l, i, j, l[i..j] AS c "
+            "UNWIND [0, 5.0, 10, 49, 50, 500, null, [1], [2], 0.0 / 0] AS x WITH i, j, x, ["
+            "[x IN c, size(c), head(c), last(c), c[-40], c[40]], [x IN l[i..j], size(l[i..j]), "
+            "head(l[i..j]), last(l[i..j]), l[i..j][-40], l[i..j][40]]] AS both UNWIND both AS r "
+            "WITH DISTINCT i, j, x, r RETURN count(*)", "2520");
+}
+END_TEST
+
+/* With the small budget, the cache of pivots fills up during the sort. */
+START_TEST(long_lists_sort_as_they_compare)
+{
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+
+    if (_i) options.memory_bytes = 2 << 20;
+    sdb_sql_close(sql);
+    ck_assert_int_eq(sdb_sql_open(db, &options, &sql), SDB_OK);
+#define LIST_OF(i) "range(1, " i " * 37 % 200) + (" i " % 3 * 100) + range(1, " i " % 4 * 70)"
+    RETURNS("UNWIND range(1, 1500) AS i WITH i ORDER BY " LIST_OF("i") ", -i WITH collect(i) AS l "
+            "UNWIND range(1, 1499) AS k WITH l[k - 1] AS i, l[k] AS j "
+            "WHERE [" LIST_OF("i") ", -i] < [" LIST_OF("j") ", -j] RETURN count(*)", "1499");
 }
 END_TEST
 
@@ -114,5 +148,7 @@ TCase *cypher_lists_case(void)
     tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_STEPS);
     tcase_add_loop_test(cases, a_list_is_not_read_for_each_row, 0, COUNT(readers));
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
+    tcase_add_test(cases, a_slice_is_read_as_its_copy_is);
+    tcase_add_loop_test(cases, long_lists_sort_as_they_compare, 0, 2);
     return cases;
 }

@@ -323,11 +323,62 @@ __attribute__((noinline)) static sdb_status reject_argument(const struct cy_eval
                    sdb__cy_type_name(&call->args[i]));
 }
 
+/* IN, a subscript, size(), head() and last() read a slice without copying it. */
+static sdb_status eval_slice(struct cy_eval *e, const struct cy_expr *x, struct cy_slice *out)
+{
+    struct value args[CY_ARGS_MAX] = {0};
+
+    for (unsigned i = 0; i < x->args.count; i++) TRY(cy_eval(e, x->args.at[i], &args[i]));
+    e->at = x->at;
+    return sdb__cy_slice(e, args, out);
+}
+
+static bool is_call_on_slice(const struct cy_expr *x)
+{
+    const char *name = x->function->name;
+
+    return x->args.count == 1 && x->args.at[0]->kind == X_SLICE &&
+           (strcmp(name, "size") == 0 || strcmp(name, "head") == 0 || strcmp(name, "last") == 0);
+}
+
+/* For such a call, and for X_INDEX. */
+static sdb_status read_from_slice(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    struct value index = value_int(x->kind == X_CALL ? x->function->variant : 0);
+    struct cy_slice slice;
+    int64_t count;
+
+    TRY(eval_slice(e, x->args.at[0], &slice));
+    if (x->kind == X_INDEX) TRY(cy_eval(e, x->args.at[1], &index));
+    e->at = x->at;
+    *out = value_null();
+    if (cy_is_null(&slice.list) || cy_is_null(&index)) return SDB_OK;
+    TRY(sdb__cy_require(e, &index, T_INT, "the index of a list"));
+    count = (int64_t)(slice.end - slice.start);
+    if (index.i < 0) index.i += count;
+    if (x->kind == X_CALL && x->function->types == T_INT)
+        *out = value_int(count);
+    else if (index.i >= 0 && index.i < count)
+        *out = cy_item(&slice.list, slice.start + (size_t)index.i);
+    return sdb__cy_keep(e, out); /* the list may lie in a memo */
+}
+
+static sdb_status eval_in_slice(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    struct cy_slice slice;
+    struct value item;
+
+    TRY(cy_eval(e, x->args.at[0], &item));
+    TRY(eval_slice(e, x->args.at[1], &slice));
+    return sdb__cy_find_in_slice(e, &item, &slice, out);
+}
+
 static sdb_status eval_call(struct cy_eval *e, const struct cy_expr *x, struct value *out)
 {
     struct cy_call call;
     bool has_null = false;
 
+    if (is_call_on_slice(x)) return read_from_slice(e, x, out);
     call.function = x->function;
     call.count = x->args.count;
     for (unsigned i = 0; i < call.count; i++) {
@@ -354,6 +405,8 @@ static sdb_status eval_operator(struct cy_eval *e, const struct cy_expr *x, stru
 {
     struct value args[CY_ARGS_MAX] = {0};
 
+    if (x->kind == X_INDEX && x->args.at[0]->kind == X_SLICE) return read_from_slice(e, x, out);
+    if (x->kind == X_IN && x->args.at[1]->kind == X_SLICE) return eval_in_slice(e, x, out);
     for (unsigned i = 0; i < x->args.count; i++) TRY(cy_eval(e, x->args.at[i], &args[i]));
     e->at = x->at;
     if (x->kind == X_INDEX && may_lend(x->args.at[0])) {

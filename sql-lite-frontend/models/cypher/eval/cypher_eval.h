@@ -29,6 +29,18 @@ SDB_MUST_USE sdb_status sdb__cy_require(const struct cy_eval *e, const struct va
 /* The operators from X_ADD to X_REGEX, X_INDEX and X_SLICE, given their operands. */
 SDB_MUST_USE sdb_status sdb__cy_operate(struct cy_eval *e, enum cy_expr_kind kind,
                                         const struct value *args, struct value *out);
+/* A slice that has not been copied. Its list may be null. */
+struct cy_slice {
+    struct value list;
+    size_t start, end;
+};
+
+/* Takes the operands of X_SLICE. */
+SDB_MUST_USE sdb_status sdb__cy_slice(struct cy_eval *e, const struct value *args,
+                                      struct cy_slice *out);
+/* The operator IN. */
+SDB_MUST_USE sdb_status sdb__cy_find_in_slice(struct cy_eval *e, const struct value *item,
+                                              const struct cy_slice *slice, struct value *out);
 /* The result expression that a CASE selects. */
 SDB_MUST_USE sdb_status sdb__cy_choose(struct cy_eval *e, const struct cy_expr *x,
                                        const struct cy_expr **out);
@@ -42,6 +54,9 @@ int64_t sdb__cy_statement_ms(struct cy_context *context);
 /* `item` IN `list`. SDB_END: the caller must scan the list. */
 SDB_MUST_USE sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value *item,
                                               const struct value *list, int *out_truth);
+/* The same for a slice. */
+SDB_MUST_USE sdb_status sdb__cy_search_slice(struct cy_context *context, const struct value *item,
+                                             const struct cy_slice *slice, int *out_truth);
 /* Sets context->scratch to a key with the equivalence of sdb__cy_key(), but not its order. */
 SDB_MUST_USE sdb_status sdb__cy_group_key(struct cy_context *context, const struct value *v);
 /* Notes that `list` is the one that had `old_stamp`, with one more item. */

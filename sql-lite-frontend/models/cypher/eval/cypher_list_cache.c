@@ -11,8 +11,22 @@
 
 enum { SEARCHES_BEFORE_SET = 3 };
 
+/* The first position of an item, and the one after its last. Zeroed, it does not occur. */
+struct cy_span {
+    uint32_t start, end;
+};
+
+static void forget_spans(struct cy_context *context, struct cy_list_entry *entry)
+{
+    sdb__mem_free(context->run->allocator, entry->spans);
+    context->run->memory -= entry->span_bytes;
+    entry->spans = NULL;
+    entry->span_bytes = entry->slice_searches = 0;
+}
+
 static void forget_list(struct cy_context *context, struct cy_list_entry *entry)
 {
+    forget_spans(context, entry);
     if (entry->has_set) sdb__keyset_done(&entry->set, context->run);
     *entry = (struct cy_list_entry){0};
 }
@@ -94,6 +108,7 @@ sdb_status sdb__cy_list_grew(struct cy_context *context, uint64_t old_stamp,
         assert(cy_stamp(list));
         entry->stamp = cy_stamp(list);
         entry->has_digest = false;
+        forget_spans(context, entry);
         if (entry->has_set) TRY(check_set(context, entry, add_to_set(context, entry, item)));
     }
     return SDB_OK;
@@ -124,6 +139,74 @@ sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value 
     else if (!entry->has_null)
         *out_truth = 0;
     return SDB_OK;
+}
+
+/* *out is NULL if the item is neither null nor in the set. */
+static sdb_status find_span(struct cy_context *context, const struct cy_list_entry *entry,
+                            const struct value *item, struct cy_span **out)
+{
+    size_t number = entry->set.count;
+
+    if (!cy_is_null(item)) {
+        TRY(scratch_key(context, item));
+        number = sdb__keyset_find(&entry->set, context->scratch.data, context->scratch.size);
+    }
+    *out = number == SIZE_MAX ? NULL : &entry->spans[number];
+    return SDB_OK;
+}
+
+/* Builds none if memory is short. */
+static sdb_status build_spans(struct cy_context *context, struct cy_list_entry *entry,
+                              const struct value *list)
+{
+    struct run *run = context->run;
+    const size_t size = (entry->set.count + 1) * sizeof *entry->spans;
+
+    assert(entry->has_set && !entry->spans);
+    if (run->memory + size > run->memory_most / 8 * 7) return SDB_OK;
+    TRY(sdb__run_hold(run, &entry->span_bytes, size));
+    entry->spans = sdb__mem_zalloc(run->allocator, 1, size);
+    if (!entry->spans) return SDB_NOMEM;
+    for (uint32_t i = 0; i < cy_count(list); i++) {
+        const struct value item = cy_item(list, i);
+        struct cy_span *span;
+
+        TRY(cy_tick(context));
+        TRY(find_span(context, entry, &item, &span));
+        if (span) *span = (struct cy_span){span->end ? span->start : i, i + 1};
+    }
+    return SDB_OK;
+}
+
+/* CY_UNKNOWN: the item occurs on both sides of the slice. */
+static int occurs_in_slice(const struct cy_span *span, const struct cy_slice *slice)
+{
+    if (!span || span->end <= slice->start || span->start >= slice->end) return 0;
+    return span->start >= slice->start || span->end <= slice->end ? 1 : CY_UNKNOWN;
+}
+
+sdb_status sdb__cy_search_slice(struct cy_context *context, const struct value *item,
+                                const struct cy_slice *slice, int *out_truth)
+{
+    const size_t count = slice->end - slice->start;
+    struct cy_list_entry *entry;
+    struct cy_span *span;
+    int has_null;
+
+    if (count < CY_LARGE_COUNT) return SDB_END;
+    TRY(sdb__cy_search_cached(context, item, &slice->list, out_truth));
+    if (!*out_truth || count == cy_count(&slice->list) || cy_is_null(item)) return SDB_OK;
+    entry = entry_of(context, cy_stamp(&slice->list));
+    if (++entry->slice_searches == SEARCHES_BEFORE_SET)
+        TRY(build_spans(context, entry, &slice->list));
+    if (!entry->spans) return SDB_END;
+    TRY(find_span(context, entry, item, &span));
+    *out_truth = occurs_in_slice(span, slice);
+    if (*out_truth) return *out_truth == 1 ? SDB_OK : SDB_END;
+    has_null = occurs_in_slice(&entry->spans[entry->set.count], slice);
+    *out_truth = has_null ? CY_UNKNOWN : 0;
+    return has_null == CY_UNKNOWN || (entry->has_nested_unknown && item->type == VALUE_BLOB)
+               ? SDB_END : SDB_OK;
 }
 
 /* The key of a list, map or path begins with 0, as no other does. */

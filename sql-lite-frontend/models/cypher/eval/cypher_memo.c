@@ -124,7 +124,9 @@ static sdb_status add_identity(struct cy_context *context, const struct value *v
 static sdb_status check_inputs(const struct cy_eval *e, struct cy_memo *memo)
 {
     struct cy_context *context = e->context;
-    const uint64_t changes = memo->reads_graph ? cy_change_count(context) : 0;
+    /* SET n = {} removes properties without counting them. */
+    const uint64_t changes =
+        memo->reads_graph ? cy_change_count(context) + context->property_updates : 0;
     struct buffer *key = &context->scratch;
 
     key->size = 0;

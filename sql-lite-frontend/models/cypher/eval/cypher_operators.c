@@ -128,6 +128,8 @@ void sdb__cy_context_done(struct cy_context *context)
     sdb__cy_memos_done(context);
     sdb__cy_cache_done(context, &context->properties);
     sdb__cy_cache_done(context, &context->shared);
+    sdb__cy_cache_done(context, &context->sort_keys);
+    context->sort_keys_are_full = false;
     sdb__buffer_done(context->run->allocator, &context->scratch);
     sdb__buffer_done(context->run->allocator, &context->postponed);
     context->run->memory -= context->postponed_bytes;
@@ -183,26 +185,34 @@ static sdb_status match_string(struct cy_eval *e, enum cy_expr_kind kind, const 
 
 /* ---- lists and maps ----------------------------------------------------------------------- */
 
-static sdb_status find_in_list(struct cy_eval *e, const struct value *args, struct value *out)
+sdb_status sdb__cy_find_in_slice(struct cy_eval *e, const struct value *item,
+                                 const struct cy_slice *slice, struct value *out)
 {
     sdb_status status;
     int result;
 
-    TRY(sdb__cy_require(e, &args[1], T_LIST, "the operand after IN"));
-    if (cy_is_null(&args[1])) return SDB_OK;
-    status = sdb__cy_search_cached(e->context, &args[0], &args[1], &result);
+    *out = value_null();
+    if (cy_is_null(&slice->list)) return SDB_OK;
+    status = sdb__cy_search_slice(e->context, item, slice, &result);
     if (status == SDB_OK) *out = cy_truth(result);
     if (status != SDB_END) return status;
     result = 0;
-    for (size_t i = 0; i < cy_count(&args[1]) && result != 1; i++) {
-        const struct value item = cy_item(&args[1], i);
-        const int equal = sdb__cy_equal(&args[0], &item);
+    for (size_t i = slice->start; i < slice->end && result != 1; i++) {
+        const struct value other = cy_item(&slice->list, i);
+        const int equal = sdb__cy_equal(item, &other);
 
         TRY(cy_tick(e->context));
         if (equal) result = equal;
     }
     *out = cy_truth(result);
     return SDB_OK;
+}
+
+static sdb_status find_in_list(struct cy_eval *e, const struct value *args, struct value *out)
+{
+    TRY(sdb__cy_require(e, &args[1], T_LIST, "the operand after IN"));
+    if (cy_is_null(&args[1])) return SDB_OK;
+    return sdb__cy_find_in_slice(e, args, &(struct cy_slice){args[1], 0, cy_count(&args[1])}, out);
 }
 
 static sdb_status subscript(struct cy_eval *e, const struct value *args, struct value *out)
@@ -225,12 +235,12 @@ static sdb_status subscript(struct cy_eval *e, const struct value *args, struct 
     return SDB_OK;
 }
 
-static sdb_status slice(struct cy_eval *e, const struct value *args, struct value *out)
+sdb_status sdb__cy_slice(struct cy_eval *e, const struct value *args, struct cy_slice *out)
 {
-    struct cy_array items = {0};
     size_t bounds[2];
 
-    if (cy_is_null(&args[2])) return SDB_OK;
+    *out = (struct cy_slice){value_null(), 0, 0};
+    if (cy_is_null(&args[0]) || cy_is_null(&args[1]) || cy_is_null(&args[2])) return SDB_OK;
     TRY(sdb__cy_require(e, &args[0], T_LIST, "a value with a range"));
     for (int i = 0; i < 2; i++) {
         const int64_t count = (int64_t)cy_count(&args[0]);
@@ -240,7 +250,18 @@ static sdb_status slice(struct cy_eval *e, const struct value *args, struct valu
         bound = args[1 + i].i < 0 ? args[1 + i].i + count : args[1 + i].i;
         bounds[i] = (size_t)(bound < 0 ? 0 : bound > count ? count : bound);
     }
-    TRY(sdb__cy_array_add_range(e, &items, &args[0], bounds[0], bounds[1]));
+    *out = (struct cy_slice){args[0], bounds[0], bounds[bounds[0] < bounds[1]]};
+    return SDB_OK;
+}
+
+static sdb_status copy_slice(struct cy_eval *e, const struct value *args, struct value *out)
+{
+    struct cy_array items = {0};
+    struct cy_slice slice;
+
+    TRY(sdb__cy_slice(e, args, &slice));
+    if (cy_is_null(&slice.list)) return SDB_OK;
+    TRY(sdb__cy_array_add_range(e, &items, &slice.list, slice.start, slice.end));
     return sdb__cy_pack(e, CY_LIST, items.items, items.count, out);
 }
 
@@ -253,7 +274,7 @@ sdb_status sdb__cy_operate(struct cy_eval *e, enum cy_expr_kind kind, const stru
     if (cy_is_null(&args[0]) || cy_is_null(&args[1])) return SDB_OK;
     switch (kind) {
     case X_INDEX: return subscript(e, args, out);
-    case X_SLICE: return slice(e, args, out);
+    case X_SLICE: return copy_slice(e, args, out);
     case X_ADD: return add(e, args, out);
     default: return (kind > X_IN ? match_string : compute)(e, kind, args, out);
     }

@@ -100,16 +100,14 @@ static sdb_status to_key(struct cy_eval *e, enum cy_code_kind kind, struct value
 {
     struct buffer *key = &e->context->scratch;
 
-    key->size = 0;
-    TRY(kind == CY_CODE_KEY ? sdb__cy_group_key(e->context, v)
-                            : sdb__cy_key(e->context->run->allocator, key, v));
+    TRY(kind == CY_CODE_KEY ? sdb__cy_group_key(e->context, v) : sdb__cy_sort_key(e, v));
     TRY(run_judge_size(e->context->run, key->size));
     *v = value_blob(key->data, key->size);
     return SDB_OK;
 }
 
 /* `spare` keeps the Cypher type, plus 1, for sdb_cypher_column_type. */
-static sdb_status to_result(struct cy_eval *e, enum cy_code_kind kind, struct value *v)
+sdb_status sdb__cy_to_result(struct cy_eval *e, enum cy_code_kind kind, struct value *v)
 {
     const struct value given = *v;
     const sdb_status status = cy_is(v, T_TEMPORAL) ? sdb__cy_to_string(e, &given, v) : SDB_OK;
@@ -147,7 +145,7 @@ static sdb_status compute(struct cy_code *c, struct cy_eval *e, struct cy_eval *
     if (c->kind == CY_CODE_KEY || c->kind == CY_CODE_ORDER)
         TRY(to_key(e, c->kind, out));
     else if (c->kind != CY_CODE_VALUE)
-        TRY(to_result(e, c->kind, out));
+        TRY(sdb__cy_to_result(e, c->kind, out));
     return value_is_bytes(out) ? sdb__cy_keep(batch, out) : SDB_OK;
 }
 

@@ -60,6 +60,10 @@ enum cy_code_kind {
     CY_CODE_JSON, CY_CODE_DISPLAY, CY_CODE_LITERAL /* a result column, by sdb_cypher_notation */
 };
 
+/* Converts *v for a result column of that kind. */
+SDB_MUST_USE sdb_status sdb__cy_to_result(struct cy_eval *e, enum cy_code_kind kind,
+                                          struct value *v);
+
 /* Wraps an expression for the SQL operators. It can also be used as a filter. */
 struct code *sdb__cy_code(struct cy_planner *p, const struct cy_expr *x, const struct scope *scope,
                           enum cy_code_kind kind);

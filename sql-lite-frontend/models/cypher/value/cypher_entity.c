@@ -111,11 +111,7 @@ static sdb_status cache_property(struct cy_eval *e, struct property_place place,
 
 static bool find_cached(const struct cy_eval *e, struct property_place place, struct value *out)
 {
-    const struct cy_value_cache *cache = &e->context->properties;
-    const size_t number = sdb__keyset_find(&cache->keys, &place, sizeof place);
-
-    if (number != SIZE_MAX) memcpy(out, cache->values.data + number * sizeof *out, sizeof *out);
-    return number != SIZE_MAX;
+    return sdb__cy_cache_find(&e->context->properties, (sdb_slice){&place, sizeof place}, out);
 }
 
 /* Its other properties are then cached too, because finding one means skipping the list. */

@@ -58,6 +58,15 @@ sdb_status sdb__cy_cache_add(struct cy_context *context, struct cy_value_cache *
     return sdb__run_hold(run, &cache->counted, cache->arena.used_bytes);
 }
 
+bool sdb__cy_cache_find(const struct cy_value_cache *cache, sdb_slice key, struct value *out)
+{
+    const size_t number = cache->keys.count ? sdb__keyset_find(&cache->keys, key.data, key.size)
+                                            : SIZE_MAX;
+
+    if (number != SIZE_MAX) memcpy(out, cache->values.data + number * sizeof *out, sizeof *out);
+    return number != SIZE_MAX;
+}
+
 void sdb__cy_cache_done(struct cy_context *context, struct cy_value_cache *cache)
 {
     if (!cache->arena.allocator) return;

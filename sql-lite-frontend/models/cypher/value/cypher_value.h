@@ -55,6 +55,8 @@ struct cy_list_entry {
     struct keyset set;
     bool has_set, has_null, has_nested_unknown, has_digest;
     uint8_t digest[1 + SHA1_SIZE];
+    uint64_t slice_searches, span_bytes;
+    struct cy_span *spans; /* where each item of the set occurs, and then null; may be NULL */
 };
 
 /* Values that stay until the statement ends. Zeroed, it is empty. */
@@ -86,6 +88,8 @@ struct cy_context {
     uint64_t list_uses;
     struct cy_value_cache properties; /* large lists, so that n.list[i] decodes one only once */
     struct cy_value_cache shared;     /* by stamp (cypher_shared.c) */
+    struct cy_value_cache sort_keys;  /* see cypher_sort_key.c */
+    bool sort_keys_are_full;
     struct cy_memo *memos;            /* those that hold memory (eval/cypher_memo.c) */
     uint64_t memo_bytes;
     uint64_t property_updates;        /* by SET and REMOVE */
@@ -286,7 +290,14 @@ struct value sdb__cy_unshare(const struct cy_context *context, struct value v);
 /* Stores a copy under a new key. *v then borrows from the cache. */
 SDB_MUST_USE sdb_status sdb__cy_cache_add(struct cy_context *context, struct cy_value_cache *cache,
                                           sdb_slice key, struct value *v);
+/* Returns false if the key is missing. *out borrows from the cache. */
+bool sdb__cy_cache_find(const struct cy_value_cache *cache, sdb_slice key, struct value *out);
 void sdb__cy_cache_done(struct cy_context *context, struct cy_value_cache *cache);
+
+/* ---- sort keys (cypher_sort_key.c) -------------------------------------------------------- */
+
+/* Sets context->scratch to a key with the order of sdb__cy_key(), within one run of a statement. */
+SDB_MUST_USE sdb_status sdb__cy_sort_key(struct cy_eval *e, const struct value *v);
 
 /* ---- comparison (cypher_compare.c) -------------------------------------------------------- */
 
