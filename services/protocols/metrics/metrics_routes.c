@@ -114,7 +114,7 @@ static sdb_status choose_table(void *context, sdb_slice *name)
 static sdb_status write_lines(struct api_job *job)
 {
     struct line_write *write = job->data;
-    const struct line_router router = {choose_table, &write->bucket};
+    const struct line_router router = {choose_table, &write->bucket, is_version_1(job)};
     sdb_series_result result = {.size = sizeof result};
 
     if (is_version_1(job)) TRY(sdb__influx_require_database(&write->bucket));

@@ -13,12 +13,14 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "index/series/series_time.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/models/series/series_lines.h"
 #include "sql-lite-frontend/models/series/series_measurement.h"
+#include "sql-lite-frontend/models/series/series_table.h"
 
 enum { BUFFERED_BYTES_MAX = 4 * 1024 * 1024, UNFLUSHED_TABLES_MAX = 4, NOTICES_MAX = 20 };
-enum { OPEN_LINES_BYTES_MAX = 1024 * 1024 };
+enum { OPEN_LINES_BYTES_MAX = 1024 * 1024, OPEN_TABLES_MAX = 64 };
 
 /* A present-day time in seconds, milliseconds or microseconds is below this. */
 #define SUSPECT_NANOSECONDS INT64_C(10000000000000000)
@@ -28,7 +30,7 @@ struct line_writer {
     const sdb_import_options *input; /* NULL for text in memory */
     const struct line_router *router;
     struct line line;
-    sdb_table *by_name; /* in lower case, as SQL compares them */
+    sdb_table *by_name; /* in lower case, as SQL compares them, unless names are exact */
     struct measurement **measurements, *recent;
     size_t count, capacity;
     struct buffer name, first_measurement;
@@ -54,6 +56,39 @@ static void warn(const struct line_writer *w, const char *text)
     w->input->notice(w->input->context, SDB_NOTICE_WARNING, line);
 }
 
+/* A savepoint flushes the write buffer of each table. */
+static sdb_status flush_tables(const struct line_writer *w)
+{
+    return execute(w, "SAVEPOINT sdb_series_flush; RELEASE sdb_series_flush");
+}
+
+/*
+ * Every statement visits all open tables, so an import closes the idle ones as it goes. `used`
+ * counts the tables so far. One writer stays in each database, which DETACH looks for.
+ */
+static sdb_status limit_open_tables(const struct line_writer *w, size_t used)
+{
+    struct sdb_sql *sql = w->import.sql;
+    bool has_writer[DATABASES_MOST] = {false};
+
+    if (used < OPEN_TABLES_MAX) return SDB_OK;
+    if (used % OPEN_TABLES_MAX == 0) TRY(flush_tables(w));
+    for (struct opened *o = sql->methods.instances; o; o = o->next) {
+        if (o->instance.method != &sdb__method_series || o->users || o->busy || o->is_dirty ||
+            o->is_marked)
+            continue;
+        if (o->instance.txn && !has_writer[o->instance.database]) {
+            has_writer[o->instance.database] = true;
+            continue;
+        }
+        sdb__instance_leave_txn(o);
+        o->is_retired = true;
+    }
+    sql->methods.generation++;
+    sdb__instances_collect(sql);
+    return SDB_OK;
+}
+
 /* ---- lines -------------------------------------------------------------------------------- */
 
 static sdb_status open_measurement(struct line_writer *w, sdb_slice name, sdb_slice key)
@@ -63,6 +98,7 @@ static sdb_status open_measurement(struct line_writer *w, sdb_slice name, sdb_sl
                     SDB_SERIES_MEASUREMENTS_MAX);
     TRY(sdb__mem_reserve(w->import.allocator, &w->measurements, &w->capacity, w->count + 1,
                          sizeof(struct measurement *)));
+    TRY(limit_open_tables(w, w->count));
     if (w->router) TRY(w->router->choose_table(w->router->context, &name));
     TRY(sdb__measurement_open(&w->import, name, &w->line, &w->recent));
     w->measurements[w->count++] = w->recent;
@@ -93,7 +129,7 @@ static sdb_status find_measurement(struct line_writer *w)
     if (table && !w->mixes_measurements) TRY(warn_of_mixing(w));
     w->name.size = 0;
     TRY(sdb__buffer_append(w->import.allocator, &w->name, name.data, name.size));
-    for (size_t i = 0; i < name.size; i++)
+    for (size_t i = 0; i < name.size && !w->import.has_exact_names; i++)
         w->name.data[i] = (uint8_t)ascii_to_lower(w->name.data[i]);
     w->recent = sdb_table_get(w->by_name, (sdb_slice){w->name.data, name.size});
     return w->recent ? SDB_OK : open_measurement(w, name, (sdb_slice){w->name.data, name.size});
@@ -101,11 +137,12 @@ static sdb_status find_measurement(struct line_writer *w)
 
 static sdb_status flush_all(struct line_writer *w)
 {
-    for (size_t i = 0; i < w->count; i++) TRY(sdb__measurement_flush(w->measurements[i]));
+    for (size_t i = 0; i < w->count; i++) {
+        TRY(limit_open_tables(w, i));
+        TRY(sdb__measurement_flush(w->measurements[i]));
+    }
     w->import.buffered_bytes = 0;
-    /* A savepoint also flushes the write buffer of each table. */
-    return w->count > UNFLUSHED_TABLES_MAX
-               ? execute(w, "SAVEPOINT sdb_series_flush; RELEASE sdb_series_flush") : SDB_OK;
+    return w->count > UNFLUSHED_TABLES_MAX ? flush_tables(w) : SDB_OK;
 }
 
 static sdb_status time_of_line(struct line_writer *w, int64_t *out_time)
@@ -266,7 +303,8 @@ sdb_status sdb__series_route_lines(sdb_sql *sql, const char *text, size_t size,
                                    const sdb_series_options *options,
                                    const struct line_router *router, sdb_series_result *out_result)
 {
-    struct line_writer w = {.router = router};
+    struct line_writer w = {.import.has_exact_names = router && router->has_exact_names,
+                            .router = router};
     sdb_status status = SDB_OK;
     uint64_t number = 0;
 

@@ -9,6 +9,7 @@ struct line_router {
     /* Replaces the name of a measurement by that of its table, once for each measurement. */
     sdb_status (*choose_table)(void *context, sdb_slice *name);
     void *context;
+    bool has_exact_names; /* refuse a name in another case, and a field that is named like a tag */
 };
 
 /* As sdb_series_write_lines(). `router` may be NULL. */

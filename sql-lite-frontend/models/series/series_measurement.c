@@ -153,6 +153,9 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
 
     if (!table_is_series(table))
         return FAIL(SDB_INVALID, "%.100s was not created with ENGINE = SERIES", m->name);
+    if (m->import->has_exact_names && strcmp(table->name, m->name) != 0)
+        return FAIL(SDB_INVALID, "%.100s differs only in case from the table %.100s", m->name,
+                    table->name);
     for (const struct column *c = table->columns; c < table->columns + table->column_count; c++) {
         const bool is_tag = series_role_of(c) == ROLE_TAG;
 
@@ -298,6 +301,10 @@ static sdb_status place_item(struct measurement *m, const struct line_item *item
     column = &m->columns[*place];
     if (column->line == m->lines) return bad_item(m, item, "whose name is already in the line");
     column->line = m->lines;
+    if (m->import->has_exact_names && memcmp(column->name, item->name.data, item->name.size) != 0)
+        return bad_item(m, item, "whose name differs only in case from that of a column");
+    if (m->import->has_exact_names && column->is_tag && item->kind != LINE_TAG)
+        return bad_item(m, item, "with the name of a tag");
     return fits(item, column->type) && !column->is_generated &&
                    (item->kind != LINE_TAG || column->is_tag)
                ? SDB_OK : bad_item(m, item, "that does not fit the type of its column");

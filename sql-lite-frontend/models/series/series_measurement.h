@@ -17,6 +17,7 @@ struct line_import {
     int64_t clock_ns;
     sdb_series_result result;
     size_t buffered_bytes; /* of all batches, since they were last freed */
+    bool has_exact_names;  /* as in struct line_router */
     bool is_line_bad;      /* the last error was the line's own, and nothing of it was added */
 };
 

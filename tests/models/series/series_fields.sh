@@ -94,4 +94,10 @@ seq 900 | sed 's/.*/f&=&i/' | paste -s -d , | sed 's/.*/wide & 1/' >wide.lp
 gives "SELECT f1 + f900 FROM wide" 901 "and hundreds of fields"
 run "$sdb" t.sdb "ALTER TABLE wide SET (retention = '1d')"
 like "$status:$err" "1:*does not support changing the options*" "a change of options is refused"
+seq 0 599 | awk '{ print "m" $1 % 200 ",k=a v=" $1 "i " $1 }' >many.lp
+"$sdb" import t.sdb many.lp >/dev/null 2>&1
+(sed 's/k=a/k=b/' many.lp && echo bad) >bad.lp
+"$sdb" import t.sdb bad.lp >/dev/null 2>&1
+gives "SELECT sum(v) FROM ($(seq -f 'SELECT v FROM m%g UNION ALL' 0 199) SELECT 0)" 179700 \
+    "an import that closes tables as it goes stores all of its rows or none"
 done_testing

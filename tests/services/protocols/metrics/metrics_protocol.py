@@ -18,6 +18,11 @@ def answers(server, client):
 def refusals(server, client):
     assert client.values("CREATE DATABASE db") == []
     client.write("m,k=a v=1,s=\"x\" 1")
+    for lines, cause in [(b"m,k=a V=2 1", b"in case"), (b"m,K=a v=2 1", b"in case"),
+                         (b"M,k=a v=2 1", b"in case"), (b"n v=1 1\nN v=2 1", b"in case"),
+                         (b'm k="a",v=2 1', b"name of a tag")]:
+        status, body = client.send("POST", "/write", lines, db="db")
+        assert status == 400 and cause in body, (lines, body)
     for query, named in [
             ("SELECT derivative(v) FROM m", "derivative"),
             ("SELECT percentile(v, 90) FROM m", "percentile"),
