@@ -39,7 +39,7 @@ struct sql_feature {
 
     /* Returns `found`, or a copy of it that knows where it is called. */
     const struct function *(*bind_function)(struct resolver *r, const struct function *found);
-    /* May rewrite a call or a cast before it and its operands are resolved. */
+    /* May rewrite a call, a cast, or = or <> of a cast, before it and its operands are resolved. */
     void (*expand)(struct resolver *r, struct expr *x, const struct select *core);
     /* May replace the text of a new table before it is stored, and `p`, which has parsed it. */
     sdb_status (*adapt_table)(struct parse *p, const char **text);

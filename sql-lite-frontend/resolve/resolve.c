@@ -245,7 +245,9 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (r->p->status != SDB_OK) return;
     sdb__collation_resolve_or_mark(r, x);
     truth = sdb__truth_word(x);
-    if (x->kind == EXPR_CALL || x->kind == EXPR_CAST)
+    if (x->kind == EXPR_CALL || x->kind == EXPR_CAST ||
+        (x->kind == EXPR_BINARY && (x->op == OP_EQ || x->op == OP_NE) &&
+         (x->left->kind == EXPR_CAST || x->right->kind == EXPR_CAST)))
         EACH_FEATURE(feature)
             if ((*feature)->expand) (*feature)->expand(r, x, core);
     if (x->kind == EXPR_CALL) {

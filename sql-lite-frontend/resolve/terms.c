@@ -119,6 +119,18 @@ static void resolve_idle(struct resolver *r, struct select *core, struct item *f
     core->aggregates = aggregates;
 }
 
+/* As in PostgreSQL, a row without a distance by <-> is the farthest, unless NULLS is given. */
+static void place_null_distances(struct item *term)
+{
+    const struct expr *x = term->expr;
+
+    if (x->kind != EXPR_CALL || !x->name || strcmp(x->name, "<->") != 0 || term->nulls_first ||
+        term->nulls_last)
+        return;
+    term->nulls_first = term->descending;
+    term->nulls_last = !term->descending;
+}
+
 void sdb__resolve_order(struct resolver *r, struct select *core)
 {
     bool is_decided = has_one_row(core);
@@ -134,6 +146,7 @@ void sdb__resolve_order(struct resolver *r, struct select *core)
         rest = rest->next;
         one.first->next = NULL;
         sdb__resolve_terms(r, core, &one, true);
+        if (r->p->status == SDB_OK) place_null_distances(one.first);
         core->order = sdb__parse_append(core->order, one);
         is_decided = r->p->status == SDB_OK && tells_all_apart(core, one.first->expr);
     }

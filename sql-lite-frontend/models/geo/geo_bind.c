@@ -56,6 +56,7 @@ void sdb__geo_bind_nearness(struct parse *p, struct expr *x)
     if (is_geography(x->list.first) || is_geography(x->list.last))
         append_constant(p, x, value_int(0));
     call_instead(x, builtin("st_distance", x->list.count));
+    x->name = "<->"; /* ORDER BY tells the two apart */
 }
 
 void sdb__geo_bind_globe(struct parse *p, struct expr *x)
@@ -125,15 +126,34 @@ void sdb__geo_bind_srid(struct parse *p, struct expr *x)
 
 /* ---- before resolution -------------------------------------------------------------------- */
 
+/* "geometry" or "geography" if `x` is a cast to that type; otherwise NULL. */
+static const char *spatial_cast_type(const struct expr *x)
+{
+    const size_t size = x->kind == EXPR_CAST && x->name ? strcspn(x->name, " \t\r\n(") : 0;
+    const char *name = size == strlen("geography") ? "geography" : "geometry";
+
+    return size == strlen(name) && ascii_ncasecmp(x->name, name, size) == 0 ? name : NULL;
+}
+
+/* A column keeps text as it was inserted, so `column = x::geography` converts the column too. */
+static void convert_compared(struct parse *p, struct expr **column, const struct expr *other)
+{
+    const char *type = spatial_cast_type(other);
+
+    if (!type || (*column)->kind != EXPR_NAME) return;
+    *column = sdb__parse_named_call(p, "geometry", items_of_one(p, *column), other->at);
+    if (strcmp(type, "geography") == 0)
+        *column = sdb__parse_named_call(p, type, items_of_one(p, *column), other->at);
+}
+
 /* x::geometry(Point, 4326) is geometry(x, 'Point, 4326'). */
 static void expand_cast(struct parse *p, struct expr *x)
 {
-    const size_t size = strcspn(x->name, " \t\r\n(");
-    const char *open = strchr(x->name, '('), *close = strrchr(x->name, ')'), *name = "geometry";
+    const char *name = spatial_cast_type(x);
+    const char *open = strchr(x->name, '('), *close = strrchr(x->name, ')');
     struct items args;
 
-    if (size == strlen("geography")) name = "geography";
-    if (size != strlen(name) || ascii_ncasecmp(x->name, name, size) != 0) return;
+    if (!name) return;
     if (x->op == OP_TRY_CAST) {
         sdb__parse_fail(p, SDB_INVALID, x->at, "TRY_CAST to %s is not supported", name);
         return;
@@ -206,6 +226,11 @@ void sdb__geo_expand(struct resolver *r, struct expr *x, const struct select *co
 {
     bool is_own = false;
 
+    if (x->kind == EXPR_BINARY) {
+        convert_compared(r->p, &x->left, x->right);
+        convert_compared(r->p, &x->right, x->left);
+        return;
+    }
     if (!x->name || (*x->name | 0x20) != (x->kind == EXPR_CAST ? 'g' : 's')) return;
     if (x->kind == EXPR_CAST) {
         expand_cast(r->p, x);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * geo_serial.c: SERIAL PRIMARY KEY in a new table that has a geometry or geography column.
+ * geo_serial.c: SERIAL PRIMARY KEY in a new table that has a column such as geometry(Point).
  *
  * Such a definition was written for PostGIS, which numbers the rows. By SQLite's rules every key
  * would be NULL. The stored definition has INTEGER instead, so existing tables keep their meaning.
+ * A plain `geometry` column does not count: that definition is valid in SQLite, whose rules apply.
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
@@ -14,8 +15,13 @@
 
 static bool is_spatial_type(const char *type)
 {
-    const char *end = type + strlen(type);
+    const char *end = type + strlen(type), *at = strchr(type, '(');
+    struct token modifier = {"", 0};
 
+    if (!at) return false;
+    at++;
+    (void)sdb__token_next(&at, end, &modifier);
+    if (!modifier.size || !ascii_is_alpha(*modifier.text)) return false;
     return sdb__phrase_match(type, end, "geometry") || sdb__phrase_match(type, end, "geography");
 }
 

@@ -257,10 +257,34 @@ END_TEST
 START_TEST(a_serial_key_numbers_the_rows_of_a_spatial_table)
 {
     DO("CREATE TABLE a(id serial PRIMARY KEY, g geometry(Point)); "
-       "CREATE TABLE b(g GEOGRAPHY, \"id\" BIGSERIAL, PRIMARY KEY(id)); "
-       "CREATE TABLE c(id serial PRIMARY KEY, g); INSERT INTO a(g) VALUES (NULL), (NULL); "
+       "CREATE TABLE b(g GEOGRAPHY( Point, 4326), \"id\" BIGSERIAL, PRIMARY KEY(id)); "
+       "CREATE TABLE c(id serial PRIMARY KEY, g geometry, h geometry(4326)); "
+       "INSERT INTO a(g) VALUES (NULL), (NULL); "
        "INSERT INTO b(g) VALUES (NULL); INSERT INTO c(g) VALUES (NULL)");
     GIVES("SELECT a.id, b.id, c.id FROM a, b, c ORDER BY 1", "1|1|NULL;2|1|NULL");
+    GIVES("INSERT INTO c(id) VALUES ('A-1') RETURNING id", "A-1");
+}
+END_TEST
+
+START_TEST(a_row_without_a_location_is_not_the_nearest)
+{
+    DO("CREATE TABLE t(g geography); INSERT INTO t VALUES (NULL), ('POINT(10 60)')");
+    for (int i = 0; i < 2; i++) {
+        GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' LIMIT 1", "2");
+        GIVES("SELECT rowid, g <-> 'POINT(10 60)' AS d FROM t ORDER BY d", "2|0.0;1|NULL");
+        GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' DESC", "1;2");
+        GIVES("SELECT rowid FROM t ORDER BY g <-> 'POINT(11 60)' NULLS FIRST", "1;2");
+        GIVES("SELECT rowid FROM t ORDER BY ST_Distance(g, 'POINT(11 60)')", "1;2");
+        DO("CREATE INDEX IF NOT EXISTS i ON t USING gist(g)");
+    }
+}
+END_TEST
+
+START_TEST(a_column_of_text_equals_a_cast)
+{
+    DO("CREATE TABLE t(g geography, h geometry); "
+       "INSERT INTO t VALUES ('POINT(1 2)', 'POINT(1 2)'), (ST_Point(1, 2), 'POINT(1 3)')");
+    GIVES("SELECT g = 'POINT(1 2)'::geography, 'POINT(1 2)'::geometry <> h FROM t", "1|0;1|1");
 }
 END_TEST
 
@@ -280,6 +304,8 @@ int main(void)
     tcase_add_test(cases, a_tile_shares_keys_and_values_between_features);
     tcase_add_test(cases, boxes_have_single_precision_with_and_without_an_index);
     tcase_add_test(cases, a_serial_key_numbers_the_rows_of_a_spatial_table);
+    tcase_add_test(cases, a_row_without_a_location_is_not_the_nearest);
+    tcase_add_test(cases, a_column_of_text_equals_a_cast);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
