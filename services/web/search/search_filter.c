@@ -43,9 +43,25 @@ static void read_period(struct query_filter *filter)
     filter->to = has_time ? nextafter(filter->from, INFINITY) : filter->from + FILTER_DAY_S;
 }
 
+/* Whether a value looks like the comparisons of other search engines: >9, [1 TO 9] or 1..9. */
+static bool has_operator(const char *value)
+{
+    return strspn(value, " =<>[{") || strstr(value, "..") || strstr(value, " OR ") ||
+           strstr(value, " AND ");
+}
+
+/* The size of a name in double quotes that an operator follows, with its quotes, or 0. */
+static size_t quoted_name_size(const char *text)
+{
+    const char *end = *text == '"' ? strchr(text + 1, '"') : NULL;
+
+    return end && strspn(end + 1 + (end[1] == '!'), ":=<>") ? (size_t)(end + 1 - text) : 0;
+}
+
 sdb_status sdb__site_read_filter(const char *text, struct query_parameters *out)
 {
-    sdb_slice name = {text, strcspn(text, ":=<>")};
+    const size_t quoted = quoted_name_size(text);
+    sdb_slice name = {text, quoted + strcspn(text + quoted, ":=<>")};
     const char *at = text + name.size;
     struct query_filter filter = {.is_negated = name.size && at[-1] == '!'};
 
@@ -53,6 +69,7 @@ sdb_status sdb__site_read_filter(const char *text, struct query_parameters *out)
         return FAIL(SDB_LIMIT, "a query may have at most %d filters", QUERY_FILTERS_MAX);
     filter.accepted = *at == '<' ? FILTER_LESS : *at == '>' ? FILTER_GREATER : FILTER_EQUAL;
     name.size -= filter.is_negated;
+    if (quoted) name = (sdb_slice){text + 1, quoted - 2};
     if (!*at || !name.size || (filter.is_negated && filter.accepted != FILTER_EQUAL))
         return FAIL(SDB_INVALID, "a filter must be NAME:VALUE, or compare with !=, <, <=, > or >=");
     if (filter.accepted != FILTER_EQUAL && at[1] == '=') {
@@ -63,6 +80,7 @@ sdb_status sdb__site_read_filter(const char *text, struct query_parameters *out)
     filter.value = text_slice(at + 1);
     filter.is_number = sdb__site_number(filter.value, &filter.number);
     read_period(&filter);
+    filter.looks_malformed = has_operator(at + 1) || (!at[1] && filter.accepted != FILTER_EQUAL);
     if (filter.field == out->date_field && filter.accepted != FILTER_EQUAL && !filter.is_period)
         return FAIL(SDB_INVALID, "a filter on the date needs ISO 8601, as date>=2024-05-31");
     filter.group = UINT32_C(1) << out->filter_count;
@@ -127,16 +145,12 @@ bool sdb__site_passes_filters(struct query_run *run, double date)
             if (relation & filter->accepted) passed |= filter->group;
             if (relation && !(run->compared_filters & bit) && is_meaningful(filter, value))
                 run->compared_filters |= bit;
+            if (!filter->looks_malformed) continue;
+            if (!value->is_string || !is_meaningful(filter, value)) run->typed_filters |= bit;
+            if (slices_equal(value->text, filter->value)) run->literal_filters |= bit;
         }
     }
     return passed == p->filter_groups;
-}
-
-/* Whether a value looks like the comparisons of other search engines: >9, [1 TO 9] or 1..9. */
-static bool has_operator(const char *value)
-{
-    return strspn(value, " =<>[{") || strstr(value, "..") || strstr(value, " OR ") ||
-           strstr(value, " AND ");
 }
 
 /* A filter that could not match for a reason other than the data is an error. */
@@ -151,12 +165,14 @@ static sdb_status check_filter(const struct query_run *run, size_t index)
         return FAIL(SDB_INVALID, "no match has the member '%.*s'; write a filter without spaces "
                     "around its operator", (int)name.size, member);
     }
-    if (run->compared_filters >> index & 1) return SDB_OK;
+    /* One text such as "n/a" among numbers does not make price==10 a comparison of text. */
+    if ((run->compared_filters & (~run->typed_filters | run->literal_filters)) >> index & 1)
+        return SDB_OK;
     if (filter->accepted != FILTER_EQUAL)
         return FAIL(SDB_INVALID, "no value of %.*s can be compared with '%.80s': numbers need a "
                     "number, dates need ISO 8601, and text needs text", (int)name.size, member,
                     value);
-    if (!has_operator(value)) return SDB_OK;
+    if (!filter->looks_malformed) return SDB_OK;
     return FAIL(SDB_INVALID, "no value of %.*s can equal '%.80s': a filter has one operator and "
                 "one value, as in price>=5; repeat the filter for a range or alternatives",
                 (int)name.size, member, value);

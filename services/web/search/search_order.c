@@ -10,6 +10,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "engine/base/ascii.h"
 #include "services/web/search/search_query.h"
 
 enum { SORT_MEMORY_MAX = 256 << 20 };
@@ -21,10 +22,10 @@ sdb_status sdb__site_read_sort(const char *list, struct query_parameters *out)
         bool is_descending = *list == '-';
 
         list += strcspn(list, ",");
-        if (name.size > 5 && !memcmp(list - 5, ":desc", 5)) {
+        if (name.size > 5 && !ascii_ncasecmp(list - 5, ":desc", 5)) {
             is_descending = true;
             name.size -= 5;
-        } else if (name.size > 4 && !memcmp(list - 4, ":asc", 4)) {
+        } else if (name.size > 4 && !ascii_ncasecmp(list - 4, ":asc", 4)) {
             name.size -= 4;
         }
         if (!name.size) return FAIL(SDB_INVALID, "sort must list members, as in sort=-price,title");

@@ -31,6 +31,7 @@ struct query_filter {
     unsigned accepted; /* FILTER_... */
     uint32_t group;    /* a bit, which alternatives share */
     bool is_negated, is_number, is_period;
+    bool looks_malformed; /* as price==10 does; it is still valid for text */
     double number;
     double from, to; /* the period in Unix seconds, without its end */
 };
@@ -119,6 +120,8 @@ struct query_run {
 
     struct field_reader fields;
     uint32_t compared_filters; /* a bit for each filter that has met a value of a fitting type */
+    uint32_t typed_filters;    /* the same for a number or a date, if the filter looks malformed */
+    uint32_t literal_filters;  /* the same for a value that is exactly its text */
     struct sort_key keys[QUERY_SORTS_MAX]; /* of the current match */
     struct arena key_arena;
     struct unicode_cache characters;

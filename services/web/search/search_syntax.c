@@ -206,6 +206,23 @@ static sdb_status parse_phrase(struct syntax_parser *p, const uint64_t *columns,
 static sdb_status parse_any(struct syntax_parser *p, const uint64_t *columns,
                             struct query_node **out, struct query_node **excluded);
 
+/* NAME:word is plain text if NAME is no field. In a strict query it is an error. */
+static sdb_status check_unknown_field(const struct syntax_parser *p)
+{
+    const struct query_parameters *parameters = &p->run->parameters;
+    const char *end = p->at;
+
+    if (!query_is_strict(parameters, p->run->index) &&
+        parameters->unknown_members != UNKNOWN_REPORTED)
+        return SDB_OK;
+    while (ascii_is_alnum(*end) || *end == '_' || *end == '.') end++;
+    /* 12:30, "Note: ", std::map and URLs are text. */
+    if (!ascii_is_alpha(*p->at) || *end != ':' || !end[1] || strchr(SPACES ":/\\", end[1]))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "'%.*s' is not in the index's option \"fields\"; use a filter, or "
+                "quotes to search for the text itself", (int)(end - p->at), p->at);
+}
+
 static sdb_status parse_operand(struct syntax_parser *p, const uint64_t *columns,
                                 struct query_node **out, struct query_node **excluded)
 {
@@ -220,6 +237,8 @@ static sdb_status parse_operand(struct syntax_parser *p, const uint64_t *columns
         columns = bitmap;
         p->at += name.size + 1;
         p->at += strspn(p->at, SPACES);
+    } else {
+        TRY(check_unknown_field(p));
     }
     if (*p->at != '(') return parse_phrase(p, columns, out);
     if (++p->depth > NESTING_MAX)

@@ -68,6 +68,7 @@ def check_books(server):
         same((text, ids(server, filter=text.split("&"), sort="id")), (text, expected))
     for order, expected in {
             "title": "c b d a", "-title": "a d b c", "title:desc": "a d b c",
+            "title:DESC": "a d b c", "title:ASC": "c b d a",
             "-released": "b a c d", "-price,title": "b a c d", "-price,-title": "a b c d",
             "-serial,id": "a b c d", "serial,id": "b a c d", "author.born,-id": "b a d c",
             "-offers.size,id": "a b c d", "offers.size,-id": "b a d c"}.items():
@@ -109,12 +110,31 @@ def check_unknown_members(server, **options):
     same(ids(server, "zebra", sort="note"), "a")
     same(ids(server, "xylophone", facet="many,new"), "")
     refused(400, "strict must be", query, server, strict="maybe")
+    for use in {}, {"sort": "id"}:
+        refused(400, "'titel' is not in", query, server, "titel:zebra", **use)
+    same(ids(server, "titel:zebra", strict="false", typos=0), "")
+    for text in '"titel:zebra"', "12:30", "Note: x", "std::map", "http://x", "x:":
+        same(ids(server, f"title:zebra OR {text}"), "a")
+
+
+def check_mixed_values(server):
+    path = "/v1/search/mixed"
+    server.request("POST", f"{path}/documents", [
+        {"id": "a", "price": 10}, {"id": "b", "price": "n/a", "og:type": "x"},
+        {"id": "c", "price": "<1"}])
+    for text in "price>5 AND price<10", "price>", "price==10", "price<>10", "price=>5":
+        refused(400, "no value of price", query, server, path=path, filter=text)
+    for text, expected in {"price:<1": "c", "price:n/a": "b", "price>5": "a", '"og:type":x': "b",
+                           '"og:type"!=x': "a c", '"price">=10': "a", '"og:type': ""}.items():
+        same((text, ids(server, path=path, filter=text, sort="id")), (text, expected))
+    refused(400, "a filter must be", query, server, path=path, filter='"":x')
 
 
 def types():
     with serve(SDB) as server:
         add(server, BOOKS)
         check_books(server)
+        check_mixed_values(server)
         check_unknown_members(server)
         server.request("PUT", INDEX, {"strict": False})
         add(server, {"id": "e", "note": "x" * 3000})
