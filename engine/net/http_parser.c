@@ -216,6 +216,10 @@ static int read_codings(struct parser *p, const char *value, size_t size)
 {
     const char *end = value + size, *coding;
 
+    if (!p->is_request && equals(value, size, "identity")) { /* RFC 2616: no coding */
+        p->head->wants_close = true;
+        return HTTP_COMPLETE;
+    }
     p->has_coding = true;
     if (!size) return refuse(p, 400, "empty Transfer-Encoding");
     while ((size = next_element(&value, end, &coding))) {

@@ -369,6 +369,16 @@ def check_tls(server, a, _):
     assert Site(server, [secure.replace("127.0.0.1", "localhost")]).ask().status == 502
 
 
+def check_identity_coding(server, a, _):
+    site, coding = Site(server, [a]), b"Transfer-Encoding: identity\r\n"
+    for rest in b"\r\nok", b"Content-Length: 2\r\n\r\nok":
+        a.script.append(b"HTTP/1.1 200 OK\r\n" + coding + rest)
+        reply = site.ask()
+        assert (reply.status, reply.body) == (200, b"ok"), reply
+    request = b"POST / HTTP/1.1\r\nHost: h\r\n" + coding + b"\r\n"
+    assert read_head(site.raw(request)[1])[0][1] == "400"
+
+
 def check_cache_needs_close_notify(server, *_):
     def answer(listener, sends_alert):
         while True:
