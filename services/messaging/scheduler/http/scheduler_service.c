@@ -37,6 +37,32 @@ static const struct setting settings[] = {
 
 /* ---- taking a job; any thread ------------------------------------------------------------- */
 
+/*
+ * Only the leader's task slot runs tasks, so a lease that this slot finds is left from a crash,
+ * a former leader or a restored backup. Its job need not wait for it to expire.
+ */
+static sdb_status find_task(struct job_store *store, struct scheduler_slot *slot)
+{
+    struct scheduler *scheduler = slot->scheduler;
+    struct stored_job job;
+
+    slot->abandoned.name = NULL;
+    if (scheduler->may_have_abandoned_tasks) {
+        const sdb_status status = sdb__job_find_leased(store, SDB_JOB_TASK, slot->due.name, &job);
+
+        /* A damaged job is reported, but must not hold up the others. */
+        scheduler->may_have_abandoned_tasks = status != SDB_END && status != SDB_CORRUPT;
+        if (status != SDB_OK && status != SDB_END) return status;
+        if (status == SDB_OK && !sdb__job_is_excluded(&scheduler->exclusions, job.name)) {
+            slot->abandoned = job_lease_of(&job);
+            slot->due.due_ms = store->now_ms;
+            return SDB_OK;
+        }
+    }
+    return sdb__job_find_due(store, SDB_JOB_CALLBACK, SDB_JOB_TASK, &scheduler->exclusions,
+                             &slot->due);
+}
+
 static sdb_status find_for_slot(struct job_store *store, void *context)
 {
     struct scheduler_slot *slot = context;
@@ -45,7 +71,7 @@ static sdb_status find_for_slot(struct job_store *store, void *context)
     if (slot->kind == SLOT_SQL) {
         TRY(sdb__job_find_due(store, SDB_JOB_SQL, NULL, exclusions, &slot->due));
     } else if (slot->kind == SLOT_TASKS) {
-        TRY(sdb__job_find_due(store, SDB_JOB_CALLBACK, SDB_JOB_TASK, exclusions, &slot->due));
+        TRY(find_task(store, slot));
     } else {
         TRY(sdb__job_find_due(store, SDB_JOB_QUEUE, NULL, exclusions, &slot->due));
         TRY(sdb__job_find_due(store, SDB_JOB_HTTP, NULL, exclusions, &slot->due));
@@ -137,6 +163,18 @@ static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *
     return status;
 }
 
+static sdb_status run_task_slot(const struct scheduler_slot *slot)
+{
+    sdb_db *db = slot->scheduler->server->db;
+    struct job_outcome outcome = {slot->abandoned, JOB_FAILURE,
+                                  .message = "interrupted by a restart, a restore or a new leader"};
+    sdb_status status;
+
+    if (!slot->abandoned.name) return sdb__scheduler_run_task(slot->scheduler);
+    status = sdb__job_write_within(db, job_conflict_ms(db), sdb__job_record, &outcome);
+    return status == SDB_NOTFOUND ? SDB_OK : status; /* deleted or replaced meanwhile */
+}
+
 static void run_slot(void *context)
 {
     struct scheduler_slot *slot = context;
@@ -147,7 +185,7 @@ static void run_slot(void *context)
         struct job_counts counts = {0};
         const sdb_status status =
             slot->kind == SLOT_SQL     ? run_sql(slot, &counts)
-            : slot->kind == SLOT_TASKS ? sdb__scheduler_run_task(scheduler)
+            : slot->kind == SLOT_TASKS ? run_task_slot(slot)
                                        : sdb__job_send(scheduler->server->db, &slot->due, true,
                                                        &counts);
 
@@ -250,6 +288,9 @@ static void set_leader(void *state, bool is_leader)
     struct scheduler *scheduler = state;
     sdb_server *server = scheduler->server;
 
+    (void)pthread_mutex_lock(&scheduler->lock);
+    scheduler->may_have_abandoned_tasks = is_leader;
+    (void)pthread_mutex_unlock(&scheduler->lock);
     scheduler->is_active =
         is_leader && !server->is_draining && sdb__setting_number(server, "jobs.run");
     sdb__timer_stop(server->loop, &scheduler->timer);

@@ -23,6 +23,7 @@ struct scheduler_slot {
     bool is_busy;
     struct due_job due;
     uint64_t wait_ms; /* until that job is due */
+    struct job_lease abandoned; /* if it has a name, the slot ends this attempt instead */
 };
 
 struct scheduler {
@@ -36,7 +37,8 @@ struct scheduler {
     uint64_t max_sql_ms, next_task_check_ns;
     struct metric attempts, failures;
 
-    pthread_mutex_t lock; /* for `exclusions` */
+    pthread_mutex_t lock; /* for the next two */
+    bool may_have_abandoned_tasks;
     struct job_exclusions exclusions;
     size_t slot_count;
     struct scheduler_slot slots[];

@@ -32,6 +32,10 @@ struct job_exclusions {
 void sdb__job_exclude(struct job_exclusions *exclusions, const char *name);
 /* Ends that: at once if `status` is SDB_OK, and otherwise after a second. */
 void sdb__job_readmit(struct job_exclusions *exclusions, const char *name, sdb_status status);
+bool sdb__job_is_excluded(const struct job_exclusions *exclusions, const char *name);
+/* Finds a job of the callback that holds a lease, by reading its lane. SDB_END: there is none. */
+sdb_status sdb__job_find_leased(struct job_store *store, const char *callback,
+                                char out_name[SDB_JOB_NAME_MAX + 1], struct stored_job *out_job);
 /* Replaces *first if the lane has an earlier job. `exclusions` may be NULL. */
 sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const char *callback,
                              const struct job_exclusions *exclusions, struct due_job *first);

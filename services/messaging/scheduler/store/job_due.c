@@ -31,13 +31,34 @@ void sdb__job_readmit(struct job_exclusions *exclusions, const char *name, sdb_s
             exclusions->entries[i].until_ns = until_ns;
 }
 
-static bool is_excluded(const struct job_exclusions *exclusions, const char *name)
+bool sdb__job_is_excluded(const struct job_exclusions *exclusions, const char *name)
 {
     for (size_t i = 0; exclusions && i < exclusions->count; i++)
         if (strcmp(exclusions->entries[i].name, name) == 0 &&
             exclusions->entries[i].until_ns > sdb__clock_now_ns())
             return true;
     return false;
+}
+
+sdb_status sdb__job_find_leased(struct job_store *store, const char *callback,
+                                char out_name[SDB_JOB_NAME_MAX + 1], struct stored_job *out_job)
+{
+    struct job_key prefix;
+    const sdb_range lane = {.prefix = sdb__job_lane(&prefix, SDB_JOB_CALLBACK, callback)};
+    sdb_cursor *cursor;
+    sdb_status status;
+    sdb_slice key;
+
+    if (!store->keyspace) return SDB_END;
+    TRY(sdb_cursor_open(store->txn, store->keyspace, &lane, &cursor));
+    do {
+        status = sdb_cursor_next(cursor, &key, NULL);
+        if (status == SDB_OK)
+            status = sdb__job_name_in_key(key, prefix.size + sizeof(uint64_t), out_name);
+        if (status == SDB_OK) status = sdb__job_load(store, out_name, out_job);
+    } while (status == SDB_OK && !out_job->lease_ms);
+    sdb_cursor_close(cursor);
+    return status;
 }
 
 sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const char *callback,
@@ -56,7 +77,7 @@ sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const c
         status = sdb_cursor_next(cursor, &key, NULL);
         if (status == SDB_OK)
             status = sdb__job_name_in_key(key, prefix.size + sizeof found.due_ms, found.name);
-    } while (status == SDB_OK && is_excluded(exclusions, found.name));
+    } while (status == SDB_OK && sdb__job_is_excluded(exclusions, found.name));
     if (status == SDB_OK) {
         found.due_ms = __builtin_bswap64(get_u64((const char *)key.data + prefix.size));
         if (found.due_ms < first->due_ms) *first = found;

@@ -111,10 +111,16 @@ def tasks(_):
         others = {folder / "other-20200101T000000.000Z.sdb", folder / "nightly-notes.txt"}
         for path in *others, folder / "nightly-20200101T000000.000Z.sdb":
             path.touch()
-        assert run(server, "nightly", task="backup")["successes"] == 1
+        assert run(server, "nightly", task="backup", max_attempts=2, retry="1ms")["successes"] == 1
     [backup] = set(folder.iterdir()) - others
     assert all(path.exists() for path in others)
     assert subprocess.check_output([SDB, backup, "SELECT * FROM t"]) == b"7\n"
+    # The backup has its own job as running, like a database after a crash in a task.
+    with serve(SDB, "--set", f"jobs.backup_folder={folder}", "--no-auth",
+               database=backup.rename("restored.sdb")) as server:
+        assert ended(server.request, "nightly")["successes"] == 1
+        _, first = server.request("GET", "/v1/jobs/nightly/history")["attempts"]
+        assert "interrupted" in first["message"], first
 
 
 def check_restricted_sql(server):
