@@ -123,7 +123,7 @@ int sdb__semantics_needed(const char *kind, const char *text)
     return highest_score(kind, text, version_of, NULL);
 }
 
-/* Every open runs this on each definition, so it skips to a letter that keywords seldom have. */
+/* Every open runs this on each definition, so it compares only around each letter O. */
 bool sdb__semantics_names_nocase(const struct entry *entry)
 {
     for (const char *at = entry->keyspace ? entry->text : NULL;
