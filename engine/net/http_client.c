@@ -31,7 +31,7 @@ struct client_connection {
     struct http_call *call;    /* NULL while it is idle */
     size_t address_index;
     bool was_used;
-    struct net_timer idle;
+    struct net_timer idle, fallback;
     struct net_task cleanup;
 };
 
@@ -380,6 +380,14 @@ static void on_closed(void *context, sdb_status status)
 
 static void on_idle(void *context) { drop_stream(context); }
 
+static void on_fallback_due(void *context)
+{
+    struct net_stream *stream = ((struct client_connection *)context)->stream;
+
+    if (stream && !stream->is_connected)
+        sdb__stream_fail(stream, SDB_TIMEOUT, "timed out connecting to", NULL);
+}
+
 static void free_connection(void *context)
 {
     struct client_connection *connection = context;
@@ -408,6 +416,7 @@ static sdb_status open_connection(void *context, void **out_connection)
         .loop = client->loop,
         .address_index = client->preferred_address,
         .idle = {.run = on_idle, .context = connection},
+        .fallback = {.run = on_fallback_due, .context = connection},
         .cleanup = {.run = free_connection, .context = connection}};
     status = sdb__stream_connect(client->loop, &options, &handler, connection, &connection->stream);
     if (status == SDB_OK)
@@ -424,6 +433,7 @@ static void close_connection(void *context, void *resource)
     (void)context;
     drop_stream(connection);
     sdb__timer_stop(connection->loop, &connection->idle);
+    sdb__timer_stop(connection->loop, &connection->fallback);
     sdb__loop_defer(connection->loop, &connection->cleanup);
 }
 
@@ -458,7 +468,11 @@ static void dispatch(void *context)
     call->connection = resource;
     call->connection->call = call;
     sdb__timer_stop(client->loop, &call->connection->idle);
-    if (call->connection->stream->is_established) send_request(call);
+    if (call->connection->stream->is_established)
+        send_request(call);
+    else if (client->fallback_budget_ns && call->failed_addresses + 1 < client->address_count)
+        sdb__timer_start(client->loop, &call->connection->fallback,
+                         address_time_share_ns(client->fallback_budget_ns, call->failed_addresses));
 }
 
 static void on_deadline(void *context)
@@ -569,10 +583,13 @@ sdb_status sdb__http_call_start(struct http_client *client, const struct http_ca
 
 /* Clients */
 
-void sdb__http_client_add_address(struct http_client *client, const struct net_address *address)
+void sdb__http_client_set_addresses(struct http_client *client, const struct net_address *addresses,
+                                    size_t count, uint64_t budget_ns)
 {
-    assert(client->address_count < HTTP_MAX_ADDRESSES);
-    client->addresses[client->address_count++] = *address;
+    assert(count && count <= HTTP_MAX_ADDRESSES);
+    memcpy(client->addresses, addresses, count * sizeof *addresses);
+    client->address_count = count;
+    client->fallback_budget_ns = budget_ns;
 }
 
 static sdb_status set_up(struct http_client *client, const struct http_client_options *options)

@@ -214,7 +214,7 @@ sdb_status sdb__outbound_tls(struct outbound *outbound, struct net_tls **out_tls
 
 sdb_status sdb__outbound_new_client(const struct outbound *outbound,
                                     struct http_client_options options,
-                                    const struct outbound_addresses *addresses,
+                                    const struct outbound_addresses *addresses, uint64_t timeout_ms,
                                     struct http_client **out_client)
 {
     _Static_assert((int)OUTBOUND_MAX_ADDRESSES <= (int)HTTP_MAX_ADDRESSES, "a client takes all");
@@ -222,8 +222,8 @@ sdb_status sdb__outbound_new_client(const struct outbound *outbound,
     assert(addresses->count);
     options.address = addresses->at;
     TRY(sdb__http_client_new(outbound->server->loop, &options, out_client));
-    for (size_t i = 1; i < addresses->count; i++)
-        sdb__http_client_add_address(*out_client, &addresses->at[i]);
+    sdb__http_client_set_addresses(*out_client, addresses->at, addresses->count,
+                                   timeout_ms * NET_MS);
     return SDB_OK;
 }
 

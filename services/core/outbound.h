@@ -90,10 +90,13 @@ void sdb__outbound_cancel(struct outbound_lookup *lookup);
 
 /* The client context for https, with the setting outbound.ca_file. `outbound` owns it. */
 sdb_status sdb__outbound_tls(struct outbound *outbound, struct net_tls **out_tls);
-/* Like sdb__http_client_new, for a client that connects only to these addresses. */
+/*
+ * Like sdb__http_client_new, for a client that connects only to these addresses. They share
+ * `timeout_ms`, the limit for a whole call, which the caller enforces.
+ */
 sdb_status sdb__outbound_new_client(const struct outbound *outbound,
                                     struct http_client_options options,
-                                    const struct outbound_addresses *addresses,
+                                    const struct outbound_addresses *addresses, uint64_t timeout_ms,
                                     struct http_client **out_client);
 
 #endif

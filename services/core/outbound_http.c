@@ -126,7 +126,8 @@ static sdb_status send_request(struct outbound_call *call,
                    url->target_size && *url->target == '/' ? "" : "/", (int)url->target_size,
                    url->target);
     if (url->is_secure) TRY(sdb__outbound_tls(call->outbound, &client.tls));
-    TRY(sdb__outbound_new_client(call->outbound, client, addresses, &call->client));
+    TRY(sdb__outbound_new_client(call->outbound, client, addresses, request->timeout_ms,
+                                 &call->client));
     return sdb__http_call_start(call->client, &options, &handler, call, &http);
 }
 

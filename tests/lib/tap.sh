@@ -147,6 +147,11 @@ python_check()
         "$top/$python_script" "$sdb" "$@"
 }
 
+has_ipv6_loopback()
+{
+    grep -q '^0*1 ' /proc/net/if_inet6 2>/dev/null
+}
+
 done_testing()
 {
     echo "1..$claims"

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/net/http_client.h"
 #include "engine/net/http.h"
 
 #define CROWDED_DELAY_NS (100 * NET_MS)
@@ -140,7 +141,7 @@ static sdb_status send_request(struct health_check *check)
                    (int)url.target_size, url.target);
     if (url.is_secure) TRY(sdb__outbound_tls(check->checker->outbound, &options.tls));
     TRY(sdb__outbound_new_client(check->checker->outbound, options, &check->addresses,
-                                 &check->client));
+                                 check->spec.timeout_ms, &check->client));
     return sdb__http_call_start(check->client, &call, &handler, check, NULL);
 }
 
@@ -148,9 +149,12 @@ static sdb_status connect_stream(struct health_check *check)
 {
     static const struct net_stream_handler handler = {
         .data = ignore_input, .connected = on_connected, .closed = on_closed};
-    const struct net_connect_options options = {check->addresses.at[check->tried_addresses++],
-                                                check->spec.timeout_ms * NET_MS, NULL, NULL};
+    const size_t index = check->tried_addresses++;
+    struct net_connect_options options = {check->addresses.at[index],
+                                          check->spec.timeout_ms * NET_MS, NULL, NULL};
 
+    if (check->tried_addresses < check->addresses.count)
+        options.timeout_ns = address_time_share_ns(options.timeout_ns, index);
     return sdb__stream_connect(check->checker->server->loop, &options, &handler, check,
                                &check->stream);
 }

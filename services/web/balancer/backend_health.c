@@ -50,7 +50,8 @@ bool sdb__backend_next_address(struct backend_pick *pick, const char *reason)
 {
     struct backend *backend = pick->backend;
 
-    if (++pick->failed_addresses >= backend->addresses.count) return false;
+    if (backend->pool->balancer->is_stopped || ++pick->failed_addresses >= backend->addresses.count)
+        return false;
     backend->current_address =
         (pick->first_address + pick->failed_addresses) % backend->addresses.count;
     log_backend(backend, LEVEL_INFO, "trying another address of a back end", reason);

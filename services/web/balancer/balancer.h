@@ -81,7 +81,7 @@ sdb_status sdb__backend_pick(struct backend_pool *pool, const struct net_address
                              const struct http_request *request, struct backend_pick *pick);
 /*
  * After a failure to connect: moves the back end to its next address, within the same attempt.
- * Returns false if the attempt has tried them all.
+ * Returns false if the attempt has tried them all, or the server is stopping.
  */
 bool sdb__backend_next_address(struct backend_pick *pick, const char *reason);
 /* Ends an attempt. It does nothing if none is running. */

@@ -176,7 +176,8 @@ static sdb_status send_request(struct saga_http_call *call,
     if (call->request.failed) return SDB_NOMEM;
     request.body_size = call->request.buffer.size;
     if (url.is_secure) TRY(sdb__outbound_tls(call->service->outbound, &client.tls));
-    TRY(sdb__outbound_new_client(call->service->outbound, client, addresses, &call->client));
+    TRY(sdb__outbound_new_client(call->service->outbound, client, addresses, step->timeout_ms,
+                                 &call->client));
     return sdb__http_call_start(call->client, &request, &handler, call, &call->http);
 }
 

@@ -6,7 +6,7 @@
 script=tests/services/web/balancer/balancer.py
 python_check "proxying, algorithms, health checks, draining, TLS and the routes" $script alone
 python_check "back ends are killed under load, and no idempotent request fails" $script kills
-if grep -q '^0*1 ' /proc/net/if_inet6 2>/dev/null; then
+if has_ipv6_loopback; then
     python_check "localhost reaches a back end on ::1, if that is allowed" $script ipv6
 else
     skip "this machine has no IPv6 loopback address"
