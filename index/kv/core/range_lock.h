@@ -11,6 +11,7 @@
 #include <sdb/db.h>
 
 #define EXCLUSION_BYTE ((INT64_C(1) << 62) + 16) /* turns.h */
+#define TASK_BYTE (EXCLUSION_BYTE + 1)           /* a server runs a scheduled task */
 #define STREAM_BYTES (INT64_C(7) << 60)          /* plus the LSNs that a change stream keeps */
 #define STREAM_LSN_MAX (UINT64_C(1) << 59)
 #define NAMED_HASHES (INT64_C(1) << 40)

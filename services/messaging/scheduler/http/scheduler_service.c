@@ -38,13 +38,14 @@ static const struct setting settings[] = {
 /* ---- taking a job; any thread ------------------------------------------------------------- */
 
 /*
- * Only the leader's task slot runs tasks, so a lease that this slot finds is left from a crash,
- * a former leader or a restored backup. Its job need not wait for it to expire.
+ * While no server of this file runs a task, a task's lease is left from a crash, a former leader
+ * or a restored backup. Its job need not wait for it to expire.
  */
 static sdb_status find_task(struct job_store *store, struct scheduler_slot *slot)
 {
     struct scheduler *scheduler = slot->scheduler;
     struct stored_job job;
+    bool is_running = false;
 
     slot->abandoned.name = NULL;
     if (scheduler->may_have_abandoned_tasks) {
@@ -53,7 +54,9 @@ static sdb_status find_task(struct job_store *store, struct scheduler_slot *slot
         /* A damaged job is reported, but must not hold up the others. */
         scheduler->may_have_abandoned_tasks = status != SDB_END && status != SDB_CORRUPT;
         if (status != SDB_OK && status != SDB_END) return status;
-        if (status == SDB_OK && !sdb__job_is_excluded(&scheduler->exclusions, job.name)) {
+        if (status == SDB_OK) TRY(sdb__scheduler_task_is_running(scheduler, &is_running));
+        if (status == SDB_OK && !is_running &&
+            !sdb__job_is_excluded(&scheduler->exclusions, job.name)) {
             slot->abandoned = job_lease_of(&job);
             slot->due.due_ms = store->now_ms;
             return SDB_OK;

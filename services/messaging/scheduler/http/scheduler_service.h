@@ -48,6 +48,8 @@ struct scheduler {
 sdb_status sdb__scheduler_register_http(struct scheduler *scheduler);
 /* Fails with SDB_INVALID if this server is not set up for the task. */
 sdb_status sdb__scheduler_check_task(const struct scheduler *scheduler, const char *task);
+/* Whether any server that shares the database file is running a task. */
+sdb_status sdb__scheduler_task_is_running(const struct scheduler *scheduler, bool *out_is_running);
 /* Runs the task that is due first, on a worker. */
 sdb_status sdb__scheduler_run_task(struct scheduler *scheduler);
 

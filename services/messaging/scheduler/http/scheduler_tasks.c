@@ -18,6 +18,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/core/range_lock.h"
+#include "index/kv/core/turns.h"
 #include "services/core/settings.h"
 #include "services/core/sharded.h"
 #include "services/messaging/scheduler/http/scheduler_service.h"
@@ -169,7 +171,7 @@ sdb_status sdb__scheduler_check_task(const struct scheduler *scheduler, const ch
     return FAIL(SDB_INVALID, "a backup job needs the setting jobs.backup_folder");
 }
 
-sdb_status sdb__scheduler_run_task(struct scheduler *scheduler)
+static sdb_status run_first_task(struct scheduler *scheduler)
 {
     static const sdb_job_callback callback = {SDB_JOB_TASK, perform_task};
     const sdb_job_runner_options options = {sizeof options, &callback, 1, .callbacks_only = 1,
@@ -181,4 +183,27 @@ sdb_status sdb__scheduler_run_task(struct scheduler *scheduler)
     status = sdb_job_runner_step(runner, 0);
     sdb_job_runner_close(runner);
     return status == SDB_TIMEOUT ? SDB_OK : status;
+}
+
+sdb_status sdb__scheduler_task_is_running(const struct scheduler *scheduler, bool *out_is_running)
+{
+    sdb_db *db = scheduler->server->db;
+    struct flock found = {.l_type = F_UNLCK};
+
+    if (sdb__exclusion_is_possible(db)) TRY(sdb__range_lock_find(db, TASK_BYTE, 1, &found));
+    *out_is_running = found.l_type != F_UNLCK;
+    return SDB_OK;
+}
+
+sdb_status sdb__scheduler_run_task(struct scheduler *scheduler)
+{
+    sdb_db *db = scheduler->server->db;
+    struct range_lock *lock = NULL;
+    sdb_status status = SDB_OK;
+
+    if (sdb__exclusion_is_possible(db)) status = sdb__range_lock(db, &lock, F_RDLCK, TASK_BYTE, 1);
+    /* A deleted file takes no lock, and needs none: no other server can start on it. */
+    if (status == SDB_OK || status == SDB_READONLY) status = run_first_task(scheduler);
+    sdb__range_lock_free(lock);
+    return status;
 }

@@ -2,6 +2,7 @@
 """Usage: jobs_server.py SDB SCENARIO. See jobs_server.sh."""
 import collections
 import contextlib
+import fcntl
 import http.server
 import json
 import os
@@ -18,6 +19,7 @@ from sdb_server import serve
 
 SDB = sys.argv[1]
 ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
+TASK_BYTE = 2 ** 62 + 17  # a server locks it while it runs a task
 calls = collections.defaultdict(list)
 
 
@@ -116,8 +118,13 @@ def tasks(_):
     assert all(path.exists() for path in others)
     assert subprocess.check_output([SDB, backup, "SELECT * FROM t"]) == b"7\n"
     # The backup has its own job as running, like a database after a crash in a task.
+    other_server = backup.rename("restored.sdb").open()
+    fcntl.lockf(other_server, fcntl.LOCK_SH, 1, TASK_BYTE)
     with serve(SDB, "--set", f"jobs.backup_folder={folder}", "--no-auth",
-               database=backup.rename("restored.sdb")) as server:
+               database="restored.sdb") as server:
+        assert run(server, "later", task="checkpoint")["successes"] == 1
+        assert server.request("GET", "/v1/jobs/nightly/history")["attempts"] == []
+        other_server.close()
         assert ended(server.request, "nightly")["successes"] == 1
         _, first = server.request("GET", "/v1/jobs/nightly/history")["attempts"]
         assert "interrupted" in first["message"], first
