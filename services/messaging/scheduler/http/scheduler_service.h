@@ -23,6 +23,7 @@ struct scheduler_slot {
     bool is_busy;
     struct due_job due;
     uint64_t wait_ms; /* until that job is due */
+    struct job_lease abandoned; /* if it has a name, the slot ends this attempt instead */
 };
 
 struct scheduler {
@@ -36,7 +37,8 @@ struct scheduler {
     uint64_t max_sql_ms, next_task_check_ns;
     struct metric attempts, failures;
 
-    pthread_mutex_t lock; /* for `exclusions` */
+    pthread_mutex_t lock; /* for the next two */
+    bool may_have_abandoned_tasks;
     struct job_exclusions exclusions;
     size_t slot_count;
     struct scheduler_slot slots[];
@@ -46,6 +48,8 @@ struct scheduler {
 sdb_status sdb__scheduler_register_http(struct scheduler *scheduler);
 /* Fails with SDB_INVALID if this server is not set up for the task. */
 sdb_status sdb__scheduler_check_task(const struct scheduler *scheduler, const char *task);
+/* Whether any server that shares the database file is running a task. */
+sdb_status sdb__scheduler_task_is_running(const struct scheduler *scheduler, bool *out_is_running);
 /* Runs the task that is due first, on a worker. */
 sdb_status sdb__scheduler_run_task(struct scheduler *scheduler);
 
