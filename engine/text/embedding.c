@@ -326,12 +326,49 @@ static int64_t padded_count(enum embedding_format format, size_t blob_size)
     return format == EMBEDDING_INT8 ? size : size - 2 - FLOAT8_PARAMETER_BYTES;
 }
 
+/* Reads the header of a JSONB element. Returns the end of its payload, or NULL if there is none. */
+static const uint8_t *take_jsonb_header(const uint8_t **at, const uint8_t *end)
+{
+    enum { INLINE_SIZES = 12 };
+    uint64_t size = *(*at)++ >> 4;
+
+    if (size >= INLINE_SIZES) {
+        int width = 1 << (size - INLINE_SIZES);
+
+        if (end - *at < width) return NULL;
+        for (size = 0; width; width--) size = size << 8 | *(*at)++;
+    }
+    return size && size <= (uint64_t)(end - *at) ? *at + size : NULL;
+}
+
+/* Every byte must fit, so floats do not pass by chance. A single float could, and is left alone. */
+static bool is_jsonb_of_numbers(const uint8_t *at, size_t size)
+{
+    enum { KIND_MASK = 15, FIRST_NUMBER_KIND = 3, LAST_NUMBER_KIND = 6, ARRAY_KIND = 11 };
+
+    if (size <= sizeof(float) || (*at & KIND_MASK) != ARRAY_KIND) return false;
+    const uint8_t *const end = at + size;
+
+    if (take_jsonb_header(&at, end) != end) return false;
+    while (at < end) {
+        const int kind = *at & KIND_MASK;
+        const uint8_t *const next = take_jsonb_header(&at, end);
+
+        if (!next || kind < FIRST_NUMBER_KIND || kind > LAST_NUMBER_KIND) return false;
+        for (; at < next; at++)
+            if (!*at || !strchr("0123456789+-.eE", *at)) return false;
+    }
+    return true;
+}
+
 static sdb_status read_embedding_blob(const uint8_t *data, size_t size, struct embedding *out)
 {
     const unsigned tag = size % 2 ? data[size - 1] : EMBEDDING_FLOAT32;
     const enum embedding_format format = (enum embedding_format)tag;
     int64_t count;
 
+    if (is_jsonb_of_numbers(data, size))
+        return FAIL(SDB_INVALID, "a JSONB array is not a vector; convert it with json()");
     if ((tag < EMBEDDING_FLOAT32 || tag > EMBEDDING_BFLOAT16) && tag != EMBEDDING_INT8)
         return FAIL(SDB_INVALID, "a blob of %zu bytes is not a vector: it is no array of 32-bit "
                     "floats, and its last byte names no other format", size);

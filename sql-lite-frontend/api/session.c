@@ -350,7 +350,7 @@ static void end(struct sdb_sql *sql)
 {
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL;
-    sql->defer_references = sql->is_explicit = false;
+    sql->defer_references = sql->is_explicit = sql->loads_dump = false;
     free_marks(sql, NULL);
     sdb__references_forget(sql, true);
 }

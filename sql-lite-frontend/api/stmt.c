@@ -544,7 +544,10 @@ static sdb_status begin(struct sdb_stmt *s)
     }
     if (s->is_ignored && s->is_planned) return SDB_OK;
     if (statement->kind == STATEMENT_COPY) return run_copy(s);
-    if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
+    if (statement->kind == STATEMENT_PRAGMA) {
+        TRY(sdb__session_set(s->sql, statement));
+        sdb__vector_checks_note_pragma(s->sql, s->text);
+    }
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
     return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql, statement)

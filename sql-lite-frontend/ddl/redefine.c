@@ -18,6 +18,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
@@ -373,6 +374,7 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
 {
     const int database = table->database;
     struct shape old, new;
+    bool retypes_vectors;
 
     if (strncmp(table->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "it is a system table");
@@ -383,6 +385,8 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
     TRY(read_shape(stmt, entry->text, &new));
     new.converts_rows = !sdb__redefine_is_asked(stmt) && !has_same_affinities(old.table, new.table);
     TRY(judge_shape(stmt->sql, &old, &new));
+    TRY(sdb__vector_columns_compare(table, new.table, &retypes_vectors));
+    if (retypes_vectors && !sdb__redefine_is_asked(stmt)) new.converts_rows = true;
     TRY(sdb__ddl_claim(stmt, table));
     for (unsigned i = 0; i < table->column_count; i++) /* while no plan relies on it */
         if (new.table->columns[i].not_null && !table->columns[i].not_null)

@@ -58,5 +58,7 @@ SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
 /* Sets c->writer->vector_checks, once the targets are known (vector_checks.c). */
 void sdb__vector_checks_plan(const struct changer *c);
+/* Sets sql->loads_dump if the PRAGMA is the first line of a dump. */
+void sdb__vector_checks_note_pragma(struct sdb_sql *sql, const char *pragma);
 
 #endif

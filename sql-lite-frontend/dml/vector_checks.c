@@ -3,8 +3,13 @@
  * vector_checks.c: validates what is written to the vector columns of a table that is not STRICT.
  *
  * As with a CHECK constraint, ignore_check_constraints turns that off, and an UPDATE is not held to
- * columns that it leaves alone. Invalid rows that were copied from an older table so stay usable.
+ * columns that it leaves alone. That keeps invalid rows usable after a copy from an older table.
+ *
+ * The dumps of SQLite and of earlier releases can hold such rows, and must load as they are. So the
+ * transaction that follows a dump's first line is not checked in the tables that it creates.
  */
+#include <stdio.h>
+
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -31,19 +36,40 @@ void sdb__vector_checks_plan(const struct changer *c)
     }
 }
 
+void sdb__vector_checks_note_pragma(struct sdb_sql *sql, const char *pragma)
+{
+    if (strstr(pragma, "PRAGMA foreign_keys=OFF")) sql->loads_dump = true;
+}
+
+static bool is_table_of_dump(const struct sdb_sql *sql, const struct table *table)
+{
+    if (!sql->loads_dump || !sql->is_explicit) return false;
+    for (const struct loose *created = sql->loose; created; created = created->next)
+        if (created->keyspace == table->keyspace) return true;
+    return false;
+}
+
+static sdb_status refuse_vector_value(struct writer *w, const struct column *column)
+{
+    char cause[200];
+
+    (void)snprintf(cause, sizeof cause, "%s", sdb_errmsg());
+    w->eval.run->broken = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "%s column %s.%s: %s; to store other data, change the column's "
+                "type or set PRAGMA ignore_check_constraints = ON", column->type, w->table->name,
+                column->name, cause);
+}
+
 sdb_status sdb__vector_checks_run(struct writer *w)
 {
+    if (is_table_of_dump(w->eval.run->sql, w->table)) return SDB_OK;
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
         sdb_status status;
 
         if (!w->vector_checks[i]) continue;
         status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
-        if (status == SDB_END) {
-            w->eval.run->broken = CONFLICT_ABORT;
-            return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", column->type, w->table->name,
-                                   column->name);
-        }
+        if (status == SDB_END) return refuse_vector_value(w, column);
         TRY(status);
     }
     return SDB_OK;

@@ -16,6 +16,7 @@ static const char sample_hint[] = "sampling: use ORDER BY random() LIMIT n";
 static const char regex_hint[] = "this operator: use regexp_matches() or regexp_full_match()";
 static const char power_hint[] = "this operator: use pow(x, y)";
 static const char named_hint[] = "named arguments: pass them by position";
+static const char opclass_hint[] = "operator classes: use USING vector(column) WITH (metric = ...)";
 
 static const struct syntax_hint {
     const char *phrase;
@@ -35,6 +36,11 @@ static const struct syntax_hint {
     {"^", 0, power_hint},
     {"* *", 1, power_hint},
     {"/ /", 1, "//: use /, which truncates if both operands are integers"},
+    {"<= >", 1, "<=>: use cosine_distance(a, b) for vectors, or IS to compare with NULL"},
+    {"< #", 1, "<#>: use vector_negative_inner_product(a, b)"},
+    {"vector_l2_ops", 0, opclass_hint},
+    {"vector_ip_ops", 0, opclass_hint},
+    {"vector_cosine_ops", 0, opclass_hint},
     {": =", 0, named_hint},
     {"= >", 1, named_hint},
     {"ignore nulls", 1, "IGNORE NULLS: use arg_max() or arg_min() with FILTER and OVER"},

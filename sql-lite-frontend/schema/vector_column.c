@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* vector_column.c: the checked vector columns of tables that are not STRICT (vector_column.h). */
+/* vector_column.c: see vector_column.h. */
 #include "sql-lite-frontend/schema/vector_column.h"
 
 #include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -22,7 +23,7 @@ sdb_status sdb__vector_columns_mark(struct parse *p, const struct made *made)
             !sdb__embedding_find_checked_type(column->type, &type) ||
             !sdb__embedding_mentions_checked_type(made->entry.text))
             continue;
-        column->strict.flags |= TYPE_CHECKED_VECTOR;
+        column->strict = (struct strict){.places = (uint8_t)type.format};
         if (type.format != EMBEDDING_BIT) continue;
         /* A numeric affinity would round a string of bits to a number. */
         column->affinity = (uint8_t)sdb__affinity_of("BLOB");
@@ -40,4 +41,35 @@ sdb_status sdb__vector_column_check(const struct column *column, struct arena *a
     if (!sdb__embedding_find_checked_type(column->type, &type)) return SDB_OK;
     status = sdb__embedding_cast(&type, arena, &value);
     return status == SDB_INVALID ? SDB_END : status;
+}
+
+static const struct index *vector_index_on(const struct table *table, unsigned column)
+{
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (i->spec && sdb__name_compare(i->spec->name, "vector") == 0 &&
+            i->parts[0].column == (int)column)
+            return i;
+    return NULL;
+}
+
+sdb_status sdb__vector_columns_compare(const struct table *old, const struct table *new,
+                                       bool *out_differ)
+{
+    *out_differ = false;
+    for (unsigned i = 0; i < old->column_count; i++) {
+        const struct index *index = vector_index_on(old, i);
+        struct embedding before = {0}, after = {0};
+
+        (void)sdb__embedding_find_type(old->columns[i].type, &before);
+        (void)sdb__embedding_find_type(new->columns[i].type, &after);
+        if (before.format == after.format && before.dimensions == after.dimensions) continue;
+        if (old->strict)
+            return FAIL(SDB_INVALID, "column \"%s\" cannot change its type; create a new table and "
+                        "copy the rows", old->columns[i].name);
+        if (index)
+            return FAIL(SDB_INVALID, "column \"%s\" cannot change its type; drop index %s first",
+                        old->columns[i].name, index->name);
+        *out_differ = true;
+    }
+    return SDB_OK;
 }

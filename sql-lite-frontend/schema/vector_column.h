@@ -12,13 +12,23 @@
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/schema/schema.h"
 
-/* In `struct strict`'s flags: a checked vector column of a table that is not STRICT. */
-enum { TYPE_CHECKED_VECTOR = 128 };
+/* A checked column of a table that is not STRICT has no type, and its format in `places`. */
+static inline bool strict_is_checked_vector(struct strict type)
+{
+    return type.type == STRICT_NONE && type.places;
+}
 
 static inline bool column_checks_vectors(const struct column *column)
 {
-    return column->strict.flags & TYPE_CHECKED_VECTOR;
+    return strict_is_checked_vector(column->strict);
 }
+
+/*
+ * Compares the vector types of a table with those of its new definition, which has as many columns.
+ * Refuses a change that stored blobs or an index would not follow.
+ */
+SDB_MUST_USE sdb_status sdb__vector_columns_compare(const struct table *old,
+                                                    const struct table *new, bool *out_differ);
 
 /* SDB_END, with a message: the column is declared as a vector, and the value does not fit it. */
 SDB_MUST_USE sdb_status sdb__vector_column_check(const struct column *column, struct arena *arena,

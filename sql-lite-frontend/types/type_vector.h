@@ -15,8 +15,8 @@ static inline bool strict_is_vector(struct strict type)
 }
 
 /*
- * Converts what a STRICT vector column is tested for equality with. Refuses pgvector's operators
- * and aggregates on any vector column, since they would read it as a number or a geometry.
+ * Converts what a STRICT vector column is tested for equality with. Refuses pgvector's operators,
+ * casts and aggregates, since they would read a vector as a number or a geometry.
  */
 void sdb__type_vector_operands(const struct typing *t, struct expr *x);
 

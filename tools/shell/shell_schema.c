@@ -271,21 +271,6 @@ static int dump_rows(struct dumping *d, const char *table)
     return done;
 }
 
-static int dump_table_rows(struct dumping *d, const char *table, sdb_slice sql)
-{
-    struct bytebuf definition = {0};
-    bool has_vectors;
-    int done;
-
-    bytebuf_add(&definition, sql.data, sql.size);
-    has_vectors = plaintable_has_vector_column(bytebuf_text(&definition));
-    if (has_vectors) (void)puts("PRAGMA ignore_check_constraints=ON;");
-    done = definition.failed ? tool_fail(d->shell->tool, "out of memory") : dump_rows(d, table);
-    if (has_vectors) (void)puts("PRAGMA ignore_check_constraints=OFF;");
-    bytebuf_done(&definition);
-    return done;
-}
-
 static int print_plain(const struct dumping *d, sdb_slice sql)
 {
     struct bytebuf own = {0}, plain = {0};
@@ -433,7 +418,7 @@ static int dump_one(void *context, sdb_stmt *row)
         (void)print_definition(NULL, row);
     if (is_table && uses_autoincrement(d->shell->sql, bytebuf_text(&table)))
         d->has_autoincrement = true;
-    if (is_table && !d->done) d->done = dump_table_rows(d, bytebuf_text(&table), sql);
+    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
     if (d->done && d->shell->met_damage) {
         tool_note("sdb: table %s is damaged; the dump continues with the next one",
                   bytebuf_text(&table));

@@ -19,6 +19,7 @@ struct target_column {
     const char *name;
     uint8_t type;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_numeric; /* it has NUMERIC affinity, so with SDB_READER_REAL it keeps integers */
+    bool is_embedding; /* VECTOR(n) or the like: each cell is an array, bits or a blob in hex */
 };
 
 struct target {

@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/strict.h"
+#include "sql-lite-frontend/schema/vector_column.h"
 
 enum { SAMPLE_ROWS = 10000 };
 
@@ -99,13 +100,17 @@ static struct target_column describe_column(const char *name, const char *declar
     /* Only a STRICT table stores a DECIMAL as text. */
     const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
 
-    /* INT8VEC(n) and FLOAT32(n) only look like the names of number types. */
-    if (is_strict ? sdb__embedding_find_type(declared, &(struct embedding){0})
-                  : sdb__embedding_find_checked_type(declared, &(struct embedding){0}))
-        return (struct target_column){name, TYPE_INFERRED, false};
     if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
-        return (struct target_column){name, TYPE_INFERRED, false};
-    return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric};
+        return (struct target_column){name, TYPE_INFERRED, false, false};
+    return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric, false};
+}
+
+static bool is_embedding_column(const struct table *table, const char *name)
+{
+    const int column = table->is_view || !table->columns ? -1 : sdb__table_column(table, name);
+
+    return column >= 0 && (column_checks_vectors(&table->columns[column]) ||
+                           column_is_vector(&table->columns[column], &(struct embedding){0}));
 }
 
 static const char *keep_column(struct table_load *load, sdb_stmt *stmt, unsigned column)
@@ -141,10 +146,18 @@ static sdb_status find_target(struct table_load *load)
         if (!columns)
             columns = sdb__arena_alloc(&load->arena,
                                        (size_t)sdb_stmt_int(stmt, 2) * sizeof *columns);
-        if (columns && name && type)
-            columns[load->target.count++] = describe_column(name, type, is_strict);
-        else
+        if (!columns || !name || !type) {
             status = SDB_NOMEM;
+            break;
+        }
+        status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
+        if (status == SDB_OK && table && is_embedding_column(table, name)) {
+            columns[load->target.count++] =
+                (struct target_column){.name = name, .type = SDB_READER_TEXT, .is_embedding = true};
+            load->uses_vectors = false; /* add_source_rows must see the cells */
+        } else {
+            columns[load->target.count++] = describe_column(name, type, is_strict);
+        }
     }
     sdb_stmt_free(stmt);
     load->target.columns = columns;
@@ -420,6 +433,8 @@ static sdb_status load_parquet(struct table_load *load)
     status = prepare(load, &text, &stmt);
     if (status == SDB_OK) status = take_parquet_columns(load, stmt);
     sdb_stmt_free(stmt);
+    /* The leading name tells the caller that the input has failed, and not the database. */
+    if (status == SDB_IO) return sdb__status_add(status, "%s", load->path);
     TRY(status);
     TRY(prepare_table(load));
     text = sdb__load_insert_text(load);

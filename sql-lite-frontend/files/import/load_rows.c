@@ -94,6 +94,32 @@ static void close_cursor(void *cursor)
             source->cursor.batch->lines[source->cursor.at - source->batch_rows + inserted];
 }
 
+static bool loads_embedding(const struct table_load *load, unsigned column)
+{
+    const char *name = load->names[column];
+    const struct target_column *target = sdb__target_find(load->target, name, strlen(name));
+
+    return target && target->is_embedding;
+}
+
+/* Embeddings are read as text, since their forms can be mixed. This decodes the blobs. */
+static void add_source_rows(const struct table_load *load, struct sql_text *text)
+{
+    bool has_embedding = false;
+    char cell[120];
+
+    for (unsigned i = 0; i < load->count; i++) has_embedding |= loads_embedding(load, i);
+    for (unsigned i = 0; has_embedding && i < load->count; i++) {
+        if (loads_embedding(load, i))
+            (void)snprintf(cell, sizeof cell, "coalesce(CASE substr(c%u, 1, 2) WHEN '\\x' THEN "
+                           "unhex(substr(c%u, 3)) END, c%u)", i, i, i);
+        else (void)snprintf(cell, sizeof cell, "c%u", i);
+        sdb__text_add(text, i ? ", " : "(SELECT ");
+        sdb__text_add(text, cell);
+    }
+    sdb__text_add(text, has_embedding ? " FROM \"" SOURCE_NAME "\"())" : "\"" SOURCE_NAME "\"()");
+}
+
 static sdb_status insert_batch(struct row_source *source)
 {
     struct table_load *load = source->load;
@@ -101,7 +127,7 @@ static sdb_status insert_batch(struct row_source *source)
 
     source->run = NULL;
     source->rows = 0;
-    sdb__text_add(&text, "\"" SOURCE_NAME "\"()");
+    add_source_rows(load, &text);
     TRY(sdb__load_run(load, &text));
     load->rows_read += source->rows;
     load->rows_inserted += (uint64_t)sdb_sql_changes(load->sql);

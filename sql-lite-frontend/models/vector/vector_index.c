@@ -81,16 +81,25 @@ static sdb_status read_vector_option(const char *option, struct arena *arena,
     return SDB_OK;
 }
 
+/*
+ * Whether stored codes, in half-full pages, could take more than half the space of such vectors.
+ * Existing indexes depend on this: no type may leave the set.
+ */
+static bool is_compact_type(const struct embedding *type)
+{
+    enum { STORED_DIMENSIONS_MIN = 160 };
+
+    return type->dimensions < STORED_DIMENSIONS_MIN ||
+           (type->format != EMBEDDING_FLOAT32 && type->format != EMBEDDING_FLOAT64);
+}
+
 static sdb_status define_vector_index(const struct instance *instance, struct vector_index *index)
 {
     struct embedding type = {0};
     const bool is_declared = sdb__embedding_find_type(instance->key_types[0], &type);
     const bool has_bits = is_declared && type.format == EMBEDDING_BIT;
-    /* Stored codes would take more than half as much space as such vectors. */
-    const bool is_compact =
-        has_bits || type.format == EMBEDDING_INT8 || type.format == EMBEDDING_FLOAT8;
     struct vector_options o = {type.dimensions, has_bits ? METRIC_HAMMING : METRIC_L2,
-                               ANN_EFFORT_DEFAULT, is_compact};
+                               ANN_EFFORT_DEFAULT, is_declared && is_compact_type(&type)};
 
     for (unsigned i = 0; i < instance->arg_count; i++)
         TRY(read_vector_option(instance->args[i], &index->texts, &o));

@@ -76,7 +76,8 @@ static void try_damage(sdb_db *db, sdb_sql *sql, const uint8_t *data, size_t siz
     sdb_txn *txn;
 
     require(run(sql, size % 2 ? "CREATE INDEX near ON t USING vector(v) WITH (codes = derived)"
-                              : "CREATE INDEX near ON t USING vector(v)") == SDB_OK);
+                              : "CREATE INDEX near ON t USING vector(v) WITH (codes = stored)") ==
+            SDB_OK);
     require(run(sql,
                 "INSERT INTO t VALUES ('[0,0]'), (NULL); DELETE FROM t WHERE rowid = 2") == SDB_OK);
     require(sdb__schema_parse(sql->schema, NULL) == SDB_OK);

@@ -188,6 +188,12 @@ START_TEST(pgvector_operators_are_refused)
     DO(_i ? "CREATE TABLE s(v VECTOR(2))" : "CREATE TABLE s(v VECTOR(2)) STRICT");
     BALKS("SELECT v + v FROM s", "arithmetic is not supported for vectors");
     BALKS("SELECT 2 * v FROM s", "arithmetic is not supported for vectors");
+    BALKS("SELECT vector(v) + vector('[1,2]') FROM s", "arithmetic is not supported for vectors");
+    BALKS("SELECT sum(l2_normalize(v)) FROM s", "sum() is not supported for vectors");
+    BALKS("SELECT CAST('[1,2]' AS vector(2))", "use vector(x)");
+    BALKS("SELECT v <=> '[1,2]' FROM s", "use cosine_distance(a, b)");
+    BALKS("SELECT v <#> '[1,2]' FROM s", "use vector_negative_inner_product(a, b)");
+    BALKS("CREATE INDEX h ON s USING hnsw(v vector_l2_ops)", "use USING vector(column)");
     BALKS("SELECT avg(v) FROM s", "avg() is not supported for vectors");
     GIVES("SELECT count(v), sum(vector_norm(v)) FROM s", "0|NULL");
 }
@@ -214,6 +220,52 @@ START_TEST(plain_columns_check_but_do_not_convert)
     GIVES("PRAGMA ignore_check_constraints = ON; INSERT INTO p VALUES (3, 'old');"
           "PRAGMA ignore_check_constraints = OFF; UPDATE p SET id = 4 WHERE id = 3;"
           "SELECT v FROM p WHERE id = 4", "old");
+}
+END_TEST
+
+START_TEST(a_dump_of_an_earlier_release_loads)
+{
+    DO("CREATE TABLE before(v VECTOR(3));\nPRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+       "CREATE TABLE p(v VECTOR(3) CHECK (v <> 0)); CREATE TABLE c(v FLOAT32(3)) ENGINE = column;"
+       "INSERT INTO p VALUES('hello'); INSERT INTO c VALUES(1.5)");
+    BALKS("INSERT INTO p VALUES(0)", "CHECK constraint failed");
+    BALKS("INSERT INTO before VALUES('[1]')", "expected a vector of 3");
+    GIVES("COMMIT; SELECT * FROM p, c", "hello|1.5");
+    BALKS("INSERT INTO p VALUES('hello')", "change the column's type or set PRAGMA ignore_check");
+    BALKS("SELECT sum(v) FROM c", "CAST it or change its type");
+    GIVES("SELECT sum(CAST(v AS REAL)) FROM c", "1.5");
+    DO("ALTER TABLE p ALTER v TO v NUMERIC; INSERT INTO p VALUES('hello')");
+    BALKS("BEGIN; CREATE TABLE n(v VECTOR(3)); INSERT INTO n VALUES('[1]')", "a vector of 3");
+    DO("ROLLBACK");
+}
+END_TEST
+
+START_TEST(a_new_column_type_must_fit_the_rows_and_indexes)
+{
+    DO("CREATE TABLE s(v VECTOR(2), b BLOB) STRICT; ALTER TABLE s ALTER v TO v F32_BLOB(2);"
+       "CREATE TABLE p(v VECTOR(2), untyped); INSERT INTO p(v) VALUES ('[1,2]')");
+    BALKS("ALTER TABLE s ALTER v TO v VECTOR(3)", "cannot change its type");
+    BALKS("ALTER TABLE s ALTER v TO v HALFVEC(2)", "cannot change its type");
+    BALKS("ALTER TABLE s ALTER b TO b VECTOR(2)", "cannot change its type");
+    BALKS("ALTER TABLE p ALTER v TO v VECTOR(3)", "expected a vector of 3 dimensions, got 2");
+    DO("ALTER TABLE p ALTER v TO v HALFVEC(2); CREATE INDEX i ON p USING vector(v)");
+    BALKS("ALTER TABLE p ALTER v TO v NUMERIC", "drop index i first");
+}
+END_TEST
+
+START_TEST(jsonb_is_not_read_as_floats)
+{
+    DO("CREATE TABLE s(v VECTOR(3)) STRICT");
+    BALKS("INSERT INTO s VALUES (jsonb('[1.5,2.5,30]'))", "convert it with json()");
+    BALKS("SELECT vector_norm(jsonb('[-0.12345678901234,1e-3]'))", "convert it with json()");
+    GIVES("SELECT vector_dims(x'BB35312E3535322E35233340')", "3");
+}
+END_TEST
+
+START_TEST(case_compares_as_equality_does)
+{
+    GIVES("CREATE TABLE s(v HALFVEC(2)) STRICT; INSERT INTO s VALUES ('[1,2]');"
+          "SELECT CASE v WHEN '[2,1]' THEN 'a' WHEN '[1,2]' THEN 'b' ELSE 'c' END FROM s", "b");
 }
 END_TEST
 
@@ -458,6 +510,10 @@ int main(void)
     tcase_add_test(cases, comparisons_convert_to_the_column_format);
     tcase_add_loop_test(cases, pgvector_operators_are_refused, 0, 2);
     tcase_add_loop_test(cases, plain_columns_check_but_do_not_convert, 0, 5);
+    tcase_add_test(cases, a_dump_of_an_earlier_release_loads);
+    tcase_add_test(cases, a_new_column_type_must_fit_the_rows_and_indexes);
+    tcase_add_test(cases, jsonb_is_not_read_as_floats);
+    tcase_add_test(cases, case_compares_as_equality_does);
     tcase_add_test(cases, plain_bit_fields_stay_numbers);
     tcase_add_test(cases, tables_of_earlier_releases_keep_what_they_are_given);
     tcase_add_test(cases, a_program_keeps_its_own_functions);

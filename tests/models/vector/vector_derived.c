@@ -51,12 +51,16 @@ START_TEST(a_rowid_set_matches_an_array)
 END_TEST
 
 /* Each vector has 128 bytes. */
-START_TEST(int8_and_bit_indexes_take_under_half_of_their_vectors)
+START_TEST(default_indexes_take_under_half_of_their_vectors)
 {
     static const char pages[] = "SELECT sum(pgsize) FROM dbstat WHERE name = 'i'";
+    static const char *const tables[] = {
+        "CREATE TABLE m(raw, v INT8VEC(128) AS (vector_from_blob(raw, 'int8')))",
+        "CREATE TABLE m(raw, v BIT(1024) AS (vector_from_blob(raw, 'bit')))",
+        "CREATE TABLE m(raw, v HALFVEC(64) AS (vector16(vector_from_blob(substr(raw,65),'int8'))))",
+        "CREATE TABLE m(raw, v VECTOR(32) AS (vector32(vector_from_blob(substr(raw,97),'int8'))))"};
 
-    DO(_i ? "CREATE TABLE m(raw, v BIT(1024) AS (vector_from_blob(raw, 'bit')))"
-          : "CREATE TABLE m(raw, v INT8VEC(128) AS (vector_from_blob(raw, 'int8')))");
+    DO(tables[_i]);
     DO(SERIES(4000) "INSERT INTO m SELECT randomblob(128) FROM n;"
        "CREATE INDEX i ON m USING vector(v)");
     ck_assert_int_lt(sql_number(sql, pages), 4000 * 128 / 2);
@@ -113,7 +117,7 @@ TCase *vector_derived_cases(void)
     tcase_set_timeout(cases, 300);
     tcase_add_checked_fixture(cases, open_database, close_database);
     tcase_add_test(cases, a_rowid_set_matches_an_array);
-    tcase_add_loop_test(cases, int8_and_bit_indexes_take_under_half_of_their_vectors, 0, 2);
+    tcase_add_loop_test(cases, default_indexes_take_under_half_of_their_vectors, 0, 4);
     tcase_add_test(cases, uncommitted_changes_do_not_reach_the_cache);
     tcase_add_loop_test(cases, the_column_is_found_after_alter_table, 0, 4);
     return cases;

@@ -12,7 +12,7 @@
 enum { DIMS = 24, MODEL_ROWS = 6000, TOP = 10 };
 
 #define CREATE_TABLE "CREATE TABLE t(id INTEGER PRIMARY KEY, tag INTEGER, v VECTOR(24)) STRICT;"
-#define CREATE_INDEX "CREATE INDEX near ON t USING vector(v);"
+#define CREATE_INDEX "CREATE INDEX near ON t USING vector(v) WITH (codes = stored);"
 #define CREATE_DERIVED_INDEX "CREATE INDEX near ON t USING vector(v) WITH (codes = derived);"
 #define SERIES(count)                                                                              \
     "WITH RECURSIVE n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n LIMIT " #count ") "

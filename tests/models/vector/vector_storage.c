@@ -60,8 +60,8 @@ START_TEST(format_1_stays_readable)
     OK(sdb_sql_open(db, NULL, &sql));
     DO(_i ? "CREATE TABLE t(v INT8VEC(70)) STRICT" : "CREATE TABLE t(v VECTOR(70)) STRICT");
     DO("INSERT INTO t VALUES (NULL),"
-       "(vector_concat('[1,2,3]', zeroblob(268))), (vector_concat(zeroblob(272), '[-4,5]'));"
-       CREATE_INDEX);
+       "(vector_concat('[1,2,3]', zeroblob(268))), (vector_concat(zeroblob(272), '[-4,5]'))");
+    DO(_i ? "CREATE INDEX near ON t USING vector(v)" : CREATE_INDEX);
     replace_index_records(sql, records, sizeof records / sizeof *records);
     GIVES("PRAGMA integrity_check; SELECT id FROM vector_top_k('near', zeroblob(280), 9)",
           "ok;2;3");
@@ -92,7 +92,7 @@ START_TEST(format_2_stays_readable)
     OK(sdb_open(":memory:", NULL, &db));
     OK(sdb_sql_open(db, NULL, &sql));
     DO("CREATE TABLE t(v BIT(3)) STRICT; INSERT INTO t(rowid, v) VALUES (2, '100'), (300, '110');"
-       CREATE_INDEX);
+       "CREATE INDEX near ON t USING vector(v)");
     replace_index_records(sql, records, sizeof records / sizeof *records);
     GIVES("PRAGMA integrity_check; SELECT id FROM vector_top_k('near', '111', 9)", "ok;300;2");
     sdb_sql_close(sql);

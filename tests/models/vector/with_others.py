@@ -19,7 +19,7 @@ from sdb_server import serve
 SDB = sys.argv[1]
 CASE, _, CODES = sys.argv[2].partition("-")
 SCHEMA = ["CREATE TABLE t(id INTEGER PRIMARY KEY, v VECTOR(8)) STRICT",
-          "CREATE INDEX near ON t USING vector(v)" + (f" WITH (codes = {CODES})" if CODES else "")]
+          f"CREATE INDEX near ON t USING vector(v) WITH (codes = {CODES or 'stored'})"]
 QUERY = [0.5] * 8
 NEAREST = f"SELECT id FROM t INDEXED BY near ORDER BY l2_distance(v, '{QUERY}', 100) LIMIT 10"
 random.seed(1)
@@ -71,7 +71,9 @@ def invalid_rows() -> None:
             f"CREATE TABLE {t}(v {t}(70)); INSERT INTO {t} VALUES ('x');" for t in types) + "END")
     sdb("import", "imported.sdb", "a.db")
     sdb("convert", "a.db")
-    sdb("text.sdb", stdin=sdb("a.db", ".dump"))
+    dump = sdb("a.db", ".dump")
+    assert dump.count("PRAGMA") == 1, "a server refuses any but foreign_keys"
+    sdb("text.sdb", stdin=dump)
     for file in ("imported.sdb", "a.db", "text.sdb"):
         assert sdb(file, *(f"SELECT v FROM {t}" for t in types)) == "x\n" * len(types), file
         refused = subprocess.run([SDB, file, "UPDATE vector SET v = '[1]'"], capture_output=True)
@@ -117,6 +119,21 @@ def number_like_types():
         sdb("import", f"{name}.plain.sdb", name, "--table", "t")
         assert sdb(f"{name}.plain.sdb", "SELECT vector_extract(i), vector_extract(f) FROM t") == (
             "[1,-2]|[0.5,3]\n"), name
+
+
+def mixed_cells() -> None:
+    with open("a.csv", "w") as file:
+        file.write("v,b,at\n[2],1010,2024-01-01 10:00:00\n\\x0000803f,1100,\n")
+    for number, kind in enumerate(("", "STRICT", "ENGINE = column")):
+        sdb(f"{number}.sdb", f"CREATE TABLE t(v VECTOR(1), b F1BIT_BLOB(4), at TEXT) {kind}")
+        sdb("import", f"{number}.sdb", "a.csv", "--table", "t")
+        assert sdb(f"{number}.sdb", "SELECT vector_extract(v), hamming_distance(b, '1010') "
+                   "FROM t") == "[2]|0.0\n[1]|2.0\n", kind
+    missing = subprocess.run([SDB, "import", "0.sdb", "none.parquet", "--table", "t"],
+                             capture_output=True)
+    assert b"nothing was imported" in missing.stderr, missing
+    # The static type of a file's timestamp must not pass for that of a vector.
+    assert sdb("0.sdb", "SELECT at + INTERVAL 1 DAY FROM 'a.csv'").startswith("2024-01-02")
 
 
 def parquet():

@@ -11,6 +11,7 @@ python_check "they hold an index with derived codes" $script copies-derived
 python_check "copies keep rows that are not valid vectors" $script invalid_rows
 python_check "CSV and JSON arrays are imported as vectors" $script imports
 python_check "INT8VEC and FLOAT32 columns are exported and imported" $script number_like_types
+python_check "a CSV file can mix arrays, blobs and strings of bits" $script mixed_cells
 python_check "a pipeline finds the nearest documents" $script documents
 if command -v duckdb >/dev/null; then
     python_check "Parquet lists are imported as vectors" $script parquet
