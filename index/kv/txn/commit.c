@@ -19,7 +19,6 @@
  * Source: early lock release and group commit, DeWitt et al. 1984; Johnson et al. 2010 (Aether).
  * Not here: small commits that pass a large one in its step 4 (large_commit.c).
  */
-#include <inttypes.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -220,9 +219,9 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
                            const struct snapshot *snapshot, const struct large_commit *large,
                            uint64_t *out_keys)
 {
-    struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX,
-                           NULL};
+    struct validating v = {db, reads, snapshot, snapshot, .keys = 0};
 
+    if (w->count > KEYS_TOLD) v.keys = UINT64_MAX;
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
     if (w->merges && (v.snapshot || !snapshot || db_is_replicated(db)))
         TRY(sdb__sequence_redirect(db, w, snapshot));
