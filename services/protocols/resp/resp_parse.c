@@ -71,7 +71,7 @@ static inline sdb_status read_length(struct input *in, const char *what, size_t 
 
 static inline sdb_status read_bulk(struct input *in, sdb_slice *out_bulk)
 {
-    size_t length;
+    size_t length = 0;
 
     if (in->at == in->size) return SDB_END;
     if (in->data[in->at] != '$') {
@@ -95,7 +95,7 @@ static sdb_status read_bulks(struct input *in, size_t count, struct resp_progres
 {
     for (; count > 0; count--) {
         size_t start = in->at;
-        sdb_slice bulk;
+        sdb_slice bulk = {NULL, 0};
         sdb_status status = read_bulk(in, &bulk);
 
         if (status == SDB_END) *progress = (struct resp_progress){start, count};
@@ -108,7 +108,7 @@ static sdb_status read_bulks(struct input *in, size_t count, struct resp_progres
 static sdb_status parse_array(struct resp_request *request, struct resp_progress *progress,
                               struct input *in)
 {
-    size_t count;
+    size_t count = 0;
 
     if (progress->args_left) {
         in->at = progress->offset;

@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* These stand in for the program's messages. */
+/* These stand in for the program's messages and signal handling. */
 int tool_fail(const struct tool *tool, const char *format, ...)
 {
     return tool || format ? STATUS_FAILED : STATUS_MISUSED;
@@ -20,6 +20,17 @@ int tool_misuse(const struct tool *tool, const char *format, ...)
 int tool_fail_status(const struct tool *tool, sdb_status status)
 {
     return tool_fail(tool, "%d", status);
+}
+
+bool tool_interrupted(void)
+{
+    return false;
+}
+
+int tool_poll_interrupt(void *context)
+{
+    (void)context;
+    return false;
 }
 
 /* Reads every byte of a value, for the sanitizer. */
