@@ -8,6 +8,8 @@
  */
 #include "sql-lite-frontend/models/series/series_measurement.h"
 
+#include <stdio.h>
+
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/models/series/series_table.h"
@@ -36,7 +38,10 @@ struct measurement {
     size_t rows, capacity;
     int64_t cutoff;
     uint64_t lines;
-    bool has_rows;
+    bool has_rows, sums_duplicates;
+    const char *spelling; /* of the measurement, in the table's name */
+    const char *alias;    /* a name that a line gave in another case, or as a field for a tag */
+    int64_t newest;       /* no stored row is later; INT64_MAX until there is an alias */
     /* By item of the last line, its column; -1 if it was skipped. Most lines repeat the order. */
     int *places;
     size_t place_count, place_capacity;
@@ -164,10 +169,14 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
         m->columns[m->column_count - 1].is_generated = c->generated != NULL;
     }
     m->declared_count = m->column_count;
+    m->spelling = sdb__string_keep(&m->names, table->name, strlen(table->name));
+    if (!m->spelling) return SDB_NOMEM;
     for (const char *at = table->text; *at; at++)
         m->may_have_key |= ascii_ncasecmp(at, "PRIMARY", strlen("PRIMARY")) == 0;
     TRY(sdb__series_read_options(&m->texts, table->spec, &view.config));
     m->cutoff = sdb__series_cutoff(&view, view.config.levels);
+    m->sums_duplicates = view.config.duplicates == DUPLICATES_SUM;
+    m->newest = INT64_MAX;
     return SDB_OK;
 }
 
@@ -182,7 +191,10 @@ static sdb_status open_table(struct measurement *m, sdb_slice name, const struct
         return FAIL(SDB_INVALID, "no such table: %.100s", m->name);
     if (!table) TRY(create_table(m, line));
     if (!table) TRY(find_table(m, &table));
-    return read_table(m, table);
+    TRY(read_table(m, table));
+    if (name.size > line->measurement.size) /* a bucket's prefix */
+        m->spelling += name.size - line->measurement.size;
+    return SDB_OK;
 }
 
 sdb_status sdb__measurement_open(struct line_import *import, sdb_slice name,
@@ -301,10 +313,14 @@ static sdb_status place_item(struct measurement *m, const struct line_item *item
     column = &m->columns[*place];
     if (column->line == m->lines) return bad_item(m, item, "whose name is already in the line");
     column->line = m->lines;
-    if (m->import->has_exact_names && memcmp(column->name, item->name.data, item->name.size) != 0)
-        return bad_item(m, item, "whose name differs only in case from that of a column");
-    if (m->import->has_exact_names && column->is_tag && item->kind != LINE_TAG)
-        return bad_item(m, item, "with the name of a tag");
+    if (memcmp(column->name, item->name.data, item->name.size) != 0) {
+        if (m->import->has_exact_names)
+            return bad_item(m, item, "whose name differs only in case from that of a column");
+        m->alias = column->name;
+    } else if (column->is_tag && item->kind != LINE_TAG) {
+        if (m->import->has_exact_names) return bad_item(m, item, "with the name of a tag");
+        m->alias = column->name;
+    }
     return fits(item, column->type) && !column->is_generated &&
                    (item->kind != LINE_TAG || column->is_tag)
                ? SDB_OK : bad_item(m, item, "that does not fit the type of its column");
@@ -341,6 +357,122 @@ static sdb_status store_item(struct measurement *m, struct batch_column *c,
     return SDB_OK;
 }
 
+/* Whether a row of the batch has the time and all tags of the line. */
+static bool is_in_batch(const struct measurement *m, const struct line *line, int64_t time)
+{
+    const union series_cell *times = m->columns[m->time_column].values;
+
+    for (size_t row = 0; row < m->rows; row++) {
+        bool is_same = times[row].i == time;
+
+        for (size_t i = 0; is_same && i < line->count; i++) {
+            if (m->places[i] < 0 || !m->columns[m->places[i]].is_tag) continue;
+            const sdb_slice tag = ((const sdb_slice *)m->columns[m->places[i]].values)[row];
+
+            is_same = tag.size == line->items[i].text.size &&
+                      (!tag.size || memcmp(tag.data, line->items[i].text.data, tag.size) == 0);
+        }
+        if (is_same) return true;
+    }
+    return false;
+}
+
+/* Frees the text. */
+static sdb_status prepare(const struct measurement *m, struct sql_text *text, sdb_stmt **out)
+{
+    sdb_status status = text->status;
+
+    if (status == SDB_OK)
+        status = sdb_stmt_prepare(m->import->sql, (const char *)text->buffer.data,
+                                  text->buffer.size, out, NULL);
+    sdb__buffer_done(text->allocator, &text->buffer);
+    return status;
+}
+
+static sdb_status read_newest(struct measurement *m)
+{
+    struct sql_text text = {.allocator = m->import->allocator};
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+
+    sdb__text_add(&text, "SELECT epoch_ns(max(");
+    sdb__text_name(&text, m->columns[m->time_column].name);
+    sdb__text_add(&text, ")) FROM ");
+    sdb__text_name(&text, m->name);
+    TRY(prepare(m, &text, &stmt));
+    status = sdb_stmt_step(stmt);
+    if (status == SDB_OK) m->newest = sdb_stmt_int(stmt, 0);
+    sdb_stmt_free(stmt);
+    return status;
+}
+
+/* Selects the point if a field has another value. The parameters are the items of the line. */
+static void write_conflict_query(const struct measurement *m, const struct line *line, int64_t time,
+                                 struct sql_text *text)
+{
+    char stamp[TIME_TEXT_MAX], parameter[32];
+
+    sdb__text_add(text, "SELECT 1 FROM ");
+    sdb__text_name(text, m->name);
+    sdb__text_add(text, " WHERE ");
+    sdb__text_name(text, m->columns[m->time_column].name);
+    sdb__text_add(text, " = '");
+    sdb__text_add_bytes(text, stamp, sdb__time_format(time, stamp));
+    sdb__text_add(text, "'");
+    for (const struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
+        if (!c->is_tag || c->is_generated || c->line == m->lines) continue;
+        sdb__text_add(text, " AND ");
+        sdb__text_name(text, c->name);
+        sdb__text_add(text, " IS NULL");
+    }
+    for (int tags = 1; tags >= 0; tags--) {
+        for (size_t i = 0; i < line->count; i++) {
+            if (m->places[i] < 0 || m->columns[m->places[i]].is_tag != tags) continue;
+            sdb__text_add(text, tags ? " AND " : ", ");
+            sdb__text_name(text, m->columns[m->places[i]].name);
+            (void)snprintf(parameter, sizeof parameter, " %s ?%zu", tags ? "=" : "<>", i + 1);
+            sdb__text_add(text, parameter);
+        }
+        sdb__text_add(text, tags ? " AND 1 IN (0" : ")");
+    }
+}
+
+static sdb_status bind_item(sdb_stmt *stmt, unsigned number, const struct line_item *item)
+{
+    if (kinds[item->kind].type == STRICT_TEXT)
+        return sdb_stmt_bind_text(stmt, number, item->text.data, item->text.size);
+    return item->kind == LINE_FLOAT ? sdb_stmt_bind_real(stmt, number, item->real)
+                                    : sdb_stmt_bind_int(stmt, number, item->integer);
+}
+
+/* An alias merges points that the protocol keeps apart, so after one no value may be replaced. */
+static sdb_status refuse_lost_value(struct measurement *m, const struct line *line, int64_t time)
+{
+    struct sql_text text = {.allocator = m->import->allocator};
+    const sdb_slice name = line->measurement;
+    sdb_stmt *stmt = NULL;
+    sdb_status status = SDB_OK;
+
+    if (!m->import->options.table && strncmp(m->spelling, name.data, name.size) != 0 &&
+        ascii_ncasecmp(m->spelling, name.data, name.size) == 0)
+        m->alias = m->spelling;
+    if (!m->alias || m->sums_duplicates) return SDB_OK;
+    if (m->newest == INT64_MAX) TRY(read_newest(m));
+    if (is_in_batch(m, line, time)) TRY(sdb__measurement_flush(m));
+    if (time > m->newest) return SDB_OK;
+    TRY(declare_columns(m));
+    write_conflict_query(m, line, time, &text);
+    TRY(prepare(m, &text, &stmt));
+    for (unsigned i = 0; status == SDB_OK && i < line->count; i++)
+        if (m->places[i] >= 0) status = bind_item(stmt, i + 1, &line->items[i]);
+    if (status == SDB_OK) status = sdb_stmt_step(stmt);
+    sdb_stmt_free(stmt);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    m->import->is_line_bad = true;
+    return FAIL(SDB_INVALID, "a value in %.100s would be lost: the input has the name %.100s in "
+                             "another case, or as a field where it is a tag", m->name, m->alias);
+}
+
 sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, int64_t time)
 {
     sdb_series_result *result = &m->import->result;
@@ -363,6 +495,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     if (string_bytes > SERIES_ROW_STRINGS_MAX) return FAIL(SDB_LIMIT, SERIES_STRINGS_TOO_LONG);
     if (m->import->is_line_bad)
         return FAIL(SDB_LIMIT, "the tags are too long; the limit is %d bytes", SERIES_KEY_MAX);
+    TRY(refuse_lost_value(m, line, time));
     if (m->rows == m->capacity) TRY(grow_batch(m));
     TRY(store_item(m, &m->columns[m->time_column],
                    &(struct line_item){.kind = LINE_INTEGER, .integer = time}));
@@ -396,6 +529,11 @@ sdb_status sdb__measurement_flush(struct measurement *m)
                 : c->type == STRICT_TEXT    ? SDB_SERIES_TAGS
                 : c->type == STRICT_REAL    ? SDB_SERIES_REALS : SDB_SERIES_INTEGERS,
                 c->values, c->present == m->rows ? NULL : c->nulls};
+    for (size_t row = 0; m->alias && row < m->rows; row++) {
+        const union series_cell *times = m->columns[m->time_column].values;
+
+        if (times[row].i > m->newest) m->newest = times[row].i;
+    }
     status = sdb_series_append(m->import->sql, m->name, columns, count, m->rows);
     free_batch(m);
     return status;

@@ -100,4 +100,15 @@ seq 0 599 | awk '{ print "m" $1 % 200 ",k=a v=" $1 "i " $1 }' >many.lp
 "$sdb" import t.sdb bad.lp >/dev/null 2>&1
 gives "SELECT sum(v) FROM ($(seq -f 'SELECT v FROM m%g UNION ALL' 0 199) SELECT 0)" 179700 \
     "an import that closes tables as it goes stores all of its rows or none"
+echo 'al,h=a v=1 1' >alias.lp
+"$sdb" import t.sdb alias.lp >/dev/null 2>&1
+for lines in 'al,h=a V=2 1' 'al,H=a v=2 1' 'AL,h=a v=2 1' 'al h="a",v=2 1' \
+    'al V=1 2;al v=2 2' 'fresh v=1 1;FRESH v=2 1'; do
+    echo "$lines" | tr ';' '\n' >alias.lp
+    run "$sdb" import t.sdb alias.lp
+    like "$status:$err" "1:*would be lost*another case*" "$lines is refused"
+done
+printf '%s\n' 'AL,H=a V=1,w=5 1' 'al h="b",v=2 1' 'al V=4 1' 'al,h=a V=8 2' >alias.lp
+"$sdb" import t.sdb alias.lp >/dev/null 2>&1
+gives "SELECT sum(v), sum(w) FROM al" "15.0|5.0" "such names are accepted if no value is lost"
 done_testing

@@ -23,6 +23,8 @@ def refusals(server, client):
                          (b'm k="a",v=2 1', b"name of a tag")]:
         status, body = client.send("POST", "/write", lines, db="db")
         assert status == 400 and cause in body, (lines, body)
+        status, body = client.send("POST", "/api/v2/write", lines, bucket="db")
+        assert status == 400 and b"would be lost" in body, (lines, body)
     for query, named in [
             ("SELECT derivative(v) FROM m", "derivative"),
             ("SELECT percentile(v, 90) FROM m", "percentile"),
