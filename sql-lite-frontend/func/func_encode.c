@@ -6,6 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
 #include "engine/text/hex.h"
 #include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
@@ -33,6 +34,42 @@ static sdb_status f_hex(ARGS)
     TRY(alloc(call, 2 * (size_t)x.size, &data));
     hex_encode_with(HEX_UPPER, x.data, x.size, data);
     *out = value_text(data, 2 * (size_t)x.size);
+    return SDB_OK;
+}
+
+static bool is_format(const struct value *v, const char *name)
+{
+    return v->type == VALUE_TEXT && v->size == strlen(name) &&
+           ascii_ncasecmp((const char *)v->data, name, v->size) == 0;
+}
+
+/* As in PostgreSQL, a line feed follows each full line of base64. */
+static sdb_status f_encode(ARGS)
+{
+    enum { LINE_BYTES = 57 };
+    struct value x;
+    uint8_t *data = NULL;
+    size_t size = 0;
+
+    (void)count;
+    TRY(sdb__value_to_text(call->arena, args[0], &x));
+    if (x.type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    if (is_format(args[1], "hex")) {
+        size = 2 * (size_t)x.size;
+        TRY(alloc(call, size, &data));
+        hex_encode_with(HEX_LOWER, x.data, x.size, data);
+    } else if (is_format(args[1], "base64")) {
+        TRY(alloc(call, BASE64_LENGTH((size_t)x.size) + x.size / LINE_BYTES + 1, &data));
+        for (size_t at = 0; at < x.size; at += LINE_BYTES) {
+            const size_t part = x.size - at < LINE_BYTES ? x.size - at : LINE_BYTES;
+
+            size += sdb__base64_write(x.data + at, part, (char *)data + size);
+            if (part == LINE_BYTES) data[size++] = '\n';
+        }
+    } else {
+        return FAIL(SDB_INVALID, "encode(): the format must be 'hex' or 'base64'");
+    }
+    *out = value_text(data, size);
     return SDB_OK;
 }
 
@@ -234,6 +271,7 @@ static sdb_status f_soundex(ARGS)
 }
 
 const struct function sdb__functions_encode[] = {
+    {.name = "encode", 2, 2, PURE, f_encode},
     {.name = "hex", 1, 1, PURE, f_hex},
     {.name = "quote", 1, 1, PURE, f_quote},
     {.name = "soundex", 1, 1, PURE, f_soundex},

@@ -48,6 +48,7 @@ static const struct contextual_keyword {
     {"& & &", TK_SPATIAL_OPERATOR}, {"~ =", TK_SPATIAL_OPERATOR},
     {"< ->", TK_SPATIAL_OPERATOR}, {"& &", TK_SPATIAL_OPERATOR}, {"st_asmvt (", TK_ROW_CALL},
     {"copy", TK_COPY}, {"create or replace", TK_CREATE},
+    {"gist_geometry_ops_nd )", TK_OPERATOR_CLASS_RP},
 };
 
 enum { CONTEXTUAL_COUNT = sizeof contextual_keywords / sizeof *contextual_keywords };

@@ -884,7 +884,9 @@ statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) LP ter
     A->definition->where = X;
 }
 statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) USING name(M) LP(O)
-                 exprs(L) RP(C) index_arguments(R) where(X). {
+                 exprs(L) RP|OPERATOR_CLASS_RP(C) index_arguments(R) where(X). {
+    if (*C.text != ')' && !sdb__phrase_match(M.text, p->end, "gist"))
+        sdb__syntax_error(p, C, C);
     A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, F, U);
     A->definition->unique = Q;
     A->definition->on = sdb__parse_name(p, N);

@@ -58,7 +58,7 @@ static const struct syntax_hint {
     {"cluster", 0, "CLUSTER: rows are stored in the order of their key"},
     {"add primary key", 1, "ADD PRIMARY KEY: use CREATE UNIQUE INDEX"},
     {"alter column", 3, "this form of ALTER COLUMN: add a column, fill it, and drop the old one"},
-    {"gist_geometry_ops_nd", 0, "gist_geometry_ops_nd: a plain spatial index serves &&&"},
+    {"gist_geometry_ops_nd", 0, "gist_geometry_ops_nd except on the key of a gist index"},
     {"set (", 0, "changing the options of a table: copy its rows to a new one"},
     {") . geom", 1, "ST_Dump and the like: use ST_GeometryN() with generate_series()"},
     {"create schema", 1, "schemas: use ATTACH"},

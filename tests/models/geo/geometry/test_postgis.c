@@ -30,6 +30,9 @@ static const char *const results[][2] = {
     {LINE " ~= ST_Envelope(" LINE "), " LINE " ~= " RING ", " LINE " &&& ST_MakePoint(1, 1, 9), "
      "ST_MakePoint(1, 1, 8) &&& ST_MakePoint(1, 1, 9), "
      "ST_3DDistance(ST_MakePoint(0, 0, 0), ST_MakePoint(3, 4, 12))", "1|0|1|0|13.0"},
+    {"encode(ST_AsBinary(ST_Point(1, 0)), 'hex'), encode(x'00ff', 'base64'), encode(NULL, 'hex'), "
+     "instr(encode(zeroblob(60), 'base64'), char(10))",
+     "0101000000000000000000f03f0000000000000000|AP8=|NULL|77"},
     {"ST_AsText(ST_Simplify(" LINE ", 0.5)), ST_Simplify(" RING ", 9), "
      "ST_AsText(ST_Simplify(" RING ", 9, true))",
      "LINESTRING(0 0,4 0,4 3)|NULL|POLYGON((0 0,4 0,4 4,0 0))"},
@@ -103,6 +106,7 @@ static const char *const errors[][2] = {
     {"ST_Segmentize(" OSLO ", 1)", "ST_Segmentize is not supported for a geography"},
     {OSLO " && " PARIS, "&& is not supported for a geography"},
     {"ST_3DDistance('POINT(0 0 0)', 'LINESTRING(1 1 1,2 2 2)')", "only between two points"},
+    {"encode(x'00', 'escape')", "must be 'hex' or 'base64'"},
     {"(ST_Dump(" RING ")).geom", "does not support ST_Dump"},
     {"ST_Dump(" RING ")", "no such function: ST_Dump"},
     {"ST_Segmentize(" LINE ", 1e-9)", "more than 10000000 vertices"},
@@ -251,6 +255,9 @@ START_TEST(boxes_have_single_precision_with_and_without_an_index)
         GIVES("SELECT rowid FROM t WHERE g &&& ST_Point(0, 4500000.1)", "1");
         DO("CREATE INDEX IF NOT EXISTS i ON t USING gist(g)");
     }
+    DO("DROP INDEX i; CREATE INDEX i ON t USING GIST (g gist_geometry_ops_nd); "
+       "INSERT INTO t VALUES ('POINT(1 1 1)'), ('POINT(1 1 2)')");
+    GIVES("SELECT rowid FROM t WHERE g &&& ST_MakePoint(1, 1, 2)", "4");
 }
 END_TEST
 
