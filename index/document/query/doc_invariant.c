@@ -24,6 +24,8 @@ unsigned sdb__doc_scope_depth(const struct doc_binding *scope)
     return depth;
 }
 
+static bool can_have_view(doc_ref v) { return doc_is_container(v) || doc_is_string(v); }
+
 sdb_status sdb__doc_mark_invariants(struct doc_program *p, const struct doc_expr *body,
                                     const uint64_t *run)
 {
@@ -31,7 +33,8 @@ sdb_status sdb__doc_mark_invariants(struct doc_program *p, const struct doc_expr
     struct doc_expr *x = (struct doc_expr *)body; /* it is still being compiled */
 
     if (!x || depth == DOC_SCOPE_DEPTH_MAX ||
-        (x->form == FORM_LITERAL && !doc_is_container(x->literal)))
+        (x->form == FORM_LITERAL && !doc_is_container(x->literal) &&
+         !(doc_is_string(x->literal) && doc_size(x->literal) >= LISTED_BYTES_MIN)))
         return SDB_OK;
     if (x->variables >> depth) {
         for (unsigned i = 0; i < x->count; i++) TRY(sdb__doc_mark_invariants(p, x->args[i], run));
@@ -51,10 +54,11 @@ struct doc_operand sdb__doc_eval_invariant(const struct doc_expr *x, struct doc_
     if (kept->computed_in == *kept->run) return *result;
     kept->computed_in = *kept->run;
     *result = sdb__doc_compute(x, env);
-    if (result->view || !doc_is_container(result->value) ||
+    if (result->view || !can_have_view(result->value) ||
         doc_size(result->value) < LISTED_BYTES_MIN || env->status != SDB_OK)
         return *result;
-    if (x->form != FORM_PATH) /* variables rely on the depth of a view's value */
+    /* Variables rely on the depth of a view's value. */
+    if (x->form != FORM_PATH && doc_is_container(result->value))
         sdb__doc_fail(env, sdb__doc_validate(result->value, doc_size(result->value)));
     result->view = sdb__doc_view_new(env->arena, result->value, env);
     return *result;

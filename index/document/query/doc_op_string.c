@@ -115,7 +115,14 @@ static doc_ref run_substring(const struct doc_call *call)
     if (!sdb__doc_integer_arg(call, 1, 0, &offset) ||
         !sdb__doc_integer_arg(call, 2, call->variant == IN_BYTES ? INT32_MIN : 0, &count))
         return NULL;
-    start = advance(text, 0, (size_t)offset, call->variant);
+    if (call->variant == IN_CHARACTERS && doc_is_string(call->args[0]) &&
+        sdb__doc_view_is_indexed(call->views[0]) && call->views[0]->value == call->args[0]) {
+        const uint8_t *first = sdb__doc_view_element(call->views[0], (size_t)offset, call->env);
+
+        start = first ? (size_t)(first - (const uint8_t *)text.data) : text.size;
+    } else {
+        start = advance(text, 0, (size_t)offset, call->variant);
+    }
     end = advance(text, start, (size_t)count, call->variant); /* a negative count is all */
     if (is_inside_character(text, start) || is_inside_character(text, end))
         return EVAL_FAIL(call->env, "%s would split a UTF-8 character; use $substrCP", call->name);

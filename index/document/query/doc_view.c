@@ -13,7 +13,7 @@
 
 #include "index/document/value/doc_key.h"
 
-enum { READS_BEFORE_INDEX = 3, SCANNED_FIELDS_MAX = 8, LONG_HEADER_SIZE = 5 };
+enum { READS_BEFORE_INDEX = 3, SCANNED_FIELDS_MAX = 8, LONG_HEADER_SIZE = 5, MARK_STEP = 32 };
 
 struct array_end {
     struct doc_builder elements; /* doc_ref, from the base outwards */
@@ -27,6 +27,7 @@ struct doc_sequence {
     size_t base_count;
     struct array_end front, back;
     struct doc_builder key;
+    struct doc_builder marks; /* of a string: the offset of every MARK_STEP-th character */
     uint8_t *buffer; /* holds the payload from `start` to `end`, after its header */
     size_t start, end, capacity;
 };
@@ -103,7 +104,7 @@ static struct doc_sequence *sequence_of(struct doc_view *view, struct doc_env *e
     if (!s) return NULL;
     s->base = view->value;
     s->base_count = sdb__doc_count(s->base);
-    s->front.elements = s->back.elements = s->key = empty;
+    s->front.elements = s->back.elements = s->key = s->marks = empty;
     return s;
 }
 
@@ -124,11 +125,34 @@ size_t sdb__doc_view_count(struct doc_view *view, struct doc_env *env)
     return s ? count_at(&s->front) + s->base_count + count_at(&s->back) : 0;
 }
 
+/* Scans from the nearest mark, and adds marks beyond the last. */
+static const uint8_t *character_at(const struct doc_view *view, size_t position,
+                                   struct doc_env *env)
+{
+    struct doc_builder *marks = &view->sequence->marks;
+    const sdb_slice text = doc_payload(view->value);
+    const uint8_t *bytes = text.data;
+    const size_t known = marks->size / sizeof(uint32_t);
+    const size_t mark = position / MARK_STEP < known ? position / MARK_STEP : known;
+    uint32_t offset = 0;
+
+    if (mark) memcpy(&offset, marks->data + (mark - 1) * sizeof offset, sizeof offset);
+    assert(offset <= text.size);
+    for (size_t at = mark * MARK_STEP; at < position && offset < text.size;) {
+        for (offset++; offset < text.size && (bytes[offset] & 0xc0) == 0x80;) offset++;
+        if (++at % MARK_STEP == 0) doc_append(marks, &offset, sizeof offset);
+    }
+    sdb__doc_fail(env, marks->status);
+    return offset < text.size ? bytes + offset : NULL;
+}
+
+/* For a string, the result is the first byte of that character. */
 doc_ref sdb__doc_view_element(struct doc_view *view, size_t position, struct doc_env *env)
 {
     const struct doc_sequence *s = sequence_of(view, env);
     const doc_ref *base;
 
+    if (s && doc_is_string(view->value)) return character_at(view, position, env);
     if (!s || position >= sdb__doc_view_count(view, env)) return NULL;
     if (position < count_at(&s->front))
         return element_at(&s->front, count_at(&s->front) - 1 - position);
@@ -240,6 +264,7 @@ void sdb__doc_view_extend(struct doc_view *view, doc_ref more, bool at_front, st
     assert(!view->is_shared && doc_type(more) == doc_type(view->value));
     view->is_set = false;
     if (at_front) view->mapped = NULL;
+    if (at_front) doc_builder_reset(&s->marks);
     add_payload_bytes(view, doc_payload(more), at_front, env);
     elements = at_front ? &s->front.elements : &s->back.elements;
     added = (doc_ref *)(void *)doc_extend(elements, count * sizeof *added);

@@ -47,6 +47,9 @@ static const char *const expressions[][2] = {
      DATE("2021-11-01T04:00:00")},
     {"{'$filter':{'input':'$a','cond':{'$in':['$$this','$b']}}}", "[3,3,2]"},
     {"{'$map':{'input':'$b','in':{'$indexOfArray':['$a','$$this']}}}", "[3,0,-1]"},
+    {"{'$map':{'input':[0,1,2,599,32,64,96,600,31],'in':{'$substrCP':[{'$reduce':{'input':"
+     "{'$range':[0,200]},'initialValue':'','in':{'$concat':['$$value','aé€']}}},'$$this',1]}}}",
+     "['a','é','€','€','€','é','a','','é']"},
     {"{'$map':{'input':[-1,1,9],'in':{'$arrayElemAt':['$a','$$this']}}}", "[2,1,null]"},
     {"{'$map':{'input':[1,2],'as':'x','in':{'$map':{'input':[5],'in':{'$add':['$$x',1]}}}}}",
      "[[2],[3]]"},
