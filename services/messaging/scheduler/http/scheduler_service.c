@@ -48,11 +48,11 @@ static sdb_status find_task(struct job_store *store, struct scheduler_slot *slot
     bool is_running = false;
 
     slot->abandoned.name = NULL;
-    if (scheduler->may_have_abandoned_tasks) {
+    if (atomic_exchange(&scheduler->may_have_abandoned_tasks, false)) {
         const sdb_status status = sdb__job_find_leased(store, SDB_JOB_TASK, slot->due.name, &job);
 
         /* A damaged job is reported, but must not hold up the others. */
-        scheduler->may_have_abandoned_tasks = status != SDB_END && status != SDB_CORRUPT;
+        if (status != SDB_END && status != SDB_CORRUPT) scheduler->may_have_abandoned_tasks = true;
         if (status != SDB_OK && status != SDB_END) return status;
         if (status == SDB_OK) TRY(sdb__scheduler_task_is_running(scheduler, &is_running));
         if (status == SDB_OK && !is_running &&
@@ -297,9 +297,7 @@ static void set_leader(void *state, bool is_leader)
     struct scheduler *scheduler = state;
     sdb_server *server = scheduler->server;
 
-    (void)pthread_mutex_lock(&scheduler->lock);
     scheduler->may_have_abandoned_tasks = is_leader;
-    (void)pthread_mutex_unlock(&scheduler->lock);
     scheduler->is_active =
         is_leader && !server->is_draining && sdb__setting_number(server, "jobs.run");
     sdb__timer_stop(server->loop, &scheduler->timer);

@@ -38,7 +38,7 @@ struct scheduler {
     struct metric attempts, failures;
 
     pthread_mutex_t lock; /* for the next two */
-    bool may_have_abandoned_tasks;
+    _Atomic bool may_have_abandoned_tasks; /* the loop sets it without the lock */
     struct job_exclusions exclusions;
     size_t slot_count;
     struct scheduler_slot slots[];
