@@ -3,6 +3,7 @@
 #ifndef SDB_SQL_MODELS_SERIES_SERIES_LINES_H
 #define SDB_SQL_MODELS_SERIES_SERIES_LINES_H
 
+#include <stdbool.h>
 #include <sdb/series.h>
 
 struct line_router {
