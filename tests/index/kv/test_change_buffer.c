@@ -367,16 +367,14 @@ int main(void)
     TCase *cases = tcase_create("buffer");
 
     tcase_set_timeout(cases, 60);
-    if (!suite_is_quick_tsan()) {
-        tcase_add_test(cases, several_puts_share_one_read_and_write);
-        tcase_add_loop_test(cases, random_work_matches_the_model, 0, 2);
-        tcase_add_test(cases, snapshot_sees_earlier_puts_and_no_later_ones);
-        tcase_add_test(cases, dropped_keyspace_leaves_nothing_for_reused_pages);
-        tcase_add_test(cases, power_failure_loses_no_durable_put);
-        tcase_add_test(cases, full_disk_keeps_buffered_puts_readable);
-        tcase_add_test(cases, commit_that_overflows_a_damaged_leaf_is_refused);
-        tcase_add_test(cases, reopening_repairs_damage_under_buffered_puts);
-    }
+    tcase_add_test(cases, several_puts_share_one_read_and_write);
+    tcase_add_loop_test(cases, random_work_matches_the_model, 0, 2);
+    tcase_add_test(cases, snapshot_sees_earlier_puts_and_no_later_ones);
+    tcase_add_test(cases, dropped_keyspace_leaves_nothing_for_reused_pages);
+    tcase_add_test(cases, power_failure_loses_no_durable_put);
+    tcase_add_test(cases, full_disk_keeps_buffered_puts_readable);
+    tcase_add_test(cases, commit_that_overflows_a_damaged_leaf_is_refused);
+    tcase_add_test(cases, reopening_repairs_damage_under_buffered_puts);
     tcase_add_test(cases, threads_read_their_puts_during_checkpoints);
     suite_add_tcase(suite, cases);
     return kv_main(suite);

@@ -115,7 +115,8 @@ def backup_without_shards(sdb: str) -> None:
         node = cluster.nodes[0]
         wait_for(lambda: b"is missing" in node.request("GET", "/v1/kv/users/ada").body, "the error")
         assert node.request("GET", "/v1/kv/users/ada").status == 503
-        assert {group["state"] for group in node.call("GET", "/v1/shards")["groups"]} == {"lost"}
+        wait_for(lambda: {g["state"] for g in node.call("GET", "/v1/shards")["groups"]} == {"lost"},
+                 "both groups")  # each is opened on a worker
         assert "is missing" in run_sdb(cluster, "cluster", "create-keyspace", node.url, "fresh",
                                        status=1)
         run_sdb(cluster, "cluster", "drop-keyspace", node.url, "users")
