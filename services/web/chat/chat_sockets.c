@@ -79,6 +79,8 @@ void sdb__chat_close_sockets(struct chat *chat, int code, const char *reason)
     const struct chat_presence *user;
 
     for (sdb_table_walk walk = {0}; (user = next_user(chat, &walk)) != NULL;) {
+        /* The server may stop before the client has answered the close. */
+        if (code == WS_GOING_AWAY && user->count) sdb__chat_note_seen(chat, user->name);
         for (size_t i = 0; i < user->count; i++) {
             if (code == WS_ABNORMAL) sdb__ws_abort(user->sockets[i]->ws);
             else sdb__ws_close(user->sockets[i]->ws, code, reason);

@@ -411,7 +411,7 @@ def check_last_seen():
     def seen_by(user):
         return user.call("GET", "contacts")["contacts"][0].get("last_seen_ms")
 
-    with chat_server() as server:
+    with serve(SDB, *CHAT, "--set=shutdown_timeout=3s") as server:
         a, b, c = register(server.address, "a", "b", "c")
         for user in b, c:
             user.call("PUT", "contacts/a", {})
@@ -426,7 +426,10 @@ def check_last_seen():
         while (seen_by(b) or 0) < left_ms:
             assert time.monotonic() < deadline
         assert seen_by(c) is None
-        events, left_ms = Socket(b), int(time.time() * 1000)  # the shutdown closes it
+        events = Socket(b)  # the shutdown closes it
+        events.drain()
+        time.sleep(0.002)  # the time of connecting must not count
+        left_ms = int(time.time() * 1000)
         a.call("PUT", "contacts/b", {})
     with chat_server() as server:
         a.address = b.address = server.address
