@@ -11,7 +11,7 @@
  *   anybody else before the next checkpoint is durable, whatever becomes of the page. I4 after a
  *   write that failed the frame is dirty before it may leave: nothing but the checkpoint is lost.
  * Costs: a copy of each page, a batch of them in memory.
- * Not here: evictions, which write frames that nobody uses (pool.c); what a writer does
+ * Not here: evictions, which write unused frames (pool.c); what a writer does
  *   who comes before the checkpoint (latch.c).
  */
 #include "engine/pager/pool.h"

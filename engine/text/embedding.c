@@ -341,7 +341,7 @@ static const uint8_t *take_jsonb_header(const uint8_t **at, const uint8_t *end)
     return size && size <= (uint64_t)(end - *at) ? *at + size : NULL;
 }
 
-/* Every byte must fit, so floats do not pass by chance. A single float could, and is left alone. */
+/* Checks every byte, so that floats are unlikely to match. A single float could, and is skipped. */
 static bool is_jsonb_of_numbers(const uint8_t *at, size_t size)
 {
     enum { KIND_MASK = 15, FIRST_NUMBER_KIND = 3, LAST_NUMBER_KIND = 6, ARRAY_KIND = 11 };
