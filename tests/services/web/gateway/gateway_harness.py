@@ -6,6 +6,7 @@ import http.server
 import itertools
 import json
 import os
+import queue
 import ssl
 import sys
 import threading
@@ -15,7 +16,12 @@ from cluster_harness import receive
 from sdb_server import serve
 
 serial = itertools.count()
-arrived, released = threading.Semaphore(0), threading.Semaphore(0)
+arrived, held = threading.Semaphore(0), queue.Queue()
+
+
+def release():
+    """Lets the oldest held request go on. Each has its own event, so no other takes its turn."""
+    held.get(timeout=60).set()
 
 
 class Echo(http.server.BaseHTTPRequestHandler):
@@ -33,8 +39,10 @@ class Echo(http.server.BaseHTTPRequestHandler):
         if self.path == "/graphql":
             body = b'{"data":{"seen":%s}}' % body
         if wish.get("hold"):
+            turn = threading.Event()
+            held.put(turn)
             arrived.release()
-            released.acquire()
+            turn.wait()
         self.send_response(wish.get("status", 200))
         for pair in {"Content-Type": "application/json", **wish.get("headers", {})}.items():
             self.send_header(*pair)
@@ -106,7 +114,7 @@ class Gateway:
                     {"X-Reply": json.dumps(reply or {}), **(headers or {})})
 
     def hold(self, path):
-        """Returns a connection whose request waits in the back end for `released`."""
+        """Returns a connection whose request waits in the back end for `release`."""
         connection = self.send(path, reply={"hold": True})
         assert arrived.acquire(timeout=60)
         return connection

@@ -11,7 +11,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from gateway_harness import BACKEND, Backend, Gateway, receive, released, serial, start
+from gateway_harness import BACKEND, Backend, Gateway, receive, release, serial, start
 from cluster_harness import FAST_TIMERS, Cluster, wait_for
 
 SDB = sys.argv[1]
@@ -193,7 +193,7 @@ def check_invalidation(gateway):
                            ("/c/p", lambda: gateway.admin("POST", "purge", {"path": "/c/p"}))]:
         slow = gateway.hold(path)
         overtake()
-        released.release()
+        release()
         assert receive(slow).status == 200 and gateway.cache(path) == "MISS"
 
 
@@ -261,7 +261,7 @@ def check_breaker_ignores_clients(gateway):
                   breaker={"min_calls": 1, "failure_percent": 100, "open_ms": 3600000})
     gateway.hold("/i/left").close()
     wait_for(lambda: b"/i/left" in gateway.admin("GET", "log?limit=1").body, "the hangup")
-    released.release()
+    release()
     gateway.expect(413, "/i", method="POST", body="ab")
     gateway.expect(500, "/i", reply={"status": 500})
     gateway.expect(503, "/i")
@@ -336,7 +336,7 @@ def check_changes_under_load(gateway):
         gateway.admin("GET", "/metrics").body.decode()
     gateway.admin("DELETE", "routes/load")
     gateway.expect(404, "/load")
-    released.release()
+    release()
     assert receive(slow).json()["version"] == 0
     print(f"# {total} requests during {acknowledged} changes")
 
@@ -360,7 +360,7 @@ def alone():
         slow = gateway.hold("/n")
         gateway.process.terminate()
         wait_for(lambda: is_refused(gateway), "the shutdown to begin")
-        released.release()
+        release()
         assert receive(slow).status == 200
         gateway.process.wait()
     with start(SDB, "--set", f"outbound.allow={BACKEND.address}",

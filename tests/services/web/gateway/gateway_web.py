@@ -5,7 +5,7 @@ import json
 import sys
 import threading
 
-from gateway_harness import arrived, receive, released, start
+from gateway_harness import arrived, receive, release, start
 from cluster_harness import wait_for
 
 HOUR = {"ttl_ms": 3600000}
@@ -92,24 +92,24 @@ def check_concurrent_misses(gateway):
 
     gateway.route("hot", cache={**HOUR, "wait_ms": 600000})
     leader, followers = crowd("/hot/1")
-    released.release()
+    release()
     assert len(serials([leader, *followers])) == 1
     leader, followers = crowd("/hot/private", headers={"Cache-Control": "private"})
-    released.release()
+    release()
     assert len(serials([leader, *followers])) == 9
     leader, followers = crowd("/hot/left")
     leader.close()
     assert len(serials(followers)) == 1
-    released.release()
+    release()
     leader, followers = crowd("/hot/written")
     written = gateway.seen("/hot/written", method="PUT")["serial"]
     assert gateway.seen("/hot/written")["serial"] > written
-    released.release()
+    release()
     assert len(serials([leader, *followers])) > 1
     gateway.route("hot", cache={**HOUR, "wait_ms": 1})
     leader = gateway.hold("/hot/slow")
     gateway.seen("/hot/slow")
-    released.release()
+    release()
     assert receive(leader).status == 200
 
 
