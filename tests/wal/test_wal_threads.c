@@ -430,6 +430,27 @@ START_TEST(nothing_goes_to_the_map_ahead_of_what_a_leader_writes)
 }
 END_TEST
 
+/* One window spans a whole segment of the smallest size, and so every offset of the next. */
+START_TEST(a_window_is_not_used_for_the_next_segment)
+{
+    char folder[] = "/tmp/test-wal-threads-XXXXXX";
+    struct io *io = enter_folder(folder), *memory = f.io;
+
+    f.io = io;
+    fixture_begin(&f);
+    while (sdb__wal_end(f.wal) < 4 * f.segment_bytes) {
+        OK(sdb__wal_flush(f.wal, sdb__wal_end(f.wal)));
+        fixture_add(&f, 1000);
+    }
+    fixture_sync(&f);
+    fixture_replay_all(&f, 0);
+    fixture_close(&f);
+    OK(sdb__wal_remove(io, FIXTURE_FOLDER));
+    f.io = memory;
+    leave_folder(io, folder);
+}
+END_TEST
+
 START_TEST(the_map_is_left_while_every_record_is_synced)
 {
     char folder[] = "/tmp/test-wal-threads-XXXXXX";
@@ -474,6 +495,7 @@ int main(void)
     tcase_add_test(t, eight_threads_on_real_files);
     tcase_add_test(t, windows_fetched_ahead_lose_nothing);
     tcase_add_test(t, nothing_goes_to_the_map_ahead_of_what_a_leader_writes);
+    tcase_add_test(t, a_window_is_not_used_for_the_next_segment);
     suite_add_tcase(suite, t);
     return suite_run(suite);
 }
