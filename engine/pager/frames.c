@@ -215,10 +215,14 @@ static bool populate(void *memory, size_t bytes)
 #endif
 }
 
-/* The first frame of the next huge page that has been neither used nor faulted in. */
+/*
+ * The first frame of the next huge page to fault in. One that a writer is about to reach is left to
+ * the writer, because two threads that fault on the same page both clear one.
+ */
 static uint32_t next_to_populate(const struct pager *p)
 {
-    const uint32_t untouched = (uint32_t)round_up(p->frames_used, HUGE_PAGE / p->at.page_size);
+    const uint32_t huge_page = HUGE_PAGE / p->at.page_size;
+    const uint32_t untouched = (uint32_t)round_up(p->frames_used + huge_page * 3 / 4, huge_page);
 
     return untouched > p->frames_populated ? untouched : p->frames_populated;
 }
@@ -254,6 +258,7 @@ void sdb__pager_prepare_memory(struct pager *p)
         if (next + huge_page > p->frames_ready) ASIDE(sdb__pool_extend_locked(p));
         if (next + huge_page <= p->frames_ready) memory = frame_data(p, next);
         p->frames_populated = next + huge_page;
+        sdb__pool_look_ahead_locked(p);
     }
     (void)pthread_mutex_unlock(&p->pool_lock);
     if (!memory || populate(memory, HUGE_PAGE)) return;

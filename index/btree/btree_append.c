@@ -51,13 +51,15 @@ static bool plan_leaf(struct node leaf, const struct btree_entry *entries, size_
     return true;
 }
 
+/* Prefetches a page at `ahead` as the leaf fills. That address need not be valid. */
 static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct btree_entry *entries,
-                                                const struct leaf_plan *plan)
+                                                const struct leaf_plan *plan, const uint8_t *ahead)
 {
+    enum { LINE = 64 };
     uint8_t memory[PAGE_SIZE_MOST];
     const struct node old = {memory, leaf.size};
     const size_t heap = get_u32(leaf.data + 4);
-    size_t prefix;
+    size_t prefix, fetched = 0;
     bool fits;
 
     memcpy(memory, leaf.data, NODE_HEADER + (size_t)node_count(leaf) * NODE_SLOT);
@@ -70,6 +72,8 @@ static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct b
 
         fits = leaf_append(leaf, (struct bytes){key.data + prefix, key.size - prefix},
                            entries[i].value);
+        for (; fetched < leaf.size - get_u32(leaf.data + 4); fetched += LINE)
+            __builtin_prefetch(ahead + fetched, 1);
     }
     assert(fits);
 }
@@ -86,7 +90,8 @@ static sdb_status complete_leaf(const struct btree *tree, const struct page *par
     TRY(sdb__pager_dirty(tree->pager, parent));
     TRY(sdb__pager_dirty(tree->pager, leaf));
     TRY(sdb__pager_page_new(tree->pager, &next));
-    fill_leaf(node_of(tree, leaf), entries, plan);
+    /* A cache that is still growing hands out its frames in address order. */
+    fill_leaf(node_of(tree, leaf), entries, plan, next.data + above.size);
     sdb__node_init(node_of(tree, &next), 0, tree->id, next.id, plan->upper, NULL);
     put_u64(id, next.id);
     sdb__node_insert(above, node_count(above), plan->upper, NODE_INLINE,

@@ -274,7 +274,11 @@ append_leaves(const struct btree *tree, struct btree_appender order, const uint8
     for (;;) {
         for (; count < LOOKAHEAD && (step = read_put(tree, next, end, &op)) != 0 &&
                btree_may_append(&order, op.key, op.value); next += step) {
-            entries[count++] = (struct btree_entry){op.key, op.value};
+            /* Copying op's members would load 16 bytes across two stores, which stalls. */
+            const uint8_t *value = next + step - op.value.size;
+
+            entries[count++] =
+                (struct btree_entry){{value - op.key.size, op.key.size}, {value, op.value.size}};
             order.last = op.key;
         }
         if (count < LOOKAHEAD && (size_t)(next - *at) < order.leaf.size / 2) return SDB_OK;

@@ -378,15 +378,21 @@ static sdb_status make_checkpoint(void *context, bool woken)
 /* What writers will need next, made ahead of them; syncs for GROUP. Failures kill the handle. */
 static sdb_status keep_ready(void *context, bool woken)
 {
+    enum { KEEPER_STEPS = 16 };
     sdb_db *db = context;
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
 
     (void)woken;
     if (sdb__db_alive(db) != SDB_OK) return SDB_OK;
-    /* a full disk is told to the commit that needs it */
-    if (wal && sdb__wal_wants_more(wal) && sdb__wal_prepare(wal) == SDB_IO)
-        return sdb__db_kill(db, SDB_IO);
-    sdb__pager_prepare_memory(db->pager);
+    /* A wake-up during this round is dropped, so look again before sleeping. */
+    for (unsigned step = 0; step < KEEPER_STEPS; step++) {
+        /* a full disk is told to the commit that needs it */
+        if (wal && sdb__wal_wants_more(wal) && sdb__wal_prepare(wal) == SDB_IO)
+            return sdb__db_kill(db, SDB_IO);
+        if (!sdb__pager_wants_memory(db->pager)) break;
+        sdb__pager_prepare_memory(db->pager);
+        if (atomic_load(&db->group_waiting)) break;
+    }
     return sync_group(db);
 }
 
