@@ -38,6 +38,7 @@ struct io_backend {
     void (*close)(struct io_file *file); /* frees the structure; io.c frees the path */
     sdb_status (*size)(struct io_file *file, uint64_t *out_bytes);
     sdb_status (*truncate)(struct io_file *file, uint64_t bytes);
+    uint64_t (*free_space)(struct io_file *file); /* NULL: unknown */
     sdb_status (*lock)(struct io_file *file, enum io_lock lock, int64_t *out_holder);
     sdb_status (*map)(struct io_file *file, uint64_t offset, size_t size,
                       uint8_t **out_memory); /* NULL: cannot */
@@ -177,6 +178,7 @@ sdb_status sdb__posix_open(struct io *io, const char *path, unsigned flags,
 void sdb__posix_close(struct io_file *file);
 sdb_status sdb__posix_size(struct io_file *file, uint64_t *out_bytes);
 sdb_status sdb__posix_truncate(struct io_file *file, uint64_t bytes);
+uint64_t sdb__posix_free_space(struct io_file *file);
 sdb_status sdb__posix_lock(struct io_file *file, enum io_lock lock, int64_t *out_holder);
 sdb_status sdb__posix_map(struct io_file *file, uint64_t offset, size_t size,
                           uint8_t **out_memory);

@@ -167,6 +167,11 @@ sdb_status sdb__io_size(struct io_file *file, uint64_t *out_bytes)
     return file->io->backend->size(file, out_bytes);
 }
 
+uint64_t sdb__io_free_space(struct io_file *file)
+{
+    return file->io->backend->free_space ? file->io->backend->free_space(file) : UINT64_MAX;
+}
+
 sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
 {
     const struct write_lease *lease = sdb__write_lease_of(file->io, file->path);

@@ -151,6 +151,8 @@ void sdb__io_close(struct io_file *file); /* releases its lock; NULL is allowed 
 
 SDB_MUST_USE sdb_status sdb__io_size(struct io_file *file, uint64_t *out_bytes);
 SDB_MUST_USE sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes);
+/* Free bytes on the file's disk, regardless of quotas; UINT64_MAX if that is unknown. */
+uint64_t sdb__io_free_space(struct io_file *file);
 /*
  * Locks the whole file for this open file. SDB_BUSY if another holds it (in this process too):
  * *out_holder is then the process id if it can be known, otherwise 0. If it cannot, the answer

@@ -159,6 +159,14 @@ void sdb__posix_free(struct io *io)
     sdb__mem_free(io->allocator, io);
 }
 
+uint64_t sdb__posix_free_space(struct io_file *file)
+{
+    struct statfs about;
+
+    if (fstatfs(posix_fd(file), &about) != 0 || !about.f_blocks) return UINT64_MAX;
+    return (uint64_t)about.f_bavail * (uint64_t)about.f_frsize;
+}
+
 static const struct io_backend posix_backend = {
     .name = "posix",
     .free = sdb__posix_free,
@@ -166,6 +174,7 @@ static const struct io_backend posix_backend = {
     .close = sdb__posix_close,
     .size = sdb__posix_size,
     .truncate = sdb__posix_truncate,
+    .free_space = sdb__posix_free_space,
     .lock = sdb__posix_lock,
     .map = sdb__posix_map,
     .remove = sdb__posix_remove,

@@ -42,8 +42,7 @@ bool sdb__sim_is_detached(const struct sim_io *io, const struct sim_file *file)
 
 /* ---- writing ---- */
 
-/* Bytes that the disk still has room for, in whole chunks. */
-static uint64_t room(const struct sim_io *io)
+uint64_t sdb__sim_room(const struct sim_io *io)
 {
     uint64_t used;
 
@@ -55,7 +54,7 @@ static uint64_t room(const struct sim_io *io)
 static bool fits(const struct sim_io *io, const struct sim_node *node, uint64_t offset,
                  uint64_t size)
 {
-    return (uint64_t)sdb__ram_image_missing(&node->cached, offset, size) * SIM_CHUNK <= room(io);
+    return (uint64_t)sdb__ram_image_missing(&node->cached, offset, size) * SIM_CHUNK <= sdb__sim_room(io);
 }
 
 /* The longest beginning of a range that the disk has room for. */

@@ -39,6 +39,9 @@ int sdb__sim_begin(struct sim_io *io, bool is_step);
 /* Runs one judged operation, whatever becomes of it. */
 void sdb__sim_run(struct sim_io *io, struct io_op *op);
 
+/* Bytes that the disk still has room for, in whole chunks. */
+uint64_t sdb__sim_room(const struct sim_io *io);
+
 /* True for a file that was opened before the last restart. */
 bool sdb__sim_is_detached(const struct sim_io *io, const struct sim_file *file);
 

@@ -183,6 +183,15 @@ static void sim_close(struct io_file *base)
     sdb__mem_free(io->base.allocator, file);
 }
 
+static uint64_t sim_free_space(struct io_file *base)
+{
+    struct sim_io *io = lock_io(base->io);
+    const uint64_t bytes = sdb__sim_room(io);
+
+    unlock_io(io);
+    return bytes;
+}
+
 static sdb_status sim_size(struct io_file *base, uint64_t *out_bytes)
 {
     struct sim_file *file = (struct sim_file *)base;
@@ -328,6 +337,7 @@ static const struct io_backend sim_backend = {
     .close = sim_close,
     .size = sim_size,
     .truncate = sim_truncate,
+    .free_space = sim_free_space,
     .lock = sim_lock,
     .remove = sim_remove,
     .rename = sim_rename,

@@ -479,6 +479,7 @@ static const struct io_backend uring_backend = {
     .close = sdb__posix_close,
     .size = sdb__posix_size,
     .truncate = sdb__posix_truncate,
+    .free_space = sdb__posix_free_space,
     .lock = sdb__posix_lock,
     .map = sdb__posix_map,
     .remove = sdb__posix_remove,

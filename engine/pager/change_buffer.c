@@ -21,8 +21,11 @@
 
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pool.h"
@@ -30,7 +33,11 @@
 
 enum {
     CACHE_SHARE = 6,       /* the buffer takes at most 1/6 of the cache */
-    REPLACED_CACHES = 8,   /* replaced images may take this many times the cache */
+    REPLACED_CACHES = 8,   /* replaced images may take this many times the cache, */
+    MEMORY_SHARE = 8,      /* and 1/8 of the memory: a read-only recovery holds as many pages */
+    RESERVE_CACHES = 2,    /* free disk space for a checkpoint, in caches */
+    LIMIT_INTERVAL = 64,   /* replaced images between two checks of those limits */
+    IDLE_SECONDS = 2,
     CAPACITY_UNITS = 256,  /* in a page */
     BUCKETS_PER_FRAME = 4,
     CELL_DATA = 62
@@ -136,11 +143,10 @@ void sdb__change_buffer_cut_locked(struct pager *p)
     struct change_buffer *b = &p->changes;
 
     assert(b->used_cells == 0);
-    if (!b->added) sdb__change_buffer_done(p);
-    if (b->capacities && !MUTANT(checkpointed_page_takes_changes))
-        memset(b->capacities, 0, b->capacity_count);
+    if (!MUTANT(checkpointed_page_takes_changes)) sdb__change_buffer_done(p);
     b->added = 0;
     b->replaced = 0;
+    b->replaced_seen = 0;
     sdb__pool_measure_locked(p);
 }
 
@@ -173,8 +179,8 @@ static bool accepts_locked(const struct pager *p, uint64_t id, size_t units, uin
 {
     const struct change_buffer *b = &p->changes;
 
-    return !b->is_paused && id < b->capacity_count && units <= b->capacities[id] &&
-           b->used_cells + cells <= b->max_cells;
+    return !b->is_paused && b->replaced_max && id < b->capacity_count &&
+           units <= b->capacities[id] && b->used_cells + cells <= b->max_cells;
 }
 
 bool sdb__change_buffer_plan(struct pager *p, struct change_plan *plan, uint64_t id, size_t cost)
@@ -215,6 +221,7 @@ static void append_locked(struct pager *p, uint64_t id, const uint8_t *change, s
         b->used_cells++;
     }
     b->added++;
+    b->idle_since_ns = 0;
 }
 
 bool sdb__change_buffer_add(struct pager *p, uint64_t id, const uint8_t *change, size_t size,
@@ -313,13 +320,31 @@ static void enable_locked(struct pager *p, const struct change_format *format)
     b->format = format;
 }
 
+/* Sets how many images may be replaced before a checkpoint is due. */
+static void limit_replaced(struct pager *p)
+{
+    struct change_buffer *b = &p->changes;
+    const uint64_t seen = b->replaced + 1, cache = (uint64_t)p->frame_count * p->at.page_size;
+    uint64_t bytes;
+
+    if (b->replaced_seen && seen - b->replaced_seen < LIMIT_INTERVAL) return;
+    b->replaced_seen = seen;
+    bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / MEMORY_SHARE;
+    if (bytes > REPLACED_CACHES * cache) bytes = REPLACED_CACHES * cache;
+    bytes = sdb__memory_default(bytes, MEMORY_SHARE);
+    if (bytes <= cache || sdb__io_free_space(p->options.file) < bytes + RESERVE_CACHES * cache)
+        bytes = 0;
+    b->replaced_max = bytes / p->at.page_size;
+}
+
 void sdb__change_buffer_prepare(struct pager *p, const struct change_format *format, uint64_t bytes)
 {
     struct change_buffer *b = &p->changes;
     uint64_t cells = 2 * cells_for(bytes + CHANGE_MAX), goal = 0; /* cells are partly empty */
 
+    limit_replaced(p);
     (void)pthread_mutex_lock(&p->map_lock);
-    if (!b->buckets && p->evicted) enable_locked(p, format);
+    if (!b->buckets && p->evicted && b->replaced_max) enable_locked(p, format);
     if (cells > b->max_cells / 2) cells = b->max_cells / 2;
     if (b->used_cells + cells > b->max_cells)
         goal = b->freed_cells + b->used_cells + cells - b->max_cells;
@@ -338,10 +363,9 @@ sdb_status sdb__change_buffer_drain(struct pager *p)
     (void)pthread_mutex_unlock(&p->map_lock);
     status = write_until(p, goal);
     if (status != SDB_OK) sdb__change_buffer_resume(p);
-    if (status != SDB_CORRUPT) return status;
-    return FAIL(status, "%s: a page written since the last checkpoint is corrupt: reopen the "
-                "database to rebuild it from the log, and check the disk",
-                sdb__io_path(p->options.file));
+    if (status != SDB_CORRUPT && status != SDB_IO) return status;
+    return sdb__status_add(status, "cannot apply buffered puts; reopen the database to replay "
+                                   "them from the log");
 }
 
 void sdb__change_buffer_resume(struct pager *p)
@@ -353,5 +377,29 @@ void sdb__change_buffer_resume(struct pager *p)
 
 bool sdb__change_buffer_wants_checkpoint(struct pager *p)
 {
-    return p->changes.replaced > (uint64_t)REPLACED_CACHES * p->frame_count;
+    const uint64_t max = p->changes.replaced_max;
+
+    return max ? p->changes.replaced > max : sdb__pager_wants_checkpoint(p);
+}
+
+bool sdb__change_buffer_is_empty(struct pager *p)
+{
+    return p->changes.used_cells == 0;
+}
+
+enum change_use sdb__change_buffer_poll(struct pager *p)
+{
+    struct change_buffer *b = &p->changes;
+    const uint64_t now_ns = sdb__clock_now_ns();
+    enum change_use use = CHANGES_NONE;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    if (b->touched_cells) {
+        if (!b->idle_since_ns) b->idle_since_ns = now_ns;
+        use = (now_ns - b->idle_since_ns) / 1000000000 < IDLE_SECONDS ? CHANGES_RECENT
+                                                                      : CHANGES_IDLE;
+        if (use == CHANGES_IDLE) b->idle_since_ns = now_ns;
+    }
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return use;
 }

@@ -50,4 +50,13 @@ void sdb__change_buffer_resume(struct pager *p);
 /* Whether the page images that only the last checkpoint needs take too much space in the file. */
 bool sdb__change_buffer_wants_checkpoint(struct pager *p);
 
+bool sdb__change_buffer_is_empty(struct pager *p);
+
+/*
+ * Whether the buffer holds memory, which a checkpoint would return to the cache. One thread polls
+ * this. It gets CHANGES_IDLE once for every 2 seconds in which nothing was added.
+ */
+enum change_use { CHANGES_NONE, CHANGES_RECENT, CHANGES_IDLE };
+enum change_use sdb__change_buffer_poll(struct pager *p);
+
 #endif

@@ -59,6 +59,9 @@ struct change_buffer {
     size_t capacity_count;
     uint64_t added;            /* changes since the last cut */
     _Atomic uint64_t replaced; /* stored images that only the last checkpoint needs */
+    _Atomic uint64_t replaced_max;  /* 0: too little disk or memory to defer a checkpoint */
+    _Atomic uint64_t replaced_seen; /* `replaced` + 1 when replaced_max was set */
+    uint64_t idle_since_ns;         /* 0: a change was added since that was last checked */
     bool is_paused;
 };
 

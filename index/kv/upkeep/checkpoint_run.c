@@ -115,6 +115,17 @@ static sdb_status mark_log_optional(sdb_db *db)
     return status;
 }
 
+/* A checkpoint that fails must still leave the log synced, since sdb_close relies on that. */
+static sdb_status drain_change_buffer(sdb_db *db)
+{
+    const sdb_status status = sdb__change_buffer_drain(db->pager);
+    struct wal *wal = atomic_load(&db->wal);
+
+    if (status != SDB_OK && wal && sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK)
+        return sdb__db_kill(db, SDB_IO);
+    return status;
+}
+
 /* Cuts, writes and finishes. Under checkpoint_lock. */
 static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name,
                                  bool *out_log_was_optional)
@@ -127,7 +138,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
 
     TRY(judge(db, kind, name));
     TRY(sdb__db_alive(db));
-    TRY(sdb__change_buffer_drain(db->pager));
+    TRY(drain_change_buffer(db));
     (void)pthread_mutex_lock(&db->commit_lock);
     sdb__change_buffer_resume(db->pager);
     state = *sdb__pager_superblock(db->pager);
@@ -284,6 +295,8 @@ static sdb_status schedule_background(sdb_db *db)
         TRY(sync_group(db));
     /* The compaction thread watches for a pause in the commits, and cannot start the other one. */
     (void)sdb__worker_arm(&db->tender);
+    if (db->looking && !sdb__change_buffer_is_empty(db->pager))
+        (void)sdb__worker_arm(&db->checkpointer);
     if ((atomic_load(&db->unfreed) || atomic_load(&db->tender.running)) &&
         !sdb__worker_arm(&db->checkpointer) && atomic_load(&db->unfreed))
         return sdb__keyspaces_tidy(db) == SDB_OK ? SDB_OK : SDB_IO;
@@ -357,6 +370,7 @@ static sdb_status make_checkpoint(void *context, bool woken)
 {
     sdb_db *db = context;
     bool is_behind = true;
+    enum change_use changes;
 
     if (woken) {
         TRY(sdb__db_alive(db));
@@ -369,8 +383,10 @@ static sdb_status make_checkpoint(void *context, bool woken)
         (void)pthread_mutex_unlock(&db->checkpoint_lock);
     }
     ASIDE(sdb__keyspaces_tidy(db));
+    changes = db->readonly ? CHANGES_NONE : sdb__change_buffer_poll(db->pager);
+    if (changes == CHANGES_IDLE) ASIDE(sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL));
     if (is_behind || (atomic_load(&db->unfreed) && db_is_writable(db)) ||
-        atomic_load(&db->tender.running))
+        atomic_load(&db->tender.running) || changes != CHANGES_NONE)
         sdb__worker_repeat(&db->checkpointer, db->options.group_interval_ms);
     return SDB_OK;
 }

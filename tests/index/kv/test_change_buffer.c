@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/io/sim_ops.h"
 #include "engine/pager/pool.h"
 #include "tests/index/kv/kv_fixture.h"
 
@@ -110,6 +111,7 @@ static void load(sdb_compression compression)
 static void choose_options(void)
 {
     random_state = suite_seed("change_buffer", 1);
+    memset(model, 0, sizeof model);
     options = kv_options(16384);
     options.durability = SDB_DURABILITY_NONE;
 }
@@ -272,6 +274,53 @@ START_TEST(full_disk_keeps_buffered_puts_readable)
 }
 END_TEST
 
+START_TEST(failed_close_leaves_the_log_synced)
+{
+    begin(SDB_COMPRESSION_NONE);
+    sdb__sim_set_faults(disk, &(struct sim_faults){.full = 65535});
+    sdb__pager_place(db->pager, PAGER_PLACE_LAST);
+    IS(sdb_close(db), SDB_FULL);
+    sdb__sim_set_faults(disk, &(struct sim_faults){0});
+    OK(sdb__sim_restart(disk, 0));
+    db = kv_open(disk, &options);
+    keyspace = kv_keyspace(db, "a");
+    finish();
+}
+END_TEST
+
+START_TEST(nearly_full_disk_does_not_defer_checkpoints)
+{
+    uint64_t used;
+
+    begin(SDB_COMPRESSION_NONE);
+    OK(sdb_checkpoint(db));
+    used = sdb__sim_disk_used(((struct sim_io *)disk)->disk);
+    sdb__sim_set_faults(disk, &(struct sim_faults){.capacity = used + 4 * options.cache_bytes});
+    overwrite(1000);
+    ck_assert_uint_eq(db->pager->changes.replaced_max, 0);
+    ck_assert_uint_eq(db->pager->changes.used_cells, 0);
+    finish();
+}
+END_TEST
+
+START_TEST(idle_buffer_returns_its_memory)
+{
+    struct kv_folder folder;
+
+    choose_options();
+    options.flags = 0;
+    kv_folder_make(&folder);
+    OK(sdb_open(kv_in(&folder, KV_PATH), &options, &db));
+    keyspace = kv_keyspace(db, "a");
+    while (!db->pager->changes.used_cells) overwrite(1);
+    while (db->pager->changes.format) sdb__clock_sleep_ns(10000000);
+    ck_assert_uint_eq(db->pager->changes.used_cells, 0);
+    expect_model();
+    OK(sdb_close(db));
+    kv_folder_remove(&folder);
+}
+END_TEST
+
 /* Damages the stored image of every page that has buffered puts and is not cached. */
 static unsigned damage_buffered_pages(void)
 {
@@ -376,6 +425,9 @@ int main(void)
     tcase_add_test(cases, commit_that_overflows_a_damaged_leaf_is_refused);
     tcase_add_test(cases, reopening_repairs_damage_under_buffered_puts);
     tcase_add_test(cases, threads_read_their_puts_during_checkpoints);
+    tcase_add_test(cases, failed_close_leaves_the_log_synced);
+    tcase_add_test(cases, nearly_full_disk_does_not_defer_checkpoints);
+    tcase_add_test(cases, idle_buffer_returns_its_memory);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
