@@ -8,6 +8,7 @@
 #include <math.h>
 
 #include "engine/base/status.h"
+#include "index/series/series_aliases.h"
 #include "index/series/series_reader.h"
 
 struct inspection {
@@ -180,6 +181,8 @@ static sdb_status inspect_entry(struct inspection *in, sdb_slice key, sdb_slice 
     case PREFIX_SERIES:
         in->stats->series++;
         return in->verifies ? verify_series(in, key, value) : SDB_OK;
+    case PREFIX_ALIAS:
+        return key.size == ALIAS_KEY_SIZE ? SDB_OK : sdb__series_corrupt("an alias key is invalid");
     case PREFIX_ID: in->ids++; return SDB_OK;
     case PREFIX_TAG: in->tags++; return SDB_OK;
     default:

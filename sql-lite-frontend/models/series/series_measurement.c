@@ -12,6 +12,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "index/series/series_aliases.h"
 #include "sql-lite-frontend/models/series/series_table.h"
 
 enum { BATCH_ROWS = 1024, BATCH_ROWS_MIN = 4, SHOWN_MAX = 100 };
@@ -40,8 +41,12 @@ struct measurement {
     uint64_t lines;
     bool has_rows, sums_duplicates;
     const char *spelling; /* of the measurement, in the table's name */
-    const char *alias;    /* a name that a line gave in another case, or as a field for a tag */
-    int64_t newest;       /* no stored row is later; INT64_MAX until there is an alias */
+    const char *alias;    /* a name that this line has in another case, or as a field for a tag */
+    int64_t newest;       /* no stored row is later; INT64_MAX until a line is checked */
+    sdb_keyspace *keyspace;
+    int database;
+    uint32_t day;         /* the last one that was looked up (series_aliases.h) */
+    bool has_aliases, day_has_aliases;
     /* By item of the last line, its column; -1 if it was skipped. Most lines repeat the order. */
     int *places;
     size_t place_count, place_capacity;
@@ -152,6 +157,20 @@ static sdb_status find_table(struct measurement *m, struct table **out)
     return sdb__schema_use(sql->schema, DATABASE_ANY, m->name, out);
 }
 
+/* The transaction may not have begun in an attached database. */
+static sdb_status find_aliases(struct measurement *m, uint32_t day, bool *out_has)
+{
+    const sdb_sql *sql = m->import->sql;
+    sdb_txn *txn = sql->txns[m->database], *own = NULL;
+    sdb_status status;
+
+    if (!txn) TRY(sdb_txn_begin(sql->databases[m->database].db, SDB_TXN_READ, &own));
+    m->day = day;
+    status = sdb__series_has_alias(txn ? txn : own, m->keyspace, day, out_has);
+    sdb_txn_abort(own);
+    return status;
+}
+
 static sdb_status read_table(struct measurement *m, const struct table *table)
 {
     struct series_view view = {.now = m->import->clock_ns, .progress.horizon = TIME_MIN};
@@ -177,7 +196,9 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
     m->cutoff = sdb__series_cutoff(&view, view.config.levels);
     m->sums_duplicates = view.config.duplicates == DUPLICATES_SUM;
     m->newest = INT64_MAX;
-    return SDB_OK;
+    m->keyspace = table->keyspace;
+    m->database = table->database;
+    return find_aliases(m, ALIAS_ANY_DAY, &m->has_aliases);
 }
 
 static sdb_status open_table(struct measurement *m, sdb_slice name, const struct line *line)
@@ -445,7 +466,7 @@ static sdb_status bind_item(sdb_stmt *stmt, unsigned number, const struct line_i
                                     : sdb_stmt_bind_int(stmt, number, item->integer);
 }
 
-/* An alias merges points that the protocol keeps apart, so after one no value may be replaced. */
+/* An alias merges points that the protocol keeps apart, so on its day no value is replaced. */
 static sdb_status refuse_lost_value(struct measurement *m, const struct line *line, int64_t time)
 {
     struct sql_text text = {.allocator = m->import->allocator};
@@ -456,7 +477,9 @@ static sdb_status refuse_lost_value(struct measurement *m, const struct line *li
     if (!m->import->options.table && strncmp(m->spelling, name.data, name.size) != 0 &&
         ascii_ncasecmp(m->spelling, name.data, name.size) == 0)
         m->alias = m->spelling;
-    if (!m->alias || m->sums_duplicates) return SDB_OK;
+    if (m->has_aliases && m->day != sdb__series_alias_day(time))
+        TRY(find_aliases(m, sdb__series_alias_day(time), &m->day_has_aliases));
+    if ((!m->alias && !m->day_has_aliases) || m->sums_duplicates) return SDB_OK;
     if (m->newest == INT64_MAX) TRY(read_newest(m));
     if (is_in_batch(m, line, time)) TRY(sdb__measurement_flush(m));
     if (time > m->newest) return SDB_OK;
@@ -469,8 +492,21 @@ static sdb_status refuse_lost_value(struct measurement *m, const struct line *li
     sdb_stmt_free(stmt);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     m->import->is_line_bad = true;
+    if (!m->alias)
+        return FAIL(SDB_INVALID, "a value in %.100s would be lost: an earlier line for that day "
+                    "had a name in another case, or a field with the name of a tag; to replace "
+                    "the value, use UPDATE or DELETE", m->name);
     return FAIL(SDB_INVALID, "a value in %.100s would be lost: the input has the name %.100s in "
                              "another case, or as a field where it is a tag", m->name, m->alias);
+}
+
+/* The flush makes the transaction a writer of the table's database. */
+static sdb_status mark_alias(struct measurement *m, int64_t time)
+{
+    TRY(sdb__measurement_flush(m));
+    m->day = sdb__series_alias_day(time);
+    m->has_aliases = m->day_has_aliases = true;
+    return sdb__series_mark_alias(m->import->sql->txns[m->database], m->keyspace, m->day);
 }
 
 sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, int64_t time)
@@ -482,6 +518,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
                          sizeof *m->places));
     while (m->place_count < line->count) m->places[m->place_count++] = -1;
     m->lines++;
+    m->alias = NULL;
     for (size_t i = 0; i < line->count; i++) {
         TRY(place_item(m, &line->items[i], &m->places[i]));
         if (m->places[i] < 0 || m->columns[m->places[i]].type != STRICT_TEXT) continue;
@@ -508,7 +545,9 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     result->expired_rows += time < m->cutoff;
     result->tables += !m->has_rows;
     m->has_rows = true;
-    return ++m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
+    m->rows++;
+    if (m->alias && !m->day_has_aliases && !m->sums_duplicates) return mark_alias(m, time);
+    return m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
 }
 
 sdb_status sdb__measurement_flush(struct measurement *m)
@@ -529,7 +568,7 @@ sdb_status sdb__measurement_flush(struct measurement *m)
                 : c->type == STRICT_TEXT    ? SDB_SERIES_TAGS
                 : c->type == STRICT_REAL    ? SDB_SERIES_REALS : SDB_SERIES_INTEGERS,
                 c->values, c->present == m->rows ? NULL : c->nulls};
-    for (size_t row = 0; m->alias && row < m->rows; row++) {
+    for (size_t row = 0; m->newest != INT64_MAX && row < m->rows; row++) {
         const union series_cell *times = m->columns[m->time_column].values;
 
         if (times[row].i > m->newest) m->newest = times[row].i;

@@ -86,6 +86,30 @@ START_TEST(lines_create_tables_and_columns)
 }
 END_TEST
 
+START_TEST(a_later_call_keeps_a_value_that_an_alias_wrote)
+{
+    static const char *const aliased[] = {"M,k=a v=1 0", "m,K=a v=1 0", "m,k=a V=1 0",
+                                          "m k=\"a\",v=1 0"};
+
+    RUN(_i % 2 ? "ATTACH ':memory:' AS o; "
+                 "CREATE TABLE o.m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES"
+               : "CREATE TABLE m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES");
+    RUN("BEGIN");
+    OK(write_lines("m V=1 -1", 0, NULL));
+    RUN("ROLLBACK");
+    OK(write_lines(aliased[_i], 0, NULL));
+    SAYS(write_lines("m,k=a v=2 0", 0, NULL), SDB_INVALID, "a name in another case");
+    OK(write_lines("m v=9 -1\nm v=2 -1\nm,k=a v=1 0\nm,k=b v=4 0\nm v=9 86400\nm v=8 86400", 0,
+                   NULL));
+    ROWS_ARE("VACUUM; ALTER TABLE m RENAME TO n; SELECT sum(v) FROM n; PRAGMA integrity_check",
+             "15.0;ok");
+    SAYS(write_lines("n v=3 -1\nn,k=a v=2 0", 0, NULL), SDB_INVALID, "line 2: a value in n");
+    RUN("DELETE FROM n");
+    OK(write_lines("n,k=a v=2 0\nn,k=a v=3 0", 0, NULL));
+    ROWS_ARE("SELECT v FROM n", "3.0");
+}
+END_TEST
+
 START_TEST(a_bad_line_undoes_all)
 {
     static const char *const cases[][2] = {
@@ -176,6 +200,7 @@ void add_api_tests(Suite *suite)
     tcase_add_test(cases, a_batch_is_one_insert);
     tcase_add_test(cases, a_failed_batch_keeps_the_rows_before_it);
     tcase_add_test(cases, lines_create_tables_and_columns);
+    tcase_add_loop_test(cases, a_later_call_keeps_a_value_that_an_alias_wrote, 0, 4);
     tcase_add_test(cases, a_bad_line_undoes_all);
     tcase_add_test(cases, running_out_of_memory_is_an_error);
 }

@@ -25,6 +25,11 @@ def refusals(server, client):
         assert status == 400 and cause in body, (lines, body)
         status, body = client.send("POST", "/api/v2/write", lines, bucket="db")
         assert status == 400 and b"would be lost" in body, (lines, body)
+    assert client.send("POST", "/api/v2/write", b"o v=1 1\no V=2 2", bucket="db")[0] == 204
+    for route in "/write", "/api/v2/write":
+        status, body = client.send("POST", route, b"o v=3 2",
+                                   **{"db" if route == "/write" else "bucket": "db"})
+        assert status == 400 and b"an earlier line" in body, (route, body)
     for query, named in [
             ("SELECT derivative(v) FROM m", "derivative"),
             ("SELECT percentile(v, 90) FROM m", "percentile"),
