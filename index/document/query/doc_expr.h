@@ -147,6 +147,12 @@ doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env);
 doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct doc_env *env);
 /* NULL unless `v` is such a reference. */
 struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v);
+/* The first shared value that a path through objects meets, or NULL. */
+struct doc_view *sdb__doc_shared_on_path(const struct doc_program *p, doc_ref v,
+                                         const struct doc_path *path);
+/* As sdb__doc_order_key for env->root, which may have references. */
+void sdb__doc_shared_order_key(const struct doc_order *order, struct doc_env *env,
+                               struct doc_builder *key);
 /* If `source` is shared, these cache what `reader`, a part of the program, computes from it. */
 struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader);
 void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref v,

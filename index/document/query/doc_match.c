@@ -186,17 +186,6 @@ static bool test_expression(const struct doc_filter *f, struct doc_env *env)
     return sdb__doc_is_true(sdb__doc_eval(f->expr, env));
 }
 
-static struct doc_view *shared_on_path(const struct doc_filter *leaf, doc_ref v)
-{
-    struct doc_view *shared = NULL;
-
-    for (unsigned i = 0; leaf->program->shared && !shared && i < leaf->path.count; i++) {
-        v = sdb__doc_field(v, leaf->path.parts[i].name);
-        shared = sdb__doc_find_shared(leaf->program, v);
-    }
-    return shared;
-}
-
 /* The result is the same for all documents that share the value. */
 static bool match_shared(const struct doc_filter *leaf, struct doc_view *shared, doc_ref document,
                          struct doc_env *env)
@@ -213,7 +202,7 @@ static bool match_shared(const struct doc_filter *leaf, struct doc_view *shared,
 
 static bool match(const struct doc_filter *f, doc_ref v, bool is_element, struct doc_env *env)
 {
-    struct doc_view *shared = f->program ? shared_on_path(f, v) : NULL;
+    struct doc_view *shared = f->program ? sdb__doc_shared_on_path(f->program, v, &f->path) : NULL;
     struct test test = {f, env};
 
     if (shared) return match_shared(f, shared, v, env);

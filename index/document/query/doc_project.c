@@ -60,13 +60,10 @@ static sdb_status compile_leaf(struct compiler *c, struct doc_tree *leaf, sdb_sl
 {
     const bool is_find = c->syntax == PROJECTION_FIND;
     const doc_ref slice = doc_get(v, "$slice"), match = doc_get(v, "$elemMatch");
-    struct doc_read *target = c->program->reads;
     const struct doc_expr *expr;
 
     if (c->syntax != PROJECTION_ADD && (doc_is_number(v) || doc_type(v) == DOC_BOOL)) {
         leaf->operation = sdb__doc_is_true(v) ? INCLUDE : EXCLUDE;
-        if (leaf->operation == EXCLUDE && doc_tree_child(c->root, leaf->part.name) == leaf)
-            sdb__doc_allow_reference(target);
         if (leaf != doc_tree_child(c->root, slice_of("_id")))
             *(leaf->operation == INCLUDE ? &c->included : &c->excluded) = path;
         return SDB_OK;
@@ -79,10 +76,7 @@ static sdb_status compile_leaf(struct compiler *c, struct doc_tree *leaf, sdb_sl
     leaf->operation = COMPUTE;
     leaf->compiled = (void *)expr;
     leaf->creates = true;
-    if (doc_tree_child(c->root, leaf->part.name) == leaf) {
-        sdb__doc_allow_reference(target); /* the old value is only replaced */
-        return SDB_OK;
-    }
+    if (doc_tree_child(c->root, leaf->part.name) == leaf) return SDB_OK;
     /* If the path crosses an array, each element gets the same value. */
     if (!c->runs) c->runs = sdb__doc_alloc(c->program, sizeof *c->runs);
     return c->runs ? sdb__doc_mark_invariants(c->program, expr, c->runs) : SDB_NOMEM;
@@ -94,6 +88,7 @@ static sdb_status add_path(struct compiler *c, struct doc_tree *node, unsigned *
     struct doc_path path;
 
     TRY(sdb__doc_path(c->program, text, PATH_FIELD, &path));
+    sdb__doc_allow_reference(c->program->reads);
     *depth += path.count;
     if (*depth > DOC_PATH_PARTS_MAX)
         return FAIL(SDB_LIMIT, "a path may have at most %d parts", DOC_PATH_PARTS_MAX);
@@ -132,7 +127,6 @@ static sdb_status compile_unset(struct compiler *c, doc_ref name)
         return FAIL(SDB_INVALID, "$unset needs a path or a non-empty array of paths");
     TRY(add_path(c, c->root, &depth, doc_payload(name), &leaf));
     leaf->operation = EXCLUDE;
-    if (depth == 1) sdb__doc_allow_reference(c->program->reads);
     return SDB_OK;
 }
 
@@ -173,6 +167,8 @@ struct projector {
     struct doc_builder out;
     struct doc_env *env;
     bool keeps_others;
+    struct doc_program *program;
+    bool may_share; /* the current object may get references */
 };
 
 static void add_object(struct projector *p, const struct doc_tree *node, doc_ref object);
@@ -225,12 +221,50 @@ static void add_first_match(struct projector *p, const struct doc_tree *leaf, do
     }
 }
 
+/* Returns a reference to `v` if it is large, and keeps that or a small `v` for the next row. */
+static doc_ref share_result(const struct projector *p, const struct doc_tree *node,
+                            struct doc_view *source, doc_ref v)
+{
+    if (v && doc_size(v) > DOC_UNSHARED_BYTES_MAX && p->may_share && !node->needs_value)
+        v = sdb__doc_share(p->program, v, p->env);
+    if (v && doc_size(v) <= DOC_UNSHARED_BYTES_MAX) sdb__doc_keep_derived(source, node, v, p->env);
+    return v;
+}
+
+static doc_ref compute_field(const struct projector *p, const struct doc_tree *leaf)
+{
+    const struct doc_operand result = sdb__doc_operand(leaf->compiled, p->env);
+    const struct doc_view *known;
+
+    if (!p->may_share || !result.view || !result.view->is_shared)
+        return doc_operand_value(result, p->env);
+    known = sdb__doc_find_derived(result.view, leaf);
+    return known ? known->value
+                 : share_result(p, leaf, result.view, doc_operand_value(result, p->env));
+}
+
+/* An inner node that computes nothing gives the same for all documents that share the value. */
+static doc_ref project_shared(const struct projector *p, const struct doc_tree *node,
+                              struct doc_view *shared)
+{
+    const struct doc_view *known = sdb__doc_find_derived(shared, node);
+    struct projector inner = {doc_env_builder(p->env), p->env, p->keeps_others, p->program, false};
+
+    if (known) return known->value;
+    add_nested(&inner, node, shared->value);
+    return share_result(p, node, shared, doc_env_finish(p->env, &inner.out));
+}
+
 static void add_field(struct projector *p, const struct doc_tree *node, doc_ref v)
 {
+    struct doc_view *shared = p->program ? sdb__doc_find_shared(p->program, v) : NULL;
     const sdb_slice name = node->part.name;
+    const bool may_share = p->may_share;
 
+    if (shared && (node->operation != INCLUDE || !may_share || node->needs_value))
+        v = shared->value;
     if (node->operation == COMPUTE) {
-        sdb__doc_add_field(&p->out, name, sdb__doc_eval(node->compiled, p->env));
+        sdb__doc_add_field(&p->out, name, compute_field(p, node));
     } else if (node->operation == FIRST_MATCH) {
         add_first_match(p, node, v);
     } else if (node->operation == SLICE && doc_is_array(v)) {
@@ -238,9 +272,15 @@ static void add_field(struct projector *p, const struct doc_tree *node, doc_ref 
         add_slice(p, *(const struct slice_range *)node->compiled, v);
     } else if (node->operation == INCLUDE || node->operation == SLICE) {
         sdb__doc_add_field(&p->out, name, v);
-    } else if (!node->operation && has_result(p, node, v)) {
+    } else if (node->operation || !has_result(p, node, v)) {
+        return;
+    } else if (shared && !node->creates) {
+        sdb__doc_add_field(&p->out, name, project_shared(p, node, shared));
+    } else {
         sdb__doc_add_name(&p->out, name);
+        p->may_share = may_share && !node->is_read_whole && !doc_is_array(v);
         add_nested(p, node, v);
+        p->may_share = may_share;
     }
 }
 
@@ -274,7 +314,8 @@ static void add_object(struct projector *p, const struct doc_tree *node, doc_ref
 
 doc_ref sdb__doc_project(const struct doc_projection *projection, struct doc_env *env)
 {
-    struct projector p = {doc_env_builder(env), env, projection->keeps_others};
+    struct projector p = {doc_env_builder(env), env, projection->keeps_others,
+                          projection->program, projection->shares_results};
 
     if (projection->runs) ++*projection->runs;
     add_object(&p, &projection->root, env->root);

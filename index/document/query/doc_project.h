@@ -16,6 +16,10 @@ struct doc_projection {
     struct doc_tree root;
     bool keeps_others; /* fields that the tree does not name */
     uint64_t *runs; /* counts documents, if a nested field is computed; otherwise NULL */
+    /* After $unwind (doc_reads.c): */
+    struct doc_program *program; /* not NULL: the input may have references to shared values */
+    const struct doc_read *earlier_reads; /* up to its own */
+    bool shares_results;                  /* the output may have references too */
 };
 
 SDB_MUST_USE sdb_status sdb__doc_projection(struct doc_program *p, doc_ref spec,

@@ -394,7 +394,7 @@ sdb_status sdb__doc_order(struct doc_program *p, doc_ref spec, struct doc_order 
         return FAIL(SDB_INVALID, "a sort order must be an object with at least one field");
     if (count > DOC_ORDER_FIELDS_MAX)
         return FAIL(SDB_LIMIT, "a sort order may have at most %d fields", DOC_ORDER_FIELDS_MAX);
-    *out = (struct doc_order){sdb__doc_alloc(p, count * sizeof *out->fields), 0};
+    *out = (struct doc_order){.fields = sdb__doc_alloc(p, count * sizeof *out->fields)};
     if (!out->fields) return SDB_NOMEM;
     for (struct doc_iter it = doc_iterate(spec); doc_next(&it);) {
         struct doc_order_field *field = &out->fields[out->count++];

@@ -196,6 +196,7 @@ struct doc_tree {
     doc_ref operand;
     void *compiled;
     bool creates;  /* this node or one below it can add a field */
+    bool needs_value, is_read_whole; /* by a stage after the projection (doc_reads.c) */
     bool was_seen; /* scratch, while one container is rewritten */
 };
 
@@ -233,6 +234,7 @@ struct doc_order_field {
 struct doc_order {
     struct doc_order_field *fields;
     unsigned count;
+    const struct doc_program *program; /* of a $sort, whose paths may meet a shared value */
 };
 
 SDB_MUST_USE sdb_status sdb__doc_order(struct doc_program *p, doc_ref spec, struct doc_order *out);

@@ -6,12 +6,13 @@
  * Once a pipeline has an $unwind or a `let`, the program lists each path that it compiles.
  * If a later stage builds new documents, the fields that are not listed up to there are not copied.
  * Paths into other values are listed too, which only keeps more. A large field that only
- * expressions and filters read is not copied either, but shared (doc_shared.c).
+ * expressions, filters, sorts and projections read is not copied either, but shared (doc_shared.c).
+ * A projection passes a shared value on by the same rule, applied to the stages after it.
  */
 #include "index/document/query/doc_stage_compile.h"
 
 struct doc_read {
-    const struct doc_read *earlier;
+    struct doc_read *earlier;
     struct doc_path path; /* without parts: the whole document */
     bool allows_reference;
 };
@@ -21,6 +22,12 @@ enum { COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
 void sdb__doc_allow_reference(struct doc_read *read)
 {
     if (read) read->allows_reference = true;
+}
+
+void sdb__doc_allow_references(struct doc_program *p, const struct doc_read *earlier)
+{
+    for (struct doc_read *read = p->reads; read != earlier; read = read->earlier)
+        read->allows_reference = true;
 }
 
 sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path)
@@ -36,11 +43,33 @@ sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path
     return SDB_OK;
 }
 
+/* Only $$ROOT resolves the references inside an object that it reads. */
+static void end_projection_reads(const struct doc_program *p, struct doc_projection *projection)
+{
+    struct doc_tree *id = doc_tree_child(&projection->root, slice_of("_id"));
+
+    if (id) id->needs_value = id->is_read_whole = true;
+    projection->shares_results = true;
+    for (const struct doc_read *r = p->reads; r != projection->earlier_reads; r = r->earlier) {
+        struct doc_tree *node = &projection->root;
+
+        if (!r->path.count && !r->allows_reference) projection->shares_results = false;
+        for (unsigned i = 0; i < r->path.count; i++) {
+            node = doc_tree_child(node, r->path.parts[i].name);
+            if (!node) break;
+            node->needs_value |= !r->allows_reference;
+            node->is_read_whole |= i + 1 == r->path.count;
+        }
+    }
+}
+
 void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first)
 {
     for (struct doc_stage *s = first; s; s = s->next) {
         const struct doc_read *read = p->reads;
 
+        if (s->kind == STAGE_PROJECT && s->projection.program)
+            end_projection_reads(p, &s->projection);
         if (s->kind != STAGE_UNWIND) continue;
         for (; read != s->unwind.earlier_reads && (read->path.count || read->allows_reference);
              read = read->earlier)

@@ -2,15 +2,16 @@
 /*
  * doc_shared.c: large fields that all results of one $unwind have in common.
  *
- * If only expressions and filters read such a field (doc_reads.c), the program keeps one copy, and
- * each result has a reference in its place: a binary value with a random marker and a number. Paths
- * and $$ROOT resolve it, and a later stage builds new documents, so none leaves the pipeline.
+ * If all that reads such a field can resolve a reference (doc_reads.c), the program keeps one copy,
+ * and each result has a reference in its place: a binary value with a random marker and a number.
+ * A later stage builds new documents, so none leaves the pipeline.
  * Large variables of $lookup are shared in the same way.
  */
 #include <assert.h>
 
 #include "engine/base/clock.h"
 #include "index/document/query/doc_expr.h"
+#include "index/document/value/doc_key.h"
 
 enum { MARKER_SIZE = 16, REFERENCE_SIZE = MARKER_SIZE + 4 };
 
@@ -71,6 +72,18 @@ struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v)
     return ((struct doc_view **)(void *)p->shared->views.data)[number];
 }
 
+struct doc_view *sdb__doc_shared_on_path(const struct doc_program *p, doc_ref v,
+                                         const struct doc_path *path)
+{
+    struct doc_view *shared = NULL;
+
+    for (unsigned i = 0; p->shared && !shared && i < path->count; i++) {
+        v = sdb__doc_field(v, path->parts[i].name);
+        shared = sdb__doc_find_shared(p, v);
+    }
+    return shared;
+}
+
 /* References lie only in objects, which include those that a later $unwind has shared. */
 static void add_unshared(struct doc_builder *b, const struct doc_program *p, doc_ref v)
 {
@@ -118,4 +131,35 @@ void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref 
     sdb__doc_fail(env, sdb__doc_copy(source->arena, v, &d->view.value));
     sdb__doc_fail(env, env->host->poll(env->host->context, source->arena->used_bytes));
     source->derived = d;
+}
+
+/* The key of one sort field, as a string. It is the same for all documents that share the value. */
+static doc_ref key_of_shared(const struct doc_order *one, struct doc_view *shared,
+                             struct doc_env *env)
+{
+    const struct doc_view *known = sdb__doc_find_derived(shared, one->fields);
+    struct doc_builder b = {.arena = env->arena, .max_size = DOC_KEY_BYTES_MAX};
+    doc_ref key;
+
+    if (known) return known->value;
+    sdb__doc_open(&b, TAG_STRING);
+    sdb__doc_order_key(one, sdb__doc_unshare(one->program, env->root, env), 0, &b);
+    key = doc_env_close(env, &b);
+    sdb__doc_keep_derived(shared, one->fields, key, env);
+    return key;
+}
+
+void sdb__doc_shared_order_key(const struct doc_order *order, struct doc_env *env,
+                               struct doc_builder *key)
+{
+    for (struct doc_order_field *f = order->fields; f < order->fields + order->count; f++) {
+        const struct doc_order one = {f, 1, order->program};
+        struct doc_view *shared = one.program && !f->is_text_score
+                                      ? sdb__doc_shared_on_path(one.program, env->root, &f->path)
+                                      : NULL;
+        const doc_ref part = shared ? key_of_shared(&one, shared, env) : NULL;
+
+        if (part) doc_append(key, doc_payload(part).data, doc_payload(part).size);
+        if (!shared) sdb__doc_order_key(&one, env->root, env->meta.text_score, key);
+    }
 }

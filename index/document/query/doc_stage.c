@@ -51,8 +51,13 @@ static sdb_status compile_replace(struct stage_compiler *c, struct doc_stage *s,
 static sdb_status compile_sort(struct stage_compiler *c, struct doc_stage *s, doc_ref spec,
                                int unused)
 {
+    const struct doc_read *earlier = c->program->reads;
+
     (void)unused;
-    return sdb__doc_order(c->program, spec, &s->order);
+    TRY(sdb__doc_order(c->program, spec, &s->order));
+    sdb__doc_allow_references(c->program, earlier);
+    s->order.program = c->program;
+    return SDB_OK;
 }
 
 static sdb_status compile_limit(struct stage_compiler *c, struct doc_stage *s, doc_ref spec,
@@ -282,21 +287,25 @@ static const struct stage_type {
     {"$merge", sdb__doc_compile_merge, STAGE_WRITE, 0},
     {NULL, NULL, STAGE_MATCH, 0}};
 
-/*
- * Lets $unwind share fields even if no later stage builds new documents, by a final
- * {$replaceWith: "$$ROOT"}. A long pipeline goes without, so that it stays within its limit.
- */
+/* The first stage from `s` on that may put references in its results, or NULL. */
+static const struct doc_stage *first_sharing_stage(const struct doc_stage *s)
+{
+    while (s && s->kind != STAGE_UNWIND && !(s->kind == STAGE_PROJECT && s->projection.program))
+        s = s->next;
+    return s;
+}
+
+/* A final {$replaceWith: "$$ROOT"} allows sharing even if no later stage builds new documents. */
 static sdb_status end_sharing(struct stage_compiler *c, struct doc_stage *unended)
 {
-    enum { STAGES_MAX = 15 };
-    const struct doc_stage *unwind = unended;
+    const struct doc_stage *sharing = first_sharing_stage(unended);
     struct doc_stage *last;
     doc_ref root;
 
-    while (unwind && unwind->kind != STAGE_UNWIND) unwind = unwind->next;
-    if (!unwind || !unwind->next || *c->stage_count > STAGES_MAX) return SDB_OK;
+    if (!sharing || !sharing->next) return SDB_OK;
     last = sdb__doc_add_stage(c->program, &c->end, STAGE_REPLACE);
     if (!last) return SDB_NOMEM;
+    last->is_implicit = true;
     TRY(sdb__doc_program_parse(c->program, "$unwind", slice_of("\"$$ROOT\""), &root));
     TRY(sdb__doc_expr(c->program, root, &last->new_root));
     sdb__doc_end_reads(c->program, unended);
@@ -311,6 +320,8 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
     for (struct doc_iter it = doc_iterate(spec); doc_next(&it);) {
         const sdb_slice name = sdb__doc_first_name(it.value);
         const struct stage_type *type = stage_types;
+        const bool may_get_references = first_sharing_stage(*unended) != NULL;
+        struct doc_stage *const *place = c->end;
         struct doc_stage *stage;
 
         if (!doc_is_object(it.value) || sdb__doc_count(it.value) != 1)
@@ -340,7 +351,11 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
         if (type->kind == STAGE_GROUP || type->kind == STAGE_REPLACE ||
             (type->kind == STAGE_PROJECT && !stage->projection.keeps_others)) {
             sdb__doc_end_reads(c->program, *unended);
-            unended = c->end;
+            unended = type->kind == STAGE_PROJECT ? place : c->end;
+        }
+        if (type->kind == STAGE_PROJECT && may_get_references) {
+            stage->projection.program = c->program;
+            stage->projection.earlier_reads = c->program->reads;
         }
     }
     return end_sharing(c, *unended);

@@ -55,6 +55,7 @@ struct doc_output {
 
 struct doc_stage {
     enum stage_kind kind;
+    bool is_implicit; /* it only resolves references, and does not count towards any limit */
     struct doc_stage *next;
     struct arena *scratch; /* the program's */
     union {

@@ -52,7 +52,9 @@ typedef void (*doc_row_key_fn)(const void *context, struct doc_env *env, struct 
 doc_ref *sdb__doc_sort_rows(doc_ref *rows, size_t count, doc_row_key_fn add_key,
                             const void *context, struct doc_env *env);
 
-/* The last stage so far builds new documents, which ends the reads of each $unwind from `first`. */
+/* As sdb__doc_allow_reference, for all reads after `earlier`. */
+void sdb__doc_allow_references(struct doc_program *p, const struct doc_read *earlier);
+/* The last stage so far builds new documents, which ends the reads of the stages from `first`. */
 void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first);
 
 #endif

@@ -62,7 +62,7 @@ static sdb_status call_key(const struct call *call, const struct value *const *a
     TRY(begin_call(&s, call, args, count));
     key.arena = s.env.arena;
     if (s.stage->kind == STAGE_SORT) {
-        sdb__doc_order_key(&s.stage->order, s.env.root, s.env.meta.text_score, &key);
+        sdb__doc_shared_order_key(&s.stage->order, &s.env, &key);
     } else {
         const doc_ref v = sdb__doc_eval(s.stage->kind == STAGE_GROUP ? s.stage->group.key
                                                                      : s.stage->partition.key,

@@ -362,7 +362,7 @@ static sdb_status add_pipeline(struct generator *g, const struct doc_stage *stag
 
         if (!level) return SDB_NOMEM;
         *level = (struct level){outer, stage, 0, -1, outer ? outer->depth + 1 : 1};
-        if (level->depth > SELECTS_MAX)
+        if (level->depth > SELECTS_MAX && !stage->is_implicit)
             return FAIL(SDB_LIMIT, "a pipeline may have at most %d stages, where a run of $match, "
                         "$project and the like counts as one", SELECTS_MAX);
         outer = level;

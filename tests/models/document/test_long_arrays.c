@@ -40,6 +40,7 @@ static const char *const reductions[][2] = {
 
 /* Stages that get a = [0, n) and b = [n, 2n), and must give the result 2n - 1. */
 #define MAX_OVER_A(body) "{'$project':{'r':{'$max':{'$map':{'input':'$a','in':" body "}}}}}"
+#define FOUR(stages) stages stages stages stages
 #define MAX_OF(field) "{'$group':{'_id':0,'r':{'$max':" field "}}},{'$unset':'_id'}"
 static const char *const readers[] = {
     MAX_OVER_A("{'$let':{'vars':{'v':'$b','i':'$$this'},'in':{'$arrayElemAt':['$$v','$$i']}}}"),
@@ -61,6 +62,15 @@ static const char *const readers[] = {
     "{'$unwind':'$a'},{'$lookup':{'from':'c','as':'f','let':{'v':'$b','i':'$a'},'pipeline':["
     "{'$set':{'x':{'$arrayElemAt':['$$v','$$i']}}}]}}," MAX_OF("{'$max':'$f.x'}"),
     "{'$set':{'a.x':{'$max':{'$reverseArray':'$b'}}}}," MAX_OF("{'$max':'$a.x'}"),
+    "{'$unwind':'$a'},{'$sort':{'b':-1,'a':1}}," MAX_OF("{'$last':'$b'}"),
+    "{'$unwind':'$a'},{'$project':{'a':1,'b':1}},{'$sort':{'a':-1}},{'$limit':1},"
+    "{'$set':{'r':{'$last':'$b'}}},{'$unset':['a','b']}",
+    "{'$unwind':'$a'},{'$project':{'c':'$b'}},{'$set':{'o.d':'$c'}},{'$project':{'o.d':1}},"
+    "{'$sort':{'o.d':1}}," MAX_OF("{'$last':'$o.d'}"),
+    "{'$set':{'b':{'$map':{'input':'$b','in':{'x':'$$this','y':1,'z':2}}}}},{'$unwind':'$a'},"
+    "{'$unset':'b.y'},{'$project':{'b':{'x':1}}},{'$sort':{'b.x':1}}," MAX_OF("{'$last':'$b.x'}"),
+    "{'$unwind':'$a'}," FOUR(FOUR("{'$match':{}},")) "{'$sort':{'a':-1}},{'$limit':1},"
+    "{'$set':{'r':{'$last':'$b'}}},{'$unset':['a','b']}",
 };
 
 static void open_counted(void)
@@ -156,6 +166,50 @@ START_TEST(cached_results_follow_their_shared_value)
 }
 END_TEST
 
+/* A $jsonSchema reads the whole document, which keeps the $unwind before it from sharing. */
+START_TEST(sharing_gives_the_result_of_copying)
+{
+    static const char *const stages[] = {
+        "{'$project':{'a':1,'b':1,'o':1}}", "{'$project':{'a':1,'b':1,'o.p':1}}",
+        "{'$project':{'o':{'p':{'x':1}},'b':'$o.p'}}", "{'$project':{'o.p.y':0}}",
+        "{'$set':{'o.q':'$b'}}", "{'$set':{'b':'$o','o':'$b'}}", "{'$set':{'o.p.z':'$a'}}",
+        "{'$set':{'_id':'$b','w.v':'$b'}}", "{'$set':{'b':'$o.p.x'}}", "{'$unset':'b'}",
+        "{'$sort':{'b':-1,'a':1}}", "{'$sort':{'o.p.x':-1,'o':1,'a':-1}}",
+        "{'$match':{'b':{'$type':'array'}}}", "{'$unwind':'$w'}", "{'$replaceWith':{'o':'$$ROOT'}}",
+        "{'$unwind':'$b'},{'$limit':3}", "{'$unwind':'$o.p'},{'$limit':3}",
+        "{'$group':{'_id':0,'o':{'$last':'$$ROOT'},'b':{'$first':'$o'}}}",
+        "{'$facet':{'b':[{'$project':{'b':1}},{'$limit':1}]}}",
+        "{'$lookup':{'from':'c','localField':'b','foreignField':'none','as':'o.f'}}"};
+    unsigned seed = (unsigned)suite_seed("sharing", 1);
+    char pipeline[1000], *copied = NULL;
+
+    for (unsigned round = 0; round < suite_count(100, 3000); round++) {
+        const char *chosen[3];
+
+        for (int i = 0; i < COUNT(chosen); i++) chosen[i] = stages[rand_r(&seed) % COUNT(stages)];
+        for (int copies = 1; copies >= 0; copies--) {
+            (void)snprintf(pipeline, sizeof pipeline, "{'$set':{'w':[{},{}],'b':['$a','$b']}},"
+                           "{'$unwind':'$b'},{'$set':{'o.p':{'$map':{'input':'$b','in':"
+                           "{'x':'$$this','y':1}}}}},{'$unwind':'$a'},{'$match':{'a':{'$lt':2}%s}},"
+                           "%s,%s,%s,{'$limit':2}", copies ? ",'$jsonSchema':{}" : "", chosen[0],
+                           chosen[1], chosen[2]);
+            if (copies) copied = strdup(run_on_ranges(pipeline, 400));
+        }
+        ck_assert_msg(copied && !strstr(copied, "$binary") &&
+                          strcmp(run_on_ranges(pipeline, 400), copied) == 0, "%s", pipeline);
+        free(copied);
+    }
+}
+END_TEST
+
+START_TEST(sharing_takes_none_of_the_48_stages)
+{
+#define SORT "{'$sort':{'a':1}},"
+    EXPECT(run_on_ranges("{'$unwind':'$a'}," FOUR(FOUR(SORT SORT) SORT SORT SORT) SORT SORT
+                         "{'$limit':1}", 1), "{'a':0,'b':[1]}");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("long arrays");
@@ -168,6 +222,8 @@ int main(void)
     tcase_add_loop_test(cases, a_second_array_is_not_read_for_each_element, 0, COUNT(readers));
     tcase_add_test(cases, shared_fields_return_to_the_results);
     tcase_add_test(cases, cached_results_follow_their_shared_value);
+    tcase_add_test(cases, sharing_gives_the_result_of_copying);
+    tcase_add_test(cases, sharing_takes_none_of_the_48_stages);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
