@@ -300,7 +300,7 @@ static doc_ref run_set(const struct doc_call *call)
                   ? probe_members(call, call->views[0])
                   : select_members(call, set, i, call->variant == SET_INTERSECTION);
     if (call->variant != SET_DIFFERENCE)
-        set = sdb__doc_sort_array(call->env, set, &(struct doc_order){NULL, 0}, false);
+        set = sdb__doc_sort_array(call->env, set, &(struct doc_order){0}, false);
     sdb__doc_add_distinct(&b, set, call->env);
     return doc_env_finish(call->env, &b);
 }

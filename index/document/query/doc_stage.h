@@ -55,7 +55,7 @@ struct doc_output {
 
 struct doc_stage {
     enum stage_kind kind;
-    bool is_implicit; /* it only resolves references, and does not count towards any limit */
+    bool is_implicit; /* the user did not write it: it only resolves references to shared values */
     struct doc_stage *next;
     struct arena *scratch; /* the program's */
     union {

@@ -391,7 +391,7 @@ doc_ref sdb__doc_view_value(struct doc_view *view, struct doc_env *env)
     if (!view->is_stale) return view->value;
     assert(view->arena == env->arena);
     if (view->is_set) {
-        value = sdb__doc_sort_array(env, view->value, &(struct doc_order){NULL, 0}, false);
+        value = sdb__doc_sort_array(env, view->value, &(struct doc_order){0}, false);
     } else {
         sdb__doc_open(&b, TAG_OBJECT);
         for (struct doc_field_view *f = view->fields->present; f; f = f->next_present)

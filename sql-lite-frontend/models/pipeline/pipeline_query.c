@@ -102,6 +102,26 @@ static unsigned add_parameter(const struct generator *g, struct value v)
     return (unsigned)(q->parameters.size / sizeof v);
 }
 
+/*
+ * A pipeline's implicit last stage, unless it is part of a run of mapping stages. The reader of the
+ * results applies it, because a SELECT of its own could exceed the nesting limit of SQL.
+ */
+static const struct doc_stage *stage_for_reader(const struct doc_stage *stage)
+{
+    while (stage && stage->next && !stage->next->is_implicit) stage = stage->next;
+    return stage && !stage_is_map(stage) ? stage->next : NULL;
+}
+
+/* Writes the expression that reads a result of these stages, and then `rest`. */
+static void add_result(const struct generator *g, const struct doc_stage *stages, const char *rest)
+{
+    const struct doc_stage *last = stage_for_reader(stages);
+
+    if (last) add(g, "sdb_doc_map(?#, d, NULL)", add_parameter(g, value_pointer(last)));
+    else add(g, "d", 0);
+    add(g, rest, 0);
+}
+
 static void add_source(const struct generator *g)
 {
     add(g, "SELECT doc_row AS d FROM ", 0);
@@ -182,7 +202,8 @@ static sdb_status add_lookup(struct generator *g, const struct level *level, uns
         add_collection(g, table->name);
         add(g, " AS c CROSS JOIN sdb_doc_keys(?#, c.doc_row) AS u) ", n);
     }
-    add(g, "SELECT sdb_doc_join(?#, l#.d, (SELECT sdb_doc_array(?#, d) FROM (", n);
+    add(g, "SELECT sdb_doc_join(?#, l#.d, (SELECT sdb_doc_array(?#, ", n);
+    add_result(g, stage->lookup.pipeline, ") FROM (");
     TRY(add_pipeline(&inner, stage->lookup.pipeline));
     add(g, "))) AS d FROM (SELECT d", n);
     if (inner.has_variables) add(g, ", sdb_doc_variables(?#, d, @) AS v", n);
@@ -207,7 +228,8 @@ static sdb_status add_union(struct generator *g, const struct level *level)
     if (!other.request) return SDB_NOMEM;
     add(g, "SELECT d FROM (", 0);
     TRY(add_level(g, level->inner));
-    add(g, ") UNION ALL SELECT d FROM (", 0);
+    add(g, ") UNION ALL SELECT ", 0);
+    add_result(g, stage->lookup.pipeline, " FROM (");
     TRY(add_pipeline(&other, stage->lookup.pipeline));
     add(g, ")", 0);
     return SDB_OK;
@@ -252,7 +274,8 @@ static sdb_status add_facets(struct generator *g, const struct level *level, uns
     add(g, "?#", row);
     inner.facet = n;
     for (const struct doc_stage *f = first; f; f = f->next) {
-        add(g, ", (SELECT sdb_doc_array(?#, d) FROM (", ++last);
+        add(g, ", (SELECT sdb_doc_array(?#, ", ++last);
+        add_result(g, f->lookup.pipeline, ") FROM (");
         TRY(add_pipeline(&inner, f->lookup.pipeline));
         add(g, ")))", 0);
     }
@@ -357,12 +380,12 @@ static sdb_status add_pipeline(struct generator *g, const struct doc_stage *stag
 {
     const struct level *outer = NULL;
 
-    for (stage = push_down(g, stage); stage && stage->kind != STAGE_WRITE;) {
+    for (stage = push_down(g, stage); stage && stage->kind != STAGE_WRITE && !stage->is_implicit;) {
         struct level *level = sdb__doc_alloc(&g->query->program, sizeof *level);
 
         if (!level) return SDB_NOMEM;
         *level = (struct level){outer, stage, 0, -1, outer ? outer->depth + 1 : 1};
-        if (level->depth > SELECTS_MAX && !stage->is_implicit)
+        if (level->depth > SELECTS_MAX)
             return FAIL(SDB_LIMIT, "a pipeline may have at most %d stages, where a run of $match, "
                         "$project and the like counts as one", SELECTS_MAX);
         outer = level;
@@ -424,7 +447,8 @@ static sdb_status add_insertion(const struct generator *g, const struct doc_merg
     add(g, " INSERT INTO ", 0);
     add_collection(g, target->into);
     add(g, "(command, doc) SELECT ?#, d FROM (SELECT count(*) AS d FROM sdb_doc_results "
-        "UNION ALL SELECT d FROM sdb_doc_results)", add_parameter(g, value_pointer(command)));
+        "UNION ALL SELECT ", add_parameter(g, value_pointer(command)));
+    add_result(g, g->query->stages, " FROM sdb_doc_results)");
     return SDB_OK;
 }
 
@@ -491,6 +515,16 @@ static sdb_status step(struct pipeline_query *q)
     return q->caller ? sdb__method_step(q->caller, q->stmt) : sdb_stmt_step(q->stmt);
 }
 
+/* The result lasts until the next step. */
+static sdb_status resolve_references(struct pipeline_query *q, doc_ref *document)
+{
+    struct doc_env env = {.arena = &q->program.scratch};
+
+    sdb__arena_reset(env.arena);
+    *document = sdb__doc_checked(sdb__doc_unshare(&q->program, *document, &env), &env);
+    return env.status;
+}
+
 sdb_status sdb__pipeline_next(struct pipeline_query *q, doc_ref *out)
 {
     struct doc_builder *description = q->request->description;
@@ -507,7 +541,7 @@ sdb_status sdb__pipeline_next(struct pipeline_query *q, doc_ref *out)
     row = sdb__method_column(q->stmt, 0);
     if (row->type != VALUE_BLOB) return FAIL(SDB_INVALID, "%s is not a collection", q->collection);
     *out = row->data;
-    return SDB_OK;
+    return q->program.shared && stage_for_reader(q->stages) ? resolve_references(q, out) : SDB_OK;
 }
 
 sdb_status sdb__pipeline_explain(struct pipeline_query *q, doc_ref *out)

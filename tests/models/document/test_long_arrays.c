@@ -202,6 +202,26 @@ START_TEST(sharing_gives_the_result_of_copying)
 }
 END_TEST
 
+START_TEST(each_reader_of_a_pipeline_gets_the_shared_values)
+{
+#define ONE_ROW "{'$set':{'a':{'$range':[0,600]},'b':{'$range':[0,600]}}},{'$unwind':'$a'}," \
+                "{'$project':{'b':1}},{'$limit':1}"
+#define SIZE_OF(path) "{'$project':{'_id':0,'n':{'$size':" path "}}}"
+    const sdb_doc_options writes = {.size = sizeof writes, .flags = SDB_DOC_WRITE};
+    sdb_doc_cursor *cursor;
+
+    EXPECT(aggregate(c, "[{'$facet':{'f':[" ONE_ROW "]}}," SIZE_OF("{'$first':'$f.b'}") "]"),
+           "{'n':600}");
+    EXPECT(aggregate(c, "[{'$lookup':{'from':'c','as':'f','pipeline':[" ONE_ROW "]}},"
+                        SIZE_OF("{'$first':'$f.b'}") "]"), "{'n':600}");
+    ck_assert(strstr(aggregate(c, "[{'$unionWith':{'coll':'c','pipeline':[" ONE_ROW "]}}]"),
+                     "598,599]"));
+    SUCCEEDS(sdb_doc_aggregate(c, json("[" ONE_ROW ",{'$out':'c'}]"), &writes, &cursor));
+    sdb_doc_cursor_close(cursor);
+    EXPECT(aggregate(c, "[" SIZE_OF("'$b'") "]"), "{'n':600}");
+}
+END_TEST
+
 START_TEST(sharing_takes_none_of_the_48_stages)
 {
 #define SORT "{'$sort':{'a':1}},"
@@ -223,6 +243,7 @@ int main(void)
     tcase_add_test(cases, shared_fields_return_to_the_results);
     tcase_add_test(cases, cached_results_follow_their_shared_value);
     tcase_add_test(cases, sharing_gives_the_result_of_copying);
+    tcase_add_test(cases, each_reader_of_a_pipeline_gets_the_shared_values);
     tcase_add_test(cases, sharing_takes_none_of_the_48_stages);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
