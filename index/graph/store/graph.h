@@ -148,6 +148,8 @@ SDB_MUST_USE sdb_status sdb__graph_set_edge_properties(struct graph *graph,
                                                        const struct graph_edge *edge,
                                                        const struct graph_property *properties,
                                                        size_t count, bool replace);
+/* Directly after setting the properties of a node or edge: the size of its record. */
+size_t sdb__graph_written_bytes(const struct graph *graph);
 SDB_MUST_USE sdb_status sdb__graph_delete_edge(struct graph *graph, const struct graph_edge *edge);
 
 /* ---- property indexes --------------------------------------------------------------------- */

@@ -152,6 +152,8 @@ sdb_status sdb__graph_set_node_properties(struct graph *graph, uint64_t node,
     return write_node(graph, node, &before, &after);
 }
 
+size_t sdb__graph_written_bytes(const struct graph *graph) { return graph->value.size; }
+
 sdb_status sdb__graph_set_label(struct graph *graph, uint64_t node, uint32_t label, bool present,
                                 bool *out_changed)
 {

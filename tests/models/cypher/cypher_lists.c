@@ -47,6 +47,16 @@ static const char *const readers[] = {
     "UNWIND [l + 2, l + 1] AS k UNWIND l AS x WITH k, x ORDER BY k DESC WHERE last(k) = 1",
     "UNWIND l AS x WITH x WHERE size(l[..x]) = last(l[..x]) AND head(l[x - 1..]) = l[..x][-1]",
     "UNWIND l AS x WITH x WHERE x IN l[..x] AND NOT x IN l[x..] AND NOT x IN l[..x - 1]",
+    "WITH l, l + [null] + l + [null] + l AS k UNWIND l AS x "
+    "WITH x WHERE x IN k[x..-size(l)] AND NOT x IN k[size(l) + 1..size(l) + x]",
+    "CREATE (n) FOREACH (x IN l | SET n.l = coalesce(n.l, []) + x) WITH n UNWIND n.l AS y",
+    "CREATE ()-[r:R {l: []}]->() WITH r, l UNWIND l + l AS x SET r.l = CASE WHEN x IN r.l "
+    "THEN r.l ELSE [x] + r.l END WITH DISTINCT r UNWIND r.l AS y",
+    "CREATE (n {l: l, k: 0}) WITH n UNWIND n.l AS x SET n.k = n.l[n.k], n += {j: x} "
+    "WITH n WHERE n.k = size(n.l) AND n.j = n.k",
+    "CREATE (n {l: l}) WITH n UNWIND n.l AS x CREATE (m) SET m.v = n.l[x - 1] "
+    "WITH m, x WHERE m.v = x AND x IN n.l",
+    "CREATE (n) WITH n, l UNWIND l AS x SET n.l = l",
 };
 
 /* Inside head(), a step is evaluated as a whole. */
@@ -138,6 +148,61 @@ START_TEST(long_lists_sort_as_they_compare)
 }
 END_TEST
 
+/* Only a large record is buffered, so the size of `pad` must not change the outcome. */
+START_TEST(buffered_properties_act_as_stored_ones)
+{
+    static const char *const clauses[] = {
+        "SET n.l = coalesce(n.l, []) + i", "SET n.l = [size(n.l)] + n.l", "SET n.s = n.s + i",
+        "SET n += {s: n.t, t: n.s}", "SET n['s'] = n.t", "SET n.t = left(n.s, 3)", "SET n:L",
+        "SET r.l = n.l, n.l = r.l + 0", "SET r.k = r.k + 1", "SET n.k = size(properties(n).l)",
+        "SET n.l = n.l + CASE WHEN i % 4 > 0 THEN i END", "SET n.u = i, n.k = n.k + 1",
+        "SET n.t = toString(COUNT { MATCH (:N {u: i}) } + COUNT { MATCH (:N {k: i}) })",
+        "FOREACH (x IN n.l[..2] | SET n.l = n.l + x)", "SET n.d = date('2020-01-0' + i)",
+        "FOREACH (x IN [y IN [4] WHERE y = i] | SET n = {s: n.t, l: [1]}, r = properties(r))",
+        "FOREACH (x IN [y IN [4] WHERE y = i] | REMOVE n.s)",
+        "FOREACH (x IN [y IN [6] WHERE y = i] | DELETE r)",
+        "FOREACH (x IN [y IN [6] WHERE y = i] | DETACH DELETE n)",
+        "SET n.l = n.l + CASE i WHEN 5 THEN [{}] ELSE 1 END"};
+    unsigned seed = (unsigned)suite_seed("buffered properties", 1);
+    char query[700], outcomes[2][1000];
+
+    RUN("CREATE INDEX FOR (n:N) ON (n.u)");
+    for (unsigned round = 0; round < suite_count(300, 10000); round++) {
+        const char *chosen[4];
+
+        for (int i = 0; i < COUNT(chosen); i++) chosen[i] = clauses[rand_r(&seed) % COUNT(clauses)];
+        for (int i = 0; i < 2; i++) {
+            int size;
+
+            (void)snprintf(query, sizeof query, "WITH range(1, %s) AS pad CREATE (n:N {pad: pad, "
+                           "l: [], s: 's', t: 't', k: 0})-[r:R {pad: pad, k: 0}]->() FOREACH "
+                           "(i IN range(1, 6) | %s %s %s %s) RETURN 1", i ? "600" : "  1",
+                           chosen[0], chosen[1], chosen[2], chosen[3]);
+            size = snprintf(outcomes[i], sizeof *outcomes, "%.300s", cypher_rows(sql, query));
+            (void)snprintf(outcomes[i] + size, sizeof *outcomes - (size_t)size, "%s",
+                           cypher_rows(sql, "MATCH (n:N) OPTIONAL MATCH (n)-[r]->() "
+                                            "RETURN n {.*, pad: 0}, r.l, r.k"));
+            RUN("MATCH (n) DETACH DELETE n");
+        }
+        ck_assert_msg(!strstr(*outcomes, "Syntax") && strcmp(outcomes[0], outcomes[1]) == 0,
+                      "%s: %s, %s", query, outcomes[0], outcomes[1]);
+    }
+}
+END_TEST
+
+START_TEST(a_full_property_buffer_is_flushed)
+{
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+
+    options.memory_bytes = 2 << 20;
+    sdb_sql_close(sql);
+    ck_assert_int_eq(sdb_sql_open(db, &options, &sql), SDB_OK);
+    RUN("UNWIND range(1, 300) AS i CREATE ({l: range(1, 600)})");
+    RUN("MATCH (n) UNWIND range(601, 610) AS x SET n.l = n.l + x");
+    RETURNS("MATCH (n) WHERE n.l = range(1, 610) RETURN count(*)", "300");
+}
+END_TEST
+
 TCase *cypher_lists_case(void)
 {
     TCase *cases = tcase_create("lists");
@@ -150,5 +215,7 @@ TCase *cypher_lists_case(void)
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);
     tcase_add_loop_test(cases, long_lists_sort_as_they_compare, 0, 2);
+    tcase_add_test(cases, buffered_properties_act_as_stored_ones);
+    tcase_add_test(cases, a_full_property_buffer_is_flushed);
     return cases;
 }

@@ -86,6 +86,13 @@ void sdb__cy_split_accumulator(struct cy_expr *loop);
 SDB_MUST_USE sdb_status sdb__cy_reduce(struct cy_eval *e, struct cy_eval *inner,
                                        const struct cy_expr *loop, const struct value *list,
                                        struct value *out);
+/*
+ * Gives a buffered property the value of `SET target.key = value`, as a step does an accumulator.
+ * SDB_END: it has the value, but that is null or may be impossible to store.
+ */
+struct cy_buffered;
+SDB_MUST_USE sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_update *update,
+                                             struct cy_buffered *property);
 
 /* ---- functions ---------------------------------------------------------------------------- */
 

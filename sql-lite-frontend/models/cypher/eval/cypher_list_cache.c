@@ -6,27 +6,23 @@
  * grouping uses a SHA-1 of the list's key. The most recent CY_LIST_CACHE lists are remembered.
  */
 #include <assert.h>
+#include <stdlib.h>
 
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
 
 enum { SEARCHES_BEFORE_SET = 3 };
 
-/* The first position of an item, and the one after its last. Zeroed, it does not occur. */
-struct cy_span {
-    uint32_t start, end;
-};
-
-static void forget_spans(struct cy_context *context, struct cy_list_entry *entry)
+static void forget_occurrences(struct cy_context *context, struct cy_list_entry *entry)
 {
-    sdb__mem_free(context->run->allocator, entry->spans);
-    context->run->memory -= entry->span_bytes;
-    entry->spans = NULL;
-    entry->span_bytes = entry->slice_searches = 0;
+    sdb__mem_free(context->run->allocator, entry->occurrences);
+    context->run->memory -= entry->occurrence_bytes;
+    entry->occurrences = NULL;
+    entry->occurrence_bytes = entry->slice_searches = 0;
 }
 
 static void forget_list(struct cy_context *context, struct cy_list_entry *entry)
 {
-    forget_spans(context, entry);
+    forget_occurrences(context, entry);
     if (entry->has_set) sdb__keyset_done(&entry->set, context->run);
     *entry = (struct cy_list_entry){0};
 }
@@ -108,7 +104,7 @@ sdb_status sdb__cy_list_grew(struct cy_context *context, uint64_t old_stamp,
         assert(cy_stamp(list));
         entry->stamp = cy_stamp(list);
         entry->has_digest = false;
-        forget_spans(context, entry);
+        forget_occurrences(context, entry);
         if (entry->has_set) TRY(check_set(context, entry, add_to_set(context, entry, item)));
     }
     return SDB_OK;
@@ -141,48 +137,64 @@ sdb_status sdb__cy_search_cached(struct cy_context *context, const struct value 
     return SDB_OK;
 }
 
-/* *out is NULL if the item is neither null nor in the set. */
-static sdb_status find_span(struct cy_context *context, const struct cy_list_entry *entry,
-                            const struct value *item, struct cy_span **out)
+/* The items of the set come first, then null, then all others. */
+static sdb_status number_of_item(struct cy_context *context, const struct cy_list_entry *entry,
+                                 const struct value *item, size_t *out)
 {
-    size_t number = entry->set.count;
-
-    if (!cy_is_null(item)) {
-        TRY(scratch_key(context, item));
-        number = sdb__keyset_find(&entry->set, context->scratch.data, context->scratch.size);
-    }
-    *out = number == SIZE_MAX ? NULL : &entry->spans[number];
+    *out = entry->set.count;
+    if (cy_is_null(item)) return SDB_OK;
+    TRY(scratch_key(context, item));
+    *out = sdb__keyset_find(&entry->set, context->scratch.data, context->scratch.size);
+    if (*out == SIZE_MAX) *out = entry->set.count + 1;
     return SDB_OK;
+}
+
+static int compare_occurrences(const void *left, const void *right)
+{
+    const uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+
+    return (a > b) - (a < b);
 }
 
 /* Builds none if memory is short. */
-static sdb_status build_spans(struct cy_context *context, struct cy_list_entry *entry,
-                              const struct value *list)
+static sdb_status build_occurrences(struct cy_context *context, struct cy_list_entry *entry,
+                                    const struct value *list)
 {
     struct run *run = context->run;
-    const size_t size = (entry->set.count + 1) * sizeof *entry->spans;
+    const size_t size = cy_count(list) * sizeof *entry->occurrences;
 
-    assert(entry->has_set && !entry->spans);
+    assert(entry->has_set && !entry->occurrences);
     if (run->memory + size > run->memory_most / 8 * 7) return SDB_OK;
-    TRY(sdb__run_hold(run, &entry->span_bytes, size));
-    entry->spans = sdb__mem_zalloc(run->allocator, 1, size);
-    if (!entry->spans) return SDB_NOMEM;
-    for (uint32_t i = 0; i < cy_count(list); i++) {
+    TRY(sdb__run_hold(run, &entry->occurrence_bytes, size));
+    entry->occurrences = sdb__mem_alloc(run->allocator, size);
+    if (!entry->occurrences) return SDB_NOMEM;
+    for (size_t i = 0; i < cy_count(list); i++) {
         const struct value item = cy_item(list, i);
-        struct cy_span *span;
+        size_t number;
 
         TRY(cy_tick(context));
-        TRY(find_span(context, entry, &item, &span));
-        if (span) *span = (struct cy_span){span->end ? span->start : i, i + 1};
+        TRY(number_of_item(context, entry, &item, &number));
+        entry->occurrences[i] = (uint64_t)number << 32 | i;
     }
+    qsort(entry->occurrences, cy_count(list), sizeof *entry->occurrences, compare_occurrences);
     return SDB_OK;
 }
 
-/* CY_UNKNOWN: the item occurs on both sides of the slice. */
-static int occurs_in_slice(const struct cy_span *span, const struct cy_slice *slice)
+/* `bounds` has the start and the end of a range of occurrences. */
+static int compare_with_range(const void *bounds, const void *occurrence)
 {
-    if (!span || span->end <= slice->start || span->start >= slice->end) return 0;
-    return span->start >= slice->start || span->end <= slice->end ? 1 : CY_UNKNOWN;
+    const uint64_t *range = bounds, at = *(const uint64_t *)occurrence;
+
+    return (range[0] > at) - (range[1] <= at);
+}
+
+static bool occurs_in_slice(const struct cy_list_entry *entry, uint64_t number,
+                            const struct cy_slice *slice)
+{
+    const uint64_t range[] = {number << 32 | slice->start, number << 32 | slice->end};
+
+    return bsearch(range, entry->occurrences, cy_count(&slice->list), sizeof *range,
+                   compare_with_range) != NULL;
 }
 
 sdb_status sdb__cy_search_slice(struct cy_context *context, const struct value *item,
@@ -190,23 +202,20 @@ sdb_status sdb__cy_search_slice(struct cy_context *context, const struct value *
 {
     const size_t count = slice->end - slice->start;
     struct cy_list_entry *entry;
-    struct cy_span *span;
-    int has_null;
+    size_t number;
 
     if (count < CY_LARGE_COUNT) return SDB_END;
     TRY(sdb__cy_search_cached(context, item, &slice->list, out_truth));
     if (!*out_truth || count == cy_count(&slice->list) || cy_is_null(item)) return SDB_OK;
     entry = entry_of(context, cy_stamp(&slice->list));
     if (++entry->slice_searches == SEARCHES_BEFORE_SET)
-        TRY(build_spans(context, entry, &slice->list));
-    if (!entry->spans) return SDB_END;
-    TRY(find_span(context, entry, item, &span));
-    *out_truth = occurs_in_slice(span, slice);
-    if (*out_truth) return *out_truth == 1 ? SDB_OK : SDB_END;
-    has_null = occurs_in_slice(&entry->spans[entry->set.count], slice);
-    *out_truth = has_null ? CY_UNKNOWN : 0;
-    return has_null == CY_UNKNOWN || (entry->has_nested_unknown && item->type == VALUE_BLOB)
-               ? SDB_END : SDB_OK;
+        TRY(build_occurrences(context, entry, &slice->list));
+    if (!entry->occurrences) return SDB_END;
+    TRY(number_of_item(context, entry, item, &number));
+    *out_truth = number < entry->set.count && occurs_in_slice(entry, number, slice);
+    if (*out_truth) return SDB_OK;
+    if (occurs_in_slice(entry, entry->set.count, slice)) *out_truth = CY_UNKNOWN;
+    return entry->has_nested_unknown && item->type == VALUE_BLOB ? SDB_END : SDB_OK;
 }
 
 /* The key of a list, map or path begins with 0, as no other does. */

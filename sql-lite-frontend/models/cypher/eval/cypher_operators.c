@@ -4,6 +4,7 @@
 
 #include "engine/text/regex.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_temporal.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 
 /* ---- arithmetic --------------------------------------------------------------------------- */
 
@@ -126,6 +127,7 @@ void sdb__cy_context_done(struct cy_context *context)
     }
     sdb__cy_list_cache_done(context);
     sdb__cy_memos_done(context);
+    sdb__cy_records_done(context);
     sdb__cy_cache_done(context, &context->properties);
     sdb__cy_cache_done(context, &context->shared);
     sdb__cy_cache_done(context, &context->sort_keys);

@@ -7,9 +7,11 @@
  *
  * An accumulator such as {sum: 0, all: []} or [0, []] is split into one for each member, if every
  * step builds the same shape and reads only single members.
+ *
+ * A property that SET changes again and again (cypher_records.h) is an accumulator too.
  */
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
-#include "sql-lite-frontend/models/cypher/value/cypher_growing.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 
 enum { REDUCE_INITIAL = 1, REDUCE_STEP = 2 };
 
@@ -101,14 +103,26 @@ struct reduce_member {
     struct value *value;
     struct cy_growing storage;
     struct cy_array changes; /* pairs of an action and its operand */
+    const struct cy_update *update; /* not NULL: the member is the property that this sets */
 };
+
+static bool is_member(const struct cy_expr *x, const struct reduce_member *m)
+{
+    const struct cy_expr *target = m->update ? m->update->target : NULL;
+
+    if (!target) return x->kind == X_VARIABLE && x->values == m->value;
+    if (x->kind == X_COALESCE) x = x->args.at[0]; /* a buffered property is not null */
+    return x->kind == X_PROPERTY && find_key(x, m->update->names.at[0]) == 0 &&
+           target->kind == X_VARIABLE && x->args.at[0]->kind == X_VARIABLE &&
+           x->args.at[0]->values == target->values;
+}
 
 /* Whether the member is `x`, or is reached from it through + and CASE. */
 static bool may_extend(const struct cy_expr *x, const struct reduce_member *m)
 {
     for (unsigned i = 0; (x->kind == X_ADD || x->kind == X_CASE) && i < x->args.count; i++)
         if (may_extend(x->args.at[i], m)) return true;
-    return x->kind == X_VARIABLE && x->values == m->value;
+    return is_member(x, m);
 }
 
 static sdb_status plan_change(struct cy_eval *e, struct reduce_member *m, enum member_action action,
@@ -117,6 +131,8 @@ static sdb_status plan_change(struct cy_eval *e, struct reduce_member *m, enum m
     struct value v;
 
     TRY(cy_eval(e, x, &v));
+    if (m->update && action == MEMBER_ASSIGN && cy_stamp(&v) && cy_stamp(&v) == cy_stamp(m->value))
+        return SDB_OK;
     TRY(sdb__cy_keep(e, &v));
     TRY(sdb__cy_array_add(e, &m->changes, value_int(action)));
     return sdb__cy_array_add(e, &m->changes, v);
@@ -125,7 +141,7 @@ static sdb_status plan_change(struct cy_eval *e, struct reduce_member *m, enum m
 static sdb_status plan_member(struct cy_eval *e, struct reduce_member *m, const struct cy_expr *x)
 {
     while (x->kind == X_CASE) TRY(sdb__cy_choose(e, x, &x));
-    if (x->kind == X_VARIABLE && x->values == m->value) return SDB_OK;
+    if (is_member(x, m)) return SDB_OK;
     for (unsigned i = 0; i < 2 && x->kind == X_ADD && cy_is(m->value, T_LIST | T_STRING); i++) {
         if (!may_extend(x->args.at[i], m)) continue;
         TRY(plan_member(e, m, x->args.at[i]));
@@ -171,6 +187,31 @@ static sdb_status change_member(struct cy_eval *e, struct reduce_member *m,
     return sdb__cy_growing_set(e, &m->storage, m->value);
 }
 
+static sdb_status apply_changes(struct cy_eval *e, struct reduce_member *m)
+{
+    for (size_t i = 0; i < m->changes.count; i += 2)
+        TRY(change_member(e, m, (enum member_action)m->changes.items[i].i,
+                          &m->changes.items[i + 1]));
+    return SDB_OK;
+}
+
+sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_update *update,
+                                struct cy_buffered *property)
+{
+    struct reduce_member m = {&property->value, property->storage, .update = update};
+    sdb_graph_value stored;
+    sdb_status status;
+
+    TRY(plan_member(e, &m, update->value));
+    e->at = update->value->at;
+    status = apply_changes(e, &m);
+    property->storage = m.storage;
+    TRY(status);
+    for (size_t i = 1; i < m.changes.count; i += 2)
+        TRY(sdb__cy_to_stored(e, &m.changes.items[i], &stored));
+    return cy_is_null(m.value) ? SDB_END : SDB_OK;
+}
+
 /* Gives the accumulator the value of `x`. */
 static sdb_status reduce_step(struct cy_eval *e, const struct cy_expr *loop,
                               const struct cy_expr *x, struct reduce_member *members,
@@ -193,10 +234,7 @@ static sdb_status reduce_step(struct cy_eval *e, const struct cy_expr *loop,
         TRY(plan_member(e, &members[i], loop->flag ? x->args.at[member_position(loop, x, i)] : x));
     }
     e->at = x->at;
-    for (struct reduce_member *m = members; m < members + count; m++)
-        for (size_t i = 0; i < m->changes.count; i += 2)
-            TRY(change_member(e, m, (enum member_action)m->changes.items[i].i,
-                              &m->changes.items[i + 1]));
+    for (struct reduce_member *m = members; m < members + count; m++) TRY(apply_changes(e, m));
     return SDB_OK;
 }
 

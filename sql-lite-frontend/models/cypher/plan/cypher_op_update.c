@@ -10,6 +10,7 @@
  */
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_write.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -110,7 +111,7 @@ static sdb_status apply_call(struct update_op *u, struct cy_eval *e)
     return u->clause->is_optional ? finish_row(u, e, true) : SDB_OK;
 }
 
-static sdb_status apply(struct update_op *u)
+static sdb_status apply_clause(struct update_op *u)
 {
     struct cy_eval e = {u->context, &u->op.eval.texts, 0, u->clause->at};
     const bool is_merge = u->clause->kind == C_MERGE;
@@ -136,6 +137,16 @@ static sdb_status apply(struct update_op *u)
     }
     TRY(cy_tick(e.context));
     return finish_row(u, &e, false);
+}
+
+static sdb_status apply(struct update_op *u)
+{
+    sdb_status status;
+
+    u->context->update_depth++;
+    status = apply_clause(u);
+    u->context->update_depth--;
+    return status;
 }
 
 /* ---- the operator ------------------------------------------------------------------------- */
@@ -181,12 +192,14 @@ static void update_close(struct op *op)
 static sdb_status update_open(struct op *op)
 {
     struct update_op *u = (struct update_op *)op;
+    struct cy_eval e = {u->context, &op->eval.texts, 0, u->clause->at};
     sdb_status status;
 
     update_close(op);
     status = u->buffers_input && !MUTANT(cypher_update_sees_itself) ? apply_buffered(u)
                                                                     : apply_streamed(u);
     if (status != SDB_END) return status;
+    if (!u->context->update_depth) TRY(sdb__cy_locate(&e, sdb__cy_records_flush(&e)));
     /* In a subquery, trying again for each outer row would take quadratic time. */
     return u->deletions.count && !op->group ? sdb__cy_delete_postponed(u->context, false) : SDB_OK;
 }

@@ -2,6 +2,7 @@
 /* cypher_write.c: creates, changes and deletes nodes and relationships, and counts the changes. */
 #include "sql-lite-frontend/models/cypher/plan/cypher_write.h"
 
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 
 struct properties {
@@ -174,13 +175,25 @@ static sdb_status eval_one_property(struct cy_eval *e, const struct cy_update *u
     return add_property(e, out, u->key ? &key : u->names.at[0], &v);
 }
 
+static sdb_status update_buffered(struct cy_eval *e, const struct cy_update *u,
+                                  const struct value *target, struct cy_buffered *buffered)
+{
+    const sdb_status status = sdb__cy_set_in_place(e, u, buffered);
+    struct graph_property one;
+
+    if (status < SDB_OK) return status;
+    e->context->counts[SDB_CYPHER_PROPERTIES_SET]++;
+    e->context->property_updates++;
+    if (status == SDB_OK) return sdb__cy_locate(e, sdb__cy_record_changed(e, buffered));
+    TRY(add_property(e, &(struct properties){.items = &one}, u->names.at[0], &buffered->value));
+    return sdb__cy_locate(e, sdb__cy_record_set(e, target, &one, 1, false));
+}
+
 sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
 {
     const bool is_labels = update->kind >= U_ADD_LABELS, replaces = update->kind == U_REPLACE;
-    struct graph *graph = e->context->graph;
     struct graph_property one;
     struct properties p = {.items = &one};
-    struct graph_edge edge;
     struct value target;
 
     TRY(cy_eval(e, update->target, &target));
@@ -188,28 +201,32 @@ sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
     TRY(sdb__cy_require(e, &target, is_labels ? T_NODE : T_ENTITY, "the target of SET or REMOVE"));
     if (cy_is_null(&target)) return SDB_OK;
     if (is_labels) return update_labels(e, update, cy_id_of(&target));
+    if (e->context->records && update->kind == U_PROPERTY && !update->key) {
+        struct cy_buffered *buffered = sdb__cy_record_buffered(
+            sdb__cy_record_find(e->context, &target), update->names.at[0]->number);
+
+        if (buffered) return update_buffered(e, update, &target, buffered);
+    }
     TRY(update->kind == U_PROPERTY ? eval_one_property(e, update, &p)
                                    : eval_properties(e, update->value, &p));
     e->at = update->target->at;
     e->context->counts[SDB_CYPHER_PROPERTIES_SET] += p.count;
     e->context->property_updates++;
-    if (cy_is(&target, T_NODE))
-        return sdb__cy_locate(e, sdb__graph_set_node_properties(graph, cy_id_of(&target), p.items,
-                                                                p.count, replaces));
-    edge = cy_edge_of(&target);
-    return sdb__cy_locate(e, sdb__graph_set_edge_properties(graph, &edge, p.items,
-                                                            p.count, replaces));
+    return sdb__cy_locate(e, sdb__cy_record_set(e, &target, p.items, p.count, replaces));
 }
 
 /* ---- DELETE ------------------------------------------------------------------------------- */
 
-static sdb_status count_edges(struct cy_context *context, uint64_t node)
+static sdb_status note_detached_edges(struct cy_context *context, uint64_t node)
 {
     struct graph_edges *cursor = NULL;
     struct graph_edge edge;
     sdb_status status = sdb__graph_scan_neighbors(context->graph, node, SDB_GRAPH_BOTH, 0, &cursor);
 
     while (status == SDB_OK && (status = sdb__graph_next_edge(cursor, &edge)) == SDB_OK) {
+        const struct value entity = cy_edge(&edge);
+
+        sdb__cy_record_clear(context, &entity);
         context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED]++;
         status = cy_tick(context);
     }
@@ -221,10 +238,12 @@ static sdb_status count_edges(struct cy_context *context, uint64_t node)
 static sdb_status delete_node(struct cy_context *context, uint64_t node, bool detach)
 {
     const struct graph_guard guard = sdb__graph_sql_guard(context->run);
+    const struct value entity = cy_node(node);
     sdb_status status;
 
-    if (detach) TRY(count_edges(context, node));
+    if (detach) TRY(note_detached_edges(context, node));
     status = sdb__graph_delete_node(context->graph, node, detach, &guard);
+    if (status == SDB_OK) sdb__cy_record_clear(context, &entity);
     context->counts[SDB_CYPHER_NODES_DELETED] += status == SDB_OK;
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
@@ -248,6 +267,7 @@ sdb_status sdb__cy_delete(struct cy_eval *e, const struct value *v, bool detach)
     if (cy_is(v, T_EDGE)) {
         const struct graph_edge edge = cy_edge_of(v);
 
+        sdb__cy_record_clear(e->context, v);
         status = sdb__graph_delete_edge(e->context->graph, &edge);
         e->context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED] += status == SDB_OK;
         return status == SDB_NOTFOUND ? SDB_OK : status;

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cypher_entity.c: the labels and properties of nodes and relationships, as Cypher values. */
-#include "sql-lite-frontend/models/cypher/value/cypher_value.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 
 enum { CACHED_ITEMS_MIN = 256, CACHE_ENTRY_BYTES = 128 };
-#define ANY_LIST UINT64_MAX /* in place of a property: the element has a large list */
 
 sdb_status sdb__cy_check_deleted(const struct cy_eval *e, sdb_status status)
 {
@@ -39,7 +38,7 @@ static sdb_status to_temporal(struct cy_eval *e, const struct value *v, sdb_grap
     return SDB_OK;
 }
 
-static sdb_status from_stored(struct cy_eval *e, const sdb_graph_value *v, struct value *out)
+sdb_status sdb__cy_from_stored(struct cy_eval *e, const sdb_graph_value *v, struct value *out)
 {
     struct value *items;
 
@@ -53,7 +52,7 @@ static sdb_status from_stored(struct cy_eval *e, const sdb_graph_value *v, struc
     default: return from_temporal(e, v, out);
     }
     TRY(sdb__cy_alloc(e, v->size, sizeof *items, &items));
-    for (uint32_t i = 0; i < v->size; i++) TRY(from_stored(e, &v->items[i], &items[i]));
+    for (uint32_t i = 0; i < v->size; i++) TRY(sdb__cy_from_stored(e, &v->items[i], &items[i]));
     return sdb__cy_pack(e, CY_LIST, items, v->size, out);
 }
 
@@ -83,17 +82,13 @@ sdb_status sdb__cy_to_stored(struct cy_eval *e, const struct value *v, sdb_graph
 }
 
 struct property_place {
-    uint64_t id, is_edge, key, changes;
+    uint64_t id, is_edge, key, version;
 };
 
-static struct property_place place_of(const struct cy_eval *e, const struct value *v, uint64_t key)
+static struct property_place place_of(const struct cy_record *record, uint64_t key)
 {
-    const struct cy_context *context = e->context;
-
-    return (struct property_place){cy_id_of(v), cy_is(v, T_EDGE), key,
-                                   context->property_updates +
-                                       context->counts[SDB_CYPHER_NODES_DELETED] +
-                                       context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED]};
+    return (struct property_place){cy_id_of(&record->entity), cy_is(&record->entity, T_EDGE), key,
+                                   record->version};
 }
 
 /* Values borrow from the cache, so nothing leaves it. It stops growing at 1/8 of the budget. */
@@ -109,17 +104,15 @@ static sdb_status cache_property(struct cy_eval *e, struct property_place place,
     return sdb__cy_cache_add(context, &context->properties, (sdb_slice){&place, sizeof place}, v);
 }
 
-static bool find_cached(const struct cy_eval *e, struct property_place place, struct value *out)
+static bool find_in_memory(const struct cy_eval *e, const struct cy_record *record, uint32_t key,
+                           struct value *out)
 {
-    return sdb__cy_cache_find(&e->context->properties, (sdb_slice){&place, sizeof place}, out);
-}
+    const struct cy_buffered *buffered = sdb__cy_record_buffered(record, key);
+    const struct property_place place = place_of(record, key);
 
-/* Its other properties are then cached too, because finding one means skipping the list. */
-static bool has_cached_list(const struct cy_eval *e, const struct value *v)
-{
-    struct value ignored;
-
-    return e->context->properties.keys.count && find_cached(e, place_of(e, v, ANY_LIST), &ignored);
+    if (buffered) *out = buffered->value;
+    return buffered ||
+           sdb__cy_cache_find(&e->context->properties, (sdb_slice){&place, sizeof place}, out);
 }
 
 sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_name *key,
@@ -127,6 +120,7 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
 {
     struct graph *graph = e->context->graph;
     sdb_graph_value stored = {.type = SDB_GRAPH_NULL};
+    struct cy_record *record;
     uint32_t number;
 
     if (cy_type_of(v) == CY_MAP) {
@@ -134,8 +128,8 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
         return SDB_OK;
     }
     number = cy_find_name(e->context, key);
-    if (e->context->properties.keys.count && find_cached(e, place_of(e, v, number), out))
-        return SDB_OK;
+    record = e->context->records ? sdb__cy_record_find(e->context, v) : NULL;
+    if (record && find_in_memory(e, record, number, out)) return SDB_OK;
     if (cy_type_of(v) == CY_NODE) {
         TRY(sdb__cy_check_deleted(
             e, number ? sdb__graph_node_property(graph, cy_id_of(v), number, e->arena, &stored)
@@ -144,16 +138,15 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
         if (number) TRY(sdb__graph_edge_property(graph, cy_id_of(v), number, e->arena, &stored));
         if (stored.type == SDB_GRAPH_NULL) TRY(check_edge(e, cy_id_of(v)));
     }
-    if ((stored.type == SDB_GRAPH_LIST && stored.size >= CACHED_ITEMS_MIN) ||
-        has_cached_list(e, v)) {
-        const struct property_place place = place_of(e, v, number);
-
-        TRY(from_stored(e, &stored, out));
-        if (!has_cached_list(e, v))
-            TRY(cache_property(e, place_of(e, v, ANY_LIST), &(struct value){.type = VALUE_NULL}));
-        return cache_property(e, place, out);
+    if (stored.type == SDB_GRAPH_LIST && stored.size >= CACHED_ITEMS_MIN) {
+        if (!record)
+            TRY(sdb__cy_record_add(e->context, v, e->context->run->memory_most / 32, &record));
+        if (record) record->has_list = true;
     }
-    return from_stored(e, &stored, out);
+    TRY(sdb__cy_from_stored(e, &stored, out));
+    /* Small properties are cached too, because finding one means skipping the large ones. */
+    if (!record || (!record->has_list && !record->buffered)) return SDB_OK;
+    return cache_property(e, place_of(record, number), out);
 }
 
 static struct value name_of(const struct cy_eval *e, uint32_t number)
@@ -163,15 +156,19 @@ static struct value name_of(const struct cy_eval *e, uint32_t number)
     return value_text(name.data, name.size);
 }
 
-static sdb_status to_map(struct cy_eval *e, const struct graph_property *properties, size_t count,
-                         struct value *out)
+static sdb_status to_map(struct cy_eval *e, struct value entity,
+                         const struct graph_property *properties, size_t count, struct value *out)
 {
+    const struct cy_record *record = sdb__cy_record_find(e->context, &entity);
     struct value *items;
 
     TRY(sdb__cy_alloc(e, 2 * count, sizeof *items, &items));
     for (size_t i = 0; i < count; i++) {
+        const struct cy_buffered *buffered = sdb__cy_record_buffered(record, properties[i].key);
+
         items[2 * i] = name_of(e, properties[i].key);
-        TRY(from_stored(e, &properties[i].value, &items[2 * i + 1]));
+        if (buffered) items[2 * i + 1] = buffered->value;
+        else TRY(sdb__cy_from_stored(e, &properties[i].value, &items[2 * i + 1]));
     }
     return sdb__cy_pack(e, CY_MAP, items, 2 * count, out);
 }
@@ -183,7 +180,7 @@ sdb_status sdb__cy_read_node(struct cy_eval *e, uint64_t id, struct value *out_l
     struct value *labels;
 
     TRY(sdb__cy_check_deleted(e, sdb__graph_read_node(e->context->graph, id, e->arena, &node)));
-    if (out_map) TRY(to_map(e, node.properties, node.property_count, out_map));
+    if (out_map) TRY(to_map(e, cy_node(id), node.properties, node.property_count, out_map));
     if (!out_labels) return SDB_OK;
     TRY(sdb__cy_alloc(e, node.label_count, sizeof *labels, &labels));
     for (size_t i = 0; i < node.label_count; i++) labels[i] = name_of(e, node.labels[i]);
@@ -202,5 +199,5 @@ sdb_status sdb__cy_properties(struct cy_eval *e, const struct value *v, struct v
     if (cy_type_of(v) == CY_NODE) return sdb__cy_read_node(e, cy_id_of(v), NULL, out_map);
     TRY(sdb__graph_edge_properties(e->context->graph, cy_id_of(v), e->arena, &properties, &count));
     if (!count) TRY(check_edge(e, cy_id_of(v)));
-    return to_map(e, properties, count, out_map);
+    return to_map(e, *v, properties, count, out_map);
 }

@@ -55,8 +55,8 @@ struct cy_list_entry {
     struct keyset set;
     bool has_set, has_null, has_nested_unknown, has_digest;
     uint8_t digest[1 + SHA1_SIZE];
-    uint64_t slice_searches, span_bytes;
-    struct cy_span *spans; /* where each item of the set occurs, and then null; may be NULL */
+    uint64_t slice_searches, occurrence_bytes;
+    uint64_t *occurrences; /* sorted: an item's number in the set << 32 | its position; or NULL */
 };
 
 /* Values that stay until the statement ends. Zeroed, it is empty. */
@@ -87,6 +87,8 @@ struct cy_context {
     struct cy_list_entry lists[CY_LIST_CACHE];
     uint64_t list_uses;
     struct cy_value_cache properties; /* large lists, so that n.list[i] decodes one only once */
+    struct cy_records *records;       /* see cypher_records.h; may be NULL */
+    unsigned update_depth;            /* of the updating clauses that are at work on a row */
     struct cy_value_cache shared;     /* by stamp (cypher_shared.c) */
     struct cy_value_cache sort_keys;  /* see cypher_sort_key.c */
     bool sort_keys_are_full;
@@ -335,6 +337,9 @@ SDB_MUST_USE sdb_status sdb__cy_read_node(struct cy_eval *e, uint64_t id, struct
                                           struct value *out_map);
 /* Turns SDB_NOTFOUND from the graph into the error for a deleted entity. */
 SDB_MUST_USE sdb_status sdb__cy_check_deleted(const struct cy_eval *e, sdb_status status);
+/* A string borrows from `v`. */
+SDB_MUST_USE sdb_status sdb__cy_from_stored(struct cy_eval *e, const sdb_graph_value *v,
+                                            struct value *out);
 /* Converts a value for storage. SDB_END: it is or contains a map, node, relationship or path. */
 SDB_MUST_USE sdb_status sdb__cy_to_stored(struct cy_eval *e, const struct value *v,
                                           sdb_graph_value *out);

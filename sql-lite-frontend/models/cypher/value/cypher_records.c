@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cypher_records.c: see cypher_records.h. */
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
+
+#include <assert.h>
+
+enum { LARGE_RECORD_BYTES = 512, ARENA_OVERHEAD_BYTES = 1024 };
+
+struct cy_records {
+    struct keyset keys;
+    struct buffer pointers; /* to the record of each key */
+    struct arena arena;
+    struct cy_record *listed;
+    uint64_t counted, buffered_bytes;
+};
+
+struct cy_record *sdb__cy_record_find(const struct cy_context *context, const struct value *entity)
+{
+    const struct cy_records *all = context->records;
+    const uint64_t key[] = {cy_id_of(entity), cy_is(entity, T_EDGE)};
+    const size_t number =
+        all && all->keys.count ? sdb__keyset_find(&all->keys, key, sizeof key) : SIZE_MAX;
+
+    return number == SIZE_MAX ? NULL : ((struct cy_record **)(void *)all->pointers.data)[number];
+}
+
+sdb_status sdb__cy_record_add(struct cy_context *context, const struct value *entity,
+                              uint64_t max_bytes, struct cy_record **out)
+{
+    const uint64_t key[] = {cy_id_of(entity), cy_is(entity, T_EDGE)};
+    struct cy_records *all = context->records;
+    struct run *run = context->run;
+    size_t number;
+    bool is_new;
+
+    *out = NULL;
+    if ((all && all->counted > max_bytes) || run->memory > run->memory_most / 8 * 7) return SDB_OK;
+    if (!all) {
+        all = context->records = sdb__mem_zalloc(run->allocator, 1, sizeof *all);
+        if (!all) return SDB_NOMEM;
+        sdb__keyset_init(&all->keys, run);
+        all->arena.allocator = run->allocator;
+    }
+    *out = sdb__arena_alloc(&all->arena, sizeof **out);
+    if (!*out) return SDB_NOMEM;
+    **out = (struct cy_record){.entity = *entity};
+    TRY(sdb__value_keep(&all->arena, &(*out)->entity));
+    TRY(sdb__buffer_append(run->allocator, &all->pointers, (const void *)out, sizeof(void *)));
+    TRY(sdb__keyset_add(&all->keys, run, key, sizeof key, &number, &is_new));
+    assert(is_new);
+    return sdb__run_hold(run, &all->counted, all->arena.used_bytes + all->pointers.capacity);
+}
+
+/* ---- buffered properties ------------------------------------------------------------------ */
+
+struct cy_buffered *sdb__cy_record_buffered(const struct cy_record *record, uint32_t key)
+{
+    struct cy_buffered *b = record ? record->buffered : NULL;
+
+    while (b && b->key != key) b = b->next;
+    return b;
+}
+
+/* An excess leads to a flush, and not to an error. */
+static void count_buffered(struct cy_context *context, struct cy_buffered *b, uint64_t bytes)
+{
+    context->run->memory = context->run->memory - b->counted + bytes;
+    context->records->buffered_bytes = context->records->buffered_bytes - b->counted + bytes;
+    b->counted = bytes;
+}
+
+static uint64_t size_of_buffered(const struct cy_buffered *b)
+{
+    const size_t bytes = b->storage.arena.used_bytes;
+
+    return sizeof *b + (bytes ? bytes + ARENA_OVERHEAD_BYTES : 0);
+}
+
+static void drop_buffered(struct cy_context *context, struct cy_buffered **link)
+{
+    struct cy_buffered *b = *link;
+
+    *link = b->next;
+    count_buffered(context, b, 0);
+    sdb__arena_done(&b->storage.arena);
+    sdb__mem_free(context->run->allocator, b);
+}
+
+void sdb__cy_record_clear(struct cy_context *context, const struct value *entity)
+{
+    struct cy_record *record = sdb__cy_record_find(context, entity);
+
+    if (!record) return;
+    while (record->buffered) drop_buffered(context, &record->buffered);
+    record->version++;
+}
+
+static sdb_status is_indexed_key(struct graph *graph, bool on_edges, uint32_t key, bool *out)
+{
+    const struct graph_index *indexes;
+    size_t count;
+
+    *out = false;
+    TRY(sdb__graph_indexes(graph, &indexes, &count));
+    for (size_t i = 0; i < count; i++)
+        for (unsigned k = 0; k < graph_index_key_count(&indexes[i]); k++)
+            *out |= indexes[i].on_edges == on_edges && graph_index_key(&indexes[i], k) == key;
+    return SDB_OK;
+}
+
+static sdb_status buffer_property(struct cy_eval *e, struct cy_record *record, uint32_t key,
+                                  struct value v, bool is_dirty)
+{
+    const sdb_allocator *allocator = e->context->run->allocator;
+    struct cy_buffered **link = &record->buffered;
+    bool is_indexed;
+
+    assert(record->is_listed);
+    while (*link && (*link)->key != key) link = &(*link)->next;
+    assert(!is_dirty || (*link && !cy_is_null(&v)));
+    if (cy_is_null(&v)) {
+        if (*link) drop_buffered(e->context, link);
+        return SDB_OK;
+    }
+    if (!*link) {
+        TRY(is_indexed_key(e->context->graph, cy_is(&record->entity, T_EDGE), key, &is_indexed));
+        if (is_indexed) return SDB_OK;
+        *link = sdb__mem_alloc(allocator, sizeof **link);
+        if (!*link) return SDB_NOMEM;
+        **link = (struct cy_buffered){.key = key, .storage.arena.allocator = allocator};
+    }
+    (*link)->value = v;
+    (*link)->is_dirty = is_dirty;
+    TRY(sdb__cy_growing_set(e, &(*link)->storage, &(*link)->value));
+    count_buffered(e->context, *link, size_of_buffered(*link));
+    return SDB_OK;
+}
+
+/* The new values may borrow from the old ones, so all are copied first. */
+static sdb_status buffer_properties(struct cy_eval *e, struct cy_record *record,
+                                    const struct graph_property *properties, size_t count,
+                                    bool is_dirty)
+{
+    struct value *values;
+
+    TRY(sdb__cy_alloc(e, count, sizeof *values, &values));
+    for (size_t i = 0; i < count; i++) {
+        TRY(sdb__cy_from_stored(e, &properties[i].value, &values[i]));
+        if (cy_is(&values[i], T_STRING)) TRY(sdb__cy_keep(e, &values[i]));
+    }
+    for (size_t i = 0; i < count; i++)
+        TRY(buffer_property(e, record, properties[i].key, values[i], is_dirty));
+    return SDB_OK;
+}
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+static sdb_status write_entity(struct graph *graph, const struct value *entity,
+                               const struct graph_property *properties, size_t count, bool replaces)
+{
+    struct graph_edge edge;
+
+    if (cy_is(entity, T_NODE))
+        return sdb__graph_set_node_properties(graph, cy_id_of(entity), properties, count, replaces);
+    edge = cy_edge_of(entity);
+    return sdb__graph_set_edge_properties(graph, &edge, properties, count, replaces);
+}
+
+static sdb_status write_dirty(struct cy_eval *e, const struct cy_record *record)
+{
+    struct graph_property *properties;
+    size_t count = 0;
+
+    for (const struct cy_buffered *b = record->buffered; b; b = b->next) count += b->is_dirty;
+    if (!count) return SDB_OK;
+    TRY(cy_tick(e->context));
+    TRY(sdb__cy_alloc(e, count, sizeof *properties, &properties));
+    count = 0;
+    for (const struct cy_buffered *b = record->buffered; b; b = b->next) {
+        if (!b->is_dirty) continue;
+        properties[count].key = b->key;
+        TRY(sdb__cy_to_stored(e, &b->value, &properties[count++].value));
+    }
+    return write_entity(e->context->graph, &record->entity, properties, count, false);
+}
+
+static void unlist_first_record(struct cy_context *context)
+{
+    struct cy_record *record = context->records->listed;
+
+    context->records->listed = record->next_listed;
+    record->is_listed = false;
+    if (record->buffered) sdb__cy_record_clear(context, &record->entity);
+}
+
+sdb_status sdb__cy_records_flush(struct cy_eval *e)
+{
+    struct cy_context *context = e->context;
+
+    while (context->records && context->records->listed) {
+        struct arena arena = {.allocator = context->run->allocator};
+        const sdb_status status =
+            write_dirty(&(struct cy_eval){context, &arena, 0, e->at}, context->records->listed);
+
+        sdb__arena_done(&arena);
+        assert(status != SDB_END); /* only values that can be stored are buffered */
+        TRY(status);
+        unlist_first_record(context);
+    }
+    return SDB_OK;
+}
+
+static sdb_status flush_if_full(struct cy_eval *e)
+{
+    const struct run *run = e->context->run;
+    const bool is_full = e->context->records->buffered_bytes > run->memory_most / 4 ||
+                         run->memory > run->memory_most / 8 * 7;
+
+    return is_full ? sdb__cy_records_flush(e) : SDB_OK;
+}
+
+sdb_status sdb__cy_record_changed(struct cy_eval *e, struct cy_buffered *b)
+{
+    assert(!cy_is_null(&b->value));
+    b->is_dirty = true;
+    count_buffered(e->context, b, size_of_buffered(b));
+    return flush_if_full(e);
+}
+
+sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
+                              const struct graph_property *properties, size_t count, bool replaces)
+{
+    struct cy_context *context = e->context;
+    struct cy_record *record = sdb__cy_record_find(context, entity);
+    bool is_deferred = record && record->buffered && !replaces;
+
+    for (size_t i = 0; is_deferred && i < count; i++)
+        is_deferred = properties[i].value.type != SDB_GRAPH_NULL &&
+                      sdb__cy_record_buffered(record, properties[i].key);
+    if (!is_deferred) {
+        TRY(write_entity(context->graph, entity, properties, count, replaces));
+        if (!record && sdb__graph_written_bytes(context->graph) >= LARGE_RECORD_BYTES)
+            TRY(sdb__cy_record_add(context, entity, context->run->memory_most / 64, &record));
+        if (!record) return SDB_OK;
+        record->version++;
+    }
+    if (replaces) {
+        sdb__cy_record_clear(context, entity);
+    } else if (record->is_listed) {
+        TRY(buffer_properties(e, record, properties, count, is_deferred));
+    } else {
+        record->is_listed = true;
+        record->next_listed = context->records->listed;
+        context->records->listed = record;
+    }
+    return flush_if_full(e);
+}
+
+void sdb__cy_records_done(struct cy_context *context)
+{
+    struct cy_records *all = context->records;
+
+    if (!all) return;
+    while (all->listed) unlist_first_record(context);
+    assert(!all->buffered_bytes);
+    sdb__keyset_done(&all->keys, context->run);
+    sdb__buffer_done(context->run->allocator, &all->pointers);
+    sdb__arena_done(&all->arena);
+    context->run->memory -= all->counted;
+    sdb__mem_free(context->run->allocator, all);
+    context->records = NULL;
+}
