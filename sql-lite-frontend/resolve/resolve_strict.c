@@ -14,6 +14,9 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
     struct embedding vector;
 
     if (column_is_vector(column, &vector)) type.places = (uint8_t)vector.format;
+    if (!type.type && !type.places && column->type && strchr(column->type, '(') &&
+        sdb__embedding_find_type(column->type, &vector) && vector.format == EMBEDDING_BIT)
+        type.places = PLACES_OF_BIT_FIELD;
     if (type.type == STRICT_TIMESTAMP)
         type.flags = sdb__kind_of_table(table)->has_exact_time ? TIME_OF_SERIES : TIME_PADDED;
     if (type.flags == TIME_PADDED && table_is_virtual(table)) type.flags |= TIME_OF_FILE;

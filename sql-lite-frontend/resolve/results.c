@@ -6,6 +6,7 @@
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/types/typed_expr.h"
+#include "sql-lite-frontend/types/type_vector.h"
 
 static const char *result_name(struct resolver *r, const struct item *item)
 {
@@ -93,6 +94,8 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
         fact->strict = sdb__expr_type(i->expr);
+        if (!fact->strict.type && strict_is_plain_bits(i->expr->strict))
+            fact->strict.places = PLACES_OF_BIT_FIELD;
         fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));
         fact->own_affinity = (uint8_t)sdb__expr_affinity(last->expr);
         fact->own_collation = (uint8_t)sdb__expr_collation(last->expr, &written);

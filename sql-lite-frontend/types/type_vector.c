@@ -35,17 +35,24 @@ static sdb_status convert_to_format(const struct call *call, const struct value 
 
 static bool is_vector_column(const struct expr *x)
 {
-    return x && x->kind == EXPR_COLUMN &&
+    return x && (x->kind == EXPR_COLUMN || x->kind == EXPR_SELECT) &&
+           x->strict.places != PLACES_OF_BIT_FIELD &&
            (strict_is_vector(x->strict) || strict_is_checked_vector(x->strict));
 }
+
+static bool is_strict_vector(const struct expr *x)
+{
+    return is_vector_column(x) && strict_is_vector(x->strict);
+}
+
+#define VECTOR_TRANSFORMS                                                                          \
+    " vector vector32 vector64 vector16 vectorb16 vector8 vector_int8 vector1bit binary_quantize " \
+    "l2_normalize subvector vector_slice vector_concat "
 
 static bool yields_vector(const struct expr *x)
 {
     return is_vector_column(x) ||
-           (x && x->kind == EXPR_CALL &&
-            sdb__expr_calls(x, " vector vector32 vector64 vector16 vectorb16 vector8 vector_int8 "
-                               "vector1bit binary_quantize vector_from_blob l2_normalize subvector "
-                               "vector_slice vector_concat "));
+           (x && x->kind == EXPR_CALL && sdb__expr_calls(x, VECTOR_TRANSFORMS "vector_from_blob "));
 }
 
 /* A column that was copied from an earlier release may hold numbers. */
@@ -55,20 +62,73 @@ static const char *other_data_hint(const struct expr *a, const struct expr *b)
                ? "; if the column holds other data, CAST it or change its type" : "";
 }
 
-/* Another column stays as it is, so that its indexes apply. */
-static void meet_vector(struct parse *p, const struct expr *column, struct expr **at)
+static void convert_vector(struct parse *p, unsigned format, struct expr **at)
 {
     const struct format_conversion *conversion = format_conversions;
 
-    if (p->status != SDB_OK || !is_vector_column(column) || !strict_is_vector(column->strict) ||
-        (*at)->kind == EXPR_COLUMN || (*at)->kind == EXPR_ROW || expr_is_null_literal(*at))
+    if (p->status != SDB_OK || (*at)->kind == EXPR_ROW || expr_is_null_literal(*at) ||
+        (is_strict_vector(*at) && (*at)->strict.places == format))
         return;
-    while (conversion->format != column->strict.places) {
+    while (conversion->format != format) {
         conversion++;
         assert(conversion <
                format_conversions + sizeof format_conversions / sizeof *format_conversions);
     }
     *at = sdb__expr_internal_call(p, &conversion->function, *at, strict_of(STRICT_ANY));
+}
+
+/* Another column stays as it is, so that its indexes apply. */
+static void meet_vector(struct parse *p, const struct expr *column, struct expr **at)
+{
+    if (is_strict_vector(column) && (*at)->kind != EXPR_COLUMN)
+        convert_vector(p, column->strict.places, at);
+}
+
+/* For one column of `left IN (select)`. */
+static void meet_vector_subquery(struct parse *p, struct expr **left, struct select *select,
+                                 unsigned column)
+{
+    struct expr ***slots;
+    size_t count;
+
+    if (p->status != SDB_OK || column >= select->column_count) return;
+    if (is_strict_vector(*left)) {
+        slots = sdb__column_slots(p, select, column, &count);
+        for (size_t i = 0; slots && i < count; i++)
+            convert_vector(p, (*left)->strict.places, slots[i]);
+    } else if (strict_is_vector(select->columns[column].strict)) {
+        convert_vector(p, select->columns[column].strict.places, left);
+    }
+}
+
+static void meet_vectors_of_in(struct parse *p, struct expr *x)
+{
+    unsigned column = 0;
+
+    if (!x->select) {
+        for (struct item *i = x->list.first; i; i = i->next) meet_vector(p, x->left, &i->expr);
+    } else if (x->left->kind != EXPR_ROW) {
+        meet_vector_subquery(p, &x->left, x->select, 0);
+    } else {
+        for (struct item *i = x->left->list.first; i; i = i->next)
+            meet_vector_subquery(p, &i->expr, x->select, column++);
+    }
+}
+
+/*
+ * Outside STRICT tables, a column of bits keeps a JSON array as it was given. The Hamming and
+ * Jaccard distances convert it themselves, and an index needs their argument unchanged.
+ */
+static void read_columns_as_bits(struct parse *p, const struct expr *call)
+{
+    for (struct item *i = call->list.first; i; i = i->next) {
+        if (strict_is_plain_bits(i->expr->strict) &&
+            sdb__expr_calls(call, VECTOR_TRANSFORMS "vector_extract vector_norm l2_norm "
+                            "l1_distance l2_distance vector_distance_l2 cosine_distance "
+                            "vector_distance_cos inner_product vector_negative_inner_product "
+                            "vector_distance_dot "))
+            convert_vector(p, EMBEDDING_BIT, &i->expr);
+    }
 }
 
 static void refuse_vector_call(const struct typing *t, struct expr *x)
@@ -97,11 +157,12 @@ static void refuse_vector_cast(const struct typing *t, struct expr *x)
 void sdb__type_vector_operands(const struct typing *t, struct expr *x)
 {
     if (x->kind == EXPR_CALL) {
-        if (x->list.first) refuse_vector_call(t, x);
+        read_columns_as_bits(t->p, x);
+        if (x->list.first && t->p->status == SDB_OK) refuse_vector_call(t, x);
     } else if (x->kind == EXPR_CAST) {
         refuse_vector_cast(t, x);
-    } else if (x->kind == EXPR_IN && !x->select) {
-        for (struct item *i = x->list.first; i; i = i->next) meet_vector(t->p, x->left, &i->expr);
+    } else if (x->kind == EXPR_IN) {
+        meet_vectors_of_in(t->p, x);
     } else if (x->kind == EXPR_CASE && is_vector_column(x->left) && sdb__expr_is_choice(x)) {
         unsigned position = 0;
 

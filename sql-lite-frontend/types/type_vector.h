@@ -7,11 +7,21 @@
 #ifndef SDB_SQL_TYPES_TYPE_VECTOR_H
 #define SDB_SQL_TYPES_TYPE_VECTOR_H
 
+#include "engine/text/embedding.h"
 #include "sql-lite-frontend/types/typing.h"
 
 static inline bool strict_is_vector(struct strict type)
 {
     return type.type == STRICT_BLOB && type.places;
+}
+
+/* The `places` of an unchecked BIT(n) column, which is a vector only to the vector functions. */
+enum { PLACES_OF_BIT_FIELD = 255 };
+
+/* Whether it is a column of bits outside a STRICT table. */
+static inline bool strict_is_plain_bits(struct strict type)
+{
+    return !type.type && (type.places == EMBEDDING_BIT || type.places == PLACES_OF_BIT_FIELD);
 }
 
 /*

@@ -15,10 +15,10 @@
 #include "tools/formats/plaintable.h"
 
 #include <ctype.h>
-#include <fnmatch.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
+
+#include "engine/text/embedding.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -211,28 +211,12 @@ void plaintable_write(struct bytebuf *out, const char *definition)
     if (strict) bytebuf_add_text(out, keyed ? ", STRICT" : " STRICT");
 }
 
-/* The patterns cover all that the library's sdb__embedding_find_checked_type accepts. */
-static bool begins_with_vector_type(const char *text)
-{
-    static const char *const patterns[] = {"vector*(*", "????vec*(*", "f*_blob*(*",
-                                           "float[136b]*(*", "bit*(*[0-9][0-9]*"};
-    char type[100];
-
-    (void)snprintf(type, sizeof type, "%.*s", (int)strcspn(text, ",)"), text);
-    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
-        if (fnmatch(patterns[i], type, FNM_CASEFOLD) == 0) return true;
-    return false;
-}
-
 bool plaintable_has_vector_column(const char *definition)
 {
     struct piece p = piece_at(definition);
-    bool found = false;
 
     while (*p.begin && *p.begin != '(') p = after(p);
-    for (; *p.begin && *p.begin != ')'; p = end_of_part(p))
-        found |= begins_with_vector_type(type_of(p).begin);
-    return found && !has_option(p, "strict");
+    return sdb__embedding_mentions_checked_type(definition) && !has_option(after_all(p), "strict");
 }
 
 void plaintable_write_entry(struct bytebuf *out, const char *name, const char *definition)

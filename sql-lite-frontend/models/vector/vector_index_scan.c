@@ -68,8 +68,8 @@ void sdb__nearest_done(struct nearest_rows *rows)
 /* ---- planning ----------------------------------------------------------------------------- */
 
 /*
- * An index of bits does not serve vector_distance_cos. Its keys may be arrays of 0 and 1, and for
- * those the function is the cosine distance.
+ * An index of bits does not serve vector_distance_cos. Its keys may be computed arrays of 0 and 1,
+ * for which the function is the cosine distance.
  */
 sdb_status sdb__vector_index_plan(struct instance *instance, struct method_path *path)
 {

@@ -283,10 +283,10 @@ START_TEST(libsql_statements_run_unchanged)
           "')'");
     GIVES("SELECT m.title, id FROM movies m, vector_top_k('l2', m.embedding, 1)", "far|1;near|2");
     GIVES("SELECT * FROM vector_top_k('l2', '[1,0]', 0)", "");
-    /* Arrays are numbers to the function. Row 1 is the nearest by the cosine, but not by bits. */
+    /* The arrays are bits to the function. By the cosine of numbers, row 1 would be nearest. */
     GIVES("CREATE TABLE bits(v F1BIT_BLOB(3)); CREATE INDEX b ON bits(libsql_vector_idx(v));"
           SERIES(900) "INSERT INTO bits SELECT iif(i = 1, '[1,1,1]', '[0,0,0]') FROM n;"
-          "SELECT rowid FROM bits ORDER BY vector_distance_cos(v, '[1,0,0]') LIMIT 1", "1");
+          "SELECT rowid FROM bits ORDER BY vector_distance_cos(v, '[1,0,0]'), rowid LIMIT 1", "2");
     BALKS("SELECT * FROM vector_top_k('movies', '[1,0]', 1)", "no such vector index: movies");
     BALKS("SELECT * FROM vector_top_k('l2', '[1,0]', -1)", "k must be");
     BALKS("SELECT * FROM vector_top_k('l2', NULL, 1)", "got NULL");

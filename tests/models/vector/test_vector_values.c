@@ -176,6 +176,14 @@ START_TEST(comparisons_convert_to_the_column_format)
     GIVES("SELECT f = '[3, 0.1]', vector('[1,0.1]') = h, i <> '[1,2]', b IS '101', h IS NOT NULL, "
           "f = '[3]', f = '', f = 3, f = h FROM s WHERE rowid = 1", "1|1|0|1|1|0|0|0|0");
     GIVES("SELECT rowid FROM s INDEXED BY by_f WHERE f IN ('[0,0]', '[9,9]', NULL)", "2");
+    GIVES("SELECT f IN (SELECT '[3,0.1]'), h IN (SELECT value FROM json_each('[[1,0.1]]')), "
+          "i NOT IN (VALUES ('[9,9]'), ('[1,2]')), b IN (SELECT '111' UNION SELECT '101'), "
+          "(f, 1) IN (SELECT '[3,0.1]', 1), f IN (SELECT '[3,0.2]'), f IN (SELECT g FROM w), "
+          "'[1,2]' IN (SELECT i FROM s), (SELECT h FROM s WHERE rowid = 1) = '[1,0.1]' "
+          "FROM s WHERE rowid = 1", "1|1|0|1|1|0|1|1|1");
+    GIVES("CREATE TABLE q(t TEXT); INSERT INTO q VALUES ('[0, 0]'), ('[3, 0.1]');"
+          "SELECT rowid FROM s WHERE f IN (SELECT t FROM q ORDER BY t LIMIT 1);"
+          "SELECT count(*) FROM s WHERE f IN q", "2;2");
     GIVES("SELECT count(*) FROM w WHERE g = '[0,0]'", "1");
     GIVES("SELECT count(*) FROM (SELECT f FROM s UNION ALL SELECT x'01') WHERE f = x'01'", "1");
     GIVES("DELETE FROM s WHERE f = '[0, 0]'; SELECT count(*) FROM s", "1");
@@ -277,6 +285,11 @@ START_TEST(plain_bit_fields_stay_numbers)
           "SELECT flag + mask + x, vector_dims(b), l, d FROM p WHERE l = '011'",
           "256.5|66|011|001");
     BALKS("UPDATE p SET b = '01'", "expected a vector of 66 dimensions, got 2");
+    DO("CREATE TABLE j(l F1BIT_BLOB(3), b BIT(3)); INSERT INTO j VALUES ('[1,0,1]', '[1,0,1]')");
+    GIVES("SELECT l, vector_extract(l), vector_extract(b), vector_distance_cos(l, '[0,1,1]'), "
+          "hamming_distance(b, '[0,1,1]') FROM (SELECT * FROM j)",
+          "[1,0,1]|[1,-1,1]|[1,-1,1]|2.0|2.0");
+    BALKS("SELECT l2_distance(b, '[0,1,1]') FROM j", "bit vectors need hamming_distance");
 }
 END_TEST
 
