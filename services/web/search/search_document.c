@@ -33,17 +33,20 @@ static void write_scalar(struct text_writer *out, struct json value)
         out->buffer.size = start + sdb__json_unescape(value, out->buffer.data + start);
 }
 
-static sdb_status write_words(struct text_writer *out, struct json value, unsigned depth)
+/* `ends` may be NULL. */
+static sdb_status write_words(struct text_writer *out, struct json value, unsigned depth,
+                              struct text_writer *ends)
 {
     struct json_steps steps = {.of = value};
 
     if (is_container(value)) {
         if (depth == NESTING_MAX)
             return FAIL(SDB_LIMIT, "a field may be nested at most %d levels deep", NESTING_MAX);
-        while (sdb__json_next(&steps)) TRY(write_words(out, steps.value, depth + 1));
+        while (sdb__json_next(&steps)) TRY(write_words(out, steps.value, depth + 1, ends));
     } else if (!ascii_is_alpha(*value.from)) {
         if (out->buffer.size) write_text(out, "; ");
         write_scalar(out, value);
+        if (ends) sdb__write_bytes(ends, &out->buffer.size, sizeof out->buffer.size);
     }
     return out->failed ? SDB_NOMEM : SDB_OK;
 }
@@ -71,11 +74,30 @@ sdb_status sdb__site_columns(sdb_search *index, struct json document, sdb_slice 
     while (sdb__json_next(&steps)) {
         const int column = column_of(index, steps.key);
 
-        if (column >= 0) TRY(write_words(&index->columns[column], steps.value, 0));
+        if (column >= 0) TRY(write_words(&index->columns[column], steps.value, 0, NULL));
     }
     for (size_t i = 0; i < index->options.field_count; i++)
         out_columns[i] = written(&index->columns[i]);
     return SDB_OK;
+}
+
+sdb_status sdb__site_column_values(sdb_search *index, struct json document, uint32_t column,
+                                   sdb_slice *out_text, struct text_writer *ends)
+{
+    struct text_writer *text = &index->columns[column];
+    struct json_steps steps = {.of = document};
+    unsigned count = 0;
+
+    while (count < 2 && sdb__json_next(&steps))
+        if (column_of(index, steps.key) == (int)column) count += is_container(steps.value) ? 2 : 1;
+    if (count < 2) return SDB_END;
+    text->buffer.size = ends->buffer.size = 0;
+    text->failed = false;
+    for (steps = (struct json_steps){.of = document}; sdb__json_next(&steps);)
+        if (column_of(index, steps.key) == (int)column)
+            TRY(write_words(text, steps.value, 0, ends));
+    *out_text = written(text);
+    return ends->failed ? SDB_NOMEM : SDB_OK;
 }
 
 bool sdb__site_parse_instant(sdb_slice text, double *out_seconds, bool *out_has_time)

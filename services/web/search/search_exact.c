@@ -137,14 +137,14 @@ sdb_status sdb__site_rank_exact(struct query_run *run, struct ranked_hit *hit)
     return SDB_OK;
 }
 
-/* ---- wildcards ---------------------------------------------------------------------------- */
+/* ---- wildcards and phrases ---------------------------------------------------------------- */
 
 sdb_status sdb__site_open_checks(struct query_run *run)
 {
     const struct text_query *query = run->whole_query ? run->whole_query : run->query;
     const size_t size = query->phrase_count * sizeof(void *);
 
-    if (!run->check_count) return SDB_OK;
+    if (!run->check_count && !run->has_phrases) return SDB_OK;
     run->phrase_probes = (struct rowid_probe **)sdb__arena_alloc(&run->arena, size + 1);
     if (!run->phrase_probes) return SDB_NOMEM;
     memset((void *)run->phrase_probes, 0, size);
@@ -182,7 +182,9 @@ static sdb_status verify_leaf(struct query_run *run, const struct text_node *lea
         if (!*out_holds && check->prefix.size)
             TRY(probe_has(check->prefix_probe, rowid, out_holds));
     }
-    return SDB_OK;
+    if (!*out_holds || leaf->phrases[0]->term_count < 2) return SDB_OK;
+    return sdb__site_verify_phrase(run, probe ? probe->search : run->search,
+                                   leaf->phrases[0]->term_count, rowid, out_holds);
 }
 
 static sdb_status verify_node(struct query_run *run, const struct text_node *node, uint64_t rowid,
@@ -201,7 +203,7 @@ static sdb_status verify_node(struct query_run *run, const struct text_node *nod
 sdb_status sdb__site_verify(struct query_run *run, uint64_t rowid, bool *out_matches)
 {
     *out_matches = true;
-    if (!run->check_count) return SDB_OK;
+    if (!run->check_count && !run->has_phrases) return SDB_OK;
     return verify_node(run, (run->whole_query ? run->whole_query : run->query)->root, rowid,
                        out_matches);
 }

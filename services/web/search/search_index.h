@@ -141,6 +141,12 @@ sdb_status sdb__site_load(sdb_txn *txn, const sdb_search *index, uint64_t rowid,
                           struct json *out_document);
 /* The text of each column, borrowed until the next call. */
 sdb_status sdb__site_columns(sdb_search *index, struct json document, sdb_slice *out_columns);
+/*
+ * The same for one column. `ends` gets the offset after each of its values, as a size_t.
+ * SDB_END, without either: it has only one value.
+ */
+sdb_status sdb__site_column_values(sdb_search *index, struct json document, uint32_t column,
+                                   sdb_slice *out_text, struct text_writer *ends);
 /* Reads a date that is not ambiguous, such as one in ISO 8601, as Unix seconds. */
 bool sdb__site_parse_date(sdb_slice text, int64_t *out_seconds);
 /* The same with the fraction of a second. */

@@ -233,6 +233,23 @@ static sdb_status note_word(void *context, const struct text_token *token)
     return SDB_OK;
 }
 
+/* Counts the matches of the open search. It may stop at `max`. */
+static sdb_status count_matches(struct query_run *run, uint64_t max, uint64_t *out_count)
+{
+    sdb_status status = SDB_OK;
+    int64_t rowid;
+    bool matches;
+
+    if (!run->has_phrases) return sdb__text_search_count(run->search, out_count);
+    TRY(sdb__site_open_checks(run));
+    *out_count = 0;
+    while (*out_count < max && (status = sdb__text_search_next(run->search, &rowid)) == SDB_OK) {
+        TRY(sdb__site_verify(run, (uint64_t)rowid, &matches));
+        *out_count += matches;
+    }
+    return ok_if_missing(status);
+}
+
 /* After other words, a completion counts only as far as the whole query has matches. */
 static sdb_status answer_suggestion(struct query_run *run, struct text_writer *out)
 {
@@ -253,7 +270,7 @@ static sdb_status answer_suggestion(struct query_run *run, struct text_writer *o
         memcpy(text + last.start, word->text.data, word->text.size);
         text[last.start + word->text.size] = '\0';
         TRY(open_search(run, text));
-        TRY(sdb__text_search_count(run->search, &count));
+        TRY(count_matches(run, word->count, &count));
         if (count > word->count) count = word->count; /* a rare form of a common stem */
         if (count) TRY(sdb__tally_add(queries, text_slice(text), count, 0));
     }

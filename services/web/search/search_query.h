@@ -116,6 +116,7 @@ struct query_run {
     struct rowid_probe *probes, *exact[QUERY_EXACT_MAX], **phrase_probes;
     struct pattern_check checks[QUERY_PATTERNS_MAX];
     size_t exact_count, check_count;
+    bool has_phrases; /* of several terms, which must lie within one value */
     struct text_query *whole_query; /* if `query` leaves out the exclusions, for their checks */
 
     struct field_reader fields;
@@ -186,9 +187,15 @@ sdb_status sdb__site_open_exact(struct query_run *run);
 sdb_status sdb__site_open_checks(struct query_run *run);
 /* Counts the exact words of a hit or, for alternatives, raises its score. */
 sdb_status sdb__site_rank_exact(struct query_run *run, struct ranked_hit *hit);
-/* Whether a match of run->query also holds for the words as written. */
+/* Whether a match of run->query also holds for the words and values as written. */
 sdb_status sdb__site_verify(struct query_run *run, uint64_t rowid, bool *out_matches);
 void sdb__site_close_probes(struct query_run *run);
+
+/* ---- search_phrase.c ---------------------------------------------------------------------- */
+
+/* Whether an instance lies within one value. `search` has one phrase, and is at that rowid. */
+sdb_status sdb__site_verify_phrase(struct query_run *run, struct text_search *search,
+                                   uint32_t term_count, uint64_t rowid, bool *out_holds);
 
 /* ---- search_words.c ----------------------------------------------------------------------- */
 

@@ -23,7 +23,7 @@ struct syntax_parser {
     struct query_builder builder;
     const char *at;
     unsigned depth, negations, patterns;
-    bool checks_exclusion; /* a wildcard with a check is negated */
+    bool checks_exclusion; /* a phrase, or a wildcard with a check, is negated */
     bool omits_exclusions;
     /* For the current operand: */
     struct text_phrase phrase;
@@ -165,6 +165,8 @@ static sdb_status add_leaf(struct syntax_parser *p, sdb_slice text, const uint64
     p->phrase = (struct text_phrase){0};
     TRY(add_words(p, text.data, text.size));
     if (!p->phrase.term_count) return SDB_OK;
+    p->run->has_phrases |= p->phrase.term_count > 1;
+    p->checks_exclusion |= p->phrase.term_count > 1 && p->negations;
     TRY(sdb__query_builder_leaf(&p->builder, columns, out));
     for (; check < p->run->check_count; check++) p->run->checks[check].leaf = &(*out)->node;
     return sdb__query_builder_add_phrase(&p->builder, *out, &p->phrase);
@@ -344,10 +346,10 @@ sdb_status sdb__site_parse(struct query_run *run, const char *text)
     struct syntax_parser p = {run, .at = text};
 
     run->check_count = 0;
-    run->has_alternatives = false;
+    run->has_alternatives = run->has_phrases = false;
     TRY(parse_query(&p));
     if (!p.checks_exclusion) return SDB_OK;
-    /* The stems of an excluded wildcard would exclude too much, so the checks decide alone. */
+    /* The index would exclude too much for a wildcard or phrase, so the checks decide alone. */
     run->whole_query = run->query;
     run->query = NULL;
     return parse_query(&(struct syntax_parser){run, .at = text, .omits_exclusions = true});

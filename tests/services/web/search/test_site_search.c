@@ -223,6 +223,38 @@ START_TEST(failed_batch_leaves_the_transaction_usable)
 }
 END_TEST
 
+START_TEST(a_phrase_lies_within_one_value)
+{
+    static const struct { const char *query; int total; } cases[] = {
+        {"green tea", 6},         {"\"green tea\"", 3},          {"green-tea", 3},
+        {"\"green te*\"", 3},     {"title:\"green tea\"", 0},    {"tea -\"green tea\"", 3},
+        {"hot \"green tea\"", 0}, {"hot OR \"green tea\"", 4},   {"\"hot green\"", 1},
+        {"\"tea pot\"", 1},       {"\"hot green tea\"", 0},      {"東京都", 1}};
+    char expected[40];
+    sdb_slice reply;
+
+    OK(sdb_search_add(NULL, site, BYTES(
+        "{\"id\":1,\"tags\":[\"the hot green\",\"\",\"tea pot\"]}"
+        "{\"id\":2,\"a\":\"green\",\"b\":{\"c\":\"tea\"}}"
+        "{\"id\":3,\"title\":[\"green\",\"tea\"]}"
+        "{\"id\":4,\"tags\":[\"green\",\"tea\",\"caf\\u00e9 green teas\",\"pot\"]}"
+        "{\"id\":5,\"tags\":[\"green\",\"tea\"],\"body\":\"green tea\"}"
+        "{\"id\":6,\"tags\":[7,\"green; tea\"]}"
+        "{\"id\":7,\"tags\":[\"東京\",\"京都\"]}"
+        "{\"id\":8,\"tags\":[\"大学\",\"東京都庁\"]}"), NULL));
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        OK(sdb_search_query(site, cases[i].query, "limit=0&typos=false", &reply));
+        (void)snprintf(expected, sizeof expected, "{\"total\":%d,\"hits\":[]}", cases[i].total);
+        ck_assert_msg(strcmp(reply.data, expected) == 0, "%s: %s", cases[i].query,
+                      (const char *)reply.data);
+    }
+    OK(sdb_search_suggest(site, "\"green tea\" ho", NULL, &reply));
+    ck_assert_ptr_null(strstr(reply.data, "hot"));
+    OK(sdb_search_suggest(site, "-\"green tea\" ho", NULL, &reply));
+    ck_assert_ptr_nonnull(strstr(reply.data, "hot"));
+}
+END_TEST
+
 START_TEST(stored_format_is_stable)
 {
     char value[100];
@@ -279,6 +311,7 @@ int main(void)
     tcase_add_test(cases, resolved_address_must_be_allowed);
 #endif
     tcase_add_test(cases, failed_batch_leaves_the_transaction_usable);
+    tcase_add_test(cases, a_phrase_lies_within_one_value);
     tcase_add_test(cases, stored_format_is_stable);
     tcase_add_test(cases, attributes_of_earlier_releases_give_full_answers);
     suite_add_tcase(suite, cases);
