@@ -94,4 +94,12 @@ is "$({ printf '.echo on\n.timeout 60000\nUPDATE a SET x = x - 1 RETURNING x;\n'
 })" 1 ".timeout waits for the other process"
 wait "$holder"
 is "$("$sdb" t.sdb ".timeout 250" "PRAGMA busy_timeout")" 250 "it is the busy timeout"
+for table in 'TABLE t(id SERIAL PRIMARY KEY, v)' 'table if not exists main."t"(id bigserial, v)' \
+    'TEMP TABLE t(v); ALTER TABLE [t] ADD id serial4'; do
+    run "$sdb" :memory: "CREATE $table; INSERT INTO t(v) VALUES (1); SELECT typeof(id) FROM t"
+    like "$status:$out:$err" "0:null:sdb: warning: SERIAL*INTEGER PRIMARY KEY*" "$table warns"
+done
+run "$sdb" :memory: "CREATE TABLE serial(serial TEXT, n SERIAL DEFAULT 1);
+    CREATE TABLE g(id SERIAL PRIMARY KEY, at geometry(Point))"
+is "$status:$err" 0: "a column that gets a value, or is only named serial, does not"
 done_testing

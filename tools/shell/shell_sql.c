@@ -13,6 +13,7 @@
 #include "tools/commands/commands.h"
 #include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
+#include "tools/shell/shell_serial.h"
 
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */
 static int at_work(void *context)
@@ -246,6 +247,7 @@ int shell_sql(struct shell *shell, const char *text)
         } else if (stmt) {
             if (shell->plans) done = explain_first(shell, text, size);
             if (!done) done = run_one(shell, stmt);
+            if (!done) shell_warn_of_serial(shell->sql, text, size);
         }
         sdb_stmt_free(stmt);
         shell->txn = sdb_sql_txn(shell->sql);

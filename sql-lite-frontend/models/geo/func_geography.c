@@ -154,6 +154,9 @@ sdb_status sdb__st_project(struct geo_call *c, struct value *out)
     if (geo_is_empty(&c->g[0])) return SDB_OK;
     if (c->g[0].ordinates) return FAIL(SDB_INVALID, "remove Z and M with ST_Force2D()");
     if (c->variant == GEO_PLANAR) {
+        if (c->g[0].srid == GEO_SRID_WGS84) /* PostGIS 3.3 takes metres here */
+            return FAIL(SDB_INVALID, "the unit is ambiguous for a geometry with SRID 4326; cast it "
+                        "with ::geography for metres, or use ST_SetSRID(g, 0) for degrees");
         p = (struct geo_xy){p.x + distance * sin(azimuth), p.y + distance * cos(azimuth)};
         return sdb__geo_sql_return_positions(c, &p, 1, c->g[0].srid, out);
     }

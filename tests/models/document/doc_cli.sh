@@ -53,11 +53,22 @@ run "$sdb" doc find s.sdb teas '{$text: {$search: "tea green -red"}}' \
     '{_id: 0, t: 0, s: {$meta: "textScore"}}'
 is "$out" '{"s":1.1}
 {"s":3.0}' "text scores can be those of MongoDB"
+is "$err" '' "and then there is no warning"
+run "$sdb" doc insert s.sdb sayings '{t: "hola", also: [{language: "spanish"}]}'
+is "$status:$err" 0: "without a text index, language is an ordinary field"
+run "$sdb" doc index s.sdb sayings '{t: "text"}'
+like "$status:$err" '0:*warning*default_language*' "a new text index warns that it ignores it"
+run "$sdb" doc insert s.sdb sayings '{t: "salut", language : "french"}'
+like "$status:$err" '0:*warning*default_language*' "so does an insert"
+run "$sdb" doc aggregate s.sdb sayings '[{$match: {$text: {$search: "hola"}}},
+    {$sort: {s: {$meta: "textScore"}}}]'
+like "$status:$err" '0:*warning: textScore is BM25*' "a pipeline warns of the default score"
 run "$sdb" doc insert s.sdb shops '[{_id: 1, t: "CAFÉ shop"}, {_id: 2, t: "cafe, shopping"},
     {_id: 3, t: ["cafe", "shop"]}, {_id: 4, t: "green tea"}]'
 run "$sdb" doc index s.sdb shops '{t: "text"}'
 run "$sdb" doc find s.sdb shops '{$text: {$search: "tea"}}' '{s: {$meta: "textScore"}}'
 like "$out" '*"s":1.20397*' "the default score is BM25: ln(1 + 3.5 / 1.5)"
+like "$err" '*warning: textScore is BM25*scoring: "mongodb"*' "a warning says how to change that"
 run "$sdb" doc find s.sdb shops '{$text: {$search: "\"cafe shop\""}}' '{t: 0}'
 is "$out" '{"_id":1}' "a phrase matches literally, except for case and accents"
 run "$sdb" doc find s.sdb shops '{$text: {$search: "cafe -\"cafe shop\""}}' --count

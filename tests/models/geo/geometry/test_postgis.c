@@ -180,6 +180,8 @@ START_TEST(a_geography_is_not_mistaken_for_a_plane)
           "ST_Touches(" FIJI ", 'POINT(179 0)'), ST_Disjoint(" FIJI ", 'POINT(0 0)'), "
           "ST_Contains('POINT(179 0)'::geography, " FIJI ")", "1|0|0|1|0|1|0");
     GIVES("SELECT ST_Within(" OSLO ", ST_MakeEnvelope(-170, -80, 170, 80))", "1");
+    BALKS("SELECT ST_Project(ST_Point(1, 2, 4326), 1000, 0)", "::geography for metres");
+    GIVES("SELECT ST_AsText(ST_Project(ST_Point(1, 2, 3857), 1000, 0))", "POINT(1 1002)");
 #ifdef HAVE_GEOS
     GIVES("SELECT ST_Crosses(" FIJI ", 'LINESTRING(175 0,160 0)'), "
           "ST_Crosses(" FIJI ", 'LINESTRING(175 0,-175 0)'), "

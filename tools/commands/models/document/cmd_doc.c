@@ -169,6 +169,7 @@ static int run_doc_find(struct tool *tool, const struct args *args)
     else if (!done)
         done = print_documents(&s, sdb_doc_find(s.collection, operand(args, 2), &options, &cursor),
                                &cursor);
+    if (!done) doc_warn_of_scores(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -191,6 +192,7 @@ static int run_doc_aggregate(struct tool *tool, const struct args *args)
         if (!done) status = sdb_doc_aggregate(s.collection, operand(args, 2), &options, &cursor);
     }
     if (!done) done = print_documents(&s, status, &cursor);
+    if (!done) doc_warn_of_scores(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -215,6 +217,7 @@ static int run_doc_insert(struct tool *tool, const struct args *args)
     done = doc_session_commit(&s, done);
     if (!done) (void)fputs(bytebuf_text(&lines), stdout);
     bytebuf_done(&lines);
+    if (!done) doc_warn_of_new_languages(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -235,6 +238,7 @@ static int run_doc_update(struct tool *tool, const struct args *args)
     if (!done)
         printf("{\"matched\":%" PRIu64 ",\"modified\":%" PRIu64 "%s%s}\n", result.matched,
                result.modified, result.id ? ",\"upserted\":" : "", result.id ? result.id : "");
+    if (!done) doc_warn_of_new_languages(&s, args);
     return doc_session_close(&s, done);
 }
 
@@ -267,6 +271,7 @@ static int run_doc_index(struct tool *tool, const struct args *args)
         done = report(&s, sdb_doc_create_index(s.collection, operand(args, i)));
     done = doc_session_commit(&s, done);
     if (!done) done = print_documents(&s, sdb_doc_list_indexes(s.collection, &cursor), &cursor);
+    if (!done) doc_warn_of_stored_languages(&s, args);
     return doc_session_close(&s, done);
 }
 
