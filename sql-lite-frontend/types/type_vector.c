@@ -42,7 +42,7 @@ static bool is_vector_column(const struct expr *x)
 
 static bool is_strict_vector(const struct expr *x)
 {
-    return is_vector_column(x) && strict_is_vector(x->strict);
+    return strict_is_vector(x->strict) && is_vector_column(x);
 }
 
 #define VECTOR_TRANSFORMS                                                                          \
@@ -62,13 +62,17 @@ static const char *other_data_hint(const struct expr *a, const struct expr *b)
                ? "; if the column holds other data, CAST it or change its type" : "";
 }
 
+static bool needs_vector_conversion(const struct expr *x, unsigned format)
+{
+    return x->kind != EXPR_ROW && !expr_is_null_literal(x) &&
+           !(is_strict_vector(x) && x->strict.places == format);
+}
+
 static void convert_vector(struct parse *p, unsigned format, struct expr **at)
 {
     const struct format_conversion *conversion = format_conversions;
 
-    if (p->status != SDB_OK || (*at)->kind == EXPR_ROW || expr_is_null_literal(*at) ||
-        (is_strict_vector(*at) && (*at)->strict.places == format))
-        return;
+    if (p->status != SDB_OK || !needs_vector_conversion(*at, format)) return;
     while (conversion->format != format) {
         conversion++;
         assert(conversion <
@@ -84,35 +88,64 @@ static void meet_vector(struct parse *p, const struct expr *column, struct expr 
         convert_vector(p, column->strict.places, at);
 }
 
-/* For one column of `left IN (select)`. */
-static void meet_vector_subquery(struct parse *p, struct expr **left, struct select *select,
+/* Whether converting the results of its arms could change which rows a compound returns. */
+static bool compound_chooses_rows(const struct select *last)
+{
+    for (const struct select *s = last; s->before; s = s->before)
+        if (s->limit || s->compound == COMPOUND_EXCEPT || s->compound == COMPOUND_INTERSECT)
+            return true;
+    return false;
+}
+
+/* The format of the last STRICT vector that an arm returns in that column, or 0. */
+static unsigned vector_format_of_result(const struct select *last, unsigned column)
+{
+    for (const struct select *s = last; s; s = s->before) {
+        const struct item *item = s->result.first;
+
+        for (unsigned i = 0; item && i < column; i++) item = item->next;
+        if (item && is_strict_vector(item->expr)) return item->expr->strict.places;
+    }
+    return 0;
+}
+
+/* For one column of `left IN (select)`. Returns false if the compound cannot be converted. */
+static bool meet_vector_subquery(struct parse *p, struct expr **left, struct select *select,
                                  unsigned column)
 {
     struct expr ***slots;
+    unsigned format;
     size_t count;
 
-    if (p->status != SDB_OK || column >= select->column_count) return;
-    if (is_strict_vector(*left)) {
-        slots = sdb__column_slots(p, select, column, &count);
+    if (p->status != SDB_OK || column >= select->column_count) return true;
+    format = is_strict_vector(*left) ? (*left)->strict.places
+                                     : vector_format_of_result(select, column);
+    if (!format) return true;
+    convert_vector(p, format, left);
+    slots = sdb__column_slots(p, select, column, &count);
+    if (compound_chooses_rows(select))
         for (size_t i = 0; slots && i < count; i++)
-            convert_vector(p, (*left)->strict.places, slots[i]);
-    } else if (strict_is_vector(select->columns[column].strict)) {
-        convert_vector(p, select->columns[column].strict.places, left);
-    }
+            if (needs_vector_conversion(*slots[i], format)) return false;
+    for (size_t i = 0; slots && i < count; i++) convert_vector(p, format, slots[i]);
+    return true;
 }
 
-static void meet_vectors_of_in(struct parse *p, struct expr *x)
+static void meet_vectors_of_in(const struct typing *t, struct expr *x)
 {
     unsigned column = 0;
+    bool is_met = true;
 
     if (!x->select) {
-        for (struct item *i = x->list.first; i; i = i->next) meet_vector(p, x->left, &i->expr);
+        for (struct item *i = x->list.first; i; i = i->next) meet_vector(t->p, x->left, &i->expr);
     } else if (x->left->kind != EXPR_ROW) {
-        meet_vector_subquery(p, &x->left, x->select, 0);
+        is_met = meet_vector_subquery(t->p, &x->left, x->select, 0);
     } else {
         for (struct item *i = x->left->list.first; i; i = i->next)
-            meet_vector_subquery(p, &i->expr, x->select, column++);
+            is_met &= meet_vector_subquery(t->p, &i->expr, x->select, column++);
     }
+    if (!is_met)
+        sdb__type_refuse(t, x, "a compound with LIMIT, EXCEPT or INTERSECT cannot be converted to "
+                               "vectors; write IN (SELECT * FROM (...))");
 }
 
 /*
@@ -162,7 +195,7 @@ void sdb__type_vector_operands(const struct typing *t, struct expr *x)
     } else if (x->kind == EXPR_CAST) {
         refuse_vector_cast(t, x);
     } else if (x->kind == EXPR_IN) {
-        meet_vectors_of_in(t->p, x);
+        meet_vectors_of_in(t, x);
     } else if (x->kind == EXPR_CASE && is_vector_column(x->left) && sdb__expr_is_choice(x)) {
         unsigned position = 0;
 

@@ -47,15 +47,15 @@ static const char *const readers[] = {
     "UNWIND [l + 2, l + 1] AS k UNWIND l AS x WITH k, x ORDER BY k DESC WHERE last(k) = 1",
     "UNWIND l AS x WITH x WHERE size(l[..x]) = last(l[..x]) AND head(l[x - 1..]) = l[..x][-1]",
     "UNWIND l AS x WITH x WHERE x IN l[..x] AND NOT x IN l[x..] AND NOT x IN l[..x - 1]",
-    "WITH l, l + [null] + l + [null] + l AS k UNWIND l AS x "
-    "WITH x WHERE x IN k[x..-size(l)] AND NOT x IN k[size(l) + 1..size(l) + x]",
+    ("WITH l, l + [null] + l + [null] + l AS k UNWIND l AS x "
+     "WITH x WHERE x IN k[x..-size(l)] AND NOT x IN k[size(l) + 1..size(l) + x]"),
     "CREATE (n) FOREACH (x IN l | SET n.l = coalesce(n.l, []) + x) WITH n UNWIND n.l AS y",
-    "CREATE ()-[r:R {l: []}]->() WITH r, l UNWIND l + l AS x SET r.l = CASE WHEN x IN r.l "
-    "THEN r.l ELSE [x] + r.l END WITH DISTINCT r UNWIND r.l AS y",
-    "CREATE (n {l: l, k: 0}) WITH n UNWIND n.l AS x SET n.k = n.l[n.k], n += {j: x} "
-    "WITH n WHERE n.k = size(n.l) AND n.j = n.k",
-    "CREATE (n {l: l}) WITH n UNWIND n.l AS x CREATE (m) SET m.v = n.l[x - 1] "
-    "WITH m, x WHERE m.v = x AND x IN n.l",
+    ("CREATE ()-[r:R {l: []}]->() WITH r, l UNWIND l + l AS x SET r.l = CASE WHEN x IN r.l "
+     "THEN r.l ELSE [x] + r.l END WITH DISTINCT r UNWIND r.l AS y"),
+    ("CREATE (n {l: l, k: 0}) WITH n UNWIND n.l AS x SET n.k = n.l[n.k], n += {j: x} "
+     "WITH n WHERE n.k = size(n.l) AND n.j = n.k"),
+    ("CREATE (n {l: l}) WITH n UNWIND n.l AS x CREATE (m) SET m.v = n.l[x - 1] "
+     "WITH m, x WHERE m.v = x AND x IN n.l"),
     "CREATE (n) WITH n, l UNWIND l AS x SET n.l = l",
 };
 

@@ -184,6 +184,11 @@ START_TEST(comparisons_convert_to_the_column_format)
     GIVES("CREATE TABLE q(t TEXT); INSERT INTO q VALUES ('[0, 0]'), ('[3, 0.1]');"
           "SELECT rowid FROM s WHERE f IN (SELECT t FROM q ORDER BY t LIMIT 1);"
           "SELECT count(*) FROM s WHERE f IN q", "2;2");
+    GIVES("SELECT '[0,0]' IN (SELECT f FROM s UNION SELECT '[7,7]'), "
+          "'[0,0]' IN (SELECT f FROM s INTERSECT SELECT g FROM w)", "1|1");
+#define FIRST_TEXT "SELECT t FROM q UNION SELECT '[9,9]' ORDER BY 1 LIMIT 1"
+    BALKS("SELECT rowid FROM s WHERE f IN (" FIRST_TEXT ")", "write IN (SELECT * FROM");
+    GIVES("SELECT rowid FROM s WHERE f IN (SELECT * FROM (" FIRST_TEXT "))", "2");
     GIVES("SELECT count(*) FROM w WHERE g = '[0,0]'", "1");
     GIVES("SELECT count(*) FROM (SELECT f FROM s UNION ALL SELECT x'01') WHERE f = x'01'", "1");
     GIVES("DELETE FROM s WHERE f = '[0, 0]'; SELECT count(*) FROM s", "1");
