@@ -55,6 +55,7 @@ struct doc_output {
 
 struct doc_stage {
     enum stage_kind kind;
+    bool is_implicit; /* the user did not write it: it only resolves references to shared values */
     struct doc_stage *next;
     struct arena *scratch; /* the program's */
     union {
