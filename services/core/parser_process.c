@@ -203,7 +203,10 @@ static sdb_status start_child(struct parser_process *process, char *path,
         return FAIL(SDB_IO, "cannot start %s: %s%s", name, strerror(error),
                     error == ENOENT ? "; correct or unset SDB_PARSER" : "");
     }
-    *process = (struct parser_process){pid, fds[0], path ? NULL : parser, sdb__clock_now_ns()};
+    process->pid = pid;
+    process->fd = fds[0];
+    process->forked_for = path ? NULL : parser;
+    process->start_ns = sdb__clock_now_ns();
     if (sdb__parser_receive(process->fd, greeting, sizeof greeting - 1, deadline_ns) == SDB_OK &&
         strcmp(greeting, PARSER_GREETING) == 0)
         return SDB_OK;
@@ -230,6 +233,11 @@ static sdb_status start_parser(struct parser_process *process, const struct isol
     return status == SDB_OK ? SDB_OK : start_child(process, NULL, parser, deadline_ns);
 }
 
+static bool has_replied_or_ended(const struct parser_process *process)
+{
+    return poll(&(struct pollfd){.fd = process->fd, .events = POLLIN}, 1, 0) != 0;
+}
+
 /* A child that ended while it was idle must not fail the next input. */
 static bool needs_new_child(const struct parser_process *process, const struct parser_call *call)
 {
@@ -237,21 +245,33 @@ static bool needs_new_child(const struct parser_process *process, const struct p
         (process->forked_for != call->parser ||
          sdb__clock_now_ns() - process->start_ns > PARSER_FORK_SECONDS * NET_SECOND))
         return true;
-    return poll(&(struct pollfd){.fd = process->fd, .events = POLLIN}, 1, 0) != 0;
+    return has_replied_or_ended(process);
 }
 
 /* ---- calls -------------------------------------------------------------------------------- */
 
-static sdb_status exchange_with_parser(int fd, const struct parser_call *call, uint64_t deadline_ns,
-                                       struct parser_reply *out_reply)
+static sdb_status send_parser_request(int fd, const struct parser_call *call, uint64_t deadline_ns)
 {
     struct parser_request request = {"", call->argument, call->max_memory, call->input.size};
 
     (void)snprintf(request.name, sizeof request.name, "%s", call->parser->name);
     TRY(sdb__parser_send(fd, &request, sizeof request, deadline_ns));
-    TRY(sdb__parser_send(fd, call->input.data, call->input.size, deadline_ns));
-    TRY(sdb__parser_receive(fd, out_reply, sizeof *out_reply, deadline_ns));
-    return out_reply->size <= PARSER_MAX_OUTPUT ? SDB_OK : SDB_LIMIT;
+    return sdb__parser_send(fd, call->input.data, call->input.size, deadline_ns);
+}
+
+/* The time of the caller's work does not count against the child. */
+static sdb_status work_until_reply(struct parser_process *process, uint64_t *deadline_ns)
+{
+    const uint64_t start_ns = sdb__clock_now_ns();
+    sdb_status status;
+
+    do {
+        status = process->work(process->work_context);
+    } while (status == SDB_OK && !has_replied_or_ended(process));
+    *deadline_ns += sdb__clock_now_ns() - start_ns;
+    if (status == SDB_OK || status == SDB_END) return SDB_OK;
+    sdb__parser_stop(process); /* its reply must not answer the next call */
+    return status;
 }
 
 static sdb_status abandon_parser(struct parser_process *process, const char *name, sdb_status cause)
@@ -270,14 +290,19 @@ static sdb_status abandon_parser(struct parser_process *process, const char *nam
 sdb_status sdb__parser_call(struct parser_process *process, const struct parser_call *call,
                             struct arena *arena, sdb_slice *out_reply)
 {
-    const uint64_t deadline_ns = sdb__clock_now_ns() + PARSER_WAIT_SECONDS * NET_SECOND;
+    uint64_t deadline_ns = sdb__clock_now_ns() + PARSER_WAIT_SECONDS * NET_SECOND;
     struct parser_reply reply = {0};
     sdb_status status;
     char *data = NULL;
 
     if (process->pid && needs_new_child(process, call)) sdb__parser_stop(process);
     if (!process->pid) TRY(start_parser(process, call->parser, deadline_ns));
-    status = exchange_with_parser(process->fd, call, deadline_ns, &reply);
+    status = send_parser_request(process->fd, call, deadline_ns);
+    if (status == SDB_OK) {
+        if (process->work) TRY(work_until_reply(process, &deadline_ns));
+        status = sdb__parser_receive(process->fd, &reply, sizeof reply, deadline_ns);
+    }
+    if (status == SDB_OK && reply.size > PARSER_MAX_OUTPUT) status = SDB_LIMIT;
     if (status == SDB_OK) {
         data = sdb__arena_alloc(arena, reply.size + 1);
         status = data ? sdb__parser_receive(process->fd, data, reply.size, deadline_ns) : SDB_NOMEM;

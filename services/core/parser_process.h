@@ -46,6 +46,12 @@ struct parser_process {
     int fd;
     const struct isolated_parser *forked_for; /* NULL if the child is sdb-parser */
     uint64_t start_ns;
+    /*
+     * Optional: the caller's own work, called repeatedly while the child parses. It returns SDB_END
+     * if none is left. An error ends the child, and sdb__parser_call() returns it.
+     */
+    sdb_status (*work)(void *context);
+    void *work_context;
 };
 
 struct parser_call {

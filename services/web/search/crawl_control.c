@@ -141,7 +141,10 @@ sdb_status sdb__crawl_step(struct crawler *crawler, sdb_search *index, uint64_t 
     sdb_status status;
 
     TRY(sdb_txn_begin(index->db, SDB_TXN_WRITE, &crawl.txn));
-    status = advance(crawler, &crawl, out_wait_ms);
+    crawler->parser.work = sdb__crawl_backlog_store;
+    crawler->parser.work_context = &crawl;
+    status = sdb__crawl_backlog_end(&crawl, advance(crawler, &crawl, out_wait_ms));
+    crawler->parser.work_context = NULL;
     if (status == SDB_OK) status = sdb__crawl_save(&crawl);
     if (status == SDB_OK) status = sdb_txn_commit(crawl.txn);
     else sdb_txn_abort(crawl.txn);

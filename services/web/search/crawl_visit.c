@@ -149,8 +149,7 @@ static sdb_status store_page(struct page_visit *v)
         write_member(out, parts[i], written(&v->content.parts[i]));
     write_text(out, "}");
     if (out->failed) return SDB_NOMEM;
-    return sdb__site_store(v->crawl->txn, v->crawl->index,
-                           (struct json){out->buffer.data, out->buffer.data + out->buffer.size});
+    return sdb__crawl_backlog_add(v->crawl, out);
 }
 
 /*
@@ -195,6 +194,7 @@ static sdb_status take_content(struct page_visit *v)
                                                 f->content_type, v->parser, &v->content);
     const sdb_slice title = written(&parts[PART_TITLE]), body = written(&parts[PART_BODY]);
 
+    TRY(v->crawl->backlog.status); /* that is not this page's error */
     if (status == SDB_INVALID || status == SDB_LIMIT)
         return sdb__crawl_report(v->crawl, CRAWL_ERRORS, v->item.url, sdb_errmsg());
     TRY(status);

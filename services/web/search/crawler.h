@@ -68,6 +68,13 @@ enum crawl_number {
     CRAWL_NUMBERS
 };
 
+/* The documents that a step has yet to index, oldest first. */
+struct crawl_backlog {
+    struct queued_document *first, *last;
+    size_t bytes;
+    sdb_status status; /* of the latest one that left the queue */
+};
+
 /* A crawl within one transaction. */
 struct crawl {
     sdb_search *index;
@@ -76,6 +83,7 @@ struct crawl {
     uint64_t numbers[CRAWL_NUMBERS];
     const char *json, *error;
     struct crawl_options options;
+    struct crawl_backlog backlog;
 };
 
 struct frontier_item {
@@ -164,6 +172,13 @@ sdb_status sdb__crawl_visit(struct crawler *crawler, struct crawl *crawl, uint64
 sdb_status sdb__crawl_outcome(struct fetched *out, enum fetch_outcome outcome, const char *note);
 /* crawl_rank.c: removes the pages that were not reached, and computes PageRank. */
 sdb_status sdb__crawl_finish(struct crawl *crawl);
+
+/* crawl_backlog.c. Adding takes the buffer of `json`. An error must end the step. */
+sdb_status sdb__crawl_backlog_add(struct crawl *crawl, struct text_writer *json);
+/* Indexes the oldest document of the crawl `context`, or returns SDB_END. */
+sdb_status sdb__crawl_backlog_store(void *context);
+/* Indexes the rest if `status` is SDB_OK, and otherwise discards it. Returns the outcome. */
+sdb_status sdb__crawl_backlog_end(struct crawl *crawl, sdb_status status);
 
 /* crawl_sitemaps.c. `links` are NUL-terminated, and relative to `base`. */
 sdb_status sdb__crawl_queue_sitemaps(struct crawl *crawl, const char *base, sdb_slice links);

@@ -95,10 +95,10 @@ static sdb_status read_decoded(struct text_writer *text, enum page_format format
 {
     struct buffer *title = &out->parts[PART_TITLE].buffer;
 
-    for (size_t i = 0; i < text->buffer.size; i++)
-        if (!text->buffer.data[i]) text->buffer.data[i] = ' ';
     sdb__write_bytes(text, "", 1);
     if (text->failed) return SDB_NOMEM;
+    for (size_t i = strlen(written(text).data); i + 1 < text->buffer.size; i++)
+        if (!text->buffer.data[i]) text->buffer.data[i] = ' ';
     if (format == PAGE_HTML && process)
         TRY(sdb__content_html_isolated(process, written(text).data, out));
     else if (format == PAGE_HTML) TRY(sdb__content_html(written(text).data, out));

@@ -68,6 +68,7 @@ static const char *rename_tag(const char *name, struct text_writer *out)
     while (ascii_is_alpha(name[size])) size++;
     if (!strchr(" \t\n\f\r/>", name[size])) return name;
     for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++) {
+        if (ascii_to_lower(*name) != *renamed[i][0]) continue;
         if (ascii_ncasecmp(name, renamed[i][0], size) != 0 || renamed[i][0][size]) continue;
         write_text(out, name[strcspn(name, "<>") - 1] == '/' ? "embed" : renamed[i][1]);
         return name + size;
@@ -99,6 +100,8 @@ static void prepare(const char *html, struct text_writer *out)
             sdb__write_bytes(out, copied, (size_t)(at - copied));
             write_text(out, TEXT_BREAK);
             copied = at;
+        } else if (!is_in_tag && excess < 0) { /* to the next tag or break */
+            for (ptrdiff_t left = -excess; *++at && *at != '<' && --left;) continue;
         } else {
             if (*at == quote) quote = 0;
             else if (is_in_tag && !quote && (*at == '"' || *at == '\'')) quote = *at;

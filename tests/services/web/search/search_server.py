@@ -352,6 +352,26 @@ def folders():
         {"folder": "docs", "part": part, "parts": 2})))["documents"] for part in (0, 1)), 2)
 
 
+def backlog() -> None:
+    """A description cannot be stored, because the index takes that field for a vector."""
+    os.mkdir("docs")
+    names = ["a.html", "b.html", "c.txt", "d.txt", "e.txt", "f.html"]
+    for i, name in enumerate(names):
+        Path("docs", name).write_text(f"word{i} " + "." * 800000 * name.endswith("txt"))
+    with serve(SDB, "--set", "search.folders=docs") as server:
+        server.request("PUT", INDEX, {"vector": {"field": "description", "dimensions": 2}})
+        for page in Path("docs/a.html"), Path("docs/f.html"):
+            text = page.read_text()
+            page.write_text(f"<meta name=description content=!>{text}")
+            state = crawl(server, folder="docs")
+            same((state["state"], state["errors"]), ("failed", 0))
+            assert "vector" in state["error"], state
+            page.write_text(text)
+            same(crawl(server, folder="docs")["state"], "done")
+            for i, name in enumerate(names):
+                same([os.path.basename(url) for url in ids(server, f"word{i}")], [name])
+
+
 def aborts():
     os.environ["LD_LIBRARY_PATH"] = os.environ["ABORTING_GUMBO"]
     os.mkdir("docs")

@@ -20,6 +20,7 @@ fi
 python_check "a crawl keeps to its rules, and a recrawl updates and removes" $script crawls
 python_check "sitemaps, compressed replies and robots.txt on another host" $script sitemaps
 python_check "only allowed folders are indexed" $script folders
+python_check "queued pages are all indexed, or the step fails" $script backlog
 cat >aborting.c <<'END'
 #include <signal.h>
 #include <stdlib.h>
