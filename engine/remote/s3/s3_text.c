@@ -103,14 +103,16 @@ sdb_status sdb__s3_parse_endpoint(const char *text, struct s3_endpoint *out_endp
 char *sdb__s3_format(struct arena *arena, const char *format, ...)
 {
     va_list arguments;
-    char *text;
+    char small[512], *text; /* measuring without a buffer is slower than formatting */
     int size;
 
     va_start(arguments, format);
-    size = vsnprintf(NULL, 0, format, arguments);
+    size = vsnprintf(small, sizeof small, format, arguments);
     va_end(arguments);
     text = size < 0 ? NULL : sdb__arena_alloc(arena, (size_t)size + 1);
-    if (!text) return NULL;
+    if (text && (size_t)size < sizeof small) memcpy(text, small, (size_t)size + 1);
+    explicit_bzero(small, sizeof small); /* it may hold a secret key */
+    if (!text || (size_t)size < sizeof small) return text;
     va_start(arguments, format);
     (void)vsnprintf(text, (size_t)size + 1, format, arguments);
     va_end(arguments);
