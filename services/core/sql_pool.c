@@ -9,6 +9,7 @@
  */
 #include "services/core/sql_pool.h"
 
+#include <assert.h>
 #include <sdb/function.h>
 #include <sdb/hook.h>
 
@@ -274,11 +275,18 @@ sdb_status sdb__sql_restrict(const sdb_server *server, struct sql_connection *co
     return status;
 }
 
+void sdb__sql_cache_plans(struct sql_connection *connection)
+{
+    assert(connection->role == SDB_ROLE_WRITE && !*connection->scope.text);
+    connection->guard.caches_plans = true;
+}
+
 static sdb_status reset(struct sql_connection *connection, sdb_role role, bool foreign_keys)
 {
     const bool query_only = role < SDB_ROLE_WRITE;
 
     connection->role = role;
+    connection->guard.caches_plans = false;
     connection->lacks_scope = false;
     *connection->scope.text = '\0';
     apply_connection_scope(connection);

@@ -48,6 +48,9 @@ void sdb__sql_give(sdb_server *server, struct sql_connection *connection);
 sdb_status sdb__sql_restrict(const sdb_server *server, struct sql_connection *connection,
                              struct credential credential);
 
+/* Uses the plan cache until the connection is given. It must have the write role and no scope. */
+void sdb__sql_cache_plans(struct sql_connection *connection);
+
 /* Outside a transaction: overrides the setting sql.foreign_keys until the connection is given. */
 sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce);
 

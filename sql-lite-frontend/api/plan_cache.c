@@ -9,7 +9,7 @@
  * Invariants: I1 a statement is the program's or the cache's (`is_cached`), never both. I2 one is
  *   given out only as preparing would make it: for this schema and these settings, and without
  *   values for its parameters. I3 a connection with an authorizer, which has to be asked each time,
- *   keeps none.
+ *   keeps none, unless its use guard sets `caches_plans`.
  * Costs: a digest of the text for who does not gain; plan_bytes of memory, about.
  * Not here: statements among others in one text, texts that differ in their literals; changes that
  *   run triggers or see to foreign keys, whose plans grow while they run; queries of functions
@@ -23,6 +23,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/use_guard.h"
 
 enum { TEXT_MOST = 8192 };
 
@@ -49,7 +50,7 @@ static void forget_old(struct sdb_sql *sql)
 
 static bool is_wanted(const struct sdb_sql *sql, size_t size)
 {
-    return size <= TEXT_MOST && !sql->depth && !sql->guard.fn;
+    return size <= TEXT_MOST && !sql->depth && (!sql->guard.fn || sdb__use_guard_caches_plans(sql));
 }
 
 /* ---- taking --------------------------------------------------------------------------------- */

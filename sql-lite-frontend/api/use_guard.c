@@ -19,6 +19,12 @@ void sdb__use_guard_install(sdb_sql *sql, struct use_guard *guard)
     sdb_sql_on_access(sql, authorize_for_use_guard, guard);
 }
 
+bool sdb__use_guard_caches_plans(const sdb_sql *sql)
+{
+    return sql->guard.fn == authorize_for_use_guard &&
+           ((const struct use_guard *)sql->guard.context)->caches_plans;
+}
+
 static const struct use_guard *active_use_guard(const sdb_sql *sql)
 {
     const struct use_guard *guard =

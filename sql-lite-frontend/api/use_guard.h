@@ -36,6 +36,11 @@ struct use_guard {
     /* Optional. Its error fails the statement. The threads of a parallel query may call it. */
     sdb_status (*check)(void *context, const struct sql_use *use);
     void *context;
+    /*
+     * While it is set, the plan cache works, and a cached statement is not authorized again. The
+     * callbacks must give the same answers whenever it is set.
+     */
+    bool caches_plans;
 };
 
 /* Replaces the authorizer, and keeps the pointer. Call it again when the answers change. */
@@ -48,6 +53,7 @@ struct resolver;
 struct source;
 struct table;
 
+bool sdb__use_guard_caches_plans(const sdb_sql *sql);
 sdb_status sdb__use_check(const sdb_sql *sql, const struct sql_use *use);
 sdb_status sdb__use_check_read(const sdb_sql *sql, const struct table *table);
 /* These fail the resolver. The source and the call have just been resolved. */

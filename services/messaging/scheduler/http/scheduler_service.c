@@ -165,6 +165,7 @@ static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *
     if (!connection.max_timeout_ms)
         connection.max_timeout_ms = sdb__setting_number(server, "query_timeout");
     TRY(sdb__sql_take(server, SDB_ROLE_WRITE, &session.connection));
+    sdb__sql_cache_plans(session.connection);
     connection.sql = session.connection->sql;
     status = sdb__job_run_sql(&connection, &slot->due, counts);
     sdb__statement_end(&session.statement, session.outcome);

@@ -210,7 +210,13 @@ static sdb_status check_job_syntax(const sdb_job *spec, const sdb_allocator *all
     return sdb__status_add(status, "statement %zu of the job's SQL", count);
 }
 
+sdb_status sdb__job_schedule_next(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
+                                  uint64_t *out_next_ms)
+{
+    return sdb__job_schedule(db, txn, name, job, check_job_syntax, out_next_ms);
+}
+
 sdb_status sdb_job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job)
 {
-    return sdb__job_schedule(db, txn, name, job, check_job_syntax);
+    return sdb__job_schedule_next(db, txn, name, job, &(uint64_t){0});
 }

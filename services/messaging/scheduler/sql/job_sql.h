@@ -24,4 +24,8 @@ struct job_connection {
 sdb_status sdb__job_run_sql(const struct job_connection *connection, const struct due_job *due,
                             struct job_counts *out_counts);
 
+/* Like sdb_job_schedule, and also returns the `next_ms` of sdb_job_info. */
+sdb_status sdb__job_schedule_next(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
+                                  uint64_t *out_next_ms);
+
 #endif

@@ -5,29 +5,27 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
+#include "services/messaging/scheduler/sql/job_sql.h"
 #include "services/messaging/scheduler/store/job_json.h"
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 enum { PAGE_ROWS = 64 };
 
-static sdb_status give_next_time(void *call, const sdb_job_info *info)
-{
-    if (info->next_ms) sdb_give_int(call, (int64_t)info->next_ms);
-    return SDB_OK;
-}
-
 static sdb_status job_schedule(sdb_call *call)
 {
     struct json definition;
     const char *name;
+    uint64_t next_ms;
     sdb_job spec;
 
     TRY(sdb__builtin_text(call, 0, &name));
     TRY(sdb__builtin_object(call, 1, &definition));
     TRY(sdb__job_from_json(definition, sdb__builtin_arena(call), &spec));
-    TRY(sdb_job_schedule(sdb__builtin_db(call), sdb__builtin_txn(call), name, &spec));
-    return sdb_job_get(sdb__builtin_db(call), sdb__builtin_txn(call), name, give_next_time, call);
+    TRY(sdb__job_schedule_next(sdb__builtin_db(call), sdb__builtin_txn(call), name, &spec,
+                               &next_ms));
+    if (next_ms) sdb_give_int(call, (int64_t)next_ms);
+    return SDB_OK;
 }
 
 static sdb_status control(sdb_call *call, sdb_status (*fn)(sdb_db *, sdb_txn *, const char *))

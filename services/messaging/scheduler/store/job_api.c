@@ -14,7 +14,13 @@ struct job_request {
     sdb_job_attempt_fn on_attempt;
     void *context;
     job_syntax_fn check_syntax;
+    uint64_t next_ms; /* the result of scheduling */
 };
+
+static uint64_t next_run_ms(const struct stored_job *job)
+{
+    return job->lease_ms ? job->next_ms : job_due_ms(job);
+}
 
 /* ---- changes ------------------------------------------------------------------------------ */
 
@@ -27,7 +33,7 @@ static sdb_status accept_queue(struct mq *mq, void *context)
 
 static sdb_status schedule(struct job_store *store, void *context)
 {
-    const struct job_request *request = context;
+    struct job_request *request = context;
     struct stored_job job = {.name = request->name};
     sdb_job spec = *request->spec;
     const bool is_relative = !spec.at_ms;
@@ -35,8 +41,10 @@ static sdb_status schedule(struct job_store *store, void *context)
 
     if (status < SDB_OK) return status;
     TRY(sdb__job_normalize(&spec, store->now_ms));
-    if (status == SDB_OK && !(is_relative && spec.at_ms) && sdb__job_same_spec(&job.spec, &spec))
+    if (status == SDB_OK && !(is_relative && spec.at_ms) && sdb__job_same_spec(&job.spec, &spec)) {
+        request->next_ms = next_run_ms(&job);
         return SDB_OK;
+    }
     if (spec.kind == SDB_JOB_SQL) TRY(request->check_syntax(&spec, store->arena.allocator));
     if (spec.kind == SDB_JOB_QUEUE) /* a missing queue is reported now, not when the job is due */
         TRY(sdb__mq_with(store->db, store->txn, spec.target, 0, accept_queue, NULL));
@@ -46,12 +54,13 @@ static sdb_status schedule(struct job_store *store, void *context)
     job.instance = sdb__random_seed();
     job.manual_ms = job.attempt = job.lease_ms = 0;
     job.error = "";
+    request->next_ms = next_run_ms(&job);
     if (!store->keyspace) TRY(sdb_keyspace_open(store->db, JOB_KEYSPACE, 0, &store->keyspace));
     return sdb__job_save(store, &job);
 }
 
 sdb_status sdb__job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const sdb_job *job,
-                             job_syntax_fn check_syntax)
+                             job_syntax_fn check_syntax, uint64_t *out_next_ms)
 {
     sdb_job whole = {0};
     struct job_request request = {name, .spec = &whole, .check_syntax = check_syntax};
@@ -60,7 +69,9 @@ sdb_status sdb__job_schedule(sdb_db *db, sdb_txn *txn, const char *name, const s
         return FAIL(SDB_INVALID, "sdb_job_schedule: the job is NULL, or its `size` is not set");
     memcpy(&whole, job, job->size);
     whole.size = sizeof whole;
-    return sdb__job_transact(db, txn, SDB_TXN_WRITE, schedule, &request);
+    TRY(sdb__job_transact(db, txn, SDB_TXN_WRITE, schedule, &request));
+    *out_next_ms = request.next_ms;
+    return SDB_OK;
 }
 
 static sdb_status pause_job(struct job_store *store, struct stored_job *job)
@@ -147,8 +158,7 @@ static sdb_status report(struct job_store *store, void *context)
     TRY(sdb__job_load(store, request->name, &job));
     if (request->on_attempt)
         return sdb__job_read_history(store, &job, request->on_attempt, request->context);
-    info = (sdb_job_info){job.name, &job.spec, state_of(&job),
-                          job.lease_ms ? job.next_ms : job_due_ms(&job), job.started_ms,
+    info = (sdb_job_info){job.name, &job.spec, state_of(&job), next_run_ms(&job), job.started_ms,
                           job.successes, job.failures, job.error};
     return request->on_job(request->context, &info);
 }

@@ -182,10 +182,12 @@ static bool decode(const struct member *member, sdb_slice record, void *object)
 static sdb_status put_record(struct job_store *store, sdb_slice key, const struct member *member,
                              const void *object, uint64_t expiry_ms)
 {
-    uint8_t scratch[VARINT_MAX] = {FORMAT_VERSION};
+    enum { TYPICAL_BYTES = 256 };
+    uint8_t scratch[VARINT_MAX];
     struct buffer record = {0};
-    sdb_status status = sdb__buffer_append(store->arena.allocator, &record, scratch, 1);
+    sdb_status status = sdb__buffer_reserve(store->arena.allocator, &record, TYPICAL_BYTES);
 
+    if (status == SDB_OK) record.data[record.size++] = FORMAT_VERSION;
     for (; status == SDB_OK && member->type != END; member++) {
         const sdb_slice bytes = encode_member(member, object, scratch);
 

@@ -197,6 +197,27 @@ def api(url):
     assert "failed" in command("show", "test.sdb", "sql")
 
 
+def repeated_sql(_: str) -> None:
+    insert = "INSERT INTO t SELECT :job, (SELECT count(*) FROM t), user_version FROM v"
+    with serve(SDB, "--set", "workers=1") as server:
+        for source in "(SELECT 0 AS user_version)", "pragma_user_version":
+            server.sql("DROP TABLE IF EXISTS t")
+            server.sql("DROP VIEW IF EXISTS v")
+            assert "no such table" in run(server, "missing", sql=insert)["error"]
+            server.sql("CREATE TABLE t(job, earlier, version)")
+            server.sql(f"CREATE VIEW v AS SELECT * FROM {source}")
+            expected = [[f"job{i}", i, i * ("pragma" in source)] for i in range(4)]
+            for name, _, version in expected:
+                if version:
+                    server.sql(f"PRAGMA user_version = {version}")
+                assert run(server, name, sql=insert)["state"] == "succeeded"
+            assert server.sql("SELECT * FROM t") == expected, server.sql("SELECT * FROM t")
+        for name in "abc":
+            assert run(server, name, sql="DELETE FROM t")["state"] == "succeeded"
+        server.token = server.create_token("read")["token"]
+        refused(server, 403, "read role", "POST", "/v1/sql", {"sql": "DELETE FROM t"})
+
+
 def failover(url):
     with Cluster(SDB, (*FAST_TIMERS, "--set", "outbox.lease=300ms")) as cluster:
         def call(*request):

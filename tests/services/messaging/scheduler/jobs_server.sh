@@ -6,6 +6,7 @@
 script=tests/services/messaging/scheduler/jobs_server.py
 python_check "routes, roles, restricted SQL, HTTP jobs and sdb jobs" $script api
 python_check "backups, maintenance, and SQL that does not parse" $script tasks
+python_check "jobs with the same SQL see new values and schemas" $script repeated_sql
 python_check "each occurrence runs once while leaders are killed and paused" $script failover
 if has_ipv6_loopback; then
     python_check "jobs, sagas and probes try the next allowed address, and send a request once" \
