@@ -260,13 +260,14 @@ static sdb_status send_parser_request(int fd, const struct parser_call *call, ui
 }
 
 /* The time of the caller's work does not count against the child. */
-static sdb_status work_until_reply(struct parser_process *process, uint64_t *deadline_ns)
+static sdb_status work_until_reply(struct parser_process *process, size_t input_size,
+                                   uint64_t *deadline_ns)
 {
     const uint64_t start_ns = sdb__clock_now_ns();
     sdb_status status;
 
     do {
-        status = process->work(process->work_context);
+        status = process->work(process->work_context, input_size);
     } while (status == SDB_OK && !has_replied_or_ended(process));
     *deadline_ns += sdb__clock_now_ns() - start_ns;
     if (status == SDB_OK || status == SDB_END) return SDB_OK;
@@ -299,7 +300,7 @@ sdb_status sdb__parser_call(struct parser_process *process, const struct parser_
     if (!process->pid) TRY(start_parser(process, call->parser, deadline_ns));
     status = send_parser_request(process->fd, call, deadline_ns);
     if (status == SDB_OK) {
-        if (process->work) TRY(work_until_reply(process, &deadline_ns));
+        if (process->work) TRY(work_until_reply(process, call->input.size, &deadline_ns));
         status = sdb__parser_receive(process->fd, &reply, sizeof reply, deadline_ns);
     }
     if (status == SDB_OK && reply.size > PARSER_MAX_OUTPUT) status = SDB_LIMIT;

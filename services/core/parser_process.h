@@ -50,7 +50,7 @@ struct parser_process {
      * Optional: the caller's own work, called repeatedly while the child parses. It returns SDB_END
      * if none is left. An error ends the child, and sdb__parser_call() returns it.
      */
-    sdb_status (*work)(void *context);
+    sdb_status (*work)(void *context, size_t input_size);
     void *work_context;
 };
 

@@ -27,18 +27,28 @@ static void drop_oldest_document(struct crawl *crawl)
     sdb__mem_free(crawl->index->allocator, oldest);
 }
 
-sdb_status sdb__crawl_backlog_store(void *context)
+static sdb_status store_oldest_document(struct crawl *crawl)
 {
-    struct crawl *crawl = context;
     const struct buffer *json;
 
-    assert(crawl->backlog.status == SDB_OK);
-    if (!crawl->backlog.first) return SDB_END;
+    assert(crawl->backlog.first && crawl->backlog.status == SDB_OK);
     json = &crawl->backlog.first->json.buffer;
     crawl->backlog.status = sdb__site_store(crawl->txn, crawl->index,
                                             (struct json){json->data, json->data + json->size});
     drop_oldest_document(crawl);
     return crawl->backlog.status;
+}
+
+/* A long document waits for a long page, or the child would be idle for most of its indexing. */
+sdb_status sdb__crawl_backlog_work(void *context, size_t html_size)
+{
+    enum { INDEXED_BYTES_PER_PARSED_BYTE = 3 };
+    struct crawl *crawl = context;
+    const struct queued_document *oldest = crawl->backlog.first;
+
+    if (!oldest || oldest->json.buffer.size > INDEXED_BYTES_PER_PARSED_BYTE * html_size)
+        return SDB_END;
+    return store_oldest_document(crawl);
 }
 
 sdb_status sdb__crawl_backlog_add(struct crawl *crawl, struct text_writer *json)
@@ -53,14 +63,14 @@ sdb_status sdb__crawl_backlog_add(struct crawl *crawl, struct text_writer *json)
     else backlog->first = added;
     backlog->last = added;
     backlog->bytes += added->json.buffer.size;
-    while (backlog->bytes > BACKLOG_BYTES_MAX) TRY(sdb__crawl_backlog_store(crawl));
+    while (backlog->bytes > BACKLOG_BYTES_MAX) TRY(store_oldest_document(crawl));
     return SDB_OK;
 }
 
 sdb_status sdb__crawl_backlog_end(struct crawl *crawl, sdb_status status)
 {
     while (crawl->backlog.first) {
-        if (status == SDB_OK) status = sdb__crawl_backlog_store(crawl);
+        if (status == SDB_OK) status = store_oldest_document(crawl);
         else drop_oldest_document(crawl);
     }
     return status;

@@ -141,7 +141,7 @@ sdb_status sdb__crawl_step(struct crawler *crawler, sdb_search *index, uint64_t 
     sdb_status status;
 
     TRY(sdb_txn_begin(index->db, SDB_TXN_WRITE, &crawl.txn));
-    crawler->parser.work = sdb__crawl_backlog_store;
+    crawler->parser.work = sdb__crawl_backlog_work;
     crawler->parser.work_context = &crawl;
     status = sdb__crawl_backlog_end(&crawl, advance(crawler, &crawl, out_wait_ms));
     crawler->parser.work_context = NULL;

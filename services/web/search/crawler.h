@@ -175,8 +175,8 @@ sdb_status sdb__crawl_finish(struct crawl *crawl);
 
 /* crawl_backlog.c. Adding takes the buffer of `json`. An error must end the step. */
 sdb_status sdb__crawl_backlog_add(struct crawl *crawl, struct text_writer *json);
-/* Indexes the oldest document of the crawl `context`, or returns SDB_END. */
-sdb_status sdb__crawl_backlog_store(void *context);
+/* The `work` of struct parser_process, for the crawl `context`. It indexes one document. */
+sdb_status sdb__crawl_backlog_work(void *context, size_t html_size);
 /* Indexes the rest if `status` is SDB_OK, and otherwise discards it. Returns the outcome. */
 sdb_status sdb__crawl_backlog_end(struct crawl *crawl, sdb_status status);
 

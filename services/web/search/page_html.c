@@ -102,6 +102,8 @@ static void prepare(const char *html, struct text_writer *out)
             copied = at;
         } else if (!is_in_tag && excess < 0) { /* to the next tag or break */
             for (ptrdiff_t left = -excess; *++at && *at != '<' && --left;) continue;
+        } else if (quote && *at != quote && excess < 0) {
+            for (ptrdiff_t left = -excess; *++at && *at != '<' && *at != quote && --left;) continue;
         } else {
             if (*at == quote) quote = 0;
             else if (is_in_tag && !quote && (*at == '"' || *at == '\'')) quote = *at;

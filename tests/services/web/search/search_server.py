@@ -357,7 +357,8 @@ def backlog() -> None:
     os.mkdir("docs")
     names = ["a.html", "b.html", "c.txt", "d.txt", "e.txt", "f.html"]
     for i, name in enumerate(names):
-        Path("docs", name).write_text(f"word{i} " + "." * 800000 * name.endswith("txt"))
+        padding = 800000 if name.endswith("txt") else 1000
+        Path("docs", name).write_text(f"word{i} " + "." * padding)
     with serve(SDB, "--set", "search.folders=docs") as server:
         server.request("PUT", INDEX, {"vector": {"field": "description", "dimensions": 2}})
         for page in Path("docs/a.html"), Path("docs/f.html"):
