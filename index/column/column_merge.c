@@ -70,7 +70,8 @@ sdb_status sdb__column_set_barrier(struct model *model, sdb_txn *txn, int64_t fi
         TRY(sdb__model_fence(txn));
         barrier = sdb__mem_alloc(model->allocator, sizeof *barrier);
         if (!barrier) return SDB_NOMEM;
-        *barrier = (struct barrier){.hook = {model->state, on_barrier_event, NULL}, .model = model,
+        *barrier = (struct barrier){.hook = {model->state, .notify = on_barrier_event},
+                                    .model = model,
                                     .first = INT64_MAX};
         sdb__txn_hook_add(txn, &barrier->hook);
     }

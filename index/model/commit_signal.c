@@ -41,7 +41,8 @@ sdb_status sdb__signal_on_commit(sdb_txn *txn, const char *channel)
     if (sdb__txn_hook_find(txn, channel)) return SDB_OK;
     signal = sdb__mem_alloc(txn->db->allocator, sizeof *signal);
     if (!signal) return SDB_NOMEM;
-    *signal = (struct signal_hook){{.owner = channel, .notify = send_signal}, txn->db};
+    *signal =
+        (struct signal_hook){{.owner = channel, .notify = send_signal, .is_quick = true}, txn->db};
     sdb__txn_hook_add(txn, &signal->hook);
     return SDB_OK;
 }

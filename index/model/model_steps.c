@@ -199,7 +199,7 @@ sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn, enum model_bac
     if (!schedule) {
         schedule = sdb__mem_alloc(model->allocator, sizeof *schedule);
         if (!schedule) return SDB_NOMEM;
-        *schedule = (struct schedule){.hook = {owner, on_txn_event, NULL}, .model = model};
+        *schedule = (struct schedule){.hook = {owner, .notify = on_txn_event}, .model = model};
         sdb__txn_hook_add(txn, &schedule->hook);
     }
     if (backlog > schedule->backlog) schedule->backlog = backlog;

@@ -10,6 +10,7 @@
 #define SDB_INDEX_KV_CORE_TXN_HOOK_H
 
 #include <sdb/kv.h>
+#include <stdbool.h>
 
 enum txn_hook_event {
     TXN_BEFORE_COMMIT,    /* may write; an error aborts the transaction and is the result */
@@ -24,6 +25,7 @@ struct txn_hook {
     /* The result counts only for the two BEFORE events. */
     sdb_status (*notify)(struct txn_hook *hook, enum txn_hook_event event);
     struct txn_hook *next; /* private */
+    bool is_quick;         /* it does not read, write or wait, so an event loop may commit */
 };
 
 /* Attaches a hook, which the caller owns. One that is added during an event misses that event. */

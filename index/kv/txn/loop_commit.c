@@ -14,8 +14,9 @@ static bool has_other_parties(sdb_txn *txn)
 {
     sdb_db *db = txn->db;
 
-    if (txn->hooks || db->has_commit_hooks || db->guest || db->shipper || db_is_replicated(db))
-        return true;
+    for (const struct txn_hook *hook = txn->hooks; hook; hook = hook->next)
+        if (!hook->is_quick) return true;
+    if (db->has_commit_hooks || db->guest || db->shipper || db_is_replicated(db)) return true;
     /* A handle that is alone with its file gets its turn at once. */
     return (db->options.flags & SDB_OPEN_TAKE_TURNS) &&
            (!db->turns.was_clear || sdb__share_has_others(db));

@@ -147,7 +147,8 @@ static sdb_status put_pending(const struct event_store *store, struct pending_ev
     if (!pending) {
         pending = sdb__mem_alloc(store->allocator, sizeof *pending);
         if (!pending) return SDB_NOMEM;
-        *pending = (struct pending_events){{&pending_owner, on_transaction_event, NULL}, *store,
+        *pending = (struct pending_events){{&pending_owner, .notify = on_transaction_event},
+                                           *store,
                                            .names.allocator = store->allocator};
         sdb__txn_hook_add(store->txn, &pending->hook);
     }

@@ -304,7 +304,7 @@ static sdb_status record_event(struct txn_hook *hook, enum txn_hook_event event)
 
 START_TEST(a_hook_gets_each_event_and_can_veto_the_commit)
 {
-    struct recorder r = {{&r, record_event, NULL}, "", SDB_OK};
+    struct recorder r = {{&r, .notify = record_event}, "", SDB_OK};
     sdb_txn *txn = begin_with_write(SDB_TXN_WRITE, 1, 1);
     uint64_t savepoint;
 
