@@ -285,6 +285,8 @@ static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
     *r = (struct reading){.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
                           .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
                           .value = &txn->value};
+    if (unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit))
+        TRY(sdb__unapplied_wait(txn->db, keyspace->tree.id, &key));
     TRY(lsm ? search(lsm, r) : sdb__btree_get(&keyspace->tree, key, take_value, r));
     return lsm && !r->found && atomic_load(&lsm->has_large) ? locate(txn, lsm->large, key, r)
                                                             : SDB_OK;
@@ -296,7 +298,7 @@ sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, ui
     struct kv_op op;
 
     *out_value = (struct large_value){0};
-    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__txn_may_get(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)

@@ -184,7 +184,7 @@ sdb_status sdb__serve_part(struct request *r)
     offset = sdb__wire_get(&r->in, SDB_VALUE_MAX);
     size = sdb__wire_get(&r->in, SDB_VALUE_MAX);
     TRY(sdb__wire_finish(&r->in));
-    TRY(sdb__txn_may_read(r->served->txn, keyspace));
+    TRY(sdb__txn_may_get(r->served->txn, keyspace));
     TRY(sdb__read_part(r->served->txn, keyspace, key, offset, (size_t)size, &part, &value));
     sdb__wire_put(r->out, value.size);
     sdb__wire_put(r->out, value.checksum);

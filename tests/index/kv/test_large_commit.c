@@ -9,6 +9,7 @@
 #include <sched.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/core/above.h"
 #include "index/kv/read/loop_read.h"
 #include "index/kv/read/read.h"
 #include "index/kv/txn/large_commit.h"
@@ -185,6 +186,7 @@ END_TEST
 
 START_TEST(a_reader_that_sees_the_commit_never_gets_an_unapplied_key)
 {
+    struct large_value large;
     struct no_wait no_wait;
     sdb_cursor *cursor;
     sdb_slice value;
@@ -198,6 +200,9 @@ START_TEST(a_reader_that_sees_the_commit_never_gets_an_unapplied_key)
     borrow();
     txn = kv_begin(scene.db, SDB_TXN_READ);
     sdb__loop_read_begin(scene.db, &no_wait, 1000);
+    OK(sdb__get_part(txn, scene.big, TEXT("a"), 0, 0, &value, &large));
+    ck_assert_uint_eq(value.size, strlen("before the span"));
+    IS(sdb__get_part(txn, scene.big, TEXT(LAST_KEY), 0, 0, &value, &large), SDB_BUSY);
     IS(sdb_get(txn, scene.big, TEXT(LAST_KEY), &value), SDB_BUSY);
     IS(sdb_get_copy(scene.big, TEXT(LAST_KEY), copy, sizeof copy, &size), SDB_BUSY);
     IS(sdb_cursor_open(txn, scene.big, NULL, &cursor), SDB_BUSY);
