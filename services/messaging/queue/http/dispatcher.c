@@ -389,8 +389,12 @@ static void poll_queues(void *context)
 {
     struct dispatcher *dispatcher = context;
     sdb_server *server = dispatcher->server;
+    sdb_status status;
 
-    if (sdb_txn_run(server->db, SDB_TXN_READ, add_push_consumers, dispatcher, 0) != SDB_END)
+    sdb__reads_try(server, dispatcher);
+    status = sdb_txn_run(server->db, SDB_TXN_READ, add_push_consumers, dispatcher, 0);
+    if (sdb__reads_postpone_timer(server, &dispatcher->poll_timer)) return;
+    if (status != SDB_END)
         SERVER_LOG(server, LEVEL_WARN, "cannot list push queues", LOG_TEXT("error", sdb_errmsg()));
     check_consumers(dispatcher);
     sdb__timer_start(server->loop, &dispatcher->poll_timer, SIGNAL_POLL_MS * NET_MS);
