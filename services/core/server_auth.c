@@ -76,6 +76,14 @@ static sdb_status remember(sdb_server *server, uint64_t id)
     return status;
 }
 
+/* In constant time. OpenSSL compares 16 bytes at once, but any other size byte by byte. */
+static bool token_hashes_differ(const uint8_t *a, const uint8_t *b)
+{
+    enum { HALF = TOKEN_HASH_BYTES / 2 };
+
+    return CRYPTO_memcmp(a, b, HALF) | CRYPTO_memcmp(a + HALF, b + HALF, TOKEN_HASH_BYTES - HALF);
+}
+
 /* Returns SDB_NOTFOUND for anything but a valid token. */
 static sdb_status verify(sdb_server *server, const char *text, size_t size,
                          struct credential *out_credential)
@@ -87,7 +95,7 @@ static sdb_status verify(sdb_server *server, const char *text, size_t size,
     if (size != SDB_TOKEN_TEXT - 1 || !sdb__token_has_prefix(text, size, &id)) return SDB_NOTFOUND;
     TRY(sdb__token_hash(server->parts->auth.hasher, text, hash));
     TRY(load_record(server, text + TOKEN_ID_AT, &record));
-    if (CRYPTO_memcmp(hash, record.hash, sizeof hash) != 0 && !MUTANT(server_ignores_secret))
+    if (token_hashes_differ(hash, record.hash) && !MUTANT(server_ignores_secret))
         return SDB_NOTFOUND;
     TRY(remember(server, id));
     *out_credential = (struct credential){record.info.role, id, *record.scope.text != '\0'};

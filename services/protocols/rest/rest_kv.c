@@ -2,7 +2,7 @@
 /*
  * rest_kv.c: /v1/kv: keys, scans and the list of keyspaces.
  *
- * Writes and cached reads of small values run on the loop, because they take less time than a
+ * Writes and reads of small values run on the loop, because they take less time than a
  * hand-over to a worker. Everything else is a job.
  */
 #include "services/protocols/rest/rest_kv.h"
@@ -16,7 +16,6 @@
 #include "engine/text/duration.h"
 #include "services/core/api_job.h"
 #include "services/core/leadership.h"
-#include "services/core/loop_reads.h"
 #include "services/core/sharded.h"
 #include "services/core/write_batch.h"
 #include "services/protocols/rest/rest.h"
@@ -111,32 +110,21 @@ static sdb_status step_large_value(struct api_job *job)
     return SDB_OK;
 }
 
-static void dispatch_again(void *request)
-{
-    sdb__api_dispatch(request);
-}
-
+/* It runs in the router's attempt, which repeats it if it fails for lack of a page. */
 static void get_key(struct api_request *request)
 {
     char value[SMALL_VALUE_BYTES];
     sdb_keyspace *keyspace = NULL;
     size_t size = 0;
-    enum reads_outcome outcome;
-    sdb_status status;
+    sdb_status status = open_keyspace(request, false, &keyspace);
 
-    sdb__reads_begin(request->server, 0);
-    status = open_keyspace(request, false, &keyspace);
     if (status == SDB_OK)
         status = describe_missing_key(
             sdb_get_copy(keyspace, request->captures[KEY], value, sizeof value, &size));
-    outcome = sdb__reads_end(request->server);
-    if (outcome == READS_NEED_COMMIT &&
-        sdb__reads_retry(request->server, dispatch_again, request) == SDB_OK)
-        return;
-    if (outcome != READS_DONE || (status == SDB_LIMIT && size > sizeof value))
-        sdb__api_job_handle(request);
-    else if (status == SDB_OK)
+    if (status == SDB_OK)
         sdb__http_reply(request->http, 200, CONTENT_BYTES, value, size);
+    else if (status == SDB_LIMIT && size > sizeof value)
+        sdb__api_job_handle(request);
     else
         sdb__api_fail(request, status);
 }
