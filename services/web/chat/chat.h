@@ -83,6 +83,13 @@ enum chat_event_kind {
     CHAT_OFFLINE
 };
 
+/* In a list of a conversation's members. The record has no text. */
+struct chat_member {
+    struct chat_member *next;
+    struct chat_record record;
+    char name[];
+};
+
 struct chat_event {
     enum chat_event_kind kind;
     uint64_t conversation, seq;
@@ -244,8 +251,8 @@ chat_step sdb__chat_send, sdb__chat_delete, sdb__chat_history, sdb__chat_sync;
 /* Writes the members "delivered_to_all" and "read_by_all", which leave out the caller. */
 sdb_status sdb__chat_write_receipts(struct chat_call *call);
 /* Pushes them to the members who have sent a message after `seq`. */
-sdb_status sdb__chat_push_receipts(struct chat *chat, struct chat_store *store, uint64_t id,
-                                   uint64_t seq);
+void sdb__chat_push_receipts(struct chat *chat, const struct chat_member *members, uint64_t id,
+                             uint64_t seq);
 chat_step sdb__chat_acknowledge;
 
 /* ---- chat_search.c ------------------------------------------------------------------------ */

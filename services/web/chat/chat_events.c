@@ -6,7 +6,7 @@
  * node after a read barrier, so a lost event can never leave a removed member listening. The scan
  * costs far less than the sends. After any failure the sockets are closed, and the clients sync.
  *
- * A push cannot be repeated, so an attempt (loop_reads.h) first reads the recipients without one.
+ * A push cannot be repeated, so an attempt (loop_reads.h) first copies the recipients to memory.
  */
 #include "engine/base/bytes.h"
 #include "services/web/chat/chat.h"
@@ -57,47 +57,44 @@ static size_t read_queued_event(const struct buffer *queue, size_t at, struct ch
 
 /* ---- this node ---------------------------------------------------------------------------- */
 
-struct delivery {
-    struct chat *chat;
-    uint64_t seq;
-    struct ws_broadcast *frame;
+static void push_to_members(struct chat *chat, const struct chat_member *members,
+                            const struct chat_event *event)
+{
+    struct ws_broadcast *frame =
+        sdb__ws_broadcast_new(chat->server->loop, WS_TEXT, event->frame.data, event->frame.size);
+
+    for (const struct chat_member *each = members; each; each = each->next)
+        if (each->record.member.first_seq <= event->seq) sdb__chat_push(chat, each->name, frame);
+    sdb__ws_broadcast_free(frame);
+}
+
+struct member_list {
+    struct arena *arena;
+    struct chat_member **end;
 };
 
-static sdb_status push_to_member(void *context, const char *name, const struct chat_record *record)
+static sdb_status copy_member(void *context, const char *name, const struct chat_record *record)
 {
-    const struct delivery *delivery = context;
+    struct member_list *list = context;
+    const size_t name_size = strlen(name) + 1;
+    struct chat_member *member = sdb__arena_alloc(list->arena, sizeof *member + name_size);
 
-    if (record->member.first_seq <= delivery->seq)
-        sdb__chat_push(delivery->chat, name, delivery->frame);
+    if (!member) return SDB_NOMEM;
+    *member = (struct chat_member){.record.member = record->member};
+    memcpy(member->name, name, name_size);
+    *list->end = member;
+    list->end = &member->next;
     return SDB_OK;
 }
 
-static sdb_status push_to_members(struct chat *chat, struct chat_store *store,
-                                  const struct chat_event *event)
+/* Begins the store's transaction, and copies the conversation's members to its arena. */
+static sdb_status load_members(struct chat *chat, struct chat_store *store, uint64_t id,
+                               struct chat_member **out_members)
 {
-    struct delivery delivery = {
-        chat, event->seq,
-        sdb__ws_broadcast_new(chat->server->loop, WS_TEXT, event->frame.data, event->frame.size)};
-    const sdb_status status =
-        sdb__chat_scan(store, KEY_MEMBER(event->conversation, ""), "", push_to_member, &delivery);
-
-    sdb__ws_broadcast_free(delivery.frame);
-    return status;
-}
-
-static sdb_status skip_member(void *context, const char *name, const struct chat_record *record)
-{
-    (void)context;
-    (void)name;
-    (void)record;
-    return SDB_OK;
-}
-
-/* Begins the store's transaction, and brings the conversation's members into the cache. */
-static sdb_status load_members(struct chat *chat, struct chat_store *store, uint64_t id)
-{
+    *out_members = NULL;
     TRY(sdb__chat_store_begin(chat->server->db, store));
-    return sdb__chat_scan(store, KEY_MEMBER(id, ""), "", skip_member, NULL);
+    return sdb__chat_scan(store, KEY_MEMBER(id, ""), "", copy_member,
+                          &(struct member_list){&store->arena, out_members});
 }
 
 static sdb_status note_receipt(struct chat *chat, const struct chat_event *event)
@@ -130,17 +127,18 @@ static void flush_receipts(void *context)
 
     while (!is_postponed && sdb_table_next(chat->changed_receipts, &walk, &key, &lowest)) {
         struct chat_store store = {.arena.allocator = chat->server->allocator};
+        struct chat_member *members;
         uint64_t id;
 
         memcpy(&id, key.data, sizeof id);
         sdb__reads_try(chat->server, &chat->receipts_timer);
-        const sdb_status loaded = load_members(chat, &store, id);
+        const sdb_status loaded = load_members(chat, &store, id, &members);
 
         is_postponed = sdb__reads_postpone_timer(chat->server, &chat->receipts_timer);
         if (!is_postponed) {
             if (status == SDB_OK) status = loaded;
             if (status == SDB_OK)
-                status = sdb__chat_push_receipts(chat, &store, id, *(const uint64_t *)lowest);
+                sdb__chat_push_receipts(chat, members, id, *(const uint64_t *)lowest);
             (void)sdb_table_del(chat->changed_receipts, (sdb_slice){&id, sizeof id});
             sdb__mem_free(chat->server->allocator, lowest);
         }
@@ -151,20 +149,21 @@ static void flush_receipts(void *context)
 
 /* The part of an event that reads, and can be repeated. */
 static sdb_status prepare_event(struct chat *chat, struct chat_store *store,
-                                const struct chat_event *event)
+                                const struct chat_event *event, struct chat_member **out_members)
 {
-    if (event->kind == CHAT_TO_MEMBERS) return load_members(chat, store, event->conversation);
+    if (event->kind == CHAT_TO_MEMBERS)
+        return load_members(chat, store, event->conversation, out_members);
     if (event->kind != CHAT_CHECK_LOGINS) return SDB_OK;
     TRY(sdb__chat_store_begin(chat->server->db, store));
     sdb__chat_check_logins(chat, store, event->user.text);
     return SDB_OK;
 }
 
-static sdb_status dispatch(struct chat *chat, struct chat_store *store,
+static sdb_status dispatch(struct chat *chat, const struct chat_member *members,
                            const struct chat_event *event)
 {
     switch (event->kind) {
-    case CHAT_TO_MEMBERS: return push_to_members(chat, store, event);
+    case CHAT_TO_MEMBERS: push_to_members(chat, members, event); break;
     case CHAT_RECEIPTS: return note_receipt(chat, event);
     case CHAT_TO_USER: sdb__chat_push_text(chat, event->user.text, event->frame); break;
     case CHAT_RESYNC: resync(chat); break;
@@ -177,14 +176,15 @@ static sdb_status dispatch(struct chat *chat, struct chat_store *store,
 static bool try_event(struct chat *chat, const struct chat_event *event)
 {
     struct chat_store store = {.arena.allocator = chat->server->allocator};
+    struct chat_member *members = NULL;
     sdb_status status;
     bool is_postponed;
 
     sdb__reads_try(chat->server, &chat->postponed);
-    status = prepare_event(chat, &store, event);
+    status = prepare_event(chat, &store, event, &members);
     is_postponed = sdb__reads_postpone_timer(chat->server, &chat->postponed_timer);
     if (!is_postponed)
-        check_outcome(chat, status == SDB_OK ? dispatch(chat, &store, event) : status);
+        check_outcome(chat, status == SDB_OK ? dispatch(chat, members, event) : status);
     sdb__chat_store_end(&store);
     return !is_postponed;
 }

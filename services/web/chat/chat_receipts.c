@@ -16,10 +16,10 @@ struct lowest_two {
 };
 
 struct summary {
-    struct chat *chat;
-    uint64_t id, changed_after;
     struct lowest_two delivered, read;
 };
+
+static const struct summary no_marks = {{UINT64_MAX, UINT64_MAX}, {UINT64_MAX, UINT64_MAX}};
 
 static void add_mark(struct lowest_two *lowest, uint64_t mark)
 {
@@ -44,44 +44,33 @@ static sdb_status add_marks(void *context, const char *name, const struct chat_r
     return SDB_OK;
 }
 
-static sdb_status summarize(struct chat_store *store, struct summary *summary)
-{
-    summary->delivered = summary->read = (struct lowest_two){UINT64_MAX, UINT64_MAX};
-    return sdb__chat_scan(store, KEY_MEMBER(summary->id, ""), "", add_marks, summary);
-}
-
 sdb_status sdb__chat_write_receipts(struct chat_call *call)
 {
-    struct summary summary = {.id = call->id};
+    struct summary summary = no_marks;
 
-    TRY(summarize(&call->store, &summary));
+    TRY(sdb__chat_scan(&call->store, KEY_MEMBER(call->id, ""), "", add_marks, &summary));
     sdb__write_format(&call->out, SUMMARY_FORMAT,
                       lowest_of_others(summary.delivered, call->member.member.delivered),
                       lowest_of_others(summary.read, call->member.member.read));
     return SDB_OK;
 }
 
-static sdb_status push_summary(void *context, const char *name, const struct chat_record *record)
+void sdb__chat_push_receipts(struct chat *chat, const struct chat_member *members, uint64_t id,
+                             uint64_t seq)
 {
-    const struct summary *summary = context;
+    struct summary summary = no_marks;
     char frame[160];
 
-    if (record->member.last_sent <= summary->changed_after) return SDB_OK;
-    (void)snprintf(frame, sizeof frame,
-                   "{\"type\":\"receipts\",\"conversation\":%" PRIu64 SUMMARY_FORMAT "}",
-                   summary->id, lowest_of_others(summary->delivered, record->member.delivered),
-                   lowest_of_others(summary->read, record->member.read));
-    sdb__chat_push_text(summary->chat, name, chat_slice(frame));
-    return SDB_OK;
-}
-
-sdb_status sdb__chat_push_receipts(struct chat *chat, struct chat_store *store, uint64_t id,
-                                   uint64_t seq)
-{
-    struct summary summary = {chat, id, .changed_after = seq};
-
-    TRY(summarize(store, &summary));
-    return sdb__chat_scan(store, KEY_MEMBER(id, ""), "", push_summary, &summary);
+    for (const struct chat_member *each = members; each; each = each->next)
+        (void)add_marks(&summary, each->name, &each->record);
+    for (const struct chat_member *each = members; each; each = each->next) {
+        if (each->record.member.last_sent <= seq) continue;
+        (void)snprintf(frame, sizeof frame,
+                       "{\"type\":\"receipts\",\"conversation\":%" PRIu64 SUMMARY_FORMAT "}", id,
+                       lowest_of_others(summary.delivered, each->record.member.delivered),
+                       lowest_of_others(summary.read, each->record.member.read));
+        sdb__chat_push_text(chat, each->name, chat_slice(frame));
+    }
 }
 
 sdb_status sdb__chat_acknowledge(struct chat_call *call)
