@@ -3,6 +3,7 @@
 #include "engine/pager/held_reads.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <string.h>
 
 #include "engine/base/mem.h"
@@ -19,23 +20,41 @@ enum {
     /* A first attempt is refused a larger value, so that its caller can move to a worker. */
     FIRST_ATTEMPT_BYTES = 4 * 1024 * 1024,
     /* A fetch also fails if its place was reused meanwhile, so one failure proves no damage. */
-    CONFIRMED_FAILURES = 3
+    CONFIRMED_FAILURES = 3,
+    DRY_RUN_FETCHES = 4 /* before a dry run; a point read needs fewer */
 };
 
 struct held_read {
     struct stored_ref ref;
-    struct held_read *next;
+    struct held_read *next, *previous; /* in a plan only `next`; when held, by last use */
     uint8_t *data; /* NULL after a failure, and for a ref without a place */
     sdb_status status;
     char *message;
     unsigned failures;
     bool is_used; /* by the running attempt */
     uint64_t used_ns;
+    /* In the first of a plan: */
+    struct dry_run dry_run;
+    uint64_t planned_bytes; /* with those that are held */
 };
 
 static sdb_slice key_of_ref(const struct stored_ref *ref)
 {
     return (sdb_slice){ref, sizeof *ref};
+}
+
+static void link_newest(struct held_reads *held, struct held_read *copy)
+{
+    copy->next = NULL;
+    copy->previous = held->newest;
+    *(held->newest ? &held->newest->next : &held->oldest) = copy;
+    held->newest = copy;
+}
+
+static void unlink_copy(struct held_reads *held, const struct held_read *copy)
+{
+    *(copy == held->oldest ? &held->oldest : &copy->previous->next) = copy->next;
+    *(copy == held->newest ? &held->newest : &copy->next->previous) = copy->previous;
 }
 
 /* ---- in an attempt ------------------------------------------------------------------------ */
@@ -46,7 +65,10 @@ static const struct held_read *use_copy(const struct no_wait *no_wait, const str
 
     if (!no_wait->held || !no_wait->held->copies || MUTANT(held_copy_ignored)) return NULL;
     copy = sdb_table_get(no_wait->held->copies, key_of_ref(ref));
-    if (copy) copy->is_used = true;
+    if (!copy) return NULL;
+    copy->is_used = true;
+    unlink_copy(no_wait->held, copy);
+    link_newest(no_wait->held, copy);
     return copy;
 }
 
@@ -120,10 +142,123 @@ static sdb_status defer_page(struct no_wait *no_wait, uint64_t id)
 
 const struct no_wait_reader sdb__held_reader = {read_page_now, read_extent_now, defer_page};
 
+/* ---- dry runs ----------------------------------------------------------------------------- */
+
+/* Returns false if the last read has missed nothing, or cannot be tried again. */
+static bool fetch_at_once(struct no_wait *no_wait)
+{
+    struct held_reads *held = no_wait->held;
+    struct held_read *list;
+
+    if (!no_wait->miss_count) {
+        held->fetches = 1; /* their limit applies to each read, as they cost no further attempt */
+        return false;
+    }
+    list = sdb__held_plan(held->allocator, no_wait);
+    no_wait->miss_count = 0;
+    if (!list) return false;
+    no_wait->has_refused = false;
+    (void)sdb__no_wait_set(NULL);
+    sdb__held_fetch(held->allocator, no_wait->pager, list);
+    (void)sdb__no_wait_set(no_wait);
+    sdb__held_add(held, list, 0);
+    return true;
+}
+
+static sdb_status wait_for_page(struct no_wait *no_wait, const struct fetch *fetch)
+{
+    sdb_status status;
+
+    do status = read_page_now(no_wait, fetch);
+    while (fetch_at_once(no_wait));
+    return status;
+}
+
+static sdb_status wait_for_extent(struct no_wait *no_wait, const struct extent *extent,
+                                  uint64_t offset, void *memory, size_t size)
+{
+    sdb_status status;
+
+    do status = read_extent_now(no_wait, extent, offset, memory, size);
+    while (fetch_at_once(no_wait));
+    return status;
+}
+
+/* The caller goes on waiting. It may need a frame, and would not write a dirty page to get one. */
+static sdb_status vacate_frame(struct no_wait *no_wait, uint64_t id)
+{
+    sdb_status status;
+    uint32_t frame;
+    bool is_taken;
+
+    (void)sdb__no_wait_set(NULL);
+    status = sdb__pool_try_frame(no_wait->pager, id, &is_taken, &frame);
+    if (is_taken) sdb__pool_frame_return(no_wait->pager, frame);
+    (void)sdb__no_wait_set(no_wait);
+    return status;
+}
+
+static const struct no_wait_reader dry_reader = {wait_for_page, wait_for_extent, vacate_frame};
+
+/* Inserts what it has read into the plan, after the first entry. */
+static void run_dry(const sdb_allocator *allocator, struct pager *pager, struct held_read *plan)
+{
+    struct held_reads held = {allocator, .bytes = plan->planned_bytes};
+    struct no_wait no_wait = {pager, &dry_reader, &held, .leaves_left = UINT_MAX};
+    struct no_wait *around = sdb__no_wait_set(&no_wait);
+
+    plan->dry_run.run(plan->dry_run.context);
+    (void)sdb__no_wait_set(around);
+    sdb_table_free(held.copies);
+    if (!held.newest) return;
+    held.newest->next = plan->next;
+    plan->next = held.oldest;
+}
+
+static void release_dry_run(struct dry_run *dry_run)
+{
+    if (dry_run->release) dry_run->release(dry_run->context);
+    *dry_run = (struct dry_run){0};
+}
+
+const struct no_wait *sdb__no_wait_current(void)
+{
+    struct no_wait *no_wait = sdb__no_wait_set(NULL);
+
+    (void)sdb__no_wait_set(no_wait);
+    return no_wait;
+}
+
+bool sdb__dry_run_is_due(void)
+{
+    const struct no_wait *no_wait = sdb__no_wait_current();
+
+    return no_wait && no_wait->miss_count && no_wait->held && !MUTANT(dry_run_never_due) &&
+           no_wait->held->fetches >= no_wait->held->dry_run_delay + DRY_RUN_FETCHES;
+}
+
+void sdb__dry_run_offer(struct dry_run dry_run)
+{
+    struct held_reads *held = sdb__no_wait_current()->held;
+
+    assert(sdb__dry_run_is_due());
+    release_dry_run(&held->offer);
+    held->offer = dry_run;
+    held->is_offer_new = true;
+}
+
+bool sdb__in_dry_run(void)
+{
+    const struct no_wait *no_wait = sdb__no_wait_current();
+
+    return no_wait && no_wait->reader == &dry_reader;
+}
+
 /* ---- between attempts --------------------------------------------------------------------- */
 
 static void free_copy(const sdb_allocator *allocator, struct held_read *copy)
 {
+    release_dry_run(&copy->dry_run);
     sdb__mem_free(allocator, copy->data);
     sdb__mem_free(allocator, copy->message);
     sdb__mem_free(allocator, copy);
@@ -149,6 +284,12 @@ struct held_read *sdb__held_plan(const sdb_allocator *allocator, const struct no
         (*end)->ref = no_wait->misses[i];
         bytes += (*end)->ref.size;
         end = &(*end)->next;
+    }
+    if (list && no_wait->held && no_wait->held->offer.run) {
+        list->dry_run = no_wait->held->offer;
+        list->planned_bytes = bytes;
+        no_wait->held->offer = (struct dry_run){0};
+        no_wait->held->dry_run_delay = 2 * no_wait->held->fetches;
     }
     return list;
 }
@@ -177,10 +318,12 @@ void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct
         sdb__mem_free(allocator, copy->data);
         copy->data = NULL;
     }
+    if (list && list->dry_run.run) run_dry(allocator, pager, list);
 }
 
 static void release_copy(struct held_reads *held, struct held_read *copy)
 {
+    unlink_copy(held, copy);
     if (copy->data) held->bytes -= copy->ref.size;
     free_copy(held->allocator, copy);
 }
@@ -191,52 +334,68 @@ static sdb_status hold_copy(struct held_reads *held, struct held_read *copy)
 
     if (!held->copies) TRY(sdb_table_new(held->allocator, &held->copies));
     TRY(sdb_table_put(held->copies, key_of_ref(&copy->ref), copy, &old));
+    link_newest(held, copy);
     if (copy->data) held->bytes += copy->ref.size;
     if (old && copy->failures) copy->failures += ((const struct held_read *)old)->failures;
     if (old) release_copy(held, old);
     return SDB_OK;
 }
 
+static size_t count_copies(const struct held_reads *held)
+{
+    return held->copies ? sdb_table_count(held->copies) : 0;
+}
+
+/* A plan doubles the wait for the next dry run. That is undone if it has read mostly new data. */
 void sdb__held_add(struct held_reads *held, struct held_read *list, uint64_t now_ns)
 {
+    const bool has_run_dry = list && list->dry_run.run;
+    const size_t before = count_copies(held);
+    size_t count = 0;
+
     held->fetches++;
-    for (struct held_read *next; list; list = next) {
+    if (has_run_dry) release_dry_run(&list->dry_run);
+    for (struct held_read *next; list; list = next, count++) {
         next = list->next;
+        list->is_used = false;
         list->used_ns = now_ns;
         if (hold_copy(held, list) != SDB_OK) free_copy(held->allocator, list); /* missed again */
     }
+    if (has_run_dry && count_copies(held) - before > count / 2 + DRY_RUN_FETCHES)
+        held->dry_run_delay = held->fetches;
 }
 
-/* A complete attempt keeps the recent copies that it has not used: its caller may make several. */
+static void drop_copy(struct held_reads *held, struct held_read *copy)
+{
+    (void)sdb_table_del(held->copies, key_of_ref(&copy->ref));
+    release_copy(held, copy);
+}
+
+/*
+ * A complete attempt keeps the recent copies that it has not used: its caller may make several.
+ * This visits only the copies that were used, which are the newest, and those that expire.
+ */
 void sdb__held_trim(struct held_reads *held, bool is_complete, uint64_t now_ns)
 {
-    sdb_table_walk walk = {0};
-    void *value;
-
-    if (is_complete) held->fetches = 0;
-    if (!held->copies) return;
-    while (sdb_table_next(held->copies, &walk, NULL, &value)) {
-        struct held_read *copy = value;
-
-        if (copy->is_used ? is_complete : copy->used_ns + UNUSED_COPY_NS < now_ns) {
-            (void)sdb_table_del(held->copies, key_of_ref(&copy->ref));
-            release_copy(held, copy);
-        } else if (copy->is_used) {
-            copy->is_used = false;
-            copy->used_ns = now_ns;
-        }
+    if (is_complete) held->fetches = held->dry_run_delay = 0;
+    if (is_complete || !held->is_offer_new) release_dry_run(&held->offer);
+    held->is_offer_new = false;
+    for (struct held_read *copy = held->newest, *older; copy && copy->is_used; copy = older) {
+        older = copy->previous;
+        copy->is_used = false;
+        copy->used_ns = now_ns;
+        if (is_complete) drop_copy(held, copy);
     }
-    if (!sdb_table_count(held->copies)) sdb__held_done(held);
+    while (held->oldest && held->oldest->used_ns + UNUSED_COPY_NS < now_ns)
+        drop_copy(held, held->oldest);
+    if (held->oldest) return;
+    assert(!held->bytes);
+    sdb_table_free(held->copies);
+    held->copies = NULL;
 }
 
 void sdb__held_done(struct held_reads *held)
 {
-    sdb_table_walk walk = {0};
-    void *copy;
-
-    while (held->copies && sdb_table_next(held->copies, &walk, NULL, &copy))
-        release_copy(held, copy);
-    assert(!held->bytes);
-    sdb_table_free(held->copies);
-    held->copies = NULL;
+    sdb__held_trim(held, true, UINT64_MAX);
+    assert(!held->copies);
 }

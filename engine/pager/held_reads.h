@@ -5,6 +5,10 @@
  * That thread repeats its work until no read is refused. No cache is certain to keep the data until
  * then, so the work holds copies of its own, and each attempt gets further than the one before.
  * A copy is verified, and is found by its place and checksum, so an outdated one is never used.
+ *
+ * With one attempt for each read, the time would be quadratic. So work with many reads offers a
+ * *dry run*: the worker runs it too, waits for the disk, holds what it had to wait for, and
+ * discards the result. The result that counts always comes from an attempt.
  */
 #ifndef SDB_ENGINE_PAGER_HELD_READS_H
 #define SDB_ENGINE_PAGER_HELD_READS_H
@@ -18,15 +22,35 @@ enum { HELD_MAX_MIB = 1024, HELD_MAX_FETCHES = 65536 };
 
 struct held_read;
 
+struct dry_run {
+    void (*run)(void *context);     /* on the worker; it must commit nothing */
+    void (*release)(void *context); /* optional; called once on any thread, even without a run */
+    void *context;
+};
+
 /* For one piece of work. It starts zeroed, except for the allocator. */
 struct held_reads {
     const sdb_allocator *allocator;
     sdb_table *copies; /* struct held_read by struct stored_ref; NULL if there are none */
+    struct held_read *oldest, *newest; /* by their last use */
     uint64_t bytes;
     unsigned fetches; /* since the last attempt that was complete */
+    unsigned dry_run_delay; /* the fetches that do not count towards the next dry run */
+    struct dry_run offer;   /* for the next plan */
+    bool is_offer_new;      /* the running attempt has made it */
 };
 
 extern const struct no_wait_reader sdb__held_reader;
+
+/* The calling thread's, for any pager; or NULL. */
+const struct no_wait *sdb__no_wait_current(void);
+
+/* True if this thread's attempt needs the disk, and several before it did too. */
+bool sdb__dry_run_is_due(void);
+/* Only if one is due: adds it to the fetch that follows this attempt. */
+void sdb__dry_run_offer(struct dry_run dry_run);
+/* True if this thread is in one. */
+bool sdb__in_dry_run(void);
 
 /* Lists what an attempt has missed, which must be something. Returns NULL without memory. */
 struct held_read *sdb__held_plan(const sdb_allocator *allocator, const struct no_wait *no_wait);

@@ -33,7 +33,7 @@ struct no_wait_reader {
     sdb_status (*read_page)(struct no_wait *no_wait, const struct fetch *fetch);
     sdb_status (*read_extent)(struct no_wait *no_wait, const struct extent *extent, uint64_t offset,
                               void *memory, size_t size);
-    /* Always fails: the page stays latched, or a frame for it would first have to be written. */
+    /* The page stays latched, or a frame for it would first have to be written. SDB_OK: wait. */
     sdb_status (*defer_page)(struct no_wait *no_wait, uint64_t id);
 };
 

@@ -232,26 +232,11 @@ void sdb__reads_cover_commit(sdb_server *server)
     reads->attempts[reads->depth - 1].no_wait.covers_commit = true;
 }
 
-static const struct no_wait *current_attempt(void)
-{
-    struct no_wait *no_wait = sdb__no_wait_set(NULL);
-
-    (void)sdb__no_wait_set(no_wait);
-    return no_wait;
-}
-
 bool sdb__reads_are_void(void)
 {
-    const struct no_wait *no_wait = current_attempt();
+    const struct no_wait *no_wait = sdb__no_wait_current();
 
     return no_wait && no_wait->has_refused;
-}
-
-bool sdb__reads_can_fetch_more(void)
-{
-    const struct no_wait *no_wait = current_attempt();
-
-    return no_wait && no_wait->miss_count && no_wait->miss_count < NO_WAIT_MISSES;
 }
 
 /* Returns the attempt if it was void and `may_repeat` is set, or else NULL. */

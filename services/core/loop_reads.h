@@ -36,8 +36,6 @@ enum reads_outcome {
 void sdb__reads_try(sdb_server *server, const void *owner);
 /* Any thread. True if this thread is in an attempt that is void. */
 bool sdb__reads_are_void(void);
-/* True if the attempt needs the disk, and further misses would still join the same fetch. */
-bool sdb__reads_can_fetch_more(void);
 
 /*
  * Each of these ends the attempt. They return true if it was void, and will be repeated: by calling

@@ -112,7 +112,7 @@ sdb_status sdb__write_keyspace(sdb_server *server, const char *name, sdb_keyspac
     const sdb_status status =
         sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
 
-    if (status != SDB_NOTFOUND) return status;
+    if (status != SDB_NOTFOUND || sdb__in_dry_run()) return status;
     if (!batcher->parked.first)
         (void)snprintf(batcher->missing_keyspace, sizeof batcher->missing_keyspace, "%s", name);
     batcher->lacks_keyspace = true;
@@ -387,14 +387,35 @@ static void resume_write(void *context)
     schedule(write->server);
 }
 
+static void run_write_dry(void *context)
+{
+    const struct server_write *write = context;
+    sdb_txn *txn;
+
+    if (sdb_txn_begin(write->server->db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE, &txn) != SDB_OK)
+        return;
+    (void)write->run(write->context, txn);
+    sdb_txn_abort(txn);
+}
+
+static sdb_status run_after_fetch(struct server_write *write, sdb_txn *txn)
+{
+    sdb_status status;
+
+    sdb__reads_resume(write->server, write);
+    status = write->run(write->context, txn);
+    if (write->allows_dry_run && sdb__dry_run_is_due())
+        sdb__dry_run_offer((struct dry_run){run_write_dry, NULL, write});
+    return status;
+}
+
 /* Sets the write's status. Returns false if it has to wait, and will be queued again. */
 static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
 {
     enum reads_outcome outcome;
 
     sdb__reads_begin(server, write->leave_loop ? LOOP_LEAVES : 0);
-    sdb__reads_resume(server, write);
-    write->status = write->run(write->context, txn);
+    write->status = write->fetches ? run_after_fetch(write, txn) : write->run(write->context, txn);
     outcome = sdb__reads_end(server);
     if (write->leave_loop &&
         (outcome == READS_TOO_LONG || write->status == WRITE_TOO_LONG ||

@@ -36,6 +36,11 @@ struct server_write {
      * then called on the loop, and `run` on a worker, alone, while later writes wait.
      */
     sdb_status (*leave_loop)(void *context);
+    /*
+     * Set this instead if `run` may read many keys and uses nothing of the loop's. A worker may
+     * then call it for a dry run (engine/pager/held_reads.h), while other writes go on.
+     */
+    bool allows_dry_run;
 
     struct server_write *next; /* private from here on */
     sdb_status status;

@@ -29,6 +29,7 @@ struct write_probe {
     struct change_plan *plan;
     unsigned hits; /* operations since the last read */
     uint64_t read_bytes;
+    bool has_missed;
 };
 
 bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_set *writes,
@@ -44,6 +45,19 @@ bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_se
            sdb__btree_would_buffer(db->pager, plan, missing, op->key, op->value);
 }
 
+/* A thread that must not wait goes on after a miss, so that one fetch brings many leaves. */
+static sdb_status pass_miss(struct write_probe *probe, sdb_status status)
+{
+    const struct no_wait *no_wait = status == SDB_BUSY ? sdb__no_wait_of(probe->db->pager) : NULL;
+
+    /* A miss without a place has waited for a latch or a frame, and the next one would too. */
+    if (!no_wait || !no_wait->miss_count || no_wait->miss_count == NO_WAIT_MISSES ||
+        !no_wait->misses[no_wait->miss_count - 1].place)
+        return status;
+    probe->has_missed = true;
+    return SDB_OK;
+}
+
 static sdb_status probe_key(struct write_probe *probe, const struct btree *tree, struct bytes key)
 {
     if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager))) {
@@ -56,7 +70,7 @@ static sdb_status probe_key(struct write_probe *probe, const struct btree *tree,
     }
     probe->hits = 0;
     probe->read_bytes += sdb__pager_page_size(tree->pager);
-    return sdb__btree_get(tree, key, sdb__btree_ignore, NULL);
+    return pass_miss(probe, sdb__btree_get(tree, key, sdb__btree_ignore, NULL));
 }
 
 /* A range delete reads only the leaves at its two edges. */
@@ -99,5 +113,6 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
     plan.cells = 0;
-    return sdb__commit_each_op(writes, probe_op, &probe);
+    TRY(sdb__commit_each_op(writes, probe_op, &probe));
+    return probe.has_missed ? SDB_BUSY : SDB_OK;
 }

@@ -10,11 +10,13 @@
  * at the front of the next one, so under load it costs no sync of its own.
  *
  * A batch that would wait for the disk or the commit lock is undone and repeated. It does not grow
- * then, or new requests could keep it from ever finishing.
+ * then, or new requests could keep it from ever finishing. If it keeps needing the disk, a worker
+ * makes a dry run (engine/pager/held_reads.h) with copies of its requests and of the catalog.
  *
  * A batch takes its time from the host's hybrid clock before it runs, so its replies can carry
  * that.
  */
+#include <assert.h>
 #include <sdb/replication.h>
 #include <stdio.h>
 
@@ -179,6 +181,79 @@ static void requeue_batch(struct group_replica *replica)
     if (count) replica->repeated_count = count;
 }
 
+struct dry_batch {
+    sdb_db *db;
+    struct group_store store;
+    struct text_writer catalog, requests;
+};
+
+static sdb_status run_dry_requests(struct group_store *store, sdb_slice requests)
+{
+    struct field_reader in = {.rest = requests};
+    size_t bytes = 0;
+
+    TRY(sdb__group_store_begin(store));
+    while (in.rest.size && bytes < BATCH_BYTES && store->rows_examined < PAGE_ROWS) {
+        uint64_t first_sequence = sdb__shard_read_number(&in, UINT64_MAX);
+        const sdb_slice request = sdb__shard_read_bytes(&in, in.rest.size);
+        struct shard_message message;
+        sdb_status status;
+
+        assert(!in.failed);
+        (void)sdb__shard_read_message(request, &message);
+        status = sdb__group_store_run(store, &message, &first_sequence);
+        if (status != SDB_END) TRY(status);
+        bytes += store->results.buffer.size + store->intent.buffer.size;
+    }
+    return SDB_OK;
+}
+
+static void run_dry_batch(void *context)
+{
+    struct dry_batch *dry = context;
+    struct group_store *store = &dry->store;
+
+    if (sdb__shard_catalog_decode(dry->catalog.allocator, written_bytes(&dry->catalog),
+                                  &store->catalog) != SDB_OK)
+        return;
+    if (sdb_txn_begin(dry->db, SDB_TXN_WRITE, &store->txn) == SDB_OK) {
+        (void)sdb__group_store_end(store, run_dry_requests(store, written_bytes(&dry->requests)));
+        sdb_txn_abort(store->txn);
+    }
+    sdb__shard_catalog_free(store->catalog);
+}
+
+static void free_dry_batch(void *context)
+{
+    struct dry_batch *dry = context;
+    const sdb_allocator *allocator = dry->catalog.allocator;
+
+    writer_done(&dry->catalog);
+    writer_done(&dry->requests);
+    sdb__mem_free(allocator, dry);
+}
+
+/* Without memory, it leaves that to the next attempt. */
+static void offer_dry_batch(struct group_replica *replica, const struct group_store *store)
+{
+    const sdb_allocator *allocator = replica->host->allocator;
+    struct dry_batch *dry = sdb__mem_alloc(allocator, sizeof *dry);
+
+    if (!dry) return;
+    *dry = (struct dry_batch){replica->db,
+                              {.rows = store->rows, .group = store->group, .term = store->term},
+                              .catalog.allocator = allocator, .requests.allocator = allocator};
+    sdb__shard_catalog_encode(store->catalog, &dry->catalog);
+    for (struct net_link *at = replica->batch.next; at != &replica->batch; at = at->next) {
+        const struct request *request = request_of(at);
+
+        sdb__shard_write_number(&dry->requests, request->first_sequence);
+        sdb__shard_write_bytes(&dry->requests, (sdb_slice){request->bytes, request->size});
+    }
+    if (dry->catalog.failed || dry->requests.failed) free_dry_batch(dry);
+    else sdb__dry_run_offer((struct dry_run){run_dry_batch, free_dry_batch, dry});
+}
+
 /* Sets *out_commit to the result of sdb__node_commit, if the batch gets that far. */
 static sdb_status propose_batch(struct group_replica *replica, struct group_store *store,
                                 sdb_status *out_commit)
@@ -190,6 +265,7 @@ static sdb_status propose_batch(struct group_replica *replica, struct group_stor
     status = sdb__group_store_end(store, run_requests(replica, store));
     if (status != SDB_OK || link_is_alone(&replica->batch) || replica->host->attempt.has_refused) {
         sdb_txn_abort(store->txn);
+        if (sdb__dry_run_is_due()) offer_dry_batch(replica, store);
         return status == SDB_NOMEM ? FAIL(status, "its leader is out of memory") : status;
     }
     replica->batch_wait = (struct node_wait){.done = end_batch, .context = replica};

@@ -312,8 +312,6 @@ sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, si
 sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, size_t *out_used);
 /* Runs a MULTI block in the call's transaction, unless a watched key has changed. */
 sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_slice commands);
-/* True if a read-only block should continue after this failure, to find what else to fetch. */
-bool sdb__resp_reads_ahead(const struct resp_call *call, sdb_status status);
 
 /* resp_write.c */
 

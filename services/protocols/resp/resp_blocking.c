@@ -10,6 +10,7 @@
 #include "index/model/model.h"
 #include "services/core/leadership.h"
 #include "services/core/loop_reads.h"
+#include "services/protocols/resp/resp_slow_read.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* Replicated commits send no signal, so a follower looks for them more often. */
@@ -135,7 +136,12 @@ static sdb_status attempt(struct resp_connection *c, bool is_first)
     sdb__resp_truncate_reply(call.reply, 0);
     call.reply->is_resp3 = c->is_resp3;
     TRY(sdb__resp_load_command(&call, command, 0));
-    if (!(call.command->flags & RESP_WRITE)) return sdb__resp_read(&call, call.command->run);
+    if (!(call.command->flags & RESP_WRITE)) {
+        const sdb_status status = sdb__resp_read(&call, call.command->run);
+
+        if (status != SDB_OK) sdb__resp_offer_dry_run(c, (sdb_slice){NULL, 0}, command);
+        return status;
+    }
     if (!is_first)
         TRY(sdb__resp_read(&call, resp_is_stream_command(call.command) ? sdb__xread_predict
                                                                        : predict_pop));

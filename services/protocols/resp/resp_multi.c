@@ -9,10 +9,13 @@
  * taken by WATCH, in a serializable transaction. Such a change is missed only if it restored the
  * same value.
  */
+#include <assert.h>
+
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_slow_read.h"
 #include "services/protocols/resp/resp_store.h"
 #include "services/protocols/resp/resp_tracking.h"
 
@@ -70,6 +73,19 @@ void sdb__resp_discard(struct resp_connection *connection)
     connection->in_multi = connection->multi_failed = false;
 }
 
+static void append_watch(struct buffer *watches, const char *space, sdb_slice key, uint64_t digest)
+{
+    const size_t space_size = strlen(space);
+    uint8_t *to = watches->data + watches->size;
+
+    assert(to && watches->size + WATCH_HEAD + space_size + key.size <= watches->capacity);
+    put_u64(to, digest);
+    to[8] = (uint8_t)space_size;
+    put_u32(to + 9, (uint32_t)key.size);
+    memcpy(mempcpy(to + WATCH_HEAD, space, space_size), key.data, key.size);
+    watches->size += WATCH_HEAD + space_size + key.size;
+}
+
 static sdb_status add_watch(struct resp_call *call, sdb_slice key)
 {
     struct resp_connection *c = call->connection;
@@ -78,7 +94,6 @@ static sdb_status add_watch(struct resp_call *call, sdb_slice key)
     size_t size = c->watches.size + WATCH_HEAD + space_size + key.size;
     uint64_t id = key_id(call, key), digest;
     sdb_slice name = {&id, sizeof id};
-    uint8_t *to;
 
     if (sdb__topics_subscription(&service->watched, name, &c->watched)) return SDB_OK;
     if (c->watched.count == RESP_SUBSCRIPTIONS_MAX || size > service->max_request)
@@ -88,19 +103,35 @@ static sdb_status add_watch(struct resp_call *call, sdb_slice key)
     if (sdb__buffer_reserve(service->server->allocator, &c->watches, size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a watched key");
     TRY(sdb__topics_subscribe(&service->watched, name, &c->watched));
-    to = c->watches.data + c->watches.size;
-    put_u64(to, digest);
-    to[8] = (uint8_t)space_size;
-    put_u32(to + 9, (uint32_t)key.size);
-    memcpy(to + WATCH_HEAD, call->space, space_size);
-    memcpy(to + WATCH_HEAD + space_size, key.data, key.size);
-    c->watches.size = size;
+    append_watch(&c->watches, call->space, key, digest);
     return SDB_OK;
+}
+
+/* For the keys from args[first] on. */
+static void offer_watch_dry_run(const struct resp_call *call, size_t first)
+{
+    const sdb_allocator *allocator = call->service->server->allocator;
+    struct buffer watches = {0};
+
+    for (size_t i = first; i < call->count && i < first + RESP_SUBSCRIPTIONS_MAX; i++) {
+        const size_t size = watches.size + WATCH_HEAD + strlen(call->space) + call->args[i].size;
+
+        if (sdb__buffer_reserve(allocator, &watches, size) != SDB_OK) break;
+        append_watch(&watches, call->space, call->args[i], 0);
+    }
+    sdb__resp_offer_dry_run(call->connection, (sdb_slice){watches.data, watches.size},
+                            (sdb_slice){NULL, 0});
+    sdb__buffer_done(allocator, &watches);
 }
 
 static sdb_status add_watches(struct resp_call *call)
 {
-    for (size_t i = 1; i < call->count; i++) TRY(add_watch(call, call->args[i]));
+    for (size_t i = 1; i < call->count; i++) {
+        const sdb_status status = add_watch(call, call->args[i]);
+
+        if (status != SDB_OK && sdb__dry_run_is_due()) offer_watch_dry_run(call, i);
+        TRY(status);
+    }
     return sdb__reply_simple(call->reply, "OK");
 }
 
@@ -123,13 +154,6 @@ static sdb_status run_unwatch(struct resp_call *call)
     return sdb__reply_simple(call->reply, "OK");
 }
 
-/* Such a block starts again after each fetch, so a fetch for each key would be too slow. */
-bool sdb__resp_reads_ahead(const struct resp_call *call, sdb_status status)
-{
-    return status == SDB_BUSY && !(call->txn_flags & SDB_TXN_WRITE) &&
-           sdb__reads_can_fetch_more() && call->connection->in_multi;
-}
-
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
 {
     char selected[RESP_SPACE_NAME_MAX + 1], space[RESP_SPACE_NAME_MAX + 1];
@@ -140,7 +164,6 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
         const uint8_t *watch = (const uint8_t *)watches.data + at;
         const size_t left = watches.size - at;
         uint64_t digest = 0;
-        sdb_status status;
 
         if (left < WATCH_HEAD || (uint64_t)watch[8] + get_u32(watch + 9) > left - WATCH_HEAD ||
             !sdb__resp_is_space_name((sdb_slice){watch + WATCH_HEAD, watch[8]}))
@@ -148,12 +171,12 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
         memcpy(space, watch + WATCH_HEAD, watch[8]);
         space[watch[8]] = '\0';
         sdb__resp_use_space(call, space);
-        status = state_digest(call, (sdb_slice){watch + WATCH_HEAD + watch[8], get_u32(watch + 9)},
-                              &digest);
+        TRY(state_digest(call, (sdb_slice){watch + WATCH_HEAD + watch[8], get_u32(watch + 9)},
+                         &digest));
         at += WATCH_HEAD + (size_t)watch[8] + get_u32(watch + 9);
-        if (sdb__resp_reads_ahead(call, status)) continue;
-        TRY(status);
-        if (digest != get_u64(watch) && !MUTANT(resp_watch_ignores_other_writers)) return SDB_END;
+        if (digest != get_u64(watch) && !sdb__in_dry_run() &&
+            !MUTANT(resp_watch_ignores_other_writers))
+            return SDB_END;
     }
     sdb__resp_use_space(call, selected);
     call->has_selected = false;
@@ -163,10 +186,13 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
 static sdb_status read_block(struct resp_call *call)
 {
     const struct resp_connection *c = call->connection;
+    const sdb_slice watches = {c->watches.data, c->watches.size};
+    const sdb_slice commands = {c->queued.data, c->queued.size};
+    const sdb_status status = sdb__resp_run_block(call, watches, commands);
 
-    TRY(sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
-                            (sdb_slice){c->queued.data, c->queued.size}));
-    return sdb__reads_are_void() ? FAIL(SDB_BUSY, "the block would have to wait") : SDB_OK;
+    if (!sdb__reads_are_void()) return status;
+    sdb__resp_offer_dry_run(c, watches, commands);
+    return FAIL(SDB_BUSY, "the block would have to wait");
 }
 
 /* A block that writes is discarded when it has been answered. */

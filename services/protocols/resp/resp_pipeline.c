@@ -63,8 +63,7 @@ sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_sl
     for (size_t at = 0; at < commands.size; count++) {
         TRY(sdb__resp_load_command(call, commands, at));
         at += call->service->request.size;
-        status = run_command(call, commands, &at, &count);
-        if (status != SDB_OK && !sdb__resp_reads_ahead(call, status)) return status;
+        TRY(run_command(call, commands, &at, &count));
     }
     return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
 }

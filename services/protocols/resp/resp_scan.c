@@ -9,6 +9,7 @@
  * its cursor becomes an error. Cursors are below 2^53, for JavaScript clients.
  */
 #include "engine/base/clock.h"
+#include "services/protocols/resp/resp_slow_read.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum {
@@ -57,6 +58,28 @@ void sdb__resp_free_scans(struct resp_service *service)
         forget(service, &service->scans->positions[i]);
     sdb__mem_free(service->server->allocator, service->scans);
     service->scans = NULL;
+}
+
+sdb_status sdb__resp_copy_scans(struct resp_service *detached)
+{
+    const sdb_allocator *allocator = detached->server->allocator;
+    const struct resp_scans *scans = detached->origin->scans;
+
+    if (!scans) return SDB_OK;
+    detached->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
+    if (!detached->scans) return SDB_NOMEM;
+    detached->scans->random_cursor = scans->random_cursor;
+    for (size_t i = 0; i < POSITIONS; i++) {
+        const struct position *from = &scans->positions[i];
+        struct position *to = &detached->scans->positions[i];
+
+        if (!from->cursor) continue;
+        *to = (struct position){from->cursor, .type = from->type};
+        TRY(sdb__buffer_append(allocator, &to->next_name, from->next_name.data,
+                               from->next_name.size));
+        detached->scans->bytes += to->next_name.capacity;
+    }
+    return SDB_OK;
 }
 
 /* Empties a slot and returns the index of its first position. */

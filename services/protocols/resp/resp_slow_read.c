@@ -28,6 +28,9 @@ static sdb_status read_without_waiting(struct resp_call *call, const struct slow
     sdb__reads_begin(server, call->command->flags & RESP_CURSOR ? 0 : RESP_LOOP_LEAVES);
     if (resumed) sdb__reads_resume(server, resumed);
     status = sdb__resp_read(call, call->command->run);
+    if (resumed)
+        sdb__resp_offer_dry_run(call->connection, (sdb_slice){NULL, 0},
+                                (sdb_slice){resumed->command, resumed->size});
     *out_outcome = sdb__reads_end(server);
     if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) *out_outcome = READS_TOO_LONG;
     if (*out_outcome != READS_DONE) sdb__resp_truncate_reply(call->reply, 0);

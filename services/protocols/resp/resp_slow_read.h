@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_SLOW_READ_H
 #define SDB_SERVICES_PROTOCOLS_RESP_RESP_SLOW_READ_H
 
+#include "engine/pager/held_reads.h"
 #include "services/protocols/resp/resp.h"
 
 /* The pages that a command's cursors may visit on the loop. Each pipelined command adds two. */
@@ -13,5 +14,14 @@ enum { RESP_LOOP_LEAVES = 64 };
  * long, the reply stays empty, and the connection waits for it.
  */
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command);
+
+/*
+ * In an attempt, if a dry run is due: offers one that reads the watched keys and runs the commands.
+ * Without memory, it leaves that to the next attempt.
+ */
+void sdb__resp_offer_dry_run(const struct resp_connection *connection, sdb_slice watches,
+                             sdb_slice commands);
+/* Gives a detached service copies of its origin's SCAN cursors. */
+sdb_status sdb__resp_copy_scans(struct resp_service *detached);
 
 #endif

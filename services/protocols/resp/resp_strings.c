@@ -38,10 +38,8 @@ static sdb_status run_mget(struct resp_call *call)
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, call->count - 1));
     for (size_t i = 1; i < call->count; i++) {
         struct resp_entry entry;
-        const sdb_status status = sdb__resp_lookup(call, call->args[i], &entry);
 
-        if (status != SDB_OK && sdb__resp_reads_ahead(call, status)) continue;
-        TRY(status);
+        TRY(sdb__resp_lookup(call, call->args[i], &entry));
         if (resp_is_wrong(&entry, RESP_STRING)) entry.type = RESP_NONE;
         TRY(reply_value(call, &entry));
     }

@@ -12,14 +12,17 @@ from pathlib import Path
 from typing import Iterator
 
 from cluster_harness import Cluster, free_address, wait_for
-from scopes_fixture import User, grants, redis_denied
+from scopes_fixture import TOP, User, grants, redis_denied
 from sdb_server import Server, serve
 from s3_forms import ANY_KEY, FORM, encode_form, sign_form
+
+sys.path.append(str(TOP / "tests/services/web/chat"))
+import chat_user
 
 SDB = sys.argv[1]
 LARGE = "x" * 20000
 LONG_SCOPE = " ".join([grants("write", "mine"), *(f"read:table:t{i:050}" for i in range(62))])
-LOOP_READS, GATE = Path("loop-reads"), Path("gate")
+LOOP_READS, LOOP_MISSES, GATE = Path("loop-reads"), Path("loop-misses"), Path("gate")
 
 
 @contextlib.contextmanager
@@ -39,6 +42,19 @@ def cold_server(*options: str) -> Iterator[tuple[Server, User]]:
         assert is_new or LOOP_READS.read_text(), "the reads that open the file were not noticed"
         with no_loop_reads():
             yield server, User(server.address, server.facts["resp"], server.token)
+
+
+@contextlib.contextmanager
+def few_attempts(client: User) -> Iterator[None]:
+    """For work with 200 or more reads from the disk. The count includes the server's timers."""
+    def count() -> int:
+        metrics = client.request("GET", "/metrics").body
+        return int(metrics.split(b"\nsdb_postponed_reads_total ")[1].split()[0])
+
+    before = count()
+    yield
+    attempts = count() - before
+    assert 0 < attempts < 80, attempts
 
 
 def store_keys(count: int) -> list[str]:
@@ -69,27 +85,77 @@ def read_only_block() -> None:
     keys = [f"k{i}" for i in range(300)]
     values = [key + LARGE[:5000] for key in keys]
     with cold_server() as (_, admin):
-        def attempts() -> int:
-            metrics = admin.request("GET", "/metrics").body
-            return int(metrics.split(b"\nsdb_postponed_reads_total ")[1].split()[0])
-
         def execute(*commands: list[str]) -> object:
-            before = attempts()
-            redis.send(["MULTI"], *commands, ["EXEC"])
-            replies = [redis.read() for _ in range(len(commands) + 2)]
-            assert attempts() - before < len(keys) / 2
-            return replies[-1]
+            with few_attempts(admin):
+                redis.send(["MULTI"], *commands, ["EXEC"])
+                return [redis.read() for _ in range(len(commands) + 2)][-1]
 
         redis = admin.redis()
         redis.call("MSET", *(word for pair in zip(keys, values) for word in pair))
         assert execute(*(["GET", key] for key in keys)) == values
         assert execute(["MGET", *keys], ["PING"]) == [values, "PONG"]
-        redis.call("WATCH", *keys)
+        with few_attempts(admin):
+            assert redis.call("WATCH", *keys) == "OK"
         assert execute(["PING"]) == ["PONG"]
-        redis.call("WATCH", *keys[:3])
-        admin.call("DELETE", f"/v1/kv/redis/{keys[2]}")
+        redis.call("WATCH", *keys)
+        admin.call("DELETE", f"/v1/kv/redis/{keys[-1]}")
         assert execute(["PING"]) is None
-        assert attempts() > 0
+        listener = admin.redis()
+        listener.call("SUBSCRIBE", "news")
+        redis.call("RPUSH", "list", *values)
+        redis.call("SELECT", 1)
+        assert execute(["PUBLISH", "news", "once"], ["SELECT", "0"],
+                       ["LRANGE", "list", "0", "-1"]) == [1, "OK", values]
+        redis.call("PUBLISH", "news", "last")
+        assert [listener.read()[2] for _ in range(2)] == ["once", "last"]
+
+
+def cursors_and_streams() -> None:
+    pairs = [word for i in range(300) for word in (f"f{i:03}", f"{i}{LARGE}")]
+    with cold_server() as (_, admin):
+        redis = admin.redis()
+        redis.call("HSET", "hash", *pairs)
+        cursor, first = redis.call("HSCAN", "hash", 0)
+        with few_attempts(admin):
+            assert first + redis.call("HSCAN", "hash", cursor, "COUNT", 1000)[1] == pairs
+        for value in pairs[1::2]:
+            redis.call("XADD", "stream", "*", "f", value)
+        with few_attempts(admin):
+            entries = redis.call("XREAD", "BLOCK", 0, "STREAMS", "stream", 0)[0][1]
+        assert [fields[1] for _, fields in entries] == pairs[1::2]
+
+
+def batched_writes() -> None:
+    bodies = [f"{i}{LARGE[:4500]}" for i in range(200)]
+    with cold_server() as (_, admin):
+        admin.call("PUT", "/v1/queues/q", {})
+        admin.call("POST", "/v1/queues/q/messages", [{"body": body} for body in bodies])
+        with few_attempts(admin):
+            messages = admin.call("POST", "/v1/queues/q/receive", {"max": 200})["messages"]
+        assert [(each["body"], each["attempts"]) for each in messages] == [(b, 1) for b in bodies]
+        admin.call("PUT", "/v1/topics/t", {"partitions": 1})
+        for body in bodies:
+            admin.call("POST", "/v1/topics/t/messages", {"messages": [{"value": body}]})
+        with few_attempts(admin):
+            reply = admin.call("POST", "/v1/topics/t/groups/g/poll",
+                               {"member": "m", "limit": 200, "auto_commit": True})
+        assert [message["value"] for message in reply["messages"]] == bodies
+
+
+def chat_members() -> None:
+    with cold_server(*chat_user.CHAT) as (server, _):
+        users = chat_user.register(server.address, *(f"{i:04}".ljust(32, "x") for i in range(500)))
+        group = users[0].create_group(*users[1:])
+    with cold_server(*chat_user.CHAT) as (server, _):
+        users[0].address = users[-1].address = server.address
+        sockets = [chat_user.Socket(user) for user in (users[0], users[-1])]
+        message = users[0].send(group, "to all")
+        for events in sockets:
+            assert [event.get("message") for event in events.drain()].count(message) == 1
+        users[-1].call("POST", f"{group}/receipts", {"read": message["seq"]})
+        assert sockets[0].until(type="receipts")[-1]["read_by_all"] < message["seq"]
+        for events in sockets:
+            events.close()
 
 
 def latched_page() -> None:
@@ -166,6 +232,26 @@ def shard_group() -> None:
                 {"op": "add", "key": "n", "by": 1}, *({"op": "get", "key": key} for key in "abc")]})
             entries = node.call("GET", "/v1/kv/s")["entries"]
         assert [entry["value"] for entry in entries] == [*(key + LARGE for key in "abc"), "1"]
+
+
+def shard_batches() -> None:
+    """An attempt ends at its first refused read, so those count the attempts."""
+    keys = [f"k{i:03}" for i in range(200)]
+    with Cluster(SDB, size=1) as cluster:
+        node = cluster.leader()
+        node.call("PUT", "/v1/shards/keyspaces/s", {"shards": 1})
+        wait_for(lambda: not node.call("GET", "/v1/shards")["pending"], "the group")
+        node.call("POST", "/v1/shards/transaction", {"keyspace": "s", "ops": [
+            {"op": "put", "key": key, "value": key + LARGE[:5000]} for key in keys]})
+        LOOP_MISSES.write_text("")
+        with no_loop_reads():
+            reply = node.call("POST", "/v1/shards/transaction", {"keyspace": "s", "ops": [
+                {"op": "add", "key": "n", "by": 1}, *({"op": "get", "key": key} for key in keys)]})
+            entries = node.call("GET", "/v1/kv/s")["entries"]
+        assert 0 < LOOP_MISSES.stat().st_size < 60
+        values = [key + LARGE[:5000] for key in keys]
+        assert [result["value"] for result in reply["results"][1:]] == values
+        assert [entry["value"] for entry in entries] == [*values, "1"]
 
 
 def leaderless_backup() -> None:

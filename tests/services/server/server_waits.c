@@ -17,6 +17,8 @@ static struct cold_database {
     sdb_keyspace *keyspace;
     struct held_reads held;
     struct held_read *missing;
+    uint32_t dry_count; /* of the keys that a dry run reads; 0: none is offered */
+    unsigned fetches, offers, releases;
 } cold;
 
 static void put_cold(uint32_t number, size_t size, uint64_t seed)
@@ -45,16 +47,10 @@ static void close_cold(void)
     sdb__io_free(cold.io);
 }
 
-/* Reads every fourth key. Sets cold.missing if the attempt is void. */
-static sdb_status attempt_cold(uint32_t count, uint64_t seed)
+static sdb_status read_every_fourth(uint32_t count, uint64_t seed)
 {
-    const uint64_t steps = sdb__sim_steps(cold.io);
     sdb_status status = SDB_OK;
-    struct no_wait no_wait;
-    bool is_void;
 
-    sdb__loop_read_begin(cold.db, &no_wait, UINT_MAX);
-    no_wait.held = &cold.held;
     for (uint32_t i = 0; i < count && status == SDB_OK; i += 4) {
         const uint32_t key = __builtin_bswap32(i);
         uint8_t data[LARGE_BYTES];
@@ -63,6 +59,37 @@ static sdb_status attempt_cold(uint32_t count, uint64_t seed)
         status = sdb_get_copy(cold.keyspace, (sdb_slice){&key, sizeof key}, data, sizeof data,
                               &size);
         if (status == SDB_OK && !kv_is_filled(data, 16, seed)) ck_abort_msg("key %u is wrong", i);
+    }
+    return status;
+}
+
+static void run_cold_dry(void *context)
+{
+    (void)context;
+    ck_assert(sdb__in_dry_run());
+    OK(read_every_fourth(cold.dry_count, 0));
+}
+
+static void count_release(void *context)
+{
+    (void)context;
+    cold.releases++;
+}
+
+/* Sets cold.missing if the attempt is void. */
+static sdb_status attempt_cold(uint32_t count, uint64_t seed)
+{
+    const uint64_t steps = sdb__sim_steps(cold.io);
+    struct no_wait no_wait;
+    sdb_status status;
+    bool is_void;
+
+    sdb__loop_read_begin(cold.db, &no_wait, UINT_MAX);
+    no_wait.held = &cold.held;
+    status = read_every_fourth(count, seed);
+    if (cold.dry_count && sdb__dry_run_is_due()) {
+        sdb__dry_run_offer((struct dry_run){run_cold_dry, count_release, NULL});
+        cold.offers++;
     }
     is_void = sdb__loop_read_end();
     ck_assert_uint_eq(sdb__sim_steps(cold.io), steps); /* it has written no dirty page */
@@ -75,6 +102,7 @@ static void fetch_cold(void)
 {
     sdb__loop_read_fetch(cold.db, cold.held.allocator, cold.missing);
     sdb__held_add(&cold.held, cold.missing, 0);
+    cold.fetches++;
 }
 
 static sdb_status read_cold(uint32_t count, uint64_t seed)
@@ -92,6 +120,52 @@ START_TEST(attempts_finish_a_read_that_is_larger_than_a_dirty_cache)
 {
     open_cold(MANY_KEYS, SMALL_BYTES);
     OK(read_cold(MANY_KEYS, 0));
+    close_cold();
+}
+END_TEST
+
+START_TEST(dry_runs_finish_that_read_in_few_attempts)
+{
+    open_cold(MANY_KEYS, SMALL_BYTES);
+    cold.dry_count = MANY_KEYS;
+    OK(read_cold(MANY_KEYS, 0));
+    ck_assert_uint_le(cold.fetches, 20);
+    ck_assert_uint_eq(cold.releases, cold.offers);
+    close_cold();
+}
+END_TEST
+
+START_TEST(dry_runs_that_do_not_help_become_rare)
+{
+    open_cold(800, LARGE_BYTES);
+    cold.dry_count = 100;
+    OK(read_cold(800, 0));
+    ck_assert_uint_gt(cold.fetches, 150);
+    ck_assert(cold.offers > 1 && cold.offers < 8);
+    close_cold();
+}
+END_TEST
+
+START_TEST(a_commit_that_must_not_wait_lists_many_missing_leaves)
+{
+    struct no_wait no_wait;
+    sdb_txn *txn;
+
+    open_cold(MANY_KEYS, SMALL_BYTES);
+    OK(sdb_checkpoint(cold.db));
+    OK(read_every_fourth(16, 0)); /* for the inner pages */
+    txn = kv_begin(cold.db, SDB_TXN_WRITE);
+    for (uint32_t i = 0; i < MANY_KEYS; i += 8) {
+        const uint32_t key = __builtin_bswap32(i);
+
+        MUST(sdb_put(txn, cold.keyspace, (sdb_slice){&key, sizeof key}, TEXT("a refused value")));
+    }
+    sdb__loop_read_begin(cold.db, &no_wait, UINT_MAX);
+    no_wait.covers_commit = true;
+    IS(sdb_txn_commit(txn), SDB_BUSY);
+    ck_assert(sdb__loop_read_end());
+    ck_assert_uint_gt(no_wait.miss_count, 16);
+    OK(read_every_fourth(MANY_KEYS, 0));
     close_cold();
 }
 END_TEST
@@ -268,6 +342,9 @@ void add_wait_tests(Suite *suite)
 
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, attempts_finish_a_read_that_is_larger_than_a_dirty_cache);
+    tcase_add_test(tcase, dry_runs_finish_that_read_in_few_attempts);
+    tcase_add_test(tcase, dry_runs_that_do_not_help_become_rare);
+    tcase_add_test(tcase, a_commit_that_must_not_wait_lists_many_missing_leaves);
     tcase_add_loop_test(tcase, an_outdated_copy_is_neither_used_nor_taken_for_damage, 0, 2);
     tcase_add_test(tcase, a_failing_disk_or_the_limit_ends_the_attempts);
     tcase_add_test(tcase, a_write_in_the_span_of_a_large_commit_delays_no_other);

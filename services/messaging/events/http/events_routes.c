@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 
+#include "engine/pager/held_reads.h"
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
@@ -68,7 +69,7 @@ static sdb_status append(const struct api_request *request, const struct event_s
         status = store ? sdb__events_append(store, &batch, EVENTS_SEQUENCE_NOW, &result)
                        : sdb__projections_append(sql, &batch, EVENTS_SEQUENCE_NOW, &result);
     sdb__arena_done(&arena);
-    if (status == SDB_CONSTRAINT) metric_add(&service->rejected_appends, 1);
+    if (status == SDB_CONSTRAINT && !sdb__in_dry_run()) metric_add(&service->rejected_appends, 1);
     TRY(status);
     write_text(out, "{\"version\":");
     sdb__write_int(out, (int64_t)result.version);
@@ -85,7 +86,8 @@ static sdb_status check_not_inline(struct event_store *store, void *context)
     bool has_inline;
 
     TRY(sdb__events_has_inline(store, events_captured_name(request), &has_inline));
-    ((struct events_service *)request->state)->has_seen_inline |= has_inline;
+    if (has_inline && !sdb__in_dry_run())
+        ((struct events_service *)request->state)->has_seen_inline = true;
     return has_inline ? SDB_END : SDB_OK;
 }
 
@@ -113,7 +115,7 @@ static void handle_append(struct api_request *request)
         sdb__events_reading(request->server->db, NULL, check_not_inline, request) == SDB_END)
         sdb__api_job_handle(request);
     else
-        sdb__api_try_write(request, append_in_batch, after_append, sdb__api_job_handle);
+        sdb__api_write_many(request, append_in_batch, after_append, sdb__api_job_handle);
 }
 
 static sdb_status append_inline(struct api_job *job)

@@ -7,6 +7,7 @@
 #include "engine/net/url.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
+#include "services/core/request_write.h"
 #include "services/messaging/queue/http/queue_service.h"
 #include "services/protocols/rest/query_values.h"
 
@@ -54,7 +55,7 @@ static sdb_status run_action(const struct api_request *request, sdb_txn *txn,
     return status;
 }
 
-static sdb_status run_on_loop(struct api_request *request, sdb_txn *txn, struct text_writer *out)
+static sdb_status run_in_write(struct api_request *request, sdb_txn *txn, struct text_writer *out)
 {
     const struct queue_action *action = request->route->argument;
     sdb_keyspace *keyspace;
@@ -66,7 +67,7 @@ static sdb_status run_on_loop(struct api_request *request, sdb_txn *txn, struct 
 
 void sdb__queue_write(struct api_request *request)
 {
-    sdb__api_write(request, run_on_loop, NULL);
+    sdb__api_write_many(request, run_in_write, NULL, NULL);
 }
 
 static sdb_status run_in_job(struct api_job *job)
