@@ -21,6 +21,16 @@ extern "C" {
 /* The default of sdb_share_set_timeout, which also applies during sdb_open. */
 #define SDB_SHARE_TIMEOUT_MS 5000u
 
+/*
+ * For sdb_options.flags, with SDB_OPEN_SHARED: if the file has an owner, depose it and become the
+ * owner. That handle goes on as a guest.
+ *
+ * SDB_BUSY: the owner has a role in replication; or it has an archive folder, merge operators or an
+ * encryption key, and these options have none; or it could not be deposed for SDB_SHARE_TIMEOUT_MS.
+ * SDB_INVALID: with SDB_OPEN_READONLY or SDB_OPEN_MUST_MAKE.
+ */
+#define SDB_OPEN_BECOME_OWNER (1u << 17)
+
 /* Nonzero if the handle is a guest. It stays one after its process has taken over. */
 SDB_API int sdb_share_is_guest(const sdb_db *db);
 

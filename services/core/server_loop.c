@@ -50,7 +50,7 @@ sdb_status sdb__server_loop_init(sdb_server *server)
                    LOG_TEXT("reason", reason));
     if (sdb_share_is_guest(server->db))
         sdb__log(server, LEVEL_WARN, "another process owns the database, and can delay every "
-                 "request; start the server first", NULL);
+                 "request; start the server first, or with --become-owner", NULL);
     sdb__loop_watch_callbacks(server->loop,
                               sdb__setting_number(server, "log.slow_callback") * NET_MS,
                               log_slow_callback, server);

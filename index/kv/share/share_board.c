@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* share_board.c: mapping the board, and the owners that it lists. See share_board.h. */
+#include "engine/base/status.h"
 #include "index/kv/share/share_board.h"
 
 #include <errno.h>
@@ -218,6 +219,31 @@ bool sdb__board_give_up_on(struct member *member, const struct address *owner)
     }
     member->board->has_deposed = true;
     return sdb__write_lease_revoke(&seat->lease);
+}
+
+static const char *takeover_obstacle(const struct seat *seat, uint32_t traits)
+{
+    const uint32_t lacking = seat->traits & ~traits;
+
+    if (seat->has_role || seat->traits & SEAT_SHIPS) return "a role in replication";
+    if (lacking & SEAT_ARCHIVES) return "an archive folder";
+    if (lacking & SEAT_MERGES) return "merge operators";
+    return lacking & SEAT_ENCRYPTS ? "an encryption key" : NULL;
+}
+
+sdb_status sdb__board_take_over(struct member *member, const struct address *owner, uint32_t traits)
+{
+    struct seat *seat = seat_of(member, owner);
+    const char *obstacle = seat ? takeover_obstacle(seat, traits) : NULL;
+
+    if (obstacle)
+        return FAIL(SDB_BUSY, "cannot take over %s: only its owner has %s", member->db->path,
+                    obstacle);
+    if (!sdb__board_is_coherent(member->fd))
+        return FAIL(SDB_BUSY, "cannot take over %s on this type of file system", member->db->path);
+    if (!seat) return SDB_END;
+    member->board->has_deposed = true;
+    return sdb__write_lease_revoke(&seat->lease) ? SDB_OK : SDB_END;
 }
 
 bool sdb__board_is_coherent(int fd)

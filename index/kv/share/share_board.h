@@ -20,10 +20,14 @@ enum { BOARD_SNAPSHOTS = 1024, BOARD_MODELS = 256, BOARD_SLOTS = 1024, UNDO_FILE
 enum { BOARD_KEYSPACES = 512 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
+/* What an owner was opened with, and a handle that takes over from it needs too. */
+enum { SEAT_ARCHIVES = 1, SEAT_MERGES = 2, SEAT_ENCRYPTS = 4, SEAT_SHIPS = 8 };
+
 struct seat {
     struct lease_state lease;
     _Atomic uint64_t token; /* of the process whose lease that is; 0: none */
     _Atomic uint32_t has_role; /* that no other process can take, so it is never deposed */
+    _Atomic uint32_t traits;   /* SEAT_ flags */
 };
 
 /* What a transaction has besides its snapshot, and keeps under the next owner. */
@@ -137,6 +141,9 @@ bool sdb__board_find_owner(const struct member *member, int fd, struct address *
  * read-only. False: wait.
  */
 bool sdb__board_give_up_on(struct member *member, const struct address *owner);
+/* Deposes an owner, also one that responds, for a handle with these traits. SDB_END: wait. */
+SDB_MUST_USE sdb_status sdb__board_take_over(struct member *member, const struct address *owner,
+                                             uint32_t traits);
 /* False if processes of other machines may use the file, whose mappings are not coherent. */
 bool sdb__board_is_coherent(int fd);
 

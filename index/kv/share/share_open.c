@@ -139,6 +139,13 @@ static void drop_host(sdb_db *db)
     db->host = NULL;
 }
 
+static uint32_t traits_of(const sdb_db *db)
+{
+    return (db->archive ? SEAT_ARCHIVES : 0U) | (db->shipper ? SEAT_SHIPS : 0U) |
+           (db->options.merge_operator_count ? SEAT_MERGES : 0U) |
+           (db->options.encryption_key ? SEAT_ENCRYPTS : 0U);
+}
+
 /* These two return 0, EAGAIN if another handle is in the way, or why the file cannot be shared. */
 static int become_owner(struct host *host)
 {
@@ -163,6 +170,7 @@ static int become_owner(struct host *host)
     /* One section stays open while the engine is being opened. The token is set last. */
     host->board->seats[own->seat].lease.gate = (uint64_t)tag << LEASE_TAG_SHIFT | 1;
     host->board->seats[own->seat].has_role = false;
+    host->board->seats[own->seat].traits = traits_of(db);
     host->board->seats[own->seat].token = own->token;
     host->commits = &host->board->commits;
     db->io->lease = (struct write_lease){&host->board->seats[own->seat].lease, tag, db->file,
@@ -238,6 +246,30 @@ static sdb_status find_role(sdb_db *db, struct guest *guest)
                 SEATS_MAX);
 }
 
+/* find_role for SDB_OPEN_BECOME_OWNER. A guest that takes over first is deposed in turn. */
+static sdb_status take_over_file(sdb_db *db, struct guest *guest)
+{
+    const uint64_t deadline_ns = sdb__clock_now_ns() + SDB_SHARE_TIMEOUT_MS * SDB_MS_NS;
+    struct address owner;
+
+    if (db->options.flags & (SDB_OPEN_READONLY | SDB_OPEN_MUST_MAKE))
+        return FAIL(SDB_INVALID, "cannot take over %s as a read-only or new database", db->path);
+    do {
+        sdb_status status = SDB_OK;
+
+        sdb__board_find(&guest->member, db->real_path);
+        if (sdb__guest_sees_owner(guest, &owner)) {
+            TRY(sdb__db_unlock(db, false)); /* a wrong key must not disturb the owner */
+            status = sdb__board_take_over(&guest->member, &owner, traits_of(db));
+        }
+        if (status == SDB_OK) status = become_host(db, guest);
+        if (status != SDB_END) return status;
+        sdb__clock_sleep_ns(sdb__random_seed() % PAUSE_NS);
+    } while (sdb__clock_now_ns() < deadline_ns);
+    return FAIL(SDB_BUSY, "cannot take over %s: its owner has been writing for %u ms, runs another "
+                "version, or has lost its -sdbshm file", db->path, SDB_SHARE_TIMEOUT_MS);
+}
+
 sdb_status sdb__share_join(sdb_db *db)
 {
     struct guest *guest = opening_guest;
@@ -254,7 +286,8 @@ sdb_status sdb__share_join(sdb_db *db)
     TRY(sdb__guest_new(db, &guest));
     if (db->readonly) guest->member.silent_token = silent_owner;
     silent_owner = 0;
-    status = find_role(db, guest);
+    status = db->options.flags & SDB_OPEN_BECOME_OWNER ? take_over_file(db, guest)
+                                                      : find_role(db, guest);
     if (!db->guest && !db->host) sdb__guest_free(guest);
     return status;
 }

@@ -4,6 +4,8 @@
  * this process, as a guest would if it were stopped.
  */
 #include <sdb/load.h>
+#include <sdb/replication.h>
+#include <sdb/share.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -589,6 +591,63 @@ START_TEST(killed_holder_commits_nothing_under_the_next_holder)
 }
 END_TEST
 
+START_TEST(an_open_can_take_over_from_a_running_owner)
+{
+    sdb_db *first = share_open(SDB_OPEN_BECOME_OWNER), *second;
+    sdb_txn *reader, *writer;
+
+    write_rows(first, 0);
+    reader = kv_begin(first, SDB_TXN_READ);
+    kv_put_text(kv_keyspace(first, "other"), "k", "old");
+    writer = kv_begin(first, SDB_TXN_WRITE);
+    OK(sdb_put(writer, kv_keyspace(first, "other"), TEXT("k"), TEXT("new")));
+    second = share_open(SDB_OPEN_BECOME_OWNER);
+    kv_expect(kv_keyspace(second, "other"), "k", "old");
+    write_rows(second, 1);
+    OK(sdb_txn_commit(writer));
+    kv_expect(kv_keyspace(second, "other"), "k", "new");
+    ck_assert(sdb_share_is_guest(first) && !sdb_share_is_guest(second));
+    expect_rows_in(reader, kv_keyspace(first, "k"), 0);
+    OK(sdb_close(second));
+    expect_rows_in(kv_begin(first, SDB_TXN_READ), kv_keyspace(first, "k"), 1);
+    OK(sdb_close(first));
+}
+END_TEST
+
+static sdb_status keep_operand(void *context, const sdb_slice *old, const sdb_slice *operand,
+                               sdb_merge_result *result)
+{
+    (void)context;
+    (void)old;
+    return sdb_merge_emit(result, operand->data, operand->size);
+}
+
+START_TEST(an_open_leaves_the_file_to_an_owner_that_it_cannot_replace)
+{
+    enum { MERGES, ARCHIVES, REPLICATES, ONLY_READS };
+    static const char *const causes[] = {"merge operators", "an archive folder",
+                                         "a role in replication", "read-only"};
+    const sdb_replication_options primary = {.size = sizeof primary, .is_primary = 1};
+    const sdb_merge_operator keep = {SDB_MERGE_USER, keep_operand, NULL};
+    sdb_options options = share_options(0);
+    char archive[sizeof share_path + 8];
+    sdb_replication *replication;
+    sdb_db *owner, *other;
+
+    (void)snprintf(archive, sizeof archive, "%s.logs", share_path);
+    options.archive_folder = _i == ARCHIVES ? archive : NULL;
+    options.merge_operators = &keep;
+    options.merge_operator_count = _i == MERGES;
+    OK(sdb_open(share_path, &options, &owner));
+    if (_i == REPLICATES) OK(sdb_replication_open(owner, &primary, &replication));
+    options = share_options(SDB_OPEN_BECOME_OWNER | (_i == ONLY_READS ? SDB_OPEN_READONLY : 0));
+    SAYS(sdb_open(share_path, &options, &other), _i == ONLY_READS ? SDB_INVALID : SDB_BUSY,
+         causes[_i]);
+    ck_assert(!sdb_share_is_guest(owner));
+    OK(sdb_close(owner));
+}
+END_TEST
+
 TCase *share_takeover_case(void)
 {
     TCase *tcase = share_case("takeover");
@@ -611,5 +670,7 @@ TCase *share_takeover_case(void)
     tcase_add_loop_test(tcase, outdated_handle_finds_new_keyspaces_and_snapshots, 0, 4);
     tcase_add_test(tcase, waiting_stream_follows_the_next_owner);
     tcase_add_test(tcase, killed_holder_commits_nothing_under_the_next_holder);
+    tcase_add_test(tcase, an_open_can_take_over_from_a_running_owner);
+    tcase_add_loop_test(tcase, an_open_leaves_the_file_to_an_owner_that_it_cannot_replace, 0, 4);
     return tcase;
 }

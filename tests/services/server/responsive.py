@@ -7,6 +7,7 @@ import re
 import signal
 import socket
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable
@@ -251,6 +252,34 @@ def slow_callback() -> None:
         assert redis("MGET", *["k"] * 200000) == ["v"] * 200000
     assert re.search(r'blocked the event loop" duration_ms=\d+ kind=stream work=mget function=\S+0x',
                      Path("server.log").read_text())
+
+
+def take_over() -> None:
+    """The first server writes during the takeover. The second warns if it is only a guest."""
+    def count(redis: Redis) -> list[int]:
+        numbers = [redis("INCR", "n")]
+        while not has_started.wait(0.001):
+            numbers.append(redis("INCR", "n"))
+        return numbers
+
+    has_started = threading.Event()
+    with serve(SDB) as first, ThreadPoolExecutor(1) as pool:
+        counting = pool.submit(count, Redis(first))
+        try:
+            with serve(SDB, "--become-owner") as second:
+                has_started.set()
+                numbers = counting.result()
+                assert numbers == list(range(1, len(numbers) + 1))
+                assert "another process owns" not in Path("server.log").read_text()
+                first.process.send_signal(signal.SIGSTOP)
+                assert "ok" in get(second, "/health")
+                assert get(second, "/v1/kv/redis/n") == str(len(numbers))
+                first.process.send_signal(signal.SIGCONT)
+                assert Redis(second)("INCR", "n") == len(numbers) + 1
+        finally:
+            has_started.set()
+            first.process.send_signal(signal.SIGCONT)
+        assert Redis(first)("INCR", "n") == len(numbers) + 2
 
 
 globals()[sys.argv[2]]()

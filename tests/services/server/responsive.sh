@@ -20,4 +20,5 @@ python_check "a postponed read does not disable a gateway route" $script cold_ga
 python_check "commits on the loop are neither lost nor repeated" $script quick_commits
 python_check "a long Redis read runs on a worker" $script long_read
 python_check "a callback that blocks the loop is logged" $script slow_callback
+python_check "after --become-owner, a stopped first process delays nothing" $script take_over
 done_testing

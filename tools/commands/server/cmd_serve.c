@@ -2,6 +2,7 @@
 /* cmd_serve.c: `sdb serve`: turns options into settings, and runs the server until a signal. */
 #include <sdb/server.h>
 #include <sdb/server_log.h>
+#include <sdb/share.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -195,6 +196,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
     tool->options.durability = SDB_DURABILITY_NONE;
+    if (args_given(args, "become-owner")) tool->options.flags |= SDB_OPEN_BECOME_OWNER;
     if (!done) done = archive_prepare_open(tool, args->operand[0].text, config);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
     if (done) return done;
@@ -264,6 +266,8 @@ static const struct tool_option server_tool_options[] = {
     {"show-config", NULL, "print all settings as a config file, and exit",
      .commands = "serve", .after = OPTION_SET},
     {"no-auth", NULL, "serve without tokens; on loopback only",
+     .commands = "serve", .after = OPTION_SET},
+    {"become-owner", NULL, "become the owner of a file that another process has open",
      .commands = "serve", .after = OPTION_SET},
     {"role", "read|write|admin", "what the token may do",
      .commands = "token create"},
