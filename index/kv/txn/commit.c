@@ -26,7 +26,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
-#include "engine/base/thread.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/optional_log.h"
@@ -382,6 +381,7 @@ struct committing {
     struct prepared prepared;
     struct outcome *merged;     /* or NULL */
     struct large_commit *large; /* or NULL */
+    struct large_commit *spare; /* becomes `large` if its ranges turn out long; or NULL */
     uint64_t keys;              /* what validate found */
     bool is_ready, keep;        /* sdb__ready_versions has decided whether it leaves versions */
     bool announces;
@@ -507,16 +507,6 @@ static inline bool take_or_borrow_turn(sdb_db *db, const struct write_set *w,
     return is_lent;
 }
 
-static inline void note_writer(struct unapplied *u)
-{
-    const uintptr_t last = atomic_load_explicit(&u->last_writer, memory_order_relaxed);
-
-    if (last == thread_self() ||
-        atomic_load_explicit(&u->has_several_writers, memory_order_relaxed))
-        return;
-    if (atomic_exchange(&u->last_writer, thread_self())) u->has_several_writers = true;
-}
-
 /* Steps 3 and 4. A large commit decides on versions after step 3, so no reader waits for that. */
 static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_durability durability,
                                         const struct commit_with *with, uint64_t *out_lsn)
@@ -524,8 +514,11 @@ static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_du
     sdb_status status;
 
     c->is_ready = !c->large && needs_ready(db, c->w);
-    if (c->is_ready)
-        TRY(sdb__ready_versions(db, c->w, c->merged ? &c->merged->puts : NULL, &c->keep));
+    if (c->is_ready) {
+        c->large = c->spare;
+        TRY(sdb__ready_versions_or_large(db, c->w, c->merged ? &c->merged->puts : NULL, &c->keep,
+                                         &c->large));
+    }
     status = with && with->fn ? with->fn(with->context) : SDB_OK;
     if (status == SDB_OK && db->host)
         status = sdb__host_before_log(db, c->w, durability, with && with->tells_host);
@@ -570,6 +563,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     is_lent = !no_wait && take_or_borrow_turn(db, w, reads, is_plain && status == SDB_OK);
     if (is_lent && sdb__span_refusal.is_refused) status = SDB_BUSY;
     if (is_large && !db->prepared.is_active) c.large = &large;
+    if (w->range_ops && is_plain && !is_lent && !db->prepared.is_active) c.spare = &large;
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     db->commit_ms = sdb__db_now_ms(db);
@@ -585,7 +579,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     if (status == SDB_OK && with && with->tells_host) sdb__host_committed(db->host, with->session);
     if (paused) sdb__maintenance_unlock(&db->maintenance);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
-    if (is_large) sdb__large_commit_done(&large);
+    if (is_large || c.large) sdb__large_commit_done(&large);
     unprepare(db, &c.prepared);
     if (c.merged) {
         unprepare(db, &c.merged->prepared);

@@ -5,7 +5,7 @@
  * Idea: while nobody reads old data, a range is cut out of its tree without being looked at
  * (btree_cut.c), and its pages are freed later, a few hundred at a time, like those of a dropped
  * keyspace (keyspace.c). If a snapshot is open it needs the keys: then they are deleted one by one
- * and leave versions.
+ * and leave versions. If they are many, small commits pass meanwhile (large_commit.c).
  * A spilled transaction (spill.h), and one of very many operations, is treated likewise: without
  * readers it leaves no versions. With them, its size is estimated first, to reserve cache frames.
  * Invariants: I1 whether such a commit leaves versions is decided before it is logged, and
@@ -21,10 +21,12 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
+#include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/txn.h"
 
 /* About what a version takes beside its bytes: itself, its key's entry, what the allocator adds. */
 enum { VERSION_COST = 192 };
+enum { LARGE_COMMIT_COST = LARGE_COMMIT_OPS * VERSION_COST };
 
 /* ---- applying ----------------------------------------------------------------------------- */
 
@@ -65,8 +67,9 @@ static sdb_status range_judge(const struct scan *scan, const struct kv_op *op)
                ? SDB_END : SDB_OK;
 }
 
-/* Deletes the keys one by one; they leave versions. */
-static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit)
+/* Deletes the keys one by one; they leave versions, unless `large` (or NULL) needs no more. */
+static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit,
+                              struct large_commit *large)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
     struct gaps *gaps = NULL;
@@ -76,12 +79,25 @@ static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, ui
     sdb__scan_init(&scan, keyspace, &newest);
     status = range_first(&scan, op, &gaps);
     while (status == SDB_OK && (status = range_judge(&scan, op)) == SDB_OK) {
-        status = sdb__apply_del(keyspace, view(&scan.key), commit, true);
+        status = sdb__apply_del(keyspace, view(&scan.key), commit, !large || large->keep);
+        if (status == SDB_OK && large && --large->ops_until_pause == 0) {
+            sdb__scan_rest(&scan);
+            status = sdb__large_commit_pause(large);
+        }
         if (status == SDB_OK) status = sdb__scan_next(&scan);
     }
     sdb__scan_done(&scan);
     sdb__gaps_clear(&gaps);
     return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__large_commit_del_range(struct large_commit *large, const struct kv_op *op)
+{
+    sdb_keyspace *keyspace = sdb__keyspace_by_id(large->db, op->keyspace);
+
+    large->db->changed = true;
+    if (!large->is_published) keyspace->last_user_commit = large->commit;
+    return delete_each(keyspace, op, large->commit, large);
 }
 
 sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit,
@@ -91,7 +107,7 @@ sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, 
     struct cut cut = {db, {.id = keyspace->tree.id}};
     size_t first = db->cut_count;
 
-    if (keep && !MUTANT(range_leaves_no_versions)) return delete_each(keyspace, op, commit);
+    if (keep && !MUTANT(range_leaves_no_versions)) return delete_each(keyspace, op, commit, NULL);
     if (keyspace->lsm) {
         TRY(sdb__apply_del_range(keyspace->lsm->large, op, commit, false));
         first = db->cut_count;
@@ -182,17 +198,26 @@ static sdb_status add_set_cost(sdb_db *db, const struct write_set *w, uint64_t l
     return status == SDB_END ? SDB_OK : status;
 }
 
-sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
-                               const struct write_set *merged, bool *out_keep)
+sdb_status sdb__ready_versions_or_large(sdb_db *db, const struct write_set *w,
+                                        const struct write_set *merged, bool *out_keep,
+                                        struct large_commit **large)
 {
     const uint64_t limit = db->options.version_bytes; /* where the estimate stops */
+    struct large_commit *spare = maintenance_in_step(&db->maintenance) ? NULL : *large;
     uint64_t cost = 0;
     sdb_status status = SDB_OK;
 
     if (w->spill) atomic_store(&db->unapplied.long_commit, db->last_commit + 1);
     /* Few enough to be quiet, whatever their number: versions of all that ranges hold cost more. */
     *out_keep = sdb__snapshot_apply(db, 1, UINT64_MAX);
-    if (*out_keep) status = add_set_cost(db, w, limit, &cost);
+    *large = NULL;
+    if (*out_keep) status = add_set_cost(db, w, spare ? LARGE_COMMIT_COST - 1 : limit, &cost);
+    if (status == SDB_OK && spare && cost >= LARGE_COMMIT_COST) {
+        *spare = (struct large_commit){.db = db, .allows_ranges = true};
+        if (sdb__large_commit_add(spare, w)) *large = spare;
+        cost = limit; /* a full estimate would hold up other writers, so assume the most */
+        merged = NULL;
+    }
     if (*out_keep && status == SDB_OK && merged)
         status = add_set_cost(db, merged, limit, &cost);
     if (status == SDB_OK && *out_keep) /* leaves that lose keys, and what is above them */
@@ -200,6 +225,14 @@ sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
                                     2 * cost / sdb__pager_page_size(db->pager) + RESERVE_RANGE);
     if (status != SDB_OK) sdb__snapshot_publish(db, db->last_commit);
     return status;
+}
+
+sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
+                               const struct write_set *merged, bool *out_keep)
+{
+    struct large_commit *none = NULL;
+
+    return sdb__ready_versions_or_large(db, w, merged, out_keep, &none);
 }
 
 /* ---- public ------------------------------------------------------------------------------- */

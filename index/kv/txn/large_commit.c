@@ -12,12 +12,14 @@
  *   validation and its merges need nothing that is missing. I2 the commit is published before the
  *   lock is lent. I3 it leaves versions while a snapshot older than it is open. I4 LSM keyspaces
  *   and data models have readers that do not wait, so their spans are applied before publication.
+ *   I5 it never cuts a range out of a tree, because snapshots may open at any time.
  * Costs: one more pass over the write set, outside the lock, and only if several threads use the
  *   database. Small commits wait while the large one is written to the log, unless it is staged.
  */
 #include "index/kv/txn/large_commit.h"
 
 #include <assert.h>
+#include <string.h>
 #include <time.h>
 
 #include "engine/base/mutant.h"
@@ -57,6 +59,19 @@ static sdb_status widen_span(const sdb_allocator *allocator, struct key_span *sp
     return SDB_OK;
 }
 
+/* A range without an upper bound ends at the greatest possible key. */
+static sdb_status widen_span_to_bound(const sdb_allocator *allocator, struct key_span *span,
+                                      const struct bytes *upper)
+{
+    struct buffer *last = &span->upper;
+
+    if (upper) return widen_span(allocator, span, *upper);
+    TRY(sdb__buffer_reserve(allocator, last, SDB_KEY_MAX + 1));
+    last->size = SDB_KEY_MAX;
+    memset(last->data, UINT8_MAX, last->size);
+    return SDB_OK;
+}
+
 /* SDB_LIMIT: the commit does not qualify. */
 static sdb_status add_to_span(void *context, const struct kv_op *op)
 {
@@ -64,8 +79,9 @@ static sdb_status add_to_span(void *context, const struct kv_op *op)
     struct large_commit *large = context;
     const sdb_allocator *allocator = large->db->allocator;
     struct key_span *span = find_span(large, op->keyspace);
+    const bool is_range = op->code == OP_DELRANGE && large->allows_ranges;
 
-    if (!op_replaces(op->code) && op->code != OP_MERGE) return SDB_LIMIT;
+    if (!op_replaces(op->code) && op->code != OP_MERGE && !is_range) return SDB_LIMIT;
     if (!span) {
         if (large->span_count == LARGE_COMMIT_KEYSPACES) return SDB_LIMIT;
         TRY(sdb__mem_reserve(allocator, &large->spans, &large->span_capacity,
@@ -82,6 +98,7 @@ static sdb_status add_to_span(void *context, const struct kv_op *op)
         span->lower.size = 0;
         TRY(widen_span(allocator, span, (struct bytes){last_rowid, sizeof last_rowid}));
     }
+    if (is_range) TRY(widen_span_to_bound(allocator, span, op_upper(op)));
     return widen_span(allocator, span, op->key);
 }
 
@@ -199,6 +216,12 @@ static void pause_large_commit(struct large_commit *large)
         large->keep = sdb__snapshot_oldest(db) < large->commit && !MUTANT(published_keeps_nothing);
 }
 
+sdb_status sdb__large_commit_pause(struct large_commit *large)
+{
+    pause_large_commit(large);
+    return sdb__db_alive(large->db);
+}
+
 __attribute__((cold)) void sdb__large_commit_begin(struct large_commit *large, uint64_t commit,
                                                    bool keep, bool *announces)
 {
@@ -235,7 +258,10 @@ static void finish_span(struct large_commit *large, struct key_span *span)
     (void)pthread_mutex_unlock(&u->lock);
 }
 
-/* Returns the end of the next slice: a pause is due there, or *out_last has no operation left. */
+/*
+ * Returns the end of the next slice: a pause is due there, a range deletion follows, or *out_last
+ * has no operation left.
+ */
 static const uint8_t *count_slice(struct large_commit *large, const uint8_t *at, const uint8_t *end,
                                   struct key_span **out_last)
 {
@@ -245,6 +271,7 @@ static const uint8_t *count_slice(struct large_commit *large, const uint8_t *at,
         const size_t size = sdb__op_read(at, end, &op);
 
         if (!size) return end; /* sdb__apply_run reports it */
+        if (op.code == OP_DELRANGE && !op.superseded) break;
         at += size;
         large->ops_until_pause--;
         if (op.superseded) continue;
@@ -253,6 +280,22 @@ static const uint8_t *count_slice(struct large_commit *large, const uint8_t *at,
         if (--span->ops_left == 0) *out_last = span;
     }
     return at;
+}
+
+/* Applies the range deletion at *at, and advances past it. */
+__attribute__((cold)) static sdb_status apply_paced_range(struct large_commit *large,
+                                                          const uint8_t **at, const uint8_t *end)
+{
+    struct key_span *span;
+    struct kv_op op;
+
+    *at += sdb__op_read(*at, end, &op);
+    span = find_span(large, op.keyspace);
+    assert(op.code == OP_DELRANGE && span && span->ops_left);
+    TRY(sdb__large_commit_del_range(large, &op));
+    large->ops_until_pause--;
+    if (--span->ops_left == 0) finish_span(large, span);
+    return SDB_OK;
 }
 
 sdb_status sdb__large_commit_apply(struct large_commit *large, const uint8_t *ops, size_t size,
@@ -266,14 +309,18 @@ sdb_status sdb__large_commit_apply(struct large_commit *large, const uint8_t *op
         struct key_span *finished = NULL;
         const uint8_t *slice_end = count_slice(large, ops, end, &finished);
 
-        TRY(sdb__apply_run(db, ops, (size_t)(slice_end - ops), large->commit, large->keep, prepared,
-                           run));
-        ops = slice_end;
+        if (slice_end == ops) {
+            sdb__btree_run_end(run);
+            TRY(apply_paced_range(large, &ops, end));
+        } else {
+            TRY(sdb__apply_run(db, ops, (size_t)(slice_end - ops), large->commit, large->keep,
+                               prepared, run));
+            ops = slice_end;
+        }
         if (finished) finish_span(large, finished);
         if (large->ops_until_pause) continue;
         sdb__btree_run_end(run);
-        pause_large_commit(large);
-        TRY(sdb__db_alive(db)); /* a borrower may have killed the handle */
+        TRY(sdb__large_commit_pause(large));
     }
     db->unapplied.paced = large;
     return SDB_OK;

@@ -3,6 +3,7 @@
 #ifndef SDB_INDEX_KV_TXN_LARGE_COMMIT_H
 #define SDB_INDEX_KV_TXN_LARGE_COMMIT_H
 
+#include "engine/base/thread.h"
 #include "index/kv/core/database.h"
 
 enum { LARGE_COMMIT_OPS = 16384, LARGE_COMMIT_KEYSPACES = 256 };
@@ -16,11 +17,22 @@ struct large_commit {
     size_t delaying_spans;    /* not applied yet, with `delays_publication` */
     unsigned ops_until_pause;
     bool keep, is_published, has_expiry;
+    bool allows_ranges;   /* it deletes them key by key */
     bool publishes_early; /* also if no writer waits, so that it leaves fewer versions */
     bool may_be_redirected;  /* validation may change its operations */
     struct wal_stage *stage; /* its body, if that is on the disk already */
     bool *announces; /* sdb__latest_announce is still due */
 };
+
+static inline void note_writer(struct unapplied *u)
+{
+    const uintptr_t last = atomic_load_explicit(&u->last_writer, memory_order_relaxed);
+
+    if (last == thread_self() ||
+        atomic_load_explicit(&u->has_several_writers, memory_order_relaxed))
+        return;
+    if (atomic_exchange(&u->last_writer, thread_self())) u->has_several_writers = true;
+}
 
 /*
  * Before commit_lock is taken: finds the spans of a settled write set, and creates the log's
@@ -32,6 +44,15 @@ bool sdb__large_commit_init(struct large_commit *large, sdb_db *db, const struct
 void sdb__large_commit_done(struct large_commit *large);
 /* Adds a write set that is applied after the first. After false, `large` has been freed. */
 bool sdb__large_commit_add(struct large_commit *large, const struct write_set *w);
+
+/*
+ * Like sdb__ready_versions. If the commit leaves many versions and qualifies, it also initializes
+ * **large, which then needs sdb__large_commit_done even after a failure. Otherwise it sets *large
+ * to NULL. Pass NULL in *large for a commit that nothing may pass.
+ */
+SDB_MUST_USE sdb_status sdb__ready_versions_or_large(sdb_db *db, const struct write_set *w,
+                                                     const struct write_set *merged, bool *out_keep,
+                                                     struct large_commit **large);
 
 /* sdb__wal_stage for the body of a commit. */
 struct wal_stage *sdb__commit_stage(struct wal *wal, const struct write_set *w);
@@ -56,6 +77,12 @@ SDB_MUST_USE sdb_status sdb__large_commit_apply(struct large_commit *large, cons
                                                 size_t size, struct prepared *prepared,
                                                 struct btree_run *run);
 void sdb__large_commit_end(struct large_commit *large);
+
+/* Applies a range deletion key by key, and pauses when `ops_until_pause` runs out. */
+SDB_MUST_USE sdb_status sdb__large_commit_del_range(struct large_commit *large,
+                                                    const struct kv_op *op);
+/* Lets the waiting small commits pass. No page may be latched. Fails if one killed the handle. */
+SDB_MUST_USE sdb_status sdb__large_commit_pause(struct large_commit *large);
 
 /*
  * For a small commit that has found commit_lock taken. Returns true if a large commit has lent the

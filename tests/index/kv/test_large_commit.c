@@ -457,6 +457,135 @@ START_TEST(a_power_failure_keeps_all_of_a_commit_that_was_passed)
 }
 END_TEST
 
+/* The large commit deletes the keys from "k" to `upper`, and then puts `puts` of them back. */
+static void open_range_scene(int variant, const sdb_slice *upper, unsigned puts)
+{
+    const sdb_slice lower = TEXT("k");
+    char text[KEY_BYTES];
+
+    open_scene(variant);
+    sdb_txn_abort(scene.old);
+    OK(sdb_txn_commit(scene.large));
+    scene.old = kv_begin(scene.db, SDB_TXN_READ);
+    scene.large = kv_begin(scene.db, SDB_TXN_WRITE);
+    OK(sdb_del_range(scene.large, scene.big, &(sdb_range){.lower = &lower, .upper = upper}));
+    for (unsigned i = puts; i > 0; i--)
+        MUST(sdb_put(scene.large, scene.big, key_of(text, i), TEXT("again")));
+}
+
+static uint64_t count_big(sdb_txn *txn)
+{
+    uint64_t count;
+
+    OK(sdb_count(txn, scene.big, NULL, &count));
+    return count;
+}
+
+START_TEST(small_commits_pass_a_range_deletion_and_nobody_sees_a_part_of_it)
+{
+    const sdb_slice upper = TEXT("l");
+    struct no_wait no_wait;
+    sdb_slice value;
+    sdb_txn *txn;
+
+    open_range_scene(_i, &upper, KEYS / 2);
+    start_large_commit();
+    pass_large_commit();
+    kv_put_text(scene.big, "z", "after the span");
+    borrow();
+    txn = kv_begin(scene.db, SDB_TXN_READ);
+    ck_assert_uint_eq(count_big(scene.old), KEYS + 1);
+    kv_expect_in(txn, scene.big, "a", "before the span");
+    sdb__loop_read_begin(scene.db, &no_wait, 1000);
+    IS(sdb_get(txn, scene.big, TEXT(LAST_KEY), &value), SDB_BUSY);
+    ck_assert(sdb__loop_read_end());
+    scene.is_free = true;
+    sdb__commit_return_loan(scene.db);
+    ck_assert_uint_eq(count_big(txn), KEYS / 2 + 2);
+    kv_expect_in(txn, scene.big, "k000001", "again");
+    sdb_txn_abort(txn);
+    finish_large_commit();
+    ck_assert_uint_eq(count_big(scene.old), KEYS + 1);
+    kv_expect_in(scene.old, scene.big, "k000001", "large");
+    close_scene();
+}
+END_TEST
+
+START_TEST(a_write_into_an_unbounded_range_comes_after_its_deletion)
+{
+    sdb_txn *txn;
+
+    open_range_scene(_i, NULL, 0);
+    start_large_commit();
+    txn = kv_begin(scene.db, SDB_TXN_BATCH);
+    OK(sdb_put(txn, scene.big, TEXT("\xff\xff"), TEXT("small")));
+    OK(commit_beside_large(txn));
+    kv_expect(scene.big, "\xff\xff", "small");
+    kv_expect(scene.big, LAST_KEY, NULL);
+    close_scene();
+}
+END_TEST
+
+START_TEST(a_serializable_read_of_a_range_that_is_being_deleted_conflicts)
+{
+    sdb_txn *txn;
+
+    open_range_scene(_i, NULL, 0);
+    txn = kv_begin(scene.db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE);
+    kv_expect_in(txn, scene.big, LAST_KEY, "large");
+    OK(sdb_put(txn, scene.small, TEXT("s"), TEXT("stale")));
+    start_large_commit();
+    IS(commit_beside_large(txn), SDB_CONFLICT);
+    close_scene();
+}
+END_TEST
+
+START_TEST(a_range_deletion_outlives_its_last_older_reader)
+{
+    open_range_scene(_i, NULL, 1);
+    kv_put_text(scene.small, "gone", "small");
+    OK(sdb_del_range(scene.large, kv_keyspace(scene.db, "empty"), NULL));
+    start_large_commit();
+    OK(sdb_del_range(NULL, scene.small, NULL));
+    borrow();
+    sdb_txn_abort(scene.old);
+    scene.old = kv_begin(scene.db, SDB_TXN_READ);
+    sdb__commit_return_loan(scene.db);
+    finish_large_commit();
+    ck_assert_uint_eq(count_big(scene.old), 2);
+    kv_expect(scene.small, "gone", NULL);
+    close_scene();
+}
+END_TEST
+
+/* Only the small commit is synced. With _i, the deletion stops halfway for lack of memory. */
+START_TEST(recovery_completes_a_range_deletion_that_was_passed)
+{
+    sdb_txn *txn;
+
+    open_range_scene(0, NULL, 1);
+    sdb_txn_set_durability(scene.large, SDB_DURABILITY_NONE);
+    start_large_commit();
+    txn = kv_begin(scene.db, SDB_TXN_WRITE);
+    sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
+    OK(sdb_put(txn, scene.big, TEXT("b"), TEXT("small")));
+    OK(sdb_txn_commit(txn));
+    ck_assert_uint_ne(scene.db->unapplied.commit, 0);
+    scene.lacks_memory = _i;
+    scene.is_free = true;
+    ck_assert_int_eq(pthread_join(scene.thread, NULL), 0);
+    IS(scene.status, _i ? SDB_IO : SDB_OK);
+    sdb_txn_abort(scene.old);
+    scene.db = kv_lose_power(scene.io, &scene.options, scene.db);
+    scene.big = kv_keyspace(scene.db, "big");
+    scene.old = kv_begin(scene.db, SDB_TXN_READ);
+    ck_assert_uint_eq(count_big(scene.old), 3);
+    kv_expect(scene.big, "b", "small");
+    kv_expect(scene.big, "k000001", "again");
+    close_scene();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("large commit");
@@ -474,6 +603,11 @@ int main(void)
                  {"batch", a_copy_never_gets_a_value_that_a_small_batch_replaces},
                  {"pruning", a_copy_skips_a_commit_whose_versions_are_half_pruned},
                  {"failure", no_part_of_a_published_commit_is_read_after_it_fails},
+                 {"range", small_commits_pass_a_range_deletion_and_nobody_sees_a_part_of_it},
+                 {"range-overlap", a_write_into_an_unbounded_range_comes_after_its_deletion},
+                 {"range-read", a_serializable_read_of_a_range_that_is_being_deleted_conflicts},
+                 {"range-alone", a_range_deletion_outlives_its_last_older_reader},
+                 {"range-recovery", recovery_completes_a_range_deletion_that_was_passed},
                  {"power", a_power_failure_keeps_all_of_a_commit_that_was_passed}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
