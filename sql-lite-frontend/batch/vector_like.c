@@ -10,6 +10,9 @@
 #include "engine/base/lanes.h"
 #include "sql-lite-frontend/batch/execution.h"
 
+/* A search can cost this much a byte. Longer pieces go to like(), which can be interrupted. */
+enum { MAX_SEARCHED_BYTES = 64 };
+
 struct piece {
     const uint8_t *letters; /* in lower case, if case is ignored */
     const uint8_t *folds;   /* for each letter, the bit to set in the text: 0x20 or 0 */
@@ -55,6 +58,8 @@ sdb_status sdb__like_prepare(struct execution *e, struct node *node)
         else
             pattern->pieces[pattern->count - 1].size++;
     }
+    for (unsigned i = 1; i + 1 < pattern->count; i++)
+        if (pattern->pieces[i].size > MAX_SEARCHED_BYTES) return SDB_OK;
     node->pattern = pattern;
     return SDB_OK;
 }

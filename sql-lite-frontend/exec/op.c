@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/twin.h"
@@ -84,19 +83,6 @@ void sdb__ops_done(struct op *ops)
         op_close(op);
         sdb__arena_done(&op->eval.texts);
     }
-}
-
-sdb_status sdb__run_stop(const struct run *run)
-{
-    struct watch *watch = run->watch;
-
-    if (atomic_load(&watch->interrupted))
-        return FAIL(SDB_CANCELLED, "interrupted");
-    if (run->deadline_ns && sdb__clock_now_ns() > run->deadline_ns)
-        return FAIL(SDB_TIMEOUT, "interrupted; the statement exceeded its time limit");
-    if (watch->progress && watch->progress(watch->context))
-        return FAIL(SDB_CANCELLED, "interrupted; the progress handler cancelled the statement");
-    return SDB_OK;
 }
 
 void sdb__op_pack(struct op *op, const uint16_t *rows, unsigned count)

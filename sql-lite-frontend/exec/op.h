@@ -76,10 +76,7 @@ static inline sdb_status op_open(struct op *op)
     return op->eval.run->measures ? sdb__op_measure(op, 0) : op->kind->open(op);
 }
 
-/* Somebody has asked the statement to end, or its time is over. */
-SDB_MUST_USE sdb_status sdb__run_stop(const struct run *run);
-
-/* The same, where that can be, which costs next to nothing. */
+/* sdb__run_stop, where that can be, which costs next to nothing. */
 static inline sdb_status run_check(const struct run *run)
 {
     return run->deadline_ns || run->watch->progress ||

@@ -81,6 +81,9 @@ static inline void run_free_caches(struct run *run)
     run->geo_cache = run->call_cache = NULL;
 }
 
+/* Somebody has asked the statement to end, or its time is over. */
+SDB_MUST_USE sdb_status sdb__run_stop(const struct run *run);
+
 /* May it have a text or blob of that size? SDB_LIMIT: no. */
 static inline sdb_status run_judge_size(const struct run *run, uint64_t size)
 {

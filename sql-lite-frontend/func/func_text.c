@@ -2,6 +2,7 @@
 /* func_text.c: functions of text. Characters are Unicode's; a byte that is no UTF-8 is one, too. */
 #include <stdio.h>
 #include <string.h>
+#include <sdb/sync.h>
 #ifdef HAVE_UTF8PROC
 #include <utf8proc.h>
 #endif
@@ -45,6 +46,25 @@ static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
     if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "string or blob too big; the limit is 2 GiB");
     *out = sdb__arena_alloc(call->arena, size);
     return *out ? SDB_OK : SDB_NOMEM;
+}
+
+/* A function with quadratic cost checks for interruption after comparing this many bytes. */
+enum { POLL_BYTES = 1 << 16 };
+
+/* A thread of a parallel scan learns of a cancellation from the other threads. */
+__attribute__((cold, noinline)) static sdb_status poll_interruption(const struct run *run)
+{
+    if (!run->watch) return SDB_OK;
+    if (sdb_fan_is_stopped()) return FAIL(SDB_CANCELLED, "interrupted");
+    return sdb__run_stop(run);
+}
+
+static inline sdb_status count_compared(const struct call *call, size_t *compared, size_t bytes)
+{
+    *compared += bytes;
+    if (*compared < POLL_BYTES) return SDB_OK;
+    *compared = 0;
+    return poll_interruption(call->run);
 }
 
 static sdb_status f_length(ARGS)
@@ -201,7 +221,7 @@ static size_t trims(const struct value *x, const struct value *set, bool at_end)
 static sdb_status trim(ARGS, bool left, bool right)
 {
     struct value x, set = value_text(" ", 1);
-    size_t size;
+    size_t size, compared = 0;
 
     if (args[0]->type == VALUE_NULL || (count > 1 && args[1]->type == VALUE_NULL)) return SDB_OK;
     TRY(text_of(call, args[0], &x));
@@ -210,8 +230,12 @@ static sdb_status trim(ARGS, bool left, bool right)
     while (left && x.size && (size = trims(&x, &set, false)) != 0) {
         x.data += size;
         x.size -= (uint32_t)size;
+        TRY(count_compared(call, &compared, set.size));
     }
-    while (right && x.size && (size = trims(&x, &set, true)) != 0) x.size -= (uint32_t)size;
+    while (right && x.size && (size = trims(&x, &set, true)) != 0) {
+        x.size -= (uint32_t)size;
+        TRY(count_compared(call, &compared, set.size));
+    }
     *out = x;
     return SDB_OK;
 }
@@ -248,8 +272,8 @@ static sdb_status f_instr(ARGS)
     TRY(text_of(call, args[0], &x));
     TRY(text_of(call, args[1], &y));
     at = y.size ? find(x.data, x.data + x.size, &y) : x.data;
-    while (at && !bytes && y.size && at > x.data && (*at & 0xc0) == 0x80) /* within a character */
-        at = find(at + 1, x.data + x.size, &y);
+    /* If this match starts within a character, so does every later one. */
+    if (at && !bytes && y.size && at > x.data && (*at & 0xc0) == 0x80) at = NULL;
     for (const uint8_t *p = x.data; at && p < at; p++) place += bytes || (*p & 0xc0) != 0x80;
     *out = value_int(at || !y.size ? place : 0);
     return SDB_OK;
@@ -404,12 +428,13 @@ static const uint8_t *skip_to(const uint8_t *p, const uint8_t *p_end, const uint
 
 /*
  * Where "any" fails only the last one has to be tried further on: what stood before it is settled.
- * So the time is at most that of one size times the other.
+ * So the time is at most that of one size times the other. SDB_NOTFOUND: no match.
  */
-static bool matches(const uint8_t *p, const uint8_t *p_end, const uint8_t *s, const uint8_t *s_end,
-                    const struct marks *m)
+static sdb_status matches(const struct call *call, const uint8_t *p, const uint8_t *p_end,
+                          const uint8_t *s, const uint8_t *s_end, const struct marks *m)
 {
     const uint8_t *again_p = NULL, *again_s = NULL;
+    size_t compared = 0;
 
     for (;;) {
         const uint8_t *at = p;
@@ -443,9 +468,10 @@ static bool matches(const uint8_t *p, const uint8_t *p_end, const uint8_t *s, co
                 }
             }
         } else if (s == s_end) {
-            return true;
+            return SDB_OK;
         }
-        if (!again_p || again_s >= s_end) return false;
+        if (!again_p || again_s >= s_end) return SDB_NOTFOUND;
+        TRY(count_compared(call, &compared, (size_t)((at - again_p) + (s - again_s))));
         again_s += char_size(again_s, s_end);
         p = again_p;
         s = again_s = skip_to(p, p_end, again_s, s_end, m);
@@ -455,6 +481,7 @@ static bool matches(const uint8_t *p, const uint8_t *p_end, const uint8_t *s, co
 static sdb_status match(ARGS, struct marks marks)
 {
     struct value pattern, x, escape;
+    sdb_status status;
 
     for (unsigned i = 0; i < count; i++)
         if (args[i]->type == VALUE_NULL) return SDB_OK;
@@ -470,8 +497,10 @@ static sdb_status match(ARGS, struct marks marks)
     }
     pattern = text_to_nul(pattern);
     x = text_to_nul(x);
-    *out = value_int(matches(pattern.data, pattern.data + pattern.size, x.data, x.data + x.size,
-                             &marks));
+    status =
+        matches(call, pattern.data, pattern.data + pattern.size, x.data, x.data + x.size, &marks);
+    if (status < SDB_OK) return status;
+    *out = value_int(status == SDB_OK);
     return SDB_OK;
 }
 

@@ -194,6 +194,37 @@ START_TEST(a_program_may_end_a_statement_that_runs)
 }
 END_TEST
 
+static int cancel_after_many_calls(void *context)
+{
+    return ++*(int *)context >= 40;
+}
+
+/* The operators of these statements call the handler only a few times. */
+START_TEST(a_long_text_function_can_be_cancelled)
+{
+    static const char *const conditions[] = {
+        "s LIKE '%' || printf('%.*c', 500, 'a') || 'ba%'",
+        "s ILIKE '%' || printf('%.*c', 500, '_') || 'b'",
+        "s GLOB '*[' || printf('%.*c', 500, 'b') || ']'",
+        "ltrim(s, printf('%.*c', 500, 'b') || 'a') <> ''",
+        "rtrim(s, printf('%.*c', 500, 'b') || 'a') <> ''"};
+
+    DO("CREATE TABLE texts(s TEXT); INSERT INTO texts VALUES(printf('%.*c', 10000, 'a'))");
+    for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
+        char query[128];
+        int calls = 0;
+
+        (void)snprintf(query, sizeof query, "SELECT count(*) FROM texts WHERE %s", conditions[i]);
+        sdb_sql_on_progress(sql, cancel_after_many_calls, &calls);
+        GIVES("SELECT count(*) FROM texts WHERE s LIKE '%b'", "0");
+        GIVES(query, "SDB_CANCELLED: interrupted; the progress handler cancelled the statement");
+        sdb_sql_on_progress(sql, NULL, NULL);
+        GIVES(query, "0");
+    }
+    GIVES("SELECT instr('a' || x'808080', '' || x'80'), instr('' || x'8080', '' || x'80')", "0|1");
+}
+END_TEST
+
 static void *add(void *context)
 {
     sdb_sql *own;
@@ -440,6 +471,7 @@ int main(void)
     tcase_add_test(cases, rows_and_keys_change_in_one_transaction);
     tcase_add_test(cases, what_a_select_began_to_read_outlives_its_transaction);
     tcase_add_test(cases, a_program_may_end_a_statement_that_runs);
+    tcase_add_test(cases, a_long_text_function_can_be_cancelled);
     tcase_add_test(cases, statements_that_meet_are_run_again);
     tcase_add_test(cases, who_adds_rows_does_not_meet_others);
     tcase_add_test(cases, a_transaction_may_be_serializable);
