@@ -288,10 +288,12 @@ __attribute__((cold)) static sdb_status apply_paced_range(struct large_commit *l
 {
     struct key_span *span;
     struct kv_op op;
+    const size_t size = sdb__op_read(*at, end, &op);
 
-    *at += sdb__op_read(*at, end, &op);
+    assert(size && op.code == OP_DELRANGE);
+    *at += size;
     span = find_span(large, op.keyspace);
-    assert(op.code == OP_DELRANGE && span && span->ops_left);
+    assert(span && span->ops_left);
     TRY(sdb__large_commit_del_range(large, &op));
     large->ops_until_pause--;
     if (--span->ops_left == 0) finish_span(large, span);
