@@ -54,7 +54,8 @@ uint64_t sdb__sim_room(const struct sim_io *io)
 static bool fits(const struct sim_io *io, const struct sim_node *node, uint64_t offset,
                  uint64_t size)
 {
-    return (uint64_t)sdb__ram_image_missing(&node->cached, offset, size) * SIM_CHUNK <= sdb__sim_room(io);
+    return (uint64_t)sdb__ram_image_missing(&node->cached, offset, size) * SIM_CHUNK <=
+           sdb__sim_room(io);
 }
 
 /* The longest beginning of a range that the disk has room for. */
