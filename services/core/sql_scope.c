@@ -20,7 +20,8 @@ static const char scoped_functions[] =
     "sdb_doc_join sdb_doc_graph";
 static const char scoped_sources[] =
     "generate_series range json_each json_tree jsonb_each jsonb_tree keyspace "
-    "keyspace_blobs doc_find doc_indexes doc_validator doc_aggregate sdb_doc_unwind sdb_doc_keys";
+    "keyspace_blobs doc_find doc_indexes doc_validator doc_aggregate sdb_doc_unwind sdb_doc_keys "
+    "vector_top_k";
 /* The same, apart from the rows of their own table. */
 static const char scoped_modules[] = "fts3 fts4 fts5 fts5vocab rtree rtree_i32 collection";
 /* The argument is a table. */

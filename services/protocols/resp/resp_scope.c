@@ -11,6 +11,10 @@
 static const char commands_without_data[] =
     "client* command config|get discard echo exec info multi ping readonly readwrite role "
     "script|exists script|load time unwatch";
+/* These write the key in their first argument, and only read the others. */
+static const char commands_storing_first[] =
+    "geosearchstore pfmerge sdiffstore sinterstore sunionstore zdiffstore zinterstore zrangestore "
+    "zunionstore";
 
 /* Returns the bytes that every match of a glob pattern begins with. */
 static sdb_slice scoped_pattern_prefix(sdb_slice pattern)
@@ -41,6 +45,25 @@ static sdb_status check_scoped_key(const struct resp_call *call, const struct to
     return sdb__scope_check(scope, need);
 }
 
+static bool is_source_key(const struct resp_call *call, size_t at)
+{
+    const char *name = call->command->name;
+    sdb_slice topic;
+
+    /* Where streams are topics, a read grant on keys must not let COPY reach their messages. */
+    if (strcmp(name, "copy") == 0)
+        return at == 1 && !sdb__xstream_names_topic(call, call->args[at], &topic);
+    if (strcmp(name, "bitop") == 0) return at > 2;
+    return at > 1 && sdb__words_contain(commands_storing_first, name);
+}
+
+static sdb_status check_scoped_source(const struct resp_call *call, const struct token_scope *scope,
+                                      sdb_slice key)
+{
+    return sdb__scope_check(
+        scope, (struct scope_need){SCOPE_KEYSPACE, scope_name(call->space), .prefix = key});
+}
+
 static sdb_status check_scoped_keys(struct resp_call *call, const struct token_scope *scope)
 {
     struct resp_keys keys;
@@ -50,7 +73,8 @@ static sdb_status check_scoped_keys(struct resp_call *call, const struct token_s
         return FAIL(SDB_DENIED, "a scoped token cannot use the '%s' command", call->command->name);
     if (keys.extra) TRY(check_scoped_key(call, scope, call->args[keys.extra]));
     for (size_t at = keys.first; at < keys.end; at += keys.step)
-        TRY(check_scoped_key(call, scope, call->args[at]));
+        TRY(is_source_key(call, at) ? check_scoped_source(call, scope, call->args[at])
+                                    : check_scoped_key(call, scope, call->args[at]));
     return SDB_OK;
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """scopes.py SDB SCENARIO: what a scoped token can do, and where its scope ends."""
 import os
+import socket
 import subprocess
 import sys
 
@@ -230,6 +231,62 @@ def messaging(admin):
     redis = admin.scoped("write:keyspace:redis").redis()
     redis_denied(redis, "XLEN theirs")
     assert redis.call("KEYS", "*") == [] and redis.call("DEL", "theirs") == 0
+
+
+def hidden_webhook(admin: User) -> None:
+    path, other = "/v1/queues/mine", free_address()
+    user = admin.scoped(f"write:queue:mine write:queue:new write:webhook:{other}")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        def next_push() -> bytes:
+            user.call("POST", f"{path}/messages", {"body": "x"})
+            with listener.accept()[0] as peer, peer.makefile("rb") as lines:
+                return b"".join(iter(lambda: lines.readline().strip(), b""))
+
+        listener.settimeout(120)
+        address = f"127.0.0.1:{listener.getsockname()[1]}"
+        hook = {"push_url": f"http://{address}/old", "push_concurrency": 2}
+        admin.call("PUT", path, {**hook, "push_authorization": "secret"})
+        user.call("PUT", path, {"max_attempts": 1})
+        for body in ({"push_url": ""}, {"push_authorization": ""},
+                     {"push_url": f"http://{other}/"}):
+            reply = user.request("PUT", path, body)
+            assert reply.status == 403 and address.encode() not in reply.body, reply
+        assert admin.call("GET", path)["options"].items() >= {**hook, "max_attempts": 1}.items()
+        assert b"secret" in next_push()
+        owner = admin.scoped(f"write:queue:mine write:webhook:{address}")
+        owner.call("PUT", path, {"push_url": f"http://{address}/new", "max_attempts": 1})
+        head = next_push()
+        assert b"/new" in head and b"secret" not in head, head
+        for client, body in (owner, {"push_url": ""}), (admin, {"max_attempts": 1}):
+            admin.call("PUT", path, {**hook, "max_attempts": 1})
+            client.call("PUT", path, body)
+            assert "push_url" not in admin.call("GET", path)["options"]
+    user.call("PUT", "/v1/queues/new", {"max_attempts": 3})
+    assert user.call("GET", "/v1/queues/new")["options"]["max_attempts"] == 3
+
+
+def sources(admin: User) -> None:
+    for name in "a", "b":
+        admin.sql(f"CREATE TABLE {name}(e VECTOR(2)); INSERT INTO {name} VALUES ('[1,2]');"
+                  f"CREATE INDEX {name}_near ON {name} USING vector(e)")
+    user = admin.scoped("read:table:a read:table:b_near read:keyspace:k:r/ write:keyspace:k:w/")
+    nearest = "SELECT id FROM vector_top_k('{}_near', '[1,2]', 1)"
+    assert user.sql(nearest.format("a")) == admin.sql(nearest.format("b")) == [[1]]
+    user.sql_denied(nearest.format("b"), nearest.format("main.b"))
+
+    admin.redis("k").call("SADD", "r/s", "x")
+    redis = user.redis("k")
+    assert redis.call("COPY", "r/s", "w/c") == redis.call("SUNIONSTORE", "w/s", "r/s", "w/c") == 1
+    for form in ("COPY {1} {0}", "BITOP OR {} {}", "PFMERGE {} {}", "ZRANGESTORE {} {} 0 1",
+                 "GEOSEARCHSTORE {} {} FROMLONLAT 0 0 BYRADIUS 1 m",
+                 *(form % verb for verb in ("DIFF", "INTER", "UNION")
+                   for form in ("S%sSTORE {} {}", "Z%sSTORE {} 1 {}"))):
+        assert redis.call(*form.format("w/1", "r/1").split()) in (0, "OK")
+        redis_denied(redis, form.format("r/1", "w/1"), form.format("w/1", "x/1"))
+    redis_denied(redis, "SMOVE r/s w/s x", "RENAME r/s w/s", "COPY r/s w/s DB 1")
+    admin.redis().call("XADD", "stream", "*", "value", "x")
+    redis_denied(admin.scoped("read:keyspace:redis write:keyspace:redis:w read:topic:w").redis(),
+                 "COPY stream w")
 
 
 def connect(server):

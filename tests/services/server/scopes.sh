@@ -12,6 +12,8 @@ python_check "views, triggers, foreign keys and virtual tables" $script sql
 python_check "key prefixes over HTTP, SQL, Redis and the change feed" $script keys
 python_check "object prefixes over HTTP, SQL and S3" $script objects
 python_check "collections, queues, webhooks and topics" $script messaging
+python_check "a queue keeps the webhook that a token cannot see" $script hidden_webhook
+python_check "a read grant is enough for a source" $script sources
 if [ -n "${SDB_EARLIER:-}" ]; then
     python_check "an earlier release refuses a scoped token" $script earlier
 else

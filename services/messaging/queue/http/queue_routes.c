@@ -159,20 +159,56 @@ static sdb_status check_webhook_scope(const struct api_request *request, const s
         (struct scope_need){SCOPE_WEBHOOK, scope_name(target), .writes = true});
 }
 
-static sdb_status put_queue(struct mq *mq, void *context)
+/* A scoped token cannot read the webhook to send it back, so what it omits is kept. */
+static sdb_status keep_hidden_webhook(const struct api_request *request, const sdb_mq_options *old,
+                                      sdb_mq_options *options)
+{
+    if (*old->push_url && (options->push_url || options->push_authorization)) {
+        struct url url;
+        sdb_status status = sdb__url_parse(old->push_url, &url);
+
+        if (status == SDB_OK) status = check_webhook_scope(request, &url);
+        if (status == SDB_DENIED || status == SDB_INVALID) /* their messages name the host */
+            return FAIL(SDB_DENIED, "the token's scope does not allow changing this queue's "
+                                    "webhook; omit push_url and push_authorization to keep it");
+        TRY(status);
+    }
+    /* The credentials must not follow the queue to another URL. */
+    if (options->push_url && strcmp(options->push_url, old->push_url) != 0) return SDB_OK;
+    options->push_url = old->push_url;
+    if (!options->push_authorization) options->push_authorization = old->push_authorization;
+    if (!options->push_concurrency) options->push_concurrency = old->push_concurrency;
+    return SDB_OK;
+}
+
+static sdb_status replace_queue_options(struct mq *mq, void *context)
 {
     struct queue_call *call = context;
     const struct queue_service *service = call->request->state;
     sdb_mq_options options;
+    const char *given_url;
     struct url url;
 
     TRY(sdb__mq_parse_options(call->body, &call->arena, &options));
     if (!json_has_members(call->body)) return sdb__mq_ensure(mq);
+    given_url = options.push_url;
+    if (call->request->credential.is_scoped)
+        TRY(keep_hidden_webhook(call->request, &mq->options, &options));
     TRY(sdb__mq_configure(mq, options));
-    if (!options.push_url || !*options.push_url) return SDB_OK;
-    TRY(sdb__url_parse(options.push_url, &url));
+    if (!given_url || !*given_url) return SDB_OK;
+    TRY(sdb__url_parse(given_url, &url));
     TRY(check_webhook_scope(call->request, &url));
     return sdb__outbound_precheck(service->outbound, url.host, url.port);
+}
+
+static sdb_status put_queue(struct mq *mq, void *context)
+{
+    const struct queue_call *call = context;
+
+    if (!call->request->credential.is_scoped) return replace_queue_options(mq, context);
+    TRY(sdb__mq_ensure(mq));
+    /* Without MQ_CREATE, opening loads the stored options. */
+    return sdb__mq_with(mq->db, mq->txn, mq->name, 0, replace_queue_options, context);
 }
 
 static sdb_status drop_queue(struct mq *mq, void *context)
