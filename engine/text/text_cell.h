@@ -14,7 +14,8 @@ enum cell_kind {
     CELL_STRING, /* JSON, without its quotes */
     CELL_NUMBER, /* JSON */
     CELL_TRUTH,  /* JSON true or false */
-    CELL_NESTED  /* JSON array or object */
+    CELL_NESTED, /* JSON array or object */
+    CELL_BLOB    /* JSON, decoded from base64 */
 };
 
 struct text_cell {

@@ -24,6 +24,7 @@ enum { EXPORT_FLUSH_BYTES = 256 << 10 };
 struct export_column {
     const char *name; /* unique in JSON */
     bool is_boolean, is_json;
+    bool has_base64_sibling; /* another column is called NAME_base64 or NAME_text_base64 */
 };
 
 struct export_run {
@@ -148,6 +149,29 @@ static bool export_nested_json(struct text_writer *out, sdb_slice text)
     return true;
 }
 
+/* Adds a suffix to the name that was just written, and writes the value. */
+static void export_base64(struct export_run *e, const char *suffix, sdb_slice bytes)
+{
+    if (e->out.failed) return;
+    e->out.buffer.size--; /* the closing quote */
+    write_text(&e->out, suffix);
+    write_text(&e->out, "\":");
+    sdb__write_base64(&e->out, bytes.data, bytes.size);
+}
+
+/*
+ * Programs rely on UTF-8 being in NAME and other bytes in NAME_base64, whatever their type. Where
+ * an import would infer the wrong type from that, a second member repeats the bytes.
+ */
+static void export_typed_copy(struct export_run *e, unsigned column, const char *suffix,
+                              sdb_slice bytes)
+{
+    if (e->columns[column].has_base64_sibling) return;
+    write_text(&e->out, ",");
+    write_cstring(&e->out, e->columns[column].name);
+    export_base64(e, suffix, bytes);
+}
+
 static void export_json_member(struct export_run *e, unsigned column)
 {
     const sdb_type type = sdb_stmt_type(e->stmt, column);
@@ -161,10 +185,9 @@ static void export_json_member(struct export_run *e, unsigned column)
         write_text(&e->out, "\"");
         return;
     }
-    if (!utf8_is_valid(text.data, text.size) && !e->out.failed) {
-        e->out.buffer.size--; /* the closing quote */
-        write_text(&e->out, "_base64\":");
-        sdb__write_base64(&e->out, text.data, text.size);
+    if (!utf8_is_valid(text.data, text.size)) {
+        export_base64(e, "_base64", text);
+        if (type == SDB_TEXT) export_typed_copy(e, column, "_text_base64", text);
         return;
     }
     write_text(&e->out, ":");
@@ -173,6 +196,7 @@ static void export_json_member(struct export_run *e, unsigned column)
         sdb__write_string(&e->out, text.data, text.size);
     else if (!export_number(e, column, type))
         write_text(&e->out, "null");
+    if (type == SDB_BLOB) export_typed_copy(e, column, "_base64", text);
 }
 
 static void export_json_row(struct export_run *e)
@@ -217,6 +241,20 @@ static const char *export_name(struct export_run *e, unsigned column)
     return renamed;
 }
 
+static bool has_base64_sibling(const struct export_run *e, const char *name)
+{
+    const size_t size = strlen(name);
+
+    for (unsigned i = 0; i < e->count; i++) {
+        const char *other = sdb_stmt_name(e->stmt, i);
+
+        if (strncmp(other, name, size) == 0 &&
+            (strcmp(other + size, "_base64") == 0 || strcmp(other + size, "_text_base64") == 0))
+            return true;
+    }
+    return false;
+}
+
 static sdb_status describe_export(struct export_run *e)
 {
     e->count = sdb_stmt_columns(e->stmt);
@@ -231,6 +269,7 @@ static sdb_status describe_export(struct export_run *e)
         column->is_json = declared && ascii_ncasecmp(declared, "JSON", 4) == 0;
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
+        column->has_base64_sibling = has_base64_sibling(e, column->name);
     }
     return SDB_OK;
 }

@@ -18,6 +18,13 @@ static bool are_small(const struct value *values, unsigned count)
     return true;
 }
 
+static bool has_blob_value(const struct value *values, unsigned count)
+{
+    for (const struct value *v = values; v < values + count; v++)
+        if (v->type == VALUE_BLOB) return true;
+    return false;
+}
+
 static enum vector_type type_of(const struct reader_column *c, const struct value *values,
                                 unsigned count)
 {
@@ -51,8 +58,9 @@ void sdb__batch_to_vectors(const sdb_reader *reader, unsigned width, struct row_
     for (unsigned i = 0; i < width; i++) {
         struct value *values = batch->values + (size_t)i * batch->capacity;
         uint8_t *nulls = batch->nulls + (size_t)i * batch->capacity, has_nulls = 0;
-        const enum vector_type type = type_of(&reader->columns[reader->shown[i]], values,
-                                              batch->count);
+        const enum vector_type type =
+            reader->layout.format == SDB_IMPORT_JSON && has_blob_value(values, batch->count)
+                ? VECTOR_MIXED : type_of(&reader->columns[reader->shown[i]], values, batch->count);
 
         for (unsigned row = 0; row < batch->count; row++)
             has_nulls |= nulls[row] = values[row].type == VALUE_NULL;

@@ -274,13 +274,19 @@ static sdb_status place_members(sdb_reader *r, struct json_member *members, unsi
 
     memset(r->cells, 0, r->column_count * sizeof *r->cells);
     for (struct json_member *m = members; m < members + count; m++, column++) {
+        bool is_renamed = false;
+
         if (m->key.is_escaped) TRY(unescape(r, &m->key));
         if (m->value.is_escaped) TRY(unescape(r, &m->value));
         if (m->value.kind == CELL_NESTED && r->phase != PHASE_INFERRING) minify(r, &m->value);
         if (r->layout.crs && cell_equals(&m->key, "geometry"))
             TRY(sdb__geojson_add_crs(r, &m->value));
+        if (r->target.count) TRY(sdb__json_decode_bytes(r, m, &is_renamed));
         TRY(find_column(r, &m->key, &column));
-        if (r->cells[column].text)
+        /* An export may repeat the bytes of a member under a name that gives their type. */
+        if (r->cells[column].text &&
+            !(is_renamed && r->cells[column].size == m->value.size &&
+              memcmp(r->cells[column].text, m->value.text, m->value.size) == 0))
             return READER_BAD_ROW(r, "the object has the member %s twice",
                                   EXCERPT(m->key.text, m->key.size));
         r->cells[column] = m->value;

@@ -298,6 +298,8 @@ static sdb_status take_typed_row(sdb_reader *r)
 
         if (is_missing(r, cell)) {
             *out = value_null();
+        } else if (cell->kind == CELL_BLOB) {
+            *out = value_blob(cell->text, cell->size);
         } else {
             *out = value_text(cell->text, cell->size);
             if (c->format.type != SDB_READER_TEXT || c->format.is_dropped ||

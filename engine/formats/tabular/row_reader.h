@@ -20,6 +20,7 @@ struct target_column {
     uint8_t type;    /* an sdb_reader_type, or TYPE_INFERRED */
     bool is_numeric; /* it has NUMERIC affinity, so with SDB_READER_REAL it keeps integers */
     bool is_embedding; /* VECTOR(n) or the like: each cell is an array, bits or a blob in hex */
+    bool refuses_blobs; /* it is STRICT, with a type other than BLOB and ANY */
 };
 
 struct target {
@@ -179,6 +180,12 @@ SDB_MUST_USE sdb_status sdb__csv_next(sdb_reader *r);
 bool sdb__json_is_likely(const struct sdb_input *in);
 SDB_MUST_USE sdb_status sdb__json_begin(sdb_reader *r);
 SDB_MUST_USE sdb_status sdb__json_next_record(sdb_reader *r);
+
+/* ---- reader_base64.c ---------------------------------------------------------------------- */
+
+/* Decodes a member that holds bytes for the target. *out_is_renamed: its key has lost a suffix. */
+SDB_MUST_USE sdb_status sdb__json_decode_bytes(sdb_reader *r, struct json_member *m,
+                                               bool *out_is_renamed);
 
 /* ---- reader_geojson.c --------------------------------------------------------------------- */
 

@@ -103,8 +103,9 @@ static struct target_column describe_column(const char *name, const char *declar
     const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
 
     if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
-        return (struct target_column){name, TYPE_INFERRED, false, false};
-    return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric, false};
+        return (struct target_column){.name = name, .type = TYPE_INFERRED};
+    return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric,
+                                  .refuses_blobs = is_strict && type != TYPE_INFERRED};
 }
 
 static bool is_embedding_column(const struct table *table, const char *name)

@@ -11,6 +11,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/decimal.h"
+#include "engine/formats/tabular/row_reader.h"
 #include "engine/text/json.h"
 #include "tests/files/import/scratch_file.h"
 
@@ -99,6 +100,27 @@ static sdb_import_options options_of(unsigned first, unsigned second)
     return options;
 }
 
+/* Members in base64 are decoded only for an existing table. */
+static void read_for_table(const char *path)
+{
+    static const struct target_column columns[] = {{.name = "b", .type = TYPE_INFERRED},
+                                                   {.name = "t", .type = SDB_READER_TEXT}};
+    sdb_import_options options = options_of(0, 0);
+    sdb_reader *reader = NULL;
+    unsigned blocks = 0;
+
+    options.context = &blocks;
+    options.format = SDB_IMPORT_JSON;
+    if (sdb__reader_begin(path, &options, (struct target){columns, 2, false}, &reader) == SDB_OK &&
+        sdb__reader_infer(reader, UINT64_MAX) == SDB_OK) {
+        sdb_status status = SDB_OK;
+
+        while (status == SDB_OK) status = sdb__reader_step(reader);
+        MUST(status == SDB_END || status == SDB_CANCELLED);
+    }
+    sdb_reader_close(reader);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char *const sql_types[] = {"*:time", "*:timestamptz", "*:decimal(9,2)"};
@@ -108,6 +130,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     unsigned blocks = 0;
 
     if (size < 2) return 0;
+    read_for_table(scratch_file(data + 2, size - 2));
     options = options_of(data[0], data[1]);
     options.context = &blocks;
     if (size % 2) { /* both bytes of options are full */
