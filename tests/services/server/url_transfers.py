@@ -54,7 +54,15 @@ def tables():
         same_export(server, "--table=o'd", "--format=parquet")
         url = f"http://{server.address}"
         os.environ["SDB_TOKEN"] = server.token
-        sdb("export", url, "-", "--query", 'DELETE FROM "o\'d" RETURNING *', status=1)
+        for start in "", "WITH c AS (SELECT 1) ":
+            query = start + 'DELETE FROM "o\'d" RETURNING *'
+            error = sdb("export", url, "-", "--query", query, status=1)
+            assert "must be a SELECT" in error and "DESCRIBE" not in error, error
+        server.sql("CREATE TABLE b(v BLOB); INSERT INTO b VALUES (x'00ff'), (x'61'), ('a')")
+        rows = server.sql("FROM b")
+        sdb("import", url, "-", "--table=b",
+            text=sdb("export", url, "-", "--table=b", "--format=jsonl"))
+        assert server.sql("FROM b") == rows * 2
         sdb("export", url, "-", "--query", 'SELECT 1;; DELETE FROM "o\'d"', status=2)
         os.environ["SDB_TOKEN"] = server.create_token("read")["token"]
         assert sdb("export", url, "-", "--query", 'SELECT zip FROM "o\'d"') == "zip\n007\n8\n"

@@ -134,13 +134,24 @@ static const char *scratch_column_type(sdb_slice declared)
     return strncasecmp(declared.data, "JSON", 4) == 0 ? "JSON_BLOB" : "BLOB";
 }
 
+/* After DESCRIBE, any statement but a query is a syntax error. */
+static sdb_status describe_remote_query(sdb_client *client, struct result_copy *copy)
+{
+    sdb_status status;
+
+    bytebuf_add_format(&copy->describe, "DESCRIBE %s", bytebuf_text(&copy->query));
+    status = remote_send_sql(client, &copy->describe, NULL);
+    if (status != SDB_INVALID || !strstr(sdb_errmsg(), "syntax error")) return status;
+    if (strstr(sdb_errmsg(), "\"DESCRIBE\"")) return FAIL(status, "--query must be a SELECT");
+    return sdb__status_add(status, "--query must be a SELECT");
+}
+
 static sdb_status create_result_table(const struct remote_transfer *transfer,
                                       struct result_copy *copy)
 {
     sdb_status status;
 
-    bytebuf_add_format(&copy->describe, "DESCRIBE %s", bytebuf_text(&copy->query));
-    TRY(remote_send_sql(transfer->client, &copy->describe, NULL));
+    TRY(describe_remote_query(transfer->client, copy));
     for (unsigned i = 0; (status = sdb_client_next_row(transfer->client)) == SDB_OK; i++) {
         bytebuf_add_format(&copy->create, "%s c%u %s", i ? "," : "CREATE TABLE result(", i,
                            scratch_column_type(sdb_client_column(transfer->client, 1).bytes));
