@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* export.js: saves results as files. */
 import {button, element} from "./dom.js";
-import {toJson, toText} from "./values.js";
+import {FORMULA, toJson, toText} from "./values.js";
 
 /**
  * The neutral type keeps a stored page from being shown in the console's origin.
@@ -21,7 +21,7 @@ function csvField(value) {
   let text = toText(value);
   if (value === null || /^-?\d/.test(value.json)) return text;
   if (typeof value !== "string" && !value.json) text = `\\x${text}`;
-  return `"${/^(\s*[=+\-@]|[\t\r])/.test(text) ? "'" : ""}${text.replace(/"/g, '""')}"`;
+  return `"${FORMULA.test(text) ? "'" : ""}${text.replace(/"/g, '""')}"`;
 }
 
 function jsonLines({columns, rows}) {

@@ -6,6 +6,11 @@ import {fromJson, membersOf, splitJson, toText} from "./values.js";
 
 const NODES_MAX = 200, EDGES_MAX = 500, STEPS = 300;
 const RADIUS = 14, MARGIN = 75;
+const NODE_FONT_PX = 12, EDGE_FONT_PX = 10; /* as in console.css */
+/* Where a label may stand along its edge, best first. */
+const LABEL_STOPS = [50, 55, 45, 60, 40, 65, 35, 70, 30, 75, 25, 80, 20].map((n) => n / 100);
+
+/** @typedef {{x: number, y: number}} Point */
 
 function svg(tag, attributes, ...children) {
   const node = document.createElementNS("http://www.w3.org/2000/svg", tag);
@@ -55,17 +60,50 @@ function layOut(nodes, pairs) {
   }
 }
 
-const caption = (x, y, text) =>
-  svg("text", {x, y}, text.length > 18 ? `${[...text].slice(0, 17).join("")}…` : text);
+/** @param {string} text @returns {string} */
+const shortened = (text) => text.length > 18 ? `${[...text].slice(0, 17).join("")}…` : text;
+
+const caption = (x, y, text) => svg("text", {x, y}, shortened(text));
+
+/**
+ * Returns a function that puts a label at the first point where it covers no node or other label.
+ * @param {Array<Point & {name: string}>} nodes
+ * @returns {function(string, Point[]): Element[]} no element if there is no such point
+ */
+function labelPlacer(nodes) {
+  const context = document.createElement("canvas").getContext("2d");
+  const {fontFamily} = getComputedStyle(document.body);
+  const sizeOf = (text, px) => {
+    context.font = `${px}px ${fontFamily}`;
+    return {width: context.measureText(shortened(text)).width + 4, height: 1.4 * px};
+  };
+  const boxes = nodes.flatMap(({x, y, name}) => [{x, y, width: 2 * RADIUS, height: 2 * RADIUS},
+    {x, y: y + 2 * RADIUS - NODE_FONT_PX / 3, ...sizeOf(name, NODE_FONT_PX)}]);
+  return (text, points) => {
+    const {width, height} = sizeOf(text, EDGE_FONT_PX);
+    const free = points.find(({x, y}) => boxes.every((box) =>
+      2 * Math.abs(x - box.x) > width + box.width ||
+      2 * Math.abs(y - box.y) > height + box.height));
+    if (!free) return [];
+    boxes.push({...free, width, height});
+    return [caption(free.x, free.y + EDGE_FONT_PX / 3, text)];
+  };
+}
+
+/** @param {Point[]} points of a Bézier curve @param {number} t from 0 to 1 @returns {Point} */
+const pointOnCurve = (points, t) => points.length === 1 ? points[0] : pointOnCurve(
+  points.slice(1).map(({x, y}, i) =>
+    ({x: x * t + points[i].x * (1 - t), y: y * t + points[i].y * (1 - t)})), t);
 
 /* Parallel edges bend further with each rank. */
-function edgeShapes(a, b, rank, name) {
+function edgeShapes([a, b], rank, name, placeLabel) {
   const bend = 30 * rank / (Math.hypot(b.x - a.x, b.y - a.y) || 1);
   const [dx, dy] = a === b ? [0, -40 - 30 * rank] : [(b.y - a.y) * bend, (a.x - b.x) * bend];
   const [x, y] = [(a.x + b.x) / 2 + dx, (a.y + b.y) / 2 + dy];
-  const curve = a === b ? `C${x - 45},${y} ${x + 45},${y}` : `Q${x},${y}`;
-  return [svg("path", {"d": `M${a.x},${a.y} ${curve} ${b.x},${b.y}`, "marker-end": "url(#arrow)"}),
-    caption(x - dx * 0.3, y - dy * 0.3, name)];
+  const rest = a === b ? [{x: x - 45, y}, {x: x + 45, y}, b] : [{x, y}, b];
+  const d = `M${a.x},${a.y} ${a === b ? "C" : "Q"}${rest.map((point) => [point.x, point.y])}`;
+  return [svg("title", {}, name), svg("path", {d, "marker-end": "url(#arrow)"}),
+    ...placeLabel(name, LABEL_STOPS.map((t) => pointOnCurve([a, ...rest], t)))];
 }
 
 /** @param {Array[]} rows of exact values @returns {Element[]} none if there is no node */
@@ -84,6 +122,7 @@ export function drawGraph(rows) {
   const group = (kind, {json}, ...shapes) => Object.assign(
     svg("g", {class: kind, tabindex: 0}, ...shapes), {onfocus: () => details.textContent = json});
   layOut(nodes, pairs);
+  const placeLabel = labelPlacer(nodes);
   const [[left, width], [top, height]] = ["x", "y"].map((axis) => nodes.map((node) => node[axis]))
     .map((all) => [Math.min(...all) - MARGIN, Math.max(...all) - Math.min(...all) + 2 * MARGIN]);
   const picture = svg("svg", {viewBox: [left, top, width, height], width, height},
@@ -92,7 +131,7 @@ export function drawGraph(rows) {
     ...edges.map((edge, i) => {
       const rank = (ranks.get(edge.ends.join()) ?? 0) + 1;
       ranks.set(edge.ends.join(), rank);
-      return group("edge", edge, ...edgeShapes(...pairs[i], rank, edge.name));
+      return group("edge", edge, ...edgeShapes(pairs[i], rank, edge.name, placeLabel));
     }),
     ...nodes.map((node) => group("node", node, svg("circle", {cx: node.x, cy: node.y, r: RADIUS,
       fill: COLORS[kinds.indexOf(node.labels) % COLORS.length]}),

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* import.js: reads a dropped or chosen file. Each import is one request, and so is atomic. */
-import {postText, quoted, statementJson} from "./api.js";
+import {postText, query, quoted, statementJson} from "./api.js";
 import {button, element} from "./dom.js";
 import {openForm} from "./form.js";
 import {isScoped} from "./scope.js";
-import {checkedJson, fromJson, isInteger, membersOf, splitJson, toText} from "./values.js";
+import {FORMULA, checkedJson, fromHex, fromJson, isInteger, membersOf, splitJson, toText, utf8}
+  from "./values.js";
 
 const FILE_BYTES_MAX = 16 << 20;
 const VALUES_MAX = 5e6;
@@ -42,17 +43,54 @@ export function readCsv(text, separator) {
   return rows;
 }
 
+/** @param {?string} text @returns {boolean} */
+const isHexBlob = (text) => /^\\x[\da-fA-F]*$/.test(text) && text.length % 2 === 0;
+
+/** Undoes the encoding of an export. @param {?string} text @param {string} type of its column */
+function csvValue(text, type) {
+  if (isHexBlob(text) && !/CHAR|CLOB|TEXT|JSON/i.test(type))
+    return {base64: btoa(fromHex(text.slice(2)))};
+  return text?.[0] === "'" && FORMULA.test(text) ? text.slice(1) : text;
+}
+
 /* A column is numeric only if no digit is lost, so 007 stays text. */
 function csvType(values) {
   const present = values.filter((value) => value !== null);
   const isReal = (text) => /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) &&
     (text.length <= 15 || text.includes(".") && String(Number(text)) === text);
   if (!present.length) return "TEXT";
+  if (present.every(isHexBlob)) return "BLOB";
   return present.every(isInteger) ? "INTEGER" : present.every(isReal) ? "REAL" : "TEXT";
 }
 
-function readJsonRows(text) {
-  const objects = readObjects(text).map(membersOf);
+/** @param {string} table @returns {Promise<Map<string, string>>} by lower-case column name */
+async function declaredTypes(table) {
+  const {rows} = await query(`PRAGMA table_info(${quoted(table)})`);
+  return new Map(rows.map(([, name, type]) => [name.toLowerCase(), type]));
+}
+
+/**
+ * Moves the members NAME_base64 and NAME_text_base64 of `sdb export` to the existing column NAME.
+ * @param {Map<string, string>} members @param {Map<string, string>} declared
+ */
+function moveBase64Members(members, declared) {
+  for (const [key, json] of [...members]) {
+    const tag = ["base64", "text_base64"].find((suffix) => key.endsWith(`_${suffix}`) &&
+      declared.has(key.slice(0, -suffix.length - 1).toLowerCase()));
+    if (!tag || declared.has(key.toLowerCase())) continue;
+    const [name, digits] = [key.slice(0, -tag.length - 1), JSON.parse(json)];
+    const tagged = JSON.stringify({[tag]: digits});
+    if (fromJson(tagged).json) throw new Error(`The member ${key} is not valid base64.`);
+    const old = fromJson(members.get(name) ?? "null");
+    if (old !== null && (typeof old === "string" ? btoa(utf8(old)) : old.base64) !== digits)
+      throw new Error(`The members ${name} and ${key} have different values.`);
+    members.set(name, tagged).delete(key);
+  }
+  return members;
+}
+
+function readJsonRows(text, declared) {
+  const objects = readObjects(text).map((json) => moveBase64Members(membersOf(json), declared));
   const names = [...new Set(objects.flatMap((object) => [...object.keys()]))];
   if (names.length * objects.length > VALUES_MAX)
     throw new Error(`The table would have more than ${VALUES_MAX} values.`);
@@ -68,20 +106,24 @@ export async function importTable(table, text, file) {
   const separator = /\.tsv$/i.test(file) ? "\t" : /^[^,;\n]*;[^,\n]*\n/.test(text) ? ";" : ",";
   if (!isJson && !/\.[ct]sv$/i.test(file))
     throw new Error("Choose a .csv, .tsv, .json or .jsonl file, or use sdb import URL.");
-  const [header, ...rows] = isJson ? readJsonRows(text) : readCsv(text, separator);
+  const declared = await declaredTypes(table);
+  const [header, ...rows] = isJson ? readJsonRows(text, declared) : readCsv(text, separator);
   if (!header?.length) throw new Error("The file has no columns.");
-  const names = header.map((name, i) => quoted(name || `column${i + 1}`));
+  const decode = isJson ? (value) => value : csvValue;
+  const titles = header.map((name, i) => decode(name, "TEXT") || `column${i + 1}`);
+  const names = titles.map(quoted);
   if (new Set(names.map((name) => name.toLowerCase())).size < names.length)
     throw new Error("Two columns of the file have the same name.");
-  const columns = isJson ? names
-    : names.map((name, i) => `${name} ${csvType(rows.map((row) => row[i]))}`);
-  const batch = isScoped() ? []
+  const types = titles.map((name, i) =>
+    declared.get(name.toLowerCase()) ?? (isJson ? "" : csvType(rows.map((row) => row[i]))));
+  const columns = names.map((name, i) => `${name} ${types[i]}`.trim());
+  const batch = isScoped() || declared.size ? []
     : [statementJson(`CREATE TABLE IF NOT EXISTS ${quoted(table)}(${columns})`, [])];
   for (let at = 0, step = Math.ceil(STATEMENT_VALUES / names.length); at < rows.length;) {
     const part = rows.slice(at, at += step);
     const tuples = part.map((row) => `(${row.map(() => "?")})`);
-    batch.push(
-      statementJson(`INSERT INTO ${quoted(table)}(${names}) VALUES ${tuples}`, part.flat()));
+    const values = part.flatMap((row) => row.map((value, i) => decode(value, types[i])));
+    batch.push(statementJson(`INSERT INTO ${quoted(table)}(${names}) VALUES ${tuples}`, values));
   }
   if (batch.length) await postText("v1/sql", `{"batch":[${batch}]}`);
   return rows.length;

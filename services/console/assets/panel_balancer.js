@@ -55,4 +55,9 @@ function create(section) {
   return refresh;
 }
 
-export default {id: "balancer", title: "Balancer", role: "read", create};
+async function isOn() {
+  const {listeners, pools} = await getJson("v1/balancer");
+  return listeners.length + pools.length > 0;
+}
+
+export default {id: "balancer", title: "Balancer", role: "read", create, isOn};

@@ -95,4 +95,5 @@ function create(section) {
   return refresh;
 }
 
-export default {id: "gateway", title: "Gateway", role: "admin", create};
+export default {id: "gateway", title: "Gateway", role: "admin", create,
+  isOn: async () => Boolean((await getJson("v1/gateway")).address)};

@@ -7,11 +7,10 @@ import {openForm} from "./form.js";
 import {importButton, readObjects} from "./import.js";
 import {resultTable} from "./results.js";
 import {grantedPrefix, isScoped} from "./scope.js";
-import {formatBytes, fromHex, toHex} from "./values.js";
+import {formatBytes, fromHex, toHex, utf8} from "./values.js";
 
 const PAGE = 100;
 const pathOf = (keyspace) => `v1/kv/${encodeURIComponent(keyspace)}`;
-const utf8 = (text) => unescape(encodeURIComponent(text));
 const bytesOf = (entry, name) => name in entry ? utf8(entry[name]) : atob(entry[`${name}_base64`]);
 const parseBytes = (text) => utf8(text).replace(/\\x([\da-fA-F]{2})/g, (_, hex) => fromHex(hex));
 

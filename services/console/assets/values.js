@@ -8,6 +8,9 @@
  * @typedef {any} Value
  */
 
+/** Text that gets a leading apostrophe in CSV, as in engine/text/formula_guard.h. */
+export const FORMULA = /^'*[=+\-@\t\r]/;
+
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 
 /** @param {string} json a valid array or object @returns {string[]} items, or names and values */
@@ -40,6 +43,9 @@ export const toJson = (value) => value?.json ?? JSON.stringify(value);
 /** @param {string} bytes a character for each @param {string} [prefix] @returns {string} */
 export const toHex = (bytes, prefix = "") =>
   Array.from(bytes, (byte) => prefix + byte.charCodeAt(0).toString(16).padStart(2, "0")).join("");
+
+/** @param {string} text @returns {string} a character for each byte */
+export const utf8 = (text) => unescape(encodeURIComponent(text));
 
 /** @param {string} hex @returns {string} a character for each byte */
 export const fromHex = (hex) =>

@@ -146,6 +146,7 @@ def use_other_panels(page):
 def use_balancer_panel(page, server):
     server.request("PUT", "/v1/balancer/pools/web", {"backends": [server.address], "breaker": {}})
     server.request("PUT", "/v1/balancer/listeners/web", {"listen": "127.0.0.1:0", "pool": "web"})
+    page.driver.refresh()
     page.find("nav a", "Balancer").click()
     page.find("#panel-balancer button", "Drain").click()
     page.find("#panel-balancer td", "drained")
@@ -382,6 +383,13 @@ def use_console(page, server):
     assert not logged, logged
 
 
+def hides_services_that_are_off(page: Page, server) -> None:
+    page.driver.get(f"http://{server.address}/")
+    page.sign_in(server.token)
+    page.find("nav a", "Tokens")
+    assert not {"Balancer", "Gateway"} & set(page.texts("nav a"))
+
+
 def check_browser(*_):
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
@@ -393,10 +401,12 @@ def check_browser(*_):
                  "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1240,860",
                  f"user-data-dir={os.getcwd()}/profile"] + ["no-sandbox"] * (os.geteuid() == 0):
         options.add_argument(f"--{flag}")
-    with serve(sys.argv[1], "--links", "127.0.0.1:0") as server:
-        fill(server)
-        service = Service(shutil.which("chromedriver"))
-        with webdriver.Chrome(service=service, options=options) as driver:
+    service = Service(shutil.which("chromedriver"))
+    with webdriver.Chrome(service=service, options=options) as driver:
+        with serve(sys.argv[1]) as server:
+            hides_services_that_are_off(Page(driver), server)
+        with serve(sys.argv[1], "--links", "127.0.0.1:0", "--gateway", "127.0.0.1:0") as server:
+            fill(server)
             use_console(Page(driver), server)
 
 

@@ -55,6 +55,26 @@ def use_rows(page, server):
     assert repr(server.sql("SELECT * FROM copy")) == repr(server.sql('SELECT *, 1.0 FROM "a""b"'))
 
 
+def use_round_trips(page, server) -> None:
+    server.sql(r"""CREATE TABLE c("=a" TEXT, b BLOB); INSERT INTO c VALUES ('+44 20 x', x'00ff'),
+        (char(39) || '=1', x''), (char(39) || 'a', x'61'), ('\x00', NULL), (' -1', NULL)""")
+    rows = server.sql("FROM c")
+    page.submit("FROM c")
+    page.find("td", "+44")
+    os.remove("saved/result.csv")
+    text = export(page, "CSV", "result.csv")
+    for table, copies in ("c", 2), ("fresh", 1):
+        drop(page, f"{table}.csv", text)
+        assert server.sql(f'SELECT [=a], b FROM {table}') == rows * copies
+    server.sql("DELETE FROM c")
+    drop(page, "c.jsonl", '{"b":"x","b_base64":"YQ=="}', "different values")
+    drop(page, "c.jsonl", '{"b_base64":"!"}', "not valid base64")
+    drop(page, "c.jsonl", '{"b_base64":"AP8="}\n{"b":"é","b_base64":"w6k="}\n'
+                          '{"b_base64":"/w==","b_text_base64":"/w=="}')
+    assert server.sql("SELECT b FROM c") == [
+        [{"base64": "AP8="}], [{"base64": "w6k="}], [{"text_base64": "/w=="}]]
+
+
 def use_keys(page, server):
     page.find("nav a", "Keys").click()
     page.find("button", "New key")
@@ -102,6 +122,19 @@ def use_graph(page, server):
     page.driver.find_element("css selector", ".node circle").click()
     page.find(".graph + p", str(BIG))
     page.screenshot("graph")
+
+    server.request("POST", "/v1/cypher", {"query": "MATCH (n) DETACH DELETE n"})
+    server.request("POST", "/v1/cypher", {"query": """
+        CREATE (a:P {name: 'hub'})-[:SELF]->(a) WITH a UNWIND range(1, 12) AS i
+        CREATE (a)-[:KNOWS]->(:Q {name: 'node number ' + toString(i)})-[:BACK]->(a)"""})
+    page.find("#panel-graph button", "Run").click()
+    page.find(".graph + p", "25 of 25 relationships")
+    page.screenshot("hub")
+    assert len(page.texts(".edge text")) == 25
+    assert not page.script("""
+        const boxes = [...document.querySelectorAll(".graph text")].map((e) => e.getBBox());
+        return boxes.some((a, i) => boxes.slice(0, i).some((b) => a.x < b.x + b.width &&
+          b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height))""")
 
 
 def use_statements(page):
@@ -169,7 +202,7 @@ def use_scoped_token(page, server) -> None:
 def use_data_panels(page, server):
     page.driver.execute_cdp_cmd("Page.setDownloadBehavior",
                                 {"behavior": "allow", "downloadPath": os.path.abspath("saved")})
-    for use in use_rows, use_keys, use_documents, use_graph:
+    for use in use_rows, use_round_trips, use_keys, use_documents, use_graph:
         use(page, server)
     use_statements(page)
     fuzz_readers(page)
