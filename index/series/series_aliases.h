@@ -1,25 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * series_aliases.h: the days on which a table has points that were written through an alias.
+ * series_aliases.h: marks that record how line protocol has spelled the names of a table.
  *
- * An alias is a name of line protocol in another case than the table's, or a field that sets a tag.
- * The protocol keeps such points apart from others, and the table cannot, so a later line must not
- * replace their values. A mark's key ends in a random number, so that writers never conflict.
+ * An alias is a name in another case than the table's, or a field that sets a tag. The protocol
+ * keeps such points apart and the table cannot, so one spelling must not replace the values of
+ * another. Aliases are recorded for each day, and the table's own spellings once.
+ *
+ * A mark has the key of a pending chunk of no rollup, which release 0.2.0 accepts and ignores.
+ * The key has a random part, so that writers never conflict.
  */
 #ifndef SDB_INDEX_SERIES_SERIES_ALIASES_H
 #define SDB_INDEX_SERIES_SERIES_ALIASES_H
 
-#include <sdb/kv.h>
-#include <stdbool.h>
+#include "index/series/series_store.h"
 
-enum { ALIAS_KEY_SIZE = 13 };
-#define ALIAS_ANY_DAY UINT32_MAX
+enum { ALIAS_NO_DAY = 0 };               /* has the marks of the table's own spellings */
+enum { SPELLING_OWN, SPELLING_SEVERAL }; /* a higher number is the hash of an alias */
 
-/* The number of the UTC day of a valid time. */
+static inline bool pending_is_mark(sdb_slice series, const struct pending *p)
+{
+    return series.size == 1 && p->level == UINT16_MAX && p->id == 0;
+}
+
+/* Makes `k` the first key after all marks. */
+void sdb__series_key_after_marks(struct store_key *k);
+/* The number of the UTC day of a valid time, from 1. */
 uint32_t sdb__series_alias_day(int64_t time);
-/* `day` may be ALIAS_ANY_DAY. */
-SDB_MUST_USE sdb_status sdb__series_has_alias(sdb_txn *txn, sdb_keyspace *keyspace, uint32_t day,
-                                              bool *out_has);
-SDB_MUST_USE sdb_status sdb__series_mark_alias(sdb_txn *txn, sdb_keyspace *keyspace, uint32_t day);
+uint32_t sdb__series_alias_hash(sdb_slice name, bool is_tag);
+
+/* `name` is that of a column, or empty for the measurement. */
+typedef void spelling_fn(void *context, sdb_slice name, uint32_t spelling);
+/* Calls `fn`, which may be NULL, for each entry of a mark's value. */
+SDB_MUST_USE sdb_status sdb__series_mark_parse(sdb_slice value, spelling_fn *fn, void *context);
+/* The same for all marks of a day. *out_has_later says whether a later day has any. */
+SDB_MUST_USE sdb_status sdb__series_marks_read(sdb_txn *txn, sdb_keyspace *keyspace, uint32_t day,
+                                               spelling_fn *fn, void *context, bool *out_has_later);
+SDB_MUST_USE sdb_status sdb__series_mark_append(const sdb_allocator *allocator,
+                                                struct buffer *entries, const char *name,
+                                                uint32_t spelling);
+/* Stores the entries as one mark, if there are any, and empties the buffer. */
+SDB_MUST_USE sdb_status sdb__series_mark_put(sdb_txn *txn, sdb_keyspace *keyspace, uint32_t day,
+                                             struct buffer *entries);
 
 #endif

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "engine/base/status.h"
+#include "index/series/series_aliases.h"
 #include "index/kv/core/above.h"
 
 enum { INDEX_IDS_MIN = 16, INDEX_IDS_MAX = 65536, INDEX_BYTES_MAX = 8 * 1024 * 1024 };
@@ -271,13 +272,20 @@ static sdb_status next_pending(struct series_list *list, bool is_after)
 {
     sdb_slice key, series;
     struct pending pending;
-    const sdb_status status =
-        seek_source(list, PREFIX_PENDING, is_after, &list->pending, &key, NULL);
+    sdb_status status = seek_source(list, PREFIX_PENDING, is_after, &list->pending, &key, NULL);
 
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    TRY(sdb__series_pending_parse(key, &series, &pending));
-    key_begin(&list->pending, PREFIX_PENDING, series);
-    return SDB_OK;
+    while (status == SDB_OK) {
+        TRY(sdb__series_pending_parse(key, &series, &pending));
+        if (!pending_is_mark(series, &pending)) {
+            key_begin(&list->pending, PREFIX_PENDING, series);
+            return SDB_OK;
+        }
+        sdb__series_key_after_marks(&list->pending);
+        status = sdb__series_seek(list->view, list->cursor, &list->pending, 1 + list->prefix_size,
+                                  &key, NULL);
+        list->pending.size = 0;
+    }
+    return status == SDB_END ? SDB_OK : status;
 }
 
 sdb_status sdb__series_list_start(struct series_list *list, const struct series_view *view,

@@ -127,10 +127,11 @@ static sdb_status inspect_pending(struct inspection *in, sdb_slice key, sdb_slic
     sdb_slice series;
     struct pending p;
 
+    TRY(sdb__series_pending_parse(key, &series, &p));
+    if (pending_is_mark(series, &p)) return sdb__series_mark_parse(value, NULL, NULL);
     in->stats->pending_chunks++;
     in->stats->pending_bytes += key.size + value.size;
     if (!in->verifies) return SDB_OK;
-    TRY(sdb__series_pending_parse(key, &series, &p));
     level = sdb__series_level(&in->view->config, p.level);
     if (p.id > sdb__model_current_id(in->view->model))
         return sdb__series_corrupt("a pending chunk has an id that was never used");
@@ -181,8 +182,6 @@ static sdb_status inspect_entry(struct inspection *in, sdb_slice key, sdb_slice 
     case PREFIX_SERIES:
         in->stats->series++;
         return in->verifies ? verify_series(in, key, value) : SDB_OK;
-    case PREFIX_ALIAS:
-        return key.size == ALIAS_KEY_SIZE ? SDB_OK : sdb__series_corrupt("an alias key is invalid");
     case PREFIX_ID: in->ids++; return SDB_OK;
     case PREFIX_TAG: in->tags++; return SDB_OK;
     default:

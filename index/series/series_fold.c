@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/series/series_aliases.h"
 #include "index/kv/core/above.h"
 
 enum { KEY_WORK = 32, CELLS_PER_WORK = 8, TAIL_MAX = 16, PENDING_MAX = 512 };
@@ -325,10 +326,14 @@ static sdb_status find_pending(struct series_fold *f, bool is_first, uint64_t la
                                                             out_value));
     for (;;) {
         TRY(sdb__series_pending_parse(key, &series, out));
-        if (out->id <= last_id) return SDB_OK;
-        if (out->level == UINT16_MAX) return SDB_END;
-        k.size = 1 + f->series.key.size;
-        key_add_number(&k, out->level + 1u, 2);
+        if (pending_is_mark(series, out)) {
+            sdb__series_key_after_marks(&k);
+        } else {
+            if (out->id <= last_id) return SDB_OK;
+            if (out->level == UINT16_MAX) return SDB_END;
+            k.size = 1 + f->series.key.size;
+            key_add_number(&k, out->level + 1u, 2);
+        }
         TRY(sdb__series_seek(f->view, f->cursor, &k, 1 + f->series.key.size, &key, out_value));
     }
 }

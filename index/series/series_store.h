@@ -130,7 +130,6 @@ enum series_prefix {
     PREFIX_CHUNK = 'C',   /* level, partition, series id, last time */
     PREFIX_ID = 'I',      /* series id; the value is the series key */
     PREFIX_LOCK = 'L',    /* series key, time; never stored */
-    PREFIX_ALIAS = 'N',   /* day, random number (series_aliases.h) */
     PREFIX_PENDING = 'P', /* series key, level, id, first time, last time, row count */
     PREFIX_SERIES = 'S',  /* series key; the value is its id and its time range */
     PREFIX_TAG = 'T',     /* tag, value, series id */

@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/models/series/series_measurement.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
@@ -26,6 +27,9 @@ struct batch_column {
     uint64_t line;  /* the last one that had it */
     void *values;   /* an sdb_slice or a series_cell for each row, followed by `nulls` */
     uint8_t *nulls;
+    /* See series_aliases.h. The time column has these for the name of the measurement. */
+    uint32_t spelling, day_alias; /* in `line`; on the current day, or 0 */
+    bool is_marked;               /* a line has had the table's own spelling */
 };
 
 struct measurement {
@@ -41,12 +45,14 @@ struct measurement {
     uint64_t lines;
     bool has_rows, sums_duplicates;
     const char *spelling; /* of the measurement, in the table's name */
-    const char *alias;    /* a name that this line has in another case, or as a field for a tag */
+    bool has_own_names;   /* the line has only own spellings, and marks have them all */
     int64_t newest;       /* no stored row is later; INT64_MAX until a line is checked */
     sdb_keyspace *keyspace;
     int database;
     uint32_t day;         /* the last one that was looked up (series_aliases.h) */
-    bool has_aliases, day_has_aliases;
+    bool has_aliases;     /* on any day */
+    struct buffer new_names, new_aliases; /* of the batch, for its marks; the aliases of `day` */
+    size_t marked_column;                 /* of the last entry that was read */
     /* By item of the last line, its column; -1 if it was skipped. Most lines repeat the order. */
     int *places;
     size_t place_count, place_capacity;
@@ -72,6 +78,8 @@ void sdb__measurement_free(struct measurement *m)
 
     free_batch(m);
     sdb__arena_done(&m->names);
+    sdb__buffer_done(allocator, &m->new_names);
+    sdb__buffer_done(allocator, &m->new_aliases);
     sdb__mem_free(allocator, m->columns);
     sdb__mem_free(allocator, m->places);
     sdb__mem_free(allocator, m);
@@ -157,16 +165,38 @@ static sdb_status find_table(struct measurement *m, struct table **out)
     return sdb__schema_use(sql->schema, DATABASE_ANY, m->name, out);
 }
 
+static int find_column(const struct measurement *m, sdb_slice name, int guess);
+
+static void note_spelling(struct batch_column *c, uint32_t spelling)
+{
+    if (spelling == SPELLING_OWN) c->is_marked = true;
+    else c->day_alias = c->day_alias && c->day_alias != spelling ? SPELLING_SEVERAL : spelling;
+}
+
+static void take_mark_entry(void *context, sdb_slice name, uint32_t spelling)
+{
+    struct measurement *m = context;
+    const int guess = (int)((m->marked_column + 1) % m->column_count);
+    const int place = name.size ? find_column(m, name, guess) : (int)m->time_column;
+
+    if (place < 0) return; /* dropped or renamed */
+    m->marked_column = (size_t)place;
+    note_spelling(&m->columns[place], spelling);
+}
+
 /* The transaction may not have begun in an attached database. */
-static sdb_status find_aliases(struct measurement *m, uint32_t day, bool *out_has)
+static sdb_status read_marks(struct measurement *m, uint32_t day, bool *out_has_later)
 {
     const sdb_sql *sql = m->import->sql;
     sdb_txn *txn = sql->txns[m->database], *own = NULL;
     sdb_status status;
 
+    assert(!m->new_aliases.size);
     if (!txn) TRY(sdb_txn_begin(sql->databases[m->database].db, SDB_TXN_READ, &own));
     m->day = day;
-    status = sdb__series_has_alias(txn ? txn : own, m->keyspace, day, out_has);
+    for (size_t i = 0; i < m->column_count; i++) m->columns[i].day_alias = 0;
+    status = sdb__series_marks_read(txn ? txn : own, m->keyspace, day, take_mark_entry, m,
+                                    out_has_later);
     sdb_txn_abort(own);
     return status;
 }
@@ -198,7 +228,7 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
     m->newest = INT64_MAX;
     m->keyspace = table->keyspace;
     m->database = table->database;
-    return find_aliases(m, ALIAS_ANY_DAY, &m->has_aliases);
+    return read_marks(m, ALIAS_NO_DAY, &m->has_aliases);
 }
 
 static sdb_status open_table(struct measurement *m, sdb_slice name, const struct line *line)
@@ -334,14 +364,16 @@ static sdb_status place_item(struct measurement *m, const struct line_item *item
     column = &m->columns[*place];
     if (column->line == m->lines) return bad_item(m, item, "whose name is already in the line");
     column->line = m->lines;
+    column->spelling = SPELLING_OWN;
     if (memcmp(column->name, item->name.data, item->name.size) != 0) {
         if (m->import->has_exact_names)
             return bad_item(m, item, "whose name differs only in case from that of a column");
-        m->alias = column->name;
+        column->spelling = sdb__series_alias_hash(item->name, item->kind == LINE_TAG);
     } else if (column->is_tag && item->kind != LINE_TAG) {
         if (m->import->has_exact_names) return bad_item(m, item, "with the name of a tag");
-        m->alias = column->name;
+        column->spelling = sdb__series_alias_hash(item->name, item->kind == LINE_TAG);
     }
+    m->has_own_names &= column->is_marked && column->spelling == SPELLING_OWN;
     return fits(item, column->type) && !column->is_generated &&
                    (item->kind != LINE_TAG || column->is_tag)
                ? SDB_OK : bad_item(m, item, "that does not fit the type of its column");
@@ -466,20 +498,14 @@ static sdb_status bind_item(sdb_stmt *stmt, unsigned number, const struct line_i
                                     : sdb_stmt_bind_int(stmt, number, item->integer);
 }
 
-/* An alias merges points that the protocol keeps apart, so on its day no value is replaced. */
-static sdb_status refuse_lost_value(struct measurement *m, const struct line *line, int64_t time)
+/* `name` has had another spelling, whose points the protocol keeps apart from this line's. */
+static sdb_status refuse_lost_value(struct measurement *m, const struct line *line, int64_t time,
+                                    const char *name)
 {
     struct sql_text text = {.allocator = m->import->allocator};
-    const sdb_slice name = line->measurement;
     sdb_stmt *stmt = NULL;
     sdb_status status = SDB_OK;
 
-    if (!m->import->options.table && strncmp(m->spelling, name.data, name.size) != 0 &&
-        ascii_ncasecmp(m->spelling, name.data, name.size) == 0)
-        m->alias = m->spelling;
-    if (m->has_aliases && m->day != sdb__series_alias_day(time))
-        TRY(find_aliases(m, sdb__series_alias_day(time), &m->day_has_aliases));
-    if ((!m->alias && !m->day_has_aliases) || m->sums_duplicates) return SDB_OK;
     if (m->newest == INT64_MAX) TRY(read_newest(m));
     if (is_in_batch(m, line, time)) TRY(sdb__measurement_flush(m));
     if (time > m->newest) return SDB_OK;
@@ -492,21 +518,52 @@ static sdb_status refuse_lost_value(struct measurement *m, const struct line *li
     sdb_stmt_free(stmt);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     m->import->is_line_bad = true;
-    if (!m->alias)
-        return FAIL(SDB_INVALID, "a value in %.100s would be lost: an earlier line for that day "
-                    "had a name in another case, or a field with the name of a tag; to replace "
-                    "the value, use UPDATE or DELETE", m->name);
-    return FAIL(SDB_INVALID, "a value in %.100s would be lost: the input has the name %.100s in "
-                             "another case, or as a field where it is a tag", m->name, m->alias);
+    return FAIL(SDB_INVALID, "a value in %.100s would be lost: an earlier line had the name %.100s "
+                "in another case, or it has been both a tag and a field; to replace the value, "
+                "use UPDATE or DELETE", m->name, name);
 }
 
-/* The flush makes the transaction a writer of the table's database. */
-static sdb_status mark_alias(struct measurement *m, int64_t time)
+static sdb_status mark_spellings(struct measurement *m)
 {
-    TRY(sdb__measurement_flush(m));
-    m->day = sdb__series_alias_day(time);
-    m->has_aliases = m->day_has_aliases = true;
-    return sdb__series_mark_alias(m->import->sql->txns[m->database], m->keyspace, m->day);
+    for (struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
+        const bool is_own = c->spelling == SPELLING_OWN;
+
+        if (c->line != m->lines ||
+            (is_own ? c->is_marked
+                    : c->day_alias == c->spelling || c->day_alias == SPELLING_SEVERAL))
+            continue;
+        TRY(sdb__series_mark_append(m->import->allocator, is_own ? &m->new_names : &m->new_aliases,
+                                    c->type == STRICT_TIMESTAMP ? "" : c->name, c->spelling));
+        note_spelling(c, c->spelling);
+        m->has_aliases |= !is_own;
+    }
+    return SDB_OK;
+}
+
+static sdb_status check_spellings(struct measurement *m, const struct line *line, int64_t time)
+{
+    struct batch_column *table = &m->columns[m->time_column];
+    const sdb_slice name = line->measurement;
+
+    table->line = m->lines;
+    table->spelling = SPELLING_OWN;
+    if (!m->import->options.table && strncmp(m->spelling, name.data, name.size) != 0 &&
+        ascii_ncasecmp(m->spelling, name.data, name.size) == 0)
+        table->spelling = sdb__series_alias_hash(name, false);
+    m->has_own_names &= table->is_marked && table->spelling == SPELLING_OWN;
+    if ((m->has_own_names && !m->has_aliases) || m->sums_duplicates) return SDB_OK;
+    if (m->day != sdb__series_alias_day(time)) {
+        if (m->new_aliases.size) TRY(sdb__measurement_flush(m));
+        TRY(read_marks(m, sdb__series_alias_day(time), &(bool){false}));
+    }
+    for (const struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
+        if (c->line == m->lines && ((c->day_alias && c->day_alias != c->spelling) ||
+                                    (c->is_marked && c->spelling != SPELLING_OWN))) {
+            TRY(refuse_lost_value(m, line, time, c == table ? m->spelling : c->name));
+            break;
+        }
+    }
+    return mark_spellings(m);
 }
 
 sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, int64_t time)
@@ -518,7 +575,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
                          sizeof *m->places));
     while (m->place_count < line->count) m->places[m->place_count++] = -1;
     m->lines++;
-    m->alias = NULL;
+    m->has_own_names = true;
     for (size_t i = 0; i < line->count; i++) {
         TRY(place_item(m, &line->items[i], &m->places[i]));
         if (m->places[i] < 0 || m->columns[m->places[i]].type != STRICT_TEXT) continue;
@@ -532,7 +589,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     if (string_bytes > SERIES_ROW_STRINGS_MAX) return FAIL(SDB_LIMIT, SERIES_STRINGS_TOO_LONG);
     if (m->import->is_line_bad)
         return FAIL(SDB_LIMIT, "the tags are too long; the limit is %d bytes", SERIES_KEY_MAX);
-    TRY(refuse_lost_value(m, line, time));
+    TRY(check_spellings(m, line, time));
     if (m->rows == m->capacity) TRY(grow_batch(m));
     TRY(store_item(m, &m->columns[m->time_column],
                    &(struct line_item){.kind = LINE_INTEGER, .integer = time}));
@@ -545,9 +602,7 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     result->expired_rows += time < m->cutoff;
     result->tables += !m->has_rows;
     m->has_rows = true;
-    m->rows++;
-    if (m->alias && !m->day_has_aliases && !m->sums_duplicates) return mark_alias(m, time);
-    return m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
+    return ++m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
 }
 
 sdb_status sdb__measurement_flush(struct measurement *m)
@@ -555,6 +610,7 @@ sdb_status sdb__measurement_flush(struct measurement *m)
     sdb_series_column *columns;
     sdb_status status;
     unsigned count = 0;
+    sdb_txn *txn;
 
     if (m->rows == 0) return SDB_OK;
     TRY(declare_columns(m));
@@ -575,5 +631,8 @@ sdb_status sdb__measurement_flush(struct measurement *m)
     }
     status = sdb_series_append(m->import->sql, m->name, columns, count, m->rows);
     free_batch(m);
-    return status;
+    TRY(status);
+    txn = m->import->sql->txns[m->database];
+    TRY(sdb__series_mark_put(txn, m->keyspace, ALIAS_NO_DAY, &m->new_names));
+    return sdb__series_mark_put(txn, m->keyspace, m->day, &m->new_aliases);
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "index/series/line_protocol.h"
+#include "index/series/series_aliases.h"
 #include "index/series/series_summary.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
@@ -118,8 +119,23 @@ static void try_literal(const uint8_t *data, size_t size)
     sdb__arena_done(&arena);
 }
 
+static void count_mark_entry(void *bytes, sdb_slice name, uint32_t spelling)
+{
+    *(size_t *)bytes += name.size + 1 + sizeof spelling;
+}
+
+static void try_mark(const uint8_t *data, size_t size)
+{
+    size_t used = 0;
+    const sdb_status status =
+        sdb__series_mark_parse((sdb_slice){data, size}, count_mark_entry, &used);
+
+    require(status == SDB_OK ? used == size : used < size);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    try_mark(data, size);
     if (size) try_chunk(data, size);
     try_text(data, size);
     try_literal(data, size);

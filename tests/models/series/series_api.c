@@ -98,7 +98,7 @@ START_TEST(a_later_call_keeps_a_value_that_an_alias_wrote)
     OK(write_lines("m V=1 -1", 0, NULL));
     RUN("ROLLBACK");
     OK(write_lines(aliased[_i], 0, NULL));
-    SAYS(write_lines("m,k=a v=2 0", 0, NULL), SDB_INVALID, "a name in another case");
+    SAYS(write_lines("m,k=a v=2 0", 0, NULL), SDB_INVALID, "in another case");
     OK(write_lines("m v=9 -1\nm v=2 -1\nm,k=a v=1 0\nm,k=b v=4 0\nm v=9 86400\nm v=8 86400", 0,
                    NULL));
     ROWS_ARE("VACUUM; ALTER TABLE m RENAME TO n; SELECT sum(v) FROM n; PRAGMA integrity_check",
@@ -107,6 +107,23 @@ START_TEST(a_later_call_keeps_a_value_that_an_alias_wrote)
     RUN("DELETE FROM n");
     OK(write_lines("n,k=a v=2 0\nn,k=a v=3 0", 0, NULL));
     ROWS_ARE("SELECT v FROM n", "3.0");
+}
+END_TEST
+
+START_TEST(one_spelling_replaces_its_own_values)
+{
+    static const char *const lines[][2] = {
+        {"CPU,k=a v=2 0\nCPU,k=a v=3,w=1 0", "CPU,k=a v=4 0"},
+        {"cpu,k=a V=2 0\ncpu,k=a w=2 0", "cpu,k=a V=4,w=1 0"},
+        {"cpu k=\"a\",v=2 0\ncpu w=0 86400", "cpu k=\"a\",v=4,w=1 0"}};
+
+    RUN("CREATE TABLE cpu(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES;"
+        "INSERT INTO cpu VALUES ('1970-01-01', 'a', 1)");
+    for (int i = 0; i < 4; i++) OK(write_lines(lines[_i][i / 2], 0, NULL));
+    RUN("VACUUM");
+    SAYS(write_lines("Cpu,K=a v=9 0", 0, NULL), SDB_INVALID, "would be lost");
+    SAYS(write_lines("cpu,k=a v=9 0", 0, NULL), SDB_INVALID, "would be lost");
+    ROWS_ARE("SELECT sum(v), sum(w) FROM cpu; PRAGMA integrity_check", "4.0|1.0;ok");
 }
 END_TEST
 
@@ -201,6 +218,7 @@ void add_api_tests(Suite *suite)
     tcase_add_test(cases, a_failed_batch_keeps_the_rows_before_it);
     tcase_add_test(cases, lines_create_tables_and_columns);
     tcase_add_loop_test(cases, a_later_call_keeps_a_value_that_an_alias_wrote, 0, 4);
+    tcase_add_loop_test(cases, one_spelling_replaces_its_own_values, 0, 3);
     tcase_add_test(cases, a_bad_line_undoes_all);
     tcase_add_test(cases, running_out_of_memory_is_an_error);
 }
