@@ -146,15 +146,21 @@ static sdb_status read_members(const sdb_search *index, struct json document,
 {
     struct json_steps steps = {.of = document};
     struct json name = {0};
+    uint32_t seen = 0, multivalued = 0;
     int64_t date = 0;
 
     sdb__write_bytes(attributes, (uint8_t[ATTRIBUTES_HEADER]){0}, ATTRIBUTES_HEADER);
     while (sdb__json_next(&steps)) {
+        const int column = column_of(index, steps.key);
+        const uint32_t bit = column < 0 ? 0 : UINT32_C(1) << column;
+
+        multivalued |= is_container(steps.value) ? bit : bit & seen;
+        seen |= bit;
         if (is_key(steps.key, "id") || (!name.from && is_key(steps.key, "url"))) name = steps.value;
         if (is_key(steps.key, "date")) TRY(read_date(steps.value, &date));
     }
     if (name.from && !is_container(name) && !ascii_is_alpha(*name.from)) write_scalar(id, name);
-    TRY(sdb__fields_write_attributes(index, document, attributes));
+    TRY(sdb__fields_write_attributes(index, document, multivalued, attributes));
     if (id->failed) return SDB_NOMEM;
     if (!id->buffer.size || id->buffer.size > SEARCH_ID_MAX ||
         memchr(id->buffer.data, 0, id->buffer.size))

@@ -153,17 +153,19 @@ static void flatten_members(struct flattening *f, struct json object, size_t siz
 }
 
 sdb_status sdb__fields_write_attributes(const sdb_search *index, struct json document,
-                                        struct text_writer *out)
+                                        uint32_t multivalued, struct text_writer *out)
 {
     const size_t start = out->buffer.size;
     struct flattening f = {.index = index, .out = out};
+    uint8_t mask[sizeof multivalued];
 
-    write_mark(out, MARK_COMPLETE, text_slice(""));
+    put_u32(mask, multivalued);
+    write_mark(out, MARK_COMPLETE, (sdb_slice){mask, sizeof mask});
     flatten_members(&f, document, 0, 0);
     if (out->failed) return SDB_NOMEM;
     if (!f.is_partial) return SDB_OK;
     out->buffer.size = start;
-    write_mark(out, MARK_PARTIAL, text_slice(""));
+    write_mark(out, MARK_PARTIAL, (sdb_slice){mask, sizeof mask});
     return SDB_OK;
 }
 
@@ -236,6 +238,20 @@ static bool take_counted(sdb_slice *rest, sdb_slice *out)
 static bool is_mark(sdb_slice name, uint8_t mark)
 {
     return name.size == 1 && *(const uint8_t *)name.data == mark;
+}
+
+uint32_t sdb__fields_multivalued(sdb_slice attributes)
+{
+    sdb_slice pairs, name, value;
+
+    if (attributes.size < ATTRIBUTES_HEADER) return UINT32_MAX;
+    pairs = (sdb_slice){(const uint8_t *)attributes.data + ATTRIBUTES_HEADER,
+                        attributes.size - ATTRIBUTES_HEADER};
+    if (take_counted(&pairs, &name) && take_counted(&pairs, &value) &&
+        (is_mark(name, MARK_COMPLETE) || is_mark(name, MARK_PARTIAL)) &&
+        value.size == sizeof(uint32_t))
+        return get_u32(value.data);
+    return UINT32_MAX;
 }
 
 /* Returns SDB_END if the pairs do not have all values. */

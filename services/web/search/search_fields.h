@@ -28,7 +28,9 @@ struct field_reader {
 
 /* Appends the pairs of a record of attributes (docs/format/search.md). */
 sdb_status sdb__fields_write_attributes(const sdb_search *index, struct json document,
-                                        struct text_writer *out);
+                                        uint32_t multivalued, struct text_writer *out);
+/* A bit for each column that may have several values. All are set if the record does not say. */
+uint32_t sdb__fields_multivalued(sdb_slice attributes);
 /* Takes the values from `pairs` if those have all of them, and otherwise from the document. */
 sdb_status sdb__field_reader_load(struct field_reader *reader, uint64_t rowid, sdb_slice pairs);
 void sdb__field_reader_done(struct field_reader *reader);

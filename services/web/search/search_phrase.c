@@ -4,6 +4,7 @@
  *
  * The index has all values of a column at consecutive positions. A column with several values is
  * therefore tokenized again, up to the first instance of the phrase that lies within one.
+ * The attributes say which columns those are, so most matches need no look at the document.
  */
 #include <assert.h>
 
@@ -51,18 +52,26 @@ sdb_status sdb__site_verify_phrase(struct query_run *run, struct text_search *se
 {
     const struct text_instance *instances;
     struct json document;
+    sdb_slice id, attributes;
+    uint32_t multivalued;
     size_t count;
-    sdb_slice id;
 
     assert(term_count > 1);
-    *out_holds = false;
+    *out_holds = true;
+    TRY(sdb__site_get(run->txn, run->index, RECORD_ATTRIBUTES, rowid, &attributes));
+    multivalued = sdb__fields_multivalued(attributes);
+    if (!multivalued) return SDB_OK;
     TRY(sdb__text_search_instances(search, &instances, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (instances[i].column >= run->index->options.field_count)
+            return FAIL(SDB_CORRUPT, "the search index %s has damaged positions", run->index->name);
+        if (!(multivalued >> instances[i].column & 1)) return SDB_OK;
+    }
+    *out_holds = false;
     TRY(sdb__site_load(run->txn, run->index, rowid, &id, &document));
     for (size_t i = 0; i < count && !*out_holds; i++) {
         struct phrase_walk walk = {.instance = &instances[i], .term_count = term_count};
 
-        if (instances[i].column >= run->index->options.field_count)
-            return FAIL(SDB_CORRUPT, "the search index %s has damaged positions", run->index->name);
         while (i + 1 < count && instances[i + 1].column == instances[i].column) i++;
         walk.last_instance = &instances[i];
         TRY(check_phrase_column(run, document, &walk));

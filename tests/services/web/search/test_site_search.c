@@ -264,7 +264,8 @@ START_TEST(stored_format_is_stable)
     OK(sdb_search_add(NULL, site, BYTES("{\"id\":\"a\",\"date\":2}"), NULL));
     OK(sdb_get_copy(site->records, BYTES("a\x0e\x6c\x63\x2b\x61\xe9\x64\xe1"), value, 100, &size));
     ck_assert(slices_equal((sdb_slice){value, size},
-                           BYTES("\2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\xff\0\2id\1a\4date\0012")));
+                           BYTES("\2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\xff\4\0\0\0\0"
+                                 "\2id\1a\4date\0012")));
     OK(sdb_get_copy(site->records, BYTES("d\x0e\x6c\x63\x2b\x61\xe9\x64\xe1"), value, 100, &size));
     ck_assert(slices_equal((sdb_slice){value, size}, BYTES("a\0{\"id\":\"a\",\"date\":2}")));
     OK(sdb_put(NULL, site->records, BYTES("o\0\0\0\0\0\0\0\0"), BYTES("\2{}")));
@@ -284,6 +285,8 @@ START_TEST(attributes_of_earlier_releases_give_full_answers)
 
     OK(sdb_search_add(NULL, site, document, NULL));
     OK(sdb_put(NULL, site->records, key, old));
+    OK(sdb_search_query(site, "\"7 1\"", "limit=0&typos=false", &reply));
+    ck_assert_str_eq(reply.data, "{\"total\":0,\"hits\":[]}");
     OK(sdb_search_query(site, "", "limit=0&filter=x.y:1&filter=n!=7.0", &reply));
     ck_assert_str_eq(reply.data, "{\"total\":1,\"hits\":[]}");
     OK(sdb_search_add(NULL, site, document, NULL));
