@@ -196,7 +196,8 @@ static sdb_status compile_sort_by_count(struct stage_compiler *c, struct doc_sta
 sdb_status sdb__doc_inner_pipeline(const struct stage_compiler *c, doc_ref spec, bool is_facet,
                                    struct doc_stage **out)
 {
-    struct stage_compiler inner = {c->program, out, c->stage_count, c->depth + 1, is_facet};
+    struct stage_compiler inner = {c->program, out, c->stage_count, c->depth + 1, is_facet,
+                                   .inherits_references = c->passes_references};
 
     if (inner.depth <= DOC_LOOKUP_DEPTH_MAX) return compile_stages(&inner, spec);
     return FAIL(SDB_LIMIT, "$lookup and the like may be nested at most %d deep",
@@ -302,7 +303,7 @@ static sdb_status end_sharing(struct stage_compiler *c, struct doc_stage *unende
     struct doc_stage *last;
     doc_ref root;
 
-    if (!sharing || !sharing->next) return SDB_OK;
+    if (!c->inherits_references && (!sharing || !sharing->next)) return SDB_OK;
     last = sdb__doc_add_stage(c->program, &c->end, STAGE_REPLACE);
     if (!last) return SDB_NOMEM;
     last->is_implicit = true;
@@ -320,7 +321,7 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
     for (struct doc_iter it = doc_iterate(spec); doc_next(&it);) {
         const sdb_slice name = sdb__doc_first_name(it.value);
         const struct stage_type *type = stage_types;
-        const bool may_get_references = first_sharing_stage(*unended) != NULL;
+        const bool may_get_references = c->inherits_references || first_sharing_stage(*unended);
         struct doc_stage *const *place = c->end;
         struct doc_stage *stage;
 
@@ -344,14 +345,15 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
             stage->unwind.program = c->program;
             stage->unwind.earlier_reads = c->program->reads;
         }
+        c->passes_references = type->kind == STAGE_FACET && may_get_references;
         TRY(type->compile(c, stage, sdb__doc_field(it.value, name),
                           type->kind == STAGE_MATCH ? stage == *first && !c->is_in_facet
                                                     : type->variant));
-        if (type->kind == STAGE_FACET) TRY(sdb__doc_note_read(c->program, NULL));
-        if (type->kind == STAGE_GROUP || type->kind == STAGE_REPLACE ||
+        if (type->kind == STAGE_GROUP || type->kind == STAGE_REPLACE || type->kind == STAGE_FACET ||
             (type->kind == STAGE_PROJECT && !stage->projection.keeps_others)) {
             sdb__doc_end_reads(c->program, *unended);
             unended = type->kind == STAGE_PROJECT ? place : c->end;
+            c->inherits_references = false;
         }
         if (type->kind == STAGE_PROJECT && may_get_references) {
             stage->projection.program = c->program;
@@ -364,7 +366,7 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
 sdb_status sdb__doc_pipeline(struct doc_program *p, doc_ref spec, struct doc_stage **out_first)
 {
     *out_first = NULL;
-    return compile_stages(&(struct stage_compiler){p, out_first, &(unsigned){0}, 0, false}, spec);
+    return compile_stages(&(struct stage_compiler){p, out_first, &(unsigned){0}, .depth = 0}, spec);
 }
 
 sdb_status sdb__doc_check_update_pipeline(const struct doc_stage *first)

@@ -10,6 +10,8 @@ struct stage_compiler {
     struct doc_stage **end;
     unsigned *stage_count, depth;
     bool is_in_facet; /* its input is no collection */
+    bool inherits_references; /* the documents may have some from the pipeline around a facet */
+    bool passes_references;   /* the current stage is a $facet whose input may have some */
 };
 
 /* Fills in `s`, and may append further stages. */

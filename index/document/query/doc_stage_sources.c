@@ -30,6 +30,7 @@ sdb_status sdb__doc_compile_facet(struct stage_compiler *c, struct doc_stage *s,
 
         if (!facet) return SDB_NOMEM;
         TRY(sdb__doc_path(c->program, it.name, PATH_FIELD, &facet->lookup.as));
+        sdb__doc_allow_reference(c->program->reads); /* it names no field of the input */
         if (facet->lookup.as.count > 1)
             return FAIL(SDB_INVALID, "the name of a facet cannot contain a dot");
         TRY(sdb__doc_inner_pipeline(c, it.value, true, &facet->lookup.pipeline));

@@ -108,6 +108,7 @@ static unsigned add_parameter(const struct generator *g, struct value v)
  */
 static const struct doc_stage *stage_for_reader(const struct doc_stage *stage)
 {
+    if (stage && stage->is_implicit) return stage; /* of an empty facet */
     while (stage && stage->next && !stage->next->is_implicit) stage = stage->next;
     return stage && !stage_is_map(stage) ? stage->next : NULL;
 }

@@ -69,6 +69,10 @@ static const char *const readers[] = {
     "{'$sort':{'o.d':1}}," MAX_OF("{'$last':'$o.d'}"),
     "{'$set':{'b':{'$map':{'input':'$b','in':{'x':'$$this','y':1,'z':2}}}}},{'$unwind':'$a'},"
     "{'$unset':'b.y'},{'$project':{'b':{'x':1}}},{'$sort':{'b.x':1}}," MAX_OF("{'$last':'$b.x'}"),
+    "{'$unwind':'$a'},{'$facet':{'n':[{'$count':'n'}],'page':[{'$sort':{'a':-1}},{'$limit':1}],"
+    "'b':[{'$project':{'b':1}}," MAX_OF("{'$last':'$b'}") "]}},{'$replaceWith':{'$first':'$b'}}",
+    "{'$unwind':'$a'},{'$lookup':{'from':'c','localField':'a','foreignField':'_id','as':'f'}},"
+    MAX_OF("{'$last':'$b'}"),
     "{'$unwind':'$a'}," FOUR(FOUR("{'$match':{}},")) "{'$sort':{'a':-1}},{'$limit':1},"
     "{'$set':{'r':{'$last':'$b'}}},{'$unset':['a','b']}",
 };
@@ -179,6 +183,9 @@ START_TEST(sharing_gives_the_result_of_copying)
         "{'$unwind':'$b'},{'$limit':3}", "{'$unwind':'$o.p'},{'$limit':3}",
         "{'$group':{'_id':0,'o':{'$last':'$$ROOT'},'b':{'$first':'$o'}}}",
         "{'$facet':{'b':[{'$project':{'b':1}},{'$limit':1}]}}",
+        "{'$facet':{'b':[],'o':[{'$set':{'c':'$b'}}]}}", "{'$facet':{'o':[{'$unwind':'$w'}]}}",
+        "{'$facet':{'b':[{'$count':'n'}],'o':[{'$project':{'o.p':1,'c':'$b'}}]}}",
+        "{'$facet':{'o':[{'$project':{'c':'$b'}},{'$unwind':'$c'},{'$limit':2}]}}",
         "{'$lookup':{'from':'c','localField':'b','foreignField':'none','as':'o.f'}}"};
     unsigned seed = (unsigned)suite_seed("sharing", 1);
     char pipeline[1000], *copied = NULL;
