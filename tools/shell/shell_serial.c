@@ -33,28 +33,23 @@ static bool mentions_serial(const char *at, const char *end)
 }
 
 /* The stored definition decides, since a spatial table gets INTEGER in place of SERIAL. */
-static bool has_serial_column(sdb_sql *sql, const char *table_info)
+static int note_serial_column(void *found, sdb_stmt *table_info)
 {
     enum { TYPE_COLUMN = 2, DEFAULT_COLUMN = 4 };
-    sdb_stmt *stmt = NULL;
-    bool found = false;
+    const sdb_slice type = sdb_stmt_text(table_info, TYPE_COLUMN);
 
-    if (sdb_stmt_prepare(sql, table_info, SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK) return false;
-    while (!found && sdb_stmt_step(stmt) == SDB_OK) {
-        const sdb_slice type = sdb_stmt_text(stmt, TYPE_COLUMN);
-
-        found = type.size && mentions_serial(type.data, (const char *)type.data + type.size) &&
-                sdb_stmt_type(stmt, DEFAULT_COLUMN) == SDB_NULL;
-    }
-    sdb_stmt_free(stmt);
-    return found;
+    if (type.size && mentions_serial(type.data, (const char *)type.data + type.size) &&
+        sdb_stmt_type(table_info, DEFAULT_COLUMN) == SDB_NULL)
+        *(bool *)found = true;
+    return 0;
 }
 
-void shell_warn_of_serial(sdb_sql *sql, const char *text, size_t size)
+void shell_warn_of_serial(struct shell *shell, shell_query_fn *query, const char *text, size_t size)
 {
     const char *end = text + size, *at = find_table_name(text, end);
     struct bytebuf pragma = {0};
     struct token name, next;
+    bool found = false;
 
     if (!at || !mentions_serial(at, end)) return;
     (void)sdb__token_next(&at, end, &name);
@@ -65,7 +60,7 @@ void shell_warn_of_serial(sdb_sql *sql, const char *text, size_t size)
         (void)sdb__token_next(&at, end, &name);
     }
     bytebuf_add_format(&pragma, "table_info(%.*s)", (int)name.size, name.text);
-    if (!pragma.failed && has_serial_column(sql, bytebuf_text(&pragma)))
+    if (!pragma.failed && !query(shell, bytebuf_text(&pragma), note_serial_column, &found) && found)
         tool_note("sdb: warning: SERIAL does not number rows, and an omitted value is NULL; write "
                   "INTEGER PRIMARY KEY instead");
     bytebuf_done(&pragma);

@@ -15,6 +15,11 @@
 #include "tools/shell/shell.h"
 #include "tools/shell/shell_serial.h"
 
+static int query_file(struct shell *shell, const char *text, sdb_row_fn fn, void *context)
+{
+    return sdb_sql_exec(shell->sql, text, fn, context) != SDB_OK;
+}
+
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */
 static int at_work(void *context)
 {
@@ -247,7 +252,7 @@ int shell_sql(struct shell *shell, const char *text)
         } else if (stmt) {
             if (shell->plans) done = explain_first(shell, text, size);
             if (!done) done = run_one(shell, stmt);
-            if (!done) shell_warn_of_serial(shell->sql, text, size);
+            if (!done) shell_warn_of_serial(shell, query_file, text, size);
         }
         sdb_stmt_free(stmt);
         shell->txn = sdb_sql_txn(shell->sql);

@@ -60,6 +60,9 @@ run "$sdb" doc index s.sdb sayings '{t: "text"}'
 like "$status:$err" '0:*warning*default_language*' "a new text index warns that it ignores it"
 run "$sdb" doc insert s.sdb sayings '{t: "salut", language : "french"}'
 like "$status:$err" '0:*warning*default_language*' "so does an insert"
+echo '{"t": "ciao", "language": "italian"}' >sayings.jsonl
+run "$sdb" import s.sdb sayings.jsonl --collection sayings
+like "$status:$err" '0:*warning*default_language*' "and an import"
 run "$sdb" doc aggregate s.sdb sayings '[{$match: {$text: {$search: "hola"}}},
     {$sort: {s: {$meta: "textScore"}}}]'
 like "$status:$err" '0:*warning: textScore is BM25*' "a pipeline warns of the default score"

@@ -81,6 +81,8 @@ run "$sdb" "$url" "BEGIN; DELETE FROM c"
 like "$status:$err" "1:*rolled back*" "and so is an open one"
 run "$sdb" "$url" "SELECT count(*) FROM c" ".backup copy.sdb"
 like "$status:$out:$err" "1:2:*not on a server*" "refuses the commands that need a file"
+run "$sdb" "$url" "CREATE TABLE numbered(id SERIAL, v); DROP TABLE numbered"
+like "$status:$out:$err" "0::sdb: warning: SERIAL*" "warns of a SERIAL column"
 
 reader=$("$sdb" token create "$url" 'a "reader"' --role read --ttl 1h)
 id=$(echo "$reader" | cut -d _ -f 2)

@@ -41,5 +41,6 @@ int doc_session_close(struct doc_session *s, int done);
 void doc_warn_of_scores(const struct doc_session *s, const struct args *args);
 void doc_warn_of_new_languages(const struct doc_session *s, const struct args *args);
 void doc_warn_of_stored_languages(const struct doc_session *s, const struct args *args);
+void doc_warn_of_imported_languages(const struct doc_session *s, const char *collection);
 
 #endif

@@ -24,13 +24,12 @@ static bool operands_mention(const struct args *args, const char *text)
 }
 
 /* The query's parameter is the name of the collection. */
-static bool query_has_row(const struct doc_session *s, const struct args *args, const char *query)
+static bool query_has_row(const struct doc_session *s, const char *collection, const char *query)
 {
     sdb_stmt *stmt = NULL;
     sdb_status status = sdb_stmt_prepare(s->sql, query, SDB_SQL_WHOLE, &stmt, NULL);
 
-    if (status == SDB_OK)
-        status = sdb_stmt_bind_text(stmt, 1, args->operand[1].text, args->operand[1].size);
+    if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, collection, strlen(collection));
     if (status == SDB_OK) status = sdb_stmt_step(stmt);
     if (status < SDB_OK) tool_note("sdb: warning: cannot examine the text index: %s", sdb_errmsg());
     sdb_stmt_free(stmt);
@@ -40,24 +39,31 @@ static bool query_has_row(const struct doc_session *s, const struct args *args, 
 void doc_warn_of_scores(const struct doc_session *s, const struct args *args)
 {
     static const char score[] = "\"textScore\"";
-    const char *sort = args_value(args, "sort");
+    const char *sort = args_value(args, "sort"), *name = args->operand[1].text;
 
     if ((operands_mention(args, score) || (sort && strstr(sort, score))) &&
-        query_has_row(s, args, TEXT_INDEX_QUERY " AND definition ->> 'scoring' IS NULL"))
+        query_has_row(s, name, TEXT_INDEX_QUERY " AND definition ->> 'scoring' IS NULL"))
         tool_note("sdb: warning: textScore is BM25; for MongoDB's scores, create the text index as "
                   "{key: {...}, scoring: \"mongodb\"}; scoring: \"bm25\" turns this warning off");
 }
 
+void doc_warn_of_imported_languages(const struct doc_session *s, const char *collection)
+{
+    if (query_has_row(s, collection, TEXT_INDEX_QUERY)) tool_note("%s", language_warning);
+}
+
 void doc_warn_of_new_languages(const struct doc_session *s, const struct args *args)
 {
-    if (operands_mention(args, "\"language\"") && query_has_row(s, args, TEXT_INDEX_QUERY))
-        tool_note("%s", language_warning);
+    if (operands_mention(args, "\"language\""))
+        doc_warn_of_imported_languages(s, args->operand[1].text);
 }
 
 void doc_warn_of_stored_languages(const struct doc_session *s, const struct args *args)
 {
-    if (operands_mention(args, "\"text\"") && query_has_row(s, args, TEXT_INDEX_QUERY) &&
-        query_has_row(s, args, "SELECT 1 FROM doc_find(?1, '{}') "
+    const char *name = args->operand[1].text;
+
+    if (operands_mention(args, "\"text\"") && query_has_row(s, name, TEXT_INDEX_QUERY) &&
+        query_has_row(s, name, "SELECT 1 FROM doc_find(?1, '{}') "
                                "WHERE instr(doc, '\"language\":\"') LIMIT 1"))
         tool_note("%s", language_warning);
 }
