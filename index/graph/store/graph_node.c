@@ -160,15 +160,18 @@ sdb_status sdb__graph_set_label(struct graph *graph, uint64_t node, uint32_t lab
     struct graph_node before, after;
     uint32_t *labels;
     size_t count = 0;
+    bool has_label;
 
-    TRY(begin_update(graph, node, &before));
+    TRY(sdb__graph_begin_write(graph));
+    TRY(sdb__graph_has_label(graph, node, label, &has_label));
+    if (out_changed) *out_changed = has_label != present;
+    if (has_label == present) return SDB_OK;
+    TRY(sdb__graph_read_node(graph, node, &graph->scratch, &before));
     labels = sdb__arena_alloc(&graph->scratch, (before.label_count + 1) * sizeof *labels);
     if (!labels) return SDB_NOMEM;
     for (size_t i = 0; i < before.label_count; i++)
         if (before.labels[i] != label) labels[count++] = before.labels[i];
     if (present) labels[count++] = label;
-    if (out_changed) *out_changed = count != before.label_count;
-    if (count == before.label_count) return SDB_OK;
     after = before;
     after.labels = labels;
     after.label_count = count;

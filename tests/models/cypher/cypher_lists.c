@@ -57,6 +57,8 @@ static const char *const readers[] = {
     ("CREATE (n {l: l}) WITH n UNWIND n.l AS x CREATE (m) SET m.v = n.l[x - 1] "
      "WITH m, x WHERE m.v = x AND x IN n.l"),
     "CREATE (n) WITH n, l UNWIND l AS x SET n.l = l",
+    "CREATE (n:M {l: l}) WITH n UNWIND n.l AS x SET n:L, n.k = x REMOVE n:M",
+    "CREATE (n {l: l, t: 1}) WITH n, l UNWIND l AS x REMOVE n.t",
 };
 
 /* Inside head(), a step is evaluated as a whole. */
@@ -159,7 +161,7 @@ START_TEST(buffered_properties_act_as_stored_ones)
         "SET n.t = toString(COUNT { MATCH (:N {u: i}) } + COUNT { MATCH (:N {k: i}) })",
         "FOREACH (x IN n.l[..2] | SET n.l = n.l + x)", "SET n.d = date('2020-01-0' + i)",
         "FOREACH (x IN [y IN [4] WHERE y = i] | SET n = {s: n.t, l: [1]}, r = properties(r))",
-        "FOREACH (x IN [y IN [4] WHERE y = i] | REMOVE n.s)",
+        "FOREACH (x IN [y IN [4] WHERE y = i] | REMOVE n.s)", "REMOVE n.t, r.l",
         "FOREACH (x IN [y IN [6] WHERE y = i] | DELETE r)",
         "FOREACH (x IN [y IN [6] WHERE y = i] | DETACH DELETE n)",
         "SET n.l = n.l + CASE i WHEN 5 THEN [{}] ELSE 1 END"};

@@ -212,6 +212,16 @@ sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
     e->at = update->target->at;
     e->context->counts[SDB_CYPHER_PROPERTIES_SET] += p.count;
     e->context->property_updates++;
+    if (p.null_count && update->kind == U_PROPERTY && !update->key) {
+        const struct cy_record *record = sdb__cy_record_find(e->context, &target);
+        struct value old;
+
+        /* Removing a missing property would only copy a large record that is already written. */
+        if (record && record->is_listed) {
+            TRY(sdb__cy_locate(e, sdb__cy_property(e, &target, update->names.at[0], &old)));
+            if (cy_is_null(&old)) return SDB_OK;
+        }
+    }
     return sdb__cy_locate(e, sdb__cy_record_set(e, &target, p.items, p.count, replaces));
 }
 

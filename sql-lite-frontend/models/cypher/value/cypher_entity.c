@@ -145,7 +145,7 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
     }
     TRY(sdb__cy_from_stored(e, &stored, out));
     /* Small properties are cached too, because finding one means skipping the large ones. */
-    if (!record || (!record->has_list && !record->buffered)) return SDB_OK;
+    if (!record || (!record->has_list && !record->buffered && !cy_is_null(out))) return SDB_OK;
     return cache_property(e, place_of(record, number), out);
 }
 
