@@ -88,9 +88,10 @@ static void meet_vector(struct parse *p, const struct expr *column, struct expr 
         convert_vector(p, column->strict.places, at);
 }
 
-/* Whether converting the results of its arms could change which rows a compound returns. */
-static bool compound_chooses_rows(const struct select *last)
+/* Whether converting the results of its arms could change which rows a subquery returns. */
+static bool subquery_chooses_rows(const struct select *last)
 {
+    if (last->distinct && last->limit) return true;
     for (const struct select *s = last; s->before; s = s->before)
         if (s->limit || s->compound == COMPOUND_EXCEPT || s->compound == COMPOUND_INTERSECT)
             return true;
@@ -109,7 +110,7 @@ static unsigned vector_format_of_result(const struct select *last, unsigned colu
     return 0;
 }
 
-/* For one column of `left IN (select)`. Returns false if the compound cannot be converted. */
+/* For one column of `left IN (select)`. Returns false if the subquery cannot be converted. */
 static bool meet_vector_subquery(struct parse *p, struct expr **left, struct select *select,
                                  unsigned column)
 {
@@ -123,7 +124,7 @@ static bool meet_vector_subquery(struct parse *p, struct expr **left, struct sel
     if (!format) return true;
     convert_vector(p, format, left);
     slots = sdb__column_slots(p, select, column, &count);
-    if (compound_chooses_rows(select))
+    if (subquery_chooses_rows(select))
         for (size_t i = 0; slots && i < count; i++)
             if (needs_vector_conversion(*slots[i], format)) return false;
     for (size_t i = 0; slots && i < count; i++) convert_vector(p, format, slots[i]);
@@ -144,8 +145,8 @@ static void meet_vectors_of_in(const struct typing *t, struct expr *x)
             is_met &= meet_vector_subquery(t->p, &i->expr, x->select, column++);
     }
     if (!is_met)
-        sdb__type_refuse(t, x, "a compound with LIMIT, EXCEPT or INTERSECT cannot be converted to "
-                               "vectors; write IN (SELECT * FROM (...))");
+        sdb__type_refuse(t, x, "EXCEPT, INTERSECT, and LIMIT after UNION or DISTINCT cannot be "
+                               "converted to vectors; write IN (SELECT * FROM (...))");
 }
 
 /*

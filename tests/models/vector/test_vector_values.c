@@ -186,6 +186,9 @@ START_TEST(comparisons_convert_to_the_column_format)
           "SELECT count(*) FROM s WHERE f IN q", "2;2");
     GIVES("SELECT '[0,0]' IN (SELECT f FROM s UNION SELECT '[7,7]'), "
           "'[0,0]' IN (SELECT f FROM s INTERSECT SELECT g FROM w)", "1|1");
+#define SECOND_SPELLING "SELECT DISTINCT * FROM (VALUES ('[0,0]'), ('[0, 0]')) LIMIT 1 OFFSET 1"
+    BALKS("SELECT rowid FROM s WHERE f IN (" SECOND_SPELLING ")", "write IN (SELECT * FROM");
+    GIVES("SELECT rowid FROM s WHERE f IN (SELECT * FROM (" SECOND_SPELLING "))", "2");
 #define FIRST_TEXT "SELECT t FROM q UNION SELECT '[9,9]' ORDER BY 1 LIMIT 1"
     BALKS("SELECT rowid FROM s WHERE f IN (" FIRST_TEXT ")", "write IN (SELECT * FROM");
     GIVES("SELECT rowid FROM s WHERE f IN (SELECT * FROM (" FIRST_TEXT "))", "2");
