@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "engine/cluster/raft/raft_config.h"
+#include "engine/cluster/raft/raft_fetch.h"
 
 /* Terms and indexes stay below this, so that arithmetic on them cannot wrap. */
 #define RAFT_MAX_NUMBER (UINT64_C(1) << 62)
@@ -123,6 +124,7 @@ struct sdb_raft {
     sdb_raft_options options; /* with defaults filled in; the stored state is not kept current */
     sdb_allocator allocator;
     struct raft_variant variant;
+    raft_fetch_fn *fetch; /* or NULL */
     uint64_t id, now_ms, random;
 
     sdb_raft_role role;
@@ -221,9 +223,9 @@ void sdb__raft_entries_done(sdb_raft *raft);
 sdb_status sdb__raft_entries_put(sdb_raft *raft, const sdb_raft_entry *entry);
 /* Empties the log, which then begins after a snapshot. */
 void sdb__raft_entries_reset(sdb_raft *raft, uint64_t index, uint64_t term);
-/* Entries from `first` on: at least one if first <= last, and at most `max_count`. */
-sdb_status sdb__raft_entries_slice(sdb_raft *raft, uint64_t first, uint64_t last, size_t max_bytes,
-                                   size_t max_count, struct raft_slice *out);
+/* At most `max_count` entries from `first` on. None if first > last, or while it is fetched. */
+sdb_status sdb__raft_entries_slice(sdb_raft *raft, uint64_t consumer, uint64_t first, uint64_t last,
+                                   size_t max_bytes, size_t max_count, struct raft_slice *out);
 void sdb__raft_entries_evict(sdb_raft *raft);
 bool sdb__raft_entries_match(const sdb_raft *raft, uint64_t index, uint64_t term);
 /* The highest index up to `index` whose term is at most `term`, or is compacted. */

@@ -95,12 +95,15 @@ static void push_config(struct raft_log *log, const struct raft_pending_config *
     log->configs[log->config_count++] = *pending;
 }
 
-static sdb_status read_stored(sdb_raft *raft, uint64_t index, sdb_raft_entry *out)
+static sdb_status read_stored(sdb_raft *raft, uint64_t consumer, uint64_t index,
+                              sdb_raft_entry *out)
 {
     sdb_status status;
 
     *out = (sdb_raft_entry){0};
-    status = raft->options.read_entry(raft->options.context, index, out);
+    status = raft->fetch ? raft->fetch(raft->options.context, consumer, index, out)
+                         : raft->options.read_entry(raft->options.context, index, out);
+    if (raft->fetch && status == SDB_END) return SDB_END;
     if (status < 0) return sdb__status_add(status, "cannot read Raft log entry %" PRIu64, index);
     if (status != SDB_OK || out->index != index || !out->term || out->term >= RAFT_MAX_NUMBER ||
         (unsigned)out->type > SDB_RAFT_ENTRY_CONFIG || out->data.size > SDB_RAFT_MAX_ENTRY_BYTES)
@@ -129,7 +132,7 @@ static sdb_status load_runs(sdb_raft *raft)
             uint64_t middle = same + (next.first - same) / 2;
             sdb_raft_entry entry;
 
-            TRY(read_stored(raft, middle, &entry));
+            TRY(read_stored(raft, raft->id, middle, &entry));
             if (entry.term < run.term) return term_out_of_order(middle);
             if (entry.term == run.term) same = middle;
             else next = (struct raft_term_run){middle, entry.term};
@@ -139,9 +142,10 @@ static sdb_status load_runs(sdb_raft *raft)
     return SDB_OK;
 }
 
-static sdb_status read_checked(sdb_raft *raft, uint64_t index, sdb_raft_entry *out)
+static sdb_status read_checked(sdb_raft *raft, uint64_t consumer, uint64_t index,
+                               sdb_raft_entry *out)
 {
-    TRY(read_stored(raft, index, out));
+    TRY(read_stored(raft, consumer, index, out));
     return out->term == sdb_raft_term_at(raft, index) ? SDB_OK : term_out_of_order(index);
 }
 
@@ -159,7 +163,7 @@ sdb_status sdb__raft_entries_load(sdb_raft *raft)
         struct raft_pending_config pending;
         sdb_raft_entry entry;
 
-        TRY(read_checked(raft, index, &entry));
+        TRY(read_checked(raft, raft->id, index, &entry));
         if (entry.type != SDB_RAFT_ENTRY_CONFIG) continue;
         TRY(prepare_config(raft, &entry, &pending));
         push_config(log, &pending);
@@ -253,17 +257,30 @@ void sdb__raft_entries_reset(sdb_raft *raft, uint64_t index, uint64_t term)
     log->compacted = log->last = log->writing = log->commit = log->applying = index;
 }
 
-/* Gets an entry whose data lasts as long as the next output. */
-static sdb_status get_entry(sdb_raft *raft, uint64_t index, sdb_raft_entry *out)
+void sdb__raft_set_fetch(sdb_raft *raft, raft_fetch_fn *fetch)
+{
+    raft->fetch = fetch;
+}
+
+const sdb_raft_entry *sdb__raft_cached_entry(const sdb_raft *raft, uint64_t index)
 {
     const struct raft_log *log = &raft->log;
+
+    if (index < first_cached(log) || index > log->last) return NULL;
+    return &log->cache[log->cache_head + (index - first_cached(log))];
+}
+
+/* Gets an entry whose data lasts as long as the next output. SDB_END: it is being fetched. */
+static sdb_status get_entry(sdb_raft *raft, uint64_t consumer, uint64_t index, sdb_raft_entry *out)
+{
+    const sdb_raft_entry *cached = sdb__raft_cached_entry(raft, index);
     void *copy;
 
-    if (index >= first_cached(log)) {
-        *out = log->cache[log->cache_head + (index - first_cached(log))];
+    if (cached) {
+        *out = *cached;
         return SDB_OK;
     }
-    TRY(read_checked(raft, index, out));
+    TRY(read_checked(raft, consumer, index, out));
     if (!out->data.size) return SDB_OK;
     copy = sdb__arena_alloc(&raft->next.arena, out->data.size);
     if (!copy) return FAIL(SDB_NOMEM, "out of memory for a Raft log entry");
@@ -271,8 +288,8 @@ static sdb_status get_entry(sdb_raft *raft, uint64_t index, sdb_raft_entry *out)
     return SDB_OK;
 }
 
-sdb_status sdb__raft_entries_slice(sdb_raft *raft, uint64_t first, uint64_t last, size_t max_bytes,
-                                   size_t max_count, struct raft_slice *out)
+sdb_status sdb__raft_entries_slice(sdb_raft *raft, uint64_t consumer, uint64_t first, uint64_t last,
+                                   size_t max_bytes, size_t max_count, struct raft_slice *out)
 {
     sdb_raft_entry *entries;
 
@@ -285,8 +302,10 @@ sdb_status sdb__raft_entries_slice(sdb_raft *raft, uint64_t first, uint64_t last
     out->entries = entries;
     do {
         sdb_raft_entry *entry = &entries[out->count];
+        const sdb_status status = get_entry(raft, consumer, first + out->count, entry);
 
-        TRY(get_entry(raft, first + out->count, entry));
+        if (status == SDB_END) break;
+        TRY(status);
         if (out->count && raft_entry_cost(entry) > max_bytes - out->bytes) break;
         out->bytes += raft_entry_cost(entry);
     } while (++out->count < max_count && out->bytes < max_bytes);

@@ -106,7 +106,8 @@ static sdb_status prepare_write(sdb_raft *raft, sdb_raft_output *out)
     if (!needs_write(raft)) return SDB_OK;
     TRY(sdb__mem_reserve(&raft->allocator, &log->writes, &log->write_capacity, log->write_count + 1,
                          sizeof *log->writes));
-    TRY(sdb__raft_entries_slice(raft, log->writing + 1, log->last, SIZE_MAX, SIZE_MAX, &slice));
+    TRY(sdb__raft_entries_slice(raft, raft->id, log->writing + 1, log->last, SIZE_MAX, SIZE_MAX,
+                                &slice));
     if (raft->snapshot_unwritten) {
         sdb_raft_snapshot *snapshot = sdb__arena_alloc(&raft->next.arena, sizeof *snapshot);
 
@@ -144,8 +145,8 @@ static sdb_status prepare_committed(sdb_raft *raft, struct raft_slice *out)
     *out = (struct raft_slice){0};
     if (log->applied == log->applying) raft->applying_bytes = 0;
     if (log->applied < log->compacted || raft->applying_bytes >= limit) return SDB_OK;
-    return sdb__raft_entries_slice(raft, log->applying + 1, last, limit - raft->applying_bytes,
-                                   SDB_RAFT_MAX_BATCH, out);
+    return sdb__raft_entries_slice(raft, raft->id, log->applying + 1, last,
+                                   limit - raft->applying_bytes, SDB_RAFT_MAX_BATCH, out);
 }
 
 static void start_applying(sdb_raft *raft, const struct raft_slice *committed)

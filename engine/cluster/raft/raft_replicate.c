@@ -79,7 +79,7 @@ static sdb_status next_entries(sdb_raft *raft, struct raft_peer *peer, struct ra
     if (peer->next > raft->log.last || sdb__raft_window_is_full(raft, peer)) return SDB_OK;
     TRY(sdb__mem_reserve(&raft->allocator, &peer->inflight, &peer->inflight_capacity,
                          peer->inflight_count + 1, sizeof *peer->inflight));
-    return sdb__raft_entries_slice(raft, peer->next, raft->log.last,
+    return sdb__raft_entries_slice(raft, raft_peer_id(raft, peer), peer->next, raft->log.last,
                                    raft->options.max_message_bytes, SDB_RAFT_MAX_BATCH, out);
 }
 

@@ -53,6 +53,15 @@ static sdb_status read_entry(void *context, uint64_t index, sdb_raft_entry *out_
     return memory_log_read(&node->journal.log, index, out_entry);
 }
 
+static sdb_status fetch_entry(void *context, uint64_t consumer, uint64_t index,
+                              sdb_raft_entry *out_entry)
+{
+    const struct core_node *node = context;
+
+    (void)consumer;
+    return sim_chance(node->sim->run, 20) ? SDB_END : read_entry(context, index, out_entry);
+}
+
 static void check_state(struct core_node *node)
 {
     const struct core_state *state = &node->state;
@@ -90,6 +99,7 @@ void core_start(struct core_node *node)
         core_schedule(node, 1, (struct core_event){.kind = CORE_RESTART});
         return;
     }
+    if (options.seed % 4 == 0) sdb__raft_set_fetch(node->raft, fetch_entry);
     node->raft->variant.no_pre_vote = sim->plan.no_pre_vote;
     node->raft->variant.unbatched = sim->plan.unbatched;
     core_poll(node);
