@@ -75,9 +75,9 @@ sdb_status sdb__replication_apply_stage(sdb_replication *r, struct stage *stage,
         if (stage->joined->has_large) c.large = &stage->joined->large;
     }
     c.record.flags |= RECORD_PROTECTED;
-    status = sdb__local_begin(db, &c);
+    status = r->try_lock ? r->try_lock(db, &c) : sdb__local_begin(db, &c);
     if (status == SDB_OK) {
-        sdb__commit_lock(db);
+        if (!r->try_lock) sdb__commit_lock(db);
         c.is_own = stage && r->first_pending && r->first_pending->checksum == record->checksum;
         if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && stage && !c.is_own))
             status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
@@ -229,6 +229,15 @@ static sdb_status apply_position(sdb_replication *r, sdb_position position,
     return sdb__replication_apply_stage(r, NULL, &record, true, finished);
 }
 
+/* Whether it is one local commit, with no change of term or of the superblock before it. */
+static bool is_single_commit(const sdb_replication *r, sdb_position position,
+                             const struct entry_head *head)
+{
+    return (head->flags & ~(unsigned)ENTRY_STEP) == (ENTRY_FIRST | ENTRY_LAST) &&
+           head->term == position.term && position.term == r->record.position.term &&
+           !(head->features & ~r->stored_features) && !r->arrival.is_active;
+}
+
 static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_slice entry,
                               struct waiter_list *finished)
 {
@@ -240,6 +249,7 @@ static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_sli
     if (position.index <= r->record.position.index)
         return FAIL(SDB_EXISTS, "index %" PRIu64 " has been applied already", position.index);
     if (entry.size) TRY(sdb__entry_parse(entry, &head, &payload));
+    if (r->try_lock && (!entry.size || !is_single_commit(r, position, &head))) return SDB_BUSY;
     if (position.term > r->term && r->role == SDB_ROLE_LEADER) sdb_replication_follow(r, NULL);
     if (!entry.size || head.term != position.term) return apply_position(r, position, finished);
     if (position.term > r->record.position.term && (head.flags & ENTRY_FIRST)) {
@@ -255,17 +265,23 @@ static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_sli
     return status;
 }
 
-sdb_status sdb_replication_apply(sdb_replication *r, sdb_position position, sdb_slice entry)
+sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
+                                             sdb_slice entry)
 {
     struct waiter_list finished = {0};
-    sdb_status status;
+    const sdb_status status = apply_entry(r, position, entry, &finished);
 
-    TRY(sdb__replication_check(r));
-    if (entry.size && !entry.data) return FAIL(SDB_INVALID, "a slice has a size but no data");
-    (void)pthread_mutex_lock(&r->apply_lock);
-    status = apply_entry(r, position, entry, &finished);
     r->has_log_keyspaces = false;
+    r->try_lock = NULL;
     (void)pthread_mutex_unlock(&r->apply_lock);
     sdb__waiters_call(r, &finished);
     return status;
+}
+
+sdb_status sdb_replication_apply(sdb_replication *r, sdb_position position, sdb_slice entry)
+{
+    TRY(sdb__replication_check(r));
+    if (entry.size && !entry.data) return FAIL(SDB_INVALID, "a slice has a size but no data");
+    (void)pthread_mutex_lock(&r->apply_lock);
+    return sdb__replication_apply_and_unlock(r, position, entry);
 }

@@ -48,6 +48,7 @@ struct waiter_list {
     struct commit_waiter *first, *last;
 };
 
+struct local_commit;
 struct pending_commit;
 
 /* The commit whose entries or log parts are arriving. */
@@ -84,6 +85,8 @@ struct sdb_replication {
     sdb_replication_options options; /* changed under all three locks */
 
     pthread_mutex_t apply_lock;
+    /* Set during an apply that must not wait. It takes commit_lock, or returns SDB_BUSY. */
+    sdb_status (*try_lock)(sdb_db *db, struct local_commit *c);
     struct arrival arrival;
     struct joined_pieces joined;
     uint32_t stored_features; /* that the superblock is known to have */
@@ -168,6 +171,9 @@ SDB_MUST_USE sdb_status sdb__record_store(sdb_replication *r,
 SDB_MUST_USE sdb_status sdb__replication_drop_pieces(sdb_replication *r);
 
 /* ---- replication_apply.c: under apply_lock ---- */
+/* The rest of sdb_replication_apply. It clears try_lock. */
+SDB_MUST_USE sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
+                                                          sdb_slice entry);
 /*
  * Commits the sealed stage, or only the record if `stage` is NULL. Pending commits that this
  * decides are finished, and their callbacks are moved to `finished`.

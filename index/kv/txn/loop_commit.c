@@ -29,19 +29,21 @@ static bool is_under_pressure(sdb_db *db)
            sdb__pager_wants_checkpoint(db->pager);
 }
 
-bool sdb__commit_is_quick(sdb_txn *txn)
+bool sdb__writes_are_quick(sdb_db *db, const struct write_set *w, size_t extra_bytes)
 {
-    const struct write_set *w = &txn->writes;
-    sdb_db *db = txn->db;
     struct wal *wal = atomic_load(&db->wal);
 
-    if (has_other_parties(txn)) return false;
-    if (!w->count) return true;
     if (!wal || w->large || sdb__commit_may_leave_many(db, w) || is_under_pressure(db) ||
         pthread_mutex_trylock(&db->commit_lock) != 0)
         return false;
     (void)pthread_mutex_unlock(&db->commit_lock);
-    return sdb__wal_append_is_quick(wal, BODY_HEAD + w->bytes);
+    return sdb__wal_append_is_quick(wal, BODY_HEAD + w->bytes + extra_bytes);
+}
+
+bool sdb__commit_is_quick(sdb_txn *txn)
+{
+    if (has_other_parties(txn)) return false;
+    return !txn->writes.count || sdb__writes_are_quick(txn->db, &txn->writes, 0);
 }
 
 bool sdb__commit_is_blocked(sdb_txn *txn)

@@ -6,11 +6,15 @@
 #include <sdb/kv.h>
 #include <stdbool.h>
 
+struct write_set;
+
 /*
  * True if committing the transaction without a sync would now change only memory. It may then be
  * committed with no_wait.covers_commit, which refuses if the lock is taken or a page is missing.
  */
 bool sdb__commit_is_quick(sdb_txn *txn);
+/* The same for a write set that is logged with `extra_bytes` more. */
+bool sdb__writes_are_quick(sdb_db *db, const struct write_set *w, size_t extra_bytes);
 
 /* True if it has changed or read a key in the span of a large commit that is being applied. */
 bool sdb__commit_is_blocked(sdb_txn *txn);
