@@ -31,6 +31,13 @@ struct main_mark {
     void *context;
 };
 
+static void retry_main_mark(void *context, const struct shard_message *pause)
+{
+    struct main_mark *mark = context;
+
+    mark->wait.done(mark, sdb__shard_reply_status(pause));
+}
+
 static void after_main_barrier(void *context, sdb_status status)
 {
     const struct main_mark mark = *(struct main_mark *)context;
@@ -38,8 +45,12 @@ static void after_main_barrier(void *context, sdb_status status)
     sdb_replication_info info = {.size = sizeof info};
     struct shard_message reply = {0};
 
-    sdb__mem_free(host->allocator, context);
     if (status == SDB_OK) status = sdb__shard_read_catalog(host);
+    if (status == SDB_END) {
+        status = sdb__shard_back_off(host, host_now_ns(host), retry_main_mark, context);
+        if (status == SDB_OK) return;
+    }
+    sdb__mem_free(host->allocator, context);
     if (status == SDB_OK && sdb__shard_is_inherited(host->catalog, host->options.main_node))
         status = FAIL(SDB_BUSY, "the first node has not yet taken over the shard groups");
     if (status == SDB_OK) {
@@ -243,6 +254,8 @@ static sdb_status collect_log(struct backup_collector *c, struct text_writer *ou
     if (c->payload.buffer.size) emit(c, out, RECORD_LOG);
     c->has_main_commits |= c->payload.buffer.size && !c->group;
     if (c->payload.buffer.size) c->idle_polls = 0;
+    if (reply->flags & SHARD_READING)
+        return c->payload.buffer.size ? SDB_OK : c->pause(c->context, POLL_MS);
     /* An empty page of the main group ends at a commit, because only whole ones are applied. */
     if (!(reply->flags & SHARD_MORE) ||
         (!c->group && !c->payload.buffer.size && *next > c->main_end)) {
@@ -253,7 +266,7 @@ static sdb_status collect_log(struct backup_collector *c, struct text_writer *ou
     }
     if (c->payload.buffer.size) return SDB_OK;
     if (++c->idle_polls < MAX_IDLE_POLLS) return c->pause(c->context, POLL_MS);
-    return FAIL(SDB_BUSY, "the leader of group %u has not written its log to disk", c->group);
+    return FAIL(SDB_BUSY, "the leader of group %u has not written or read its log", c->group);
 }
 
 static sdb_status collect_external(struct backup_collector *c, struct text_writer *out)

@@ -111,7 +111,7 @@ struct node_options {
 bool sdb__node_exists(sdb_db *db);
 
 /*
- * Any thread, before the loop runs or on it. No transaction may be open. Fails with SDB_INVALID if
+ * Any thread, on which it may call `log`. No transaction may be open. Fails with SDB_INVALID if
  * the options do not fit the database, as when it is no member and neither bootstraps nor joins,
  * or was removed; or with SDB_CORRUPT, SDB_IO, SDB_FULL or SDB_NOMEM.
  */
@@ -129,13 +129,21 @@ sdb_status sdb__node_start(struct raft_node *node, struct peer_transport *transp
  * run inside this call. Commits fail from then on. Call it before the transport is closed.
  */
 void sdb__node_stop(struct raft_node *node);
-/* After sdb__node_stop, once the loop has turned again or is freed. NULL is allowed. */
+/* Any thread, after sdb__node_stop, once the loop has turned again or is freed. NULL is allowed. */
 void sdb__node_free(struct raft_node *node);
 
 /* Says whether the calling thread turns the loop. Pass false before another one takes it over. */
 void sdb__node_set_loop_thread(struct raft_node *node, bool is_loop);
 
 /* For a node with options.send */
+
+/*
+ * These stop it without blocking the loop. The first ends its part in the group, and accepts NULL.
+ * The second, on any thread, waits for its workers and the disk. sdb__node_stop then only calls
+ * back the commits that were pending.
+ */
+void sdb__node_begin_stop(struct raft_node *node);
+void sdb__node_close(struct raft_node *node);
 
 /* `is_join`: it was sent on PEER_CHANNEL_JOIN. `to` is the id that it was sent to, or 0. */
 void sdb__node_deliver(struct raft_node *node, bool is_join, const struct peer_node *from,
@@ -210,7 +218,7 @@ bool sdb__node_is_applying_large(const struct raft_node *node);
 /* The table for idempotent retries. Any thread. */
 struct request_table *sdb__node_requests(struct raft_node *node);
 
-/* For checking invariants: the protocol core, and a durable entry, borrowed until the next call. */
+/* For the simulator: the protocol core, and a durable entry, borrowed until the next call. */
 sdb_raft *sdb__node_raft(struct raft_node *node);
 sdb_status sdb__node_read_entry(struct raft_node *node, uint64_t index, sdb_raft_entry *out_entry);
 

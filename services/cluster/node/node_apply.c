@@ -9,12 +9,14 @@
  * Committed entries go to the apply worker in batches. It also changes the role of the database,
  * so that the loop never waits for a long apply. Until it does, the queue refuses stale commits.
  * Two shortcuts save thread switches. Small commits that the loop has made itself are short work,
- * so it also applies them itself. And a follower without a waiting read lets entries gather.
+ * so it also applies them itself, up to the first that would wait for a lock or the disk. And a
+ * follower without a waiting read lets entries gather.
  */
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/replication/replication_no_wait.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "services/cluster/node/node_state.h"
 
@@ -93,8 +95,8 @@ static struct proposal *pop_proposal(struct raft_node *node, struct proposal *fi
     next = shared->first = first->next;
     atomic_fetch_sub_explicit(&shared->bytes, first->size, memory_order_relaxed);
     (void)pthread_mutex_unlock(&shared->lock);
-    if (first->is_spooled) sdb__buffer_done(node->allocator, &node->unspooled);
-    free_proposal(node, first);
+    if (first->is_spooled) sdb__node_unspool_pop(node);
+    sdb__mem_free(node->allocator, first);
     return next;
 }
 
@@ -118,25 +120,12 @@ void sdb__node_drop_proposals(struct raft_node *node)
     for (struct proposal *first = accept_term(node, 0); first;) first = pop_proposal(node, first);
 }
 
-/* Fails the node if the spool cannot be read, because later commits build on this one. */
 static bool propose_first(struct raft_node *node, const struct proposal *first, uint64_t *out_index)
 {
-    struct buffer *bytes = &node->unspooled;
+    const sdb_slice bytes = {first->is_spooled ? sdb__node_unspool(node, first) : first->data,
+                             first->size};
 
-    if (first->is_spooled && !bytes->size) {
-        sdb_status status = sdb__buffer_reserve(node->allocator, bytes, first->size);
-
-        if (status != SDB_OK) return false;
-        status = sdb__node_spool_read(&node->shared.spool, first->offset, bytes->data, first->size);
-        if (status != SDB_OK) {
-            sdb__node_end(node, NODE_FAILED, status);
-            return false;
-        }
-        bytes->size = first->size;
-    }
-    return sdb_raft_propose(node->raft,
-                            (sdb_slice){first->is_spooled ? bytes->data : first->data, first->size},
-                            out_index) == SDB_OK;
+    return bytes.data && sdb_raft_propose(node->raft, bytes, out_index) == SDB_OK;
 }
 
 void sdb__node_propose(struct raft_node *node)
@@ -185,6 +174,8 @@ static sdb_status apply_entry(struct raft_node *node, sdb_position position, sdb
 {
     sdb_txn *reader = NULL;
 
+    if (node->apply.is_on_loop)
+        return sdb__replication_try_apply(node->replication, position, data);
     if (node->apply.is_large && !sdb__replication_entry_joins(data) &&
         sdb_txn_begin(node->options.db, SDB_TXN_READ, &reader) == SDB_OK) {
         const sdb_status status = sdb_replication_apply(node->replication, position, data);
@@ -207,6 +198,7 @@ static sdb_status apply_items(struct raft_node *node)
 
         if (item.kind != SDB_RAFT_ENTRY_DATA) data = (sdb_slice){NULL, 0};
         status = apply_entry(node, (sdb_position){item.term, item.index}, data);
+        if (status == SDB_BUSY && apply->is_on_loop) return status;
         if (status != SDB_OK && status != SDB_EXISTS)
             return sdb__status_add(status, "cannot apply Raft entry %" PRIu64, item.index);
         apply->offset = next;
@@ -277,6 +269,12 @@ static bool is_short_work(const struct raft_node *node, const sdb_raft_info *cor
            apply->applying.size < SMALL_BYTES && !sdb__node_is_applying_large(node);
 }
 
+static void apply_on_worker(struct raft_node *node)
+{
+    node->apply.is_on_loop = false;
+    sdb__node_worker_submit(&node->apply_worker, &node->apply.job);
+}
+
 void sdb__node_apply_run(struct raft_node *node)
 {
     struct node_apply *apply = &node->apply;
@@ -296,8 +294,9 @@ void sdb__node_apply_run(struct raft_node *node)
         apply->lead_term = core.term;
     if (!apply->applying.size && apply->lead_term == apply->role_term) return;
     apply->is_large = apply->partial_bytes + apply->applying.size >= LARGE_BYTES;
-    if (!is_short_work(node, &core) || !sdb__node_worker_run_here(&node->apply_worker, &apply->job))
-        sdb__node_worker_submit(&node->apply_worker, &apply->job);
+    apply->is_on_loop = is_short_work(node, &core);
+    if (!apply->is_on_loop || !sdb__node_worker_run_here(&node->apply_worker, &apply->job))
+        apply_on_worker(node);
 }
 
 static sdb_status adopt_memberships(struct raft_node *node)
@@ -322,6 +321,10 @@ static void on_applied(void *context, sdb_status status)
     struct raft_node *node = context;
     struct node_apply *apply = &node->apply;
 
+    if (status == SDB_BUSY && apply->is_on_loop) {
+        apply_on_worker(node);
+        return;
+    }
     node_schedule(node);
     apply->leading_term = apply->role_term;
     if (status == SDB_LIMIT || status == SDB_NOMEM) { /* readers may end, and free memory */

@@ -18,8 +18,8 @@ enum { NODE_MAX_READERS = 4, NODE_EXPORT_BYTES = 512 * 1024 };
 
 /*
  * Reads up to NODE_EXPORT_BYTES of the reader's copy into `out`. With `copy_id` 0 it creates a copy
- * if there is none, and returns SDB_END until that is ready. A read at the end deletes the copy.
- * Returns SDB_NOTFOUND if the copy with this id is gone.
+ * if there is none. It returns SDB_END until the bytes are in memory. A read at the end deletes the
+ * copy. Returns SDB_NOTFOUND if the copy with this id is gone.
  */
 sdb_status sdb__node_export_copy(struct raft_node *node, uint64_t reader, uint64_t copy_id,
                                  uint64_t offset, struct buffer *out, sdb_transfer_info *out_info);
@@ -29,10 +29,10 @@ void sdb__node_export_hold(struct raft_node *node, uint64_t reader, uint64_t ind
 
 /*
  * Reads an applied entry, borrowed until the next call. Its data is empty unless it is part of a
- * commit. Returns SDB_END if it is not applied or not on this member's disk yet, and SDB_NOTFOUND
- * if it has been compacted.
+ * commit. Returns SDB_END if it is not applied or not on this member's disk yet, SDB_BUSY while it
+ * is being read, and SDB_NOTFOUND if it has been compacted.
  */
-sdb_status sdb__node_export_entry(struct raft_node *node, uint64_t index,
+sdb_status sdb__node_export_entry(struct raft_node *node, uint64_t reader, uint64_t index,
                                   sdb_raft_entry *out_entry);
 
 #endif

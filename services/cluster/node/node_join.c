@@ -91,10 +91,8 @@ static sdb_status follow_reply(struct raft_node *node, const struct node_message
     switch (reply->code) {
     case JOIN_ACCEPTED:
         if (sdb__member_table_find(reply->table, node->status.id) == reply->table->count) break;
-        TRY(sdb__node_create_joined(node, reply->id, reply->table));
+        sdb__node_create_joined(node, reply->id, reply->table);
         if (!node->options.send) sdb__peer_set_cluster_id(node->transport, reply->id);
-        sdb__node_log(node, NODE_LOG_INFO, "joined cluster " NODE_ID " as member " NODE_ID,
-                      reply->id, node->status.id);
         break;
     case JOIN_REDIRECT:
         if (!node->join.is_redirected) request_join(node, &reply->table->records[0].peer);
@@ -310,7 +308,7 @@ static void announce(struct raft_node *node)
 void sdb__node_join_tick(struct raft_node *node)
 {
     if (!node->raft) {
-        retry_join(node);
+        if (!node->join.job.is_active) retry_join(node);
     } else if (node->status.leader == node->status.id) {
         update_addresses(node, node->self);
     } else if ((!node->status.leader || !is_current(node, &node->self)) &&

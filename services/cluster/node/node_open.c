@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * node_open.c: the life of a node: bootstrap, restart, forced recovery, start and stop.
+ * node_open.c: opens and starts a node: bootstrap, join, restart and forced recovery.
  *
  * A database is a member once its Raft log exists. Its label then repeats the cluster id, so that
  * a file which has lost its log, or lies beside another's, is recognized. The label is written
@@ -9,7 +9,9 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/cluster/raft/raft_fetch.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/replication/replication_time.h"
@@ -77,9 +79,8 @@ static sdb_status open_replication(struct raft_node *node)
     return SDB_OK;
 }
 
-/* Creates the log if there is none. Otherwise it compacts or resets it. */
-static sdb_status store_base(struct raft_node *node, sdb_position position,
-                             const struct node_metadata *metadata, bool keeps_entries)
+sdb_status sdb__node_store_base(struct raft_node *node, sdb_position position,
+                                const struct node_metadata *metadata, bool keeps_entries)
 {
     const struct raft_log_options options = log_options(node);
     struct buffer bytes = {0};
@@ -111,7 +112,7 @@ static sdb_status found_cluster(struct raft_node *node, sdb_position position)
     metadata.config = (sdb_raft_config){.count = 1, .members = {{metadata.id, SDB_RAFT_VOTER}}};
     TRY(sdb_replication_apply(node->replication, position, (sdb_slice){NULL, 0}));
     TRY(sdb_replication_sync(node->replication, &synced));
-    TRY(store_base(node, position, &metadata, false));
+    TRY(sdb__node_store_base(node, position, &metadata, false));
     sdb__node_log(node, NODE_LOG_INFO, "created cluster " NODE_ID, metadata.cluster_id);
     return set_label(node, metadata.cluster_id);
 }
@@ -223,6 +224,12 @@ static uint64_t agreed_index(const struct raft_node *node)
     return index > base ? index : base;
 }
 
+/* node_now_ms for any thread. */
+static uint64_t opening_time_ms(const struct raft_node *node)
+{
+    return node->options.has_no_threads ? node_now_ms(node) : sdb__clock_now_ns() / NET_MS + 1;
+}
+
 static sdb_status create_core(struct raft_node *node)
 {
     const struct raft_log *log = node->storage.log;
@@ -245,7 +252,8 @@ static sdb_status create_core(struct raft_node *node)
     if (options.hard_state.commit < options.applied) options.hard_state.commit = options.applied;
     options.id = node->status.id = metadata.id;
     options.config = metadata.config.count ? &metadata.config : NULL;
-    TRY(sdb_raft_new(&options, node_now_ms(node), &node->raft));
+    TRY(sdb_raft_new(&options, opening_time_ms(node), &node->raft));
+    sdb__raft_set_fetch(node->raft, sdb__node_fetch_entry);
     node->status.cluster_id = metadata.cluster_id;
     node->status.state = base.index ? NODE_RUNNING : NODE_JOINING;
     node->status.log_bytes = sdb__raft_log_bytes(log);
@@ -256,15 +264,39 @@ static sdb_status create_core(struct raft_node *node)
     return SDB_OK;
 }
 
-sdb_status sdb__node_create_joined(struct raft_node *node, uint64_t cluster_id,
-                                   const struct member_table *table)
+/* On the log worker. */
+static sdb_status store_join(void *context)
 {
-    const struct node_metadata metadata = {.id = node->status.id, .cluster_id = cluster_id,
-                                           .table = *table};
+    struct raft_node *node = context;
+    const struct node_metadata metadata = {
+        .id = node->status.id, .cluster_id = node->join.cluster_id, .table = node->join.table};
 
-    TRY(store_base(node, (sdb_position){0, 0}, &metadata, false));
-    TRY(set_label(node, cluster_id));
-    return create_core(node);
+    TRY(sdb__node_store_base(node, (sdb_position){0, 0}, &metadata, false));
+    return set_label(node, metadata.cluster_id);
+}
+
+/* The log is empty, so the core reads nothing. */
+static void on_join_stored(void *context, sdb_status status)
+{
+    struct raft_node *node = context;
+
+    if (!node_is_live(node)) return;
+    if (status == SDB_OK) status = create_core(node);
+    if (status == SDB_OK)
+        sdb__node_log(node, NODE_LOG_INFO, "joined cluster " NODE_ID " as member " NODE_ID,
+                      node->status.cluster_id, node->status.id);
+    else
+        sdb__node_end(node, NODE_FAILED, status);
+    node_schedule(node);
+}
+
+void sdb__node_create_joined(struct raft_node *node, uint64_t cluster_id,
+                             const struct member_table *table)
+{
+    node->join.cluster_id = cluster_id;
+    node->join.table = *table;
+    node->join.job = (struct node_job){.run = store_join, .done = on_join_stored, .context = node};
+    sdb__node_worker_submit(&node->log_worker, &node->join.job);
 }
 
 /* Checks that the database and the log belong together, before it changes either. */
@@ -377,6 +409,7 @@ static void init(struct raft_node *node, const struct node_options *options)
     sdb__node_worker_init(&node->log_worker, node->loop, options->disk_delay_ns);
     sdb__node_worker_init(&node->apply_worker, node->loop, options->disk_delay_ns);
     sdb__node_worker_init(&node->copy_worker, node->loop, options->disk_delay_ns);
+    sdb__node_worker_init(&node->read_worker, node->loop, options->disk_delay_ns);
     sdb__node_step_init(node);
     sdb__node_storage_init(node);
     sdb__node_apply_init(node);
@@ -415,7 +448,7 @@ sdb_status sdb__node_open(const struct node_options *options, struct raft_node *
     return SDB_OK;
 }
 
-/* ---- Starting and stopping ---- */
+/* ---- Starting ---- */
 
 sdb_status sdb__node_start(struct raft_node *node, struct peer_transport *transport,
                            const char *client_address)
@@ -444,86 +477,4 @@ sdb_status sdb__node_start(struct raft_node *node, struct peer_transport *transp
     if (!node->options.send) sdb__node_open_channels(node);
     sdb__timer_start(node->loop, &node->tick_timer, 0);
     return SDB_OK;
-}
-
-static sdb_status record_removal(struct raft_node *node)
-{
-    const struct raft_log_base base = sdb__raft_log_base(node->storage.log);
-    struct node_metadata metadata;
-
-    TRY(sdb__node_metadata_decode(base.metadata, &metadata));
-    metadata.is_removed = true;
-    return store_base(node, (sdb_position){base.term, base.index}, &metadata, true);
-}
-
-/* The files are consistent without any of this, so a failure is only logged. */
-static sdb_status leave_files(struct raft_node *node)
-{
-    if (!node->storage.log) /* a join that failed leaves an ordinary database */
-        return node->replication && !node->join.label ? sdb_replication_detach(node->options.db)
-                                                      : SDB_OK;
-    /* The owner of a further group deletes its files. After a crash, it learns of this again. */
-    if ((node->status.state == NODE_REMOVED || node->is_rolled_back) && !node->options.send)
-        return record_removal(node);
-    return node->status.state == NODE_STOPPED ? sdb__raft_log_seal(node->storage.log) : SDB_OK;
-}
-
-void sdb__node_halt(struct raft_node *node)
-{
-    if (node->is_halted) return;
-    node->is_halted = true;
-    node->status.leader = 0;
-    sdb__node_drop_proposals(node);
-    sdb__timer_stop(node->loop, &node->core_timer);
-    sdb__timer_stop(node->loop, &node->tick_timer);
-    sdb__timer_stop(node->loop, &node->notice_timer);
-    if (node->status.state == NODE_FAILED) sdb__node_close_channels(node); /* a quick failover */
-    sdb__keepalive_stop(node->keepalive);
-    sdb__node_worker_stop(&node->log_worker);
-    sdb__node_worker_stop(&node->apply_worker);
-    sdb__node_worker_stop(&node->copy_worker);
-    sdb_transfer_close(node->source.transfer);
-    sdb_transfer_close(node->receiver.transfer);
-    for (size_t i = 0; i < NODE_MAX_READERS; i++) sdb_transfer_close(node->readers[i].transfer);
-    sdb_replication_close(node->replication);
-    if (leave_files(node) != SDB_OK)
-        sdb__node_log(node, NODE_LOG_WARN, "while stopping: %s", sdb_errmsg());
-    sdb__node_waits_expire(node);
-}
-
-void sdb__node_stop(struct raft_node *node)
-{
-    if (!node) return;
-    if (node_is_live(node))
-        sdb__node_end(node, NODE_STOPPED, FAIL(SDB_CANCELLED, "this member has stopped"));
-    sdb__node_halt(node);
-    sdb__node_close_channels(node);
-    node->has_changed = false;
-    sdb__loop_undefer(node->loop, &node->step_task);
-    sdb__node_waits_run(node);
-}
-
-void sdb__node_free(struct raft_node *node)
-{
-    const sdb_allocator *allocator;
-
-    if (!node) return;
-    allocator = node->allocator;
-    if (node_is_live(node)) node->status.state = NODE_STOPPED;
-    sdb__node_halt(node);
-    sdb_raft_free(node->raft);
-    sdb__raft_log_close(node->storage.log);
-    sdb__buffer_done(allocator, &node->header);
-    sdb__buffer_done(allocator, &node->encoded);
-    sdb__buffer_done(allocator, &node->storage.gathering.items);
-    sdb__buffer_done(allocator, &node->storage.writing.items);
-    sdb__buffer_done(allocator, &node->apply.gathering);
-    sdb__buffer_done(allocator, &node->apply.applying);
-    sdb__buffer_done(allocator, &node->receiver.chunk);
-    sdb__buffer_done(allocator, &node->receiver.message);
-    for (size_t i = 0; i < NODE_MAX_MEMBERS; i++)
-        sdb__buffer_done(allocator, &node->source.senders[i].chunk);
-    sdb__node_spool_done(&node->shared.spool);
-    (void)pthread_mutex_destroy(&node->shared.lock);
-    sdb__mem_free(allocator, node);
 }

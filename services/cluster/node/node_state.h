@@ -34,7 +34,7 @@ struct node_item {
     uint32_t size;
     uint32_t kind; /* an sdb_raft_entry_type, or one of the following */
 };
-enum { ITEM_VOTE = 16 /* `index` is the vote */, ITEM_RESET, ITEM_COMPACT /* data: metadata */ };
+enum { ITEM_VOTE = 16 /* `index` is the vote */, ITEM_RESET /* data: metadata */, ITEM_COMPACT };
 
 /* Items, and what is true once they are on disk. */
 struct write_batch {
@@ -44,6 +44,7 @@ struct write_batch {
 
 struct node_storage {
     struct raft_log *log; /* NULL until a join is accepted */
+    pthread_mutex_t read_lock; /* the workers hold it to use the reader's side of the log */
     struct node_job job;  /* owns `writing`, and the writer's side of the log */
     struct write_batch gathering, writing;
     uint64_t started_ns;      /* of the job */
@@ -54,11 +55,29 @@ struct node_storage {
     uint64_t synced_index; /* the database is durable up to here */
 };
 
+/* Consecutive entries that were read from the log for one consumer. */
+struct log_window {
+    struct raft_node *node;
+    uint64_t consumer; /* 0: unused */
+    uint64_t used_ns;
+    uint64_t core_term;  /* when the job was submitted */
+    struct node_job job; /* owns the next three fields */
+    uint64_t first, first_term;
+    struct buffer items;
+    size_t offset;      /* of the item that was returned last */
+    sdb_status failure; /* of reading `first` */
+    char error[NODE_ERROR_MAX];
+};
+
+/* For this member, for the others, and for backups. */
+enum { NODE_MAX_WINDOWS = 1 + NODE_MAX_MEMBERS + NODE_MAX_READERS };
+
 struct node_apply {
-    struct node_job job; /* owns the next six fields */
+    struct node_job job; /* owns the next seven fields */
     struct buffer applying;
     size_t offset;      /* of its first item that is not applied */
     bool is_large;      /* it may end a large commit */
+    bool is_on_loop;    /* it stops with SDB_BUSY instead of waiting */
     uint64_t lead_term; /* to lead in after these items, or 0 to follow */
     uint64_t role_term; /* what the database was told last */
     uint64_t position;  /* the index that the database has stored */
@@ -84,6 +103,16 @@ struct proposal {
     bool is_spooled; /* its bytes are at `offset` in the spool, and not in `data` */
     uint64_t offset;
     uint8_t data[];
+};
+
+/* Reads the first proposal from the spool, and releases those before it. */
+struct spool_reader {
+    const struct proposal *proposal; /* that `bytes` is for, or NULL */
+    size_t unreleased;               /* pieces for the next job to release */
+    struct node_job job;             /* owns the next fields */
+    size_t releases;
+    uint64_t offset;
+    struct buffer bytes;
 };
 
 /* What committing threads and the apply worker hand to the loop. */
@@ -143,6 +172,9 @@ struct export_reader {
     bool creates;        /* otherwise it only deletes */
     sdb_transfer *transfer;
     sdb_transfer_info info;
+    struct node_job read_job; /* reads and owns the next two fields; never active with `job` */
+    uint64_t chunk_offset;
+    struct buffer chunk;
     sdb_status failure; /* of the last job */
     char error[NODE_ERROR_MAX];
 };
@@ -153,6 +185,9 @@ struct node_join {
     uint64_t label; /* the cluster of the database, or 0 */
     uint64_t deadline_ns, announce_ns;
     bool is_redirected; /* since the last tick */
+    struct node_job job; /* creates the log after an acceptance, from the next two fields */
+    uint64_t cluster_id;
+    struct member_table table;
     char problem[NODE_ERROR_MAX - 64];
 };
 
@@ -165,7 +200,8 @@ struct raft_node {
     sdb_raft *raft; /* NULL until a join is accepted */
     struct request_table requests;
     struct node_status status;
-    bool is_halted; /* a final state was reached, and the workers are gone */
+    bool is_halted; /* a final state was reached, and the workers take no more jobs */
+    bool is_closed; /* the workers are gone, and so is the replication */
     bool is_rolled_back; /* its log lacks entries that it has acknowledged */
 
     struct member_record self;  /* with the addresses of this run */
@@ -190,12 +226,14 @@ struct raft_node {
     sdb_raft_message notices[NODE_MAX_MEMBERS]; /* commit indexes that wait for an append */
     size_t notice_count;
     struct buffer header, encoded; /* of the message being sent */
-    struct buffer unspooled;       /* the first proposal, once it has been read from the spool */
     struct member_table decoded_table;
     struct net_link reads, changes; /* waits, oldest first */
     uint64_t read_ticket;
 
     struct node_worker log_worker, apply_worker, copy_worker;
+    struct node_worker read_worker; /* its thread starts when it is first needed */
+    struct log_window windows[NODE_MAX_WINDOWS];
+    struct spool_reader spool_reader;
     struct node_keepalive *keepalive; /* NULL without threads, and until a join is accepted */
     struct node_storage storage;
     struct node_apply apply;
@@ -259,10 +297,15 @@ static inline sdb_slice node_item_next(const struct buffer *items, size_t *offse
 }
 
 /* node_open.c */
-/* Creates the log of a member whose join was accepted, and its core. */
-sdb_status sdb__node_create_joined(struct raft_node *node, uint64_t cluster_id,
-                                   const struct member_table *table);
-/* Stops the workers and the replication, and ends all waits. The state is already final. */
+/* Starts to create the log of a member whose join was accepted, and then its core. */
+void sdb__node_create_joined(struct raft_node *node, uint64_t cluster_id,
+                             const struct member_table *table);
+/* Creates the log if there is none. Otherwise it compacts or resets it. */
+sdb_status sdb__node_store_base(struct raft_node *node, sdb_position position,
+                                const struct node_metadata *metadata, bool keeps_entries);
+
+/* node_stop.c */
+/* Ends all waits, and without options.send also closes the node. The state is already final. */
 void sdb__node_halt(struct raft_node *node);
 
 /* node_step.c */
@@ -293,8 +336,27 @@ void sdb__node_items_clear(struct raft_node *node, struct buffer *items);
 sdb_status sdb__node_storage_add(struct raft_node *node, const sdb_raft_output *output);
 /* Starts the next write or compaction, if the worker is free. */
 void sdb__node_storage_run(struct raft_node *node);
-/* The membership as of `index`, which is in the log. No write may be active. */
+/* The membership as of `index`, which is in the log. It reads the disk, as the log's writer. */
 sdb_status sdb__node_metadata_at(struct raft_node *node, uint64_t index, struct node_metadata *out);
+
+/* node_fetch.c */
+/* Submits a job to the read worker. Fails with SDB_NOMEM if its thread cannot start. */
+sdb_status sdb__node_submit_read(struct raft_node *node, struct node_job *job);
+/* The raft_fetch_fn of a node. After SDB_END, a step is scheduled when the entry has been read. */
+sdb_status sdb__node_fetch_entry(void *context, uint64_t consumer, uint64_t index,
+                                 sdb_raft_entry *out_entry);
+/* Frees the windows that are idle. */
+void sdb__node_fetch_tick(struct raft_node *node);
+
+/* node_unspool.c */
+/* The bytes of the first proposal, which is spooled; or NULL until they have been read. */
+const void *sdb__node_unspool(struct raft_node *node, const struct proposal *first);
+/* The first proposal, which is spooled, is no longer needed. */
+void sdb__node_unspool_pop(struct raft_node *node);
+/* Starts to release the pieces that are no longer needed, unless a job is active. */
+void sdb__node_unspool_run(struct raft_node *node);
+/* Releases all of them, after the read worker has stopped. */
+void sdb__node_unspool_done(struct raft_node *node);
 
 /* node_apply.c */
 void sdb__node_apply_init(struct raft_node *node);

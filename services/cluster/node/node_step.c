@@ -257,7 +257,7 @@ static void on_join_message(void *context, const struct peer_node *from, const u
     if (!decode(node, data, size, &message)) return;
     if (message.type == MESSAGE_JOIN && node->status.state == NODE_RUNNING)
         sdb__node_on_join(node, from, &message);
-    else if (message.type == MESSAGE_JOIN_REPLY && !node->raft)
+    else if (message.type == MESSAGE_JOIN_REPLY && !node->raft && !node->join.job.is_active)
         sdb__node_on_join_reply(node, &message);
 }
 
@@ -267,7 +267,7 @@ static void on_join_lost(void *context, const struct peer_node *peer, enum peer_
     struct raft_node *node = context;
 
     (void)peer;
-    if (!node->raft) sdb__node_on_join_lost(node, loss, reason);
+    if (!node->raft && !node->join.job.is_active) sdb__node_on_join_lost(node, loss, reason);
 }
 
 /* A follower starts an early election only if the leader's process is known to be gone. */
@@ -394,6 +394,7 @@ static void poll_core(struct raft_node *node)
     if (status < 0) sdb__node_end(node, NODE_FAILED, status);
     if (!node_is_live(node)) return;
     set_core_timer(node, output.deadline_ms);
+    sdb__node_unspool_run(node);
     sdb__node_storage_run(node);
     sdb__node_apply_run(node);
 }
@@ -470,6 +471,7 @@ static void tick(void *context)
     sdb__node_members_tick(node);
     sdb__node_source_tick(node);
     sdb__node_export_tick(node);
+    sdb__node_fetch_tick(node);
     if (!node->options.has_no_threads && !node->options.send) report_alive(node);
 }
 

@@ -61,8 +61,20 @@ sdb_status sdb__node_metadata_at(struct raft_node *node, uint64_t index, struct 
 
 /* ---- On the worker ---- */
 
-static sdb_status write_item(struct raft_log *log, const struct node_item *item, sdb_slice data)
+static sdb_status compact_log(struct raft_node *node, sdb_position position)
 {
+    struct node_metadata metadata;
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&node->storage.read_lock);
+    status = sdb__node_metadata_at(node, position.index, &metadata);
+    (void)pthread_mutex_unlock(&node->storage.read_lock);
+    return status == SDB_OK ? sdb__node_store_base(node, position, &metadata, true) : status;
+}
+
+static sdb_status write_item(struct raft_node *node, const struct node_item *item, sdb_slice data)
+{
+    struct raft_log *log = node->storage.log;
     const struct raft_log_base base = {item->index, item->term, data};
     struct raft_log_hard_state hard_state = sdb__raft_log_hard_state(log);
 
@@ -74,7 +86,7 @@ static sdb_status write_item(struct raft_log *log, const struct node_item *item,
     case ITEM_RESET:
         return sdb__raft_log_reset(log, &base);
     case ITEM_COMPACT:
-        return sdb__raft_log_compact(log, &base);
+        return compact_log(node, (sdb_position){item->term, item->index});
     default:
         return sdb__raft_log_append(
             log, &(struct raft_log_entry){item->index, item->term, (uint8_t)item->kind, data});
@@ -91,7 +103,7 @@ static sdb_status write_items(void *context)
         struct node_item item;
         const sdb_slice data = node_item_next(&batch->items, &offset, &item);
 
-        TRY(write_item(storage->log, &item, data));
+        TRY(write_item(context, &item, data));
     }
     hard_state = sdb__raft_log_hard_state(storage->log);
     if (batch->commit > hard_state.commit) {
@@ -110,12 +122,12 @@ static sdb_status sync_database(void *context)
 
 /* ---- On the loop ---- */
 
-static sdb_status add_base(struct raft_node *node, uint32_t kind, sdb_position position,
-                           const struct node_metadata *metadata)
+static sdb_status add_reset(struct raft_node *node, sdb_position position,
+                            const struct node_metadata *metadata)
 {
     struct buffer bytes = {0};
     sdb_status status = sdb__node_metadata_encode(node->allocator, metadata, &bytes);
-    const struct node_item item = {position.index, position.term, (uint32_t)bytes.size, kind};
+    const struct node_item item = {position.index, position.term, (uint32_t)bytes.size, ITEM_RESET};
 
     if (status == SDB_OK)
         status = sdb__node_item_add(node, &node->storage.gathering.items, item, bytes.data);
@@ -132,7 +144,7 @@ static sdb_status add_snapshot(struct raft_node *node, const sdb_raft_snapshot *
                                            .config = snapshot->config};
 
     sdb__node_set_table(node, &metadata.table);
-    return add_base(node, ITEM_RESET, (sdb_position){snapshot->term, snapshot->index}, &metadata);
+    return add_reset(node, (sdb_position){snapshot->term, snapshot->index}, &metadata);
 }
 
 sdb_status sdb__node_storage_add(struct raft_node *node, const sdb_raft_output *output)
@@ -184,12 +196,10 @@ static uint64_t compaction_point(const struct raft_node *node, uint64_t max_inde
 
 static sdb_status add_compaction(struct raft_node *node, uint64_t index)
 {
-    const sdb_position position = {sdb_raft_term_at(node->raft, index), index};
-    struct node_metadata metadata;
+    const struct node_item item = {index, sdb_raft_term_at(node->raft, index), 0, ITEM_COMPACT};
 
-    TRY(sdb__node_metadata_at(node, index, &metadata));
     TRY(sdb_raft_compact(node->raft, index));
-    return add_base(node, ITEM_COMPACT, position, &metadata);
+    return sdb__node_item_add(node, &node->storage.gathering.items, item, NULL);
 }
 
 /* No write is active. A waiting reset has moved the core's compacted index past the whole log. */
@@ -268,6 +278,7 @@ static void on_synced(void *context, sdb_status status)
 
 void sdb__node_storage_init(struct raft_node *node)
 {
+    (void)pthread_mutex_init(&node->storage.read_lock, NULL);
     node->storage.job = (struct node_job){.run = write_items, .done = on_written, .context = node};
     node->storage.sync_job =
         (struct node_job){.run = sync_database, .done = on_synced, .context = node};

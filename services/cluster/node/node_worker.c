@@ -2,6 +2,7 @@
 /* node_worker.c: a queue of jobs that run on a thread, or in timers of a simulated loop. */
 #include "services/cluster/node/node_worker.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
@@ -113,7 +114,7 @@ sdb_status sdb__node_worker_start_thread(struct node_worker *worker, const char 
     return sdb__thread_fail("a cluster member");
 }
 
-void sdb__node_worker_stop(struct node_worker *worker)
+void sdb__node_worker_cancel(struct node_worker *worker)
 {
     if (!worker->has_thread) {
         worker->is_stopped = true;
@@ -124,8 +125,20 @@ void sdb__node_worker_stop(struct node_worker *worker)
     worker->is_stopped = true;
     (void)pthread_mutex_unlock(&worker->lock);
     (void)pthread_cond_signal(&worker->wake);
+}
+
+void sdb__node_worker_join(struct node_worker *worker)
+{
+    assert(worker->is_stopped);
+    if (!worker->has_thread) return;
     (void)pthread_join(worker->thread, NULL);
     (void)pthread_cond_destroy(&worker->wake);
     (void)pthread_mutex_destroy(&worker->lock);
     worker->has_thread = false;
+}
+
+void sdb__node_worker_stop(struct node_worker *worker)
+{
+    sdb__node_worker_cancel(worker);
+    sdb__node_worker_join(worker);
 }

@@ -3,7 +3,7 @@
  * node_worker.h: runs the disk work of a node, one job at a time and in FIFO order.
  *
  * In production a worker is a thread. In the simulator it is a timer of the loop with a random
- * delay, so that the same code sees a slow disk. All functions are for the loop's thread.
+ * delay, so that the same code sees a slow disk. Functions are for the loop's thread by default.
  */
 #ifndef SDB_SERVICES_CLUSTER_NODE_NODE_WORKER_H
 #define SDB_SERVICES_CLUSTER_NODE_NODE_WORKER_H
@@ -44,7 +44,11 @@ void sdb__node_worker_init(struct node_worker *worker, struct net_loop *loop,
                            uint64_t max_delay_ns);
 /* Gives it a thread with a static name, before the first job. Fails with SDB_NOMEM. */
 sdb_status sdb__node_worker_start_thread(struct node_worker *worker, const char *name);
-/* Waits for the running job and drops the others. No `done` is called from then on. */
+/* Drops the jobs that have not started. No `done` is called from then on. */
+void sdb__node_worker_cancel(struct node_worker *worker);
+/* Any thread, after sdb__node_worker_cancel. Waits for the running job. */
+void sdb__node_worker_join(struct node_worker *worker);
+/* Both of the above. */
 void sdb__node_worker_stop(struct node_worker *worker);
 
 /* The job must not be active. */

@@ -27,9 +27,11 @@ static sdb_status export_log(struct raft_node *node, const struct shard_message 
     reply->flags = SHARD_MORE;
     for (reply->number = request->number; request->number && data->buffer.size < NODE_EXPORT_BYTES;
          reply->number++) {
-        const sdb_status status = sdb__node_export_entry(node, reply->number, &entry);
+        const sdb_status status =
+            sdb__node_export_entry(node, request->txn.random, reply->number, &entry);
 
-        if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+        if (status == SDB_BUSY && !request->group) reply->flags |= SHARD_READING;
+        if (status != SDB_OK) return status == SDB_END || status == SDB_BUSY ? SDB_OK : status;
         if (sdb__replication_entry_time(entry.data, entry.term) > request->txn.time) {
             reply->flags = 0;
             break;

@@ -4,6 +4,9 @@
  *
  * A replica is a database and its Raft log. The first node of a new group founds it. The others
  * join once the catalog has its Raft cluster id, so a group that was founded twice serves once.
+ *
+ * The file worker does what waits, one job at a time: it opens the database, opens the node, closes
+ * the node, and closes or deletes the database.
  */
 #include <stdio.h>
 
@@ -47,21 +50,17 @@ static bool may_create(const struct shard_host *host, const struct shard_group *
            (group->raft_id ? group_wants(group, host->id) : group->nodes[0] == host->id);
 }
 
-/* A member's client address is the id of its node. */
-static sdb_status start_member(struct group_replica *replica)
+static void describe_new_member(struct file_work *work, struct group_replica *replica)
 {
     const struct shard_host *host = replica->host;
     const struct shard_group *group = &host->catalog->groups[replica->group];
     struct node_options options = *host->main;
-    struct net_address seeds[NODE_MAX_SEEDS];
-    sdb_keyspace *rows = NULL;
-    char node_id[17];
 
     options.db = replica->db;
     options.group = replica->group;
     options.bootstrap = !group->raft_id;
-    options.join = seeds;
-    options.join_count = options.bootstrap ? 0 : find_seeds(host, group, seeds);
+    options.join = work->seeds;
+    options.join_count = options.bootstrap ? 0 : find_seeds(host, group, work->seeds);
     options.is_learner = options.force_new_cluster = false;
     options.changed = on_changed;
     options.log = on_log;
@@ -69,12 +68,33 @@ static sdb_status start_member(struct group_replica *replica)
     options.synced = NULL;
     options.send = sdb__group_send;
     options.context = replica;
-    if (!sdb__node_exists(replica->db)) {
-        if (!may_create(host, group)) return SDB_END;
-        if (options.bootstrap) TRY(sdb_keyspace_open(replica->db, GROUP_KEYSPACE, 0, &rows));
-        else if (!options.join_count) return FAIL(SDB_INVALID, "no other node has its data");
+    work->options = options;
+    work->replica = replica;
+    work->may_create = may_create(host, group);
+}
+
+/* On the worker. Returns SDB_END if it is too early to create a member. */
+static sdb_status open_member_node(void *context)
+{
+    const struct file_work *work = &((struct shard_host *)context)->file_work;
+    const struct node_options *options = &work->options;
+    sdb_keyspace *rows = NULL;
+
+    if (!sdb__node_exists(options->db)) {
+        if (!work->may_create) return SDB_END;
+        if (options->bootstrap) TRY(sdb_keyspace_open(options->db, GROUP_KEYSPACE, 0, &rows));
+        else if (!options->join_count) return FAIL(SDB_INVALID, "no other node has its data");
     }
-    TRY(sdb__node_open(&options, &replica->node));
+    return sdb__node_open(options, &work->replica->node);
+}
+
+/* A member's client address is the id of its node. */
+static sdb_status start_member(struct group_replica *replica)
+{
+    const struct shard_host *host = replica->host;
+    char node_id[17];
+
+    if (host->is_draining) return SDB_END;
     (void)snprintf(node_id, sizeof node_id, "%016" PRIx64, host->id);
     return sdb__node_start(replica->node, host->options.transport, node_id);
 }
@@ -82,7 +102,7 @@ static sdb_status start_member(struct group_replica *replica)
 void sdb__group_replica_stop(struct group_replica *replica)
 {
     replica->is_stopped = true;
-    sdb__node_stop(replica->node);
+    sdb__node_begin_stop(replica->node);
     sdb__timer_stop(replica->host->loop, &replica->batch_reads.pause);
     sdb__timer_stop(replica->host->loop, &replica->tick_reads.pause);
     sdb__loop_undefer(replica->host->loop, &replica->batch_task);
@@ -159,29 +179,13 @@ static sdb_status open_or_delete_files(void *context)
 static sdb_status close_files(void *context)
 {
     struct file_work *work = &((struct shard_host *)context)->file_work;
-    const sdb_status status = sdb_close(work->db);
-
-    work->db = NULL;
-    return work->must_delete ? sdb__group_delete_files(work->files) : status;
-}
-
-/* Takes over the database. Returns SDB_END if it is too early to start a member. */
-static sdb_status start_replica(struct shard_host *host, uint32_t group, sdb_db *db)
-{
-    struct group_replica *replica = sdb__mem_alloc(host->allocator, sizeof *replica);
     sdb_status status;
 
-    if (!replica) {
-        ASIDE(sdb_close(db));
-        return FAIL(SDB_NOMEM, "out of memory");
-    }
-    *replica = (struct group_replica){.host = host, .group = group, .db = db};
-    host->slots[group].replica = replica;
-    sdb__group_batch_init(replica);
-    sdb__group_reads_init(&replica->batch_reads, replica);
-    sdb__group_reads_init(&replica->tick_reads, replica);
-    status = host->is_draining ? SDB_END : start_member(replica);
-    return status == SDB_NOTFOUND ? SDB_IO : status;
+    sdb__node_free(work->node);
+    work->node = NULL;
+    status = sdb_close(work->db);
+    work->db = NULL;
+    return work->must_delete ? sdb__group_delete_files(work->files) : status;
 }
 
 static void retry_group_later(struct shard_host *host, uint32_t group, sdb_status status)
@@ -189,6 +193,57 @@ static void retry_group_later(struct shard_host *host, uint32_t group, sdb_statu
     if (status != SDB_END) sdb__shard_warn(host, group, "cannot open, close or delete the replica");
     if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
     host->slots[group].open_ns = host_now_ns(host) + RETRY_ELECTIONS * host_election_ns(host);
+}
+
+static void after_member_open(void *context, sdb_status status)
+{
+    struct shard_host *host = context;
+    struct group_replica *replica = host->file_work.replica;
+
+    replica->is_stopped = false;
+    if (status == SDB_OK) status = start_member(replica);
+    if (status != SDB_OK) retry_group_later(host, replica->group, status);
+    sdb__timer_start(host->loop, &host->tick, NET_MS);
+}
+
+/* On the worker. */
+static sdb_status close_member_node(void *host)
+{
+    sdb__node_close(((struct shard_host *)host)->file_work.replica->node);
+    return SDB_OK;
+}
+
+static void after_member_close(void *context, sdb_status status)
+{
+    struct shard_host *host = context;
+    struct group_replica *replica = host->file_work.replica;
+
+    (void)status;
+    sdb__node_stop(replica->node);
+    replica->is_closed = true;
+    sdb__timer_start(host->loop, &host->tick, NET_MS);
+}
+
+/* Takes over the database, and starts to open its member. Returns SDB_END during a shutdown. */
+static sdb_status start_replica(struct shard_host *host, uint32_t group, sdb_db *db)
+{
+    struct group_replica *replica = sdb__mem_alloc(host->allocator, sizeof *replica);
+    struct file_work *work = &host->file_work;
+
+    if (!replica) {
+        ASIDE(sdb_close(db));
+        return FAIL(SDB_NOMEM, "out of memory");
+    }
+    *replica = (struct group_replica){.host = host, .group = group, .db = db, .is_stopped = true};
+    host->slots[group].replica = replica;
+    sdb__group_batch_init(replica);
+    sdb__group_reads_init(&replica->batch_reads, host, db, on_changed, replica);
+    sdb__group_reads_init(&replica->tick_reads, host, db, on_changed, replica);
+    if (host->is_draining) return SDB_END;
+    describe_new_member(work, replica);
+    work->job = (struct node_job){open_member_node, after_member_open, .context = host};
+    sdb__node_worker_submit(&host->file_worker, &work->job);
+    return SDB_OK;
 }
 
 static void after_file_work(void *context, sdb_status status)
@@ -208,15 +263,6 @@ static void after_file_work(void *context, sdb_status status)
     sdb__timer_start(host->loop, &host->tick, NET_MS);
 }
 
-/* A cluster without shards gets no threads for them. */
-static sdb_status start_host_threads(struct shard_host *host)
-{
-    if (host->main->has_no_threads || host->file_worker.has_thread) return SDB_OK;
-    if (!host->read_worker.has_thread)
-        TRY(sdb__node_worker_start_thread(&host->read_worker, "sdb-shard-read"));
-    return sdb__node_worker_start_thread(&host->file_worker, "sdb-shard-files");
-}
-
 void sdb__group_supervise(struct shard_host *host, uint32_t number)
 {
     const struct shard_group *group = &host->catalog->groups[number];
@@ -230,18 +276,23 @@ void sdb__group_supervise(struct shard_host *host, uint32_t number)
         return;
     }
     if (host->file_work.job.is_active) return;
-    if (replica) {
+    if (replica && replica->node && !replica->is_closed) {
+        work.job = (struct node_job){close_member_node, after_member_close, .context = host};
+        work.replica = replica;
+    } else if (replica) {
         if (replica->batch_reads.missing || replica->tick_reads.missing) return;
         work.job.run = close_files;
         work.must_delete = replica->is_obsolete;
         work.db = replica->db;
+        work.node = replica->node;
         replica->db = NULL;
+        replica->node = NULL;
         sdb__group_replica_free(replica);
     } else {
         if (host_now_ns(host) < slot->open_ns || group_is_lost(group) ||
             (slot->has_no_files && !work.may_create))
             return;
-        if (start_host_threads(host) != SDB_OK) {
+        if (sdb__shard_start_threads(host) != SDB_OK) {
             retry_group_later(host, number, SDB_NOMEM);
             return;
         }

@@ -14,13 +14,14 @@
 
 enum { CALL_BUCKETS = 256 };
 
-/* Work of a replica that is repeated until it no longer needs the disk or the commit lock. */
+/* Work on a database that is repeated until it no longer needs the disk or the commit lock. */
 struct group_reads {
-    struct group_replica *replica;
+    struct shard_host *host;
+    sdb_db *db;
     struct held_reads held;
     struct held_read *missing; /* that the worker is fetching */
     struct node_job fetch;
-    struct net_timer pause;
+    struct net_timer pause; /* its callback also follows a fetch */
 };
 
 /* This node's member of one group. */
@@ -29,7 +30,9 @@ struct group_replica {
     uint32_t group;
     sdb_db *db;
     struct raft_node *node;
-    bool is_stopped, is_obsolete; /* it is freed at the next tick; so are its files */
+    bool is_stopped;  /* the file worker opens its node, or is to close it */
+    bool is_closed;   /* its node has stopped entirely, and can be freed */
+    bool is_obsolete; /* its files are to be deleted */
 
     struct net_link queue, batch; /* requests that have not run; those that wait for the quorum */
     size_t queued_count, queued_bytes;
@@ -65,6 +68,8 @@ enum move_step { MOVE_ASK_CURSOR, MOVE_COPY, MOVE_ASK_OWNER, MOVE_CLEAN_OTHER, M
 struct shard_controller {
     bool is_calling, is_committing;
     struct node_wait commit;
+    struct group_reads reads;
+    struct adoption *adoption; /* from its start until its catalog has been committed, or NULL */
     uint32_t keyspace, shard; /* the ids of the shard that it works on, or last worked on */
     bool has_failed;          /* another shard gets the next turn */
     uint64_t move, epoch;     /* of the last request */
@@ -95,6 +100,10 @@ struct file_work {
     struct group_files files;
     sdb_db *db; /* to be closed, or that was opened */
     bool may_create, must_delete;
+    struct raft_node *node;        /* to be freed before `db` is closed */
+    struct group_replica *replica; /* whose node is opened with `options`, or closed */
+    struct node_options options;
+    struct net_address seeds[NODE_MAX_SEEDS];
 };
 
 struct shard_host {
@@ -110,6 +119,7 @@ struct shard_host {
 
     sdb_keyspace *store; /* NULL until the main database has a catalog */
     struct shard_catalog *catalog;
+    struct group_reads catalog_reads;
     uint64_t refused_epoch; /* of a catalog that cannot be read */
     struct node_wait barrier;
     bool is_catching_up;
@@ -168,7 +178,9 @@ static inline bool replica_is_recognized(const struct group_replica *replica)
 /* shard_host.c */
 /* Makes the main database current soon, because another node has a later catalog. */
 void sdb__shard_catch_up(struct shard_host *host);
-/* Like sdb__shard_host_catalog, but fails unless host->catalog is then the applied one. */
+/* Starts the workers' threads, which a cluster without shards lacks. Fails with SDB_NOMEM. */
+sdb_status sdb__shard_start_threads(struct shard_host *host);
+/* Makes host->catalog the applied one. Returns SDB_END if that would wait: call it again later. */
 sdb_status sdb__shard_read_catalog(struct shard_host *host);
 /* Moves the hybrid clock to the wall clock, or to a later `time_ms`, and returns it. */
 uint64_t sdb__shard_advance_clock(struct shard_host *host, uint64_t time_ms);
@@ -214,15 +226,17 @@ sdb_status sdb__group_send(void *replica, enum peer_channel channel, const struc
 /* group_replica.c */
 /* Opens, stops or deletes the group's replica as the catalog says. */
 void sdb__group_supervise(struct shard_host *host, uint32_t number);
+/* It does not wait. The supervisor, or else sdb__node_stop, finishes the stop. */
 void sdb__group_replica_stop(struct group_replica *replica);
 void sdb__group_replica_free(struct group_replica *replica);
 
 /* group_reads.c */
-void sdb__group_reads_init(struct group_reads *reads, struct group_replica *replica);
+void sdb__group_reads_init(struct group_reads *reads, struct shard_host *host, sdb_db *db,
+                           void (*resume)(void *context), void *context);
 void sdb__group_reads_done(struct group_reads *reads);
 /* Begins an attempt, in which a read or a commit fails instead of waiting. Calls do not nest. */
 void sdb__group_reads_try(struct group_reads *reads);
-/* Ends it. Returns true if it was void; sdb__group_wake is called when it can be repeated. */
+/* Ends it. Returns true if it was void; `resume` is called when it can be repeated. */
 bool sdb__group_reads_postpone(struct group_reads *reads);
 
 static inline bool group_reads_are_waiting(const struct group_reads *reads)
@@ -267,10 +281,18 @@ sdb_status sdb__shard_commit_start(struct shard_host *host, sdb_slice groups,
 /* Tries once to finish a transaction whose coordinator may have failed. */
 void sdb__shard_commit_recover(void *host, struct txn_id id, sdb_slice groups);
 
-/* shard_adopt.c: bootstraps this node's replicas again, and updates an inherited catalog. */
-sdb_status sdb__shard_adopt(struct shard_host *host, struct shard_catalog *catalog);
+/* shard_adopt.c */
+/*
+ * Bootstraps this node's replicas again on the file worker. Returns NULL until that is done, and
+ * then the successor of the inherited catalog, borrowed. A failure goes to options.failed.
+ */
+struct shard_catalog *sdb__shard_adopt(struct shard_host *host);
+/* Frees the adoption, unless it is running. */
+void sdb__shard_adoption_free(struct shard_host *host);
 
 /* shard_controller.c */
+/* Goes on after a read or an edit of the catalog was postponed. */
+void sdb__shard_controller_resume(void *host);
 void sdb__shard_controller_tick(struct shard_host *host);
 
 #endif

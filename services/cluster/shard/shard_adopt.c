@@ -12,6 +12,8 @@
  *
  * A marker file shows that a replica has been founded for this cluster. The catalog's commit may be
  * in doubt, so that must not happen twice.
+ *
+ * The file worker does all of this on a copy of the catalog, which the controller then commits.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -30,6 +32,9 @@ struct adopted_group {
 
 struct adoption {
     struct shard_host *host;
+    uint64_t inherited_epoch;
+    bool is_complete;
+    struct node_job job; /* owns the next fields */
     struct shard_catalog *catalog;
     char marker[MARKER_BYTES];
     struct adopted_group groups[SDB_SHARD_MAX_GROUPS + 1];
@@ -46,6 +51,11 @@ bool sdb__shard_is_inherited(const struct shard_catalog *catalog, struct raft_no
 
 /* ---- Opening ---- */
 
+static struct group_files adopted_files(const struct adoption *adoption, uint32_t number)
+{
+    return (struct group_files){adoption->host->main->db, adoption->catalog->id, number};
+}
+
 static sdb_status create_empty(struct group_files files, struct adopted_group *group)
 {
     TRY(sdb__group_open_database(files, 0, &group->db));
@@ -54,7 +64,7 @@ static sdb_status create_empty(struct group_files files, struct adopted_group *g
 
 static sdb_status open_group(struct adoption *adoption, uint32_t number)
 {
-    const struct group_files files = host_files(adoption->host, number);
+    const struct group_files files = adopted_files(adoption, number);
     struct adopted_group *group = &adoption->groups[number];
     struct group_state_row state;
     struct node_extent extent;
@@ -254,7 +264,7 @@ static sdb_status found_group(struct adoption *adoption, uint32_t number)
     TRY(sdb__node_open(&options, &node));
     group->raft_id = sdb__node_status(node)->cluster_id;
     sdb__node_free(node);
-    return sdb__group_create_marker(host_files(adoption->host, number), adoption->marker);
+    return sdb__group_create_marker(adopted_files(adoption, number), adoption->marker);
 }
 
 /* A replica may have rows of a keyspace that is newer than the catalog. Its id is not reused. */
@@ -327,24 +337,88 @@ static sdb_status adopt_groups(struct adoption *adoption)
     return SDB_OK;
 }
 
-sdb_status sdb__shard_adopt(struct shard_host *host, struct shard_catalog *catalog)
+static sdb_status run_adoption(void *context)
 {
-    struct adoption *adoption = sdb__mem_zalloc(host->allocator, 1, sizeof *adoption);
-    sdb_status status;
+    struct adoption *adoption = context;
+    sdb_status status = adopt_groups(adoption);
 
-    if (!adoption) return FAIL(SDB_NOMEM, "out of memory");
-    adoption->host = host;
-    adoption->catalog = catalog;
-    catalog->owner = sdb__node_status(host->options.main_node)->cluster_id;
-    (void)snprintf(adoption->marker, sizeof adoption->marker, "/adopted-%016" PRIx64,
-                   catalog->owner);
-    status = adopt_groups(adoption);
-    for (uint32_t g = 1; g <= catalog->group_count; g++) {
-        assert(!host->slots[g].replica);
+    for (uint32_t g = 1; g <= adoption->catalog->group_count; g++) {
         if (!adoption->groups[g].db) continue;
         if (status == SDB_OK) status = sdb_close(adoption->groups[g].db);
         else ASIDE(sdb_close(adoption->groups[g].db));
     }
-    sdb__mem_free(host->allocator, adoption);
     return status;
+}
+
+/* ---- On the loop ---- */
+
+static void fail_adoption(const struct shard_host *host, sdb_status status)
+{
+    (void)sdb__status_add(status, "cannot take over the shard groups");
+    host->options.failed(host->options.context, status, sdb_errmsg());
+}
+
+static void after_adoption(void *context, sdb_status status)
+{
+    struct adoption *adoption = context;
+
+    adoption->is_complete = status == SDB_OK;
+    if (status == SDB_OK) sdb__timer_start(adoption->host->loop, &adoption->host->tick, 0);
+    else fail_adoption(adoption->host, status);
+}
+
+static sdb_status start_adoption(struct shard_host *host)
+{
+    struct adoption *adoption = sdb__mem_zalloc(host->allocator, 1, sizeof *adoption);
+    struct text_writer copy = {.allocator = host->allocator};
+    sdb_status status = SDB_NOMEM;
+
+    for (uint32_t g = 1; g <= host->catalog->group_count; g++) assert(!host->slots[g].replica);
+    host->controller.adoption = adoption;
+    sdb__shard_catalog_encode(host->catalog, &copy);
+    if (adoption && !copy.failed)
+        status = sdb__shard_catalog_decode(host->allocator, written_bytes(&copy),
+                                           &adoption->catalog);
+    writer_done(&copy);
+    if (status != SDB_OK) return status == SDB_NOMEM ? FAIL(status, "out of memory") : status;
+    TRY(sdb__shard_start_threads(host));
+    adoption->host = host;
+    adoption->inherited_epoch = host->catalog->epoch;
+    adoption->catalog->owner = sdb__node_status(host->options.main_node)->cluster_id;
+    (void)snprintf(adoption->marker, sizeof adoption->marker, "/adopted-%016" PRIx64,
+                   adoption->catalog->owner);
+    adoption->job = (struct node_job){run_adoption, after_adoption, .context = adoption};
+    sdb__node_worker_submit(&host->file_worker, &adoption->job);
+    return SDB_OK;
+}
+
+struct shard_catalog *sdb__shard_adopt(struct shard_host *host)
+{
+    const struct adoption *adoption = host->controller.adoption;
+
+    if (!adoption) {
+        const sdb_status status = start_adoption(host);
+
+        if (status != SDB_OK) fail_adoption(host, status);
+    } else if (adoption->inherited_epoch != host->catalog->epoch) {
+        sdb__shard_adoption_free(host);
+    } else if (adoption->is_complete) {
+        return adoption->catalog;
+    }
+    return NULL;
+}
+
+bool sdb__shard_host_is_adopting(const struct shard_host *host)
+{
+    return host->controller.adoption && host->controller.adoption->job.is_active;
+}
+
+void sdb__shard_adoption_free(struct shard_host *host)
+{
+    struct adoption *adoption = host->controller.adoption;
+
+    if (!adoption || (adoption->job.is_active && !host->is_stopped)) return;
+    sdb__shard_catalog_free(adoption->catalog);
+    sdb__mem_free(host->allocator, adoption);
+    host->controller.adoption = NULL;
 }

@@ -18,7 +18,8 @@ enum { MAX_LOG_PAGES = 1000 };
 /* The state of moves may take the catalog past the limit for users' edits. */
 enum { CONTROLLER_MAX_BYTES = 4 * CATALOG_MAX_BYTES };
 
-typedef bool edit_fn(struct shard_host *host, struct shard_catalog *catalog);
+/* Returns the catalog to store, usually the changed argument; or NULL to store none. */
+typedef struct shard_catalog *edit_fn(struct shard_host *host, struct shard_catalog *catalog);
 
 static void advance(struct shard_host *host);
 
@@ -32,27 +33,41 @@ static void on_committed(void *context, sdb_status status)
     if (status == SDB_OK) advance(host);
 }
 
-/* Returns whether a commit has started. If not, a later tick comes to the same edit again. */
-static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
+static void propose_edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
 {
     struct shard_controller *controller = &host->controller;
-    struct shard_catalog *catalog = NULL;
+    struct shard_catalog *catalog = NULL, *changed = NULL;
     sdb_txn *txn = NULL;
 
-    if (host->is_stopped || !host->store || sdb__node_is_applying_large(host->options.main_node) ||
-        sdb_txn_begin(host->main->db, SDB_TXN_WRITE, &txn) != SDB_OK)
-        return false;
+    if (sdb_txn_begin(host->main->db, SDB_TXN_WRITE, &txn) != SDB_OK) return;
     sdb__replication_set_time(sdb_replication_of(host->main->db),
                               sdb__shard_advance_clock(host, 0), false);
     controller->commit = (struct node_wait){.done = on_committed, .context = host};
     if (sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog) == SDB_OK &&
-        catalog->epoch == epoch && change(host, catalog) &&
-        sdb__shard_catalog_store(catalog, txn, host->store, CONTROLLER_MAX_BYTES) == SDB_OK)
+        catalog->epoch == epoch)
+        changed = change(host, catalog);
+    if (changed &&
+        sdb__shard_catalog_store(changed, txn, host->store, CONTROLLER_MAX_BYTES) == SDB_OK)
         controller->is_committing =
             sdb__node_commit(host->options.main_node, txn, &controller->commit) == SDB_OK;
     else
         sdb_txn_abort(txn);
     sdb__shard_catalog_free(catalog);
+}
+
+/* Returns whether a commit has started. If not, the controller comes to the same edit again. */
+static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
+{
+    struct shard_controller *controller = &host->controller;
+    const uint64_t moves = host->stats.moves;
+
+    if (host->is_stopped || !host->store || sdb__node_is_applying_large(host->options.main_node) ||
+        group_reads_are_waiting(&controller->reads))
+        return false;
+    sdb__group_reads_try(&controller->reads);
+    propose_edit(host, epoch, change);
+    (void)sdb__group_reads_postpone(&controller->reads);
+    if (!controller->is_committing) host->stats.moves = moves;
     return controller->is_committing;
 }
 
@@ -64,11 +79,11 @@ static struct shard *current_shard(const struct shard_host *host, struct shard_c
     return keyspace ? sdb__shard_with_id(&keyspace->map, host->controller.shard) : NULL;
 }
 
-static bool next_phase(struct shard_host *host, struct shard_catalog *catalog)
+static struct shard_catalog *next_phase(struct shard_host *host, struct shard_catalog *catalog)
 {
     struct shard *shard = current_shard(host, catalog);
 
-    if (!shard) return false;
+    if (!shard) return NULL;
     if (shard->phase == SHARD_QUEUED) shard->move = catalog->epoch + 1;
     if (shard->phase == SHARD_FROZEN) {
         const uint32_t source = shard->group;
@@ -79,16 +94,16 @@ static bool next_phase(struct shard_host *host, struct shard_catalog *catalog)
         host->stats.moves++;
     }
     shard->phase = shard->phase == SHARD_CLEANING ? SHARD_STABLE : shard->phase + 1;
-    return true;
+    return catalog;
 }
 
-static bool unfreeze(struct shard_host *host, struct shard_catalog *catalog)
+static struct shard_catalog *unfreeze(struct shard_host *host, struct shard_catalog *catalog)
 {
     struct shard *shard = current_shard(host, catalog);
 
-    if (!shard || shard->phase != SHARD_FROZEN) return false;
+    if (!shard || shard->phase != SHARD_FROZEN) return NULL;
     shard->phase = SHARD_COPYING;
-    return true;
+    return catalog;
 }
 
 /* ---- Groups ---- */
@@ -101,7 +116,7 @@ static bool has_news(const struct shard_host *host, const struct shard_catalog *
            (slot->is_settled || !catalog->groups[g].raft_id);
 }
 
-static bool update_groups(struct shard_host *host, struct shard_catalog *catalog)
+static struct shard_catalog *update_groups(struct shard_host *host, struct shard_catalog *catalog)
 {
     const struct node_set nodes = sdb__shard_eligible_nodes(host->options.main_node);
     bool has_changed = false;
@@ -116,7 +131,7 @@ static bool update_groups(struct shard_host *host, struct shard_catalog *catalog
         group->state = GROUP_READY;
         group->node_count = group->replica_count;
     }
-    return sdb__shard_repair(catalog, &nodes) || has_changed;
+    return sdb__shard_repair(catalog, &nodes) || has_changed ? catalog : NULL;
 }
 
 static bool groups_need_update(const struct shard_host *host)
@@ -131,14 +146,10 @@ static bool groups_need_update(const struct shard_host *host)
     return false;
 }
 
-static bool adopt(struct shard_host *host, struct shard_catalog *catalog)
+static struct shard_catalog *adopt(struct shard_host *host, struct shard_catalog *inherited)
 {
-    const sdb_status status = sdb__shard_adopt(host, catalog);
-
-    if (status == SDB_OK) return true;
-    (void)sdb__status_add(status, "cannot take over the shard groups");
-    host->options.failed(host->options.context, status, sdb_errmsg());
-    return false;
+    (void)inherited;
+    return sdb__shard_adopt(host);
 }
 
 static void on_status(void *host, const struct shard_message *reply)
@@ -305,16 +316,26 @@ static void advance(struct shard_host *host)
 
     if (!is_in_charge(host) || host->controller.is_calling) return;
     epoch = sdb__shard_host_catalog(host)->epoch;
+    if (group_reads_are_waiting(&host->catalog_reads) ||
+        group_reads_are_waiting(&host->controller.reads))
+        return;
     if (sdb__shard_is_inherited(host->catalog, host->options.main_node)) {
         if (host->is_current &&
             sdb__shard_eligible_nodes(host->options.main_node).ids[0] == host->id)
             (void)edit(host, epoch, adopt);
         return;
     }
+    sdb__shard_adoption_free(host);
     if (groups_need_update(host) && edit(host, epoch, update_groups)) return;
     shard = choose_shard(host);
     if (shard && shard->phase == SHARD_QUEUED) (void)edit(host, epoch, next_phase);
     else if (shard) continue_move(host, shard);
+}
+
+void sdb__shard_controller_resume(void *host)
+{
+    (void)sdb__shard_host_catalog(host);
+    advance(host);
 }
 
 void sdb__shard_controller_tick(struct shard_host *host)

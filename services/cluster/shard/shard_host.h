@@ -18,6 +18,7 @@ struct shard_host_options {
     struct raft_node *main_node; /* replicas use its options, such as its timers */
     struct peer_transport *transport;
     uint64_t cache_bytes; /* of each replica */
+    /* It may be called on a worker. */
     void (*log)(void *context, enum node_log_level level, uint32_t group, const char *message);
     /* A running replica has failed, as after a failed sync. The process should exit. */
     void (*failed)(void *context, sdb_status status, const char *message);
@@ -40,9 +41,14 @@ void sdb__shard_host_stop(struct shard_host *host);
 /* After sdb__loop_free. Both accept NULL. */
 void sdb__shard_host_free(struct shard_host *host);
 
-/* This node's latest catalog. Do not change it. It is valid until the next call in this header. */
+/*
+ * This node's latest catalog, or an earlier one while reading it would wait; an attempt of the
+ * caller is then void. Do not change it. It is valid until the next call in this header.
+ */
 struct shard_catalog *sdb__shard_host_catalog(struct shard_host *host);
 struct shard_stats sdb__shard_host_stats(const struct shard_host *host);
+/* Whether this node is taking over the groups of a backup or of a lost cluster. */
+bool sdb__shard_host_is_adopting(const struct shard_host *host);
 
 /* ---- Calls to the leader of one group ---- */
 

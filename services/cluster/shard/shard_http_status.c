@@ -126,17 +126,21 @@ static void on_status(void *context, const struct shard_message *status)
     if (!--survey->calls) reply(survey);
 }
 
-void sdb__shard_http_status(struct api_request *request)
+static void start_survey(void *context)
 {
+    struct api_request *request = context;
+    const struct shard_catalog *catalog = sdb__shard_http_catalog(request, start_survey, request);
     const sdb_server *server = request->server;
     const uint64_t wait_ns =
         NET_MS * SURVEY_HEARTBEATS * sdb__node_options(server->node)->heartbeat_ms;
     const uint64_t deadline_ns = sdb__loop_now_ns(server->loop) + wait_ns;
     struct shard_host *host = host_of(request);
-    struct survey *survey = sdb__mem_zalloc(server->allocator, 1, sizeof *survey);
-    struct shard_message question = {.type = SHARD_STATUS,
-                                     .group = sdb__shard_host_catalog(host)->group_count};
+    struct shard_message question = {.type = SHARD_STATUS};
+    struct survey *survey;
 
+    if (!catalog) return;
+    question.group = catalog->group_count;
+    survey = sdb__mem_zalloc(server->allocator, 1, sizeof *survey);
     if (!survey) {
         sdb__api_fail(request, SDB_NOMEM);
         return;
@@ -145,4 +149,9 @@ void sdb__shard_http_status(struct api_request *request)
     for (; question.group; question.group--)
         survey->calls += sdb__shard_call(host, question, deadline_ns, on_status, survey) == SDB_OK;
     if (!survey->calls) reply(survey);
+}
+
+void sdb__shard_http_status(struct api_request *request)
+{
+    start_survey(request);
 }

@@ -5,7 +5,9 @@
 #include "engine/base/status.h"
 #include "services/core/fence.h"
 #include "services/core/log.h"
+#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
+#include "services/core/readiness.h"
 #include "services/core/settings.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -16,12 +18,29 @@ static const struct setting settings[] = {
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL},
 };
 
+struct shard_catalog *sdb__shard_http_catalog(struct api_request *request,
+                                              void (*retry)(void *context), void *context)
+{
+    struct shard_catalog *catalog;
+
+    sdb__reads_try(request->server, &request->route); /* `request` owns the handler's reads */
+    catalog = sdb__shard_host_catalog(host_of(request));
+    return sdb__reads_postpone(request->server, retry, context) ? NULL : catalog;
+}
+
+static void dispatch_again(void *request)
+{
+    sdb__api_dispatch(request);
+}
+
 static bool intercept(void *context, struct api_request *request)
 {
-    const struct shard_service *service = context;
-    const struct sharded_keyspace *keyspace =
-        sdb__shard_keyspace_named(sdb__shard_host_catalog(service->host), request->captures[0]);
+    struct shard_catalog *catalog = sdb__shard_http_catalog(request, dispatch_again, request);
+    const struct sharded_keyspace *keyspace;
 
+    (void)context;
+    if (!catalog) return true;
+    keyspace = sdb__shard_keyspace_named(catalog, request->captures[0]);
     if (!keyspace) return false;
     if (sdb__fence_is_requested(request->http) && request->route->role >= SDB_ROLE_WRITE)
         sdb__api_fail(request, FAIL(SDB_INVALID, "a write to a sharded keyspace cannot be fenced"));
@@ -49,6 +68,7 @@ static sdb_status check_removal(void *context, uint64_t member)
     const struct shard_catalog *catalog = sdb__shard_host_catalog(service->host);
     struct raft_node *node = service->server->node;
 
+    if (sdb__reads_are_void()) return FAIL(SDB_BUSY, "the shard catalog is being read");
     for (uint32_t g = 1; g <= catalog->group_count && is_reachable(node, member); g++) {
         const struct shard_group *group = &catalog->groups[g];
         uint32_t others = 0;
@@ -79,6 +99,11 @@ static void on_failed(void *context, sdb_status status, const char *message)
     sdb__server_fail(((struct shard_service *)context)->server, status, message);
 }
 
+static const char *why_shards_are_unready(void *host)
+{
+    return sdb__shard_host_is_adopting(host) ? UNREADY_JOINING : NULL;
+}
+
 static bool is_enabled(const sdb_server *server)
 {
     return server->node != NULL;
@@ -98,6 +123,7 @@ static sdb_status start(sdb_server *server, void **out_state)
         return SDB_NOMEM;
     }
     server->sharding = &service->hooks;
+    sdb__readiness_add(server, why_shards_are_unready, service->host);
     *out_state = service;
     return SDB_OK;
 }

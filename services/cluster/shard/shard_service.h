@@ -26,6 +26,11 @@ static inline struct shard_host *host_of(const struct api_request *request)
     return ((struct shard_service *)request->server->sharding->context)->host;
 }
 
+/* shard_service.c */
+/* The applied catalog. Returns NULL if reading it would wait, and then calls `retry` later. */
+struct shard_catalog *sdb__shard_http_catalog(struct api_request *request,
+                                              void (*retry)(void *context), void *context);
+
 /* shard_http_admin.c */
 extern const struct route sdb__shard_routes[];
 

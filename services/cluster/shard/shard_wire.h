@@ -97,7 +97,8 @@ enum {
     SHARD_MORE = 1 << 4,   /* a scan, export or clean has not reached the end */
     SHARD_FINAL = 1 << 5,  /* an exported shard is frozen, and has no further changes */
     SHARD_IN_LOG = 1 << 6, /* an export is past the rows, and reads the change log */
-    SHARD_SETTLED = 1 << 7 /* a group's members are exactly those in the catalog */
+    SHARD_SETTLED = 1 << 7, /* a group's members are exactly those in the catalog */
+    SHARD_READING = 1 << 8  /* the main group's next entry is being read; it is never sent */
 };
 
 struct txn_id {

@@ -28,5 +28,6 @@ int main(void)
     add_part(suite, "requests", add_request_cases, true);
     add_part(suite, "writes", add_write_cases, true);
     add_part(suite, "members", add_member_cases, true);
+    add_part(suite, "waits", add_wait_cases, true);
     return suite_run(suite);
 }

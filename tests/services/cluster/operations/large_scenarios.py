@@ -60,7 +60,7 @@ def insert(sdb: str) -> None:
         print(f"# it took {time.monotonic() - start:.1f} s, and the leader grew by "
               f"{(peak_bytes(leader) - before) / 1e6:.0f} MB; the longest waits were",
               ", ".join(f"{name} {wait.result():.2f} s" for name, wait in waits.items()))
-        assert not list(Path().glob("**/spool"))
+        wait_for(lambda: not list(Path().glob("**/spool")), "the deletion of the spool")
         leader.stop()
         others = [node for node in cluster.nodes if node is not leader]
         rows = expect(200, others, "POST", "/v1/sql",

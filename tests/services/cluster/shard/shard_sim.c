@@ -225,7 +225,8 @@ void shard_sim_settle(struct shard_sim *sim, sim_edit_fn *edit)
         has_started |= shard_sim_try_edit(sim, edit);
     while (settled < sim->count && shard_sim_step(sim, deadline_ms, "groups and moves")) {
         const struct machine *leader = main_leader(sim);
-        const uint64_t epoch = leader ? sdb__shard_host_catalog(leader->shards)->epoch : UINT64_MAX;
+        const bool is_known = leader && sdb__shard_read_catalog(leader->shards) == SDB_OK;
+        const uint64_t epoch = is_known ? leader->shards->catalog->epoch : UINT64_MAX;
 
         settled = 0;
         while (settled < sim->count && is_settled(&sim->machines[settled], epoch)) settled++;

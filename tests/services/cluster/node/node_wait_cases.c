@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* node_wait_cases.c: work that leaves the loop, because it would wait for the disk or a lock. */
+#include "index/kv/core/database.h"
+#include "services/cluster/node/node_state.h"
+#include "tests/services/cluster/node/node_cases.h"
+
+enum { BACKLOG_KEYS = 40, BACKUP_ID = 77 };
+
+static void hang_reads(struct host *host)
+{
+    host->node->read_worker.max_delay_ns = 1000000000 * NET_SECOND;
+}
+
+static void resume_reads(struct host *host)
+{
+    host->node->read_worker.max_delay_ns = 0;
+    sdb__timer_start(host->loop, &host->node->read_worker.timer, 0);
+}
+
+/* Stops host 2, and commits more than the core caches. Returns the first of those indexes. */
+static uint64_t leave_a_follower_behind(void)
+{
+    uint64_t first;
+
+    for (size_t i = 0; i < 3; i++) {
+        hosts[i].options.retained_log_bytes = MIB;
+        hosts[i].options.segment_bytes = 8192;
+    }
+    cluster_form(3);
+    ck_assert(cluster_leader() == &hosts[0]);
+    host_stop(&hosts[2]);
+    first = status_of(&hosts[0])->last_index + 1;
+    for (unsigned key = 0; key < BACKLOG_KEYS; key++) MUST(host_put(&hosts[0], key, 500));
+    return first;
+}
+
+START_TEST(commits_pass_a_follower_that_waits_for_the_disk)
+{
+    (void)leave_a_follower_behind();
+    hang_reads(&hosts[0]);
+    OK(host_start(&hosts[2]));
+    RUN_UNTIL(hosts[0].node->read_worker.first != NULL);
+    sdb__netsim_run(network, 5 * NET_SECOND);
+    OK(host_put(&hosts[0], BACKLOG_KEYS, 10));
+    ck_assert(!host_has(&hosts[2], BACKLOG_KEYS - 1));
+    resume_reads(&hosts[0]);
+    RUN_UNTIL(host_has(&hosts[2], BACKLOG_KEYS));
+    for (unsigned key = 0; key < BACKLOG_KEYS; key++) ck_assert(host_has(&hosts[2], key));
+    ck_assert_uint_eq(status_of(&hosts[2])->snapshots_received, 0);
+    sdb__netsim_run(network, 5 * NET_SECOND);
+    for (size_t i = 0; i < NODE_MAX_WINDOWS; i++)
+        ck_assert_ptr_null(hosts[0].node->windows[i].items.data);
+}
+END_TEST
+
+START_TEST(an_unreadable_log_fails_a_backup_and_stops_a_leader)
+{
+    const uint64_t first = leave_a_follower_behind();
+    struct raft_node *node = hosts[0].node;
+    sdb_raft_entry entry;
+
+    IS(sdb__node_export_entry(node, BACKUP_ID, first + 20, &entry), SDB_BUSY);
+    RUN_UNTIL(!node->read_worker.first);
+    for (uint64_t index = first + 22; index >= first + 20; index--) {
+        OK(sdb__node_export_entry(node, BACKUP_ID, index, &entry));
+        ck_assert(entry.index == index && entry.data.size > 500);
+    }
+    sdb__sim_set_faults(hosts[0].disk, &(struct sim_faults){.read_error = 65536});
+    IS(sdb__node_export_entry(node, BACKUP_ID, first, &entry), SDB_BUSY);
+    RUN_UNTIL(!node->read_worker.first);
+    IS(sdb__node_export_entry(node, BACKUP_ID, first, &entry), SDB_IO);
+    ck_assert_int_eq(node->status.state, NODE_RUNNING);
+    OK(host_start(&hosts[2]));
+    RUN_UNTIL(node->status.state == NODE_FAILED);
+    ck_assert_ptr_nonnull(strstr(node->status.error, "cannot read Raft log entry"));
+}
+END_TEST
+
+START_TEST(a_window_does_not_return_a_replaced_entry)
+{
+    struct host *old = &hosts[0];
+    struct outcome lost;
+    sdb_raft_entry entry;
+    uint64_t index, term;
+
+    cluster_form(3);
+    cluster_isolate(old);
+    index = status_of(old)->last_index + 1;
+    host_begin_put(old, 1, 10, &lost);
+    RUN_UNTIL(node_core(old->node).durable_index == index);
+    RUN_UNTIL(sdb__node_fetch_entry(old->node, BACKUP_ID, index, &entry) == SDB_OK);
+    term = entry.term;
+    RUN_UNTIL(status_of(&hosts[1])->commit_index >= index);
+    sdb__netsim_heal(network);
+    RUN_UNTIL(lost.is_done && status_of(old)->applied_index >= index);
+    RUN_UNTIL(sdb__node_fetch_entry(old->node, BACKUP_ID, index, &entry) == SDB_OK);
+    ck_assert_uint_gt(entry.term, term);
+}
+END_TEST
+
+START_TEST(a_spooled_commit_can_be_dropped_during_its_read)
+{
+    struct host *old = &hosts[0];
+    struct outcome write;
+
+    cluster_form(3);
+    hang_reads(old);
+    host_begin_put(old, 1, (size_t)100 * KIB, &write);
+    RUN_UNTIL(old->node->spool_reader.job.is_active);
+    cluster_isolate(old);
+    RUN_UNTIL(!old->node->shared.first);
+    resume_reads(old);
+    RUN_UNTIL(sdb__node_spool_bytes(&old->node->shared.spool) == 0);
+    ck_assert_int_ne(outcome_await(&write), SDB_OK);
+    ck_assert_int_eq(status_of(old)->state, NODE_RUNNING);
+}
+END_TEST
+
+/* There is one thread, so a loop that waited for the lock would hang. */
+START_TEST(the_worker_applies_a_commit_if_the_commit_lock_is_taken)
+{
+    struct host *leader = &hosts[0];
+    struct node_worker *worker;
+    struct outcome write;
+
+    cluster_form(3);
+    sdb__netsim_run(network, NET_SECOND);
+    OK(host_put(leader, 0, 10));
+    sdb__netsim_run(network, NET_SECOND);
+    worker = &leader->node->apply_worker;
+    worker->max_delay_ns = 1000000000 * NET_SECOND;
+    OK(host_put(leader, 1, 10)); /* without the worker */
+    host_begin_put(leader, 2, 10, &write);
+    ck_assert_int_eq(pthread_mutex_lock(&leader->db->commit_lock), 0);
+    RUN_UNTIL(worker->first != NULL);
+    ck_assert_int_eq(pthread_mutex_unlock(&leader->db->commit_lock), 0);
+    ck_assert(!write.is_done && !host_has(leader, 2));
+    sdb__timer_start(leader->loop, &worker->timer, 0);
+    OK(outcome_await(&write));
+    ck_assert(host_has(leader, 2));
+}
+END_TEST
+
+void add_wait_cases(TCase *cases)
+{
+    tcase_add_test(cases, commits_pass_a_follower_that_waits_for_the_disk);
+    tcase_add_test(cases, an_unreadable_log_fails_a_backup_and_stops_a_leader);
+    tcase_add_test(cases, a_window_does_not_return_a_replaced_entry);
+    tcase_add_test(cases, a_spooled_commit_can_be_dropped_during_its_read);
+    tcase_add_test(cases, the_worker_applies_a_commit_if_the_commit_lock_is_taken);
+}
