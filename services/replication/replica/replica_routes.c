@@ -6,6 +6,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
+#include "index/kv/replication/replication_no_wait.h"
 #include "services/core/metrics.h"
 #include "services/replication/replica/replica_state.h"
 
@@ -63,7 +64,7 @@ static void write_upstream(const struct replica_service *s, struct text_writer *
     write_cstring(out, up.error);
 }
 
-static void get_status(struct api_request *request)
+static void reply_status(struct api_request *request)
 {
     static const char *const roles[] = {"standalone", "primary", "replica", "fenced", "member"};
     static const char *const modes[] = {"async", "semi-sync", "sync"};
@@ -144,6 +145,15 @@ void sdb__replica_metrics(void *service, struct text_writer *out)
 
 /* ---- administration ----------------------------------------------------------------------- */
 
+/* The role "fenced" is reported only when it is in the file. */
+static void get_status(struct api_request *request)
+{
+    struct replica_service *s = request->state;
+
+    if (s->is_fencing) sdb__replica_service_hold(s, request);
+    else reply_status(request);
+}
+
 /* A request that waits for a worker. */
 struct errand {
     struct job job;
@@ -151,6 +161,7 @@ struct errand {
     bool is_forced, is_fenced;
     sdb_status status;
     char error[MESSAGE_BYTES];
+    struct promotion promotion;
 };
 
 static void start_errand(struct api_request *request, bool is_forced, void (*run)(void *errand),
@@ -162,7 +173,7 @@ static void start_errand(struct api_request *request, bool is_forced, void (*run
 
     if (e) {
         *e = (struct errand){{.run = run, .done = done, .context = e}, request, is_forced,
-                             s->role == SERVER_FENCED, SDB_OK, ""};
+                             s->role == SERVER_FENCED, SDB_OK, "", {0}};
         status = sdb__job_submit(request->server, &e->job);
     }
     if (status == SDB_OK) return;
@@ -176,7 +187,7 @@ static void end_errand(struct errand *e)
     const sdb_allocator *allocator = request->server->allocator;
 
     if (e->status == SDB_OK)
-        get_status(request);
+        reply_status(request);
     else
         sdb__api_error(request, 409, e->status == SDB_DENIED ? SDB_CONFLICT : e->status, "%s",
                        e->error);
@@ -203,6 +214,7 @@ static void promote(void *errand)
     else
         e->status = sdb_replica_promote(s->replica, e->is_forced ? SDB_REPLICA_FORCE : 0);
     (void)snprintf(e->error, sizeof e->error, "%s", sdb_errmsg());
+    ASIDE(sdb__promotion_load(s->server->db, &e->promotion));
 }
 
 static void after_promote(void *errand)
@@ -210,13 +222,14 @@ static void after_promote(void *errand)
     struct errand *e = errand;
     struct replica_service *s = e->request->state;
 
-    if (replication_info(s).role == SDB_ROLE_PRIMARY) sdb__replica_service_promoted(s);
+    if (replication_info(s).role == SDB_ROLE_PRIMARY)
+        sdb__replica_service_promoted(s, &e->promotion);
     end_errand(e);
 }
 
 static void post_promote(struct api_request *request)
 {
-    const struct replica_service *s = request->state;
+    struct replica_service *s = request->state;
     struct json_field force = {.name = "force"};
     bool is_forced = false;
     sdb_status status =
@@ -225,8 +238,10 @@ static void post_promote(struct api_request *request)
     if (status == SDB_OK) status = sdb__field_flag(&force, &is_forced);
     if (status != SDB_OK)
         sdb__api_fail(request, status);
+    else if (s->is_fencing)
+        sdb__replica_service_hold(s, request);
     else if (s->role == SERVER_PRIMARY && s->promotion.term)
-        get_status(request);
+        reply_status(request);
     else if (s->role == SERVER_FENCED && !is_forced)
         sdb__api_error(request, 409, SDB_CONFLICT, "this server follows no primary, so it cannot "
                        "fence one; if no other server accepts writes, promote it with --force");
@@ -256,15 +271,14 @@ static const char *objection(const struct replica_service *s, const struct pull 
 static sdb_status wake_primary(struct replica_service *s, const struct pull *fence)
 {
     sdb_replication_info info = {.size = sizeof info};
-    sdb_replication *replication;
+    sdb_status status;
 
-    if (s->role != SERVER_STANDALONE || s->attaching.is_running ||
-        sdb_replication_peek(s->server->db, &info) != SDB_OK ||
-        memcmp(fence->database_id, info.label, DATABASE_ID_BYTES) != 0)
-        return SDB_OK;
-    TRY(sdb__primary_open(s->server->db, &replication));
-    s->owns_replication = true;
-    return sdb__replica_service_adopt(s, replication);
+    if (s->role != SERVER_STANDALONE) return SDB_OK;
+    status = sdb__replication_read_stored(s->server->db, &info);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (memcmp(fence->database_id, info.label, DATABASE_ID_BYTES) != 0) return SDB_OK;
+    sdb__source_attach(s);
+    return s->attaching.is_running ? SDB_OK : FAIL(SDB_BUSY, "the server is busy or stopping");
 }
 
 static void post_fence(struct api_request *request)
@@ -278,11 +292,14 @@ static void post_fence(struct api_request *request)
     if (status == SDB_OK) status = wake_primary(s, &fence);
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
+    } else if (s->attaching.is_running) {
+        sdb__replica_service_hold(s, request);
     } else if ((reason = objection(s, &fence)) != NULL) {
         sdb__api_error(request, 409, SDB_CONFLICT, "%s", reason);
     } else {
         if (s->role == SERVER_PRIMARY) sdb__replica_service_fence(s, fence.name, fence.term);
-        sdb__http_reply(request->http, 204, NULL, NULL, 0);
+        if (s->is_fencing) sdb__replica_service_hold(s, request);
+        else sdb__http_reply(request->http, 204, NULL, NULL, 0);
     }
 }
 

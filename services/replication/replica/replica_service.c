@@ -6,6 +6,7 @@
  */
 #include "services/replication/replica/replica_service.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,14 +66,8 @@ static const char *refusal(void *service)
                                       "them was promoted; try again";
 }
 
-static void hold_or_refuse(void *service, struct api_request *request)
+void sdb__replica_service_hold(struct replica_service *s, struct api_request *request)
 {
-    struct replica_service *s = service;
-
-    if (!s->is_checking) {
-        sdb__api_error(request, 403, SDB_READONLY, "%s", refusal(s));
-        return;
-    }
     if (s->held_last)
         s->held_last->user = request;
     else
@@ -80,19 +75,35 @@ static void hold_or_refuse(void *service, struct api_request *request)
     s->held_last = request;
 }
 
+void sdb__replica_service_release(struct replica_service *s, const char *error)
+{
+    struct api_request *next = s->held_first;
+
+    s->held_first = s->held_last = NULL; /* a request may be held again */
+    while (next) {
+        struct api_request *request = next;
+
+        next = request->user;
+        request->user = NULL;
+        if (error) sdb__api_error(request, 503, SDB_BUSY, "%s", error);
+        else sdb__api_dispatch(request);
+    }
+}
+
+static void hold_or_refuse(void *service, struct api_request *request)
+{
+    struct replica_service *s = service;
+
+    if (s->is_checking) sdb__replica_service_hold(s, request);
+    else sdb__api_error(request, 403, SDB_READONLY, "%s", refusal(s));
+}
+
 static void end_check(struct replica_service *s)
 {
     if (!s->is_checking) return;
     s->is_checking = false;
     sdb__server_set_leader(s->server, s->role == SERVER_PRIMARY);
-    s->held_last = NULL;
-    while (s->held_first) {
-        struct api_request *request = s->held_first;
-
-        s->held_first = request->user;
-        request->user = NULL;
-        sdb__api_dispatch(request);
-    }
+    sdb__replica_service_release(s, NULL);
 }
 
 /* ---- roles -------------------------------------------------------------------------------- */
@@ -136,12 +147,19 @@ static sdb_status remember_replica(void *service, const char *name)
     return SDB_OK;
 }
 
-sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication)
+sdb_status sdb__replica_service_load(struct replica_service *s, sdb_replication *replication)
+{
+    s->replication = replication;
+    if (replication_info(s).role != SDB_ROLE_PRIMARY) return SDB_OK;
+    TRY(sdb__promotion_load(s->server->db, &s->promotion));
+    return sdb__replicas_list(s->server->db, remember_replica, s);
+}
+
+sdb_status sdb__replica_service_adopt(struct replica_service *s)
 {
     static const struct replicator replicator = {
         .acknowledge = sdb__confirm_wait, .forward = hold_or_refuse, .refusal = refusal};
 
-    s->replication = replication;
     if (s->server->is_draining) return FAIL(SDB_BUSY, "the server is shutting down");
     if (replication_info(s).role == SDB_ROLE_PRIMARY)
         s->role = SERVER_PRIMARY;
@@ -150,32 +168,48 @@ sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication
     s->is_fenced = s->role == SERVER_FENCED;
     sdb__server_set_replicator(s->server, &replicator, s);
     sdb__server_set_leader(s->server, s->role == SERVER_PRIMARY);
-    if (s->role == SERVER_PRIMARY) {
-        TRY(sdb__promotion_load(s->server->db, &s->promotion));
-        TRY(sdb__replicas_list(s->server->db, remember_replica, s));
-    }
-    return sdb__source_start(s);
+    return SDB_OK;
 }
 
+/* On a worker, because it waits for the running commit and for a sync. */
+static void store_fence(void *service)
+{
+    const struct replica_service *s = service;
+
+    sdb_replication_follow(s->replication, "it was fenced, because a replica has been promoted");
+}
+
+static void after_fence(void *service)
+{
+    struct replica_service *s = service;
+
+    s->is_fencing = false;
+    sdb__replica_service_release(s, NULL);
+}
+
+/* A write that commits before the worker gets its turn is acknowledged only by the successor. */
 void sdb__replica_service_fence(struct replica_service *s, const char *successor, uint64_t term)
 {
-    sdb_replication_follow(s->replication, "it was fenced, because a replica has been promoted");
+    assert(s->role == SERVER_PRIMARY && !s->is_fencing);
+    s->is_fencing = true;
     s->role = SERVER_FENCED;
     s->is_fenced = true;
     (void)snprintf(s->successor, sizeof s->successor, "%s", successor);
     sdb__server_set_leader(s->server, false);
     SERVER_LOG(s->server, LEVEL_WARN, "fenced: a replica has been promoted, and this server no "
                "longer accepts writes", LOG_TEXT("successor", successor), LOG_NUMBER("term", term));
+    s->fencing = (struct job){.run = store_fence, .done = after_fence, .context = s};
+    sdb__job_continue(s->server, &s->fencing);
 }
 
-void sdb__replica_service_promoted(struct replica_service *s)
+void sdb__replica_service_promoted(struct replica_service *s, const struct promotion *promotion)
 {
-    if (s->role == SERVER_PRIMARY) return;
+    if (s->role == SERVER_PRIMARY || s->is_fencing) return;
     s->role = SERVER_PRIMARY;
     s->is_fenced = false;
     s->successor[0] = '\0';
     for (size_t i = 0; i < s->replica_count; i++) s->replicas[i].is_registered = false;
-    ASIDE(sdb__promotion_load(s->server->db, &s->promotion));
+    s->promotion = *promotion;
     sdb__server_set_leader(s->server, true);
     SERVER_LOG(s->server, LEVEL_INFO, "promoted to primary", LOG_NUMBER("term", s->promotion.term),
                LOG_NUMBER("sequence", s->promotion.sequence));
@@ -223,6 +257,13 @@ static void log_line(void *service, int is_warning, const char *line)
     SERVER_LOG(s->server, is_warning ? LEVEL_WARN : LEVEL_INFO, "replica", LOG_TEXT("state", line));
 }
 
+static sdb_status take_first_role(struct replica_service *s, sdb_replication *replication)
+{
+    TRY(sdb__replica_service_load(s, replication));
+    TRY(sdb__replica_service_adopt(s));
+    return sdb__source_start(s);
+}
+
 static sdb_status follow(struct replica_service *s, const char *url, bool is_forced)
 {
     const sdb_server *server = s->server;
@@ -236,7 +277,7 @@ static sdb_status follow(struct replica_service *s, const char *url, bool is_for
 
     TRY(find_token(server, token));
     TRY(sdb_replica_open(server->db, url, &options, &s->replica));
-    TRY(sdb__replica_service_adopt(s, sdb_replication_of(server->db)));
+    TRY(take_first_role(s, sdb_replication_of(server->db)));
     if (s->role == SERVER_REPLICA)
         (void)snprintf(s->refusal, sizeof s->refusal,
                        "this server is a read replica; send writes to the primary, %s", url);
@@ -273,7 +314,7 @@ static sdb_status choose_role(struct replica_service *s)
         return SDB_OK;
     TRY(sdb__primary_open(db, &replication));
     s->owns_replication = true;
-    return sdb__replica_service_adopt(s, replication);
+    return take_first_role(s, replication);
 }
 
 static void stop(void *service)

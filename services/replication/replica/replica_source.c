@@ -6,20 +6,21 @@
  * own disk, so that a power failure cannot leave a replica ahead of it. All replicas that need a
  * snapshot share one, for as long as the backlog continues it.
  */
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "services/core/log.h"
+#include "services/core/loop_reads.h"
 #include "services/replication/replica/replica_state.h"
 
 #define SILENCE_NS (3 * NET_SECOND)
 #define SNAPSHOT_IDLE_NS (30 * NET_SECOND)
 
-enum { BATCH_BYTES = 1024 * 1024, CHUNK_BYTES = 1024 * 1024 };
+enum { BATCH_BYTES = 1024 * 1024 };
 
+static void observe(void *service, const sdb_applied_entry *applied);
 static void pump(void *service);
 
 static uint64_t now_ns(const struct replica_service *s)
@@ -72,12 +73,6 @@ static void submit(struct replica_service *s, struct replica_job *job, void (*ru
     job->is_running = sdb__job_submit(s->server, &job->job) == SDB_OK;
 }
 
-static void note_result(struct replica_job *job, sdb_status status)
-{
-    job->status = status;
-    (void)snprintf(job->error, sizeof job->error, "%s", sdb_errmsg());
-}
-
 /* Returns true if it has succeeded. Otherwise the waiting pulls that need it get its error. */
 static bool finish(struct replica_service *s, struct replica_job *job, const char *message)
 {
@@ -94,7 +89,28 @@ static void attach(void *service)
 {
     struct replica_service *s = service;
 
-    note_result(&s->attaching, sdb__primary_open(s->server->db, &s->attached));
+    replica_job_note(&s->attaching, sdb__primary_open(s->server->db, &s->attached));
+}
+
+static void add_observer(void *service)
+{
+    struct replica_service *s = service;
+    sdb_replication_info start = {.size = sizeof start};
+
+    replica_job_note(&s->attaching, sdb_replication_observe(s->replication, observe, s, &start));
+    if (s->attaching.status == SDB_OK)
+        sdb__backlog_start(&s->backlog, start.sequence, start.checksum);
+}
+
+static void end_attach(void *service)
+{
+    struct replica_service *s = service;
+
+    s->is_observing = finish(s, &s->attaching, "this server cannot serve replicas");
+    if (s->is_observing) sdb__replica_service_start_timer(s);
+    sdb__replica_service_release(s, s->is_observing ? NULL : s->attaching.error);
+    if (s->server->is_draining) sdb__source_stop(s);
+    else if (s->is_observing) pump(s);
 }
 
 static void after_attach(void *service)
@@ -102,24 +118,31 @@ static void after_attach(void *service)
     struct replica_service *s = service;
 
     if (s->attaching.status == SDB_OK) {
+        sdb_status status;
+
         s->owns_replication = true;
-        note_result(&s->attaching, sdb__replica_service_adopt(s, s->attached));
+        sdb__reads_try(s->server, &s->attaching);
+        status = sdb__replica_service_load(s, s->attached);
+        if (sdb__reads_postpone(s->server, after_attach, s)) return;
+        replica_job_note(&s->attaching, status == SDB_OK ? sdb__replica_service_adopt(s) : status);
     }
-    if (finish(s, &s->attaching, "this server cannot become a primary")) pump(s);
+    s->attaching.job = (struct job){.run = add_observer, .done = end_attach, .context = s};
+    if (s->attaching.status == SDB_OK) sdb__job_continue(s->server, &s->attaching.job);
+    else end_attach(s);
+}
+
+void sdb__source_attach(struct replica_service *s)
+{
+    if (s->role == SERVER_STANDALONE) submit(s, &s->attaching, attach, after_attach);
+    else if (!s->is_observing) submit(s, &s->attaching, add_observer, end_attach);
 }
 
 static void copy(void *service)
 {
     struct replica_service *s = service;
 
-    note_result(&s->copying,
-                sdb_transfer_create(s->replication, &s->new_snapshot_info, &s->new_snapshot));
-}
-
-static void close_snapshot(struct replica_service *s)
-{
-    sdb_transfer_close(s->snapshot);
-    s->snapshot = NULL;
+    replica_job_note(&s->copying,
+                     sdb_transfer_create(s->replication, &s->new_snapshot_info, &s->new_snapshot));
 }
 
 static void after_copy(void *service)
@@ -127,7 +150,7 @@ static void after_copy(void *service)
     struct replica_service *s = service;
 
     if (!finish(s, &s->copying, "cannot create a snapshot for a replica")) return;
-    close_snapshot(s);
+    sdb__source_close_snapshot(s);
     s->snapshot = s->new_snapshot;
     s->snapshot_info = s->new_snapshot_info;
     s->snapshot_used_ns = now_ns(s);
@@ -141,7 +164,7 @@ static void store_name(void *service)
 {
     struct replica_service *s = service;
 
-    note_result(&s->registering, sdb__replica_register(s->server->db, s->registered_name));
+    replica_job_note(&s->registering, sdb__replica_register(s->server->db, s->registered_name));
 }
 
 static void after_store_name(void *service)
@@ -194,8 +217,9 @@ static bool write_batch(struct replica_service *s, struct downstream *replica,
                         struct text_writer *out)
 {
     const sdb_replication_info info = replication_info(s);
+    const bool is_final = s->role == SERVER_FENCED && !s->is_fencing;
     struct batch_head head = {.kind = classify(s, &replica->pull, &info),
-                              .flags = s->role == SERVER_FENCED ? BATCH_FENCED : 0,
+                              .flags = is_final ? BATCH_FENCED : 0,
                               .term = info.applied.term, .sequence = info.sequence};
     size_t size;
 
@@ -224,7 +248,7 @@ static void answer(struct replica_service *s, struct downstream *replica, bool i
     const sdb_replication_info info = replication_info(s);
 
     if (!s->is_observing || !sdb__database_id_is_set(info.label)) {
-        if (s->role == SERVER_STANDALONE) submit(s, &s->attaching, attach, after_attach);
+        sdb__source_attach(s);
         if (!is_due || (s->attaching.is_running && !s->server->is_draining)) return;
         sdb__api_error(take_request(replica), 503, SDB_BUSY, "this server has no data to send yet");
         return;
@@ -332,9 +356,10 @@ void sdb__source_pull(struct api_request *request)
     sdb_status status =
         sdb__pull_read((sdb_slice){request->http->body, request->http->body_size}, &pull);
 
-    if (status == SDB_OK && s->role == SERVER_MEMBER && !s->is_observing &&
-        !s->server->is_draining)
-        status = sdb__source_start(s);
+    if (s->server->node && !s->replication) s->replication = sdb_replication_of(s->server->db);
+    if (status == SDB_OK && s->role == SERVER_MEMBER && !s->replication)
+        status = FAIL(SDB_INVALID, "this server is a replica that cannot be followed; follow its "
+                                   "primary");
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
         return;
@@ -358,34 +383,6 @@ void sdb__source_pull(struct api_request *request)
     pump(s);
 }
 
-void sdb__source_chunk(struct api_request *request)
-{
-    struct replica_service *s = request->state;
-    uint64_t offset = 0;
-    char id[17];
-    void *chunk;
-    size_t size;
-    sdb_status status;
-
-    (void)snprintf(id, sizeof id, "%016" PRIx64, s->snapshot_info.id);
-    if (!s->snapshot || strcmp(id, request->captures[0].data) != 0) {
-        sdb__api_error(request, 404, SDB_NOTFOUND, "that snapshot no longer exists");
-        return;
-    }
-    s->snapshot_used_ns = now_ns(s);
-    status = sdb__api_query_number(request, "offset", 0, s->snapshot_info.bytes, &offset);
-    size = s->snapshot_info.bytes - offset < CHUNK_BYTES ? (size_t)(s->snapshot_info.bytes - offset)
-                                                         : CHUNK_BYTES;
-    chunk = sdb__mem_alloc(s->server->allocator, size + 1);
-    if (status == SDB_OK)
-        status = chunk ? sdb_transfer_read(s->snapshot, offset, chunk, size) : SDB_NOMEM;
-    if (status == SDB_OK)
-        sdb__http_reply(request->http, 200, CONTENT_BYTES, chunk, size);
-    else
-        sdb__api_fail(request, status);
-    sdb__mem_free(s->server->allocator, chunk);
-}
-
 /* ---- lifetime ----------------------------------------------------------------------------- */
 
 void sdb__source_init(struct replica_service *s)
@@ -396,14 +393,8 @@ void sdb__source_init(struct replica_service *s)
 
 sdb_status sdb__source_start(struct replica_service *s)
 {
-    sdb_replication_info start = {.size = sizeof start};
-
-    if (s->server->node) s->replication = sdb_replication_of(s->server->db);
-    if (!s->replication)
-        return FAIL(SDB_INVALID, "this server is a replica that cannot be followed; follow its "
-                                 "primary");
-    TRY(sdb_replication_observe(s->replication, observe, s, &start));
-    sdb__backlog_start(&s->backlog, start.sequence, start.checksum);
+    add_observer(s);
+    TRY(s->attaching.status);
     s->is_observing = true;
     sdb__replica_service_start_timer(s);
     return SDB_OK;
@@ -425,7 +416,8 @@ void sdb__source_tick(struct replica_service *s)
     }
     if (s->role == SERVER_MEMBER && s->is_observing)
         sdb__replication_set_old_follower(s->replication, has_old_replica);
-    if (s->snapshot && now_ns(s) > s->snapshot_used_ns + SNAPSHOT_IDLE_NS) close_snapshot(s);
+    if (s->snapshot && now_ns(s) > s->snapshot_used_ns + SNAPSHOT_IDLE_NS)
+        sdb__source_close_snapshot(s);
     pump(s);
 }
 

@@ -4,6 +4,7 @@
 #define SDB_SERVICES_REPLICATION_REPLICA_REPLICA_STATE_H
 
 #include <stdatomic.h>
+#include <stdio.h>
 
 #include "services/core/api.h"
 #include "services/core/jobs.h"
@@ -49,6 +50,12 @@ struct replica_job {
     char error[MESSAGE_BYTES];
 };
 
+static inline void replica_job_note(struct replica_job *job, sdb_status status)
+{
+    job->status = status;
+    (void)snprintf(job->error, sizeof job->error, "%s", sdb_errmsg());
+}
+
 struct replica_service {
     sdb_server *server;
     enum server_role role;
@@ -66,6 +73,8 @@ struct replica_service {
 
     /* After a restart, writes wait until no replica can have been promoted. */
     bool is_checking;
+    bool is_fencing; /* the fence is not in the file yet */
+    struct job fencing;
     struct api_request *held_first, *held_last; /* linked by `user` */
 
     struct backlog backlog;
@@ -82,6 +91,7 @@ struct replica_service {
     sdb_transfer *snapshot, *new_snapshot;
     sdb_transfer_info snapshot_info, new_snapshot_info;
     uint64_t snapshot_used_ns;
+    sdb_transfer *busy_snapshot; /* that a worker is reading, or NULL */
 
     struct confirmation *first_confirmation, *last_confirmation;
     bool is_degraded;          /* semi-sync has timed out, and no longer waits */
@@ -100,18 +110,26 @@ static inline sdb_replication_info replication_info(const struct replica_service
 /* ---- replica_service.c ---- */
 /* Any thread. Opens replication as a primary, unless the file is protected. */
 sdb_status sdb__primary_open(sdb_db *db, sdb_replication **out_replication);
-/* Takes the role that the open replication has, and starts to fill the backlog. */
-sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication);
-/* Stops accepting writes, for good. */
+/* Takes the open replication, and reads what a primary has stored. It can be repeated. */
+sdb_status sdb__replica_service_load(struct replica_service *s, sdb_replication *replication);
+/* After that, takes the role that it has. */
+sdb_status sdb__replica_service_adopt(struct replica_service *s);
+/* Sets a request aside until the next release, which dispatches it again. */
+void sdb__replica_service_hold(struct replica_service *s, struct api_request *request);
+/* With an `error`, the requests are answered with that instead. */
+void sdb__replica_service_release(struct replica_service *s, const char *error);
+/* Stops accepting writes, for good. A worker stores the fence, and a release follows. */
 void sdb__replica_service_fence(struct replica_service *s, const char *successor, uint64_t term);
 /* The database has just been made a primary. */
-void sdb__replica_service_promoted(struct replica_service *s);
+void sdb__replica_service_promoted(struct replica_service *s, const struct promotion *promotion);
 void sdb__replica_service_start_timer(struct replica_service *s);
 
 /* ---- replica_source.c ---- */
 void sdb__source_init(struct replica_service *s);
-/* Starts to fill the backlog. */
+/* Starts to fill the backlog. It waits for a running commit. */
 sdb_status sdb__source_start(struct replica_service *s);
+/* The same on workers, after making a standalone server a primary. A release follows. */
+void sdb__source_attach(struct replica_service *s);
 void sdb__source_tick(struct replica_service *s);
 /* During a shutdown: answers all waiting pulls, and stops filling the backlog. */
 void sdb__source_stop(struct replica_service *s);
@@ -120,7 +138,11 @@ struct downstream *sdb__source_find(struct replica_service *s, const char *name,
 void sdb__source_remove(struct replica_service *s, struct downstream *replica);
 bool sdb__source_is_connected(const struct replica_service *s, const struct downstream *replica);
 void sdb__source_pull(struct api_request *request);
+
+/* ---- replica_chunks.c ---- */
 void sdb__source_chunk(struct api_request *request);
+/* Gives up s->snapshot, if there is one. A worker deletes it. */
+void sdb__source_close_snapshot(struct replica_service *s);
 
 /* ---- replica_confirm.c ---- */
 /* replicator.acknowledge */
