@@ -374,14 +374,26 @@ static void after_token_job(void *context)
     ((sdb_server *)context)->parts->auth.is_creating_token = false;
 }
 
+static void ensure_token_again(void *context)
+{
+    sdb_server *server = context;
+
+    server->parts->auth.is_creating_token = false;
+    if (sdb__server_is_leader(server) && !server->parts->has_stopped)
+        sdb__auth_ensure_token(server);
+}
+
 void sdb__auth_ensure_token(sdb_server *server)
 {
     struct authenticator *auth = &server->parts->auth;
     sdb_status status = SDB_OK;
+    bool has_any;
 
-    if (!server->parts->leadership.replicator->commit || auth->is_creating_token ||
-        has_tokens(server, &status) || status != SDB_OK)
-        return;
+    if (!server->parts->leadership.replicator->commit || auth->is_creating_token) return;
+    sdb__reads_try(server, &auth->is_creating_token);
+    has_any = has_tokens(server, &status);
+    auth->is_creating_token = sdb__reads_postpone(server, ensure_token_again, server);
+    if (auth->is_creating_token || has_any || status != SDB_OK) return;
     if (server->requires_auth && !server->parts->token_file && choose_token_file(server) != SDB_OK)
         return;
     auth->is_creating_token =

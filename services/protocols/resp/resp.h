@@ -118,6 +118,7 @@ struct resp_service {
 
     /* What running writes leave for sdb__resp_after_write. */
     bool may_unblock, is_config_stale, must_remeasure;
+    bool is_config_unread; /* `config` is out of date, because reading it would have waited */
     uint64_t next_expiry_ms;
     struct buffer changed; /* keys, for the size limit */
 
@@ -265,6 +266,8 @@ void sdb__resp_stop_upkeep(struct resp_service *service);
 void sdb__resp_follow_leadership(void *state, bool is_leader);
 /* After the outcome of a write that ran on this node. */
 void sdb__resp_after_write(struct resp_service *service);
+/* Reads the configuration if it is unread. Fails only in an attempt that is void. */
+sdb_status sdb__resp_refresh_config(struct resp_service *service);
 
 /* resp_commands.c */
 

@@ -289,6 +289,7 @@ sdb_status sdb__eviction_delete_victims(struct resp_call *call)
 
     if (!eviction) return SDB_OK;
     eviction->deleted = 0;
+    TRY(sdb__resp_refresh_config(call->service));
     if (call->service->is_config_stale || is_outdated(call->service)) return SDB_OK;
     for (const struct sized_key *key = eviction->victims;
          key && eviction->deleted < 16 * KEYS_PER_STEP; key = key->next_victim) {

@@ -50,6 +50,7 @@ struct resp_service *sdb__resp_detach(struct resp_service *service)
         .max_request = service->max_request, .chunks_strings = service->chunks_strings,
         .script_timeout_ns = service->script_timeout_ns, .script_memory = service->script_memory,
         .config = service->config, .is_full = service->is_full,
+        .is_config_unread = service->is_config_unread,
         .reply = {.max_size = service->reply.max_size}};
     sdb__resp_init_scratch(copy);
     return copy;

@@ -128,7 +128,20 @@ static sdb_status reload_config(struct resp_call *call)
 
     TRY(sdb__resp_read_config(call, &config));
     call->service->config = config;
+    call->service->is_config_unread = false;
     return SDB_OK;
+}
+
+/* The timer reports any other failure, and writes go on, so that CONFIG SET can repair it. */
+sdb_status sdb__resp_refresh_config(struct resp_service *service)
+{
+    if (!service->is_config_unread) return SDB_OK;
+    struct resp_call call = upkeep_call(service, NULL);
+
+    ASIDE(reload_config(&call));
+    sdb_txn_abort(call.txn);
+    service->is_config_unread = sdb__reads_are_void();
+    return service->is_config_unread ? FAIL(SDB_BUSY, "the configuration is being read") : SDB_OK;
 }
 
 static sdb_status survey(struct resp_call *call, bool *has_more)
@@ -189,12 +202,12 @@ void sdb__resp_after_write(struct resp_service *service)
 
     if (upkeep->is_stopped) return;
     take_effects(service);
-    /* The next write must already follow a new configuration. A failure is left to the timer. */
+    /* If the read would wait, the timer or the next write repeats it. */
     if (service->is_config_stale) {
-        struct resp_call call = upkeep_call(service, NULL);
-
-        ASIDE(reload_config(&call));
-        sdb_txn_abort(call.txn);
+        service->is_config_unread = true;
+        sdb__reads_try(service->server, &service->is_config_unread);
+        ASIDE(sdb__resp_refresh_config(service));
+        sdb__reads_finish(service->server);
         service->is_config_stale = false;
         schedule_upkeep(service, 0);
     }
@@ -213,6 +226,7 @@ void sdb__resp_start_upkeep(struct resp_service *service)
         .timer = {.run = run_upkeep, .context = service},
         .write = {.run = remove_due_keys, .done = after_removal, .context = service}};
     sdb__resp_follow_leadership(service, false);
+    ASIDE(sdb__resp_refresh_config(service)); /* there are no clients yet, so it may wait */
 }
 
 void sdb__resp_stop_upkeep(struct resp_service *service)

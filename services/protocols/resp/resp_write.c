@@ -108,6 +108,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
                              .txn_flags = SDB_TXN_WRITE, .txn = txn};
     size_t used = write->commands.size;
 
+    TRY(sdb__resp_refresh_config(service));
     memcpy(call.space, write->message + MESSAGE_HEAD, write->message[2]);
     sdb__resp_truncate_reply(reply, 0);
     reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
