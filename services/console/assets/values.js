@@ -8,8 +8,8 @@
  * @typedef {any} Value
  */
 
-/** Text that gets a leading apostrophe in CSV, as in engine/text/formula_guard.h. */
-export const FORMULA = /^'*[=+\-@\t\r]/;
+/** Text that gets a leading apostrophe in CSV. A spreadsheet may trim white space first. */
+export const FORMULA = /^'*(\s*[=+\-@]|[\t\r])/;
 
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},:]/g;
 

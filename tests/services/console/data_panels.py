@@ -63,6 +63,7 @@ def use_round_trips(page, server) -> None:
     page.find("td", "+44")
     os.remove("saved/result.csv")
     text = export(page, "CSV", "result.csv")
+    assert "' -1" in text
     for table, copies in ("c", 2), ("fresh", 1):
         drop(page, f"{table}.csv", text)
         assert server.sql(f'SELECT [=a], b FROM {table}') == rows * copies
