@@ -144,10 +144,20 @@ static const struct command transfer_subcommands[] = {
     {0},
 };
 
+static const struct tool_option transfer_tool_options[] = {
+    {"new-key-file", "FILE", "file with the new key", .commands = "rekey,cluster restore",
+     .rank = 1},
+    {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
+     .rank = 2},
+    {"exact-blobs", NULL, "json, jsonl of a table: distinguish blobs from text",
+     .commands = "export,shell:export"},
+    {0},
+};
+
 const struct tool_feature tool_feature_transfer = {
     .commands = transfer_subcommands,
     .group = HELP_TRANSFER,
-    .options = rekey_options,
+    .options = transfer_tool_options,
 };
 
 static const struct command recovery_subcommands[] = {

@@ -24,7 +24,6 @@ enum { EXPORT_FLUSH_BYTES = 256 << 10 };
 struct export_column {
     const char *name; /* unique in JSON */
     bool is_boolean, is_json;
-    bool has_base64_sibling; /* another column is called NAME_base64 or NAME_text_base64 */
 };
 
 struct export_run {
@@ -161,12 +160,12 @@ static void export_base64(struct export_run *e, const char *suffix, sdb_slice by
 
 /*
  * Programs rely on UTF-8 being in NAME and other bytes in NAME_base64, whatever their type. Where
- * an import would infer the wrong type from that, a second member repeats the bytes.
+ * an import would infer the wrong type from that, a second member can repeat the bytes.
  */
 static void export_typed_copy(struct export_run *e, unsigned column, const char *suffix,
                               sdb_slice bytes)
 {
-    if (e->columns[column].has_base64_sibling) return;
+    if (!e->job->keeps_byte_types) return;
     write_text(&e->out, ",");
     write_cstring(&e->out, e->columns[column].name);
     export_base64(e, suffix, bytes);
@@ -269,7 +268,9 @@ static sdb_status describe_export(struct export_run *e)
         column->is_json = declared && ascii_ncasecmp(declared, "JSON", 4) == 0;
         column->name = export_name(e, i);
         if (!column->name) return SDB_NOMEM;
-        column->has_base64_sibling = has_base64_sibling(e, column->name);
+        if (e->job->keeps_byte_types && has_base64_sibling(e, column->name))
+            return FAIL(SDB_INVALID, "cannot mark the blobs of column \"%s\": another column has "
+                        "its name plus _base64 or _text_base64; rename one with AS", column->name);
     }
     return SDB_OK;
 }

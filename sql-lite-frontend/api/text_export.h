@@ -15,6 +15,7 @@ struct text_export {
     bool is_raw;           /* no apostrophe before a cell that a spreadsheet would run */
     bool allows_blank_lines; /* for a CSV row of one NULL */
     bool writes_hex_blobs;   /* JSON has blobs as CSV does, so that a reader knows them */
+    bool keeps_byte_types;   /* JSON has a second member where blob and text would look alike */
     const char *null_text; /* CSV; NULL: an empty cell */
     sdb_status (*write)(void *context, const void *data, size_t size);
     /* May be NULL. Told of a column whose name JSON cannot repeat. */

@@ -8,14 +8,6 @@
 #include "tools/common/keys.h"
 #include "tools/common/progress.h"
 
-const struct tool_option rekey_options[] = {
-    {"new-key-file", "FILE", "file with the new key", .commands = "rekey,cluster restore",
-     .rank = 1},
-    {"data-key", NULL, "also replace the data key, which rewrites the file", .commands = "rekey",
-     .rank = 2},
-    {0},
-};
-
 struct key_change {
     const sdb_encryption_key *from, *to;
     unsigned flags;

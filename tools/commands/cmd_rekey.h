@@ -13,8 +13,6 @@
     "FILE must not be open. Keys that are not given as files are asked for. The old key and a\n"   \
     "copy of the old file still reveal the data key, unless --data-key replaces that too."
 
-extern const struct tool_option rekey_options[];
-
 int cmd_encrypt(struct tool *tool, const struct args *args);
 int cmd_decrypt(struct tool *tool, const struct args *args);
 int cmd_rekey(struct tool *tool, const struct args *args);

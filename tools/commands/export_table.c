@@ -68,6 +68,9 @@ static int take_table_options(struct table_export *job, const char *target)
                            "--parquet-version apply only to parquet");
     if (args_has(args, OPTION_GUARD) && args_has(args, OPTION_RAW))
         return tool_misuse(job->tool, "--guard and --raw cannot be used together");
+    job->text.keeps_byte_types = args_given(args, "exact-blobs");
+    if (job->text.keeps_byte_types && job->text.format == EXPORT_CSV)
+        return tool_misuse(job->tool, "--exact-blobs applies only to json and jsonl");
     job->text.omits_header = args_has(args, OPTION_NO_HEADER);
     job->text.is_raw = args_has(args, OPTION_RAW);
     return export_separator(job->tool, args, &job->text.separator);

@@ -11,6 +11,7 @@
 #include "engine/formats/tabular/row_reader.h"
 #include "engine/text/base64.h"
 #include "engine/text/json.h"
+#include "engine/text/utf8.h"
 
 static bool cut_cell_suffix(struct text_cell *cell, const char *suffix)
 {
@@ -49,11 +50,12 @@ static sdb_status decode_base64_cell(sdb_reader *r, struct text_cell digits, boo
     return SDB_OK;
 }
 
-/* Any other object stays JSON text, and so does {"base64":...} in a column for text or JSON. */
+/* An object stays JSON text unless its column is for blobs, or its text is not UTF-8. */
 static sdb_status decode_tagged_value(sdb_reader *r, struct json_member *m)
 {
-    struct text_cell rest = m->value, digits;
+    struct text_cell rest = m->value, digits, decoded;
     const struct target_column *column;
+    sdb_status status;
     bool is_text;
 
     if (!cut_cell_token(&rest, "{")) return SDB_OK;
@@ -64,9 +66,12 @@ static sdb_status decode_tagged_value(sdb_reader *r, struct json_member *m)
     digits.size -= rest.size;
     if (!cut_cell_token(&rest, "\"") || !cut_cell_token(&rest, "}")) return SDB_OK;
     column = sdb__target_find(r->target, m->key.text, m->key.size);
-    if (!column || (!is_text && column->type == SDB_READER_TEXT && !column->is_embedding))
+    if (!column || column->is_json || !(is_text || column->is_blob || column->is_embedding))
         return SDB_OK;
-    return decode_base64_cell(r, digits, is_text, &m->value) == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
+    status = decode_base64_cell(r, digits, is_text, &decoded);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (!is_text || !utf8_is_valid((const uint8_t *)decoded.text, decoded.size)) m->value = decoded;
+    return SDB_OK;
 }
 
 sdb_status sdb__json_decode_bytes(sdb_reader *r, struct json_member *m, bool *out_is_renamed)

@@ -105,7 +105,10 @@ static struct target_column describe_column(const char *name, const char *declar
     if (!is_strict && (type == SDB_READER_TIME || type == SDB_READER_TIMESTAMPTZ))
         return (struct target_column){.name = name, .type = TYPE_INFERRED};
     return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric,
-                                  .refuses_blobs = is_strict && type != TYPE_INFERRED};
+                                  .refuses_blobs = is_strict && type != TYPE_INFERRED,
+                                  .is_blob = ascii_casecmp(declared, "blob") == 0 ||
+                                             ascii_casecmp(declared, "bytea") == 0,
+                                  .is_json = ascii_ncasecmp(declared, "json", 4) == 0};
 }
 
 static bool is_embedding_column(const struct table *table, const char *name)

@@ -103,7 +103,7 @@ static sdb_import_options options_of(unsigned first, unsigned second)
 /* Members in base64 are decoded only for an existing table. */
 static void read_for_table(const char *path)
 {
-    static const struct target_column columns[] = {{.name = "b", .type = TYPE_INFERRED},
+    static const struct target_column columns[] = {{"b", TYPE_INFERRED, .is_blob = true},
                                                    {.name = "t", .type = SDB_READER_TEXT}};
     sdb_import_options options = options_of(0, 0);
     sdb_reader *reader = NULL;

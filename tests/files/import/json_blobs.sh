@@ -10,7 +10,11 @@ rows() {
 "$sdb" t.sdb "CREATE TABLE t($columns); INSERT INTO t VALUES ('x', x'00ff', x'6162', 1),
     (x'ff', x'', 'ab', x'31'), (CAST(x'e9' AS TEXT), 'text', CAST(x'ff' AS TEXT), 2),
     (NULL, CAST('\\x00' AS BLOB), x'00', NULL)"
-run "$sdb" export t.sdb t.jsonl --table t
+is "$("$sdb" export t.sdb - --format jsonl --table t | head -n 1)" \
+    '{"a":"x","b_base64":"AP8=","c":"ab","n":1}' "by default, a column has one member"
+run "$sdb" export t.sdb t.csv --table t --exact-blobs
+like "${err?}" "*only to json*" "CSV refuses --exact-blobs"
+run "$sdb" export t.sdb t.jsonl --table t --exact-blobs
 is "$(head -n 1 t.jsonl)" '{"a":"x","b_base64":"AP8=","c":"ab","c_base64":"YWI=","n":1}' \
     "a blob that is UTF-8 is also written as a string"
 for engine in "" "ENGINE = COLUMN"; do
@@ -20,8 +24,8 @@ for engine in "" "ENGINE = COLUMN"; do
         is "$(rows u)" "$(rows t)" "$source loads unchanged $engine"
     done
 done
-is "$("$sdb" export t.sdb - --format jsonl --query "SELECT x'61' AS b, 1 AS b_base64")" \
-    '{"b":"a","b_base64":1}' "the second member does not repeat the name of a column"
+run "$sdb" export t.sdb - --format jsonl --exact-blobs --query "SELECT x'61' AS b, 1 AS b_base64"
+like "$err" "*rename one*" "the second member may not repeat the name of a column"
 
 # loads DEFINITION LINE EXPECTED NAME
 loads() {
@@ -32,9 +36,13 @@ loads() {
 }
 loads "(b BLOB) STRICT" '{"b": { "base64": "AP8=" }}' ":X'00FF'" "a tagged blob"
 loads "(b VECTOR(1))" '{"b":{"base64":"AACAPw=="}}' ":X'0000803F'" "a tagged vector"
-loads "(b TEXT)" '{"b":{"text_base64":"YQ=="}}' ":'a'" "tagged text"
+loads "(b TEXT)" '{"b":{"text_base64":"YQ=="}}' ":'{*}'" "UTF-8 is never tagged"
+loads "(b AS (hex(t)), t TEXT)" '{"t":{"text_base64":"/w=="}}' ":'FF'" "tagged text"
+loads "(b JSON)" '{"b":{"text_base64":"/w=="}}' ":'{*}'" "a JSON column keeps tagged text"
+loads "(b JSONB)" '{"b":{"base64":"AP8="}}' ":'{*}'" "a JSONB column keeps the object"
+loads "(b)" '{"b":{"base64":"AP8="}}' ":'{*}'" "a column without a type keeps the object"
 loads "(b JSON)" '{"b":{"base64":"AP8="}}' ":'{*}'" "a JSON column keeps the object"
-loads "(b)" '{"b":{"base64":"AP8=","n":1}}' ":'{*}'" "a larger object is not a blob"
+loads "(b BLOB)" '{"b":{"base64":"AP8=","n":1}}' ":'{*}'" "a larger object is not a blob"
 loads "(b, b_base64)" '{"b_base64":"AP8="}' ":NULL" "a column with the suffix keeps its member"
 loads "(b TEXT) STRICT" '{"b":"a","b_base64":"YQ=="}' ":'a'" "a STRICT text column gets text"
 loads "(b)" '{"b_base64":"!"}' "line 1*not valid base64*:" "malformed base64 is refused"

@@ -61,7 +61,7 @@ def tables():
         server.sql("CREATE TABLE b(v BLOB); INSERT INTO b VALUES (x'00ff'), (x'61'), ('a')")
         rows = server.sql("FROM b")
         sdb("import", url, "-", "--table=b",
-            text=sdb("export", url, "-", "--table=b", "--format=jsonl"))
+            text=sdb("export", url, "-", "--table=b", "--format=jsonl", "--exact-blobs"))
         assert server.sql("FROM b") == rows * 2
         sdb("export", url, "-", "--query", 'SELECT 1;; DELETE FROM "o\'d"', status=2)
         os.environ["SDB_TOKEN"] = server.create_token("read")["token"]
