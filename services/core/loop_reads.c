@@ -147,6 +147,11 @@ enum reads_outcome sdb__reads_end(sdb_server *server)
     return reads->no_wait.leaves_left ? READS_NEED_COMMIT : READS_TOO_LONG;
 }
 
+void sdb__reads_count_postponed(sdb_server *server)
+{
+    metric_add(&server->parts->reads.postponed, 1);
+}
+
 static void fetch_missing(void *context)
 {
     const struct read_retry *retry = context;

@@ -56,6 +56,8 @@ void sdb__reads_resume(sdb_server *server, const void *context);
 /* Raises a limit that has not been reached. */
 void sdb__reads_allow(sdb_server *server, unsigned more_leaves);
 enum reads_outcome sdb__reads_end(sdb_server *server);
+/* For the metric: a read that was not refused has left the loop by its own choice. */
+void sdb__reads_count_postponed(sdb_server *server);
 
 /*
  * After READS_NEED_DISK or READS_NEED_COMMIT: calls `retry` on the loop, in a later task, when a

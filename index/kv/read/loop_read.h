@@ -3,6 +3,7 @@
 #ifndef SDB_INDEX_KV_READ_LOOP_READ_H
 #define SDB_INDEX_KV_READ_LOOP_READ_H
 
+#include <sdb/changes.h>
 #include <sdb/db.h>
 
 #include "engine/pager/held_reads.h"
@@ -17,5 +18,8 @@ void sdb__loop_read_fetch(sdb_db *db, const sdb_allocator *allocator, struct hel
 
 /* 0 unless a commit waits for the commit lock. Otherwise a number that changes with each commit. */
 uint64_t sdb__commit_backlog(const sdb_db *db);
+
+/* The durable bytes of log after the stream's position; 0 for a guest. It does not wait. */
+uint64_t sdb__changes_backlog(const sdb_changes *c);
 
 #endif

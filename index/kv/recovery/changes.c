@@ -26,6 +26,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/read/loop_read.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
@@ -119,6 +120,14 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
 uint64_t sdb_changes_position(const sdb_changes *c)
 {
     return c->resume;
+}
+
+uint64_t sdb__changes_backlog(const sdb_changes *c)
+{
+    struct wal *wal = c->db->guest ? NULL : atomic_load(&c->db->wal);
+    const uint64_t durable = wal ? sdb__wal_durable(wal) : 0;
+
+    return durable > c->resume ? durable - c->resume : 0;
 }
 
 void sdb_changes_close(sdb_changes *c)

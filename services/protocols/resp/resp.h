@@ -3,6 +3,7 @@
 #ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_H
 #define SDB_SERVICES_PROTOCOLS_RESP_RESP_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
@@ -26,6 +27,7 @@ enum {
     RESP_SUBSCRIPTIONS_MAX = 10000, /* channels, and also watched keys, of one connection */
     RESP_PATTERNS_MAX = 1000,     /* of the whole server, because PUBLISH tries each */
     RESP_COMMAND_SLOTS = 1024,
+    RESP_LOOP_WORK = 4 * 1024 * 1024, /* bytes that one callback or write may count or match */
     RESP_BATCH_REPLY_BYTES = 256 * 1024 /* no more pipelined commands join a transaction */
 };
 
@@ -71,7 +73,7 @@ struct resp_connection {
     size_t confirmed_bytes; /* of the unconsumed input */
     bool has_barrier_failed, reads_stale;
 
-    bool in_multi, multi_failed, watch_failed, queued_writes;
+    bool in_multi, multi_failed, watch_failed, queued_writes, queued_needs_loop;
     size_t queued_count;
     struct buffer queued;  /* the requests since MULTI */
     struct buffer watches; /* what the watched keys held (resp_multi.c) */
@@ -108,7 +110,8 @@ struct resp_service {
     const struct resp_command *commands[RESP_COMMAND_SLOTS]; /* a hash table */
     struct topics channels, patterns;
     struct topics watched; /* named by the digest of a keyspace and a key */
-    struct resp_scans *scans;
+    struct resp_scans *scans; /* workers use those of the origin */
+    pthread_mutex_t scans_lock;
     struct resp_scripts *scripts;
     struct resp_tracking *tracking; /* NULL unless a connection tracks */
     struct resp_eviction *eviction; /* NULL unless this is the leader, and has a size limit */
@@ -129,7 +132,8 @@ struct resp_service {
     struct resp_connection stand_in; /* the connection that the commands of a write see */
     struct resp_request request;
     struct resp_reply reply;
-    struct buffer key, value, name, bound, split_bound, held_key;
+    struct buffer key, value, name, bound, split_bound, held_key, scan_start;
+    uint64_t work; /* towards RESP_LOOP_WORK */
     struct resp_rank_cache *ranks; /* may be NULL */
     struct arena arena; /* until the command ends */
     uint64_t random;
@@ -228,6 +232,14 @@ static inline bool resp_may_manage(const struct resp_connection *c,
 {
     return (c->credential.role == SDB_ROLE_ADMIN && !c->credential.is_scoped) ||
            c->credential.token_id == other->credential.token_id;
+}
+
+/* UINT64_MAX on a worker, and in a block that cannot move to one. */
+static inline uint64_t resp_work_left(const struct resp_call *call)
+{
+    if (call->service->origin || (call->connection && call->connection->queued_needs_loop))
+        return UINT64_MAX;
+    return RESP_LOOP_WORK - call->service->work;
 }
 
 static inline void resp_expect_expiry(struct resp_service *service, uint64_t expiry_ms)

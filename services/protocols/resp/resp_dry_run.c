@@ -67,6 +67,5 @@ void sdb__resp_offer_dry_run(const struct resp_connection *connection, sdb_slice
     memcpy(dry->space, space, strnlen(space, RESP_SPACE_NAME_MAX));
     if (watches.size) memcpy(dry->bytes, watches.data, watches.size);
     if (commands.size) memcpy(dry->bytes + watches.size, commands.data, commands.size);
-    if (commands.size && sdb__resp_copy_scans(dry->scratch) != SDB_OK) free_dry_commands(dry);
-    else sdb__dry_run_offer((struct dry_run){run_dry_commands, free_dry_commands, dry});
+    sdb__dry_run_offer((struct dry_run){run_dry_commands, free_dry_commands, dry});
 }

@@ -36,11 +36,12 @@ static bool element_matches(const uint8_t *pattern, size_t size, size_t *at, uin
 }
 
 /* After a mismatch, only the latest star needs to take one more byte. */
-bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text)
+bool sdb__resp_glob_try(sdb_slice pattern, sdb_slice text, uint64_t max_steps, uint64_t *out_steps)
 {
     const uint8_t *elements = pattern.data, *bytes = text.data;
     size_t p = 0, t = 0, after_star = 0, star_end = 0;
 
+    *out_steps = 0;
     while (t < text.size) {
         if (p < pattern.size && elements[p] == '*') {
             after_star = ++p;
@@ -49,6 +50,8 @@ bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text)
         } else if (p < pattern.size && element_matches(elements, pattern.size, &p, bytes[t])) {
             t++;
         } else if (after_star) {
+            *out_steps += p - after_star;
+            if (*out_steps > max_steps) return false;
             p = after_star;
             t = ++star_end;
         } else {
@@ -57,6 +60,13 @@ bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text)
     }
     while (p < pattern.size && elements[p] == '*') p++;
     return p == pattern.size;
+}
+
+bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text)
+{
+    uint64_t steps;
+
+    return sdb__resp_glob_try(pattern, text, UINT64_MAX, &steps);
 }
 
 sdb_slice sdb__resp_glob_prefix(sdb_slice pattern)

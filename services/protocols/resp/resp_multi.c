@@ -70,7 +70,7 @@ void sdb__resp_discard(struct resp_connection *connection)
     unwatch(connection);
     sdb__buffer_done(connection->service->server->allocator, &connection->queued);
     connection->queued_count = 0;
-    connection->in_multi = connection->multi_failed = false;
+    connection->in_multi = connection->multi_failed = connection->queued_needs_loop = false;
 }
 
 static void append_watch(struct buffer *watches, const char *space, sdb_slice key, uint64_t digest)
@@ -183,7 +183,7 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
     return SDB_OK;
 }
 
-static sdb_status read_block(struct resp_call *call)
+static sdb_status read_block_on_loop(struct resp_call *call)
 {
     const struct resp_connection *c = call->connection;
     const sdb_slice watches = {c->watches.data, c->watches.size};
@@ -195,7 +195,7 @@ static sdb_status read_block(struct resp_call *call)
     return FAIL(SDB_BUSY, "the block would have to wait");
 }
 
-/* A block that writes is discarded when it has been answered. */
+/* A block that has to wait is discarded when it has been answered. */
 static sdb_status run_exec(struct resp_call *call)
 {
     struct resp_connection *c = call->connection;
@@ -206,9 +206,11 @@ static sdb_status run_exec(struct resp_call *call)
         status = sdb__reply_error(call->reply,
                                   "EXECABORT Transaction discarded because of previous errors.");
     else if (c->watch_failed) status = sdb__reply_null_array(call->reply);
-    else if (!c->queued_writes) status = sdb__resp_read(call, read_block);
-    else status = sdb__resp_start_write(c, (sdb_slice){c->queued.data, c->queued.size}, true);
-    if (!c->write && !sdb__reads_are_void()) sdb__resp_discard(c);
+    else if (c->queued_writes)
+        status = sdb__resp_start_write(c, (sdb_slice){c->queued.data, c->queued.size}, true);
+    else if (c->queued_needs_loop) status = sdb__resp_read(call, read_block_on_loop);
+    else status = sdb__resp_read_block_or_postpone(call);
+    if (!c->is_waiting && !sdb__reads_are_void()) sdb__resp_discard(c);
     return status;
 }
 
@@ -228,7 +230,7 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
         return status;
     }
     c->queued_count++;
-    /* Only a write can move to a worker with all of its block. */
+    if (call->command->flags & (RESP_NEEDS_LOOP | RESP_PUBLISH)) c->queued_needs_loop = true;
     if (call->command->flags & (RESP_WRITE | RESP_SCRIPT)) c->queued_writes = true;
     return sdb__reply_simple(call->reply, "QUEUED");
 }

@@ -43,6 +43,8 @@ bool sdb__resp_is_word(sdb_slice text, const char *word);
 
 /* Matches a Redis glob pattern (* ? [a-z] [^a] \x) in O(pattern size * text size). */
 bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text);
+/* The same, but it gives up, and returns false, once *out_steps exceeds `max_steps`. */
+bool sdb__resp_glob_try(sdb_slice pattern, sdb_slice text, uint64_t max_steps, uint64_t *out_steps);
 /* Returns the literal start of the pattern, with which every match begins. */
 sdb_slice sdb__resp_glob_prefix(sdb_slice pattern);
 

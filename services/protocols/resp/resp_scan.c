@@ -7,9 +7,11 @@
  * one slot of two positions and alternates between them, which lets a client repeat its latest
  * call. When all slots are taken, the CLOCK policy evicts a scan that has not advanced lately, and
  * its cursor becomes an error. Cursors are below 2^53, for JavaScript clients.
+ *
+ * The loop and the workers share the slots under a lock, so a scan works on a copy of its position.
  */
 #include "engine/base/clock.h"
-#include "services/protocols/resp/resp_slow_read.h"
+#include "engine/pager/held_reads.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum {
@@ -43,6 +45,7 @@ struct scan {
     bool only_counts, counts_expiring, draws_one;
     size_t count, expiring;
     const struct position *start; /* NULL at the beginning */
+    struct position loaded;       /* its name is in service->scan_start */
 };
 
 static void forget(struct resp_service *service, struct position *position)
@@ -60,26 +63,34 @@ void sdb__resp_free_scans(struct resp_service *service)
     service->scans = NULL;
 }
 
-sdb_status sdb__resp_copy_scans(struct resp_service *detached)
+/* Returns the service that has the slots. */
+static struct resp_service *lock_scans(struct resp_service *service)
 {
-    const sdb_allocator *allocator = detached->server->allocator;
-    const struct resp_scans *scans = detached->origin->scans;
+    struct resp_service *owner = service->origin ? service->origin : service;
 
-    if (!scans) return SDB_OK;
-    detached->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
-    if (!detached->scans) return SDB_NOMEM;
-    detached->scans->random_cursor = scans->random_cursor;
-    for (size_t i = 0; i < POSITIONS; i++) {
-        const struct position *from = &scans->positions[i];
-        struct position *to = &detached->scans->positions[i];
+    pthread_mutex_lock(&owner->scans_lock);
+    return owner;
+}
 
-        if (!from->cursor) continue;
-        *to = (struct position){from->cursor, .type = from->type};
-        TRY(sdb__buffer_append(allocator, &to->next_name, from->next_name.data,
-                               from->next_name.size));
-        detached->scans->bytes += to->next_name.capacity;
+/* Sets scan->start if the cursor is known. RANDOMKEY uses its own cursor instead. */
+static sdb_status load_position(struct resp_service *service, struct scan *scan, uint64_t cursor)
+{
+    struct resp_service *owner = lock_scans(service);
+    const struct resp_scans *scans = owner->scans;
+    sdb_status status = SDB_OK;
+
+    if (scans && scan->draws_one) cursor = scans->random_cursor;
+    if (scans && cursor && scans->positions[cursor % POSITIONS].cursor == cursor) {
+        const struct position *saved = &scans->positions[cursor % POSITIONS];
+
+        service->scan_start.size = 0;
+        status = sdb__buffer_append(service->server->allocator, &service->scan_start,
+                                    saved->next_name.data, saved->next_name.size);
+        scan->loaded = (struct position){cursor, saved->type, service->scan_start};
+        scan->start = &scan->loaded;
     }
-    return SDB_OK;
+    pthread_mutex_unlock(&owner->scans_lock);
+    return status == SDB_OK ? SDB_OK : FAIL(SDB_NOMEM, "out of memory for a cursor");
 }
 
 /* Empties a slot and returns the index of its first position. */
@@ -96,23 +107,24 @@ static size_t evict(struct resp_service *service)
     return 2 * scans->hand;
 }
 
-/* Remembers the name in service->value as the place at which the scan continues. */
-static sdb_status save_position(struct resp_service *service, const struct scan *scan,
-                                uint64_t *out_cursor)
+static sdb_status fill_slot(struct resp_service *owner, struct resp_service *service,
+                            const struct scan *scan, uint64_t *out_cursor)
 {
     const sdb_allocator *allocator = service->server->allocator;
-    struct resp_scans *scans = service->scans;
+    const uint64_t last = scan->start ? scan->start->cursor : 0;
+    struct resp_scans *scans = owner->scans;
     struct position *position;
-    size_t index;
+    size_t index = last % POSITIONS;
 
     if (!scans) {
-        scans = service->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
+        scans = owner->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
         if (!scans) return FAIL(SDB_NOMEM, "out of memory for a cursor");
     }
-    index = scan->start ? (size_t)(scan->start - scans->positions) ^ 1 : evict(service);
-    while (scans->bytes > POSITION_BYTES_MAX) (void)evict(service);
+    /* Another scan may have taken the slot meanwhile. */
+    index = last && scans->positions[index].cursor == last ? index ^ 1 : evict(owner);
+    while (scans->bytes > POSITION_BYTES_MAX) (void)evict(owner);
     position = &scans->positions[index];
-    forget(service, position);
+    forget(owner, position);
     if (sdb__buffer_append(allocator, &position->next_name, service->value.data,
                            service->value.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a cursor");
@@ -122,6 +134,23 @@ static sdb_status save_position(struct resp_service *service, const struct scan 
     position->cursor = (1 + random_below(&service->random, UINT64_C(1) << 39)) * POSITIONS + index;
     *out_cursor = position->cursor;
     return SDB_OK;
+}
+
+/* After a walk that returned SDB_END, the scan continues at the name in service->value. */
+static sdb_status save_position(struct resp_service *service, const struct scan *scan,
+                                sdb_status walked, uint64_t *out_cursor)
+{
+    struct resp_service *owner;
+    sdb_status status = SDB_OK;
+
+    *out_cursor = 0;
+    if (walked != SDB_END) TRY(walked);
+    if (sdb__in_dry_run()) return SDB_OK;
+    owner = lock_scans(service);
+    if (walked == SDB_END) status = fill_slot(owner, service, scan, out_cursor);
+    if (scan->draws_one && owner->scans) owner->scans->random_cursor = *out_cursor;
+    pthread_mutex_unlock(&owner->scans_lock);
+    return status;
 }
 
 static bool has_values(const struct scan *scan)
@@ -139,7 +168,8 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
     struct scan *scan = context;
     char score[RESP_DOUBLE_MAX];
     struct resp_entry entry;
-    uint64_t expiry_ms = 0;
+    uint64_t expiry_ms = 0, steps;
+    bool matches;
 
     if (!scan->budget) {
         call->service->value.size = 0;
@@ -149,7 +179,9 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
         return SDB_END;
     }
     scan->budget--;
-    if (!sdb__resp_glob_matches(scan->pattern, name)) return SDB_OK;
+    matches = sdb__resp_glob_try(scan->pattern, name, resp_work_left(call), &steps);
+    if (steps) TRY(sdb__string_check_work(call, steps));
+    if (!matches) return SDB_OK;
     if (scan->type > RESP_STRING || scan->counts_expiring) {
         TRY(sdb__resp_find(call, name, &entry));
         if (entry.type == RESP_NONE || walk_type_of(&entry) != scan->type ||
@@ -205,15 +237,15 @@ static struct scan scan_of(sdb_slice pattern, uint64_t budget)
 /* Reads the cursor at args[at] and the options after it. Returns NULL or an error. */
 static const char *parse_scan(const struct resp_call *call, size_t at, struct scan *scan)
 {
-    const struct resp_scans *scans = call->service->scans;
     int64_t number;
 
     if (!sdb__resp_parse_integer(call->args[at], &number) || number < 0)
         return "ERR invalid cursor";
     if (number) {
-        if (!scans || scans->positions[number % POSITIONS].cursor != (uint64_t)number)
+        if (load_position(call->service, scan, (uint64_t)number) != SDB_OK)
+            return "OOM out of memory for a cursor";
+        if (!scan->start)
             return "ERR invalid cursor: it is unknown or has expired; start again from 0";
-        scan->start = &scans->positions[number % POSITIONS];
     }
     for (size_t i = at + 1; i < call->count; i += 2) {
         sdb_slice option = call->args[i], value;
@@ -245,7 +277,7 @@ static sdb_status finish_scan(struct resp_call *call, const struct scan *scan, s
     size_t tail = call->reply->bytes.size;
     uint64_t cursor = 0;
 
-    TRY(status == SDB_END ? save_position(call->service, scan, &cursor) : status);
+    TRY(save_position(call->service, scan, status, &cursor));
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2));
     TRY(sdb__reply_decimal(call->reply, cursor));
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, scan->count));
@@ -328,18 +360,13 @@ static sdb_status run_randomkey(struct resp_call *call)
 {
     struct resp_service *service = call->service;
     struct scan scan = {{"*", 1}, SAMPLE_KEYS, .only_counts = true, .draws_one = true};
-    uint64_t cursor = service->scans ? service->scans->random_cursor : 0;
+    uint64_t cursor;
 
-    if (cursor && service->scans->positions[cursor % POSITIONS].cursor == cursor)
-        scan.start = &service->scans->positions[cursor % POSITIONS];
+    TRY(load_position(service, &scan, 0));
     for (int round = scan.start ? 0 : 1; round < 2 && !scan.count; round++, scan.start = NULL) {
-        const sdb_status status = walk_keys(call, &scan);
-
-        cursor = 0;
-        TRY(status == SDB_END ? save_position(service, &scan, &cursor) : status);
+        TRY(save_position(service, &scan, walk_keys(call, &scan), &cursor));
         scan.budget = SAMPLE_KEYS;
     }
-    if (service->scans) service->scans->random_cursor = cursor;
     if (!scan.count) return sdb__reply_null(call->reply);
     return sdb__reply_bulk(call->reply, (sdb_slice){service->name.data, service->name.size});
 }

@@ -14,6 +14,7 @@ void sdb__resp_init_scratch(struct resp_service *service)
     service->request.allocator = service->reply.allocator = service->arena.allocator = allocator;
     service->stand_in = (struct resp_connection){.service = service, .in_multi = true};
     service->random = sdb__random_seed();
+    service->scans_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     service->next_expiry_ms = UINT64_MAX;
     if (service->origin)
         memcpy(service->commands, service->origin->commands, sizeof service->commands);
@@ -32,7 +33,9 @@ void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
             sdb__buffer_done(service->server->allocator, buffers[i]);
     if (!max_size || service->request.capacity * sizeof(sdb_slice) > max_size)
         sdb__resp_request_done(&service->request);
+    service->work = 0;
     if (max_size) return;
+    sdb__buffer_done(service->server->allocator, &service->scan_start);
     sdb__buffer_done(service->server->allocator, &service->changed);
     sdb__arena_done(&service->arena);
     sdb__rank_cache_free(service);

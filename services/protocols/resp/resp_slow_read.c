@@ -2,37 +2,51 @@
 /*
  * resp_slow_read.c: read commands that would hold up the event loop.
  *
- * A command that needs the disk or many pages runs again on a worker. It gets a service and a
- * connection of its own there, which have only scratch space and settings. A cursor command needs
- * the real ones, so it is retried on the loop when its pages are fetched. So is any command that
- * waits for a large commit.
+ * A command or read-only MULTI block that needs the disk, many pages or much CPU time runs again on
+ * a worker. It gets a service and a connection of its own there, which have only scratch space and
+ * settings. One that waits for a large commit is retried on the loop.
  */
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp.h"
 #include "services/protocols/resp/resp_slow_read.h"
 
+enum { LOOP_BLOCK_BYTES = 256 * 1024 }; /* of a block's commands */
+
 struct slow_read {
     struct resp_connection *connection;
     struct resp_service *scratch; /* on a worker */
-    size_t size;
-    uint8_t command[];
+    bool is_block;
+    size_t size, watches_size;
+    uint8_t bytes[]; /* the commands, then the watches */
 };
 
-static sdb_status read_without_waiting(struct resp_call *call, const struct slow_read *resumed,
+static sdb_status run_queued_block(struct resp_call *call)
+{
+    const struct resp_connection *c = call->connection;
+
+    if (c->watch_failed) return sdb__reply_null_array(call->reply);
+    if (!call->service->origin && c->queued.size > LOOP_BLOCK_BYTES)
+        return FAIL(RESP_TOO_LONG, "the block takes long");
+    TRY(sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
+                            (sdb_slice){c->queued.data, c->queued.size}));
+    /* A SELECT must not take effect if the block is repeated. */
+    return sdb__reads_are_void() ? FAIL(SDB_BUSY, "the block would have to wait") : SDB_OK;
+}
+
+static sdb_status read_without_waiting(struct resp_call *call, bool is_block,
                                        enum reads_outcome *out_outcome)
 {
     sdb_server *server = call->service->server;
     sdb_status status;
 
-    sdb__reads_begin(server, call->command->flags & RESP_CURSOR ? 0 : RESP_LOOP_LEAVES);
-    if (resumed) sdb__reads_resume(server, resumed);
-    status = sdb__resp_read(call, call->command->run);
-    if (resumed)
-        sdb__resp_offer_dry_run(call->connection, (sdb_slice){NULL, 0},
-                                (sdb_slice){resumed->command, resumed->size});
+    sdb__reads_begin(server, RESP_LOOP_LEAVES);
+    status = sdb__resp_read(call, is_block ? run_queued_block : call->command->run);
     *out_outcome = sdb__reads_end(server);
-    if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) *out_outcome = READS_TOO_LONG;
+    if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) {
+        *out_outcome = READS_TOO_LONG;
+        sdb__reads_count_postponed(server);
+    }
     if (*out_outcome != READS_DONE) sdb__resp_truncate_reply(call->reply, 0);
     return status;
 }
@@ -46,7 +60,8 @@ static sdb_status load_read(const struct slow_read *read, struct resp_connection
         (struct resp_call){.service = service, .connection = connection, .reply = &service->reply};
     sdb__resp_truncate_reply(&service->reply, 0);
     service->reply.is_resp3 = connection->is_resp3;
-    return sdb__resp_load_command(out_call, (sdb_slice){read->command, read->size}, 0);
+    if (read->is_block) return SDB_OK;
+    return sdb__resp_load_command(out_call, (sdb_slice){read->bytes, read->size}, 0);
 }
 
 static void reply_if_failed(struct resp_service *service, sdb_status status)
@@ -63,6 +78,7 @@ static void finish_read(struct slow_read *read, const struct resp_reply *reply)
 
     if (reply->status != SDB_OK) c->is_quitting = true;
     else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
+    if (read->is_block) sdb__resp_discard(c);
     sdb__resp_rejoin(read->scratch);
     sdb__mem_free(allocator, read);
     sdb__resp_wake(c);
@@ -76,14 +92,30 @@ static void read_on_worker(void *context)
     struct resp_call call;
     sdb_status status = load_read(read, &read->scratch->stand_in, &call);
 
-    if (status == SDB_OK) status = sdb__resp_read(&call, call.command->run);
+    if (status == SDB_OK)
+        status = sdb__resp_read(&call, read->is_block ? run_queued_block : call.command->run);
     reply_if_failed(read->scratch, status);
+}
+
+/* The worker compares only values, so it misses a watched key that was changed and restored. */
+static void adopt_block(struct resp_connection *c, struct resp_service *scratch)
+{
+    if (c->watch_failed) {
+        sdb__resp_truncate_reply(&scratch->reply, 0);
+        (void)sdb__reply_null_array(&scratch->reply);
+    } else if (c->stream && !c->is_quitting) {
+        char *selected = scratch->stand_in.space;
+
+        scratch->stand_in.space = c->space;
+        c->space = selected;
+    }
 }
 
 static void after_worker(void *context)
 {
     struct slow_read *read = context;
 
+    if (read->is_block) adopt_block(read->connection, read->scratch);
     finish_read(read, &read->scratch->reply);
 }
 
@@ -96,6 +128,9 @@ static sdb_status pass_to_worker(struct slow_read *read)
     if (scratch) {
         scratch->stand_in.credential = c->credential;
         scratch->stand_in.is_resp3 = c->is_resp3;
+        scratch->stand_in.queued = (struct buffer){.data = read->bytes, .size = read->size};
+        scratch->stand_in.watches =
+            (struct buffer){.data = read->bytes + read->size, .size = read->watches_size};
         scratch->stand_in.space =
             sdb__mem_strdup(service->server->allocator, c->space ? c->space : service->keyspace);
         if (scratch->stand_in.space &&
@@ -111,11 +146,9 @@ static sdb_status pass_to_worker(struct slow_read *read)
 
 static void retry_on_loop(void *context);
 
-static sdb_status postpone(struct slow_read *read, const struct resp_command *command,
-                           enum reads_outcome outcome)
+static sdb_status postpone(struct slow_read *read, enum reads_outcome outcome)
 {
-    if (outcome != READS_NEED_COMMIT && !(command->flags & RESP_CURSOR))
-        return pass_to_worker(read);
+    if (outcome != READS_NEED_COMMIT) return pass_to_worker(read);
     return sdb__reads_retry(read->connection->service->server, retry_on_loop, read);
 }
 
@@ -133,31 +166,45 @@ static void retry_on_loop(void *context)
         return;
     }
     status = load_read(read, c, &call);
-    if (status == SDB_OK) status = read_without_waiting(&call, read, &outcome);
+    if (status == SDB_OK) status = read_without_waiting(&call, read->is_block, &outcome);
     if (outcome != READS_DONE) {
-        status = postpone(read, call.command, outcome);
+        status = postpone(read, outcome);
         if (status == SDB_OK) return;
     }
     reply_if_failed(c->service, status);
     finish_read(read, &c->service->reply);
 }
 
-sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
+static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is_block)
 {
     const sdb_server *server = call->service->server;
+    const size_t watches_size = is_block ? call->connection->watches.size : 0;
     enum reads_outcome outcome;
     struct slow_read *read;
-    sdb_status status;
+    sdb_status status = read_without_waiting(call, is_block, &outcome);
 
-    if (!(call->command->flags & RESP_READ)) return sdb__resp_read(call, call->command->run);
-    status = read_without_waiting(call, NULL, &outcome);
     if (outcome == READS_DONE) return status;
-    read = sdb__mem_alloc(server->allocator, sizeof *read + command.size);
+    read = sdb__mem_alloc(server->allocator, sizeof *read + commands.size + watches_size);
     if (!read) return FAIL(SDB_NOMEM, "out of memory for a command");
-    *read = (struct slow_read){.connection = call->connection, .size = command.size};
-    memcpy(read->command, command.data, command.size);
-    status = postpone(read, call->command, outcome);
+    *read = (struct slow_read){call->connection, NULL, is_block, commands.size, watches_size};
+    if (commands.size) memcpy(read->bytes, commands.data, commands.size);
+    if (watches_size)
+        memcpy(read->bytes + commands.size, call->connection->watches.data, watches_size);
+    status = postpone(read, outcome);
     if (status == SDB_OK) call->connection->is_waiting = true;
     else sdb__mem_free(server->allocator, read);
     return status;
+}
+
+sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
+{
+    if (!(call->command->flags & RESP_READ)) return sdb__resp_read(call, call->command->run);
+    return start_read(call, command, false);
+}
+
+sdb_status sdb__resp_read_block_or_postpone(struct resp_call *call)
+{
+    const struct buffer *queued = &call->connection->queued;
+
+    return start_read(call, (sdb_slice){queued->data, queued->size}, true);
 }

@@ -14,6 +14,8 @@ enum { RESP_LOOP_LEAVES = 64 };
  * long, the reply stays empty, and the connection waits for it.
  */
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command);
+/* The same for the connection's read-only MULTI block. After a wait, it discards the block. */
+sdb_status sdb__resp_read_block_or_postpone(struct resp_call *call);
 
 /*
  * In an attempt, if a dry run is due: offers one that reads the watched keys and runs the commands.
@@ -21,7 +23,5 @@ sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
  */
 void sdb__resp_offer_dry_run(const struct resp_connection *connection, sdb_slice watches,
                              sdb_slice commands);
-/* Gives a detached service copies of its origin's SCAN cursors. */
-sdb_status sdb__resp_copy_scans(struct resp_service *detached);
 
 #endif

@@ -164,7 +164,7 @@ sdb_status sdb__hash_give_id(struct resp_call *call, struct resp_entry *hash);
 
 /* ---- resp_string_parts.c ------------------------------------------------------------------ */
 
-/* RESP_TOO_LONG if reading so many bytes would hold up the loop, and the command can leave it. */
+/* Counts bytes of work. RESP_TOO_LONG: they would hold up the loop, and can move to a worker. */
 sdb_status sdb__string_check_work(const struct resp_call *call, uint64_t bytes);
 /* Reads bytes within a string, which are valid until the next read or change. */
 sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *string,

@@ -14,7 +14,6 @@
 
 /* A chunked string is too long for a number or a HyperLogLog. */
 enum { PLAIN_STRING_MAX = 32 * 1024 };
-enum { LOOP_BYTES_MAX = 4 * 1024 * 1024 };
 
 #define BITMAP_MAX (UINT64_C(1) << 29)
 
@@ -51,12 +50,12 @@ static sdb_status reserve_value(struct resp_call *call, size_t size, uint8_t **o
 
 sdb_status sdb__string_check_work(const struct resp_call *call, uint64_t bytes)
 {
-    const struct resp_service *service = call->service;
-    /* A block without a write runs on its own connection, which stays on the loop. */
-    const bool is_read_block = call->connection != &service->stand_in && call->connection->in_multi;
+    const uint64_t left = resp_work_left(call);
 
-    if (bytes <= LOOP_BYTES_MAX || service->origin || is_read_block) return SDB_OK;
-    return FAIL(RESP_TOO_LONG, "the command takes long");
+    assert(call->service->work <= RESP_LOOP_WORK);
+    if (bytes > left) return FAIL(RESP_TOO_LONG, "the command takes long");
+    if (left != UINT64_MAX) call->service->work += bytes;
+    return SDB_OK;
 }
 
 sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *string,
@@ -77,6 +76,7 @@ sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *str
     if (size > call->reply->max_size)
         return FAIL(SDB_LIMIT, "the string is larger than resp.max_reply (%zu bytes)",
                     call->reply->max_size);
+    TRY(sdb__string_check_work(call, size));
     TRY(reserve_value(call, size, &to));
     for (size_t done = 0, part; done < size; done += part, offset += part) {
         part = size_in_chunk(offset, size - done);

@@ -113,6 +113,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
     service->stand_in.credential = write->credential;
     service->messages.size = 0;
+    service->work = 0;
     /* From the first run on, the block's own changes mark its watched keys too. */
     if (!write->has_run && write->connection)
         write->has_lost_watch = write->connection->watch_failed;

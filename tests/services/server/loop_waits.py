@@ -94,6 +94,7 @@ def read_only_block() -> None:
         redis.call("MSET", *(word for pair in zip(keys, values) for word in pair))
         assert execute(*(["GET", key] for key in keys)) == values
         assert execute(["MGET", *keys], ["PING"]) == [values, "PONG"]
+        assert execute(["MGET", *keys], ["PUBLISH", "news", "x"]) == [values, 0]
         with few_attempts(admin):
             assert redis.call("WATCH", *keys) == "OK"
         assert execute(["PING"]) == ["PONG"]

@@ -9,8 +9,9 @@ import socket
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
 from sdb_server import Server, serve
 
@@ -243,6 +244,83 @@ def long_read() -> None:
         replies = redis.pipeline([("GET", "k000001"), ("KEYS", "k*999"), ("GET", "k000002")])
         assert replies == [value(1), [f"k{i:06}" for i in range(999, KEYS, 1000)], value(2)]
         assert metric(server, "sdb_postponed_reads_total")[0] > before
+
+
+def run_block(redis: Redis, *commands: tuple) -> Any:
+    return redis.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+
+
+@contextmanager
+def leaving_the_loop(server: Server) -> Iterator[None]:
+    before = metric(server, "sdb_postponed_reads_total")[0]
+    yield
+    assert metric(server, "sdb_postponed_reads_total")[0] > before
+
+
+def long_block() -> None:
+    count = ("BITCOUNT", "bits")  # 3 MB: one may run on the loop, but not two
+    with serve(SDB) as server:
+        redis, other = Redis(server), Redis(server)
+        fill(redis)
+        redis("SETBIT", "bits", 24000000, 1)
+        with leaving_the_loop(server):
+            assert redis.pipeline([count] * 3) == [1] * 3
+        with leaving_the_loop(server):
+            assert run_block(redis, ("KEYS", "*19999"), ("PING",)) == [["k019999"], "PONG"]
+        with leaving_the_loop(server):
+            assert run_block(redis, count, count, ("SELECT", 1), count) == [1, 1, "OK", 0]
+        assert redis.pipeline([count, ("SELECT", 0), ("WATCH", "w")]) == [0, "OK", "OK"]
+        assert run_block(redis, count, count) == [1, 1]
+        other("SET", "w", 1)  # EXEC has ended the watch
+        assert run_block(redis, count, count) == [1, 1]
+        redis("WATCH", "w")
+        server.request("PUT", "/v1/kv/redis/w", {"changed": True})
+        with leaving_the_loop(server):
+            assert run_block(redis, ("SELECT", 1), ("ECHO", "x" * 300000)) is None
+        other("SUBSCRIBE", "news")
+        assert run_block(redis, count, count, ("PUBLISH", "news", "x"),
+                         ("PUBSUB", "CHANNELS")) == [1, 1, 1, ["news"]]
+        assert other.read() == ["message", "news", "x"]
+        for leaver in [Redis(server) for _ in range(4)]:
+            leaver.send([("WATCH", "w"), ("MULTI",), *[count] * 5, ("SELECT", 1), ("EXEC",)])
+            leaver.file.close()
+        assert run_block(redis, count, count) == [1, 1]
+
+
+def long_scan() -> None:
+    members = ["a" * 6000 + f"b{i}" for i in range(6)]
+    options = ("COUNT", 1, "MATCH", "*" + "a" * 1000 + "b?")
+
+    def scan(redis: Redis) -> list[str]:
+        cursor, first = redis("SSCAN", "set", 0, "COUNT", 1)
+        with leaving_the_loop(server):
+            cursor, second = redis("SSCAN", "set", cursor, *options)
+        with leaving_the_loop(server):
+            cursor, third = run_block(redis, ("SSCAN", "set", cursor, *options))[0]
+        cursor, fourth = run_block(redis, ("SSCAN", "set", cursor, *options), ("INCR", "n"))[0]
+        cursor, rest = redis("SSCAN", "set", cursor)
+        assert cursor == "0"
+        return sorted(first + second + third + fourth + rest)
+
+    with serve(SDB) as server, ThreadPoolExecutor(3) as pool:
+        Redis(server)("SADD", "set", *members)
+        assert scan(Redis(server)) == members
+        assert list(pool.map(scan, [Redis(server) for _ in range(3)])) == [members] * 3
+        assert Redis(server)("GET", "n") == "4"
+
+
+def long_tracking() -> None:
+    with serve(SDB) as server:
+        listener, tracker, writer = Redis(server), Redis(server), Redis(server)
+        tracker("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", listener("CLIENT", "ID"))
+        listener("SUBSCRIBE", "__redis__:invalidate")
+        with leaving_the_loop(server):
+            writer("MSET", *(word for key in "abc" for word in (key, os.urandom(1000000).hex())))
+            writer("SET", "d", 1)
+            assert [listener.read()[2] for _ in range(4)] == [[key] for key in "abcd"]
+        assert tracker.pipeline([("SET", "e", os.urandom(2000000).hex()),
+                                 ("CLIENT", "TRACKING", "OFF")]) == ["OK", "OK"]
+        assert writer("STRLEN", "e") == 4000000
 
 
 def slow_callback() -> None:

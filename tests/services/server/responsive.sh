@@ -19,6 +19,9 @@ fi
 python_check "a postponed read does not disable a gateway route" $script cold_gateway_pool
 python_check "commits on the loop are neither lost nor repeated" $script quick_commits
 python_check "a long Redis read runs on a worker" $script long_read
+python_check "so does a long read-only MULTI block" $script long_block
+python_check "so does a costly pattern, and its cursor stays valid" $script long_scan
+python_check "a worker reads a large commit for CLIENT TRACKING" $script long_tracking
 python_check "a callback that blocks the loop is logged" $script slow_callback
 python_check "after --become-owner, a stopped first process delays nothing" $script take_over
 done_testing

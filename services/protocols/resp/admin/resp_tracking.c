@@ -5,19 +5,34 @@
  * A key is registered before it is read. Changes are taken from the database's change stream, so
  * those of other nodes and interfaces count too. A key that expires also gets a timer. A message
  * waits while its connection waits for a reply, which may be older than the change.
+ *
+ * The loop reads only the end of the log, which was just written. A worker reads a longer backlog.
  */
 #include "services/protocols/resp/resp_tracking.h"
 
+#include <assert.h>
 #include <sdb/changes.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/read/loop_read.h"
+#include "services/core/jobs.h"
+#include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { POLL_MS = 10, PARTS_PER_POLL = 256, TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64 };
 enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
 
 #define KEPT_LOG_BYTES (UINT64_C(64) << 20)
+#define LOOP_LOG_BYTES (UINT64_C(1) << 20)
 #define ALL_KEYS UINT32_MAX /* as the size of a pending key */
+
+struct tracking_read {
+    struct resp_tracking *tracking; /* NULL once it has stopped; the read then closes the stream */
+    const sdb_allocator *allocator;
+    sdb_changes *changes;
+    sdb_committed part;
+    sdb_status status;
+};
 
 struct resp_tracking {
     struct resp_service *service;
@@ -25,6 +40,7 @@ struct resp_tracking {
     struct topics keys; /* named by a keyspace, a NUL and a key */
     struct buffer name;
     sdb_changes *changes;
+    struct tracking_read *reading; /* on a worker, or NULL */
     struct net_timer timer;
 };
 
@@ -237,17 +253,16 @@ static void report_change(struct resp_tracking *tracking, const sdb_change *chan
     }
 }
 
-void sdb__tracking_poll(struct resp_service *service)
+static void report_part(struct resp_tracking *tracking, const sdb_committed *part)
 {
-    struct resp_tracking *tracking = service->tracking;
-    sdb_status status = tracking->changes ? SDB_OK : SDB_NOTFOUND;
-    sdb_committed part;
+    for (size_t i = 0; i < part->count; i++) report_change(tracking, &part->changes[i]);
+}
 
-    for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
-        ASIDE(status = sdb_changes_next_part(tracking->changes, 0, &part));
-        for (size_t k = 0; status == SDB_OK && k < part.count; k++)
-            report_change(tracking, &part.changes[k]);
-    }
+/* `status` is that of the last read. */
+static void finish_poll(struct resp_tracking *tracking, sdb_status status)
+{
+    const struct resp_service *service = tracking->service;
+
     if (status != SDB_OK && status != SDB_TIMEOUT) {
         sdb_changes_close(tracking->changes);
         tracking->changes = NULL;
@@ -258,6 +273,61 @@ void sdb__tracking_poll(struct resp_service *service)
         sdb__tracking_flush(NET_CONTAINER(at, struct resp_tracker, link)->connection);
     sdb__timer_start(service->server->loop, &tracking->timer,
                      status == SDB_OK ? 0 : POLL_MS * NET_MS);
+}
+
+static void read_log_part(void *context)
+{
+    struct tracking_read *read = context;
+
+    read->status = sdb_changes_next_part(read->changes, 0, &read->part);
+}
+
+static void after_log_part(void *context)
+{
+    struct tracking_read *read = context;
+
+    if (read->tracking) {
+        assert(read->tracking->reading == read);
+        read->tracking->reading = NULL;
+        if (read->status == SDB_OK) report_part(read->tracking, &read->part);
+        finish_poll(read->tracking, read->status);
+    } else {
+        sdb_changes_close(read->changes);
+    }
+    sdb__mem_free(read->allocator, read);
+}
+
+static sdb_status start_log_read(struct resp_tracking *tracking)
+{
+    sdb_server *server = tracking->service->server;
+    struct tracking_read *read = sdb__mem_alloc(server->allocator, sizeof *read);
+    sdb_status status;
+
+    if (!read) return SDB_NOMEM;
+    *read = (struct tracking_read){tracking, server->allocator, .changes = tracking->changes};
+    status = sdb__job_spawn(server, read_log_part, after_log_part, read);
+    if (status == SDB_OK) tracking->reading = read;
+    else sdb__mem_free(server->allocator, read);
+    return status;
+}
+
+void sdb__tracking_poll(struct resp_service *service)
+{
+    struct resp_tracking *tracking = service->tracking;
+    sdb_status status = tracking->changes ? SDB_OK : SDB_NOTFOUND;
+    sdb_committed part;
+
+    if (tracking->reading) return;
+    for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
+        if (sdb__changes_backlog(tracking->changes) > LOOP_LOG_BYTES) {
+            sdb__reads_count_postponed(service->server);
+            ASIDE(status = start_log_read(tracking));
+            break;
+        }
+        ASIDE(status = sdb_changes_next_part(tracking->changes, 0, &part));
+        if (status == SDB_OK) report_part(tracking, &part);
+    }
+    finish_poll(tracking, status);
 }
 
 static void on_tracking_timer(void *service)
@@ -286,9 +356,12 @@ static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space
     sdb_status status;
 
     sdb__resp_use_space(&call, space);
+    sdb__reads_try(tracking->service->server, NULL);
     status = sdb__resp_find(&call, key, &entry);
     if (status == SDB_OK) status = sdb__resp_get_expiry(&call, &entry, &expiry_ms);
     sdb_txn_abort(call.txn);
+    if (sdb__reads_are_void()) status = SDB_BUSY;
+    sdb__reads_finish(tracking->service->server);
     if (status == SDB_OK && entry.type == RESP_STREAM) return SDB_END;
     if (status != SDB_OK || !expiry_ms || expiry_ms > now_ms + longest_ms) return status;
     watch = sdb__mem_alloc(tracking->keys.allocator, sizeof *watch);
@@ -303,7 +376,7 @@ static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space
     return status;
 }
 
-/* What cannot be tracked, such as a stream, is invalidated right after its reply. */
+/* What cannot be tracked, such as a stream or a cold key, is invalidated right after its reply. */
 void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
 {
     struct resp_tracking *tracking = call->service->tracking;
@@ -345,7 +418,8 @@ static void stop_tracking_if_unused(struct resp_service *service)
         free_expiry_watch(NET_CONTAINER(at, struct expiry_watch, link));
     }
     sdb__timer_stop(service->server->loop, &tracking->timer);
-    sdb_changes_close(tracking->changes);
+    if (tracking->reading) tracking->reading->tracking = NULL;
+    else sdb_changes_close(tracking->changes);
     sdb__topics_done(&tracking->keys);
     sdb__buffer_done(service->server->allocator, &tracking->name);
     sdb__mem_free(service->server->allocator, tracking);

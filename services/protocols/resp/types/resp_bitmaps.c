@@ -227,8 +227,10 @@ static sdb_status scan_bits(struct resp_call *call, const struct resp_entry *str
     sdb_slice block;
 
     *out = counts ? 0 : span.end;
+    /* Chunks are counted as they are read. */
+    if (!string->id && end > span.first / 8)
+        TRY(sdb__string_check_work(call, end - span.first / 8));
     for (uint64_t at = span.first / 8; at < end;) {
-        TRY(sdb__string_check_work(call, (counts || !string->id ? end : at) - span.first / 8));
         /* A plain string is read whole, however little of it is wanted. */
         TRY(sdb__string_read(call, string, at,
                              string->id && end - at > BLOCK_SIZE ? BLOCK_SIZE : end - at, &block));
