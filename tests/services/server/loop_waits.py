@@ -159,6 +159,16 @@ def chat_members() -> None:
             events.close()
 
 
+def tracked_key() -> None:
+    key = store_keys(500)[250]
+    with cold_server() as (_, admin):
+        listener, reader = admin.redis(), admin.redis()
+        reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        assert reader.call("GET", key) == key * 100
+        assert listener.read() == ["message", "__redis__:invalidate", [key]]
+
+
 def latched_page() -> None:
     key = store_keys(500)[250]
     with cold_server() as (_, admin):
