@@ -94,6 +94,7 @@ def read_only_block() -> None:
         redis.call("MSET", *(word for pair in zip(keys, values) for word in pair))
         assert execute(*(["GET", key] for key in keys)) == values
         assert execute(["MGET", *keys], ["PING"]) == [values, "PONG"]
+        assert execute(["MGET", *keys], ["PUBLISH", "news", "x"]) == [values, 0]
         with few_attempts(admin):
             assert redis.call("WATCH", *keys) == "OK"
         assert execute(["PING"]) == ["PONG"]
@@ -156,6 +157,16 @@ def chat_members() -> None:
         assert sockets[0].until(type="receipts")[-1]["read_by_all"] < message["seq"]
         for events in sockets:
             events.close()
+
+
+def tracked_key() -> None:
+    key = store_keys(500)[250]
+    with cold_server() as (_, admin):
+        listener, reader = admin.redis(), admin.redis()
+        reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        assert reader.call("GET", key) == key * 100
+        assert listener.read() == ["message", "__redis__:invalidate", [key]]
 
 
 def latched_page() -> None:
