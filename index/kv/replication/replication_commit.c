@@ -139,6 +139,7 @@ static sdb_status apply(sdb_db *db, const struct set_list *list, struct large_co
     sdb_status status = SDB_OK;
     bool announces = false;
 
+    atomic_store(&db->unapplied.repeating, commit); /* any entry may change a key twice */
     for (size_t i = 0; i < list->count && status == SDB_OK; i++)
         if (!large || !list->extents[i])
             status = apply_set(db, list->sets[i], list->extents[i], commit, keep);
@@ -146,7 +147,6 @@ static sdb_status apply(sdb_db *db, const struct set_list *list, struct large_co
     if (large) {
         large->publishes_early = true;
         atomic_store(&db->unapplied.long_commit, commit);
-        atomic_store(&db->unapplied.repeating, commit);
         sdb__large_commit_begin(large, commit, keep, &announces);
     }
     for (size_t i = 0; large && i < list->count && status == SDB_OK; i++)
