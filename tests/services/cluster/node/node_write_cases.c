@@ -113,19 +113,27 @@ START_TEST(a_deposed_leader_learns_the_outcome)
 }
 END_TEST
 
+/*
+ * A leader whose log lags a quorum's hands over by design. That cannot happen with two members
+ * (the first run), or with three if the leader's log is fast (the second).
+ */
 START_TEST(a_slow_disk_causes_no_election)
 {
+    const size_t count = 2 + (size_t)_i;
     uint64_t term;
 
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < count; i++) {
         hosts[i].options.request_timeout_ms = 100 * ELECTION_MS;
         hosts[i].options.chunk_bytes = MIB;
         hosts[i].options.disk_delay_ns = 4 * NET_MS * ELECTION_MS;
     }
-    cluster_form(3);
-    term = status_of(cluster_leader())->term;
-    put_range(0, 3, 10);
-    for (size_t i = 0; i < 3; i++) ck_assert_uint_eq(status_of(&hosts[i])->term, term);
+    cluster_form(1);
+    term = status_of(&hosts[0])->term;
+    if (count == 3) hosts[0].node->log_worker.max_delay_ns = 0;
+    for (size_t i = 1; i < count; i++) host_join(&hosts[i], &hosts[0]);
+    RUN_UNTIL(cluster_voters(&hosts[0]) == count);
+    put_range(0, 10, 10);
+    for (size_t i = 0; i < count; i++) ck_assert_uint_eq(status_of(&hosts[i])->term, term);
 }
 END_TEST
 
@@ -257,7 +265,7 @@ void add_write_cases(TCase *cases)
     tcase_add_test(cases, a_killed_leader_is_replaced_before_the_election_timeout);
     tcase_add_test(cases, without_a_quorum_requests_fail_in_bounded_time);
     tcase_add_loop_test(cases, a_deposed_leader_learns_the_outcome, 0, 2);
-    tcase_add_test(cases, a_slow_disk_causes_no_election);
+    tcase_add_loop_test(cases, a_slow_disk_causes_no_election, 0, 2);
     tcase_add_test(cases, a_leader_whose_disk_hangs_hands_over);
     tcase_add_test(cases, a_large_transaction_is_atomic_across_a_restart);
     tcase_add_test(cases, too_many_pending_bytes_are_refused);
