@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * readiness.c: checks the disk on a worker, then the services, then the quorum by a read barrier.
+ * readiness.c: checks the disk on a worker, then the services, then a member's quorum.
  *
  * The disk is probed, and not judged by failed writes: a server that is not ready gets no writes,
  * so it would never learn that there is room again.
@@ -17,6 +17,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "services/cluster/node/node.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
@@ -102,9 +103,29 @@ static void reply_with_readiness(struct api_request *request, const char *reason
     sdb__api_reply(request, reason ? 503 : 200, &out);
 }
 
-static void after_quorum_check(void *request, sdb_status status)
+struct quorum_check {
+    struct api_request *request;
+    struct node_wait wait;
+};
+
+static void after_quorum_check(void *check, sdb_status status)
 {
+    struct api_request *request = ((struct quorum_check *)check)->request;
+
+    sdb__mem_free(request->server->allocator, check);
     reply_with_readiness(request, status == SDB_OK ? NULL : UNREADY_NO_QUORUM);
+}
+
+static void start_quorum_check(struct api_request *request)
+{
+    struct quorum_check *check = sdb__mem_alloc(request->server->allocator, sizeof *check);
+
+    if (!check) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    *check = (struct quorum_check){request, {.done = after_quorum_check, .context = check}};
+    sdb__node_check_quorum(request->server->node, &check->wait);
 }
 
 static void check_readiness(void *context, sdb_status status)
@@ -113,9 +134,8 @@ static void check_readiness(void *context, sdb_status status)
     const char *reason = find_unready_reason(request->server);
 
     (void)status;
-    request->wait = (struct durable_wait){.done = after_quorum_check, .context = request};
-    if (reason) reply_with_readiness(request, reason);
-    else sdb__read_barrier(request->server, &request->wait);
+    if (reason || !request->server->node) reply_with_readiness(request, reason);
+    else start_quorum_check(request);
 }
 
 static void after_disk_probe(void *context)

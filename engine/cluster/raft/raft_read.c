@@ -10,12 +10,19 @@
  * A request carries its ticket plus a random nonce, so that a reply delayed from before a restart
  * confirms nothing.
  */
+#include "engine/cluster/raft/raft_read.h"
+
 #include "engine/base/mutant.h"
 #include "engine/cluster/raft/raft_core.h"
 
 uint64_t sdb_raft_read(sdb_raft *raft)
 {
     return ++raft->reads.issued;
+}
+
+uint64_t sdb__raft_confirmed_ticket(const sdb_raft *raft)
+{
+    return raft->reads.confirmed;
 }
 
 void sdb__raft_reads_restart(sdb_raft *raft)

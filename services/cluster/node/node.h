@@ -250,6 +250,11 @@ sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wa
  * next one. It waits through an election, and fails with SDB_TIMEOUT if there is no quorum.
  */
 void sdb__node_read_barrier(struct raft_node *node, struct node_wait *wait);
+/*
+ * The same, except that a leader does not wait for a running apply, unless that has already taken
+ * longer than a barrier may. It is for readiness checks, and does not make a read linearizable.
+ */
+void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait);
 
 /*
  * Removes a member, which may be the leader itself. Only for the leader; others fail with

@@ -288,6 +288,7 @@ void sdb__node_apply_run(struct raft_node *node)
         apply->applying = apply->gathering;
         apply->gathering = spare;
         apply->applying_index = apply->gathered_index;
+        apply->started_ns = node_now_ns(node);
     }
     apply->lead_term = 0;
     if (core.role == SDB_RAFT_LEADER && apply->applying_index >= core.term_start)

@@ -405,6 +405,7 @@ static void init(struct raft_node *node, const struct node_options *options)
     node->shared.spool.cipher = sdb__db_cipher(node->options.db);
     link_init(&node->shared.outcomes);
     link_init(&node->reads);
+    link_init(&node->quorum_checks);
     link_init(&node->changes);
     sdb__node_worker_init(&node->log_worker, node->loop, options->disk_delay_ns);
     sdb__node_worker_init(&node->apply_worker, node->loop, options->disk_delay_ns);

@@ -81,6 +81,7 @@ struct node_apply {
     uint64_t lead_term; /* to lead in after these items, or 0 to follow */
     uint64_t role_term; /* what the database was told last */
     uint64_t position;  /* the index that the database has stored */
+    uint64_t started_ns; /* when `applying` was filled */
     struct buffer gathering;
     uint64_t applying_index, gathered_index; /* the last entry that each buffer has had */
     uint64_t leading_term;  /* role_term, as of the last job */
@@ -227,7 +228,7 @@ struct raft_node {
     size_t notice_count;
     struct buffer header, encoded; /* of the message being sent */
     struct member_table decoded_table;
-    struct net_link reads, changes; /* waits, oldest first */
+    struct net_link reads, quorum_checks, changes; /* waits, oldest first */
     uint64_t read_ticket;
 
     struct node_worker log_worker, apply_worker, copy_worker;

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
+#include "engine/cluster/raft/raft_read.h"
 #include "services/cluster/node/node_state.h"
 
 /* `id` is the member. `index` is the CONFIG entry of a removal, or the term of a transfer. */
@@ -33,6 +34,31 @@ static void end_wait(struct raft_node *node, struct node_wait *wait, sdb_status 
     sdb__node_finish_wait(node, wait, status);
 }
 
+static void pass_reads(struct net_link *list, uint64_t ticket)
+{
+    while (!link_is_alone(list) && wait_of(list->next)->index <= ticket) {
+        struct node_wait *wait = wait_of(link_pop(list));
+
+        wait->done(wait->context, SDB_OK);
+    }
+}
+
+/* How much longer than the request timeout a read may wait. */
+static uint64_t read_grace_ns(const struct raft_node *node)
+{
+    return node->status.leader && sdb__node_is_applying_large(node) ? MAX_LARGE_APPLY_NS : 0;
+}
+
+/* A leader whose apply hangs can serve no request, so its checks must time out as its reads do. */
+static uint64_t quorum_ticket(const struct raft_node *node)
+{
+    const uint64_t limit_ns = node->options.request_timeout_ms * NET_MS + read_grace_ns(node);
+
+    if (node->status.is_writable && node_now_ns(node) - node->apply.started_ns < limit_ns)
+        return sdb__raft_confirmed_ticket(node->raft);
+    return node->read_ticket;
+}
+
 void sdb__node_waits_run(struct raft_node *node)
 {
     for (;;) {
@@ -50,11 +76,8 @@ void sdb__node_waits_run(struct raft_node *node)
         if (wait->error) sdb__mem_free(node->allocator, wait->error);
         wait->done(wait->context, wait->status);
     }
-    while (!link_is_alone(&node->reads) && wait_of(node->reads.next)->index <= node->read_ticket) {
-        struct node_wait *wait = wait_of(link_pop(&node->reads));
-
-        wait->done(wait->context, SDB_OK);
-    }
+    pass_reads(&node->reads, node->read_ticket);
+    if (!link_is_alone(&node->quorum_checks)) pass_reads(&node->quorum_checks, quorum_ticket(node));
 }
 
 /* Returns false, and ends the wait, if the node takes no part in a group. */
@@ -78,6 +101,13 @@ static bool begin_wait(struct raft_node *node, struct node_wait *wait, struct ne
 void sdb__node_read_barrier(struct raft_node *node, struct node_wait *wait)
 {
     if (begin_wait(node, wait, &node->reads, WAIT_READ)) wait->index = sdb_raft_read(node->raft);
+}
+
+void sdb__node_check_quorum(struct raft_node *node, struct node_wait *wait)
+{
+    struct net_link *list = node->status.is_writable ? &node->quorum_checks : &node->reads;
+
+    if (begin_wait(node, wait, list, WAIT_READ)) wait->index = sdb_raft_read(node->raft);
 }
 
 void sdb__node_remove_member(struct raft_node *node, uint64_t id, struct node_wait *wait)
@@ -238,8 +268,7 @@ static void expire(struct raft_node *node, struct net_link *list, uint64_t grace
 
 void sdb__node_waits_expire(struct raft_node *node)
 {
-    const bool is_behind_large = node->status.leader && sdb__node_is_applying_large(node);
-
-    expire(node, &node->reads, is_behind_large ? MAX_LARGE_APPLY_NS : 0);
+    expire(node, &node->reads, read_grace_ns(node));
+    expire(node, &node->quorum_checks, read_grace_ns(node));
     expire(node, &node->changes, 0);
 }

@@ -141,8 +141,42 @@ START_TEST(the_worker_applies_a_commit_if_the_commit_lock_is_taken)
 }
 END_TEST
 
+static sdb_status await_quorum_check(struct host *host)
+{
+    struct outcome check;
+
+    sdb__node_check_quorum(host->node, outcome_begin(&check));
+    return outcome_await(&check);
+}
+
+/* The runs end with an apply that hangs, and with a lost quorum. */
+START_TEST(only_a_leader_checks_its_quorum_during_an_apply)
+{
+    static struct outcome write, read, follower_check; /* they may end with the fixture */
+    struct host *leader = &hosts[0], *follower = &hosts[1];
+
+    cluster_form(3);
+    sdb__netsim_run(network, NET_SECOND);
+    OK(await_quorum_check(follower));
+    leader->node->apply.foreign_index = UINT64_MAX; /* every commit goes to the worker */
+    leader->node->apply_worker.max_delay_ns = 1000000000 * NET_SECOND;
+    follower->node->apply_worker.max_delay_ns = 1000000000 * NET_SECOND;
+    host_begin_put(leader, 1, 10, &write);
+    RUN_UNTIL(leader->node->apply.job.is_active);
+    sdb__node_read_barrier(leader->node, outcome_begin(&read));
+    sdb__node_check_quorum(follower->node, outcome_begin(&follower_check));
+    OK(await_quorum_check(leader));
+    ck_assert(!write.is_done && !read.is_done);
+    if (_i == 0) IS(outcome_await(&read), SDB_TIMEOUT);
+    else cluster_isolate(leader);
+    IS(await_quorum_check(leader), SDB_TIMEOUT);
+    IS(outcome_await(&follower_check), SDB_TIMEOUT);
+}
+END_TEST
+
 void add_wait_cases(TCase *cases)
 {
+    tcase_add_loop_test(cases, only_a_leader_checks_its_quorum_during_an_apply, 0, 2);
     tcase_add_test(cases, commits_pass_a_follower_that_waits_for_the_disk);
     tcase_add_test(cases, an_unreadable_log_fails_a_backup_and_stops_a_leader);
     tcase_add_test(cases, a_window_does_not_return_a_replaced_entry);
