@@ -5,7 +5,6 @@
  * Output accumulates in one batch while the host uses the previous one; a poll swaps them. Votes
  * and acknowledgements are held back, each with the id of the write that must be durable first.
  */
-#include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
@@ -109,7 +108,8 @@ static sdb_status prepare_write(sdb_raft *raft, sdb_raft_output *out)
                          sizeof *log->writes));
     TRY(sdb__raft_entries_slice(raft, raft->id, log->writing + 1, log->last, SIZE_MAX, SIZE_MAX,
                                 &slice));
-    assert(slice.count == log->last - log->writing); /* only durable entries leave the cache */
+    if (slice.count != log->last - log->writing) /* only durable entries leave the cache */
+        return FAIL(SDB_CORRUPT, "an unwritten Raft log entry is no longer in memory");
     if (raft->snapshot_unwritten) {
         sdb_raft_snapshot *snapshot = sdb__arena_alloc(&raft->next.arena, sizeof *snapshot);
 
