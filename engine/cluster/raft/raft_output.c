@@ -108,6 +108,8 @@ static sdb_status prepare_write(sdb_raft *raft, sdb_raft_output *out)
                          sizeof *log->writes));
     TRY(sdb__raft_entries_slice(raft, raft->id, log->writing + 1, log->last, SIZE_MAX, SIZE_MAX,
                                 &slice));
+    if (slice.count != log->last - log->writing) /* only durable entries leave the cache */
+        return FAIL(SDB_CORRUPT, "an unwritten Raft log entry is no longer in memory");
     if (raft->snapshot_unwritten) {
         sdb_raft_snapshot *snapshot = sdb__arena_alloc(&raft->next.arena, sizeof *snapshot);
 
