@@ -170,7 +170,7 @@ static sdb_status run_persist(struct resp_call *call)
     return sdb__reply_integer(call->reply, 1);
 }
 
-static sdb_status flush_selected(struct resp_call *call)
+static sdb_status flush_keyspaces(struct resp_call *call)
 {
     for (enum resp_part part = RESP_STRINGS; part <= RESP_PRIVATE; part++) {
         sdb_keyspace *keyspace;
@@ -180,17 +180,17 @@ static sdb_status flush_selected(struct resp_call *call)
         TRY(sdb_del_range(call->txn, keyspace, NULL));
     }
     call->service->must_remeasure = true;
-    return sdb__xstream_flush(call);
+    return SDB_OK;
 }
 
 /* FLUSHALL empties the numbered databases, and no other keyspace. */
-static sdb_status flush_all(struct resp_call *call)
+static sdb_status flush_all(struct resp_call *call, sdb_status (*flush)(struct resp_call *call))
 {
     const struct resp_selection selection = resp_selection_of(call);
 
     for (int number = 0; number < RESP_DATABASES; number++) {
         sdb__resp_use_database(call, number);
-        TRY(flush_selected(call));
+        TRY(flush(call));
     }
     sdb__resp_restore_selection(call, &selection);
     return SDB_OK;
@@ -201,7 +201,9 @@ static sdb_status run_flush(struct resp_call *call)
     if (call->count > 2 || (call->count == 2 && !sdb__resp_is_word(call->args[1], "sync") &&
                             !sdb__resp_is_word(call->args[1], "async")))
         return sdb__reply_error(call->reply, RESP_SYNTAX_ERROR);
-    TRY(call->command->variant ? flush_all(call) : flush_selected(call));
+    /* No commit can pass this one until the streams are deleted, so they go first. */
+    TRY(call->command->variant ? flush_all(call, sdb__xstream_flush) : sdb__xstream_flush(call));
+    TRY(call->command->variant ? flush_all(call, flush_keyspaces) : flush_keyspaces(call));
     return sdb__reply_simple(call->reply, "OK");
 }
 
