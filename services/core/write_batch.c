@@ -489,8 +489,13 @@ static void after_long_write(void *context)
 {
     sdb_server *server = context;
     const struct batcher *batcher = &server->parts->batcher;
-    const sdb_status status = batcher->running.first->status;
+    struct server_write *write = batcher->running.first;
+    sdb_status status = write->status;
 
+    if (status == SDB_OK && write->return_to_loop) {
+        status = write->status = write->return_to_loop(write->context);
+        if (status != SDB_OK) write->message = sdb__mem_strdup(server->allocator, sdb_errmsg());
+    }
     if (status == SDB_OK) {
         commit_batch(server, batcher->long_txn);
         return;

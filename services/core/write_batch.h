@@ -36,6 +36,8 @@ struct server_write {
      * then called on the loop, and `run` on a worker, alone, while later writes wait.
      */
     sdb_status (*leave_loop)(void *context);
+    /* Optional. On the loop, between such a run and its commit. A failure counts as the run's. */
+    sdb_status (*return_to_loop)(void *context);
     /*
      * Set this instead if `run` may read many keys and uses nothing of the loop's. A worker may
      * then call it for a dry run (engine/pager/held_reads.h), while other writes go on.

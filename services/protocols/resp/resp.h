@@ -73,7 +73,7 @@ struct resp_connection {
     size_t confirmed_bytes; /* of the unconsumed input */
     bool has_barrier_failed, reads_stale;
 
-    bool in_multi, multi_failed, watch_failed, queued_writes, queued_needs_loop;
+    bool in_multi, multi_failed, watch_failed, queued_writes, queued_pubsub;
     size_t queued_count;
     struct buffer queued;  /* the requests since MULTI */
     struct buffer watches; /* what the watched keys held (resp_multi.c) */
@@ -94,6 +94,13 @@ struct resp_upkeep {
     sdb_status last_status;
 };
 
+/* The state of the loop that INFO reports. */
+struct resp_stats {
+    uint64_t uptime_ns, clients, max_clients, blocked_clients, total_connections, total_commands;
+    uint64_t evicted_keys, channels, patterns, used_bytes;
+    bool has_used_bytes;
+};
+
 struct resp_service {
     sdb_server *server;
     struct resp_service *origin; /* of a copy for a worker (resp_scratch.c); otherwise NULL */
@@ -109,6 +116,7 @@ struct resp_service {
 
     const struct resp_command *commands[RESP_COMMAND_SLOTS]; /* a hash table */
     struct topics channels, patterns;
+    struct resp_snapshot *snapshot; /* of those two, or NULL */
     struct topics watched; /* named by the digest of a keyspace and a key */
     struct resp_scans *scans; /* workers use those of the origin */
     pthread_mutex_t scans_lock;
@@ -118,6 +126,13 @@ struct resp_service {
     bool is_full;
     atomic_uint_fast64_t long_scripts, script_kills;
     struct resp_upkeep upkeep;
+
+    /* Only in a copy for a worker. */
+    struct resp_stats stats;
+    sdb_table *snapshot_index; /* the snapshot's channels by name; NULL before the first lookup */
+    size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
+    struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
+    bool is_touched_incomplete;
 
     /* What running writes leave for sdb__resp_after_write. */
     bool may_unblock, is_config_stale, must_remeasure;
@@ -190,7 +205,7 @@ enum {
     RESP_KEY_COUNT_AT_2 = 1 << 13,
     RESP_SCRIPT = 1 << 14,
     RESP_NO_SCRIPT = 1 << 15,  /* a script cannot call it */
-    RESP_NEEDS_LOOP = 1 << 16, /* it cannot run on a worker, nor in a script */
+    RESP_INSPECTS = 1 << 16,   /* it reports the server's state; a script cannot call it */
     /* It uses only the list or set in args[1], which may therefore be held (resp_store.h). */
     RESP_JOINS = 1 << 17,
     RESP_MEMBER_WRITE = RESP_WRITE | RESP_JOINS,
@@ -235,12 +250,10 @@ static inline bool resp_may_manage(const struct resp_connection *c,
            c->credential.token_id == other->credential.token_id;
 }
 
-/* UINT64_MAX on a worker, and in a block that cannot move to one. */
+/* UINT64_MAX on a worker. */
 static inline uint64_t resp_work_left(const struct resp_call *call)
 {
-    if (call->service->origin || (call->connection && call->connection->queued_needs_loop))
-        return UINT64_MAX;
-    return RESP_LOOP_WORK - call->service->work;
+    return call->service->origin ? UINT64_MAX : RESP_LOOP_WORK - call->service->work;
 }
 
 static inline void resp_expect_expiry(struct resp_service *service, uint64_t expiry_ms)
@@ -366,9 +379,13 @@ void sdb__resp_discard(struct resp_connection *connection);
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches);
 /* Notes a change of a key, for WATCH, for tracking and for the size limit. */
 void sdb__resp_touch(struct resp_call *call, sdb_slice key);
+/* On the loop, before a worker's write commits: marks the watchers of the keys that it changed. */
+sdb_status sdb__resp_fail_watchers(const struct resp_service *detached);
 
 /* resp_pubsub.c */
 
+/* On the loop: fails if the other nodes cannot take what a worker has published. */
+sdb_status sdb__resp_admit_messages(const struct resp_service *detached);
 /* Adds a message on the channel `prefix` + `name` to those of the running transaction. */
 sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix, sdb_slice name,
                                  sdb_slice payload);
@@ -422,6 +439,11 @@ void sdb__resp_free_scans(struct resp_service *service);
 /* admin/resp_clients.c */
 
 struct resp_connection *sdb__resp_find_connection(const struct resp_service *service, uint64_t id);
+
+/* admin/resp_info.c */
+
+/* For a detached service, these are its origin's at the time when it left the loop. */
+struct resp_stats sdb__resp_stats(const struct resp_service *service);
 
 /* script/script_state.c */
 

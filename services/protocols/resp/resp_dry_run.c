@@ -18,8 +18,7 @@ static sdb_status run_only_reads(struct resp_call *call, sdb_slice commands)
     for (size_t at = 0; at < commands.size;) {
         TRY(sdb__resp_load_command(call, commands, at));
         at += call->service->request.size;
-        if (call->command->flags & RESP_READ || strcmp(call->command->name, "select") == 0)
-            TRY(call->command->run(call));
+        if (call->command->flags & RESP_READ) TRY(call->command->run(call));
     }
     return SDB_OK;
 }

@@ -27,18 +27,39 @@ static uint64_t key_id(const struct resp_call *call, sdb_slice key)
     return sdb__digest(key.data, key.size, sdb__digest(call->space, strlen(call->space), 0));
 }
 
-void sdb__resp_touch(struct resp_call *call, sdb_slice key)
+static void fail_watchers_of(const struct resp_service *service, sdb_slice id)
 {
-    const struct topic *watchers;
-    uint64_t id;
+    const struct topic *watchers = sdb__topics_find(&service->watched, id);
 
-    if (call->service->config.max_bytes) sdb__eviction_note_change(call, key);
-    if (call->service->tracking) sdb__tracking_note_change(call, key);
-    if (!call->service->watched.count) return;
-    id = key_id(call, key);
-    watchers = sdb__topics_find(&call->service->watched, (sdb_slice){&id, sizeof id});
     for (struct subscription *s = watchers ? watchers->first : NULL; s; s = s->next_in_topic)
         ((struct resp_connection *)s->subscriber->context)->watch_failed = true;
+}
+
+void sdb__resp_touch(struct resp_call *call, sdb_slice key)
+{
+    struct resp_service *service = call->service;
+    uint64_t id;
+
+    if (service->config.max_bytes) sdb__eviction_note_change(call, key);
+    if (service->tracking) sdb__tracking_note_change(call, key);
+    if (!service->watched.count && !service->origin) return;
+    id = key_id(call, key);
+    if (!service->origin) fail_watchers_of(service, (sdb_slice){&id, sizeof id});
+    else if (sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id))
+        service->is_touched_incomplete = true;
+}
+
+sdb_status sdb__resp_fail_watchers(const struct resp_service *detached)
+{
+    const struct buffer *ids = &detached->touched;
+
+    assert(detached->origin && ids->size % sizeof(uint64_t) == 0);
+    if (!detached->origin->watched.count) return SDB_OK;
+    if (detached->is_touched_incomplete)
+        return FAIL(SDB_NOMEM, "out of memory for the list of changed keys");
+    for (size_t at = 0; at < ids->size; at += sizeof(uint64_t))
+        fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)});
+    return SDB_OK;
 }
 
 static sdb_status state_digest(struct resp_call *call, sdb_slice key, uint64_t *out_digest)
@@ -70,7 +91,7 @@ void sdb__resp_discard(struct resp_connection *connection)
     unwatch(connection);
     sdb__buffer_done(connection->service->server->allocator, &connection->queued);
     connection->queued_count = 0;
-    connection->in_multi = connection->multi_failed = connection->queued_needs_loop = false;
+    connection->in_multi = connection->multi_failed = connection->queued_pubsub = false;
 }
 
 static void append_watch(struct buffer *watches, const char *space, sdb_slice key, uint64_t digest)
@@ -183,18 +204,6 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
     return SDB_OK;
 }
 
-static sdb_status read_block_on_loop(struct resp_call *call)
-{
-    const struct resp_connection *c = call->connection;
-    const sdb_slice watches = {c->watches.data, c->watches.size};
-    const sdb_slice commands = {c->queued.data, c->queued.size};
-    const sdb_status status = sdb__resp_run_block(call, watches, commands);
-
-    if (!sdb__reads_are_void()) return status;
-    sdb__resp_offer_dry_run(c, watches, commands);
-    return FAIL(SDB_BUSY, "the block would have to wait");
-}
-
 /* A block that has to wait is discarded when it has been answered. */
 static sdb_status run_exec(struct resp_call *call)
 {
@@ -208,7 +217,6 @@ static sdb_status run_exec(struct resp_call *call)
     else if (c->watch_failed) status = sdb__reply_null_array(call->reply);
     else if (c->queued_writes)
         status = sdb__resp_start_write(c, (sdb_slice){c->queued.data, c->queued.size}, true);
-    else if (c->queued_needs_loop) status = sdb__resp_read(call, read_block_on_loop);
     else status = sdb__resp_read_block_or_postpone(call);
     if (!c->is_waiting && !sdb__reads_are_void()) sdb__resp_discard(c);
     return status;
@@ -230,7 +238,7 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
         return status;
     }
     c->queued_count++;
-    if (call->command->flags & (RESP_NEEDS_LOOP | RESP_PUBLISH)) c->queued_needs_loop = true;
+    if (call->command->flags & (RESP_INSPECTS | RESP_PUBLISH)) c->queued_pubsub = true;
     if (call->command->flags & (RESP_WRITE | RESP_SCRIPT)) c->queued_writes = true;
     return sdb__reply_simple(call->reply, "QUEUED");
 }

@@ -43,9 +43,6 @@ static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t
 {
     sdb_status status;
 
-    if (call->service->origin && call->command->flags & RESP_NEEDS_LOOP)
-        return FAIL(SDB_INVALID, "'%s' cannot share a block with a command that runs long",
-                    call->command->name);
     call->has_joined = false;
     status = call->command->run(call);
     if (status == SDB_OK) status = sdb__resp_join_appends(call, commands, at, count);

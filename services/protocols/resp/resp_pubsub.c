@@ -8,7 +8,7 @@
  */
 #include "engine/base/bytes.h"
 #include "services/core/log.h"
-#include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_snapshot.h"
 
 enum { BY_PATTERN = 1 };
 
@@ -53,6 +53,7 @@ static sdb_status run_subscribe(struct resp_call *call)
         return FAIL(SDB_LIMIT, "a connection can have %d subscriptions", RESP_SUBSCRIPTIONS_MAX);
     if (call->command->variant && topics->count + new_topics > RESP_PATTERNS_MAX)
         return FAIL(SDB_LIMIT, "the server can have %d patterns", RESP_PATTERNS_MAX);
+    sdb__resp_drop_snapshot(call->service);
     for (size_t i = 1; i < call->count; i++) {
         sdb_status status = sdb__topics_subscribe(topics, call->args[i], subscriber_of(call));
 
@@ -72,6 +73,7 @@ static sdb_status run_unsubscribe(struct resp_call *call)
 
     if (call->count == 1 && !subscriber->count)
         return confirm(call, NULL, resp_subscription_count(c));
+    sdb__resp_drop_snapshot(call->service);
     while (call->count == 1 && subscriber->first) {
         (void)confirm(call, &subscriber->first->topic->name, resp_subscription_count(c) - 1);
         sdb__topics_unsubscribe(topics, subscriber->first);
@@ -83,13 +85,6 @@ static sdb_status run_unsubscribe(struct resp_call *call)
         (void)confirm(call, &call->args[i], resp_subscription_count(c));
     }
     return call->reply->status;
-}
-
-static size_t count_subscribers(const struct resp_service *service, sdb_slice channel)
-{
-    const struct topic *topic = sdb__topics_find(&service->channels, channel);
-
-    return topic ? topic->count : 0;
 }
 
 sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix, sdb_slice name,
@@ -112,18 +107,26 @@ sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix,
     return SDB_OK;
 }
 
-/* A worker cannot see the subscribers, and counts none. */
+sdb_status sdb__resp_admit_messages(const struct resp_service *detached)
+{
+    struct fanout *fanout = detached->server->fanout;
+
+    if (!fanout || !detached->unadmitted_bytes) return SDB_OK;
+    return sdb__fanout_admit(fanout, detached->unadmitted_bytes);
+}
+
 static sdb_status run_publish(struct resp_call *call)
 {
     struct resp_service *service = call->service;
     sdb_slice channel = call->args[1], payload = call->args[2];
-    struct fanout *fanout = service->origin ? NULL : service->server->fanout;
-    size_t count = service->origin ? 0 : count_subscribers(service, channel);
+    const size_t size = service->messages.size + channel.size + payload.size;
+    size_t count;
 
     TRY(check_name(channel));
-    if (fanout)
-        TRY(sdb__fanout_admit(fanout, service->messages.size + channel.size + payload.size));
-    for (const struct topic *t = service->patterns.first; t; t = t->next)
+    if (service->origin) service->unadmitted_bytes = size;
+    else if (service->server->fanout) TRY(sdb__fanout_admit(service->server->fanout, size));
+    TRY(sdb__resp_count_subscribers(service, channel, &count));
+    for (const struct topic *t = sdb__resp_first_pattern(service); t; t = t->next)
         if (sdb__resp_glob_matches(t->name, channel)) count += t->count;
     TRY(sdb__resp_add_message(service, (sdb_slice){"", 0}, channel, payload));
     return sdb__reply_integer(call->reply, (int64_t)count);
@@ -213,7 +216,7 @@ static sdb_status list_channels(struct resp_call *call, sdb_slice pattern)
     size_t start = reply->bytes.size, count = 0;
 
     TRY(check_name(pattern));
-    for (const struct topic *t = call->service->channels.first; t; t = t->next) {
+    for (const struct topic *t = sdb__resp_first_channel(call->service); t; t = t->next) {
         if (!sdb__resp_glob_matches(pattern, t->name)) continue;
         TRY(sdb__reply_bulk(reply, t->name));
         count++;
@@ -226,12 +229,13 @@ static sdb_status run_pubsub(struct resp_call *call)
     if (call->count <= 3 && sdb__resp_is_word(call->args[1], "channels"))
         return list_channels(call, call->count == 3 ? call->args[2] : (sdb_slice){"*", 1});
     if (call->count == 2 && sdb__resp_is_word(call->args[1], "numpat"))
-        return sdb__reply_integer(call->reply, (int64_t)call->service->patterns.count);
+        return sdb__reply_integer(call->reply, (int64_t)sdb__resp_stats(call->service).patterns);
     if (!sdb__resp_is_word(call->args[1], "numsub")) return sdb__resp_unknown_subcommand(call);
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2 * (call->count - 2)));
     for (size_t i = 2; i < call->count; i++) {
-        size_t count = count_subscribers(call->service, call->args[i]);
+        size_t count;
 
+        TRY(sdb__resp_count_subscribers(call->service, call->args[i], &count));
         TRY(sdb__reply_bulk(call->reply, call->args[i]));
         TRY(sdb__reply_integer(call->reply, (int64_t)count));
     }
@@ -243,7 +247,7 @@ enum { SUBSCRIPTION = RESP_SESSION | RESP_SUBSCRIBED };
 const struct resp_command sdb__resp_pubsub_commands[] = {
     {"psubscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"publish", run_publish, 3, RESP_PUBLISH, 0, 0, 0, 0},
-    {"pubsub", run_pubsub, -2, RESP_NEEDS_LOOP, 0, 0, 0, 0},
+    {"pubsub", run_pubsub, -2, RESP_INSPECTS, 0, 0, 0, 0},
     {"punsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"subscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, 0},
     {"unsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, 0},

@@ -2,10 +2,11 @@
 /*
  * resp_scratch.c: the memory in which commands work.
  *
- * A command on a worker gets a service of its own, which has only this memory and the settings.
+ * A command on a worker gets a service of its own, with this memory, the settings and statistics.
  */
 #include "engine/base/clock.h"
 #include "services/protocols/resp/resp_rank_cache.h"
+#include "services/protocols/resp/resp_snapshot.h"
 
 void sdb__resp_init_scratch(struct resp_service *service)
 {
@@ -37,6 +38,8 @@ void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
     if (max_size) return;
     sdb__buffer_done(service->server->allocator, &service->scan_start);
     sdb__buffer_done(service->server->allocator, &service->changed);
+    sdb__buffer_done(service->server->allocator, &service->touched);
+    sdb__resp_drop_snapshot(service);
     sdb__arena_done(&service->arena);
     sdb__rank_cache_free(service);
     sdb__resp_free_scans(service);
@@ -53,7 +56,7 @@ struct resp_service *sdb__resp_detach(struct resp_service *service)
         .max_request = service->max_request, .chunks_strings = service->chunks_strings,
         .script_timeout_ns = service->script_timeout_ns, .script_memory = service->script_memory,
         .config = service->config, .is_full = service->is_full,
-        .is_config_unread = service->is_config_unread,
+        .is_config_unread = service->is_config_unread, .stats = sdb__resp_stats(service),
         .reply = {.max_size = service->reply.max_size}};
     sdb__resp_init_scratch(copy);
     return copy;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 void sdb__resp_clear_session(struct resp_connection *connection)
@@ -11,6 +12,7 @@ void sdb__resp_clear_session(struct resp_connection *connection)
 
     sdb__resp_discard(connection);
     sdb__tracking_end(connection);
+    if (resp_subscription_count(connection)) sdb__resp_drop_snapshot(service);
     sdb__topics_unsubscribe_all(&service->channels, &connection->channels);
     sdb__topics_unsubscribe_all(&service->patterns, &connection->patterns);
     sdb__mem_free(service->server->allocator, connection->name);

@@ -3,13 +3,15 @@
  * resp_slow_read.c: read commands that would hold up the event loop.
  *
  * A command or read-only MULTI block that needs the disk, many pages or much CPU time runs again on
- * a worker. It gets a service and a connection of its own there, which have only scratch space and
- * settings. One that waits for a large commit is retried on the loop.
+ * a worker. It gets a service and a connection of its own there, with copies of what it needs from
+ * the loop. One that waits for a large commit is retried on the loop, unless it may publish: its
+ * messages must be sent even if its connection closes meanwhile.
  */
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp.h"
 #include "services/protocols/resp/resp_slow_read.h"
+#include "services/protocols/resp/resp_snapshot.h"
 
 enum { LOOP_BLOCK_BYTES = 256 * 1024 }; /* of a block's commands */
 
@@ -79,6 +81,9 @@ static void finish_read(struct slow_read *read, const struct resp_reply *reply)
     if (reply->status != SDB_OK) c->is_quitting = true;
     else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
     if (read->is_block) sdb__resp_discard(c);
+    if (read->scratch)
+        sdb__resp_deliver(c->service,
+                          (sdb_slice){read->scratch->messages.data, read->scratch->messages.size});
     sdb__resp_rejoin(read->scratch);
     sdb__mem_free(allocator, read);
     sdb__resp_wake(c);
@@ -100,9 +105,14 @@ static void read_on_worker(void *context)
 /* The worker compares only values, so it misses a watched key that was changed and restored. */
 static void adopt_block(struct resp_connection *c, struct resp_service *scratch)
 {
+    const sdb_status status = scratch->messages.size ? sdb__resp_admit_messages(scratch) : SDB_OK;
+
+    if (c->watch_failed || status != SDB_OK) scratch->messages.size = 0;
     if (c->watch_failed) {
         sdb__resp_truncate_reply(&scratch->reply, 0);
         (void)sdb__reply_null_array(&scratch->reply);
+    } else if (status != SDB_OK) {
+        reply_if_failed(scratch, status);
     } else if (c->stream && !c->is_quitting) {
         char *selected = scratch->stand_in.space;
 
@@ -134,6 +144,7 @@ static sdb_status pass_to_worker(struct slow_read *read)
         scratch->stand_in.space =
             sdb__mem_strdup(service->server->allocator, c->space ? c->space : service->keyspace);
         if (scratch->stand_in.space &&
+            (!c->queued_pubsub || sdb__resp_take_snapshot(scratch) == SDB_OK) &&
             sdb__job_spawn(service->server, read_on_worker, after_worker, read) == SDB_OK)
             return SDB_OK;
     }
@@ -148,7 +159,8 @@ static void retry_on_loop(void *context);
 
 static sdb_status postpone(struct slow_read *read, enum reads_outcome outcome)
 {
-    if (outcome != READS_NEED_COMMIT) return pass_to_worker(read);
+    if (outcome != READS_NEED_COMMIT || read->connection->queued_pubsub)
+        return pass_to_worker(read);
     return sdb__reads_retry(read->connection->service->server, retry_on_loop, read);
 }
 
@@ -198,7 +210,8 @@ static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is
 
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
 {
-    if (!(call->command->flags & RESP_READ)) return sdb__resp_read(call, call->command->run);
+    if (!(call->command->flags & (RESP_READ | RESP_INSPECTS)))
+        return sdb__resp_read(call, call->command->run);
     return start_read(call, command, false);
 }
 

@@ -18,7 +18,7 @@
 
 #include "engine/base/bytes.h"
 #include "services/core/leadership.h"
-#include "services/protocols/resp/resp.h"
+#include "services/protocols/resp/resp_snapshot.h"
 
 #define PEER_PATH "/peer/resp"
 
@@ -135,8 +135,18 @@ static sdb_status detach_write(void *context)
 {
     struct resp_write *write = context;
 
-    if (!write->detached) write->detached = sdb__resp_detach(write->service);
-    return write->detached ? SDB_OK : FAIL(SDB_NOMEM, "out of memory for a command");
+    sdb__resp_rejoin(write->detached); /* of a run that conflicted */
+    write->detached = sdb__resp_detach(write->service);
+    if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
+    return sdb__resp_take_snapshot(write->detached);
+}
+
+static sdb_status accept_detached_run(void *context)
+{
+    const struct resp_write *write = context;
+
+    TRY(sdb__resp_admit_messages(write->detached));
+    return sdb__resp_fail_watchers(write->detached);
 }
 
 static void end_local_run(struct resp_write *write)
@@ -270,7 +280,8 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     if (!write) return NULL;
     *write = (struct resp_write){
         .service = service,
-        .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write},
+        .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write,
+                  .return_to_loop = accept_detached_run},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;

@@ -287,6 +287,78 @@ def long_block() -> None:
         assert run_block(redis, count, count) == [1, 1]
 
 
+def long_commands(redis: Redis) -> list[tuple]:
+    """Returns two reads that move a block to a worker."""
+    redis("SETBIT", "bits", 24000000, 1)
+    return [("BITCOUNT", "bits")] * 2
+
+
+def long_pubsub() -> None:
+    commands = [("PUBLISH", "news", "x"), ("PUBLISH", "other", "x"), ("PUBSUB", "CHANNELS", "n*"),
+                ("PUBSUB", "NUMSUB", "news", "", "other"), ("PUBSUB", "NUMPAT"), ("ROLE",),
+                ("INFO", "clients", "keyspace"), ("COMMAND", "COUNT"), ("UNWATCH",)]
+    with serve(SDB) as server:
+        redis, by_name, by_pattern = Redis(server), Redis(server), Redis(server)
+        slow = long_commands(redis)
+        by_name.pipeline([("SUBSCRIBE", "news"), ("SUBSCRIBE", "")])
+        by_pattern("PSUBSCRIBE", "n*")
+        expected = run_block(redis, *commands)
+        assert expected[:5] == [2, 0, ["news"], ["news", 1, "", 1, "other", 0], 1]
+        with leaving_the_loop(server):
+            assert run_block(redis, *slow, *commands)[2:] == expected
+        assert run_block(redis, *commands, *slow)[:-2] == expected
+        assert run_block(redis, *commands, *slow, ("DEL", "a"))[:-3] == expected
+        info = run_block(redis, *slow, ("SET", "a", 1), ("INFO",), ("DEL", "a"))[3].split()
+        assert {"connected_clients:3", "total_connections_received:3", "pubsub_channels:2",
+                "uptime_in_days:0", "db0:keys=2,expires=0,avg_ttl=0"} <= set(info), info
+        redis("WATCH", "w")
+        server.request("PUT", "/v1/kv/redis/w", b"changed")
+        assert run_block(redis, ("PUBLISH", "news", "y" * 300000)) is None
+        redis("PUBLISH", "news", "last")
+        for listener in by_name, by_pattern:
+            assert [listener.read()[-1] for _ in range(5)] == ["x"] * 4 + ["last"]
+        for change, count in ((("UNSUBSCRIBE", "news"), 0), (("SUBSCRIBE", "news"), 1),
+                              (("RESET",), 0)):
+            by_name(*change)
+            assert run_block(redis, *slow, ("PUBSUB", "NUMSUB", "news"))[2] == ["news", count]
+
+
+def changing_subscriptions() -> None:
+    def work(last: tuple) -> None:
+        redis, listener, count = Redis(server), Redis(server), ("PUBSUB", "NUMSUB", "news")
+        for _ in range(20):
+            listener("SUBSCRIBE", "news")
+            replies = run_block(redis, count, *slow, count, last)
+            assert replies[0] == replies[3] and 1 <= replies[0][1] <= 4, replies
+            listener("UNSUBSCRIBE", "news")
+
+    with serve(SDB, "--set=io_threads=2") as server, ThreadPoolExecutor(4) as pool:
+        slow = long_commands(Redis(server))
+        list(pool.map(work, [("PING",), ("INCR", "n")] * 2))
+        assert Redis(server)("GET", "n") == "40"
+
+
+def long_watched_write() -> None:
+    with serve(SDB) as server:
+        redis, watcher, bystander = Redis(server), Redis(server), Redis(server)
+        slow = long_commands(redis)
+        redis.pipeline([("SET", "w", 1), ("WATCH", "w")])
+        watcher("WATCH", "w")
+        bystander("WATCH", "bits")
+        assert run_block(redis, *slow, ("SET", "w", 1)) == [1, 1, "OK"]
+        assert run_block(watcher, ("PING",)) is None
+        assert run_block(bystander, ("PING",)) == ["PONG"]
+
+
+def long_script() -> None:
+    with serve(SDB) as server:
+        redis, listener = Redis(server), Redis(server)
+        slow = "".join(f"redis.call{command} " for command in long_commands(redis))
+        listener("SUBSCRIBE", "news")
+        assert redis("EVAL", slow + "return 10 + redis.call('PUBLISH', 'news', 'x')", 0) == 11
+        assert listener.read() == ["message", "news", "x"]
+
+
 def long_scan() -> None:
     members = ["a" * 6000 + f"b{i}" for i in range(6)]
     options = ("COUNT", 1, "MATCH", "*" + "a" * 1000 + "b?")

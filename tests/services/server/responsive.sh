@@ -20,7 +20,13 @@ python_check "a postponed read does not disable a gateway route" $script cold_ga
 python_check "commits on the loop are neither lost nor repeated" $script quick_commits
 python_check "a long Redis read runs on a worker" $script long_read
 python_check "so does a long read-only MULTI block" $script long_block
-python_check "so does a costly pattern, and its cursor stays valid" $script long_scan
+python_check "PUBLISH, PUBSUB and INFO reply on a worker as on the loop" $script long_pubsub
+python_check "a long block sees one state of the subscriptions" $script changing_subscriptions
+python_check "WATCH notices a long write that stores the same value" $script long_watched_write
+if grep -q "define HAVE_LUA 1" "$build/config.h"; then
+    python_check "a long script gets the result of PUBLISH" $script long_script
+fi
+python_check "a worker matches a costly pattern, and its cursor stays valid" $script long_scan
 python_check "a worker reads a large commit for CLIENT TRACKING" $script long_tracking
 python_check "a callback that blocks the loop is logged" $script slow_callback
 python_check "after --become-owner, a stopped first process delays nothing" $script take_over

@@ -12,6 +12,25 @@
 
 typedef sdb_status section_fn(struct resp_call *call, struct text_writer *out);
 
+struct resp_stats sdb__resp_stats(const struct resp_service *service)
+{
+    struct resp_stats stats;
+
+    if (service->origin) return service->stats;
+    stats = (struct resp_stats){
+        .uptime_ns = sdb__loop_now_ns(service->server->loop) - service->started_ns,
+        .clients = (uint64_t)service->connection_count.value,
+        .max_clients = service->server->max_connections,
+        .blocked_clients = (uint64_t)service->blocked_count.value,
+        .total_connections = service->last_id,
+        .total_commands = (uint64_t)service->command_count.value,
+        .evicted_keys = (uint64_t)service->evicted_count.value,
+        .channels = service->channels.count,
+        .patterns = service->patterns.count};
+    stats.has_used_bytes = sdb__eviction_used_bytes(service, &stats.used_bytes);
+    return stats;
+}
+
 static void write_fact(struct text_writer *out, const char *name, uint64_t value)
 {
     sdb__write_format(out, "%s:%llu\r\n", name, (unsigned long long)value);
@@ -26,9 +45,7 @@ static void write_size(struct text_writer *out, const char *name, uint64_t bytes
 
 static sdb_status write_server(struct resp_call *call, struct text_writer *out)
 {
-    const struct resp_service *service = call->service;
-    const uint64_t seconds =
-        (sdb__loop_now_ns(service->server->loop) - service->started_ns) / NET_SECOND;
+    const uint64_t seconds = sdb__resp_stats(call->service).uptime_ns / NET_SECOND;
 
     sdb__write_format(out, "redis_version:%s\r\nsdb_version:%s\r\nredis_mode:standalone\r\n",
                        RESP_REDIS_VERSION, PACKAGE_VERSION);
@@ -53,9 +70,11 @@ static sdb_status write_replication(struct resp_call *call, struct text_writer *
 
 static sdb_status write_clients(struct resp_call *call, struct text_writer *out)
 {
-    write_fact(out, "connected_clients", (uint64_t)call->service->connection_count.value);
-    write_fact(out, "maxclients", call->service->server->max_connections);
-    write_fact(out, "blocked_clients", (uint64_t)call->service->blocked_count.value);
+    const struct resp_stats stats = sdb__resp_stats(call->service);
+
+    write_fact(out, "connected_clients", stats.clients);
+    write_fact(out, "maxclients", stats.max_clients);
+    write_fact(out, "blocked_clients", stats.blocked_clients);
     return SDB_OK;
 }
 
@@ -79,12 +98,11 @@ static sdb_status write_memory(struct resp_call *call, struct text_writer *out)
 {
     const struct resp_config *config = &call->service->config;
     const uint64_t resident = resident_bytes();
+    const struct resp_stats stats = sdb__resp_stats(call->service);
     struct rusage usage = {0};
-    uint64_t used;
 
     (void)getrusage(RUSAGE_SELF, &usage);
-    write_size(out, "used_memory",
-               sdb__eviction_used_bytes(call->service, &used) ? used : resident);
+    write_size(out, "used_memory", stats.has_used_bytes ? stats.used_bytes : resident);
     write_size(out, "used_memory_rss", resident);
     write_size(out, "used_memory_peak", (uint64_t)usage.ru_maxrss * 1024);
     write_size(out, "maxmemory", config->max_bytes);
@@ -94,13 +112,13 @@ static sdb_status write_memory(struct resp_call *call, struct text_writer *out)
 
 static sdb_status write_stats(struct resp_call *call, struct text_writer *out)
 {
-    const struct resp_service *service = call->service;
+    const struct resp_stats stats = sdb__resp_stats(call->service);
 
-    write_fact(out, "total_connections_received", service->last_id);
-    write_fact(out, "total_commands_processed", (uint64_t)service->command_count.value);
-    write_fact(out, "evicted_keys", (uint64_t)service->evicted_count.value);
-    write_fact(out, "pubsub_channels", service->channels.count);
-    write_fact(out, "pubsub_patterns", service->patterns.count);
+    write_fact(out, "total_connections_received", stats.total_connections);
+    write_fact(out, "total_commands_processed", stats.total_commands);
+    write_fact(out, "evicted_keys", stats.evicted_keys);
+    write_fact(out, "pubsub_channels", stats.channels);
+    write_fact(out, "pubsub_patterns", stats.patterns);
     return SDB_OK;
 }
 
@@ -191,7 +209,7 @@ static sdb_status run_time(struct resp_call *call)
 }
 
 const struct resp_command sdb__resp_info_commands[] = {
-    {"info", run_info, -1, RESP_NEEDS_LOOP, 0, 0, 0, 0},
+    {"info", run_info, -1, RESP_INSPECTS, 0, 0, 0, 0},
     {"role", run_role, 1, 0, 0, 0, 0, 0},
     {"time", run_time, 1, 0, 0, 0, 0, 0},
     {0}};

@@ -162,7 +162,7 @@ static sdb_status admit_in_script(struct resp_call *call, bool is_readonly)
     if (!command) return REFUSE(call, "ERR Unknown Redis command called from script");
     if (!resp_arity_fits(command, call->count))
         return REFUSE(call, "ERR Wrong number of args calling Redis command from script");
-    if (command->flags & (RESP_SESSION | RESP_NO_SCRIPT | RESP_NEEDS_LOOP | RESP_SCRIPT))
+    if (command->flags & (RESP_SESSION | RESP_NO_SCRIPT | RESP_INSPECTS | RESP_SCRIPT))
         return REFUSE(call, "ERR This Redis command is not allowed from script");
     if (is_readonly && command->flags & (RESP_WRITE | RESP_PUBLISH))
         return REFUSE(call, "ERR Write commands are not allowed from read-only scripts.");

@@ -121,6 +121,20 @@ def check_size_limit(node):
         assert "gossip.pubsub_buffer" in str(error), error
 
 
+def check_size_limit_on_worker(node) -> None:
+    redis, slow = node.redis(), ["BITCOUNT", "bits"]
+    redis.call("SETBIT", "bits", 24000000, 1)
+    for last in ["PING"], ["SET", "refused", 1]:
+        for command in ["MULTI"], slow, slow, ["PUBLISH", "large", "x" * (1100 << 10)], last:
+            redis.call(*command)
+        try:
+            redis.call("EXEC")
+            raise AssertionError("the message was published")
+        except RedisError as error:
+            assert "gossip.pubsub_buffer" in str(error), error
+    assert redis.call("GET", "refused") is None
+
+
 def cluster():
     options = (*FAST_TIMERS, "--set", "gossip.interval=100ms", "--set", "gossip.pubsub_buffer=1M",
                "--set", 'gossip.metadata={"zone":"a"}')
@@ -131,6 +145,7 @@ def cluster():
         asyncio.run(check_rooms(nodes))
         check_pubsub(nodes)
         check_size_limit(low)
+        check_size_limit_on_worker(low)
 
         group.isolated = high
         wait_for_view([low, middle], alive=[low, middle], dead=[high])
