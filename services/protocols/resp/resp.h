@@ -170,6 +170,7 @@ struct resp_call {
     unsigned txn_flags;
     sdb_txn *txn; /* of the write batch; for reads, begun at first use */
     struct resp_held *held; /* may be NULL */
+    uint64_t scan_author;   /* marks the cursors that it creates; 0 before the first */
 
     /* The selected keyspace. It becomes the connection's at commit. */
     char space[RESP_SPACE_NAME_MAX + 1];

@@ -27,6 +27,7 @@ struct position {
     uint64_t cursor; /* its remainder by POSITIONS is the index; 0 if unused */
     enum resp_type type;
     struct buffer next_name;
+    uint64_t author; /* identifies the call that created it */
 };
 
 struct resp_scans {
@@ -86,7 +87,7 @@ static sdb_status load_position(struct resp_service *service, struct scan *scan,
         service->scan_start.size = 0;
         status = sdb__buffer_append(service->server->allocator, &service->scan_start,
                                     saved->next_name.data, saved->next_name.size);
-        scan->loaded = (struct position){cursor, saved->type, service->scan_start};
+        scan->loaded = (struct position){cursor, saved->type, service->scan_start, saved->author};
         scan->start = &scan->loaded;
     }
     pthread_mutex_unlock(&owner->scans_lock);
@@ -107,9 +108,23 @@ static size_t evict(struct resp_service *service)
     return 2 * scans->hand;
 }
 
-static sdb_status fill_slot(struct resp_service *owner, struct resp_service *service,
+/*
+ * Another scan may have taken the slot meanwhile. And a script that advances twice must keep the
+ * cursor that it was given, because it may run again.
+ */
+static bool may_reuse_slot(const struct resp_scans *scans, uint64_t cursor, uint64_t author)
+{
+    const struct position *start = &scans->positions[cursor % POSITIONS];
+    const struct position *other = &scans->positions[(cursor % POSITIONS) ^ 1];
+
+    if (!cursor || start->cursor != cursor) return false;
+    return start->author != author || !other->cursor || other->author == author;
+}
+
+static sdb_status fill_slot(struct resp_service *owner, struct resp_call *call,
                             const struct scan *scan, uint64_t *out_cursor)
 {
+    struct resp_service *service = call->service;
     const sdb_allocator *allocator = service->server->allocator;
     const uint64_t last = scan->start ? scan->start->cursor : 0;
     struct resp_scans *scans = owner->scans;
@@ -120,8 +135,10 @@ static sdb_status fill_slot(struct resp_service *owner, struct resp_service *ser
         scans = owner->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
         if (!scans) return FAIL(SDB_NOMEM, "out of memory for a cursor");
     }
-    /* Another scan may have taken the slot meanwhile. */
-    index = last && scans->positions[index].cursor == last ? index ^ 1 : evict(owner);
+    if (!call->scan_author) call->scan_author = 1 + random_below(&service->random, INT64_MAX);
+    /* RANDOMKEY has no cursor to keep. */
+    if (may_reuse_slot(scans, last, scan->draws_one ? 0 : call->scan_author)) index ^= 1;
+    else index = evict(owner);
     while (scans->bytes > POSITION_BYTES_MAX) (void)evict(owner);
     position = &scans->positions[index];
     forget(owner, position);
@@ -131,13 +148,14 @@ static sdb_status fill_slot(struct resp_service *owner, struct resp_service *ser
     scans->bytes += position->next_name.capacity;
     scans->has_advanced[index / 2] = scan->start != NULL;
     position->type = scan->type;
+    position->author = call->scan_author;
     position->cursor = (1 + random_below(&service->random, UINT64_C(1) << 39)) * POSITIONS + index;
     *out_cursor = position->cursor;
     return SDB_OK;
 }
 
 /* After a walk that returned SDB_END, the scan continues at the name in service->value. */
-static sdb_status save_position(struct resp_service *service, const struct scan *scan,
+static sdb_status save_position(struct resp_call *call, const struct scan *scan,
                                 sdb_status walked, uint64_t *out_cursor)
 {
     struct resp_service *owner;
@@ -146,8 +164,8 @@ static sdb_status save_position(struct resp_service *service, const struct scan 
     *out_cursor = 0;
     if (walked != SDB_END) TRY(walked);
     if (sdb__in_dry_run()) return SDB_OK;
-    owner = lock_scans(service);
-    if (walked == SDB_END) status = fill_slot(owner, service, scan, out_cursor);
+    owner = lock_scans(call->service);
+    if (walked == SDB_END) status = fill_slot(owner, call, scan, out_cursor);
     if (scan->draws_one && owner->scans) owner->scans->random_cursor = *out_cursor;
     pthread_mutex_unlock(&owner->scans_lock);
     return status;
@@ -277,7 +295,7 @@ static sdb_status finish_scan(struct resp_call *call, const struct scan *scan, s
     size_t tail = call->reply->bytes.size;
     uint64_t cursor = 0;
 
-    TRY(save_position(call->service, scan, status, &cursor));
+    TRY(save_position(call, scan, status, &cursor));
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2));
     TRY(sdb__reply_decimal(call->reply, cursor));
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, scan->count));
@@ -364,7 +382,7 @@ static sdb_status run_randomkey(struct resp_call *call)
 
     TRY(load_position(service, &scan, 0));
     for (int round = scan.start ? 0 : 1; round < 2 && !scan.count; round++, scan.start = NULL) {
-        TRY(save_position(service, &scan, walk_keys(call, &scan), &cursor));
+        TRY(save_position(call, &scan, walk_keys(call, &scan), &cursor));
         scan.budget = SAMPLE_KEYS;
     }
     if (!scan.count) return sdb__reply_null(call->reply);

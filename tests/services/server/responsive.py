@@ -359,6 +359,21 @@ def long_script() -> None:
         assert listener.read() == ["message", "news", "x"]
 
 
+def script_with_cursor() -> None:
+    script = """local cursor, count = ARGV[1], 0
+                repeat
+                    local reply = redis.call('SCAN', cursor)
+                    cursor, count = reply[1], count + #reply[2]
+                until cursor == '0'
+                return count"""
+    with serve(SDB) as server:
+        redis = Redis(server)
+        fill(redis)
+        for command in "EVAL", "EVAL_RO":
+            cursor, first = redis("SCAN", 0)
+            assert len(first) + redis(command, script, 0, cursor) == KEYS
+
+
 def long_scan() -> None:
     members = ["a" * 6000 + f"b{i}" for i in range(6)]
     options = ("COUNT", 1, "MATCH", "*" + "a" * 1000 + "b?")

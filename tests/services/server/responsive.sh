@@ -25,6 +25,7 @@ python_check "a long block sees one state of the subscriptions" $script changing
 python_check "WATCH notices a long write that stores the same value" $script long_watched_write
 if grep -q "define HAVE_LUA 1" "$build/config.h"; then
     python_check "a long script gets the result of PUBLISH" $script long_script
+    python_check "a script's cursor survives its move to a worker" $script script_with_cursor
 fi
 python_check "a worker matches a costly pattern, and its cursor stays valid" $script long_scan
 python_check "a worker reads a large commit for CLIENT TRACKING" $script long_tracking
