@@ -126,6 +126,9 @@ SDB_API SDB_MUST_USE sdb_status sdb_replication_lead(sdb_replication *replicatio
  *
  * Pending commits stay pending. Each succeeds if its entries are applied after all, fails as not
  * committed when a position of a later term is applied first, and is in doubt after the timeout.
+ *
+ * A primary also stores its new role. It is durable if sdb_replication_sync then succeeds, and
+ * sdb_replication_peek reports a follower.
  */
 SDB_API void sdb_replication_follow(sdb_replication *replication, const char *hint);
 

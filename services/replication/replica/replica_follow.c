@@ -286,12 +286,16 @@ static sdb_status follow_once(sdb_replica *r, bool may_wait)
 
 /* ---- promotion ---------------------------------------------------------------------------- */
 
+/* After SDB_OK, the primary refuses writes. Only a stored fence outlasts its restart. */
 static sdb_status send_fence(sdb_replica *r)
 {
     struct pull fence = describe(r);
+    sdb_slice reply = {NULL, 0};
 
     fence.term = r->promotion.term;
-    return call(r, FENCE_PATH, &fence, FENCE_TIMEOUT_MS, NULL);
+    TRY(call(r, FENCE_PATH, &fence, FENCE_TIMEOUT_MS, &reply));
+    r->promotion.is_fenced = reply.size == 0;
+    return SDB_OK;
 }
 
 static bool is_refusal(sdb_status status)
@@ -315,8 +319,7 @@ static sdb_status promote(sdb_replica *r, unsigned flags)
     status = send_fence(r);
     if (is_refusal(status) && !(flags & SDB_REPLICA_FORCE))
         return sdb__status_add(status, "not promoted, because the primary cannot be fenced");
-    r->promotion.is_fenced = status == SDB_OK;
-    if (r->promotion.is_fenced) {
+    if (status == SDB_OK) {
         do {
             r->is_wanted = false;
             status = follow_once(r, status == SDB_END);
@@ -338,7 +341,8 @@ static sdb_status fence_once(sdb_replica *r)
 {
     if (info_of(r).role == SDB_ROLE_PRIMARY) {
         TRY(send_fence(r));
-        r->promotion.is_fenced = true;
+        if (!r->promotion.is_fenced)
+            return FAIL(SDB_IO, "%s could not write the fence to its disk", r->url);
         TRY(sdb__promotion_store(r->db, &r->promotion, false));
     }
     set_state(r, SDB_REPLICA_PROMOTED, SDB_OK);

@@ -145,7 +145,7 @@ void sdb__replica_metrics(void *service, struct text_writer *out)
 
 /* ---- administration ----------------------------------------------------------------------- */
 
-/* The role "fenced" is reported only when it is in the file. */
+/* The role "fenced" is reported only after the attempt to store it. */
 static void get_status(struct api_request *request)
 {
     struct replica_service *s = request->state;
@@ -281,6 +281,19 @@ static sdb_status wake_primary(struct replica_service *s, const struct pull *fen
     return s->attaching.is_running ? SDB_OK : FAIL(SDB_BUSY, "the server is busy or stopping");
 }
 
+/* After an error, a successor of version 0.2 would not fetch the last commits. */
+static void reply_fenced(const struct replica_service *s, struct api_request *request)
+{
+    struct text_writer out = {.allocator = s->server->allocator};
+
+    if (!s->is_fence_unsaved) {
+        sdb__http_reply(request->http, 204, NULL, NULL, 0);
+        return;
+    }
+    write_text(&out, "{\"stored\":false}");
+    sdb__api_reply(request, 202, &out);
+}
+
 static void post_fence(struct api_request *request)
 {
     struct replica_service *s = request->state;
@@ -299,7 +312,7 @@ static void post_fence(struct api_request *request)
     } else {
         if (s->role == SERVER_PRIMARY) sdb__replica_service_fence(s, fence.name, fence.term);
         if (s->is_fencing) sdb__replica_service_hold(s, request);
-        else sdb__http_reply(request->http, 204, NULL, NULL, 0);
+        else reply_fenced(s, request);
     }
 }
 

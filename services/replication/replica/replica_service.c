@@ -174,9 +174,13 @@ sdb_status sdb__replica_service_adopt(struct replica_service *s)
 /* On a worker, because it waits for the running commit and for a sync. */
 static void store_fence(void *service)
 {
-    const struct replica_service *s = service;
+    struct replica_service *s = service;
+    sdb_replication_info stored = {.size = sizeof stored};
 
     sdb_replication_follow(s->replication, "it was fenced, because a replica has been promoted");
+    s->is_fence_unsaved = sdb_replication_sync(s->replication, NULL) != SDB_OK ||
+                          sdb_replication_peek(s->server->db, &stored) != SDB_OK ||
+                          stored.role != SDB_ROLE_FOLLOWER;
 }
 
 static void after_fence(void *service)
@@ -184,6 +188,9 @@ static void after_fence(void *service)
     struct replica_service *s = service;
 
     s->is_fencing = false;
+    if (s->is_fence_unsaved)
+        SERVER_LOG(s->server, LEVEL_ERROR, "the fence could not be written to the disk",
+                   LOG_TEXT("hint", "restart this server only with --replica-of"));
     sdb__replica_service_release(s, NULL);
 }
 

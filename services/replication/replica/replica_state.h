@@ -73,7 +73,8 @@ struct replica_service {
 
     /* After a restart, writes wait until no replica can have been promoted. */
     bool is_checking;
-    bool is_fencing; /* the fence is not in the file yet */
+    bool is_fencing;       /* the fence is not in the file yet */
+    bool is_fence_unsaved; /* storing it has failed; the worker's while is_fencing is set */
     struct job fencing;
     struct api_request *held_first, *held_last; /* linked by `user` */
 

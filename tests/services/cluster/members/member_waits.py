@@ -128,6 +128,26 @@ def fence() -> None:
             assert redis.call("GET", "key") == "before"
 
 
+def unsaved_fence() -> None:
+    with serve(SDB, "--no-auth") as primary, serve(
+            SDB, "--no-auth", f"--replica-of=http://{primary.address}",
+            database="replica.sdb") as replica:
+        wait_for(lambda: replica.request("GET", "/v1/replica")["state"] == "streaming", "the copy")
+        primary.sql("CREATE TABLE t AS SELECT 7 AS a")
+        Path(f"broken-{primary.process.pid}").write_text("")
+        try:
+            promoted = replica.request("POST", "/v1/replica/promote", {})
+            assert promoted["role"] == "primary" and not promoted["old_primary"]["fenced"], promoted
+            assert replica.sql("SELECT a FROM t") == [[7]]
+        finally:
+            primary.process.kill()
+            primary.process.wait()
+        with serve(SDB, "--no-auth", listen=primary.address) as restarted:
+            wait_for(lambda: replica.request("GET", "/v1/replica")["old_primary"]["fenced"],
+                     "the acknowledgement")
+            assert restarted.request("GET", "/v1/replica")["role"] == "fenced"
+
+
 os.environ["LD_PRELOAD"] = os.environ["WATCHED_DISK"]
 os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
 globals()[sys.argv[2]]()

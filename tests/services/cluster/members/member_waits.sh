@@ -17,4 +17,5 @@ python_check "a new leader's tokens and Redis configuration" $script new_leader
 python_check "a large catalog, and replicas that start and stop" $script shard_replicas
 python_check "a recovered cluster adopts its shards" $script adoption
 python_check "the first read replica, its snapshot, and the fence" $script fence
+python_check "a fence that cannot be synced is sent again" $script unsaved_fence
 done_testing

@@ -4,6 +4,7 @@
  *
  * While the file "waits-PID" exists, the main thread, which runs the event loop, appends its stack
  * there for each read or sync of any file. While "gate-PID" exists, a sync on another thread waits.
+ * While "broken-PID" exists, a sync fails.
  */
 #include <errno.h>
 #include <execinfo.h>
@@ -45,14 +46,23 @@ INTERPOSED ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t o
     return -1;
 }
 
+static int sync_file(long call, int fd)
+{
+    char path[32];
+
+    note_disk_wait(true);
+    (void)snprintf(path, sizeof path, "broken-%d", (int)getpid());
+    if (access(path, F_OK) != 0) return (int)syscall(call, fd);
+    errno = EIO;
+    return -1;
+}
+
 INTERPOSED int fsync(int fd)
 {
-    note_disk_wait(true);
-    return (int)syscall(SYS_fsync, fd);
+    return sync_file(SYS_fsync, fd);
 }
 
 INTERPOSED int fdatasync(int fildes)
 {
-    note_disk_wait(true);
-    return (int)syscall(SYS_fdatasync, fildes);
+    return sync_file(SYS_fdatasync, fildes);
 }
