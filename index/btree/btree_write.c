@@ -211,7 +211,7 @@ static sdb_status put_last(const struct btree *tree, struct bytes key,
                       context);
     if (status == SDB_OK) remember_last(tree, &leaf);
     if (status == SDB_OK && run)
-        *run = (struct btree_run){tree, leaf};
+        *run = (struct btree_run){tree, leaf, 0};
     else
         unlatch(tree, &leaf, true);
     return status;
@@ -270,7 +270,7 @@ static sdb_status put(const struct btree *tree, struct bytes key,
             if (status == SDB_OK && is_last) remember_last(tree, &leaf);
         }
         if (status == SDB_OK && run && depth == 0 && !part.is_long) {
-            *run = (struct btree_run){tree, leaf};
+            *run = (struct btree_run){tree, leaf, 0};
             return SDB_OK;
         }
         unlatch(tree, &leaf, true);
@@ -373,6 +373,19 @@ static void tidy(const struct btree *tree, struct bytes key, unsigned depth, boo
         if (sdb__btree_drop_layer(tree, key, depth) != SDB_OK) return;
 }
 
+/* The key must be within the leaf's fences, and so have its prefix. */
+static bool is_at_slot(struct node n, unsigned slot, struct bytes key)
+{
+    const size_t prefix = node_prefix_size(n);
+    struct bytes suffix;
+
+    if (slot >= node_count(n) || key.size <= prefix) return false;
+    suffix = (struct bytes){key.data + prefix, key.size - prefix};
+    return get_u32(node_slot(n, slot)) == node_head(suffix) &&
+           node_suffix(n, slot).size == suffix.size &&
+           memcmp(node_suffix(n, slot).data, suffix.data, suffix.size) == 0;
+}
+
 sdb_status sdb__btree_del_run(const struct btree *tree, struct bytes key, btree_visit_fn visit,
                               void *context, struct btree_run *run)
 {
@@ -391,14 +404,16 @@ sdb_status sdb__btree_del_run(const struct btree *tree, struct bytes key, btree_
         struct btree_value old;
         unsigned slot;
         sdb_status status;
-        bool was_sparse, sparse, empty;
+        bool is_same_leaf, was_sparse, sparse, empty;
 
         sdb__btree_part_set(&part, key_most, BTREE_NATURAL);
-        if (!take_run(tree, &part, run, &leaf))
+        is_same_leaf = take_run(tree, &part, run, &leaf);
+        if (!is_same_leaf)
             TRY(sdb__btree_descend(tree, root, part.here, false, true, depth ? &held : NULL, true,
                                    &leaf));
         n = node_of(tree, &leaf);
-        slot = sdb__node_search(n, part.here, &found);
+        found = is_same_leaf && is_at_slot(n, run->slot, part.here);
+        slot = found ? run->slot : sdb__node_search(n, part.here, &found);
         if (!found) {
             status = visit(context, NULL);
             unlatch(tree, &leaf, true);
@@ -425,7 +440,7 @@ sdb_status sdb__btree_del_run(const struct btree *tree, struct bytes key, btree_
         sparse = leaf.id != root && sdb__node_used(n) < n.size / 4;
         /* A sparse leaf whose neighbors were too full is tried again when it has halved. */
         if (run && !depth && (!sparse || (was_sparse && node_count(n) & (node_count(n) - 1)))) {
-            *run = (struct btree_run){tree, leaf};
+            *run = (struct btree_run){tree, leaf, slot};
             return SDB_OK;
         }
         unlatch(tree, &leaf, true);

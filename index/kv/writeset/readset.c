@@ -375,8 +375,20 @@ static void add_all(struct read_set *r, const void *const *sorted, size_t count)
     }
 }
 
+static void sort_group(const void **ranges, size_t count)
+{
+    size_t in_order = 1;
+
+    while (in_order < count && compare_recent(&ranges[in_order - 1], &ranges[in_order]) <= 0)
+        in_order++;
+    if (in_order < count) qsort(ranges, count, sizeof *ranges, compare_recent);
+}
+
+/* Groups by keyspace first: reads that alternate between keyspaces are often in order in each. */
 static void sort_recent(struct read_set *r)
 {
+    enum { GROUPS = 16 };
+    size_t next[GROUPS + 1] = {0};
     const size_t size = r->recent.size;
     const void **sorted = sdb__mem_alloc(r->allocator, size / sizeof(struct recent_range) * 8);
     size_t count = 0;
@@ -386,8 +398,11 @@ static void sort_recent(struct read_set *r)
         return;
     }
     for (size_t at = 0; at < size; at += recent_size(r->recent.data + at))
-        sorted[count++] = r->recent.data + at;
-    qsort(sorted, count, sizeof *sorted, compare_recent);
+        next[view_recent(r->recent.data + at).keyspace % GROUPS + 1]++;
+    for (size_t i = 1; i < GROUPS; i++) next[i] += next[i - 1];
+    for (size_t at = 0; at < size; at += recent_size(r->recent.data + at))
+        sorted[next[view_recent(r->recent.data + at).keyspace % GROUPS]++] = r->recent.data + at;
+    for (size_t i = 0; i < GROUPS; count = next[i++]) sort_group(sorted + count, next[i] - count);
     add_all(r, sorted, count);
     r->recent.size = 0;
     sdb__mem_free(r->allocator, sorted);

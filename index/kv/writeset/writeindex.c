@@ -36,15 +36,27 @@ struct write_entry *sdb__write_index_find(const struct write_index *index, uint3
     return e;
 }
 
+/* The head of the hash's chain, or NULL if the bucket's filter excludes it. */
+static struct write_entry *first_candidate(const struct write_index *index, uint32_t hash)
+{
+    const size_t place = hash & (index->capacity - 1);
+
+    return index->marks[place] & mark_of(hash) ? index->buckets[place] : NULL;
+}
+
 void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
                              unsigned count)
 {
     const size_t mask = index->capacity - 1;
 
     if (index->capacity <= BUCKETS_KEPT) return; /* it is near */
-    for (unsigned i = 0; i < count; i++) __builtin_prefetch(index->buckets[hashes[i] & mask]);
     for (unsigned i = 0; i < count; i++) {
-        const struct write_entry *e = index->buckets[hashes[i] & mask];
+        __builtin_prefetch(&index->buckets[hashes[i] & mask]);
+        __builtin_prefetch(&index->marks[hashes[i] & mask]);
+    }
+    for (unsigned i = 0; i < count; i++) __builtin_prefetch(first_candidate(index, hashes[i]));
+    for (unsigned i = 0; i < count; i++) {
+        const struct write_entry *e = first_candidate(index, hashes[i]);
 
         if (!e) continue;
         __builtin_prefetch(e->hash == hashes[i] ? (const void *)e->key : e->chain);
