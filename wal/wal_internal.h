@@ -54,6 +54,7 @@ struct wal_segment {
     bool unmappable;
     bool is_recycled;
     bool archived;
+    uint64_t prefaulted; /* the end of the last prefaulted range; under the mutex */
 };
 
 /* Bytes [from, from + size) of segment `number`'s file as memory; NULL: none. */

@@ -136,6 +136,8 @@ static void prefault_locked(struct wal *wal)
         segment = segment->next;
     }
     if (!segment || segment->is_recycled || from + WAL_PREFAULT > segment->file_bytes) return;
+    if (from < segment->prefaulted) return; /* each small record in between asks again */
+    segment->prefaulted = from + WAL_PREFAULT;
     wal->preparing = segment;
     pthread_mutex_unlock(&wal->mutex);
     sdb__io_prefault(segment->file, from, WAL_PREFAULT);
