@@ -21,6 +21,8 @@ misused "*kv requires a subcommand: get*" kv
 misused "*unknown command 'improt'; did you mean 'import'*" help improt
 misused "*missing argument; usage: kv get FILE KEYSPACE KEY*" kv get t.sdb users
 misused '*extra argument: "bob"*' kv get t.sdb users alice bob
+# shellcheck disable=SC2046
+misused '*at most 256 arguments*' doc insert t.sdb c $(seq 255)
 misused "*unknown option: --jsno; did you mean '--json'*" stat --jsno t.sdb
 misused "*--reverse takes no argument*" kv scan t.sdb users --reverse=yes
 misused "*missing argument to --limit*" kv scan t.sdb users --limit

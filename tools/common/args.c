@@ -321,6 +321,8 @@ static int check_count(const struct tool *tool, const struct command *command,
     if ((int)args->count < command->least)
         return tool_misuse(tool, "%s: missing argument; usage: %s%s%s", command->name,
                            command->name, space, command->operands);
+    if (command->most == ARGS_MAX && args->count > ARGS_MAX)
+        return tool_misuse(tool, "%s: at most %d arguments are allowed", command->name, ARGS_MAX);
     if (command->most >= 0 && (int)args->count > command->most)
         return tool_misuse(tool, "%s: extra argument: \"%s\"; usage: %s%s%s", command->name,
                            args->operand[command->most].text, command->name, space,
