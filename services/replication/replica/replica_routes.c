@@ -77,6 +77,8 @@ static void reply_status(struct api_request *request)
     if (s->role == SERVER_PRIMARY)
         sdb__write_format(&out, ",\"mode\":\"%s\",\"degraded\":%s", modes[s->mode],
                           s->is_degraded ? "true" : "false");
+    if (s->role == SERVER_FENCED && !s->is_fencing && s->is_fence_unsaved)
+        write_text(&out, ",\"error\":\"the fence could not be written to the disk\"");
     write_upstream(s, &out);
     write_text(&out, ",\"replicas\":[");
     for (size_t i = 0; i < s->replica_count; i++) {
@@ -371,7 +373,7 @@ const struct route sdb__replica_routes[] = {
      .summary = "For replicas: fetch a part of a snapshot", .query = chunk_query,
      .reply = {CONTENT_BYTES, NULL}},
     {"POST", FENCE_PATH, SDB_ROLE_ADMIN, ROUTE_LOCAL, post_fence,
-     .summary = "For a promoted replica: make this primary refuse writes",
+     .summary = "For a promoted replica: make this primary refuse writes; 202 if not durably",
      .body = {CONTENT_BYTES, NULL}, .status = 204},
     {0},
 };

@@ -139,6 +139,7 @@ def unsaved_fence() -> None:
             promoted = replica.request("POST", "/v1/replica/promote", {})
             assert promoted["role"] == "primary" and not promoted["old_primary"]["fenced"], promoted
             assert replica.sql("SELECT a FROM t") == [[7]]
+            assert "could not be written" in primary.request("GET", "/v1/replica")["error"]
         finally:
             primary.process.kill()
             primary.process.wait()
