@@ -8,6 +8,8 @@
 #include "engine/base/status.h"
 
 enum { BUCKETS_FIRST = 64, BUCKETS_KEPT = 1024 };
+/* Here the table grows fourfold: rehashing misses the CPU's cache, and spare buckets cost 1 MB. */
+enum { FOURFOLD_FROM = 16 * 1024, FOURFOLD_TO = 64 * 1024 };
 enum { AHEAD = 16 }; /* buckets, whose entries are asked for before they are moved */
 
 uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key)
@@ -79,6 +81,7 @@ sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocat
 
     if (index->count < index->capacity) return SDB_OK;
     grown.capacity = index->capacity ? 2 * index->capacity : BUCKETS_FIRST;
+    if (index->capacity >= FOURFOLD_FROM && index->capacity <= FOURFOLD_TO) grown.capacity *= 2;
     grown.buckets = sdb__mem_zalloc(a, grown.capacity, BUCKET_BYTES);
     if (!grown.buckets) return SDB_NOMEM;
     grown.marks = (uint8_t *)(grown.buckets + grown.capacity);
