@@ -40,6 +40,8 @@ struct recent_range {
 };
 
 enum { RECENT_KEPT_BYTES = 64 * 1024, RANGE_BYTES = 160 /* of a sorted range, roughly */ };
+/* Replaces the default limit if one range for each keyspace exceeds it, as in a wide import. */
+enum { MANY_KEYSPACES_BYTES = 8 * READS_BYTES_MOST };
 
 static struct read_range *range_of(struct skip_node *node)
 {
@@ -117,6 +119,7 @@ void sdb__reads_reset(struct read_set *r, bool active, bool sees)
     forget(r);
     if (r->recent.capacity > RECENT_KEPT_BYTES) sdb__buffer_done(r->allocator, &r->recent);
     if (r->sees) memset(r->seen, 0, sizeof r->seen);
+    if (r->limit == MANY_KEYSPACES_BYTES) r->limit = READS_BYTES_MOST;
     r->seen_count = 0;
     r->everything = false;
     r->active = active;
@@ -307,11 +310,14 @@ static void add_sorted(struct read_set *r, uint32_t keyspace, struct bytes lower
     extend(r, range, end != READ_TO_END);
     r->last = range;
     swallow(r, range);
-    while (r->bytes > r->limit)
-        if (!thin_out(r)) {
+    while (r->bytes > r->limit) {
+        if (thin_out(r)) continue;
+        if (r->limit != READS_BYTES_MOST) {
             take_everything(r);
             return;
         }
+        r->limit = MANY_KEYSPACES_BYTES;
+    }
 }
 
 /* ---- the unsorted list -------------------------------------------------------------------- */

@@ -216,6 +216,17 @@ START_TEST(who_has_seen_very_many_keys_has_seen_all)
 }
 END_TEST
 
+START_TEST(one_range_in_each_of_many_keyspaces_stays_exact)
+{
+    const struct bytes key = {(const uint8_t *)"k", 1};
+
+    for (uint32_t s = 0; s < 10000; s++) sdb__reads_add(&reads, s, key, READ_WITH, key);
+    ck_assert(holds(0, 'k') && holds(9999, 'k') && !holds(9999, 'l'));
+    for (uint32_t s = 10000; s < 100000; s++) sdb__reads_add(&reads, s, key, READ_WITH, key);
+    ck_assert(reads.everything);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("readset");
@@ -230,6 +241,7 @@ int main(void)
     tcase_add_test(cases, a_key_that_was_seen_is_known_and_most_others_are_not);
     tcase_add_test(cases, what_is_not_active_remembers_nothing);
     tcase_add_test(cases, who_has_seen_very_many_keys_has_seen_all);
+    tcase_add_test(cases, one_range_in_each_of_many_keyspaces_stays_exact);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
