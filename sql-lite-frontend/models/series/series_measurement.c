@@ -29,6 +29,7 @@ struct batch_column {
     uint8_t *nulls;
     /* See series_aliases.h. The time column has these for the name of the measurement. */
     uint32_t spelling, day_alias; /* in `line`; on the current day, or 0 */
+    uint32_t batch_spelling;      /* of the values in the batch */
     bool is_marked;               /* a line has had the table's own spelling */
 };
 
@@ -51,6 +52,8 @@ struct measurement {
     int database;
     uint32_t day;         /* the last one that was looked up (series_aliases.h) */
     bool has_aliases;     /* on any day */
+    bool has_new_marks;   /* that other transactions cannot see */
+    bool is_ambiguous;    /* a name in the batch has had another spelling */
     struct buffer new_names, new_aliases; /* of the batch, for its marks; the aliases of `day` */
     size_t marked_column;                 /* of the last entry that was read */
     /* By item of the last line, its column; -1 if it was skipped. Most lines repeat the order. */
@@ -185,19 +188,21 @@ static void take_mark_entry(void *context, sdb_slice name, uint32_t spelling)
 }
 
 /* The transaction may not have begun in an attached database. */
-static sdb_status read_marks(struct measurement *m, uint32_t day, bool *out_has_later)
+static sdb_status read_marks(struct measurement *m, uint32_t day)
 {
     const sdb_sql *sql = m->import->sql;
     sdb_txn *txn = sql->txns[m->database], *own = NULL;
+    struct marks_found found;
     sdb_status status;
 
     assert(!m->new_aliases.size);
     if (!txn) TRY(sdb_txn_begin(sql->databases[m->database].db, SDB_TXN_READ, &own));
     m->day = day;
     for (size_t i = 0; i < m->column_count; i++) m->columns[i].day_alias = 0;
-    status = sdb__series_marks_read(txn ? txn : own, m->keyspace, day, take_mark_entry, m,
-                                    out_has_later);
+    status = sdb__series_marks_read(txn ? txn : own, m->keyspace, day, take_mark_entry, m, &found);
     sdb_txn_abort(own);
+    m->has_aliases |= found.has_later_day;
+    m->has_new_marks |= found.has_uncommitted;
     return status;
 }
 
@@ -228,7 +233,7 @@ static sdb_status read_table(struct measurement *m, const struct table *table)
     m->newest = INT64_MAX;
     m->keyspace = table->keyspace;
     m->database = table->database;
-    return read_marks(m, ALIAS_NO_DAY, &m->has_aliases);
+    return read_marks(m, ALIAS_NO_DAY);
 }
 
 static sdb_status open_table(struct measurement *m, sdb_slice name, const struct line *line)
@@ -523,19 +528,26 @@ static sdb_status refuse_lost_value(struct measurement *m, const struct line *li
                 "use UPDATE or DELETE", m->name, name);
 }
 
+static const char *name_in_marks(const struct batch_column *c)
+{
+    return c->type == STRICT_TIMESTAMP ? "" : c->name;
+}
+
 static sdb_status mark_spellings(struct measurement *m)
 {
     for (struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
         const bool is_own = c->spelling == SPELLING_OWN;
 
-        if (c->line != m->lines ||
-            (is_own ? c->is_marked
-                    : c->day_alias == c->spelling || c->day_alias == SPELLING_SEVERAL))
+        if (c->line != m->lines) continue;
+        c->batch_spelling = c->present && c->batch_spelling != c->spelling ? SPELLING_SEVERAL
+                                                                           : c->spelling;
+        if (is_own ? c->is_marked : c->day_alias == c->spelling || c->day_alias == SPELLING_SEVERAL)
             continue;
         TRY(sdb__series_mark_append(m->import->allocator, is_own ? &m->new_names : &m->new_aliases,
-                                    c->type == STRICT_TIMESTAMP ? "" : c->name, c->spelling));
+                                    name_in_marks(c), c->spelling));
         note_spelling(c, c->spelling);
         m->has_aliases |= !is_own;
+        m->has_new_marks = true;
     }
     return SDB_OK;
 }
@@ -554,12 +566,13 @@ static sdb_status check_spellings(struct measurement *m, const struct line *line
     if ((m->has_own_names && !m->has_aliases) || m->sums_duplicates) return SDB_OK;
     if (m->day != sdb__series_alias_day(time)) {
         if (m->new_aliases.size) TRY(sdb__measurement_flush(m));
-        TRY(read_marks(m, sdb__series_alias_day(time), &(bool){false}));
+        TRY(read_marks(m, sdb__series_alias_day(time)));
     }
     for (const struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
         if (c->line == m->lines && ((c->day_alias && c->day_alias != c->spelling) ||
                                     (c->is_marked && c->spelling != SPELLING_OWN))) {
             TRY(refuse_lost_value(m, line, time, c == table ? m->spelling : c->name));
+            m->is_ambiguous = true;
             break;
         }
     }
@@ -605,6 +618,39 @@ sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, 
     return ++m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
 }
 
+static sdb_status guard_spellings(const struct measurement *m, sdb_txn *txn)
+{
+    assert(txn);
+    if (m->sums_duplicates) return SDB_OK;
+    if (!m->has_aliases) return sdb__series_guard_aliases(txn, m->keyspace);
+    for (const struct batch_column *c = m->columns; c < m->columns + m->column_count; c++)
+        if (c->present)
+            TRY(sdb__series_guard_spelling(txn, m->keyspace, name_in_marks(c), c->batch_spelling));
+    return SDB_OK;
+}
+
+static sdb_status insert_batch(struct measurement *m, const sdb_series_column *columns,
+                               unsigned count)
+{
+    sdb_sql *sql = m->import->sql;
+    struct series_table *t;
+    struct opened *opened;
+    struct table *table;
+    sdb_status status;
+
+    if (!m->is_ambiguous) return sdb_series_append(sql, m->name, columns, count, m->rows);
+    TRY(find_table(m, &table));
+    if (!table_is_series(table)) return FAIL(SDB_INVALID, "no such table: %.100s", m->name);
+    TRY(sdb__instance_get(sql, &(struct method_ref){.table = table}, false, &opened));
+    t = opened->instance.self;
+    t->locks_inserts = true;
+    t->guards_series = m->has_new_marks;
+    status = sdb_series_append(sql, m->name, columns, count, m->rows);
+    t->locks_inserts = t->guards_series = m->is_ambiguous = false;
+    sdb__instance_put(opened);
+    return status;
+}
+
 sdb_status sdb__measurement_flush(struct measurement *m)
 {
     sdb_series_column *columns;
@@ -629,10 +675,11 @@ sdb_status sdb__measurement_flush(struct measurement *m)
 
         if (times[row].i > m->newest) m->newest = times[row].i;
     }
-    status = sdb_series_append(m->import->sql, m->name, columns, count, m->rows);
+    status = insert_batch(m, columns, count);
+    txn = m->import->sql->txns[m->database];
+    if (status == SDB_OK) status = guard_spellings(m, txn);
     free_batch(m);
     TRY(status);
-    txn = m->import->sql->txns[m->database];
     TRY(sdb__series_mark_put(txn, m->keyspace, ALIAS_NO_DAY, &m->new_names));
     return sdb__series_mark_put(txn, m->keyspace, m->day, &m->new_aliases);
 }

@@ -10,6 +10,7 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
+#include "index/series/series_aliases.h"
 #include "engine/batch/vector.h"
 #include "index/kv/core/above.h"
 
@@ -198,6 +199,11 @@ static sdb_status insert_row(struct series_table *t, const struct value *values,
     struct stored_row row;
 
     TRY(locate(t, values, &row));
+    if (t->locks_inserts) {
+        TRY(lock_row(t, &row));
+        if (t->guards_series)
+            TRY(sdb__series_guard_series(t->instance->txn, t->keyspace, row.series));
+    }
     if (conflict == CONFLICT_REPLACE) {
         if (rejects) TRY(lock_row(t, &row));
         return put_row(t, &row, values, SERIES_REPLACE);

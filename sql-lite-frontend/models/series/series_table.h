@@ -31,6 +31,8 @@ struct series_table {
     unsigned column_count, time_column;
     uint8_t tag_types[SERIES_TAGS_MAX]; /* enum strict_type */
     struct series_writer writer; /* its model is NULL until the first write */
+    /* Set while line protocol inserts names that have several spellings (series_aliases.h). */
+    bool locks_inserts, guards_series;
     /* For series_tally.c: how many inserted rows were older than the cutoff. */
     int64_t tally_cutoff;
     uint64_t tally_expired;

@@ -127,6 +127,56 @@ START_TEST(one_spelling_replaces_its_own_values)
 }
 END_TEST
 
+static sdb_status write_to(sdb_sql *connection, const char *text)
+{
+    return sdb_series_write_lines(connection, text, SDB_SQL_WHOLE, NULL, NULL);
+}
+
+/* Each transaction makes two calls. */
+static const struct {
+    const char *earlier, *calls[2][2];
+    bool conflicts;
+} races[] = {
+    {"", {{"", "m,k=a v=1 0"}, {"", "m,k=a V=2 0"}}, true},
+    {"", {{"", "m,K=a v=1 0"}, {"", "m k=\"a\",v=2 0"}}, true},
+    {"m,k=b v=0 0", {{"", "m,k=a v=1 0"}, {"", "M,k=a v=2 0"}}, true},
+    {"m,k=b V=0 0", {{"", "m,k=a v=1 0"}, {"", "m,k=a V=2 0"}}, true},
+    {"m v=0 0", {{"", "m v=1 1"}, {"", "m V=2 1"}}, true},
+    {"m,k=b v=0 0", {{"", "m,k=a v=1 0"}, {"m,k=c V=0 0", "m,k=a V=2 0"}}, true},
+    {"m,k=b v=0 0\nm V=0 -1", {{"", "m,k=a v=1 0"}, {"", "m,k=a V=2 0"}}, true},
+    {"m,k=b v=0 0\nm V=0 0", {{"", "m,k=a v=1 0"}, {"", "m,k=a V=2 0"}}, true},
+    {"", {{"", "m,k=a v=1 0"}, {"", "m,k=a v=2 0"}}, false},
+    {"", {{"", "M,k=a V=1 0"}, {"", "M,k=a V=2 0"}}, false},
+    {"", {{"", "m k=\"a\",v=1 0"}, {"", "m k=\"a\",v=2 0"}}, false},
+    {"M,k=a V=0 -1", {{"", "M,k=a V=1 0"}, {"", "M,k=a V=2 0"}}, false},
+    {"m,k=b v=0 0\nm V=0 -1", {{"", "m,k=a v=1 0"}, {"", "m,k=a v=2 0"}}, false},
+    {"m,k=b v=0 0\nm V=0 0", {{"m v=0 1", "m,k=a v=1 0"}, {"m V=0 2", "m,k=a V=2 1"}}, false},
+};
+
+START_TEST(concurrent_writers_conflict_only_over_spellings)
+{
+    const int race = _i / 2, first = _i % 2, second = 1 - first;
+    sdb_sql *writers[2];
+
+    RUN("CREATE TABLE m(time TIMESTAMP, k TEXT, v REAL) ENGINE = SERIES");
+    OK(write_to(sql, races[race].earlier));
+    for (int i = 0; i < 2; i++) {
+        OK(sdb_sql_open(db, NULL, &writers[i]));
+        OK(sdb_sql_exec(writers[i], "BEGIN", NULL, NULL));
+        for (int call = 0; call < 2; call++) OK(write_to(writers[i], races[race].calls[i][call]));
+    }
+    OK(sdb_sql_exec(writers[first], "COMMIT; SELECT series_compact()", NULL, NULL));
+    ck_assert_int_eq(sdb_sql_exec(writers[second], "COMMIT", NULL, NULL),
+                     races[race].conflicts ? SDB_CONFLICT : SDB_OK);
+    for (int i = 0; i < 2; i++) sdb_sql_close(writers[i]);
+    if (races[race].conflicts) {
+        SAYS(write_to(sql, races[race].calls[second][1]), SDB_INVALID, "would be lost");
+        ROWS_ARE("SELECT sum(v) FROM m", first ? "2.0" : "1.0");
+    }
+    ROWS_ARE("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
 START_TEST(a_bad_line_undoes_all)
 {
     static const char *const cases[][2] = {
@@ -219,6 +269,8 @@ void add_api_tests(Suite *suite)
     tcase_add_test(cases, lines_create_tables_and_columns);
     tcase_add_loop_test(cases, a_later_call_keeps_a_value_that_an_alias_wrote, 0, 4);
     tcase_add_loop_test(cases, one_spelling_replaces_its_own_values, 0, 3);
+    tcase_add_loop_test(cases, concurrent_writers_conflict_only_over_spellings, 0,
+                        2 * (int)(sizeof races / sizeof *races));
     tcase_add_test(cases, a_bad_line_undoes_all);
     tcase_add_test(cases, running_out_of_memory_is_an_error);
 }
