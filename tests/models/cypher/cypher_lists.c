@@ -59,6 +59,11 @@ static const char *const readers[] = {
     "CREATE (n) WITH n, l UNWIND l AS x SET n.l = l",
     "CREATE (n:M {l: l}) WITH n UNWIND n.l AS x SET n:L, n.k = x REMOVE n:M",
     "CREATE (n {l: l, t: 1}) WITH n, l UNWIND l AS x REMOVE n.t",
+    "CREATE (n) FOREACH (x IN l | SET n['k' + x] = x) WITH n UNWIND keys(n) AS k",
+    ("CREATE ()-[r:R {l: l}]->() FOREACH (x IN l | SET r['k' + x] = x) "
+     "FOREACH (x IN l | SET r['k' + x] = null) WITH r WHERE keys(r) = ['l'] UNWIND r.l AS y"),
+    "CREATE (n {l: l}) WITH n, l UNWIND l AS x SET n += {a: x, b: CASE x % 2 WHEN 0 THEN x END}",
+    "CREATE (n {l: l}) FOREACH (x IN l | SET n.t = x REMOVE n.t) WITH l UNWIND l AS y",
 };
 
 /* Inside head(), a step is evaluated as a whole. */
@@ -164,6 +169,10 @@ START_TEST(buffered_properties_act_as_stored_ones)
         "FOREACH (x IN [y IN [4] WHERE y = i] | REMOVE n.s)", "REMOVE n.t, r.l",
         "FOREACH (x IN [y IN [6] WHERE y = i] | DELETE r)",
         "FOREACH (x IN [y IN [6] WHERE y = i] | DETACH DELETE n)",
+        "SET n['p' + i] = size(keys(n)), r['p' + i] = i", "SET n['p' + (i - 1)] = null",
+        "SET n += {u: i, t: null}, r.k = size(keys(r))", "SET n += {l: null, s: n.p3}",
+        "FOREACH (x IN range(i, 24) | SET n['p' + x] = coalesce(n['p' + x], 0) + 1)",
+        "SET n.k = COUNT { CALL db.propertyKeys() YIELD propertyKey RETURN 1 }",
         "SET n.l = n.l + CASE i WHEN 5 THEN [{}] ELSE 1 END"};
     unsigned seed = (unsigned)suite_seed("buffered properties", 1);
     char query[700], outcomes[2][1000];

@@ -7,6 +7,7 @@
  */
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 
 enum name_use { USE_LABEL, USE_TYPE, USE_KEY };
 
@@ -23,6 +24,17 @@ struct name_search {
 static void mark_name(struct name_search *s, uint32_t name)
 {
     if (name <= s->count) s->is_used[name] = 1;
+}
+
+static void mark_keys(struct name_search *s, struct value entity,
+                      const struct graph_property *stored, size_t count)
+{
+    const struct cy_record *record = sdb__cy_record_find(s->e->context, &entity);
+
+    for (size_t i = 0; i < count; i++)
+        if (!sdb__cy_record_buffered(record, stored[i].key)) mark_name(s, stored[i].key);
+    for (const struct cy_buffered *b = record ? record->buffered : NULL; b; b = b->next)
+        if (!cy_is_null(&b->value)) mark_name(s, b->key);
 }
 
 static sdb_status find_labels(struct name_search *s)
@@ -52,7 +64,7 @@ static sdb_status find_in_nodes(struct name_search *s)
         TRY(cy_tick(s->e->context));
         TRY(sdb__graph_next_id(s->ids, &node.id));
         TRY(sdb__graph_read_node(graph, node.id, &s->scratch, &node));
-        for (size_t i = 0; i < node.property_count; i++) mark_name(s, node.properties[i].key);
+        mark_keys(s, cy_node(node.id), node.properties, node.property_count);
     }
 }
 
@@ -69,11 +81,12 @@ static sdb_status find_in_edges(struct name_search *s)
         sdb__arena_reset(&s->scratch);
         TRY(cy_tick(s->e->context));
         TRY(sdb__graph_next_edge(s->edges, &edge));
-        if (s->use == USE_TYPE)
+        if (s->use == USE_TYPE) {
             mark_name(s, edge.type);
-        else
+        } else {
             TRY(sdb__graph_edge_properties(graph, edge.id, &s->scratch, &properties, &count));
-        for (size_t i = 0; i < count; i++) mark_name(s, properties[i].key);
+            mark_keys(s, cy_edge(&edge), properties, count);
+        }
     }
 }
 

@@ -111,7 +111,7 @@ static bool is_member(const struct cy_expr *x, const struct reduce_member *m)
     const struct cy_expr *target = m->update ? m->update->target : NULL;
 
     if (!target) return x->kind == X_VARIABLE && x->values == m->value;
-    if (x->kind == X_COALESCE) x = x->args.at[0]; /* a buffered property is not null */
+    if (x->kind == X_COALESCE) x = x->args.at[0]; /* the property is not null */
     return x->kind == X_PROPERTY && find_key(x, m->update->names.at[0]) == 0 &&
            target->kind == X_VARIABLE && x->args.at[0]->kind == X_VARIABLE &&
            x->args.at[0]->values == target->values;

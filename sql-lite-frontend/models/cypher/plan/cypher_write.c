@@ -205,7 +205,8 @@ sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
         struct cy_buffered *buffered = sdb__cy_record_buffered(
             sdb__cy_record_find(e->context, &target), update->names.at[0]->number);
 
-        if (buffered) return update_buffered(e, update, &target, buffered);
+        if (buffered && !cy_is_null(&buffered->value))
+            return update_buffered(e, update, &target, buffered);
     }
     TRY(update->kind == U_PROPERTY ? eval_one_property(e, update, &p)
                                    : eval_properties(e, update->value, &p));

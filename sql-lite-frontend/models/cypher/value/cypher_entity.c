@@ -161,16 +161,21 @@ static sdb_status to_map(struct cy_eval *e, struct value entity,
 {
     const struct cy_record *record = sdb__cy_record_find(e->context, &entity);
     struct value *items;
+    size_t used = 0;
 
-    TRY(sdb__cy_alloc(e, 2 * count, sizeof *items, &items));
+    TRY(sdb__cy_alloc(e, 2 * (count + (record ? record->buffered_count : 0)), sizeof *items,
+                      &items));
     for (size_t i = 0; i < count; i++) {
-        const struct cy_buffered *buffered = sdb__cy_record_buffered(record, properties[i].key);
-
-        items[2 * i] = name_of(e, properties[i].key);
-        if (buffered) items[2 * i + 1] = buffered->value;
-        else TRY(sdb__cy_from_stored(e, &properties[i].value, &items[2 * i + 1]));
+        if (sdb__cy_record_buffered(record, properties[i].key)) continue;
+        items[used++] = name_of(e, properties[i].key);
+        TRY(sdb__cy_from_stored(e, &properties[i].value, &items[used++]));
     }
-    return sdb__cy_pack(e, CY_MAP, items, 2 * count, out);
+    for (const struct cy_buffered *b = record ? record->buffered : NULL; b; b = b->next) {
+        if (cy_is_null(&b->value)) continue;
+        items[used++] = name_of(e, b->key);
+        items[used++] = b->value;
+    }
+    return sdb__cy_pack(e, CY_MAP, items, used, out);
 }
 
 sdb_status sdb__cy_read_node(struct cy_eval *e, uint64_t id, struct value *out_labels,

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 enum { LARGE_RECORD_BYTES = 512, ARENA_OVERHEAD_BYTES = 1024 };
+enum { UNHASHED_PROPERTIES_MAX = 16, HASH_ENTRY_BYTES = 48 };
 
 struct cy_records {
     struct keyset keys;
@@ -57,6 +58,8 @@ struct cy_buffered *sdb__cy_record_buffered(const struct cy_record *record, uint
 {
     struct cy_buffered *b = record ? record->buffered : NULL;
 
+    if (b && record->buffered_by_key)
+        return sdb_table_get(record->buffered_by_key, (sdb_slice){&key, sizeof key});
     while (b && b->key != key) b = b->next;
     return b;
 }
@@ -73,7 +76,7 @@ static uint64_t size_of_buffered(const struct cy_buffered *b)
 {
     const size_t bytes = b->storage.arena.used_bytes;
 
-    return sizeof *b + (bytes ? bytes + ARENA_OVERHEAD_BYTES : 0);
+    return sizeof *b + HASH_ENTRY_BYTES + (bytes ? bytes + ARENA_OVERHEAD_BYTES : 0);
 }
 
 static void drop_buffered(struct cy_context *context, struct cy_buffered **link)
@@ -92,6 +95,9 @@ void sdb__cy_record_clear(struct cy_context *context, const struct value *entity
 
     if (!record) return;
     while (record->buffered) drop_buffered(context, &record->buffered);
+    sdb_table_free(record->buffered_by_key);
+    record->buffered_by_key = NULL;
+    record->buffered_count = 0;
     record->version++;
 }
 
@@ -108,31 +114,41 @@ static sdb_status is_indexed_key(struct graph *graph, bool on_edges, uint32_t ke
     return SDB_OK;
 }
 
+/* Puts a property at the front of the record's list. */
+static sdb_status add_buffered(const sdb_allocator *allocator, struct cy_record *record,
+                               uint32_t key)
+{
+    const struct cy_buffered *hashed = record->buffered_by_key ? record->buffered : NULL;
+    struct cy_buffered *b = sdb__mem_alloc(allocator, sizeof *b);
+
+    if (!b) return SDB_NOMEM;
+    *b = (struct cy_buffered){record->buffered, key, .storage.arena.allocator = allocator};
+    record->buffered = b;
+    if (++record->buffered_count <= UNHASHED_PROPERTIES_MAX) return SDB_OK;
+    if (!record->buffered_by_key) TRY(sdb_table_new(allocator, &record->buffered_by_key));
+    for (; b != hashed; b = b->next)
+        TRY(sdb_table_put(record->buffered_by_key, (sdb_slice){&b->key, sizeof b->key}, b, NULL));
+    return SDB_OK;
+}
+
 static sdb_status buffer_property(struct cy_eval *e, struct cy_record *record, uint32_t key,
                                   struct value v, bool is_dirty)
 {
-    const sdb_allocator *allocator = e->context->run->allocator;
-    struct cy_buffered **link = &record->buffered;
+    struct cy_buffered *b = sdb__cy_record_buffered(record, key);
     bool is_indexed;
 
     assert(record->is_listed);
-    while (*link && (*link)->key != key) link = &(*link)->next;
-    assert(!is_dirty || (*link && !cy_is_null(&v)));
-    if (cy_is_null(&v)) {
-        if (*link) drop_buffered(e->context, link);
-        return SDB_OK;
-    }
-    if (!*link) {
+    if (!b) {
         TRY(is_indexed_key(e->context->graph, cy_is(&record->entity, T_EDGE), key, &is_indexed));
+        assert(!is_indexed || !is_dirty);
         if (is_indexed) return SDB_OK;
-        *link = sdb__mem_alloc(allocator, sizeof **link);
-        if (!*link) return SDB_NOMEM;
-        **link = (struct cy_buffered){.key = key, .storage.arena.allocator = allocator};
+        TRY(add_buffered(e->context->run->allocator, record, key));
+        b = record->buffered;
     }
-    (*link)->value = v;
-    (*link)->is_dirty = is_dirty;
-    TRY(sdb__cy_growing_set(e, &(*link)->storage, &(*link)->value));
-    count_buffered(e->context, *link, size_of_buffered(*link));
+    b->value = v;
+    b->is_dirty = is_dirty;
+    TRY(sdb__cy_growing_set(e, &b->storage, &b->value));
+    count_buffered(e->context, b, size_of_buffered(b));
     return SDB_OK;
 }
 
@@ -234,9 +250,13 @@ sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
     struct cy_record *record = sdb__cy_record_find(context, entity);
     bool is_deferred = record && record->buffered && !replaces;
 
-    for (size_t i = 0; is_deferred && i < count; i++)
-        is_deferred = properties[i].value.type != SDB_GRAPH_NULL &&
-                      sdb__cy_record_buffered(record, properties[i].key);
+    for (size_t i = 0; is_deferred && i < count; i++) {
+        bool is_indexed;
+
+        if (sdb__cy_record_buffered(record, properties[i].key)) continue;
+        TRY(is_indexed_key(context->graph, cy_is(entity, T_EDGE), properties[i].key, &is_indexed));
+        is_deferred = !is_indexed;
+    }
     if (!is_deferred) {
         TRY(write_entity(context->graph, entity, properties, count, replaces));
         if (!record && sdb__graph_written_bytes(context->graph) >= LARGE_RECORD_BYTES)

@@ -6,12 +6,14 @@
  * large record on, the written properties are buffered: SET changes them in memory, reads find them
  * there, and they are flushed when the outermost updating clause ends.
  *
- * A buffered property is not null, is in no index, and has some value in the stored record. So only
- * reads of its value need to know of the buffer. They borrow it until the next SET or DELETE, which
- * is safe because an updating clause first copies its input.
+ * A buffered property is in no index, so only reads of properties need to know of the buffer. It
+ * may be missing from the stored record, and is null if it was removed. Reads borrow its value
+ * until the next SET or DELETE, which is safe because an updating clause first copies its input.
  */
 #ifndef SDB_SQL_MODELS_CYPHER_VALUE_CYPHER_RECORDS_H
 #define SDB_SQL_MODELS_CYPHER_VALUE_CYPHER_RECORDS_H
+
+#include <sdb/table.h>
 
 #include "sql-lite-frontend/models/cypher/value/cypher_growing.h"
 
@@ -32,6 +34,8 @@ struct cy_record {
     bool is_listed;   /* for the next flush, since it was written */
     struct cy_record *next_listed;
     struct cy_buffered *buffered;
+    size_t buffered_count;
+    sdb_table *buffered_by_key; /* NULL while there are few */
 };
 
 /* These return NULL if there is none. `record` may be NULL. */
