@@ -177,7 +177,7 @@ sdb_status sdb__doc_expr(struct doc_program *p, doc_ref spec, const struct doc_e
     for (unsigned i = 0; i < x->count; i++)
         if (x->args[i]) x->variables |= x->args[i]->variables;
     if (depth < DOC_SCOPE_DEPTH_MAX) x->variables &= (UINT64_C(1) << depth) - 1;
-    return SDB_OK;
+    return p->notes_reads ? sdb__doc_add_memo(p, x) : SDB_OK;
 }
 
 /* ---- evaluating --------------------------------------------------------------------------- */
@@ -353,7 +353,8 @@ doc_ref sdb__doc_eval(const struct doc_expr *x, struct doc_env *env)
 struct doc_operand sdb__doc_operand(const struct doc_expr *x, struct doc_env *env)
 {
     if (!x || env->status != SDB_OK) return plain_operand(NULL);
-    return x->invariant ? sdb__doc_eval_invariant(x, env) : sdb__doc_compute(x, env);
+    if (x->invariant) return sdb__doc_eval_invariant(x, env);
+    return x->memo ? sdb__doc_eval_memoized(x, env) : sdb__doc_compute(x, env);
 }
 
 struct doc_operand sdb__doc_compute(const struct doc_expr *x, struct doc_env *env)

@@ -27,6 +27,7 @@ struct doc_expr {
     struct doc_invariant *invariant; /* not NULL: a loop around it keeps its value */
     const struct doc_program *program; /* of a path that may meet a shared value */
     struct doc_view *constant;         /* of a long literal array in such a program, or NULL */
+    struct doc_memo *memo;             /* not NULL: the results of one $unwind may share it */
 };
 
 /* A value, and its view if it has one. The value is then as stale as the view. */
@@ -141,6 +142,7 @@ const struct doc_expr *sdb__doc_enter_branch(const struct doc_expr *x, struct do
 
 enum { DOC_UNSHARED_BYTES_MAX = 1024 }; /* a value up to this size is not worth sharing */
 
+bool sdb__doc_has_room_to_share(const struct doc_program *p, doc_ref v, struct doc_env *env);
 /* Returns a reference to a copy of `v`, or `v` itself if the program has no room for one. */
 doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env);
 /* A document with the values in the place of its references. */
@@ -150,6 +152,11 @@ struct doc_view *sdb__doc_find_shared(const struct doc_program *p, doc_ref v);
 /* The first shared value that a path through objects meets, or NULL. */
 struct doc_view *sdb__doc_shared_on_path(const struct doc_program *p, doc_ref v,
                                          const struct doc_path *path);
+/* A document in which that path meets no reference. The others stay. */
+doc_ref sdb__doc_unshare_path(const struct doc_program *p, doc_ref document,
+                              const struct doc_path *path, struct doc_env *env);
+/* Appends bytes that are equal for the documents of one group. A missing value is null. */
+void sdb__doc_group_key(const struct doc_expr *x, struct doc_env *env, struct doc_builder *key);
 /* As sdb__doc_order_key for env->root, which may have references. */
 void sdb__doc_shared_order_key(const struct doc_order *order, struct doc_env *env,
                                struct doc_builder *key);
@@ -157,6 +164,13 @@ void sdb__doc_shared_order_key(const struct doc_order *order, struct doc_env *en
 struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader);
 void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref v,
                            struct doc_env *env);
+
+/* ---- expressions over shared values (doc_memo.c) ------------------------------------------ */
+
+/* Sets x->memo if the result depends only on a few fields of the document. */
+SDB_MUST_USE sdb_status sdb__doc_add_memo(struct doc_program *p, struct doc_expr *x);
+/* As sdb__doc_compute, for such an expression. */
+struct doc_operand sdb__doc_eval_memoized(const struct doc_expr *x, struct doc_env *env);
 
 /* ---- accumulators ------------------------------------------------------------------------- */
 

@@ -374,6 +374,7 @@ static sdb_status add_special(struct list *list, sdb_slice name, doc_ref operand
     if (slice_is(name, "$jsonSchema") && !list->is_in_array) {
         TRY(add_node(list, FILTER_SCHEMA, operand, &node));
         TRY(sdb__doc_note_read(list->program, NULL));
+        sdb__doc_allow_reference(list->program->reads);
         return sdb__doc_schema(list->program, operand, &node->schema);
     }
     if (is_logical(name)) return add_logical(list, name, operand);

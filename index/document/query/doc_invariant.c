@@ -53,7 +53,7 @@ struct doc_operand sdb__doc_eval_invariant(const struct doc_expr *x, struct doc_
 
     if (kept->computed_in == *kept->run) return *result;
     kept->computed_in = *kept->run;
-    *result = sdb__doc_compute(x, env);
+    *result = x->memo ? sdb__doc_eval_memoized(x, env) : sdb__doc_compute(x, env);
     if (result->view || !can_have_view(result->value) ||
         doc_size(result->value) < LISTED_BYTES_MIN || env->status != SDB_OK)
         return *result;

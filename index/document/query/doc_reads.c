@@ -5,8 +5,8 @@
  * $unwind copies the document for each element, which is quadratic if it has a second large array.
  * Once a pipeline has an $unwind or a `let`, the program lists each path that it compiles.
  * If a later stage builds new documents, the fields that are not listed up to there are not copied.
- * Paths into other values are listed too, which only keeps more. A large field that only
- * expressions, filters, sorts and projections read is not copied either, but shared (doc_shared.c).
+ * Paths into other values are listed too, which only keeps more. A large field whose readers all
+ * resolve references is not copied either, but shared (doc_shared.c).
  * A projection passes a shared value on by the same rule, applied to the stages after it.
  */
 #include "index/document/query/doc_stage_compile.h"
@@ -43,7 +43,7 @@ sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path
     return SDB_OK;
 }
 
-/* Only $$ROOT resolves the references inside an object that it reads. */
+/* Only $$ROOT and $jsonSchema resolve the references inside an object that they read. */
 static void end_projection_reads(const struct doc_program *p, struct doc_projection *projection)
 {
     struct doc_tree *id = doc_tree_child(&projection->root, slice_of("_id"));
@@ -114,7 +114,8 @@ static bool should_share(const struct doc_stage *stage, const struct field_place
                          size_t copies)
 {
     if (doc_size(v) <= DOC_UNSHARED_BYTES_MAX || copies <= 2 + COPIED_BYTES_MAX / doc_size(v) ||
-        (!field->depth && slice_is(field->name, "_id")))
+        (!field->depth && slice_is(field->name, "_id")) ||
+        use_by_path(&stage->unwind.path, field) != FIELD_UNUSED)
         return false;
     for (const struct doc_read *read = stage->unwind.reads; read != stage->unwind.earlier_reads;
          read = read->earlier)
@@ -150,7 +151,9 @@ doc_ref sdb__doc_unwind_input(const struct doc_stage *stage, doc_ref document, s
 {
     struct doc_builder b = doc_env_builder(env);
 
-    if (!stage->unwind.reads || doc_size(document) <= DOC_UNSHARED_BYTES_MAX) return document;
+    document = sdb__doc_unshare_path(stage->unwind.program, document, &stage->unwind.path, env);
+    if (!document || !stage->unwind.reads || doc_size(document) <= DOC_UNSHARED_BYTES_MAX)
+        return document;
     sdb__doc_open(&b, TAG_OBJECT);
     add_used_fields(&b, stage, document, NULL,
                     sdb__doc_count(sdb__doc_follow(document, &stage->unwind.path)), env);

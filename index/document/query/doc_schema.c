@@ -8,6 +8,7 @@
 #include "index/document/query/doc_schema.h"
 
 #include "engine/base/c_locale.h"
+#include "index/document/query/doc_expr.h"
 #include "index/document/query/doc_filter.h"
 #include "index/document/value/doc_key.h"
 #include "index/document/value/doc_number.h"
@@ -29,6 +30,7 @@ struct doc_schema {
     struct regex *pattern;   /* in patternProperties */
     doc_ref spec;
     struct schema_rule *rules;
+    const struct doc_program *program; /* not NULL: it may meet a shared value */
 };
 
 struct schema_check {
@@ -159,6 +161,7 @@ static bool accepts_enum(const struct schema_rule *rule, doc_ref v, const struct
 {
     struct doc_builder b = doc_env_builder(c->env);
 
+    if (c->schema->program && doc_is_object(v)) v = sdb__doc_unshare(c->schema->program, v, c->env);
     add_canonical(&b, v);
     v = doc_env_finish(c->env, &b);
     return v && sdb__doc_search(rule->sorted, rule->count, v) < rule->count;
@@ -506,6 +509,7 @@ sdb_status sdb__doc_schema(struct doc_program *p, doc_ref spec, struct doc_schem
         return FAIL(SDB_INVALID, "a schema must be an object, got %s",
                     sdb__doc_type_name(doc_type(spec)));
     (*out)->spec = spec;
+    if (p->notes_reads) (*out)->program = p;
     end = &(*out)->rules;
     for (struct doc_iter it = doc_iterate(spec); doc_next(&it); end = &(*end)->next) {
         const struct schema_keyword *keyword = schema_keywords;
@@ -523,11 +527,26 @@ sdb_status sdb__doc_schema(struct doc_program *p, doc_ref spec, struct doc_schem
     return SDB_OK;
 }
 
+/* The result is the same for all documents that share the value. */
+static bool accepts_shared(const struct doc_schema *schema, struct doc_view *shared,
+                           struct doc_env *env)
+{
+    const struct doc_view *known = sdb__doc_find_derived(shared, schema);
+    bool accepts;
+
+    if (known) return sdb__doc_is_true(known->value);
+    accepts = sdb__doc_schema_accepts(schema, shared->value, env, NULL);
+    sdb__doc_keep_derived(shared, schema, doc_of_bool(accepts), env);
+    return accepts;
+}
+
 bool sdb__doc_schema_accepts(const struct doc_schema *schema, doc_ref v, struct doc_env *env,
                              struct schema_violation *out_violation)
 {
     const struct schema_check c = {env, out_violation, schema};
+    struct doc_view *shared = schema->program ? sdb__doc_find_shared(schema->program, v) : NULL;
 
+    if (shared) return accepts_shared(schema, shared, env);
     for (const struct schema_rule *rule = schema->rules; rule; rule = rule->next) {
         const struct schema_keyword *k = rule->keyword;
 

@@ -10,6 +10,7 @@
 #include <assert.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/sha256.h"
 #include "index/document/query/doc_expr.h"
 #include "index/document/value/doc_key.h"
 
@@ -27,7 +28,7 @@ struct doc_derived {
 };
 
 /* Shared values and their indexes stay until the query ends, so they get 1/4 of its memory. */
-static bool has_room_to_share(const struct doc_program *p, doc_ref v, struct doc_env *env)
+bool sdb__doc_has_room_to_share(const struct doc_program *p, doc_ref v, struct doc_env *env)
 {
     const size_t bytes = p->arena.used_bytes + doc_size(v) +
                          sdb__doc_count(v) * 2 * sizeof(doc_ref);
@@ -42,7 +43,7 @@ doc_ref sdb__doc_share(struct doc_program *p, doc_ref v, struct doc_env *env)
     uint8_t reference[2 + REFERENCE_SIZE] = {TAG_BINARY, REFERENCE_SIZE};
     struct doc_view *view;
 
-    if (!has_room_to_share(p, v, env)) return v;
+    if (!sdb__doc_has_room_to_share(p, v, env)) return v;
     if (!p->shared) {
         p->shared = sdb__doc_view_alloc(&p->arena, sizeof *p->shared, env);
         if (!p->shared) return NULL;
@@ -112,6 +113,26 @@ doc_ref sdb__doc_unshare(const struct doc_program *p, doc_ref document, struct d
     return doc_env_finish(env, &b);
 }
 
+doc_ref sdb__doc_unshare_path(const struct doc_program *p, doc_ref document,
+                              const struct doc_path *path, struct doc_env *env)
+{
+    struct doc_path prefix = *path;
+    doc_ref v = document;
+
+    for (prefix.count = 1; p->shared && document && prefix.count <= path->count; prefix.count++) {
+        struct doc_builder b = doc_env_builder(env);
+        const struct doc_view *shared;
+
+        v = sdb__doc_field(v, path->parts[prefix.count - 1].name);
+        shared = sdb__doc_find_shared(p, v);
+        if (!shared) continue;
+        v = shared->value;
+        sdb__doc_add_with(&b, document, &prefix, 0, v);
+        document = doc_env_finish(env, &b);
+    }
+    return document;
+}
+
 struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader)
 {
     for (struct doc_derived *d = source->derived; d; d = d->next)
@@ -162,4 +183,32 @@ void sdb__doc_shared_order_key(const struct doc_order *order, struct doc_env *en
         if (part) doc_append(key, doc_payload(part).data, doc_payload(part).size);
         if (!shared) sdb__doc_order_key(&one, env->root, env->meta.text_score, key);
     }
+}
+
+/* Where the value may be shared, a digest replaces the end of a long key. */
+void sdb__doc_group_key(const struct doc_expr *x, struct doc_env *env, struct doc_builder *key)
+{
+    const struct doc_operand operand = sdb__doc_operand(x, env);
+    const void *reader = x ? &x->count : NULL; /* `x` itself identifies an operator's result */
+    const struct doc_view *known = operand.view ? sdb__doc_find_derived(operand.view, reader)
+                                                : NULL;
+    struct doc_builder b = doc_env_builder(env);
+    uint8_t digest[SHA256_SIZE];
+    doc_ref v;
+
+    assert(!key->size);
+    if (known) {
+        doc_append(key, doc_payload(known->value).data, doc_payload(known->value).size);
+        return;
+    }
+    v = doc_operand_value(operand, env);
+    sdb__doc_add_sort_key(key, v ? v : sdb__doc_null);
+    if (!x || (!x->program && !x->memo)) return;
+    if (key->size <= DOC_UNSHARED_BYTES_MAX || key->status != SDB_OK) return;
+    sdb__sha256(key->data, key->size, "", 0, digest);
+    key->size = DOC_UNSHARED_BYTES_MAX;
+    doc_append(key, digest, sizeof digest);
+    if (!operand.view) return;
+    sdb__doc_add_string(&b, (sdb_slice){key->data, key->size});
+    sdb__doc_keep_derived(operand.view, reader, doc_env_finish(env, &b), env);
 }

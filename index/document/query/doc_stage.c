@@ -96,6 +96,7 @@ static sdb_status compile_unwind(struct stage_compiler *c, struct doc_stage *s, 
     text = doc_payload(path);
     TRY(sdb__doc_path(c->program, (sdb_slice){(const char *)text.data + 1, text.size - 1},
                       PATH_FIELD, &s->unwind.path));
+    sdb__doc_allow_reference(c->program->reads);
     return sdb__doc_path_argument(c, spec, "includeArrayIndex", &s->unwind.index_path);
 }
 
@@ -240,11 +241,13 @@ static sdb_status compile_lookup(struct stage_compiler *c, struct doc_stage *s, 
                                  int unused)
 {
     const doc_ref from = doc_get(spec, "from");
+    const struct doc_read *earlier = c->program->reads;
 
     (void)unused;
     TRY(sdb__doc_check_names(spec, "$lookup", "from as localField foreignField let pipeline"));
     TRY(sdb__doc_path_argument(c, spec, "localField", &s->lookup.local));
     TRY(sdb__doc_path_argument(c, spec, "foreignField", &s->lookup.foreign));
+    sdb__doc_allow_references(c->program, earlier);
     TRY(sdb__doc_path_argument(c, spec, "as", &s->lookup.as));
     if (!from || !s->lookup.as.count || !s->lookup.local.count != !s->lookup.foreign.count ||
         (!s->lookup.local.count && !doc_get(spec, "pipeline")))
@@ -510,10 +513,12 @@ static bool add_values(void *builder, doc_ref v, bool is_element)
 
 doc_ref sdb__doc_lookup_values(const struct doc_stage *stage, struct doc_env *env)
 {
+    const struct doc_path *local = &stage->lookup.local;
+    const doc_ref document = sdb__doc_unshare_path(stage->lookup.program, env->root, local, env);
     struct doc_builder b = doc_env_builder(env);
 
     sdb__doc_open(&b, TAG_ARRAY);
-    (void)sdb__doc_walk(env->root, &stage->lookup.local, 0, add_values, &b);
+    (void)sdb__doc_walk(document, local, 0, add_values, &b);
     if (b.size == DOC_EMPTY_SIZE) sdb__doc_add(&b, sdb__doc_null);
     return doc_env_close(env, &b);
 }

@@ -63,13 +63,12 @@ static sdb_status call_key(const struct call *call, const struct value *const *a
     key.arena = s.env.arena;
     if (s.stage->kind == STAGE_SORT) {
         sdb__doc_shared_order_key(&s.stage->order, &s.env, &key);
+    } else if (s.stage->kind == STAGE_GROUP) {
+        sdb__doc_group_key(s.stage->group.key, &s.env, &key);
     } else {
-        const doc_ref v = sdb__doc_eval(s.stage->kind == STAGE_GROUP ? s.stage->group.key
-                                                                     : s.stage->partition.key,
-                                        &s.env);
+        const doc_ref v = sdb__doc_eval(s.stage->partition.key, &s.env);
 
-        if (s.stage->kind == STAGE_PARTITION && doc_is_array(v))
-            return FAIL(SDB_INVALID, "partitionBy cannot be an array");
+        if (doc_is_array(v)) return FAIL(SDB_INVALID, "partitionBy cannot be an array");
         sdb__doc_add_sort_key(&key, v ? v : sdb__doc_null);
     }
     TRY(s.env.status);

@@ -75,6 +75,18 @@ static const char *const readers[] = {
     MAX_OF("{'$last':'$b'}"),
     "{'$unwind':'$a'}," FOUR(FOUR("{'$match':{}},")) "{'$sort':{'a':-1}},{'$limit':1},"
     "{'$set':{'r':{'$last':'$b'}}},{'$unset':['a','b']}",
+    "{'$unwind':'$a'},{'$match':{'$jsonSchema':{'required':['b'],'properties':{'a':{'minimum':1},"
+    "'b':{'type':'array','items':{'minimum':9}}}}}}," MAX_OF("{'$last':'$b'}"),
+    "{'$unwind':'$a'},{'$match':{'a':7}},{'$unwind':'$b'}," MAX_OF("'$b'"),
+    "{'$unwind':'$a'},{'$match':{'a':7}},{'$lookup':{'from':'c','localField':'b',"
+    "'foreignField':'_id','as':'f'}}," MAX_OF("{'$last':'$b'}"),
+    "{'$set':{'c':'$a'}},{'$unwind':'$a'},{'$set':{'d':{'$concatArrays':['$c',[1],'$b']}}},"
+    "{'$match':{'$expr':{'$in':['$a','$d']}}}," MAX_OF("{'$last':'$d'}"),
+    "{'$set':{'k':5}},{'$unwind':'$a'}," MAX_OF("{'$arrayElemAt':[{'$filter':{'input':'$b',"
+                                                "'cond':{'$gt':['$$this','$k']}}},'$a']}"),
+    "{'$set':{'k':5}},{'$unwind':'$a'},{'$group':{'_id':{'k':'$k','b':'$b'},'n':{'$sum':1}}},"
+    MAX_OF("{'$add':['$n',-1,{'$first':'$_id.b'}]}"),
+    "{'$unwind':'$a'},{'$sortByCount':'$b'}," MAX_OF("{'$add':['$count',-1,{'$first':'$_id'}]}"),
 };
 
 static void open_counted(void)
@@ -170,7 +182,9 @@ START_TEST(cached_results_follow_their_shared_value)
 }
 END_TEST
 
-/* A $jsonSchema reads the whole document, which keeps the $unwind before it from sharing. */
+/* This reads the whole document, which keeps the $unwind before it from sharing. */
+#define NO_SHARING ",'$expr':{'$not':{'$getField':'none'}}"
+
 START_TEST(sharing_gives_the_result_of_copying)
 {
     static const char *const stages[] = {
@@ -186,10 +200,17 @@ START_TEST(sharing_gives_the_result_of_copying)
         "{'$facet':{'b':[],'o':[{'$set':{'c':'$b'}}]}}", "{'$facet':{'o':[{'$unwind':'$w'}]}}",
         "{'$facet':{'b':[{'$count':'n'}],'o':[{'$project':{'o.p':1,'c':'$b'}}]}}",
         "{'$facet':{'o':[{'$project':{'c':'$b'}},{'$unwind':'$c'},{'$limit':2}]}}",
+        "{'$match':{'$jsonSchema':{'properties':{'b':{'type':'array','items':{'minimum':1}}}}}}",
+        "{'$match':{'$jsonSchema':{'properties':{'o':{'properties':{'p':{'type':'array'}}}}}}}",
+        "{'$set':{'b':['$b','$w']}}", "{'$set':{'b':['$o.p.x',{'$gt':['$a',2]},'$none']}}",
+        "{'$set':{'o':{'$mergeObjects':[{'p':'$b'},{'q':'$o.p'}]}}}", "{'$unwind':'$o'}",
+        "{'$group':{'_id':['$b','$w'],'a':{'$sum':1}}},{'$sort':{'_id':1}}",
+        "{'$lookup':{'from':'c','localField':'o.p.x','foreignField':'k','as':'f'}}",
         "{'$lookup':{'from':'c','localField':'b','foreignField':'none','as':'o.f'}}"};
     unsigned seed = (unsigned)suite_seed("sharing", 1);
     char pipeline[1000], *copied = NULL;
 
+    SUCCEEDS(insert(c, "{'k':7}"));
     for (unsigned round = 0; round < suite_count(100, 3000); round++) {
         const char *chosen[3];
 
@@ -197,8 +218,8 @@ START_TEST(sharing_gives_the_result_of_copying)
         for (int copies = 1; copies >= 0; copies--) {
             (void)snprintf(pipeline, sizeof pipeline, "{'$set':{'w':[{},{}],'b':['$a','$b']}},"
                            "{'$unwind':'$b'},{'$set':{'o.p':{'$map':{'input':'$b','in':"
-                           "{'x':'$$this','y':1}}}}},{'$unwind':'$a'},{'$match':{'a':{'$lt':2}%s}},"
-                           "%s,%s,%s,{'$limit':2}", copies ? ",'$jsonSchema':{}" : "", chosen[0],
+                           "{'x':'$$this','y':1}}}}},{'$unwind':'$a'},{'$match':{'a':{'$lt':4}%s}},"
+                           "%s,%s,%s,{'$limit':5}", copies ? NO_SHARING : "", chosen[0],
                            chosen[1], chosen[2]);
             if (copies) copied = strdup(run_on_ranges(pipeline, 400));
         }
@@ -206,6 +227,15 @@ START_TEST(sharing_gives_the_result_of_copying)
                           strcmp(run_on_ranges(pipeline, 400), copied) == 0, "%s", pipeline);
         free(copied);
     }
+}
+END_TEST
+
+START_TEST(long_group_keys_compare_by_their_whole_value)
+{
+    EXPECT(run_on_ranges("{'$set':{'k':[1,2,1.0]}},{'$unwind':'$k'},{'$unwind':'$a'},"
+                         "{'$group':{'_id':['$b','$k'],'n':{'$sum':1}}},{'$sort':{'n':1}},"
+                         "{'$group':{'_id':0,'n':{'$push':'$n'}}}", 600),
+           "{'_id':0,'n':[600,1200]}");
 }
 END_TEST
 
@@ -250,6 +280,7 @@ int main(void)
     tcase_add_test(cases, shared_fields_return_to_the_results);
     tcase_add_test(cases, cached_results_follow_their_shared_value);
     tcase_add_test(cases, sharing_gives_the_result_of_copying);
+    tcase_add_test(cases, long_group_keys_compare_by_their_whole_value);
     tcase_add_test(cases, each_reader_of_a_pipeline_gets_the_shared_values);
     tcase_add_test(cases, sharing_takes_none_of_the_48_stages);
     suite_add_tcase(suite, cases);
