@@ -42,13 +42,18 @@
     X(GEOSGeom_setPrecision_r) X(GEOSDelaunayTriangulation_r) X(GEOSOffsetCurve_r)                 \
     X(GEOSPointOnSurface_r) X(GEOSMinimumRotatedRectangle_r) X(GEOSVoronoiDiagram_r)               \
     X(GEOSNearestPoints_r) X(GEOSGeom_createLineString_r) X(GEOSHausdorffDistance_r)               \
-    X(GEOSFrechetDistance_r) X(GEOSProjectNormalized_r) X(GEOSisSimple_r)
+    X(GEOSFrechetDistance_r) X(GEOSProjectNormalized_r) X(GEOSisSimple_r)                         \
+    X(GEOSMinimumClearanceLine_r) X(GEOSMinimumBoundingCircle_r)
 
 /* Written once, by load_library(). */
 static struct {
 #define DECLARE(name) __typeof__(name) *name; /* NOLINT(bugprone-macro-parentheses): a declarator */
     GEOS_FUNCTIONS(DECLARE)
 #undef DECLARE
+    /* NULL before GEOS 3.11. */
+    GEOSGeometry *(*concave_hull)(GEOSContextHandle_t, const GEOSGeometry *, double, unsigned);
+    GEOSGeometry *(*hull_of_polygons)(GEOSContextHandle_t, const GEOSGeometry *, double, unsigned,
+                                      unsigned);
     GEOSInterruptCallback *previous_callback;
     bool is_loaded;
     char problem[256];
@@ -106,6 +111,8 @@ static void load_library(void)
     GEOS_FUNCTIONS(LOAD)
 #undef LOAD
     if (complete) {
+        (void)load_function(library, "GEOSConcaveHull_r", (void *)&geos.concave_hull);
+        (void)load_function(library, "GEOSConcaveHullOfPolygons_r", (void *)&geos.hull_of_polygons);
         geos.previous_callback = geos.GEOS_interruptRegisterCallback(poll_interruption);
         geos.is_loaded = true;
     } else {
@@ -374,6 +381,29 @@ static GEOSGeometry *normalized_copy(GEOSContextHandle_t handle, const GEOSGeome
     return NULL;
 }
 
+static GEOSGeometry *bounding_circle_center(GEOSContextHandle_t handle, const GEOSGeometry *g)
+{
+    double radius;
+    GEOSGeometry *center = NULL;
+    GEOSGeometry *circle = geos.GEOSMinimumBoundingCircle_r(handle, g, &radius, &center);
+
+    if (circle) geos.GEOSGeom_destroy_r(handle, circle);
+    return center;
+}
+
+static GEOSGeometry *concave_hull(GEOSContextHandle_t handle, const struct request *r, double ratio)
+{
+    const bool has_holes = r->code == GEO_CONCAVE_HULL_WITH_HOLES;
+
+    if (!geos.concave_hull || !geos.hull_of_polygons) {
+        record_message("a concave hull needs version 3.11 or later", calling_env->geos);
+        return NULL;
+    }
+    return r->inputs[0]->type == GEO_POLYGON || r->inputs[0]->type == GEO_MULTIPOLYGON
+               ? geos.hull_of_polygons(handle, r->operands[0], ratio, false, has_holes)
+               : geos.concave_hull(handle, r->operands[0], ratio, has_holes);
+}
+
 static GEOSGeometry *reshape(GEOSContextHandle_t handle, const struct request *r)
 {
     const GEOSGeometry *a = r->operands[0], *b = r->operands[1];
@@ -401,6 +431,11 @@ static GEOSGeometry *reshape(GEOSContextHandle_t handle, const struct request *r
     case GEO_POINT_ON_SURFACE: return geos.GEOSPointOnSurface_r(handle, a);
     case GEO_ORIENTED_ENVELOPE: return geos.GEOSMinimumRotatedRectangle_r(handle, a);
     case GEO_VORONOI: return geos.GEOSVoronoiDiagram_r(handle, a, NULL, style.radius, 0);
+    case GEO_VORONOI_LINES: return geos.GEOSVoronoiDiagram_r(handle, a, NULL, style.radius, 1);
+    case GEO_CLEARANCE_LINE: return geos.GEOSMinimumClearanceLine_r(handle, a);
+    case GEO_BOUNDING_CIRCLE_CENTER: return bounding_circle_center(handle, a);
+    case GEO_CONCAVE_HULL:
+    case GEO_CONCAVE_HULL_WITH_HOLES: return concave_hull(handle, r, style.radius);
     default:
         ends = geos.GEOSNearestPoints_r(handle, a, b);
         return ends ? geos.GEOSGeom_createLineString_r(handle, ends) : NULL;

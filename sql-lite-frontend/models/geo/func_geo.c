@@ -132,6 +132,13 @@
     X(st_reduceprecision, 2, 2, 1, reshape, GEO_REDUCE_PRECISION, globe)                           \
     X(st_delaunaytriangles, 1, 2, 1, reshape, GEO_DELAUNAY, globe)                                 \
     X(st_voronoipolygons, 1, 2, 1, reshape, GEO_VORONOI, globe)                                    \
+    X(st_voronoilines, 1, 2, 1, reshape, GEO_VORONOI_LINES, globe)                                 \
+    X(st_minimumclearanceline, 1, 1, 1, reshape, GEO_CLEARANCE_LINE, globe)                        \
+    X(st_minimumclearance, 1, 1, 1, clearance, 0, globe)                                           \
+    X(st_minimumboundingcircle, 1, 2, 1, bounding_circle, 0, globe)                                \
+    X(st_concavehull, 2, 3, 1, concave_hull, 0, globe)                                             \
+    X(st_split, 2, 2, 2, split, 0, globe)                                                          \
+    X(st_clipbybox2d, 2, 2, 2, clip, 0, globe)                                                     \
     X(st_offsetcurve, 2, 2, 1, reshape, GEO_OFFSET_CURVE, globe)                                   \
     X(st_pointonsurface, 1, 1, 1, reshape, GEO_POINT_ON_SURFACE, globe)                            \
     X(st_orientedenvelope, 1, 1, 1, reshape, GEO_ORIENTED_ENVELOPE, globe)                         \

@@ -103,6 +103,10 @@ sdb_status sdb__st_reshape(struct geo_call *c, struct value *out)
     if (operation == GEO_OFFSET_CURVE) TRY(sdb__geo_sql_expect(c, 0, GEO_LINESTRING));
     if (operation == GEO_POINT_ON_SURFACE && geo_is_empty(&c->g[0]))
         return return_empty(c, GEO_POINT, out);
+    if (operation == GEO_CLEARANCE_LINE && geo_is_empty(&c->g[0]))
+        return return_empty(c, GEO_LINESTRING, out);
+    if (operation == GEO_VORONOI_LINES && c->g[0].point_count < 2)
+        return return_empty(c, GEO_COLLECTION, out);
     TRY(sdb__geos_build(c->env, operation, &c->g[0], geometries == 2 ? &c->g[1] : NULL, &style,
                         c->scratch));
     if (operation == GEO_BUILD_AREA && !geo_is_empty(&c->g[0])) {
@@ -154,4 +158,31 @@ sdb_status sdb__st_simple(struct geo_call *c, struct value *out)
     }
     *out = value_int(is_simple != 0 && (!c->variant || sdb__geo_is_closed(&c->g[0])));
     return SDB_OK;
+}
+
+/* It is infinite if no movement of a vertex makes the geometry invalid. */
+sdb_status sdb__st_clearance(struct geo_call *c, struct value *out)
+{
+    struct geometry line;
+
+    TRY(sdb__geos_build(c->env, GEO_CLEARANCE_LINE, &c->g[0], NULL, NULL, c->scratch));
+    TRY(sdb__geo_view(c->scratch->data, c->scratch->size, &line));
+    *out = value_real(geo_is_empty(&line) ? HUGE_VAL : hypot(line.box.max_x - line.box.min_x,
+                                                             line.box.max_y - line.box.min_y));
+    return SDB_OK;
+}
+
+sdb_status sdb__st_clip(struct geo_call *c, struct value *out)
+{
+    const struct geometry *g = &c->g[0], *window = &c->g[1];
+    struct geo_writer w = geo_sql_writer(c);
+
+    TRY(sdb__geo_check_srids(g, window));
+    if (geo_is_empty(window)) return SDB_OK;
+    if (!geo_box_intersects(&window->box, &g->box)) return return_empty(c, g->type, out);
+    if (geo_box_covers(&window->box, &g->box))
+        (void)sdb__wkb_copy(&w, g->wkb, &(struct wkb_format){.srid = g->srid});
+    else
+        TRY(sdb__geos_build(c->env, GEO_CLIP_TO_BOX, g, window, NULL, w.to));
+    return geo_sql_finish(c, &w, VALUE_BLOB, out);
 }

@@ -109,11 +109,15 @@ geo_body sdb__st_predicate, sdb__st_relate, sdb__st_validity, sdb__st_distance, 
 geo_body sdb__st_gather_pair;
 /* func_geo_edit.c */
 geo_body sdb__st_edit, sdb__st_affine, sdb__st_expand, sdb__st_line_part, sdb__st_reshape,
-    sdb__st_closest, sdb__st_geos_number, sdb__st_simple;
+    sdb__st_closest, sdb__st_geos_number, sdb__st_simple, sdb__st_clearance, sdb__st_clip;
 /* func_geo_parts.c */
 geo_body sdb__st_point_n, sdb__st_ring_n, sdb__st_count, sdb__st_is_closed, sdb__st_is_collection,
     sdb__st_type_keyword, sdb__st_multi, sdb__st_extract, sdb__st_points, sdb__st_make_polygon,
     sdb__st_same_vertices;
+/* func_geo_hulls.c */
+geo_body sdb__st_concave_hull, sdb__st_bounding_circle;
+/* func_geo_split.c */
+geo_body sdb__st_split;
 /* func_geo_boxes.c */
 geo_body sdb__st_compare_boxes;
 /* func_geography.c */

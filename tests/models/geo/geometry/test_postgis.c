@@ -2,8 +2,12 @@
 /*
  * test_postgis.c: geography, PROJ, vector tiles and the functions that reshape geometries.
  *
- * The results in the tables are those of PostGIS 3.6.
+ * The results in the tables are those of PostGIS 3.3 or 3.6.
  */
+#ifdef HAVE_GEOS
+#include <geos_c.h>
+#endif
+
 #include "tests/sql/sql_memory.h"
 
 #define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
@@ -73,6 +77,26 @@ static const char *const results[][2] = {
     {"ST_AsText(ST_AsMVTGeom('LINESTRING(50 50,500 50)'::geometry, " TILE ")), "
      "ST_Area(ST_AsMVTGeom(ST_MakeEnvelope(50, 50, 900, 900), " TILE "))",
      "LINESTRING(5 5,11 5)|36.0"},
+    {"ST_NumGeometries(g), ST_Area(g) FROM (SELECT ST_Split(" RING ", "
+     "'LINESTRING(1.5 -1,1.5 5)'::geometry) AS g) AS t", "2|15.0"},
+    {"ST_AsEWKT(ST_Split('SRID=3857;LINESTRING(0 0,4 0)'::geometry, "
+     "ST_MakeEnvelope(1, -1, 9, 1, 3857)))",
+     "SRID=3857;GEOMETRYCOLLECTION(LINESTRING(0 0,1 0),LINESTRING(1 0,4 0))"},
+    {"ST_AsText(ST_MinimumBoundingCircle(" RING ", 1), 9), "
+     "ST_NPoints(ST_MinimumBoundingCircle(" LINE ")), "
+     "ST_AsText(ST_MinimumBoundingCircle('MULTIPOINT(1 2,1 2)'::geometry))",
+     "POLYGON((2 6,6 2,2 -2,-2 2,2 6))|193|POINT(1 2)"},
+    {"ST_MinimumClearance(" RING "), ST_Length(ST_MinimumClearanceLine(" RING ")), "
+     "ST_MinimumClearance(ST_Point(1, 2)) > 1e308, "
+     "ST_Length(ST_VoronoiLines('MULTIPOINT(0 0,2 0)'::geometry))", "1.0|1.0|1|4.0"},
+    {"ST_Area(ST_ClipByBox2D(" RING ", ST_MakeEnvelope(-1, -1, 3, 3))), "
+     "ST_AsText(ST_ClipByBox2D(ST_Point(4, 4), " RING ")), "
+     "ST_AsText(ST_ClipByBox2D(ST_Point(5, 4), " RING "))", "8.0|POINT(4 4)|POINT EMPTY"},
+#if GEOS_VERSION_MAJOR > 3 || GEOS_VERSION_MINOR >= 11
+    {"ST_Area(ST_ConcaveHull(ST_Points(g), 0)), ST_Area(ST_ConcaveHull(g, 0)), "
+     "ST_Area(ST_ConcaveHull(g, 1)) FROM "
+     "(SELECT 'POLYGON((0 0,4 1,8 0,6 4,2 4,0 0))'::geometry AS g) AS t", "20.0|20.0|24.0"},
+#endif
 #endif
 #ifdef HAVE_PROJ
     {"ST_AsEWKT(ST_Transform(" OSLO "::geometry, 25832), 1), "
@@ -118,6 +142,14 @@ static const char *const errors[][2] = {
     {"ST_AsMVT(q) FROM (SELECT 1 AS a) AS q", "the row has no geometry"},
     {"ST_AsMVT(q, 'a', 1, 'g') FROM (SELECT 1 AS a) AS q", "no column g"},
     {"ST_AsMVT(q) FROM (SELECT ST_Point(1e10, 0)) AS q", "too large for a tile"},
+    {"ST_ConcaveHull(" LINE ", 2)", "between 0 and 1"},
+    {"ST_ConcaveHull(ST_Segmentize(" RING ", 0.001), 0)", "at most 10000 vertices"},
+    {"ST_Split(" LINE ", ST_Point(4, 0))", "a Point is not supported as the blade"},
+#ifdef HAVE_GEOS
+    {"ST_ConcaveHull('POLYGON((0 0,2 2,2 0,0 2,0 0))', 0)", "Self-intersection"},
+    {"ST_Split(" LINE ", " LINE ")", "runs along"},
+    {"ST_Split(" RING ", " RING ")", "only lines can split a polygon"},
+#endif
 #ifdef HAVE_PROJ
     {"ST_Transform(ST_Point(0, 95, 4326), 25832)", "outside the range"},
 #endif
