@@ -9,6 +9,7 @@
  */
 #include <assert.h>
 
+#include "engine/base/bloom.h"
 #include "engine/base/clock.h"
 #include "engine/base/sha256.h"
 #include "index/document/query/doc_expr.h"
@@ -21,8 +22,9 @@ struct doc_shared {
     struct doc_builder views; /* pointers, by number */
 };
 
+/* A digital search tree on the hash of `reader`, because each expression may add a node. */
 struct doc_derived {
-    struct doc_derived *next;
+    struct doc_derived *children[2];
     const void *reader;
     struct doc_view view;
 };
@@ -135,7 +137,9 @@ doc_ref sdb__doc_unshare_path(const struct doc_program *p, doc_ref document,
 
 struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void *reader)
 {
-    for (struct doc_derived *d = source->derived; d; d = d->next)
+    uint64_t hash = bloom_mix((uintptr_t)reader);
+
+    for (struct doc_derived *d = source->derived; d; d = d->children[hash & 1], hash >>= 1)
         if (d->reader == reader) return &d->view;
     return NULL;
 }
@@ -143,15 +147,17 @@ struct doc_view *sdb__doc_find_derived(const struct doc_view *source, const void
 void sdb__doc_keep_derived(struct doc_view *source, const void *reader, doc_ref v,
                            struct doc_env *env)
 {
-    struct doc_derived *d;
+    struct doc_derived *d, **link = &source->derived;
 
     if (!source->is_shared || env->status != SDB_OK) return;
     d = sdb__doc_view_alloc(source->arena, sizeof *d, env);
     if (!d) return;
-    *d = (struct doc_derived){source->derived, reader, {.arena = source->arena, .is_shared = true}};
+    *d = (struct doc_derived){{NULL, NULL}, reader, {.arena = source->arena, .is_shared = true}};
     sdb__doc_fail(env, sdb__doc_copy(source->arena, v, &d->view.value));
     sdb__doc_fail(env, env->host->poll(env->host->context, source->arena->used_bytes));
-    source->derived = d;
+    for (uint64_t hash = bloom_mix((uintptr_t)reader); *link; hash >>= 1)
+        link = &(*link)->children[hash & 1];
+    *link = d;
 }
 
 /* The key of one sort field, as a string. It is the same for all documents that share the value. */
