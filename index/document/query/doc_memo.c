@@ -7,6 +7,9 @@
  * the large ones. The first shared value among them keeps the first key that it meets, and the
  * result if that key comes again. An expression that reads the unwound element thus keeps one
  * result for each document at most.
+ *
+ * Results take their memory from the shared fields. A nested expression therefore waits for one
+ * more repetition than the one around it, and is not reached again if that one keeps its result.
  */
 #include <assert.h>
 
@@ -17,6 +20,7 @@ enum { MEMO_PATHS_MAX = 16 };
 /* Its address identifies the key among the derived values, and that of `paths` the result. */
 struct doc_memo {
     const struct doc_program *program;
+    unsigned depth; /* the number of memoized expressions around it */
     unsigned count;
     const struct doc_path *paths[MEMO_PATHS_MAX];
 };
@@ -41,11 +45,19 @@ static bool list_memo_paths(struct doc_memo *memo, const struct doc_expr *x)
     return true;
 }
 
+static void deepen_memos(const struct doc_expr *x)
+{
+    if (!x) return;
+    if (x->memo) x->memo->depth++;
+    for (unsigned i = 0; i < x->count; i++) deepen_memos(x->args[i]);
+}
+
 sdb_status sdb__doc_add_memo(struct doc_program *p, struct doc_expr *x)
 {
     struct doc_memo memo = {.program = p};
 
     if (!x->count || x->variables || !list_memo_paths(&memo, x) || !memo.count) return SDB_OK;
+    deepen_memos(x);
     x->memo = sdb__doc_alloc(p, sizeof memo);
     if (!x->memo) return SDB_NOMEM;
     *x->memo = memo;
@@ -73,13 +85,13 @@ static doc_ref memo_key(const struct doc_memo *memo, struct doc_env *env)
     return doc_env_close(env, &b);
 }
 
-static bool has_first_key(const struct doc_memo *memo, struct doc_view *source, struct doc_env *env)
+static bool key_repeats(const struct doc_memo *memo, struct doc_view *source, struct doc_env *env)
 {
-    const struct doc_view *first = sdb__doc_find_derived(source, memo);
+    struct doc_view *first = sdb__doc_find_derived(source, memo);
     const doc_ref key = memo_key(memo, env);
 
     if (!key) return false;
-    if (first) return doc_is_identical(first->value, key);
+    if (first) return doc_is_identical(first->value, key) && ++first->reads > memo->depth;
     if (sdb__doc_has_room_to_share(memo->program, key, env))
         sdb__doc_keep_derived(source, memo, key, env);
     return false;
@@ -95,7 +107,7 @@ struct doc_operand sdb__doc_eval_memoized(const struct doc_expr *x, struct doc_e
     assert(memo && !x->variables);
     for (unsigned i = 0; memo->program->shared && !source && i < memo->count; i++)
         source = sdb__doc_shared_on_path(memo->program, env->root, memo->paths[i]);
-    if (!source || !has_first_key(memo, source, env)) return sdb__doc_compute(x, env);
+    if (!source || !key_repeats(memo, source, env)) return sdb__doc_compute(x, env);
     known = sdb__doc_find_derived(source, (const void *)memo->paths);
     if (known) return doc_operand_of(known);
     result = sdb__doc_compute(x, env);

@@ -239,6 +239,28 @@ START_TEST(long_group_keys_compare_by_their_whole_value)
 }
 END_TEST
 
+START_TEST(intermediate_results_leave_room_for_shared_fields)
+{
+    const sdb_sql_options small = {.size = sizeof small, .memory_bytes = UINT64_C(4) << 20};
+    struct work work[2];
+    const char *stages = "{'$unwind':'$a'}," MAX_OF(
+        "{'$size':" FOUR(FOUR("{'$concatArrays':[")) "'$b','$b','$b'" FOUR(FOUR(",[]]}")) "}");
+
+    sdb_collection_close(c);
+    sdb_sql_close(sql);
+    SUCCEEDS(sdb_sql_open(db, &small, &sql));
+    sdb_sql_on_progress(sql, work_poll, NULL);
+    c = open_collection(sql, "c");
+    for (int i = 0; i < 2; i++) {
+        for (int added = 0; added < 9 * i; added++) SUCCEEDS(insert(c, "{}"));
+        (void)work_take();
+        EXPECT(run_on_ranges(stages, 1000), "{'r':3000}");
+        work[i] = work_take();
+    }
+    work_check_tenfold(work, stages);
+}
+END_TEST
+
 START_TEST(each_reader_of_a_pipeline_gets_the_shared_values)
 {
 #define ONE_ROW "{'$set':{'a':{'$range':[0,600]},'b':{'$range':[0,600]}}},{'$unwind':'$a'}," \
@@ -281,6 +303,7 @@ int main(void)
     tcase_add_test(cases, cached_results_follow_their_shared_value);
     tcase_add_test(cases, sharing_gives_the_result_of_copying);
     tcase_add_test(cases, long_group_keys_compare_by_their_whole_value);
+    tcase_add_test(cases, intermediate_results_leave_room_for_shared_fields);
     tcase_add_test(cases, each_reader_of_a_pipeline_gets_the_shared_values);
     tcase_add_test(cases, sharing_takes_none_of_the_48_stages);
     suite_add_tcase(suite, cases);
