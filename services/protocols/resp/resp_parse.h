@@ -41,9 +41,13 @@ bool sdb__resp_parse_integer(sdb_slice text, int64_t *out_value);
 /* Whether `text` is `word`, which is in lower case, in any case. */
 bool sdb__resp_is_word(sdb_slice text, const char *word);
 
-/* Matches a Redis glob pattern (* ? [a-z] [^a] \x) in O(pattern size * text size). */
+enum { RESP_GLOB_BLOCK = 64, RESP_GLOB_PARALLEL_MAX = 1024 };
+
+/* Matches a Redis glob pattern (* ? [a-z] [^a] \x), with whichever method below is faster. */
 bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text);
-/* The same, but it gives up, and returns false, once *out_steps exceeds `max_steps`. */
+/* Passes over the pattern, of up to RESP_GLOB_PARALLEL_MAX bytes, once for each block of text. */
+bool sdb__resp_glob_parallel(sdb_slice pattern, sdb_slice text);
+/* Backtracks, in O(pattern size * text size). Returns false once *out_steps exceeds `max_steps`. */
 bool sdb__resp_glob_try(sdb_slice pattern, sdb_slice text, uint64_t max_steps, uint64_t *out_steps);
 /* Returns the literal start of the pattern, with which every match begins. */
 sdb_slice sdb__resp_glob_prefix(sdb_slice pattern);

@@ -21,16 +21,19 @@ static void compare(const struct resp_request *a, const struct resp_request *b)
                 !memcmp(a->args[i].data, b->args[i].data, a->args[i].size));
 }
 
-/* Every match of a pattern begins with its literal prefix. */
+/* Both matchers agree, and every match of a pattern begins with its literal prefix. */
 static void try_arguments(const struct resp_request *request)
 {
     sdb_slice pattern, text, prefix;
+    uint64_t steps;
     int64_t number;
 
     if (request->count < 2 || request->args[0].size > PATTERN_MAX) return;
     pattern = request->args[0];
     text = request->args[1];
     prefix = sdb__resp_glob_prefix(pattern);
+    require(sdb__resp_glob_parallel(pattern, text) ==
+            sdb__resp_glob_try(pattern, text, UINT64_MAX, &steps));
     if (sdb__resp_glob_matches(pattern, text))
         require(prefix.size <= text.size && !memcmp(prefix.data, text.data, prefix.size));
     if (sdb__resp_parse_integer(text, &number)) require(text.size <= 20);
