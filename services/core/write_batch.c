@@ -420,6 +420,7 @@ static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *t
     if (write->leave_loop &&
         (outcome == READS_TOO_LONG || write->status == WRITE_TOO_LONG ||
          (outcome == READS_NEED_DISK && write->fetches + 1 == LOOP_FETCHES))) {
+        if (outcome == READS_DONE) sdb__reads_count_postponed(server);
         write->is_long = true;
         add_write(&server->parts->batcher.repeated, write);
         return false;

@@ -19,7 +19,10 @@ void sdb__loop_read_fetch(sdb_db *db, const sdb_allocator *allocator, struct hel
 /* 0 unless a commit waits for the commit lock. Otherwise a number that changes with each commit. */
 uint64_t sdb__commit_backlog(const sdb_db *db);
 
-/* The durable bytes of log after the stream's position; 0 for a guest. It does not wait. */
-uint64_t sdb__changes_backlog(const sdb_changes *c);
+/*
+ * sdb_changes_next_part without waiting. It fails with SDB_BUSY, and keeps its position, if it
+ * needs the disk, or if more than `max_backlog` bytes of an owner's log are unread.
+ */
+sdb_status sdb__changes_next_cached(sdb_changes *c, uint64_t max_backlog, sdb_committed *out_part);
 
 #endif

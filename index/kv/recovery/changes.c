@@ -122,14 +122,6 @@ uint64_t sdb_changes_position(const sdb_changes *c)
     return c->resume;
 }
 
-uint64_t sdb__changes_backlog(const sdb_changes *c)
-{
-    struct wal *wal = c->db->guest ? NULL : atomic_load(&c->db->wal);
-    const uint64_t durable = wal ? sdb__wal_durable(wal) : 0;
-
-    return durable > c->resume ? durable - c->resume : 0;
-}
-
 void sdb_changes_close(sdb_changes *c)
 {
     sdb_changes **link;
@@ -247,6 +239,7 @@ static sdb_status read_part(sdb_changes *c, struct wal *wal)
     if (!c->stream)
         TRY(wal ? sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream)
                 : sdb__wal_stream_open_source(&c->source, c->resume, PART_BYTES, &c->stream));
+    sdb__wal_stream_set_cached_only(c->stream, c->is_cached_only);
     TRY(sdb__wal_stream_next(c->stream, &c->part));
     status = sdb__body_take(&c->body, &c->part.part);
     if (status == SDB_OK) {
@@ -451,4 +444,17 @@ sdb_status sdb_changes_next_part(sdb_changes *c, unsigned timeout_ms, sdb_commit
 {
     if (!c || !out_part) return FAIL(SDB_INVALID, "sdb_changes_next_part: an argument is NULL");
     return wait_for(c, timeout_ms, look_part, out_part);
+}
+
+sdb_status sdb__changes_next_cached(sdb_changes *c, uint64_t max_backlog, sdb_committed *out_part)
+{
+    struct wal *wal = c->db->guest ? NULL : atomic_load(&c->db->wal);
+    sdb_status status;
+
+    if (wal && sdb__wal_durable(wal) > c->resume + max_backlog)
+        return FAIL(SDB_BUSY, "the change stream is far behind the log");
+    c->is_cached_only = true;
+    status = wait_for(c, 0, look_part, out_part);
+    c->is_cached_only = false;
+    return status;
 }

@@ -28,6 +28,8 @@ enum {
     RESP_PATTERNS_MAX = 1000,     /* of the whole server, because PUBLISH tries each */
     RESP_COMMAND_SLOTS = 1024,
     RESP_LOOP_WORK = 4 * 1024 * 1024, /* bytes that one callback or write may count or match */
+    RESP_LOOP_ARGS = 8192,            /* a command with more runs on a worker */
+    RESP_LOOP_BLOCK_BYTES = 256 * 1024, /* so does a larger MULTI block */
     RESP_BATCH_REPLY_BYTES = 256 * 1024 /* no more pipelined commands join a transaction */
 };
 
@@ -209,6 +211,7 @@ enum {
     RESP_INSPECTS = 1 << 16,   /* it reports the server's state; a script cannot call it */
     /* It uses only the list or set in args[1], which may therefore be held (resp_store.h). */
     RESP_JOINS = 1 << 17,
+    RESP_USES_PUBSUB = 1 << 18, /* on a worker, it needs a snapshot of the subscriptions */
     RESP_MEMBER_WRITE = RESP_WRITE | RESP_JOINS,
     RESP_BLOCKING_POP = RESP_WRITE | RESP_MAY_BLOCK
 };

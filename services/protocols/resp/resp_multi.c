@@ -21,6 +21,7 @@
 
 /* In connection->watches: digest u64, keyspace size u8, key size u32, the keyspace, the key. */
 enum { WATCH_HEAD = 13 };
+enum { WATCH_FILTER_SLOTS = 32768 };
 
 static uint64_t key_id(const struct resp_call *call, sdb_slice key)
 {
@@ -49,16 +50,23 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
         service->is_touched_incomplete = true;
 }
 
+/* Unless very many keys are watched, a filter spares most changes their hash lookup. */
 sdb_status sdb__resp_fail_watchers(const struct resp_service *detached)
 {
     const struct buffer *ids = &detached->touched;
+    const struct topics *watched = &detached->origin->watched;
+    const bool is_filtered = watched->count < WATCH_FILTER_SLOTS;
+    bool filter[WATCH_FILTER_SLOTS] = {false};
 
-    assert(detached->origin && ids->size % sizeof(uint64_t) == 0);
-    if (!detached->origin->watched.count) return SDB_OK;
+    assert(ids->size % sizeof(uint64_t) == 0);
+    if (!watched->count) return SDB_OK;
     if (detached->is_touched_incomplete)
         return FAIL(SDB_NOMEM, "out of memory for the list of changed keys");
+    for (const struct topic *topic = watched->first; is_filtered && topic; topic = topic->next)
+        filter[get_u64(topic->name.data) % WATCH_FILTER_SLOTS] = true;
     for (size_t at = 0; at < ids->size; at += sizeof(uint64_t))
-        fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)});
+        if (!is_filtered || filter[get_u64(ids->data + at) % WATCH_FILTER_SLOTS])
+            fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)});
     return SDB_OK;
 }
 
@@ -238,7 +246,7 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
         return status;
     }
     c->queued_count++;
-    if (call->command->flags & (RESP_INSPECTS | RESP_PUBLISH)) c->queued_pubsub = true;
+    if (call->command->flags & RESP_USES_PUBSUB) c->queued_pubsub = true;
     if (call->command->flags & (RESP_WRITE | RESP_SCRIPT)) c->queued_writes = true;
     return sdb__reply_simple(call->reply, "QUEUED");
 }

@@ -43,6 +43,8 @@ static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t
 {
     sdb_status status;
 
+    if (call->count > RESP_LOOP_ARGS && !call->service->origin)
+        return FAIL(RESP_TOO_LONG, "the command takes long");
     call->has_joined = false;
     status = call->command->run(call);
     if (status == SDB_OK) status = sdb__resp_join_appends(call, commands, at, count);

@@ -9,6 +9,7 @@
 #include "engine/base/bytes.h"
 #include "services/core/log.h"
 #include "services/protocols/resp/resp_snapshot.h"
+#include "services/protocols/resp/resp_store.h"
 
 enum { BY_PATTERN = 1 };
 
@@ -115,6 +116,16 @@ sdb_status sdb__resp_admit_messages(const struct resp_service *detached)
     return sdb__fanout_admit(fanout, detached->unadmitted_bytes);
 }
 
+/* Counts the work of matching `name` with each topic of a list. */
+static sdb_status check_match_work(const struct resp_call *call, const struct topic *list,
+                                   sdb_slice name)
+{
+    uint64_t bytes = 0;
+
+    for (; list; list = list->next) bytes += list->name.size;
+    return sdb__string_check_work(call, bytes * name.size / RESP_GLOB_BLOCK);
+}
+
 static sdb_status run_publish(struct resp_call *call)
 {
     struct resp_service *service = call->service;
@@ -123,6 +134,7 @@ static sdb_status run_publish(struct resp_call *call)
     size_t count;
 
     TRY(check_name(channel));
+    TRY(check_match_work(call, sdb__resp_first_pattern(service), channel));
     if (service->origin) service->unadmitted_bytes = size;
     else if (service->server->fanout) TRY(sdb__fanout_admit(service->server->fanout, size));
     TRY(sdb__resp_count_subscribers(service, channel, &count));
@@ -216,6 +228,7 @@ static sdb_status list_channels(struct resp_call *call, sdb_slice pattern)
     size_t start = reply->bytes.size, count = 0;
 
     TRY(check_name(pattern));
+    TRY(check_match_work(call, sdb__resp_first_channel(call->service), pattern));
     for (const struct topic *t = sdb__resp_first_channel(call->service); t; t = t->next) {
         if (!sdb__resp_glob_matches(pattern, t->name)) continue;
         TRY(sdb__reply_bulk(reply, t->name));
@@ -246,8 +259,8 @@ enum { SUBSCRIPTION = RESP_SESSION | RESP_SUBSCRIBED };
 
 const struct resp_command sdb__resp_pubsub_commands[] = {
     {"psubscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
-    {"publish", run_publish, 3, RESP_PUBLISH, 0, 0, 0, 0},
-    {"pubsub", run_pubsub, -2, RESP_INSPECTS, 0, 0, 0, 0},
+    {"publish", run_publish, 3, RESP_PUBLISH | RESP_USES_PUBSUB, 0, 0, 0, 0},
+    {"pubsub", run_pubsub, -2, RESP_INSPECTS | RESP_USES_PUBSUB, 0, 0, 0, 0},
     {"punsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"subscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, 0},
     {"unsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, 0},

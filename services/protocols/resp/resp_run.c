@@ -163,9 +163,11 @@ static void note_admitted(struct resp_call *call)
     c->last_command = call->command;
     c->active_ns = sdb__loop_now_ns(call->service->server->loop);
     if (!c->tracker && !call->service->eviction) return;
-    if (call->command->flags & (RESP_READ | RESP_SCRIPT) && sdb__resp_find_keys(call, &keys))
-        for (size_t i = keys.first; i < keys.end; i += keys.step)
+    if (call->command->flags & (RESP_READ | RESP_SCRIPT) && sdb__resp_find_keys(call, &keys)) {
+        for (size_t i = keys.first; i < keys.end && i < RESP_LOOP_ARGS; i += keys.step)
             note_read_key(call, call->args[i]);
+        if (c->tracker && keys.end > RESP_LOOP_ARGS) sdb__tracking_note_long_read(call);
+    }
     if (c->tracker) sdb__tracking_note_command(call);
 }
 
@@ -239,10 +241,15 @@ static sdb_status read_command(struct resp_call *call, const uint8_t *data, size
     return SDB_OK;
 }
 
+static bool asks_to_wait(struct resp_call *call)
+{
+    return call->command->flags & RESP_MAY_BLOCK && sdb__resp_blocks(call);
+}
+
 static bool is_plain_read(struct resp_call *call)
 {
     return call->command && !(call->command->flags & (RESP_SESSION | RESP_WRITE)) &&
-           !sdb__resp_blocks(call);
+           call->count <= RESP_LOOP_ARGS && !asks_to_wait(call);
 }
 
 /* Runs the parsed command and those that follow it. Returns the bytes consumed, or 0 on failure. */
@@ -278,7 +285,7 @@ static size_t run_reads(struct resp_call *call, const uint8_t *data, size_t size
 static bool joins_write(struct resp_call *call)
 {
     return call->command && call->command->flags & (RESP_READ | RESP_WRITE) &&
-           !(call->command->flags & RESP_CURSOR) && !sdb__resp_blocks(call);
+           !(call->command->flags & RESP_CURSOR) && !asks_to_wait(call);
 }
 
 /* A command whose token is not in memory is not admitted here, and waits for it in its turn. */
@@ -381,7 +388,7 @@ static size_t run_one(struct resp_call *call, const uint8_t *data, size_t size)
         status = sdb__resp_queue(call, data, used);
     } else if (command->flags & RESP_SESSION) {
         status = try_command(call, command->run, &used);
-    } else if (sdb__resp_blocks(call)) {
+    } else if (asks_to_wait(call)) {
         status = try_command(call, sdb__resp_start_blocking, &used);
     } else if (command->flags & RESP_WRITE) {
         status = start_write(call, data, size, &used);

@@ -13,12 +13,10 @@
 #include "services/protocols/resp/resp_slow_read.h"
 #include "services/protocols/resp/resp_snapshot.h"
 
-enum { LOOP_BLOCK_BYTES = 256 * 1024 }; /* of a block's commands */
-
 struct slow_read {
     struct resp_connection *connection;
     struct resp_service *scratch; /* on a worker */
-    bool is_block;
+    bool is_block, uses_pubsub;
     size_t size, watches_size;
     uint8_t bytes[]; /* the commands, then the watches */
 };
@@ -28,12 +26,18 @@ static sdb_status run_queued_block(struct resp_call *call)
     const struct resp_connection *c = call->connection;
 
     if (c->watch_failed) return sdb__reply_null_array(call->reply);
-    if (!call->service->origin && c->queued.size > LOOP_BLOCK_BYTES)
+    if (!call->service->origin && c->queued.size > RESP_LOOP_BLOCK_BYTES)
         return FAIL(RESP_TOO_LONG, "the block takes long");
     TRY(sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
                             (sdb_slice){c->queued.data, c->queued.size}));
     /* A SELECT must not take effect if the block is repeated. */
     return sdb__reads_are_void() ? FAIL(SDB_BUSY, "the block would have to wait") : SDB_OK;
+}
+
+static sdb_status run_short_command(struct resp_call *call)
+{
+    if (call->count > RESP_LOOP_ARGS) return FAIL(RESP_TOO_LONG, "the command takes long");
+    return call->command->run(call);
 }
 
 static sdb_status read_without_waiting(struct resp_call *call, bool is_block,
@@ -43,7 +47,7 @@ static sdb_status read_without_waiting(struct resp_call *call, bool is_block,
     sdb_status status;
 
     sdb__reads_begin(server, RESP_LOOP_LEAVES);
-    status = sdb__resp_read(call, is_block ? run_queued_block : call->command->run);
+    status = sdb__resp_read(call, is_block ? run_queued_block : run_short_command);
     *out_outcome = sdb__reads_end(server);
     if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) {
         *out_outcome = READS_TOO_LONG;
@@ -103,30 +107,27 @@ static void read_on_worker(void *context)
 }
 
 /* The worker compares only values, so it misses a watched key that was changed and restored. */
-static void adopt_block(struct resp_connection *c, struct resp_service *scratch)
+static void after_worker(void *context)
 {
+    struct slow_read *read = context;
+    struct resp_connection *c = read->connection;
+    struct resp_service *scratch = read->scratch;
+    const bool has_lost_watch = read->is_block && c->watch_failed;
     const sdb_status status = scratch->messages.size ? sdb__resp_admit_messages(scratch) : SDB_OK;
 
-    if (c->watch_failed || status != SDB_OK) scratch->messages.size = 0;
-    if (c->watch_failed) {
+    if (has_lost_watch || status != SDB_OK) scratch->messages.size = 0;
+    if (has_lost_watch) {
         sdb__resp_truncate_reply(&scratch->reply, 0);
         (void)sdb__reply_null_array(&scratch->reply);
     } else if (status != SDB_OK) {
         reply_if_failed(scratch, status);
-    } else if (c->stream && !c->is_quitting) {
+    } else if (read->is_block && c->stream && !c->is_quitting) {
         char *selected = scratch->stand_in.space;
 
         scratch->stand_in.space = c->space;
         c->space = selected;
     }
-}
-
-static void after_worker(void *context)
-{
-    struct slow_read *read = context;
-
-    if (read->is_block) adopt_block(read->connection, read->scratch);
-    finish_read(read, &read->scratch->reply);
+    finish_read(read, &scratch->reply);
 }
 
 static sdb_status pass_to_worker(struct slow_read *read)
@@ -144,7 +145,7 @@ static sdb_status pass_to_worker(struct slow_read *read)
         scratch->stand_in.space =
             sdb__mem_strdup(service->server->allocator, c->space ? c->space : service->keyspace);
         if (scratch->stand_in.space &&
-            (!c->queued_pubsub || sdb__resp_take_snapshot(scratch) == SDB_OK) &&
+            (!read->uses_pubsub || sdb__resp_take_snapshot(scratch) == SDB_OK) &&
             sdb__job_spawn(service->server, read_on_worker, after_worker, read) == SDB_OK)
             return SDB_OK;
     }
@@ -159,8 +160,7 @@ static void retry_on_loop(void *context);
 
 static sdb_status postpone(struct slow_read *read, enum reads_outcome outcome)
 {
-    if (outcome != READS_NEED_COMMIT || read->connection->queued_pubsub)
-        return pass_to_worker(read);
+    if (outcome != READS_NEED_COMMIT || read->uses_pubsub) return pass_to_worker(read);
     return sdb__reads_retry(read->connection->service->server, retry_on_loop, read);
 }
 
@@ -191,6 +191,8 @@ static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is
 {
     const sdb_server *server = call->service->server;
     const size_t watches_size = is_block ? call->connection->watches.size : 0;
+    const bool uses_pubsub = is_block ? call->connection->queued_pubsub
+                                      : call->command->flags & RESP_USES_PUBSUB;
     enum reads_outcome outcome;
     struct slow_read *read;
     sdb_status status = read_without_waiting(call, is_block, &outcome);
@@ -198,7 +200,8 @@ static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is
     if (outcome == READS_DONE) return status;
     read = sdb__mem_alloc(server->allocator, sizeof *read + commands.size + watches_size);
     if (!read) return FAIL(SDB_NOMEM, "out of memory for a command");
-    *read = (struct slow_read){call->connection, NULL, is_block, commands.size, watches_size};
+    *read = (struct slow_read){call->connection, NULL, is_block, uses_pubsub, commands.size,
+                               watches_size};
     if (commands.size) memcpy(read->bytes, commands.data, commands.size);
     if (watches_size)
         memcpy(read->bytes + commands.size, call->connection->watches.data, watches_size);
@@ -210,7 +213,8 @@ static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is
 
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command)
 {
-    if (!(call->command->flags & (RESP_READ | RESP_INSPECTS)))
+    if (!(call->command->flags & (RESP_READ | RESP_INSPECTS | RESP_PUBLISH)) &&
+        call->count <= RESP_LOOP_ARGS)
         return sdb__resp_read(call, call->command->run);
     return start_read(call, command, false);
 }

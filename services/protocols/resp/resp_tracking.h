@@ -7,6 +7,8 @@
 
 /* For an admitted command of a connection that tracks, before it runs. */
 void sdb__tracking_note_read(struct resp_call *call, sdb_slice key);
+/* For one with too many keys to register. Its reply is followed by an invalidation of all keys. */
+void sdb__tracking_note_long_read(struct resp_call *call);
 /* For each command of such a connection, after its keys. */
 void sdb__tracking_note_command(struct resp_call *call);
 /* These need service->tracking. The first is for a change that is about to be committed. */

@@ -99,6 +99,25 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
     return SDB_OK;
 }
 
+/* On the loop. From the first run on, the block's own changes mark its watched keys too. */
+static void note_lost_watch(struct resp_write *write)
+{
+    if (!write->has_run && write->connection)
+        write->has_lost_watch = write->connection->watch_failed;
+    write->has_run = true;
+}
+
+static sdb_status run_write_block(struct resp_write *write, struct resp_call *call)
+{
+    if (!write->detached) {
+        if (write->commands.size > RESP_LOOP_BLOCK_BYTES)
+            return FAIL(RESP_TOO_LONG, "the block takes long");
+        note_lost_watch(write);
+    }
+    if (write->has_lost_watch) return sdb__reply_null_array(call->reply);
+    return sdb__resp_run_block(call, write->watches, write->commands);
+}
+
 static sdb_status run_write(void *context, sdb_txn *txn)
 {
     struct resp_write *write = context;
@@ -115,13 +134,8 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     service->stand_in.credential = write->credential;
     service->messages.size = 0;
     service->work = 0;
-    /* From the first run on, the block's own changes mark its watched keys too. */
-    if (!write->has_run && write->connection)
-        write->has_lost_watch = write->connection->watch_failed;
-    write->has_run = true;
-    if (!(write->message[1] & IS_BLOCK)) TRY(sdb__resp_run_pipeline(&call, write->commands, &used));
-    else if (write->has_lost_watch) TRY(sdb__reply_null_array(reply));
-    else TRY(sdb__resp_run_block(&call, write->watches, write->commands));
+    if (write->message[1] & IS_BLOCK) TRY(run_write_block(write, &call));
+    else TRY(sdb__resp_run_pipeline(&call, write->commands, &used));
     TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
                    (sdb_slice){reply->bytes.data, reply->bytes.size}));
     put_u32(write->result.data + 9, (uint32_t)service->messages.size);
@@ -135,6 +149,7 @@ static sdb_status detach_write(void *context)
 {
     struct resp_write *write = context;
 
+    note_lost_watch(write);
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");

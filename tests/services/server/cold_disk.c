@@ -5,7 +5,8 @@
  * Files in the current folder control it. A read of a database on the main thread, which runs the
  * event loop, appends its stack to "loop-reads" if that exists. While "gate" exists, such a read on
  * another thread appends its stack there, and waits. A read on the main thread that is refused
- * because it would wait appends a byte to "loop-misses".
+ * because it would wait appends a byte to "loop-misses". While "cold-log" exists, the log counts
+ * as a database. The next read of the log after "bad-log" appears removes that file, and fails.
  */
 #include <errno.h>
 #include <execinfo.h>
@@ -20,14 +21,17 @@
 
 #define INTERPOSED __attribute__((visibility("default")))
 
-static bool is_database(int fd)
+enum file_kind { OTHER_FILE, DATABASE_FILE, LOG_FILE };
+
+static enum file_kind kind_of(int fd)
 {
     char link[64], path[PATH_MAX];
     ssize_t size;
 
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     size = readlink(link, path, sizeof path);
-    return size > 4 && memcmp(path + size - 4, ".sdb", 4) == 0;
+    if (size > 0 && memmem(path, (size_t)size, ".sdb-wal/", 9)) return LOG_FILE;
+    return size > 4 && memcmp(path + size - 4, ".sdb", 4) == 0 ? DATABASE_FILE : OTHER_FILE;
 }
 
 static void append_stack(const char *path)
@@ -43,7 +47,13 @@ static void append_stack(const char *path)
 
 INTERPOSED ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
 {
-    if (is_database(fd)) {
+    const enum file_kind kind = kind_of(fd);
+
+    if (kind == LOG_FILE && unlink("bad-log") == 0) {
+        errno = EIO;
+        return -1;
+    }
+    if (kind == DATABASE_FILE || (kind == LOG_FILE && access("cold-log", F_OK) == 0)) {
         const bool is_loop = syscall(SYS_gettid) == getpid();
 
         append_stack(is_loop ? "loop-reads" : "gate");

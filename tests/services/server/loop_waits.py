@@ -169,6 +169,24 @@ def tracked_key() -> None:
         assert listener.read() == ["message", "__redis__:invalidate", [key]]
 
 
+def tracked_log() -> None:
+    with cold_server() as (_, admin):
+        listener, writer = admin.redis(), admin.redis()
+        writer.call("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        sizes = {"a": 1, "b": 200000, "c": 1, "d": 100000}
+        Path("cold-log").touch()
+        for key, size in sizes.items():
+            writer.call("SET", key, os.urandom(size).hex())
+        assert [listener.read()[2] for _ in sizes] == [[key] for key in sizes]
+        # All keys are invalidated when the stream fails, and again when it has reopened.
+        Path("bad-log").touch()
+        writer.call("SET", "e", 1)
+        assert [listener.read()[2] for _ in range(2)] == [None, None]
+        writer.call("SET", "e", 2)
+        assert listener.read()[2] == ["e"]
+
+
 def latched_page() -> None:
     key = store_keys(500)[250]
     with cold_server() as (_, admin):

@@ -18,6 +18,7 @@ python_check "so do the writes of queues and topics" $script batched_writes
 python_check "so do sharded transactions and scans" $script shard_batches
 python_check "the members of a chat" $script chat_members
 python_check "a key that a client tracks" $script tracked_key
+python_check "the log, for a client that tracks" $script tracked_log
 python_check "a page that a worker is reading" $script latched_page
 python_check "tokens, for Redis, feeds and Hrana" $script tokens
 python_check "the gateway, the balancer and push queues" $script configuration

@@ -348,6 +348,53 @@ def long_watched_write() -> None:
         assert run_block(redis, *slow, ("SET", "w", 1)) == [1, 1, "OK"]
         assert run_block(watcher, ("PING",)) is None
         assert run_block(bystander, ("PING",)) == ["PONG"]
+        watcher("WATCH", "w")
+        bystander("WATCH", "bits")
+        redis("WATCH", "x")
+        others = [Redis(server) for _ in range(4)]  # with more keys than the server filters
+        for number, other in enumerate(others):
+            other("WATCH", *range(number, 36000, 4))
+        assert run_block(redis, ("MSET", "w", 1, "x", 1, "y", 1, "z", "z" * 300000)) == ["OK"]
+        assert run_block(watcher, ("PING",)) is None
+        assert run_block(bystander, ("PING",)) == ["PONG"]
+
+
+def many_arguments() -> None:
+    keys = ["k"] * 9000
+    with serve(SDB) as server:
+        redis, listener = Redis(server), Redis(server)
+        redis.pipeline([("SELECT", 2), ("WATCH", "k"), ("SET", "k", "v"), ("HSET", "h", "k", "w")])
+        for command, reply in ((["MGET"], ["v"] * 9000), (["EXISTS"], 9000),
+                               (["HMGET", "h"], ["w"] * 9000),
+                               (["PUBSUB", "NUMSUB"], ["k", 0] * 9000), (["SADD", "s"], 1),
+                               (["MSET"], "OK")):
+            with leaving_the_loop(server):
+                assert redis.pipeline([("STRLEN", "k"), (*command, *keys), ("HLEN", "h")]) == [
+                    1, reply, 1]
+        assert run_block(redis, ("PING",)) is None
+        with leaving_the_loop(server):
+            assert run_block(redis, *[("INCR", "n" * 1000)] * 300) == list(range(1, 301))
+        redis("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
+        listener("SUBSCRIBE", "__redis__:invalidate")
+        assert redis("EXISTS", *keys) == 9000
+        while (invalidated := listener.read()[2]) is not None:
+            assert invalidated == ["k"]
+
+
+def many_patterns() -> None:
+    patterns = [f"*{'a' * 900}[b-c]{i}" for i in range(400)]
+    channel = "a" * 1000 + "b7"
+    with serve(SDB) as server:
+        redis, listener = Redis(server), Redis(server)
+        listener.pipeline([("PSUBSCRIBE", pattern) for pattern in [*patterns, "short"]])
+        with leaving_the_loop(server):
+            assert redis.pipeline([("PUBLISH", "short", 1), ("PUBLISH", channel, 2),
+                                   ("PUBLISH", "short", 3)]) == [1, 1, 1]
+        assert [listener.read()[1:] for _ in range(3)] == [
+            ["short", "short", "1"], [patterns[7], channel, "2"], ["short", "short", "3"]]
+        listener.pipeline([("SUBSCRIBE", f"{channel[:-1]}{i}") for i in range(400)])
+        with leaving_the_loop(server):
+            assert redis("PUBSUB", "CHANNELS", patterns[7]) == [channel]
 
 
 def long_script() -> None:
@@ -414,8 +461,8 @@ def slow_callback() -> None:
     with serve(SDB, "--set=log.slow_callback=1ms") as server:
         redis = Redis(server)
         redis("SET", "k", "v")
-        assert redis("MGET", *["k"] * 200000) == ["v"] * 200000
-    assert re.search(r'blocked the event loop" duration_ms=\d+ kind=stream work=mget function=\S+0x',
+        assert redis("WATCH", *["k"] * 200000) == "OK"
+    assert re.search(r'blocked the event loop" duration_ms=\d+ kind=stream work=watch function=\S+0x',
                      Path("server.log").read_text())
 
 

@@ -5,43 +5,25 @@
  * A key is registered before it is read. Changes are taken from the database's change stream, so
  * those of other nodes and interfaces count too. A key that expires also gets a timer. A message
  * waits while its connection waits for a reply, which may be older than the change.
- *
- * The loop reads only the end of the log, which was just written. A worker reads a longer backlog.
  */
 #include "services/protocols/resp/resp_tracking.h"
 
-#include <assert.h>
-#include <sdb/changes.h>
-
 #include "engine/base/clock.h"
-#include "index/kv/read/loop_read.h"
-#include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
+#include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
 
-enum { POLL_MS = 10, PARTS_PER_POLL = 256, TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64 };
+enum { TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64 };
 enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
 
-#define KEPT_LOG_BYTES (UINT64_C(64) << 20)
-#define LOOP_LOG_BYTES (UINT64_C(1) << 20)
 #define ALL_KEYS UINT32_MAX /* as the size of a pending key */
-
-struct tracking_read {
-    struct resp_tracking *tracking; /* NULL once it has stopped; the read then closes the stream */
-    const sdb_allocator *allocator;
-    sdb_changes *changes;
-    sdb_committed part;
-    sdb_status status;
-};
 
 struct resp_tracking {
     struct resp_service *service;
     struct net_link trackers, expiries;
     struct topics keys; /* named by a keyspace, a NUL and a key */
     struct buffer name;
-    sdb_changes *changes;
-    struct tracking_read *reading; /* on a worker, or NULL */
-    struct net_timer timer;
+    struct resp_feed *feed;
 };
 
 struct resp_tracker {
@@ -253,86 +235,23 @@ static void report_change(struct resp_tracking *tracking, const sdb_change *chan
     }
 }
 
-static void report_part(struct resp_tracking *tracking, const sdb_committed *part)
+static void report_part(void *tracking, const sdb_committed *part)
 {
-    for (size_t i = 0; i < part->count; i++) report_change(tracking, &part->changes[i]);
+    if (!part) invalidate_all(tracking);
+    for (size_t i = 0; part && i < part->count; i++) report_change(tracking, &part->changes[i]);
 }
 
-/* `status` is that of the last read. */
-static void finish_poll(struct resp_tracking *tracking, sdb_status status)
+static void flush_trackers(void *context)
 {
-    const struct resp_service *service = tracking->service;
+    struct resp_tracking *tracking = context;
 
-    if (status != SDB_OK && status != SDB_TIMEOUT) {
-        sdb_changes_close(tracking->changes);
-        tracking->changes = NULL;
-        ASIDE(sdb_changes_open(service->server->db, 0, KEPT_LOG_BYTES, &tracking->changes));
-        invalidate_all(tracking);
-    }
     for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next)
         sdb__tracking_flush(NET_CONTAINER(at, struct resp_tracker, link)->connection);
-    sdb__timer_start(service->server->loop, &tracking->timer,
-                     status == SDB_OK ? 0 : POLL_MS * NET_MS);
-}
-
-static void read_log_part(void *context)
-{
-    struct tracking_read *read = context;
-
-    read->status = sdb_changes_next_part(read->changes, 0, &read->part);
-}
-
-static void after_log_part(void *context)
-{
-    struct tracking_read *read = context;
-
-    if (read->tracking) {
-        assert(read->tracking->reading == read);
-        read->tracking->reading = NULL;
-        if (read->status == SDB_OK) report_part(read->tracking, &read->part);
-        finish_poll(read->tracking, read->status);
-    } else {
-        sdb_changes_close(read->changes);
-    }
-    sdb__mem_free(read->allocator, read);
-}
-
-static sdb_status start_log_read(struct resp_tracking *tracking)
-{
-    sdb_server *server = tracking->service->server;
-    struct tracking_read *read = sdb__mem_alloc(server->allocator, sizeof *read);
-    sdb_status status;
-
-    if (!read) return SDB_NOMEM;
-    *read = (struct tracking_read){tracking, server->allocator, .changes = tracking->changes};
-    status = sdb__job_spawn(server, read_log_part, after_log_part, read);
-    if (status == SDB_OK) tracking->reading = read;
-    else sdb__mem_free(server->allocator, read);
-    return status;
 }
 
 void sdb__tracking_poll(struct resp_service *service)
 {
-    struct resp_tracking *tracking = service->tracking;
-    sdb_status status = tracking->changes ? SDB_OK : SDB_NOTFOUND;
-    sdb_committed part;
-
-    if (tracking->reading) return;
-    for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
-        if (sdb__changes_backlog(tracking->changes) > LOOP_LOG_BYTES) {
-            sdb__reads_count_postponed(service->server);
-            ASIDE(status = start_log_read(tracking));
-            break;
-        }
-        ASIDE(status = sdb_changes_next_part(tracking->changes, 0, &part));
-        if (status == SDB_OK) report_part(tracking, &part);
-    }
-    finish_poll(tracking, status);
-}
-
-static void on_tracking_timer(void *service)
-{
-    sdb__tracking_poll(service);
+    sdb__resp_feed_poll(service->tracking->feed);
 }
 
 /* ---- reads -------------------------------------------------------------------------------- */
@@ -376,6 +295,19 @@ static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space
     return status;
 }
 
+static bool caches_reply(const struct resp_tracker *tracker)
+{
+    return !(tracker->options & (OPT_IN | OPT_OUT)) ||
+           tracker->is_exception == !!(tracker->options & OPT_IN);
+}
+
+void sdb__tracking_note_long_read(struct resp_call *call)
+{
+    struct resp_tracker *tracker = call->connection->tracker;
+
+    if (caches_reply(tracker)) queue_invalidation(tracker, (sdb_slice){NULL, 0});
+}
+
 /* What cannot be tracked, such as a stream or a cold key, is invalidated right after its reply. */
 void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
 {
@@ -384,9 +316,7 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
     sdb_status status = SDB_OK;
     sdb_slice name = RESP_EMPTY;
 
-    if (tracker->options & (OPT_IN | OPT_OUT) &&
-        tracker->is_exception == !!(tracker->options & OPT_OUT))
-        return;
+    if (!caches_reply(tracker)) return;
     if (tracker->options & BROADCAST && !wants_broadcast(tracker, call->space, key)) return;
     if (tracking->keys.count >= TRACKED_KEYS_MAX)
         invalidate_topic(tracking, tracking->keys.first, false);
@@ -417,9 +347,7 @@ static void stop_tracking_if_unused(struct resp_service *service)
         next = at->next;
         free_expiry_watch(NET_CONTAINER(at, struct expiry_watch, link));
     }
-    sdb__timer_stop(service->server->loop, &tracking->timer);
-    if (tracking->reading) tracking->reading->tracking = NULL;
-    else sdb_changes_close(tracking->changes);
+    sdb__resp_feed_close(tracking->feed);
     sdb__topics_done(&tracking->keys);
     sdb__buffer_done(service->server->allocator, &tracking->name);
     sdb__mem_free(service->server->allocator, tracking);
@@ -442,9 +370,23 @@ void sdb__tracking_end(struct resp_connection *connection)
     stop_tracking_if_unused(connection->service);
 }
 
+/* Answers a CLIENT TRACKING ON that has waited for the change stream. */
+static void confirm_tracking(struct resp_connection *c, const char *error)
+{
+    struct resp_reply *reply = &c->service->reply;
+
+    if (error) sdb__tracking_end(c);
+    sdb__resp_truncate_reply(reply, 0);
+    (void)(error ? sdb__reply_error(reply, "ERR %s", error) : sdb__reply_simple(reply, "OK"));
+    if (reply->status != SDB_OK) c->is_quitting = true;
+    else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
+    sdb__resp_wake(c);
+}
+
 /* After a failure, the caller ends the connection's tracking. */
 static sdb_status start_tracker(struct resp_connection *c)
 {
+    static const struct resp_feed_handler handler = {report_part, flush_trackers, confirm_tracking};
     struct resp_service *service = c->service;
     const sdb_allocator *allocator = service->server->allocator;
     struct resp_tracking *tracking = service->tracking;
@@ -452,13 +394,12 @@ static sdb_status start_tracker(struct resp_connection *c)
     if (!tracking) {
         tracking = service->tracking = sdb__mem_alloc(allocator, sizeof *tracking);
         if (!tracking) return FAIL(SDB_NOMEM, "out of memory for tracking");
-        *tracking = (struct resp_tracking){service,
-                                           .timer = {.run = on_tracking_timer, .context = service}};
+        *tracking = (struct resp_tracking){.service = service};
         link_init(&tracking->trackers);
         link_init(&tracking->expiries);
         TRY(sdb__topics_init(&tracking->keys, allocator));
-        TRY(sdb_changes_open(service->server->db, 0, KEPT_LOG_BYTES, &tracking->changes));
-        sdb__timer_start(service->server->loop, &tracking->timer, POLL_MS * NET_MS);
+        tracking->feed = sdb__resp_feed_open(service->server, &handler, tracking);
+        if (!tracking->feed) return FAIL(SDB_NOMEM, "out of memory for tracking");
     }
     c->tracker = sdb__mem_alloc(allocator, sizeof *c->tracker);
     if (!c->tracker) return FAIL(SDB_NOMEM, "out of memory for tracking");
@@ -510,6 +451,7 @@ static sdb_status read_tracking_options(struct resp_call *call, struct resp_trac
 static sdb_status enable_tracking(struct resp_call *call, const struct resp_tracker *wanted)
 {
     struct resp_connection *c = call->connection;
+    const bool is_new = !c->tracker;
     sdb_status status = SDB_OK;
 
     if (c->tracker && (c->tracker->options ^ wanted->options) & ~(unsigned)NO_LOOP)
@@ -517,16 +459,18 @@ static sdb_status enable_tracking(struct resp_call *call, const struct resp_trac
                             "client, and then re-enabling it with a different mode.");
     if (c->tracker && c->tracker->prefixes.size > (size_t)PREFIXES_MAX * RESP_NAME_MAX)
         return REFUSE(call, "ERR this client tracks too many prefixes");
-    if (!c->tracker) status = start_tracker(c);
+    if (is_new) status = start_tracker(c);
+    if (status == SDB_OK &&
+        sdb__buffer_append(call->service->server->allocator, &c->tracker->prefixes,
+                           wanted->prefixes.data, wanted->prefixes.size) != SDB_OK)
+        status = FAIL(SDB_NOMEM, "out of memory for tracking");
+    if (status == SDB_OK && is_new) status = sdb__resp_feed_await(c->service->tracking->feed, c);
     if (status != SDB_OK) {
-        sdb__tracking_end(c);
+        if (is_new) sdb__tracking_end(c);
         return status;
     }
     c->tracker->options = wanted->options;
     c->tracker->redirect_id = wanted->redirect_id;
-    if (sdb__buffer_append(call->service->server->allocator, &c->tracker->prefixes,
-                           wanted->prefixes.data, wanted->prefixes.size) != SDB_OK)
-        return FAIL(SDB_NOMEM, "out of memory for tracking");
     return SDB_OK;
 }
 
@@ -540,7 +484,8 @@ static sdb_status client_tracking(struct resp_call *call)
         status = resp_arg_is(call, 2, "on") ? enable_tracking(call, &wanted)
                                             : REFUSE(call, RESP_SYNTAX_ERROR);
     sdb__buffer_done(call->service->server->allocator, &wanted.prefixes);
-    return status == SDB_OK ? sdb__reply_simple(call->reply, "OK") : status;
+    if (status != SDB_OK || call->connection->is_waiting) return status;
+    return sdb__reply_simple(call->reply, "OK");
 }
 
 static sdb_status client_caching(struct resp_call *call)

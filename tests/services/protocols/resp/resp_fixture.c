@@ -25,11 +25,16 @@ static void *serve(void *unused)
 
 void server_start(const char *const *settings)
 {
+    server_start_at(":memory:", settings);
+}
+
+void server_start_at(const char *path, const char *const *settings)
+{
     sdb_server_options options = {.size = sizeof options};
     sdb_server_config *config;
     char token[SDB_TOKEN_TEXT];
 
-    OK(sdb_open(":memory:", NULL, &db));
+    OK(sdb_open(path, NULL, &db));
     /* With a token in the database, the server writes no token file. */
     OK(sdb_token_create(db, "first", SDB_ROLE_ADMIN, 0, token));
     OK(sdb_server_config_new(&config));

@@ -15,6 +15,8 @@ extern sdb_db *db;
 
 /* Opens a database in memory and serves it. `settings` holds names and values, then NULL. */
 void server_start(const char *const *settings);
+/* The same for a file. */
+void server_start_at(const char *path, const char *const *settings);
 /* Stops the server, closes every client, and closes the database. */
 void server_finish(void);
 

@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_resp.c: the Redis service, over a socket. resp_clients.py compares it with Redis. */
 #include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
+#include "services/protocols/resp/resp_parse.h"
 #include "tests/services/protocols/resp/resp_fixture.h"
 
 static const char hello_reply[] = "%7|$6|server|$3|sdb|$7|version|$5|7.0.0|$5|proto|:3|$2|id|:1|"
@@ -12,6 +18,7 @@ static const char *const scripts[][24] = {
     {"GET k", "$-1", "SET k 1", "+OK", "INCRBY k 41", ":42", "APPEND k x", ":3", "INCR k",
      "-ERR value is not an integer or out of range", "MGET k no", "*2|$3|42x|$-1", "SET k 2 NX GET",
      "$3|42x", "INCRBYFLOAT f 0.1", "$3|0.1", "INCRBYFLOAT f 0.2", "$3|0.3", "DEL k f no", ":2"},
+    {"CLIENT TRACKING ON\nCLIENT GETREDIR", "-ERR :memory: has no log...|:-1"},
     {"HSET h a 1 b 2", ":2", "GET h", "-WRONGTYPE...", "HGETALL h", "*4|$1|a|$1|1|$1|b|$1|2",
      "EXPIREAT h 4000000000", ":1", "RENAME h g", "+OK", "HDEL g a", ":1", "EXPIRETIME g",
      ":4000000000", "SET g text", "+OK", "DEL g", ":1", "HLEN g", ":0", "DBSIZE", ":0"},
@@ -332,6 +339,56 @@ START_TEST(conflicts_with_the_program_are_retried)
 }
 END_TEST
 
+/* In the second run, the only client that tracks is gone before the change stream opens. */
+START_TEST(tracking_waits_for_a_checkpoint_off_the_loop)
+{
+    char folder[] = "resp-XXXXXX", path[32];
+    int first, second;
+
+    ck_assert(mkdtemp(folder));
+    (void)snprintf(path, sizeof path, "%s/test.sdb", folder);
+    server_start_at(path, NULL);
+    first = client_open();
+    expect(first, "CLIENT ID", ":1");
+    second = client_open();
+    ck_assert_int_eq(pthread_mutex_lock(&db->checkpoint_lock), 0);
+    expect(first, "PING\nCLIENT TRACKING ON\nCLIENT GETREDIR", "+PONG");
+    if (_i) expect(second, "CLIENT KILL ID 1", ":1");
+    expect(second, "PING\nCLIENT TRACKING ON\nCLIENT GETREDIR", "+PONG");
+    expect(client_open(), "PING", "+PONG");
+    ck_assert_int_eq(pthread_mutex_unlock(&db->checkpoint_lock), 0);
+    if (!_i) expect(first, NULL, "+OK|:0");
+    expect(second, NULL, "+OK|:0");
+    server_finish();
+    ck_assert(unlink(path) == 0 && rmdir(folder) == 0);
+}
+END_TEST
+
+START_TEST(both_glob_matchers_agree)
+{
+    static const char symbols[] = "aaab\xff-]^\\[[??******";
+    uint64_t seed = suite_seed("glob", 1), steps;
+    unsigned long_matches = 0;
+
+    for (unsigned round = suite_count(50000, 5000000); round; round--) {
+        char elements[12], bytes[200];
+        const sdb_slice pattern = {elements, random_below(&seed, sizeof elements)};
+        const sdb_slice text = {bytes, random_below(&seed, round % 4 ? sizeof bytes : 4)};
+        bool matches;
+
+        for (size_t i = 0; i < pattern.size; i++)
+            elements[i] = symbols[random_below(&seed, sizeof symbols)];
+        memset(bytes, 'a', sizeof bytes);
+        for (size_t i = 0; i < text.size; i += random_below(&seed, 16))
+            bytes[i] = symbols[random_below(&seed, sizeof symbols)];
+        matches = sdb__resp_glob_try(pattern, text, UINT64_MAX, &steps);
+        if (matches != sdb__resp_glob_parallel(pattern, text)) ck_abort_msg("round %u", round);
+        long_matches += matches && text.size > RESP_GLOB_BLOCK;
+    }
+    ck_assert_uint_gt(long_matches, 1000);
+}
+END_TEST
+
 #define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 
 int main(void)
@@ -351,6 +408,8 @@ int main(void)
     tcase_add_test(cases, slow_subscriber_is_disconnected);
     tcase_add_test(cases, scan_returns_each_remaining_key_once);
     tcase_add_test(cases, conflicts_with_the_program_are_retried);
+    tcase_add_loop_test(cases, tracking_waits_for_a_checkpoint_off_the_loop, 0, 2);
+    tcase_add_test(cases, both_glob_matchers_agree);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
