@@ -292,7 +292,7 @@ static void retry_batch(sdb_server *server, sdb_status status)
         for (struct server_write *write = first; write; write = write->next)
             write->attempts = status == SDB_CONFLICT ? write->attempts + 1 : SHARED_ATTEMPTS;
         requeue(batcher, &batcher->running);
-    } else if (status == SDB_CONFLICT && ++first->attempts < MAX_ATTEMPTS) {
+    } else if (status == SDB_CONFLICT && ++first->attempts < MAX_ATTEMPTS + first->extra_attempts) {
         add_write(&batcher->queue, take_write(&batcher->running));
     } else {
         finish_batch(server, status);

@@ -43,6 +43,7 @@ struct server_write {
      * then call it for a dry run (engine/pager/held_reads.h), while other writes go on.
      */
     bool allows_dry_run;
+    unsigned extra_attempts; /* `leave_loop` adds one for a conflict that the write itself caused */
 
     struct server_write *next; /* private from here on */
     sdb_status status;

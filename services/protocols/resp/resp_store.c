@@ -21,6 +21,7 @@ sdb_status sdb__resp_create_keyspace(struct resp_call *call, const char *name)
 
     TRY(call->service->origin || !server->loop ? sdb_keyspace_open(server->db, name, 0, &keyspace)
                                                : sdb__write_keyspace(server, name, &keyspace));
+    if (call->service->origin) call->service->has_created_keyspace = true;
     return FAIL(SDB_CONFLICT, "the keyspace was created during the transaction");
 }
 

@@ -24,6 +24,7 @@
 
 enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE = 8 };
 enum { RESULT_HEAD = 13 };
+enum { BYTES_PER_CREATION = 8 }; /* of commands; only a script can create keyspaces with fewer */
 enum { IS_RESP3 = 1, IS_BLOCK = 2 };
 
 struct resp_write {
@@ -150,6 +151,9 @@ static sdb_status detach_write(void *context)
     struct resp_write *write = context;
 
     note_lost_watch(write);
+    if (write->detached && write->detached->has_created_keyspace &&
+        write->local.extra_attempts < write->commands.size / BYTES_PER_CREATION)
+        write->local.extra_attempts++;
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");

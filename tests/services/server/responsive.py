@@ -381,6 +381,13 @@ def many_arguments() -> None:
             assert invalidated == ["k"]
 
 
+def many_new_keyspaces() -> None:
+    commands = [words for i in range(110) for words in (("SELECT", f"s{i}"), ("INCR", "n"))]
+    with serve(SDB, "--durability=everysec") as server, leaving_the_loop(server):
+        replies = run_block(Redis(server), *commands, ("SET", "k", "v" * 300000))
+        assert replies == ["OK", 1] * 110 + ["OK"]
+
+
 def many_patterns() -> None:
     patterns = [f"*{'a' * 900}[b-c]{i}" for i in range(400)]
     channel = "a" * 1000 + "b7"

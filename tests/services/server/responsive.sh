@@ -25,6 +25,7 @@ python_check "a long block sees one state of the subscriptions" $script changing
 python_check "WATCH notices a long write that stores the same value" $script long_watched_write
 python_check "a command with many arguments runs on a worker" $script many_arguments
 python_check "so does PUBLISH with many long patterns" $script many_patterns
+python_check "a large block can create many keyspaces" $script many_new_keyspaces
 if grep -q "define HAVE_LUA 1" "$build/config.h"; then
     python_check "a long script gets the result of PUBLISH" $script long_script
     python_check "a script's cursor survives its move to a worker" $script script_with_cursor
