@@ -134,6 +134,7 @@ struct resp_service {
     sdb_table *snapshot_index; /* the snapshot's channels by name; NULL before the first lookup */
     size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
     struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
+    struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
     bool is_touched_incomplete, has_created_keyspace;
 
     /* What running writes leave for sdb__resp_after_write. */

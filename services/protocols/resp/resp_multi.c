@@ -42,7 +42,7 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
     uint64_t id;
 
     if (service->config.max_bytes) sdb__eviction_note_change(call, key);
-    if (service->tracking) sdb__tracking_note_change(call, key);
+    if (service->tracking || service->origin) sdb__tracking_note_change(call, key);
     if (!service->watched.count && !service->origin) return;
     id = key_id(call, key);
     if (!service->origin) fail_watchers_of(service, (sdb_slice){&id, sizeof id});

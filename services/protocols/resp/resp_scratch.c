@@ -39,6 +39,7 @@ void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size)
     sdb__buffer_done(service->server->allocator, &service->scan_start);
     sdb__buffer_done(service->server->allocator, &service->changed);
     sdb__buffer_done(service->server->allocator, &service->touched);
+    sdb__buffer_done(service->server->allocator, &service->invalidated);
     sdb__resp_drop_snapshot(service);
     sdb__arena_done(&service->arena);
     sdb__rank_cache_free(service);

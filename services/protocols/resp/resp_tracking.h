@@ -11,8 +11,11 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key);
 void sdb__tracking_note_long_read(struct resp_call *call);
 /* For each command of such a connection, after its keys. */
 void sdb__tracking_note_command(struct resp_call *call);
-/* These need service->tracking. The first is for a change that is about to be committed. */
+/* For a change that is about to be committed. On the loop, it needs service->tracking. */
 void sdb__tracking_note_change(struct resp_call *call, sdb_slice key);
+/* On the loop: invalidates the keys that a worker has noted. */
+void sdb__tracking_adopt_changes(const struct resp_service *detached);
+/* Needs service->tracking. */
 void sdb__tracking_poll(struct resp_service *service);
 
 /* Sends the invalidations that waited for a reply. */

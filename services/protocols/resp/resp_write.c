@@ -19,6 +19,7 @@
 #include "engine/base/bytes.h"
 #include "services/core/leadership.h"
 #include "services/protocols/resp/resp_snapshot.h"
+#include "services/protocols/resp/resp_tracking.h"
 
 #define PEER_PATH "/peer/resp"
 
@@ -165,6 +166,7 @@ static sdb_status accept_detached_run(void *context)
     const struct resp_write *write = context;
 
     TRY(sdb__resp_admit_messages(write->detached));
+    sdb__tracking_adopt_changes(write->detached);
     return sdb__resp_fail_watchers(write->detached);
 }
 

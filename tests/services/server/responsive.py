@@ -464,6 +464,17 @@ def long_tracking() -> None:
         assert writer("STRLEN", "e") == 4000000
 
 
+def early_invalidation() -> None:
+    with serve(SDB, "--durability=everysec") as server:
+        redis, listener = Redis(server), Redis(server)
+        redis("SET", "other", 1)
+        redis("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
+        listener("SUBSCRIBE", "__redis__:invalidate")
+        assert redis("GET", "k") is None
+        assert Redis(server)("MSET", *["k"] * 9000) == "OK"
+        assert listener("PING") == ["message", "__redis__:invalidate", ["k"]]
+
+
 def slow_callback() -> None:
     with serve(SDB, "--set=log.slow_callback=1ms") as server:
         redis = Redis(server)

@@ -32,6 +32,7 @@ if grep -q "define HAVE_LUA 1" "$build/config.h"; then
 fi
 python_check "a worker matches a costly pattern, and its cursor stays valid" $script long_scan
 python_check "a worker reads a large commit for CLIENT TRACKING" $script long_tracking
+python_check "a long write invalidates a tracked key before its reply" $script early_invalidation
 python_check "a callback that blocks the loop is logged" $script slow_callback
 python_check "after --become-owner, a stopped first process delays nothing" $script take_over
 done_testing

@@ -8,12 +8,14 @@
  */
 #include "services/protocols/resp/resp_tracking.h"
 
+#include <assert.h>
+
 #include "engine/base/clock.h"
 #include "services/core/loop_reads.h"
 #include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
 
-enum { TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64 };
+enum { TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64, NOTED_BYTES_MAX = 1024 * 1024 };
 enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
 
 #define ALL_KEYS UINT32_MAX /* as the size of a pending key */
@@ -210,9 +212,33 @@ static void report_key(struct resp_tracking *tracking, const char *space, sdb_sl
 
 /* ---- changes ------------------------------------------------------------------------------ */
 
+/* The change stream reports every key again, but only when its commit is durable. */
 void sdb__tracking_note_change(struct resp_call *call, sdb_slice key)
 {
-    invalidate_key(call->service->tracking, call->space, key);
+    const sdb_allocator *allocator = call->service->server->allocator;
+    struct buffer *noted = &call->service->invalidated;
+    const size_t size = noted->size;
+
+    if (!call->service->origin) {
+        invalidate_key(call->service->tracking, call->space, key);
+    } else if (size < NOTED_BYTES_MAX) {
+        const sdb_slice space = {call->space, strlen(call->space) + 1};
+
+        if (!append_text(allocator, noted, space) || !append_text(allocator, noted, key))
+            noted->size = size;
+    }
+}
+
+void sdb__tracking_adopt_changes(const struct resp_service *detached)
+{
+    struct resp_tracking *tracking = detached->origin->tracking;
+
+    for (size_t at = 0; tracking && at < detached->invalidated.size;) {
+        const char *space = next_text(&detached->invalidated, &at).data;
+
+        assert(space);
+        invalidate_key(tracking, space, next_text(&detached->invalidated, &at));
+    }
 }
 
 static void report_change(struct resp_tracking *tracking, const sdb_change *change)
