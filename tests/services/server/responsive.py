@@ -381,6 +381,13 @@ def many_arguments() -> None:
             assert invalidated == ["k"]
 
 
+def many_new_keyspaces() -> None:
+    commands = [words for i in range(110) for words in (("SELECT", f"s{i}"), ("INCR", "n"))]
+    with serve(SDB, "--durability=everysec") as server, leaving_the_loop(server):
+        replies = run_block(Redis(server), *commands, ("SET", "k", "v" * 300000))
+        assert replies == ["OK", 1] * 110 + ["OK"]
+
+
 def many_patterns() -> None:
     patterns = [f"*{'a' * 900}[b-c]{i}" for i in range(400)]
     channel = "a" * 1000 + "b7"
@@ -455,6 +462,17 @@ def long_tracking() -> None:
         assert tracker.pipeline([("SET", "e", os.urandom(2000000).hex()),
                                  ("CLIENT", "TRACKING", "OFF")]) == ["OK", "OK"]
         assert writer("STRLEN", "e") == 4000000
+
+
+def early_invalidation() -> None:
+    with serve(SDB, "--durability=everysec") as server:
+        redis, listener = Redis(server), Redis(server)
+        redis("SET", "other", 1)
+        redis("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
+        listener("SUBSCRIBE", "__redis__:invalidate")
+        assert redis("GET", "k") is None
+        assert Redis(server)("MSET", *["k"] * 9000) == "OK"
+        assert listener("PING") == ["message", "__redis__:invalidate", ["k"]]
 
 
 def slow_callback() -> None:
