@@ -94,6 +94,10 @@ const char *bench_db_bench_translate(const char *argument, char buffer[BENCH_OPT
 
     if (strncmp(argument, "--", 2) != 0) return argument;
     if (strcmp(argument, "--reads=-1") == 0) return "";
+    if (strcmp(argument, "--batch_size=0") == 0) {
+        (void)fputs("sdb_bench: --batch_size must be at least 1\n", stderr);
+        return NULL;
+    }
     if (value && is_named(argument, "--cache_size")) return translate_cache_size(value + 1, buffer);
     if (is_named(argument, "--batch_size")) option = "--batch";
     if (is_named(argument, "--seek_nexts")) option = "--nexts";
