@@ -243,14 +243,16 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
 {
     struct buffer lent = txn->value; /* the key may lie in it */
     struct kv_op op;
-    sdb_status status;
+    sdb_status status = SDB_END;
 
     TRY(sdb__txn_may_get(txn, keyspace));
     TRY(sdb__key_judge(key));
-    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    if (!sdb__writes_end_before(&txn->writes, keyspace->tree.id, bytes_of(key))) {
+        TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+        status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
+    }
     txn->value = txn->before;
     txn->before = lent;
-    status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
     if (status != SDB_END) {
         TRY(status);
         if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
@@ -526,12 +528,19 @@ static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*k
 {
     struct btree_expected places[EXPECTED_MOST];
     struct bytes all[EXPECTED_MOST], some[EXPECTED_MOST];
-    unsigned expected = 0, n = 0;
+    unsigned expected = 0, n = 0, beyond = 0;
     sdb_slice value;
 
     for (unsigned i = 0; i < count; i++) all[i] = (struct bytes){keys[i], sizeof *keys};
-    if (count > 1 && !keyspace->lsm && !txn->db->guest)
-        expected = find_unchanged(&txn->writes, keyspace->tree.id, all, count);
+    if (count > 1 && !keyspace->lsm && !txn->db->guest) {
+        struct write_set *w = &txn->writes;
+        const uint32_t id = keyspace->tree.id;
+
+        if (writes_are_late(w, id))
+            while (beyond < count && sdb__writes_end_before(w, id, all[beyond])) beyond++;
+        if (beyond < count) TRY(sdb__writes_ready(w, id));
+        expected = beyond < count ? find_unchanged(w, id, all, count) : (1u << count) - 1;
+    }
     for (unsigned i = 0; i < count; i++)
         if (expected >> i & 1) some[n++] = all[i];
     if (n) sdb__btree_expect_keys(&keyspace->tree, some, n, places);
@@ -547,7 +556,6 @@ sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8
                          take_fn take, void *context)
 {
     TRY(sdb__txn_may_read(txn, keyspace));
-    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     for (unsigned n; count; keys += n, count -= n) {
         n = count < EXPECTED_MOST ? count : EXPECTED_MOST;
         TRY(get_together(txn, keyspace, keys, n, take, context));

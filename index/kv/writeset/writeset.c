@@ -119,6 +119,7 @@ void sdb__writes_reset(struct write_set *w)
     w->count = w->spilled = 0;
     w->bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
+    w->bounds.used = 0;
 }
 
 void sdb__writes_done(struct write_set *w)
@@ -386,6 +387,7 @@ static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const st
     struct index_place place = {0};
     uint8_t *at;
 
+    if (w->indexed) write_bounds_add(&w->bounds, op->keyspace, op->key);
     if (!has_room(w, size)) TRY(make_room(w, size));
     if (w->indexed && !waits) {
         TRY(index_all(w, UINT64_MAX));

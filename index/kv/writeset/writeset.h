@@ -23,6 +23,7 @@
 #include "index/kv/writeset/gaps.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/writeset/spill.h"
+#include "index/kv/writeset/write_bounds.h"
 #include "index/kv/writeset/writeindex.h"
 
 /* Operations lie whole in chunks. */
@@ -100,6 +101,7 @@ struct write_set {
     size_t chunk_bytes;  /* capacity of all chunks */
     size_t spilled;      /* operations, of `count`; range_ops and ranges are only what is not */
     struct spill *spill; /* NULL: nothing was */
+    struct write_bounds bounds; /* only if indexed */
 };
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed);
@@ -132,6 +134,8 @@ SDB_MUST_USE sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keys
  * it, but for a seek. SDB_NOMEM: it lacks some still.
  */
 SDB_MUST_USE sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace);
+/* True if no operation can affect this key or a larger one. Needs no sdb__writes_ready. */
+bool sdb__writes_end_before(struct write_set *w, uint32_t keyspace, struct bytes key);
 /*
  * Whether a deleted range covers a key, and which; it may be a union of several. Keys in it
  * that the set has operations on since are not deleted. covering: of what is in memory.

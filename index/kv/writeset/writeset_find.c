@@ -13,6 +13,12 @@
 
 #include "engine/base/status.h"
 
+bool sdb__writes_end_before(struct write_set *w, uint32_t keyspace, struct bytes key)
+{
+    w->asked_keyspaces |= keyspace_bit(keyspace);
+    return !writes_may_cover(w, keyspace) && write_bounds_exclude(&w->bounds, keyspace, key);
+}
+
 bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct bytes key,
                         struct write_range *out_range)
 {
@@ -136,12 +142,13 @@ sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w
                                const struct bytes *key, bool behind, bool backward,
                                struct kv_op *out_op)
 {
-    const bool is_spilled = w->spill && spill_may_have(w->spill, keyspace);
+    const bool is_beyond = !backward && sdb__writes_end_before(w, keyspace, *key);
+    const bool is_spilled = !is_beyond && w->spill && spill_may_have(w->spill, keyspace);
     const struct skip_node *node = NULL;
     sdb_status status = SDB_END;
 
     next->is_set = false;
-    if (write_index_may_have(&w->index, keyspace)) {
+    if (!is_beyond && write_index_may_have(&w->index, keyspace)) {
         TRY(ready_list(w, keyspace));
         node = backward ? node_before(&w->index.list, keyspace, key)
                         : node_after(&w->index.list, keyspace, *key, behind);

@@ -129,6 +129,48 @@ START_TEST(what_is_never_read_is_not_indexed)
 }
 END_TEST
 
+START_TEST(reads_above_all_writes_build_no_index)
+{
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (unsigned i = 0; i < KEYS; i++) {
+        expect(txn, READ, i);
+        put(txn, READ, i);
+    }
+    ck_assert_uint_eq(txn->writes.index.count, 0);
+    expect(txn, READ, KEYS - 1);
+    expect_count(txn, READ);
+    commit_and_close(txn);
+}
+END_TEST
+
+/* Keys of 0 to 20 bytes that differ late, or only in trailing zeros. */
+START_TEST(bounds_exclude_only_larger_keys)
+{
+    uint64_t state = 1;
+    unsigned excluded = 0;
+
+    for (unsigned round = 0; round < 20000; round++) {
+        struct write_bounds bounds = {0};
+        uint8_t data[3][20] = {{0}};
+        struct bytes keys[3];
+
+        for (unsigned i = 0; i < 3; i++) {
+            data[i][random_next(&state) % 20] = 0xff;
+            keys[i] = (struct bytes){data[i], random_next(&state) % 21};
+        }
+        write_bounds_add(&bounds, 1, keys[0]);
+        write_bounds_add(&bounds, 1 + BOUND_GROUPS, keys[1]);
+        if (!write_bounds_exclude(&bounds, 1, keys[2])) continue;
+        excluded++;
+        ck_assert(compare_keys(keys[2], keys[0]) > 0 && compare_keys(keys[2], keys[1]) > 0);
+    }
+    ck_assert_uint_gt(excluded, 1000);
+}
+END_TEST
+
 /* Reads the other keyspace in one of the ways that there are. */
 static void ask(sdb_txn *txn, unsigned way, unsigned number)
 {
@@ -219,6 +261,8 @@ int main(void)
     TCase *cases = tcase_create("passed");
 
     tcase_add_test(cases, what_is_never_read_is_not_indexed);
+    tcase_add_test(cases, reads_above_all_writes_build_no_index);
+    tcase_add_test(cases, bounds_exclude_only_larger_keys);
     tcase_add_loop_test(cases, whoever_asks_late_sees_all_between_savepoints, 0, 24);
     tcase_add_test(cases, an_index_that_finds_no_memory_can_be_rolled_back);
     suite_add_tcase(suite, cases);
