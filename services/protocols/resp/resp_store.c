@@ -322,7 +322,7 @@ static sdb_status delete_with_members(struct resp_call *call, sdb_slice key, boo
 sdb_status sdb__resp_put_string(struct resp_call *call, sdb_slice key, sdb_slice value,
                                 uint64_t expiry_ms)
 {
-    sdb_keyspace *strings;
+    sdb_keyspace *strings, *headers;
     bool existed;
 
     TRY(resp_check_room(call));
@@ -331,7 +331,8 @@ sdb_status sdb__resp_put_string(struct resp_call *call, sdb_slice key, sdb_slice
             ? sdb_put(call->txn, strings, key, value)
             : sdb_put_expiring(call->txn, strings, key, value, expiry_ms));
     sdb__resp_touch(call, key);
-    TRY(delete_with_members(call, key, &existed));
+    TRY(sdb__resp_open(call, RESP_PRIVATE, &headers));
+    if (headers) TRY(delete_with_members(call, key, &existed));
     return sdb__xstream_delete(call, key, &existed);
 }
 

@@ -150,6 +150,8 @@ sdb_status sdb__xstream_delete(struct resp_call *call, sdb_slice key, bool *exis
     struct topic_log log;
     struct topic_key name;
 
+    TRY(open_topics(call));
+    if (!call->topics.keyspace) return SDB_OK; /* every SET comes here, and `log` is large */
     TRY(find_topic(call, key, &log));
     if (!log.topic.is_redis_key) return SDB_OK;
     *existed = true;
