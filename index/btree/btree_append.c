@@ -59,12 +59,13 @@ static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct b
     uint8_t memory[PAGE_SIZE_MOST];
     const struct node old = {memory, leaf.size};
     const size_t heap = get_u32(leaf.data + 4);
-    size_t prefix, fetched = 0;
+    size_t prefix, gap, fetched = 0;
     bool fits;
 
     memcpy(memory, leaf.data, NODE_HEADER + (size_t)node_count(leaf) * NODE_SLOT);
     memcpy(memory + heap, leaf.data + heap, leaf.size - heap);
-    sdb__node_init(leaf, 0, node_tree(old), node_id(old), node_lower(old), &plan->upper);
+    memset(leaf.data, 0, NODE_HEADER);
+    sdb__node_init_zeroed(leaf, 0, node_tree(old), node_id(old), node_lower(old), &plan->upper);
     fits = sdb__node_copy(leaf, old, 0, node_count(old));
     prefix = node_prefix_size(leaf);
     for (size_t i = 0; i < plan->added && fits; i++) {
@@ -76,6 +77,8 @@ static __attribute__((noinline)) void fill_leaf(struct node leaf, const struct b
             __builtin_prefetch(ahead + fetched, 1);
     }
     assert(fits);
+    gap = NODE_HEADER + (size_t)node_count(leaf) * NODE_SLOT;
+    memset(leaf.data + gap, 0, get_u32(leaf.data + 4) - gap); /* it may hold old cells */
 }
 
 /* Completes `*leaf`, and replaces it with a new, empty last leaf. */
@@ -92,7 +95,7 @@ static sdb_status complete_leaf(const struct btree *tree, const struct page *par
     TRY(sdb__pager_page_new(tree->pager, &next));
     /* A cache that is still growing hands out its frames in address order. */
     fill_leaf(node_of(tree, leaf), entries, plan, next.data + above.size);
-    sdb__node_init(node_of(tree, &next), 0, tree->id, next.id, plan->upper, NULL);
+    sdb__node_init_zeroed(node_of(tree, &next), 0, tree->id, next.id, plan->upper, NULL);
     put_u64(id, next.id);
     sdb__node_insert(above, node_count(above), plan->upper, NODE_INLINE,
                      (struct bytes){id, NODE_CHILD});

@@ -33,13 +33,19 @@ static uint32_t get_heap(struct node n)
 void sdb__node_init(struct node n, unsigned level, uint32_t tree, uint64_t id, struct bytes lower,
                     const struct bytes *upper)
 {
+    memset(n.data, 0, n.size); /* what stood here before, on a stack perhaps, goes to no file */
+    sdb__node_init_zeroed(n, level, tree, id, lower, upper);
+}
+
+void sdb__node_init_zeroed(struct node n, unsigned level, uint32_t tree, uint64_t id,
+                           struct bytes lower, const struct bytes *upper)
+{
     size_t prefix = 0, upper_size = upper ? upper->size : 0;
 
     if (upper)
         while (prefix < lower.size && prefix < upper_size &&
                lower.data[prefix] == upper->data[prefix])
             prefix++;
-    memset(n.data, 0, n.size); /* what stood here before, on a stack perhaps, goes to no file */
     n.data[0] = (uint8_t)level;
     n.data[1] = upper ? 0 : FLAG_LAST;
     put_u32(n.data + 4, (uint32_t)(n.size - lower.size - upper_size));

@@ -200,6 +200,9 @@ static inline uint64_t node_take_expiry(enum node_kind *kind, struct bytes *payl
 /* An empty node. upper NULL: none. */
 void sdb__node_init(struct node n, unsigned level, uint32_t tree, uint64_t id, struct bytes lower,
                     const struct bytes *upper);
+/* The same for a page whose header is zeroed. Its free space stays as it is. */
+void sdb__node_init_zeroed(struct node n, unsigned level, uint32_t tree, uint64_t id,
+                           struct bytes lower, const struct bytes *upper);
 
 /*
  * The first slot whose key is >= key (count if none). *out_found: it is equal. The key may be any.
