@@ -15,6 +15,7 @@
 #include "engine/base/status.h"
 #include "index/btree/btree_append.h"
 #include "index/btree/btree_buffered.h"
+#include "index/btree/btree_prefetch.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
@@ -195,8 +196,9 @@ static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, st
     return status;
 }
 
-static sdb_status apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep,
-                            struct prepared *prepared, struct btree_run *run)
+static inline __attribute__((always_inline)) sdb_status
+apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep, struct prepared *prepared,
+          struct btree_run *run)
 {
     struct change change = {db, op->keyspace, op->key, commit, keep, op->time};
     sdb_keyspace *keyspace;
@@ -312,10 +314,51 @@ static sdb_status append_puts(sdb_db *db, uint32_t id, const uint8_t **from, con
     return step ? append_leaves(&keyspace->tree, appender, from, end, run) : SDB_OK;
 }
 
+/*
+ * Applies puts and deletes on a tree in prefetched groups, while most of them change the leaf.
+ * Advances *at to the first operation that was not applied.
+ */
+static __attribute__((noinline)) sdb_status
+apply_scattered(sdb_db *db, const uint8_t **at, const uint8_t *end, uint64_t commit, bool keep,
+                struct prepared *prepared, struct btree_run *run)
+{
+    enum { GROUP_MIN = 3, GROUP_MAX = 16 };
+    const struct btree *tree = run->tree;
+    struct btree_hint hints[GROUP_MAX];
+    struct kv_op ops[GROUP_MAX];
+
+    for (unsigned changes = GROUP_MAX; changes >= GROUP_MAX / 2;) {
+        const uint8_t *next = *at;
+        unsigned count = 0;
+
+        while (count < GROUP_MAX && next < end) {
+            struct kv_op *op = &ops[count];
+            const size_t step = sdb__op_read(next, end, op);
+
+            if (!step || op->keyspace != tree->id || (op->code != OP_PUT && op->code != OP_DEL))
+                break;
+            next += step;
+            if (!op->superseded) hints[count++].key = op->key;
+        }
+        if (count < GROUP_MIN) break;
+        sdb__btree_run_end(run);
+        changes = sdb__btree_prefetch(tree, hints, count);
+        for (unsigned i = 0; i < count; i++) {
+            sdb__btree_run_move(tree, &hints[i], run);
+            TRY(apply_one(db, &ops[i], commit, keep, prepared, run));
+        }
+        sdb__btree_run_end(run); /* append_puts must not find a clean leaf there */
+        *at = next;
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t commit, bool keep,
                           struct prepared *prepared, struct btree_run *run)
 {
     const uint8_t *at = ops, *end = ops + size;
+    uint64_t leaf = PAGE_NONE;
+    unsigned jumps = 0; /* consecutive operations that changed the leaf */
     struct kv_op op;
 
     if (db->unapplied.paced)
@@ -328,9 +371,17 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
         at += step;
         if (op.superseded) continue;
         TRY(apply_one(db, &op, commit, keep, prepared, run));
-        if (at < end && op.code == OP_PUT && !keep && run->tree &&
-            node_is_last((struct node){run->leaf.data, 0}))
+        if (at == end || !run->tree) continue;
+        jumps = run->leaf.id == leaf ? 0 : jumps + 1;
+        leaf = run->leaf.id;
+        if (op.code == OP_PUT && !keep && node_is_last((struct node){run->leaf.data, 0})) {
             TRY(append_puts(db, op.keyspace, &at, end, run));
+        } else if (jumps >= 2) {
+            jumps = 0;
+            if (!atomic_load_explicit(&db->looking, memory_order_relaxed) &&
+                run->tree == &sdb__keyspace_by_id(db, op.keyspace)->tree)
+                TRY(apply_scattered(db, &at, end, commit, keep, prepared, run));
+        }
     }
     return SDB_OK;
 }

@@ -227,9 +227,12 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     if (v.snapshot && reads && reads->active) TRY(validate_reads(db, reads, snapshot->commit));
     if (v.snapshot && reads && reads->guards)
         TRY(validate_reads(db, reads->guards, snapshot->commit));
+    if (!snapshot && v.keys == UINT64_MAX && writes_have_one_keyspace(w) &&
+        sdb__keyspace_by_id(db, w->id_ones)) /* such a batch can only fail by a drop */
+        TRY(validate_op(&v, &(struct kv_op){.code = OP_PUT, .keyspace = w->id_ones}));
     /* without a commit since a transaction began, the keyspaces that took its changes are there */
-    if ((!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX) &&
-        !(large && sdb__large_commit_is_undisturbed(large, snapshot)))
+    else if ((!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX) &&
+             !(large && sdb__large_commit_is_undisturbed(large, snapshot)))
         TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
     return db->prepared.is_active ? sdb__prepared_validate(db, w, reads, snapshot) : SDB_OK;

@@ -119,7 +119,7 @@ void sdb__writes_reset(struct write_set *w)
     w->count = w->spilled = 0;
     w->bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
-    w->bounds.used = 0;
+    w->bounds.used = w->id_ones = w->id_zeros = 0;
 }
 
 void sdb__writes_done(struct write_set *w)
@@ -270,6 +270,8 @@ static uint8_t *write_op(struct write_set *w, const struct kv_op *op)
     w->last->used += (size_t)(to - at);
     w->bytes += (size_t)(to - at);
     w->count++;
+    w->id_ones |= op->keyspace;
+    w->id_zeros |= ~op->keyspace;
     w->epoch++;
     return at;
 }

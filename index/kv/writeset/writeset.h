@@ -76,6 +76,7 @@ struct write_set {
     size_t range_ops; /* operations that delete a range */
     uint64_t range_keyspaces; /* keyspace_bit of all, also spilled and rolled back */
     size_t merges;  /* operations that merge */
+    uint32_t id_ones, id_zeros; /* bits set, and clear, in some keyspace id; also if rolled back */
     struct write_ranges *ranges; /* the union of those, if indexed; may be NULL */
     struct write_index index;
     size_t late_count;        /* operations that are not in the index yet, the newest; */
@@ -103,6 +104,12 @@ struct write_set {
     struct spill *spill; /* NULL: nothing was */
     struct write_bounds bounds; /* only if indexed */
 };
+
+/* True if all operations are certainly on one keyspace, whose id is then `id_ones`. */
+static inline bool writes_have_one_keyspace(const struct write_set *w)
+{
+    return w->id_ones == ~w->id_zeros;
+}
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed);
 /* Gives an empty set that is not indexed memory to begin with: borrowed until sdb__writes_done. */

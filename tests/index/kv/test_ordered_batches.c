@@ -85,7 +85,7 @@ START_TEST(batches_fill_leaves_as_well_as_single_puts)
 }
 END_TEST
 
-START_TEST(batch_is_refused_if_a_later_keyspace_was_dropped)
+START_TEST(batch_is_refused_if_a_keyspace_was_dropped)
 {
     const sdb_options options = kv_options(4096);
     struct io *disk = kv_disk(1);
@@ -93,7 +93,7 @@ START_TEST(batch_is_refused_if_a_later_keyspace_was_dropped)
     sdb_keyspace *kept = kv_keyspace(db, "kept"), *dropped = kv_keyspace(db, "dropped");
     sdb_txn *txn = kv_begin(db, SDB_TXN_BATCH);
 
-    for (unsigned n = 0; n < 100; n++) put(txn, n == 70 ? dropped : kept, &shapes[0], n, n);
+    for (unsigned n = 0; n < 100; n++) put(txn, n == 70 || _i ? dropped : kept, shapes, n, n);
     OK(sdb_keyspace_drop(dropped));
     IS(sdb_txn_commit(txn), SDB_NOTFOUND);
     kv_expect(kept, "00000000", NULL);
@@ -110,7 +110,7 @@ int main(void)
     tcase_set_timeout(cases, 30);
     tcase_add_loop_test(cases, batches_fill_leaves_as_well_as_single_puts, 0,
                         sizeof shapes / sizeof *shapes);
-    tcase_add_test(cases, batch_is_refused_if_a_later_keyspace_was_dropped);
+    tcase_add_loop_test(cases, batch_is_refused_if_a_keyspace_was_dropped, 0, 2);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
