@@ -125,18 +125,33 @@ static const char *scope_end(const struct sigv4_request *request)
     return request->is_google ? "goog4_request" : "aws4_request";
 }
 
-static sdb_status compute_signature(struct arena *arena, const struct sigv4_request *request,
-                                    const char *secret, struct sigv4_result *result)
+static sdb_status derive_key(struct arena *arena, const struct sigv4_request *request,
+                             const char *secret, uint8_t key[DIGEST_SIZE])
 {
     const char *const steps[] = {request->region, request->service, scope_end(request)};
     char *first_key = sdb__s3_format(arena, "%s%s", sigv4_prefix(request), secret);
-    uint8_t *const key = result->key;
 
     if (!first_key) return SDB_NOMEM;
     hmac(first_key, strlen(first_key), request->timestamp, strnlen(request->timestamp, 8), key);
     explicit_bzero(first_key, strlen(first_key));
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
         hmac(key, DIGEST_SIZE, steps[i], strlen(steps[i]), key);
+    return SDB_OK;
+}
+
+/* Deriving the key is half of the work, so a thread keeps that of its last secret and scope. */
+static sdb_status compute_signature(struct arena *arena, const struct sigv4_request *request,
+                                    const char *secret, struct sigv4_result *result)
+{
+    static _Thread_local uint8_t last_inputs[DIGEST_SIZE], last_key[DIGEST_SIZE];
+    uint8_t inputs[DIGEST_SIZE];
+
+    sdb__sha256(secret, strlen(secret) + 1, result->scope, strlen(result->scope), inputs);
+    if (memcmp(inputs, last_inputs, sizeof inputs) != 0) {
+        TRY(derive_key(arena, request, secret, last_key));
+        memcpy(last_inputs, inputs, sizeof inputs);
+    }
+    memcpy(result->key, last_key, sizeof last_key);
     sdb__sigv4_sign_next(result, result->string_to_sign);
     return SDB_OK;
 }
