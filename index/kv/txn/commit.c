@@ -399,8 +399,8 @@ static sdb_status change(sdb_db *db, struct committing *c, uint64_t commit)
 
     if (!maintenance_in_step(&db->maintenance)) db->last_user_commit = commit;
     if (c->large) atomic_store(&db->unapplied.long_commit, commit);
-    if (w->count > 1 && (!w->indexed || w->merges || w->range_ops))
-        atomic_store(&db->unapplied.repeating, commit);
+    /* An indexed set can repeat a key too, because its index is built lazily. */
+    if (w->count > 1) atomic_store(&db->unapplied.repeating, commit);
     if (!c->is_ready) keep = sdb__snapshot_apply(db, needs_ready(db, w) ? 1 : w->count, c->keys);
     if (w->merges && !w->spill) hide_merges(w);
     if (c->large) sdb__large_commit_begin(c->large, commit, keep, &c->announces);

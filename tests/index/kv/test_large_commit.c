@@ -345,27 +345,33 @@ START_TEST(a_copy_never_gets_a_value_that_its_own_commit_replaces)
 }
 END_TEST
 
-START_TEST(a_copy_never_gets_a_value_that_a_small_batch_replaces)
+static void check_copy_of_repeated_key(bool is_lsm, unsigned txn_flags)
 {
     const struct btree_value midway = {.data = bytes_of(TEXT("1"))};
     const sdb_options options = kv_options(4096);
     struct io *io = kv_disk(1);
     sdb_db *db = kv_open(io, &options);
-    sdb_keyspace *keyspace = kv_make(db, "small", _i ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
-    sdb_txn *batch = kv_begin(db, SDB_TXN_BATCH);
+    sdb_keyspace *keyspace = kv_make(db, "small", is_lsm ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
+    sdb_txn *txn = kv_begin(db, txn_flags);
     struct copying copy;
     char value = 0;
     size_t size;
 
-    OK(sdb_put(batch, keyspace, TEXT("j"), TEXT("1")));
-    OK(sdb_put(batch, keyspace, TEXT("j"), TEXT("2")));
+    OK(sdb_put(txn, keyspace, TEXT("j"), TEXT("1")));
+    OK(sdb_put(txn, keyspace, TEXT("j"), TEXT("2")));
     sdb__copy_begin(&copy, keyspace, bytes_of(TEXT("j")), &value, 1);
     OK(sdb__copy_value(&copy, &midway));
-    OK(sdb_txn_commit(batch));
+    OK(sdb_txn_commit(txn));
     OK(sdb__copy_end(&copy, SDB_OK, &size));
     ck_assert_int_eq(value, '2');
     OK(sdb_close(db));
     sdb__io_free(io);
+}
+
+START_TEST(a_copy_never_gets_a_value_that_a_small_commit_replaces)
+{
+    check_copy_of_repeated_key(_i, SDB_TXN_BATCH);
+    check_copy_of_repeated_key(_i, SDB_TXN_WRITE);
 }
 END_TEST
 
@@ -605,7 +611,7 @@ int main(void)
                  {"conflict", a_large_commit_still_conflicts},
                  {"expiry", a_snapshot_of_the_first_expiring_values_has_a_time},
                  {"copy", a_copy_never_gets_a_value_that_its_own_commit_replaces},
-                 {"batch", a_copy_never_gets_a_value_that_a_small_batch_replaces},
+                 {"batch", a_copy_never_gets_a_value_that_a_small_commit_replaces},
                  {"pruning", a_copy_skips_a_commit_whose_versions_are_half_pruned},
                  {"failure", no_part_of_a_published_commit_is_read_after_it_fails},
                  {"range", small_commits_pass_a_range_deletion_and_nobody_sees_a_part_of_it},
