@@ -229,7 +229,9 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
         TRY(validate_reads(db, reads->guards, snapshot->commit));
     if (!snapshot && v.keys == UINT64_MAX && writes_have_one_keyspace(w) &&
         sdb__keyspace_by_id(db, w->id_ones)) /* such a batch can only fail by a drop */
-        TRY(validate_op(&v, &(struct kv_op){.code = OP_PUT, .keyspace = w->id_ones}));
+        TRY(MUTANT(one_keyspace_batch_not_validated)
+                ? SDB_OK
+                : validate_op(&v, &(struct kv_op){.code = OP_PUT, .keyspace = w->id_ones}));
     /* without a commit since a transaction began, the keyspaces that took its changes are there */
     else if ((!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX) &&
              !(large && sdb__large_commit_is_undisturbed(large, snapshot)))

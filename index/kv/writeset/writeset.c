@@ -389,7 +389,8 @@ static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const st
     struct index_place place = {0};
     uint8_t *at;
 
-    if (w->indexed) write_bounds_add(&w->bounds, op->keyspace, op->key);
+    if (w->indexed && (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)))
+        write_bounds_add(&w->bounds, op->keyspace, op->key);
     if (!has_room(w, size)) TRY(make_room(w, size));
     if (w->indexed && !waits) {
         TRY(index_all(w, UINT64_MAX));

@@ -11,12 +11,14 @@
 
 #include <assert.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 bool sdb__writes_end_before(struct write_set *w, uint32_t keyspace, struct bytes key)
 {
     w->asked_keyspaces |= keyspace_bit(keyspace);
-    return !writes_may_cover(w, keyspace) && write_bounds_exclude(&w->bounds, keyspace, key);
+    if (writes_may_cover(w, keyspace) && !MUTANT(write_bound_ignores_ranges)) return false;
+    return write_bounds_exclude(&w->bounds, keyspace, key);
 }
 
 bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct bytes key,

@@ -146,6 +146,62 @@ START_TEST(reads_above_all_writes_build_no_index)
 }
 END_TEST
 
+/* Moves a cursor on READ to the first key from `number` on, and returns the number after it. */
+static unsigned expect_next(sdb_cursor *cursor, unsigned number)
+{
+    sdb_slice key, value;
+
+    while (!model.values[READ][number]) number++;
+    MUST(sdb_cursor_next(cursor, &key, &value));
+    if (memcmp(value.data, &model.values[READ][number], sizeof(unsigned)) != 0)
+        ck_abort_msg("the cursor did not return key %u", number);
+    return number + 1;
+}
+
+/* Writes just ahead of an open cursor, so that reads fall on both sides of the bound. */
+START_TEST(reads_near_the_bound_see_own_writes)
+{
+    enum { AHEAD = 4 };
+    const bool spills = _i & 1, deletes_ranges = _i & 2;
+    uint64_t mark, state = suite_seed("write_bound", 1);
+    struct model saved;
+    sdb_cursor *cursor;
+    sdb_txn *txn;
+
+    open_with(0);
+    for (unsigned i = 0; i < KEYS; i++) put(NULL, READ, i);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    saved = model;
+    OK(sdb_savepoint_set(txn, &mark));
+    OK(sdb_cursor_open(txn, keyspaces[READ], NULL, &cursor));
+    for (unsigned at = 0; at + AHEAD < KEYS; at = expect_next(cursor, at)) {
+        const unsigned what = (unsigned)(random_next(&state) % 16);
+        const unsigned number = at + (unsigned)(random_next(&state) % AHEAD);
+        char room[16];
+
+        if (what < 4) {
+            put(txn, READ, number);
+        } else if (what < 8) {
+            del(txn, READ, number);
+        } else if (what == 8) {
+            saved = model;
+            MUST(sdb_savepoint_set(txn, &mark));
+        } else if (what == 9) {
+            MUST(sdb_savepoint_rollback(txn, mark));
+            model = saved;
+        } else if (what == 10 && spills && txn->writes.count > txn->writes.spilled) {
+            MUST(sdb__writes_spill(&txn->writes));
+        } else if (what == 11 && deletes_ranges) {
+            MUST(sdb_del_range(txn, keyspaces[READ], &(sdb_range){.prefix = key_of(number, room)}));
+            model.values[READ][number] = 0;
+        }
+        expect(txn, READ, at + (unsigned)(random_next(&state) % AHEAD));
+    }
+    sdb_cursor_close(cursor);
+    commit_and_close(txn);
+}
+END_TEST
+
 /* Keys of 0 to 20 bytes that differ late, or only in trailing zeros. */
 START_TEST(bounds_exclude_only_larger_keys)
 {
@@ -258,7 +314,7 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("passed");
-    TCase *cases = tcase_create("passed");
+    TCase *cases = tcase_create("passed"), *bound = tcase_create("bound");
 
     tcase_add_test(cases, what_is_never_read_is_not_indexed);
     tcase_add_test(cases, reads_above_all_writes_build_no_index);
@@ -266,5 +322,7 @@ int main(void)
     tcase_add_loop_test(cases, whoever_asks_late_sees_all_between_savepoints, 0, 24);
     tcase_add_test(cases, an_index_that_finds_no_memory_can_be_rolled_back);
     suite_add_tcase(suite, cases);
+    tcase_add_loop_test(bound, reads_near_the_bound_see_own_writes, 0, 4);
+    suite_add_tcase(suite, bound);
     return kv_main(suite);
 }
