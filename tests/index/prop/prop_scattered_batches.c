@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_scattered_batches.c: prefetched and sorted batches of random writes, against a model. */
+/* prop_scattered_batches.c: prefetched and sorted batches of random writes, against a model. */
 #include <stdio.h>
 #include <string.h>
 
