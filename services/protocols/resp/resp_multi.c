@@ -186,10 +186,11 @@ static sdb_status run_unwatch(struct resp_call *call)
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
 {
     char selected[RESP_SPACE_NAME_MAX + 1], space[RESP_SPACE_NAME_MAX + 1];
+    sdb_status status = SDB_OK;
 
     if (!watches.size) return SDB_OK;
     memcpy(selected, call->space, sizeof selected);
-    for (size_t at = 0; at < watches.size;) {
+    for (size_t at = 0; at < watches.size && status == SDB_OK;) {
         const uint8_t *watch = (const uint8_t *)watches.data + at;
         const size_t left = watches.size - at;
         uint64_t digest = 0;
@@ -205,11 +206,11 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
         at += WATCH_HEAD + (size_t)watch[8] + get_u32(watch + 9);
         if (digest != get_u64(watch) && !sdb__in_dry_run() &&
             !MUTANT(resp_watch_ignores_other_writers))
-            return SDB_END;
+            status = SDB_END;
     }
     sdb__resp_use_space(call, selected);
     call->has_selected = false;
-    return SDB_OK;
+    return status;
 }
 
 /* A block that has to wait is discarded when it has been answered. */
