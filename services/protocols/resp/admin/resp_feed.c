@@ -4,6 +4,9 @@
  *
  * The loop reads a short backlog if the system has cached it. A worker reads the rest. It also
  * opens and closes the stream, which takes the checkpoint and commit locks and may delete files.
+ *
+ * A commit can be durable before it is visible. Its changes are held back until then, because a
+ * client that reacts to them would still read the old data.
  */
 #include "services/protocols/resp/admin/resp_feed.h"
 
@@ -11,6 +14,7 @@
 #include <stdio.h>
 
 #include "index/kv/read/loop_read.h"
+#include "index/model/model.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 
@@ -26,6 +30,8 @@ struct resp_feed {
     struct net_timer timer;
     struct buffer waiters; /* pointers to connections */
     bool is_open, has_gap, is_busy, is_closed;
+    bool has_part;           /* `part` has been read, but not reported */
+    uint64_t visible_commit; /* when it was last looked up */
 
     /* While `is_busy`, these belong to the job. */
     struct job job;
@@ -125,6 +131,7 @@ static void after_feed_open(void *context)
     struct resp_feed *feed = context;
 
     feed->is_open = feed->status == SDB_OK;
+    feed->visible_commit = 0;
     /* A key may have been read, and changed again, while there was no stream. */
     if (feed->is_open && feed->has_gap && !feed->is_closed)
         feed->handler->changed(feed->context, NULL);
@@ -132,12 +139,33 @@ static void after_feed_open(void *context)
     finish_feed_job(feed);
 }
 
+/* Returns SDB_TIMEOUT, and keeps the part, if new transactions do not see its commit yet. */
+static sdb_status report_if_visible(struct resp_feed *feed)
+{
+    sdb_status status = SDB_OK;
+
+    if (feed->part.commit > feed->visible_commit) {
+        sdb_txn *txn = NULL;
+
+        sdb__reads_try(feed->server, NULL);
+        ASIDE(status = sdb_txn_begin(feed->server->db, SDB_TXN_READ, &txn));
+        if (status == SDB_OK) feed->visible_commit = sdb__model_snapshot(txn);
+        sdb_txn_abort(txn);
+        if (status == SDB_OK ? feed->part.commit > feed->visible_commit
+                             : status == SDB_BUSY || sdb__reads_are_void())
+            status = SDB_TIMEOUT;
+        sdb__reads_finish(feed->server);
+    }
+    feed->has_part = status == SDB_TIMEOUT;
+    if (status == SDB_OK) feed->handler->changed(feed->context, &feed->part);
+    return status;
+}
+
 static void after_feed_read(void *context)
 {
     struct resp_feed *feed = context;
 
-    if (feed->status == SDB_OK && !feed->is_closed)
-        feed->handler->changed(feed->context, &feed->part);
+    if (feed->status == SDB_OK && !feed->is_closed) feed->status = report_if_visible(feed);
     finish_feed_job(feed);
 }
 
@@ -152,8 +180,9 @@ void sdb__resp_feed_poll(struct resp_feed *feed)
         return;
     }
     for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
-        ASIDE(status = sdb__changes_next_cached(feed->changes, LOOP_LOG_BYTES, &feed->part));
-        if (status == SDB_OK) feed->handler->changed(feed->context, &feed->part);
+        if (!feed->has_part)
+            ASIDE(status = sdb__changes_next_cached(feed->changes, LOOP_LOG_BYTES, &feed->part));
+        if (status == SDB_OK) status = report_if_visible(feed);
     }
     if (status != SDB_BUSY) {
         finish_feed_poll(feed, status);
