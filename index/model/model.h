@@ -163,7 +163,8 @@ SDB_MUST_USE sdb_status sdb__model_atomic_end(sdb_txn *txn, uint64_t savepoint, 
 
 /*
  * Tells the keyspace's B+tree to expect ascending runs of keys between other keys, such as the
- * chunks of a segment. It then fills the leaves of a run. Lasts until sdb_close.
+ * chunks of a segment. It then fills the leaves of a run. Lasts until sdb_close. A thread that must
+ * not wait leaves this to a later call if a commit is running.
  */
 void sdb__model_expect_runs(struct model *model);
 
