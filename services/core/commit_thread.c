@@ -5,7 +5,7 @@
  *
  * It takes one transaction at a time. It also syncs, which saves a hand-over to the sync thread.
  * A commit that needs no sync and changes only memory costs less than the hand-over to this thread,
- * so the loop tries it itself.
+ * so the loop tries it itself. A second committer takes the solo writes (write_batch.c).
  */
 #include <assert.h>
 #include <stdio.h>
@@ -16,9 +16,9 @@
 #include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 
-static void commit_and_sync(sdb_server *server, sdb_txn *txn)
+static void commit_and_sync(struct committer *committer, sdb_txn *txn)
 {
-    struct committer *committer = &server->parts->committer;
+    sdb_server *server = committer->server;
 
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
     committer->status = sdb__commit_unless_blocked(txn, &committer->was_blocked);
@@ -30,10 +30,11 @@ static void commit_and_sync(sdb_server *server, sdb_txn *txn)
 
 static void *run_committer(void *context)
 {
-    sdb_server *server = context;
-    struct committer *committer = &server->parts->committer;
+    struct committer *committer = context;
+    sdb_server *server = committer->server;
 
     sdb__thread_introduce("sdb-commit", false);
+    sdb__commit_set_publication_hook(committer->hook);
     for (;;) {
         sdb_txn *txn;
 
@@ -44,15 +45,15 @@ static void *run_committer(void *context)
         committer->txn = NULL;
         (void)pthread_mutex_unlock(&committer->lock);
         if (!txn) return NULL;
-        commit_and_sync(server, txn);
+        commit_and_sync(committer, txn);
         sdb__loop_post(server->loop, &committer->finish_task);
     }
 }
 
 static void finish_commit(void *context)
 {
-    sdb_server *server = context;
-    struct committer *committer = &server->parts->committer;
+    struct committer *committer = context;
+    sdb_server *server = committer->server;
     struct durable_wait *wait = committer->wait;
 
     committer->wait = NULL;
@@ -65,25 +66,25 @@ static void finish_commit(void *context)
         sdb__waits_complete(wait, committer->status, committer->message);
 }
 
-void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait)
+void sdb__commit_submit(struct committer *committer, sdb_txn *txn, struct durable_wait *wait)
 {
-    struct committer *committer = &server->parts->committer;
+    sdb_server *server = committer->server;
 
     assert(!committer->wait);
     committer->wait = wait;
     committer->syncs = server->syncs_commits && server->parts->syncer.mode == SYNC_ALWAYS;
-    committer->finish_task = (struct net_task){.run = finish_commit, .context = server};
+    committer->finish_task = (struct net_task){.run = finish_commit, .context = committer};
     if (!committer->was_refused && !server->syncs_commits && sdb__commit_is_quick(txn)) {
         sdb__reads_begin(server, 0);
         server->parts->reads.no_wait.covers_commit = true;
-        commit_and_sync(server, txn);
+        commit_and_sync(committer, txn);
         committer->was_refused = sdb__reads_end(server) != READS_DONE && !committer->is_committed;
         sdb__loop_defer(server->loop, &committer->finish_task);
         return;
     }
     committer->was_refused = false;
     if (!committer->has_thread) {
-        commit_and_sync(server, txn);
+        commit_and_sync(committer, txn);
         sdb__loop_post(server->loop, &committer->finish_task);
         return;
     }
@@ -93,24 +94,21 @@ void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *w
     (void)pthread_cond_signal(&committer->wake);
 }
 
-sdb_status sdb__committer_init(sdb_server *server)
+sdb_status sdb__committer_init(sdb_server *server, struct committer *committer)
 {
-    struct committer *committer = &server->parts->committer;
-
+    committer->server = server;
     if (server->parts->leadership.replicator->commit) return SDB_OK;
     if (!sdb__cond_init(&committer->wake)) return sdb__thread_fail("committing writes");
     (void)pthread_mutex_init(&committer->lock, NULL);
-    committer->has_thread = sdb__thread_start(&committer->thread, run_committer, server);
+    committer->has_thread = sdb__thread_start(&committer->thread, run_committer, committer);
     if (committer->has_thread) return SDB_OK;
     (void)pthread_cond_destroy(&committer->wake);
     (void)pthread_mutex_destroy(&committer->lock);
     return sdb__thread_fail("committing writes");
 }
 
-void sdb__committer_done(sdb_server *server)
+void sdb__committer_done(struct committer *committer)
 {
-    struct committer *committer = &server->parts->committer;
-
     if (!committer->has_thread) return;
     (void)pthread_mutex_lock(&committer->lock);
     committer->is_stopping = true;

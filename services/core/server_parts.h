@@ -15,6 +15,7 @@
 
 #include "engine/net/list.h"
 #include "index/kv/read/loop_read.h"
+#include "index/kv/txn/loop_commit.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
@@ -112,6 +113,8 @@ struct syncer {
 };
 
 struct committer {
+    sdb_server *server;
+    struct publication_hook *hook; /* or NULL */
     struct durable_wait *wait; /* of the commit in flight */
     struct net_task finish_task;
     bool was_refused;         /* the last commit, on the loop; it has changed nothing */
@@ -160,6 +163,16 @@ struct write_list {
     struct server_write *first, *last;
 };
 
+/* The commit in flight of a write with `is_solo`. */
+struct solo_commit {
+    struct server_write *write; /* NULL if there is none */
+    bool is_published;          /* the write has left batcher.running, so others pass it */
+    struct committer committer;
+    struct publication_hook hook;
+    struct net_task published_task;
+    struct durable_wait wait;
+};
+
 struct batcher {
     struct write_list queue;
     struct write_list running;  /* their transaction waits for its outcome */
@@ -175,6 +188,7 @@ struct batcher {
     uint64_t start_ns; /* of the last batch */
     sdb_txn *long_txn; /* of the write that runs on a worker */
     struct durable_wait wait;
+    struct solo_commit solo;
     struct metric writes, batches, blocked_writes;
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
@@ -290,14 +304,14 @@ sdb_status sdb__sync_log(sdb_server *server);
 void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_status status,
                          const char *message);
 
-sdb_status sdb__committer_init(sdb_server *server);
+sdb_status sdb__committer_init(sdb_server *server, struct committer *committer);
 /*
  * Commits a local transaction, one at a time. `done` gets a failure of the commit, or else is
  * called as by sdb__durable_wait. After was_refused or was_blocked, the caller must repeat it.
  */
-void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait);
+void sdb__commit_submit(struct committer *committer, sdb_txn *txn, struct durable_wait *wait);
 /* Ends the thread. Later commits run on the loop. */
-void sdb__committer_done(sdb_server *server);
+void sdb__committer_done(struct committer *committer);
 
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);

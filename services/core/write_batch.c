@@ -10,6 +10,10 @@
  * If only its commit would wait, because it changes a key in the span of a large one, the batch is
  * *blocked*. Its writes then run again and are *screened* one by one, so that the others can pass.
  *
+ * A *solo* write, whose own commit may be large, has a batch to itself and a second commit thread.
+ * It holds up the queue until its commit is published, so it cannot conflict with later writes, and
+ * they all see it. From then on it is like any other large commit. Another solo write is set aside.
+ *
  * The clients of a large batch tend to write again as soon as they have their replies. The next
  * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
  *
@@ -18,6 +22,7 @@
  */
 #include "services/core/write_batch.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
@@ -71,9 +76,12 @@ static void schedule(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
-    if (batcher->queue.first && !batcher->running.first && !batcher->pause_timer.active &&
-        !batcher->is_blocked)
+    if (!batcher->queue.first) return;
+    if (batcher->running.first) {
+        if (batcher->solo.write) batcher->solo.hook.is_requested = true;
+    } else if (!batcher->pause_timer.active && !batcher->is_blocked) {
         sdb__loop_defer(server->loop, &batcher->start_task);
+    }
 }
 
 void sdb__write_submit(sdb_server *server, struct server_write *write)
@@ -85,7 +93,7 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     write->server = server;
     write->attempts = write->fetches = 0;
     write->message = NULL;
-    write->is_confirmed = write->is_long = false;
+    write->is_confirmed = write->is_long = write->is_solo = false;
     add_write(&batcher->queue, write);
     metric_add(&batcher->writes, 1);
     schedule(server);
@@ -316,21 +324,21 @@ static void after_commit(void *context, sdb_status status)
         retry_batch(context, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
 }
 
-static void after_local_commit(void *context, sdb_status status)
+static void end_local_commit(const struct committer *committer, sdb_status status)
 {
-    sdb_server *server = context;
+    sdb_server *server = committer->server;
 
-    if (server->parts->committer.was_blocked) {
+    if (committer->was_blocked) {
         retry_blocked_batch(server);
         return;
     }
     server->parts->batcher.is_screening = false;
-    if (server->parts->committer.was_refused) {
+    if (committer->was_refused) {
         requeue(&server->parts->batcher, &server->parts->batcher.running);
         schedule(server);
         return;
     }
-    if (!server->parts->committer.is_committed) {
+    if (!committer->is_committed) {
         after_commit(server, status);
         return;
     }
@@ -340,6 +348,77 @@ static void after_local_commit(void *context, sdb_status status)
         metric_add(&server->parts->syncer.waits, 1);
     finish_batch(server, status);
 }
+
+static void after_local_commit(void *context, sdb_status status)
+{
+    const sdb_server *server = context;
+
+    end_local_commit(&server->parts->committer, status);
+}
+
+/* ---- solo writes -------------------------------------------------------------------------- */
+
+static bool runs_solo(const struct server_write *write)
+{
+    return write->is_solo && !write->server->parts->leadership.replicator->commit;
+}
+
+/* On the commit thread, which posts the end of the commit after this. */
+static void post_publication(void *context)
+{
+    sdb_server *server = context;
+
+    sdb__loop_post(server->loop, &server->parts->batcher.solo.published_task);
+}
+
+static void after_publication(void *context)
+{
+    sdb_server *server = context;
+    struct batcher *batcher = &server->parts->batcher;
+    const struct server_write *write = take_write(&batcher->running);
+
+    assert(write && write == batcher->solo.write && !batcher->running.first);
+    batcher->solo.is_published = true;
+    batcher->is_screening = false;
+    write->published(write->context);
+    schedule(server);
+}
+
+/* A published commit has taken effect, so it is not repeated after a failure. */
+static void after_solo_commit(void *context, sdb_status status)
+{
+    sdb_server *server = context;
+    struct solo_commit *solo = &server->parts->batcher.solo;
+    struct server_write *write = solo->write;
+
+    solo->write = NULL;
+    if (!solo->is_published) {
+        end_local_commit(&solo->committer, status);
+        return;
+    }
+    assert(write->status == SDB_OK && !write->message);
+    write->done(write->context, status);
+}
+
+static void commit_solo(sdb_server *server, sdb_txn *txn)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    struct solo_commit *solo = &batcher->solo;
+
+    assert(!batcher->running.first->next && batcher->running.first->published);
+    if (solo->write) {
+        sdb_txn_abort(txn);
+        dissolve_batch(server, batcher->running.first);
+        schedule(server);
+        return;
+    }
+    solo->write = batcher->running.first;
+    solo->is_published = false;
+    solo->hook.is_requested = batcher->queue.first != NULL;
+    sdb__commit_submit(&solo->committer, txn, &solo->wait);
+}
+
+/* ---- committing --------------------------------------------------------------------------- */
 
 static void unblock_batches(void *context)
 {
@@ -356,9 +435,13 @@ static void commit_batch(sdb_server *server, sdb_txn *txn)
     sdb_status status;
 
     metric_add(&batcher->batches, 1);
+    if (runs_solo(batcher->running.first)) {
+        commit_solo(server, txn);
+        return;
+    }
     if (!leadership->replicator->commit) {
         batcher->wait.done = after_local_commit;
-        sdb__commit_submit(server, txn, &batcher->wait);
+        sdb__commit_submit(&server->parts->committer, txn, &batcher->wait);
         return;
     }
     batcher->wait.done = after_commit;
@@ -444,6 +527,10 @@ static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_
     write->status = status;
     if (status == SDB_OK && !try_write(server, write, txn))
         return MUTANT(postponed_write_not_undone) ? SDB_OK : sdb_savepoint_rollback(txn, savepoint);
+    if (status == SDB_OK && runs_solo(write) && batcher->running.first) {
+        add_write(&batcher->repeated, write);
+        return sdb_savepoint_rollback(txn, savepoint);
+    }
     if (write->status == SDB_CONFLICT && batcher->lacks_keyspace)
         add_write(&batcher->parked, write);
     else if (write->status == SDB_CONFLICT && ++write->attempts < MAX_ATTEMPTS)
@@ -471,6 +558,7 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
             dissolve_batch(server, write);
             break;
         }
+        if (runs_solo(write)) break;
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
              !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
     return SDB_OK;
@@ -578,6 +666,11 @@ void sdb__batcher_init(sdb_server *server)
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
     batcher->blocked_timer = (struct net_timer){.run = release_blocked, .context = server};
     batcher->wait.context = server;
+    batcher->solo = (struct solo_commit){
+        .committer.hook = &batcher->solo.hook,
+        .hook = {.published = post_publication, .context = server},
+        .published_task = {.run = after_publication, .context = server},
+        .wait = {.done = after_solo_commit, .context = server}};
     sdb__metric_register(server, &batcher->writes, METRIC_COUNTER, "sdb_batched_writes_total",
                          "Small writes that ran on the event loop.");
     sdb__metric_register(server, &batcher->batches, METRIC_COUNTER, "sdb_write_batches_total",

@@ -28,6 +28,7 @@
 #include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/loop_commit.h"
 #include "index/kv/txn/sequence_rows.h"
 #include "index/kv/txn/txn.h"
 #include "wal/wal_reserve.h"
@@ -171,6 +172,13 @@ __attribute__((cold)) bool sdb__large_commit_is_undisturbed(const struct large_c
     return true;
 }
 
+static _Thread_local struct publication_hook *publication_hook;
+
+void sdb__commit_set_publication_hook(struct publication_hook *hook)
+{
+    publication_hook = hook;
+}
+
 static void publish_early(struct large_commit *large)
 {
     sdb_db *db = large->db;
@@ -186,6 +194,7 @@ static void publish_early(struct large_commit *large)
     sdb__snapshot_publish(db, large->commit);
     if (*large->announces) sdb__latest_announce(db->host);
     *large->announces = false;
+    if (publication_hook) publication_hook->published(publication_hook->context);
 }
 
 /* Commits that arrive meanwhile may take a turn, but do not add one: the pause has an end. */
@@ -209,6 +218,7 @@ static void pause_large_commit(struct large_commit *large)
 
     large->ops_until_pause = PAUSE_OPS;
     if (large->delaying_spans) return;
+    if (publication_hook && publication_hook->is_requested) large->publishes_early = true;
     if (!large->is_published && (has_borrowers || !large->keep || large->publishes_early))
         publish_early(large);
     if (has_borrowers) lend_lock(&db->unapplied);

@@ -4,6 +4,7 @@
 #define SDB_INDEX_KV_TXN_LOOP_COMMIT_H
 
 #include <sdb/kv.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 
 struct write_set;
@@ -22,5 +23,16 @@ bool sdb__commit_is_blocked(sdb_txn *txn);
 sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked);
 /* A number that identifies that large commit, or 0 if there is none. */
 uint64_t sdb__commit_blocker(sdb_db *db);
+
+/* For a caller that queues its own writers, which a large commit therefore cannot see waiting. */
+struct publication_hook {
+    atomic_bool is_requested; /* any thread sets it to have the commit published early */
+    /* Called under commit_lock when the commit is logged and visible, but not yet applied. */
+    void (*published)(void *context);
+    void *context;
+};
+
+/* Applies to this thread's later large commits. */
+void sdb__commit_set_publication_hook(struct publication_hook *hook);
 
 #endif

@@ -18,6 +18,7 @@
 
 #include "engine/base/bytes.h"
 #include "services/core/leadership.h"
+#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
@@ -144,6 +145,8 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
                            service->messages.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a message");
+    /* Messages are sent when a write is done, and must arrive in commit order. */
+    write->local.is_solo = call.has_flushed && !service->messages.size;
     return SDB_OK;
 }
 
@@ -175,6 +178,15 @@ static void end_local_run(struct resp_write *write)
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
     ASIDE((sdb__resp_after_write(write->service), SDB_OK));
+}
+
+/* The timer cannot measure until the flush is applied, and the old sizes must not refuse writes. */
+static void after_flush_published(void *context)
+{
+    struct resp_write *write = context;
+
+    sdb__eviction_stop(write->service);
+    end_local_run(write);
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */
@@ -302,7 +314,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     *write = (struct resp_write){
         .service = service,
         .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write,
-                  .return_to_loop = accept_detached_run},
+                  .return_to_loop = accept_detached_run, .published = after_flush_published},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;

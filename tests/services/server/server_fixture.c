@@ -125,15 +125,20 @@ void server_finish(void)
 
 /* ---- the client --------------------------------------------------------------------------- */
 
-int client_connect(void)
+int client_connect_to(uint16_t port)
 {
-    const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(served.port),
+    const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port),
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     const int fd = socket(AF_INET, SOCK_STREAM, 0);
 
     ck_assert_int_ge(fd, 0);
     ck_assert_int_eq(connect(fd, (const struct sockaddr *)&address, sizeof address), 0);
     return fd;
+}
+
+int client_connect(void)
+{
+    return client_connect_to(served.port);
 }
 
 int client_send(const char *token, const char *method_and_target, const char *headers,

@@ -52,6 +52,7 @@ struct reply {
 };
 
 int client_connect(void);
+int client_connect_to(uint16_t port);
 /* `headers` are whole lines. Returns the socket, for client_receive or close. */
 int client_send(const char *token, const char *method_and_target, const char *headers,
                 sdb_slice body);
@@ -75,6 +76,7 @@ void fixture_pause(void);
 
 #define ENDLESS_ROWS "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
 
+void add_flush_tests(Suite *suite);
 void add_query_tests(Suite *suite);
 void add_route_tests(Suite *suite);
 void add_safety_tests(Suite *suite);

@@ -309,5 +309,6 @@ int main(void)
     add_route_tests(suite);
     add_safety_tests(suite);
     add_wait_tests(suite);
+    add_flush_tests(suite);
     return suite_run(suite);
 }

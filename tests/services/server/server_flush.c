@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server_flush.c: writes during a Redis flush that an older snapshot makes a large commit.
+ *
+ * Once the flush is published, the database's allocator adds borrowers that never arrive. The flush
+ * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
+ */
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "index/kv/txn/large_commit.h"
+#include "services/core/server_parts.h"
+#include "tests/services/server/server_fixture.h"
+
+enum { ABSENT_BORROWERS = 1000000, MAX_CLIENTS = 8 };
+
+static struct {
+    struct io *disk;
+    sdb_allocator allocator;
+    atomic_bool is_armed;
+    atomic_bool holds_unpublished; /* the flush stops at its first allocation after the log */
+    sdb_keyspace *keyspace;
+    sdb_txn *old;
+    int clients[MAX_CLIENTS], count;
+    int flusher, other; /* on databases 0 and 1 */
+} flush;
+
+static bool is_flush_thread(void)
+{
+    return pthread_equal(pthread_self(), served.server->parts->batcher.solo.committer.thread);
+}
+
+static void *resize_and_pause(void *context, void *memory, size_t size)
+{
+    if (flush.is_armed && is_flush_thread() && served.db->unapplied.commit) {
+        flush.is_armed = false;
+        served.db->unapplied.borrowers += ABSENT_BORROWERS;
+    }
+    while (flush.holds_unpublished && is_flush_thread() && served.db->unapplied.spans)
+        fixture_pause();
+    return sdb__mem_default.resize(context, memory, size);
+}
+
+static int redis_connect(void)
+{
+    const char *port = strrchr(sdb_server_address(served.server, "resp"), ':') + 1;
+
+    ck_assert_int_lt(flush.count, MAX_CLIENTS);
+    return flush.clients[flush.count++] = client_connect_to((uint16_t)strtoul(port, NULL, 10));
+}
+
+/* Either text may be empty. */
+static void redis_call(int fd, const char *commands, const char *replies)
+{
+    char text[256] = "";
+
+    if (*commands) ck_assert_int_gt(send(fd, commands, strlen(commands), MSG_NOSIGNAL), 0);
+    while (strlen(text) < strlen(replies))
+        ck_assert_int_gt(recv(fd, text + strlen(text), strlen(replies) - strlen(text), 0), 0);
+    ck_assert_str_eq(text, replies);
+}
+
+/* Returns when the write is queued. */
+static void redis_submit(int fd, const char *commands)
+{
+    const struct metric *writes = &served.server->parts->batcher.writes;
+    const int64_t before = (int64_t)writes->value;
+
+    redis_call(fd, commands, "");
+    WAIT_UNTIL((int64_t)writes->value > before);
+}
+
+static bool has_reply(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0;
+}
+
+static void serve_large_database(const char *setting)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    char settings[128];
+    sdb_txn *txn;
+    sdb_db *db;
+
+    flush.allocator = sdb__mem_default;
+    flush.allocator.resize = resize_and_pause;
+    options.allocator = &flush.allocator;
+    flush.disk = kv_disk(1);
+    db = kv_open(flush.disk, &options);
+    flush.keyspace = kv_keyspace(db, "redis");
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (uint32_t i = 0; i < LARGE_COMMIT_OPS; i++)
+        MUST(sdb_put(txn, flush.keyspace, (sdb_slice){&i, sizeof i}, TEXT("old")));
+    OK(sdb_txn_commit(txn));
+    (void)snprintf(settings, sizeof settings, "auth = off\nresp.listen = 127.0.0.1:0\n%s", setting);
+    server_start(db, settings);
+    flush.flusher = redis_connect();
+    flush.other = redis_connect();
+    redis_call(flush.flusher, "SET n 41\r\nHSET h f v\r\nXADD s 1-1 f v\r\n",
+               "+OK\r\n:1\r\n$3\r\n1-1\r\n");
+    redis_call(flush.other, "SELECT 1\r\nSET a 0\r\n", "+OK\r\n+OK\r\n");
+    flush.old = kv_begin(db, SDB_TXN_READ);
+}
+
+/* The flush is queued between two writes. Returns when both are answered, and it is not. */
+static void start_flush(const char *commands)
+{
+    const int first = redis_connect(), before = redis_connect();
+
+    (void)pthread_mutex_lock(&served.db->commit_lock);
+    redis_submit(first, "SET first 1\r\n");
+    redis_submit(before, "SET before 1\r\n");
+    redis_submit(flush.flusher, commands);
+    redis_submit(flush.other, "SET a 1\r\n");
+    flush.is_armed = true;
+    (void)pthread_mutex_unlock(&served.db->commit_lock);
+    redis_call(first, "", "+OK\r\n");
+    redis_call(before, "", "+OK\r\n");
+    redis_call(flush.other, "", "+OK\r\n");
+    ck_assert_msg(sdb__commit_blocker(served.db), "the write has waited for the whole flush");
+}
+
+static bool try_resume_flush(void)
+{
+    struct unapplied *u = &served.db->unapplied;
+    bool is_idle;
+
+    (void)pthread_mutex_lock(&u->lock);
+    is_idle = u->loans_left && !u->is_lent && u->borrowers == ABSENT_BORROWERS;
+    if (is_idle) u->borrowers = u->loans_left = 0;
+    (void)pthread_cond_broadcast(&u->changed);
+    (void)pthread_mutex_unlock(&u->lock);
+    return is_idle;
+}
+
+static void finish_flush_test(void)
+{
+    sdb_slice value;
+
+    OK(sdb_get(flush.old, flush.keyspace, TEXT("n"), &value));
+    sdb_txn_abort(flush.old);
+    while (flush.count) (void)close(flush.clients[--flush.count]);
+    server_finish();
+    sdb__io_free(flush.disk);
+}
+
+static const struct {
+    const char *setting, *commands, *early_replies, *replies;
+} flush_forms[] = {
+    {"", "FLUSHDB\r\n", "", "+OK\r\n"},
+    {"durability = everysec", "FLUSHDB ASYNC\r\n", "", "+OK\r\n"},
+    {"", "INCR n\r\nFLUSHDB\r\nEXISTS n\r\n", "", ":42\r\n+OK\r\n:0\r\n"},
+    {"", "MULTI\r\nFLUSHDB\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n", "*1\r\n+OK\r\n"},
+};
+
+START_TEST(writes_elsewhere_pass_a_flush_and_those_to_its_database_follow_it)
+{
+    int late;
+
+    serve_large_database(flush_forms[_i].setting);
+    EXPECT(client_call("", "PUT /v1/queues/q", "{}"), 204, "");
+    start_flush(flush_forms[_i].commands);
+    redis_call(flush.flusher, "", flush_forms[_i].early_replies);
+    late = redis_connect();
+    redis_submit(late, "INCR n\r\n");
+    redis_call(flush.other, "INCR a\r\nRPUSH l x\r\n", ":2\r\n:1\r\n");
+    redis_call(flush.other, "XADD s 1-1 f v\r\n", "$3\r\n1-1\r\n");
+    EXPECT(client_call("", "PUT /v1/kv/new/k", "v"), 204, "");
+    ck_assert_int_eq(client_call("", "POST /v1/queues/q/messages", "{\"body\":\"b\"}").status / 100,
+                     2);
+    ck_assert(!has_reply(flush.flusher) && !has_reply(late));
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "", flush_forms[_i].replies);
+    redis_call(late, "DBSIZE\r\n", ":1\r\n:1\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(the_first_queue_send_of_another_thread_passes_a_flush)
+{
+    serve_large_database("");
+    EXPECT(client_call("", "PUT /v1/queues/q", "{}"), 204, "");
+    start_flush("FLUSHDB\r\n");
+    EXPECT(client_sql("", "SELECT queue_send('q', 'b')"), 200, "[[1]]");
+    WAIT_UNTIL(try_resume_flush());
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(a_second_flush_waits_and_delays_no_other_write)
+{
+    int second;
+
+    serve_large_database("");
+    redis_call(flush.other, "SELECT named\r\nSET a 0\r\n", "+OK\r\n+OK\r\n");
+    start_flush("FLUSHALL\r\n");
+    second = redis_connect();
+    redis_call(second, "SELECT named\r\n", "+OK\r\n");
+    redis_submit(second, "FLUSHDB\r\n");
+    redis_call(flush.other, "INCR a\r\n", ":2\r\n");
+    ck_assert(!has_reply(second));
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "DBSIZE\r\n", "+OK\r\n:0\r\n");
+    redis_call(second, "DBSIZE\r\n", "+OK\r\n:0\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(watches_and_blocking_pops_work_during_a_flush)
+{
+    int watcher, popper;
+
+    serve_large_database("");
+    watcher = redis_connect();
+    popper = redis_connect();
+    redis_call(watcher, "WATCH n\r\nSELECT 1\r\nMULTI\r\nINCR a\r\n",
+               "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n");
+    start_flush("FLUSHDB\r\n");
+    redis_submit(watcher, "EXEC\r\n");
+    redis_submit(popper, "SELECT 1\r\nBLPOP l 0\r\n");
+    redis_call(flush.other, "RPUSH l x\r\n", ":1\r\n");
+    redis_call(popper, "", "+OK\r\n*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(watcher, "GET a\r\n", "*-1\r\n$1\r\n1\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(messages_of_a_block_with_a_flush_keep_their_order)
+{
+    int subscriber;
+
+    serve_large_database("");
+    subscriber = redis_connect();
+    redis_call(subscriber, "SUBSCRIBE c\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+    (void)pthread_mutex_lock(&served.db->commit_lock);
+    redis_submit(flush.flusher, "MULTI\r\nFLUSHDB\r\nPUBLISH c 1\r\nEXEC\r\n");
+    redis_submit(flush.other, "MULTI\r\nINCR a\r\nPUBLISH c 2\r\nEXEC\r\n");
+    (void)pthread_mutex_unlock(&served.db->commit_lock);
+    redis_call(subscriber, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n1\r\n");
+    redis_call(subscriber, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n2\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(tracking_reports_a_flush_only_when_it_is_visible)
+{
+    int tracker;
+
+    serve_large_database("");
+    tracker = redis_connect();
+    redis_call(flush.other, "CLIENT ID\r\nSUBSCRIBE __redis__:invalidate\r\n",
+               ":2\r\n*3\r\n$9\r\nsubscribe\r\n$20\r\n__redis__:invalidate\r\n:1\r\n");
+    redis_call(tracker, "CLIENT TRACKING ON REDIRECT 2\r\nGET n\r\n", "+OK\r\n$2\r\n41\r\n");
+    flush.holds_unpublished = true;
+    redis_submit(flush.flusher, "FLUSHDB\r\n");
+    WAIT_UNTIL(sdb__commit_blocker(served.db));
+    OK(sdb_sync(served.db));
+    sdb__clock_sleep_ns(100 * NET_MS); /* lets the server read the log several times */
+    ck_assert(!has_reply(flush.other));
+    flush.holds_unpublished = false;
+    redis_call(flush.other, "", "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n$-1\r\n");
+    redis_call(tracker, "GET n\r\n", "$-1\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(shutdown_answers_a_flush_that_was_passed)
+{
+    serve_large_database("");
+    start_flush("FLUSHDB\r\n");
+    sdb_server_stop(served.server);
+    WAIT_UNTIL(strstr(server_log(), "shutting down"));
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "", "+OK\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+void add_flush_tests(Suite *suite)
+{
+    TCase *tcase = tcase_create("flush");
+
+    tcase_set_timeout(tcase, 60);
+    tcase_add_loop_test(tcase, writes_elsewhere_pass_a_flush_and_those_to_its_database_follow_it, 0,
+                        sizeof flush_forms / sizeof *flush_forms);
+    tcase_add_test(tcase, the_first_queue_send_of_another_thread_passes_a_flush);
+    tcase_add_test(tcase, a_second_flush_waits_and_delays_no_other_write);
+    tcase_add_test(tcase, watches_and_blocking_pops_work_during_a_flush);
+    tcase_add_test(tcase, messages_of_a_block_with_a_flush_keep_their_order);
+    tcase_add_test(tcase, tracking_reports_a_flush_only_when_it_is_visible);
+    tcase_add_test(tcase, shutdown_answers_a_flush_that_was_passed);
+    suite_add_tcase(suite, tcase);
+}
