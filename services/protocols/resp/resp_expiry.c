@@ -11,15 +11,15 @@
 #include "index/kv/core/txn_state.h"
 #include "services/protocols/resp/resp_store.h"
 
-enum { DUE_ID_AT = 9, DUE_DIGEST_AT = 17, DUE_SIZE = 25, NOTE_SIZE = 9 };
+enum { DUE_DIGEST_AT = 17, NOTE_SIZE = 9 };
 
-static sdb_slice due_key(uint8_t to[DUE_SIZE], uint64_t expiry_ms, uint64_t id, sdb_slice key)
+static sdb_slice due_key(uint8_t to[RESP_DUE_SIZE], uint64_t expiry_ms, uint64_t id, sdb_slice key)
 {
     to[0] = RESP_TAG_DUE;
     resp_put_ordered(to + 1, expiry_ms);
-    resp_put_ordered(to + DUE_ID_AT, id);
+    resp_put_ordered(to + RESP_DUE_ID_AT, id);
     put_u64(to + DUE_DIGEST_AT, sdb__digest(key.data, key.size, 0));
-    return (sdb_slice){to, DUE_SIZE};
+    return (sdb_slice){to, RESP_DUE_SIZE};
 }
 
 static sdb_slice note_key(uint8_t to[NOTE_SIZE], sdb_slice key)
@@ -38,7 +38,7 @@ static sdb_status drop_record(struct resp_call *call, sdb_slice key)
 
 sdb_status sdb__expiry_record(struct resp_call *call, const struct resp_entry *entry, bool adds)
 {
-    uint8_t bytes[DUE_SIZE];
+    uint8_t bytes[RESP_DUE_SIZE];
     sdb_keyspace *keyspace;
     sdb_slice due;
 
@@ -68,7 +68,7 @@ static sdb_status noted_expiry(struct resp_call *call, sdb_slice key, uint64_t *
 
 sdb_status sdb__expiry_note(struct resp_call *call, sdb_slice key)
 {
-    uint8_t due[DUE_SIZE], note[NOTE_SIZE], time[8];
+    uint8_t due[RESP_DUE_SIZE], note[NOTE_SIZE], time[8];
     uint64_t old_ms, new_ms = 0;
     struct resp_entry entry;
     sdb_keyspace *keyspace;
@@ -87,11 +87,11 @@ sdb_status sdb__expiry_note(struct resp_call *call, sdb_slice key)
     return sdb_put(call->txn, keyspace, due_key(due, new_ms, 0, key), key);
 }
 
-/* Reads the first record. SDB_END: there is none. The key is in service->name. */
-static sdb_status first_record(struct resp_call *call, uint8_t out_due[DUE_SIZE],
-                               sdb_slice *out_key)
+sdb_status sdb__expiry_first(struct resp_call *call, uint64_t from_ms,
+                             uint8_t out_due[RESP_DUE_SIZE], sdb_slice *out_key)
 {
-    const sdb_range range = {.prefix = {&(char){RESP_TAG_DUE}, 1}};
+    uint8_t from[RESP_DUE_ID_AT] = {RESP_TAG_DUE};
+    const sdb_range range = {.prefix = {from, 1}, .lower = &(sdb_slice){from, sizeof from}};
     sdb_keyspace *keyspace;
     sdb_cursor *cursor;
     sdb_status status;
@@ -99,12 +99,13 @@ static sdb_status first_record(struct resp_call *call, uint8_t out_due[DUE_SIZE]
 
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     if (!keyspace) return SDB_END;
+    resp_put_ordered(from + 1, from_ms);
     TRY(sdb_cursor_open(call->txn, keyspace, &range, &cursor));
     status = sdb_cursor_next(cursor, &due, out_key);
-    if (status == SDB_OK && due.size != DUE_SIZE)
+    if (status == SDB_OK && due.size != RESP_DUE_SIZE)
         status = FAIL(SDB_CORRUPT, "the expiry index of the Redis keys is damaged");
     if (status == SDB_OK) {
-        memcpy(out_due, due.data, DUE_SIZE);
+        memcpy(out_due, due.data, RESP_DUE_SIZE);
         status = sdb__resp_keep(call, &call->service->name, out_key);
     }
     sdb_cursor_close(cursor);
@@ -113,9 +114,9 @@ static sdb_status first_record(struct resp_call *call, uint8_t out_due[DUE_SIZE]
 
 sdb_status sdb__expiry_next(struct resp_call *call, uint64_t *out_ms)
 {
-    uint8_t due[DUE_SIZE] = {0};
+    uint8_t due[RESP_DUE_SIZE] = {0};
     sdb_slice key;
-    const sdb_status status = first_record(call, due, &key);
+    const sdb_status status = sdb__expiry_first(call, 0, due, &key);
 
     *out_ms = status == SDB_OK ? resp_get_ordered(due + 1) : UINT64_MAX;
     return status == SDB_END ? SDB_OK : status;
@@ -133,7 +134,7 @@ static sdb_status drop_expired(struct resp_call *call, sdb_slice key, uint64_t i
         TRY(sdb_put(call->txn, call->keyspaces[RESP_PRIVATE], header, RESP_EMPTY));
         TRY(drop_record(call, header));
     }
-    return sdb__member_drop_all(call, id);
+    return sdb__member_drop_all(call, id, UINT64_MAX);
 }
 
 /* SDB_END: the key has not expired, because its expiry was changed without an event. */
@@ -155,11 +156,11 @@ sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget)
     const uint64_t now_ms = txn_now_ms(call->txn);
 
     for (; *budget; --*budget) {
-        uint8_t due[DUE_SIZE] = {0};
+        uint8_t due[RESP_DUE_SIZE] = {0};
         sdb_slice key = RESP_EMPTY;
-        sdb_status status = first_record(call, due, &key);
+        sdb_status status = sdb__expiry_first(call, 1, due, &key);
         const uint64_t expiry_ms = resp_get_ordered(due + 1),
-                       id = resp_get_ordered(due + DUE_ID_AT);
+                       id = resp_get_ordered(due + RESP_DUE_ID_AT);
 
         if (status != SDB_OK || expiry_ms > now_ms) return status == SDB_END ? SDB_OK : status;
         TRY(drop_record(call, (sdb_slice){due, sizeof due}));

@@ -108,7 +108,7 @@ sdb_status sdb__member_delete(struct resp_call *call, const struct resp_entry *e
     return sdb__del_known(call->txn, keyspace, key);
 }
 
-sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id)
+sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id, uint64_t count)
 {
     uint8_t prefix[RESP_MEMBER_PREFIX_SIZE];
     const sdb_range range = {.prefix = {prefix, sizeof prefix - 1}};
@@ -126,8 +126,9 @@ sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id)
         if (status == SDB_OK) status = sdb_del(call->txn, keyspace, key);
     }
     sdb_cursor_close(cursor);
-    if (status == SDB_OK) return sdb_del_range(call->txn, keyspace, &range);
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    status = sdb__lazy_free_add(call, id, count);
+    return status == SDB_END ? sdb_del_range(call->txn, keyspace, &range) : status;
 }
 
 /* Visits the entries of `keyspace` whose keys are `start` followed by a name. */

@@ -232,7 +232,7 @@ static sdb_status delete_empty_key(struct resp_call *call, const struct resp_ent
 
     if (call->held) call->held->is_known = call->held->is_changed = false;
     sdb__rank_cache_discard(call);
-    if (entry->height) TRY(sdb__member_drop_all(call, entry->id));
+    if (entry->height) TRY(sdb__member_drop_all(call, entry->id, 0));
     TRY(sdb__expiry_record(call, entry, false));
     status = delete_private(call, RESP_TAG_HEADER, entry->key);
     return status == SDB_NOTFOUND && call->held ? SDB_OK : status;
@@ -313,7 +313,9 @@ static sdb_status delete_with_members(struct resp_call *call, sdb_slice key, boo
     if (!*out_existed) return SDB_OK;
     TRY(delete_private(call, RESP_TAG_HEADER, key));
     TRY(sdb__expiry_record(call, &entry, false));
-    if (entry.id) return sdb__member_drop_all(call, entry.id);
+    if (entry.id)
+        return sdb__member_drop_all(
+            call, entry.id, entry.count / (entry.type == RESP_STRING ? RESP_CHUNK_SIZE : 1));
     if (entry.count < RANGE_DELETE_FIELDS) return sdb__resp_walk_names(call, &entry, &walk);
     TRY(sdb__member_key(call, &entry, RESP_SECTION_MEMBERS, RESP_EMPTY, &fields.prefix));
     return sdb_del_range(call->txn, call->keyspaces[RESP_PRIVATE], &fields);

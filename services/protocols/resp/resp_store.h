@@ -104,8 +104,8 @@ sdb_status sdb__member_put(struct resp_call *call, struct resp_entry *entry, uns
                            sdb_slice name, sdb_slice value);
 sdb_status sdb__member_delete(struct resp_call *call, const struct resp_entry *entry,
                               unsigned section, sdb_slice name);
-/* Deletes all members with this id. */
-sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id);
+/* Deletes all members with this id, now or in the background. `count` is UINT64_MAX if unknown. */
+sdb_status sdb__member_drop_all(struct resp_call *call, uint64_t id, uint64_t count);
 sdb_status sdb__member_new_id(struct resp_call *call, struct resp_entry *entry);
 
 /* Returns SDB_OK to go on, SDB_END to stop, or an error. A change invalidates the slices. */
@@ -211,14 +211,26 @@ const char *sdb__resp_add(const sdb_slice *value, sdb_slice increment, unsigned 
 
 /* ---- resp_expiry.c ------------------------------------------------------------------------ */
 
+enum { RESP_DUE_ID_AT = 9, RESP_DUE_SIZE = 25 }; /* of the key of a record */
+
 /* Adds or removes the record by which the members of an expired key are found. */
 sdb_status sdb__expiry_record(struct resp_call *call, const struct resp_entry *entry, bool adds);
 /* After a change: records the expiry of a key without an id, so that its end can be reported. */
 sdb_status sdb__expiry_note(struct resp_call *call, sdb_slice key);
+/* Reads the first record from a time on, with its value in service->name. SDB_END: none. */
+sdb_status sdb__expiry_first(struct resp_call *call, uint64_t from_ms,
+                             uint8_t out_due[RESP_DUE_SIZE], sdb_slice *out_key);
 /* Gives the time of the selected keyspace's first record, or UINT64_MAX. */
 sdb_status sdb__expiry_next(struct resp_call *call, uint64_t *out_ms);
 /* Handles the records that are due, and takes each from *budget. */
 sdb_status sdb__expiry_sweep(struct resp_call *call, unsigned *budget);
+
+/* ---- types/resp_lazy_free.c ----------------------------------------------------------------- */
+
+/* Leaves members to later steps. SDB_END: the caller must delete them. */
+sdb_status sdb__lazy_free_add(struct resp_call *call, uint64_t id, uint64_t count);
+/* Deletes some of them in the selected keyspace. SDB_END: there were none. */
+sdb_status sdb__lazy_free_step(struct resp_call *call);
 
 /* ---- resp_copy.c -------------------------------------------------------------------------- */
 

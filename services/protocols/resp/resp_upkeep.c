@@ -4,6 +4,7 @@
  *
  * A timer reloads the configuration. On the leader it also updates the size limit and looks for
  * expired keys, and then removes those and the limit's victims in a write of bounded size.
+ * That write also takes one step of deleting the members of large keys (resp_lazy_free.c).
  */
 #include "engine/base/clock.h"
 #include "services/core/leadership.h"
@@ -73,14 +74,21 @@ static sdb_status remove_due_keys(void *context, sdb_txn *txn)
     struct resp_call call = upkeep_call(service, txn);
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
     unsigned budget = SWEPT_KEYS_MAX;
+    bool has_freed = false;
     sdb_status status;
     sdb_slice messages;
 
     service->messages.size = 0;
-    while ((status = next_space(&call, name)) == SDB_OK) TRY(sdb__expiry_sweep(&call, &budget));
+    while ((status = next_space(&call, name)) == SDB_OK) {
+        TRY(sdb__expiry_sweep(&call, &budget));
+        if (has_freed || service->server->is_draining) continue;
+        status = sdb__lazy_free_step(&call);
+        if (status != SDB_OK && status != SDB_END) return status;
+        has_freed = status == SDB_OK;
+    }
     if (status != SDB_END) return status;
     TRY(sdb__eviction_delete_victims(&call));
-    service->upkeep.is_behind = !budget;
+    service->upkeep.is_behind = !budget || has_freed;
     messages = (sdb_slice){service->messages.data, service->messages.size};
     return sdb__resp_keep(&call, &service->upkeep.messages, &messages);
 }

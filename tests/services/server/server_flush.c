@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * server_flush.c: writes during a Redis flush that an older snapshot makes a large commit.
+ * server_flush.c: writes during a Redis flush that an older snapshot makes a large commit, and
+ * the deletion of a large key, which must not become one.
  *
  * Once the flush is published, the database's allocator adds borrowers that never arrive. The flush
  * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
@@ -279,6 +280,64 @@ START_TEST(shutdown_answers_a_flush_that_was_passed)
 }
 END_TEST
 
+/* Appends 64 elements for each run. */
+static void fill_list(int fd, int runs)
+{
+    char command[160] = "RPUSH l", reply[16], *end = command + strlen(command);
+
+    for (int i = 0; i < 64; i++) end = stpcpy(end, " x");
+    (void)stpcpy(end, "\r\n");
+    for (int i = 1; i <= runs; i++) {
+        (void)snprintf(reply, sizeof reply, ":%d\r\n", 64 * i);
+        redis_call(fd, command, reply);
+    }
+}
+
+static size_t count_members(sdb_txn *txn)
+{
+    sdb_cursor *cursor;
+    size_t count = 0;
+    sdb_slice key;
+
+    OK(sdb_cursor_open(txn, kv_keyspace(served.db, "sdb/resp1/redis"),
+                       &(sdb_range){.prefix = TEXT("m")}, &cursor));
+    while (sdb_cursor_next(cursor, &key, NULL) == SDB_OK) count++;
+    sdb_cursor_close(cursor);
+    return count;
+}
+
+static bool has_members(void)
+{
+    sdb_txn *txn = kv_begin(served.db, SDB_TXN_READ);
+    const size_t count = count_members(txn);
+
+    sdb_txn_abort(txn);
+    return count != 0;
+}
+
+static const struct {
+    const char *command, *reply;
+} deletions[] = {
+    {"DEL l\r\n", ":1\r\n"}, {"SET l v\r\n", "+OK\r\n"}, {"PEXPIRE l 20\r\n", ":1\r\n"}};
+
+START_TEST(a_large_key_is_deleted_without_a_large_commit)
+{
+    uint64_t long_commit;
+    sdb_txn *reader;
+
+    serve_large_database("");
+    fill_list(flush.flusher, LARGE_COMMIT_OPS / 64);
+    reader = kv_begin(served.db, SDB_TXN_READ);
+    long_commit = served.db->unapplied.long_commit;
+    redis_call(flush.flusher, deletions[_i].command, deletions[_i].reply);
+    WAIT_UNTIL(!has_members());
+    ck_assert_uint_eq(served.db->unapplied.long_commit, long_commit);
+    ck_assert_uint_eq(count_members(reader), LARGE_COMMIT_OPS);
+    sdb_txn_abort(reader);
+    finish_flush_test();
+}
+END_TEST
+
 void add_flush_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("flush");
@@ -292,5 +351,7 @@ void add_flush_tests(Suite *suite)
     tcase_add_test(tcase, messages_of_a_block_with_a_flush_keep_their_order);
     tcase_add_test(tcase, tracking_reports_a_flush_only_when_it_is_visible);
     tcase_add_test(tcase, shutdown_answers_a_flush_that_was_passed);
+    tcase_add_loop_test(tcase, a_large_key_is_deleted_without_a_large_commit, 0,
+                        sizeof deletions / sizeof *deletions);
     suite_add_tcase(suite, tcase);
 }

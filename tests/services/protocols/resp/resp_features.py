@@ -108,6 +108,34 @@ def check_expiry():
     assert sdb("test.sdb", "count sdb/resp1/redis").stdout.strip() == "1"
 
 
+def private_entries() -> int:
+    return int(sdb("test.sdb", "count sdb/resp1/redis").stdout)
+
+
+def check_lazy_free() -> None:
+    pairs = [word for i in range(9000) for word in (i, i)]
+    with serve("--no-auth") as (server, port):
+        client = connect(port)
+        client.call("RPUSH", "before", "b")
+        client.call("ZADD", "zset", *pairs)
+        client.call("HSET", "hash", *pairs)
+        client.call("SADD", "set", *pairs, *(f"{i:060000}" for i in range(12)))
+        client.call("RPUSH", "after", "a")
+        client.send(["UNLINK", "zset"], ["SET", "hash", "v"], ["RENAME", "after", "set"])
+        assert [client.read() for _ in range(3)] == [1, "OK", "OK"]
+        server.process.kill()
+    with serve("--no-auth") as (_, port):
+        client = connect(port)
+        # Two lists of one element, and the last id.
+        wait_for(lambda: private_entries() == 5, "the removal to resume")
+        names = [f"list{i}" for i in range(17)]  # one more than can wait
+        for name in names:
+            client.call("RPUSH", name, *range(8192))
+        assert client.call("DEL", *names) == len(names)
+        wait_for(lambda: private_entries() == 5, "the removal of the lists")
+        assert [client.call("LPOP", key) for key in ("before", "set")] == ["b", "a"]
+
+
 def check_eviction():
     limit = 200000
     with serve("--no-auth", "--durability", "everysec") as (_, port):
