@@ -17,9 +17,9 @@ bool sdb__commit_is_quick(sdb_txn *txn);
 /* The same for a write set that is logged with `extra_bytes` more. */
 bool sdb__writes_are_quick(sdb_db *db, const struct write_set *w, size_t extra_bytes);
 
-/* True if it has changed or read a key in the span of a large commit that is being applied. */
+/* True if it needs a key in the span of a large commit that is being applied, or its step lock. */
 bool sdb__commit_is_blocked(sdb_txn *txn);
-/* sdb_txn_commit, but instead of waiting for that span, it fails and changes nothing. */
+/* sdb_txn_commit, but instead of waiting for that commit, it fails and changes nothing. */
 sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked);
 /* A number that identifies that large commit, or 0 if there is none. */
 uint64_t sdb__commit_blocker(sdb_db *db);

@@ -40,6 +40,7 @@ struct resp_write {
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
     bool has_run, has_lost_watch;
+    bool is_published; /* its run has ended before its commit */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -175,6 +176,10 @@ static sdb_status accept_detached_run(void *context)
 
 static void end_local_run(struct resp_write *write)
 {
+    if (write->is_published) { /* the service now holds the effects of an uncommitted batch */
+        write->is_published = false;
+        return;
+    }
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
     ASIDE((sdb__resp_after_write(write->service), SDB_OK));
@@ -187,6 +192,7 @@ static void after_flush_published(void *context)
 
     sdb__eviction_stop(write->service);
     end_local_run(write);
+    write->is_published = true;
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */

@@ -7,6 +7,7 @@
  * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
  */
 #include <poll.h>
+#include <sdb/replication.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -22,6 +23,8 @@ static struct {
     sdb_allocator allocator;
     atomic_bool is_armed;
     atomic_bool holds_unpublished; /* the flush stops at its first allocation after the log */
+    atomic_bool needs_hook;        /* hold_batch, which the first commit thread must set itself */
+    atomic_bool holds_batch, is_batch_held;
     sdb_keyspace *keyspace;
     sdb_txn *old;
     int clients[MAX_CLIENTS], count;
@@ -33,8 +36,20 @@ static bool is_flush_thread(void)
     return pthread_equal(pthread_self(), served.server->parts->batcher.solo.committer.thread);
 }
 
+static sdb_status hold_batch(void *context, sdb_txn *txn)
+{
+    (void)context;
+    (void)txn;
+    for (; flush.holds_batch; fixture_pause()) flush.is_batch_held = true;
+    return SDB_OK;
+}
+
 static void *resize_and_pause(void *context, void *memory, size_t size)
 {
+    if (flush.needs_hook && pthread_equal(pthread_self(), served.server->parts->committer.thread)) {
+        flush.needs_hook = false;
+        sdb_commit_hook_set(served.db, hold_batch, NULL);
+    }
     if (flush.is_armed && is_flush_thread() && served.db->unapplied.commit) {
         flush.is_armed = false;
         served.db->unapplied.borrowers += ABSENT_BORROWERS;
@@ -280,6 +295,30 @@ START_TEST(shutdown_answers_a_flush_that_was_passed)
 }
 END_TEST
 
+START_TEST(a_setting_applies_at_once_if_a_flush_ends_during_its_commit)
+{
+    int subscriber;
+
+    serve_large_database("");
+    flush.needs_hook = true;
+    subscriber = redis_connect();
+    redis_call(subscriber, "PSUBSCRIBE *\r\n", "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
+    redis_call(flush.other, "CONFIG SET notify-keyspace-events E\r\n", "+OK\r\n");
+    start_flush("FLUSHDB\r\n");
+    flush.holds_batch = true;
+    redis_submit(flush.other, "CONFIG SET notify-keyspace-events E$\r\n");
+    WAIT_UNTIL(flush.is_batch_held);
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "", "+OK\r\n");
+    sdb__clock_sleep_ns(50 * NET_MS); /* lets the timer, which also reloads settings, go idle */
+    flush.holds_batch = false;
+    redis_call(flush.other, "", "+OK\r\n");
+    redis_call(flush.other, "SET a 2\r\nPUBLISH end 1\r\n", "+OK\r\n:1\r\n");
+    redis_call(subscriber, "", "*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$18\r\n__key");
+    finish_flush_test();
+}
+END_TEST
+
 /* Appends 64 elements for each run. */
 static void fill_list(int fd, int runs)
 {
@@ -292,6 +331,25 @@ static void fill_list(int fd, int runs)
         redis_call(fd, command, reply);
     }
 }
+
+START_TEST(a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write)
+{
+    int deleter;
+
+    serve_large_database("");
+    EXPECT(client_call("", "PUT /v1/queues/q", "{}"), 204, "");
+    ck_assert_ptr_nonnull(served.db->maintenance.attachments);
+    deleter = redis_connect();
+    redis_call(deleter, "SELECT 1\r\n", "+OK\r\n");
+    fill_list(deleter, 2);
+    start_flush("FLUSHDB\r\n");
+    redis_submit(deleter, "DEL l\r\n");
+    redis_call(flush.other, "INCR a\r\n", ":2\r\n");
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(deleter, "EXISTS l\r\n", ":1\r\n:0\r\n");
+    finish_flush_test();
+}
+END_TEST
 
 static size_t count_members(sdb_txn *txn)
 {
@@ -351,6 +409,8 @@ void add_flush_tests(Suite *suite)
     tcase_add_test(tcase, messages_of_a_block_with_a_flush_keep_their_order);
     tcase_add_test(tcase, tracking_reports_a_flush_only_when_it_is_visible);
     tcase_add_test(tcase, shutdown_answers_a_flush_that_was_passed);
+    tcase_add_test(tcase, a_setting_applies_at_once_if_a_flush_ends_during_its_commit);
+    tcase_add_test(tcase, a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write);
     tcase_add_loop_test(tcase, a_large_key_is_deleted_without_a_large_commit, 0,
                         sizeof deletions / sizeof *deletions);
     suite_add_tcase(suite, tcase);
