@@ -7,7 +7,7 @@
  * If a later stage builds new documents, the fields that are not listed up to there are not copied.
  * Paths into other values are listed too, which only keeps more. A large field whose readers all
  * resolve references is not copied either, but shared (doc_shared.c).
- * A projection passes a shared value on by the same rule, applied to the stages after it.
+ * A projection or $replaceWith passes a shared value on by the same rule, for the stages after it.
  */
 #include "index/document/query/doc_stage_compile.h"
 
@@ -15,6 +15,7 @@ struct doc_read {
     struct doc_read *earlier;
     struct doc_path path; /* without parts: the whole document */
     bool allows_reference;
+    bool allows_inner_references; /* in the object at the path */
 };
 
 enum { COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
@@ -22,6 +23,11 @@ enum { COPIED_BYTES_MAX = 256 * 1024 /* of one field, in all results */ };
 void sdb__doc_allow_reference(struct doc_read *read)
 {
     if (read) read->allows_reference = true;
+}
+
+void sdb__doc_allow_inner_references(struct doc_read *read)
+{
+    read->allows_inner_references = true;
 }
 
 void sdb__doc_allow_references(struct doc_program *p, const struct doc_read *earlier)
@@ -43,7 +49,7 @@ sdb_status sdb__doc_note_read(struct doc_program *p, const struct doc_path *path
     return SDB_OK;
 }
 
-/* Only $$ROOT and $jsonSchema resolve the references inside an object that they read. */
+/* Most readers do not resolve the references inside an object that they read whole. */
 static void end_projection_reads(const struct doc_program *p, struct doc_projection *projection)
 {
     struct doc_tree *id = doc_tree_child(&projection->root, slice_of("_id"));
@@ -70,6 +76,7 @@ void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first)
 
         if (s->kind == STAGE_PROJECT && s->projection.program)
             end_projection_reads(p, &s->projection);
+        if (s->kind == STAGE_REPLACE && s->replace.program) s->replace.reads = p->reads;
         if (s->kind != STAGE_UNWIND) continue;
         for (; read != s->unwind.earlier_reads && (read->path.count || read->allows_reference);
              read = read->earlier)
@@ -78,14 +85,25 @@ void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first)
     }
 }
 
+bool sdb__doc_accepts_reference(const struct doc_stage *replace, sdb_slice name)
+{
+    if (!replace->replace.reads) return false;
+    for (const struct doc_read *r = replace->replace.reads; r != replace->replace.earlier_reads;
+         r = r->earlier)
+        if (!r->allows_reference && (!r->path.count || slice_equals(r->path.parts[0].name, name)))
+            return false;
+    return !slice_is(name, "_id");
+}
+
 /* The name of a field, and those of the objects around it. */
 struct field_place {
     const struct field_place *outer;
     sdb_slice name;
     unsigned depth;
+    bool keeps_members; /* it, or an object around it, is FIELD_MEMBERS_USED */
 };
 
-enum field_use { FIELD_UNUSED, FIELD_PARTLY_USED, FIELD_USED };
+enum field_use { FIELD_UNUSED, FIELD_PARTLY_USED, FIELD_MEMBERS_USED, FIELD_USED };
 
 static enum field_use use_by_path(const struct doc_path *path, const struct field_place *field)
 {
@@ -103,8 +121,9 @@ static enum field_use use_of_field(const struct doc_stage *stage, const struct f
     for (const struct doc_read *read = stage->unwind.reads;
          use != FIELD_USED && read != stage->unwind.earlier_reads && doc_env_step(env);
          read = read->earlier) {
-        const enum field_use other = use_by_path(&read->path, field);
+        enum field_use other = use_by_path(&read->path, field);
 
+        if (other == FIELD_USED && read->allows_inner_references) other = FIELD_MEMBERS_USED;
         if (other > use) use = other;
     }
     return use;
@@ -129,17 +148,19 @@ static void add_used_fields(struct doc_builder *b, const struct doc_stage *stage
                             const struct field_place *outer, size_t copies, struct doc_env *env)
 {
     for (struct doc_iter it = doc_iterate(object); doc_next(&it);) {
-        const struct field_place field = {outer, it.name, outer ? outer->depth + 1 : 0};
+        struct field_place field = {outer, it.name, outer ? outer->depth + 1 : 0, false};
         const enum field_use use = use_of_field(stage, &field, env);
 
-        if (use == FIELD_PARTLY_USED && doc_is_object(it.value)) {
+        field.keeps_members = use == FIELD_MEMBERS_USED || (outer && outer->keeps_members);
+        if ((use == FIELD_PARTLY_USED || use == FIELD_MEMBERS_USED) && doc_is_object(it.value)) {
             size_t start;
 
             sdb__doc_add_name(b, it.name);
             start = sdb__doc_open(b, TAG_OBJECT);
             add_used_fields(b, stage, it.value, &field, copies, env);
             sdb__doc_close(b, start);
-        } else if (use != FIELD_UNUSED || stage->unwind.keeps_unread_fields) {
+        } else if (use != FIELD_UNUSED || field.keeps_members ||
+                   stage->unwind.keeps_unread_fields) {
             sdb__doc_add_field(b, it.name, should_share(stage, &field, it.value, copies)
                                              ? sdb__doc_share(stage->unwind.program, it.value, env)
                                              : it.value);

@@ -44,7 +44,7 @@ static sdb_status compile_replace(struct stage_compiler *c, struct doc_stage *s,
         TRY(sdb__doc_check_names(spec, "$replaceRoot", "newRoot"));
         spec = doc_get(spec, "newRoot");
     }
-    return spec ? sdb__doc_expr(c->program, spec, &s->new_root)
+    return spec ? sdb__doc_expr(c->program, spec, &s->replace.new_root)
                 : FAIL(SDB_INVALID, "$replaceRoot needs the argument newRoot");
 }
 
@@ -294,7 +294,8 @@ static const struct stage_type {
 /* The first stage from `s` on that may put references in its results, or NULL. */
 static const struct doc_stage *first_sharing_stage(const struct doc_stage *s)
 {
-    while (s && s->kind != STAGE_UNWIND && !(s->kind == STAGE_PROJECT && s->projection.program))
+    while (s && s->kind != STAGE_UNWIND && !(s->kind == STAGE_PROJECT && s->projection.program) &&
+           !(s->kind == STAGE_REPLACE && s->replace.program))
         s = s->next;
     return s;
 }
@@ -311,9 +312,18 @@ static sdb_status end_sharing(struct stage_compiler *c, struct doc_stage *unende
     if (!last) return SDB_NOMEM;
     last->is_implicit = true;
     TRY(sdb__doc_program_parse(c->program, "$unwind", slice_of("\"$$ROOT\""), &root));
-    TRY(sdb__doc_expr(c->program, root, &last->new_root));
+    TRY(sdb__doc_expr(c->program, root, &last->replace.new_root));
     sdb__doc_end_reads(c->program, unended);
     return SDB_OK;
+}
+
+/* Whether later stages see only the fields that this one has read. */
+static bool builds_documents(const struct doc_stage *s, bool passes_references)
+{
+    if (s->kind == STAGE_REPLACE)
+        return !passes_references || !sdb__doc_root_keeps_fields(s->replace.new_root);
+    return s->kind == STAGE_GROUP || s->kind == STAGE_FACET ||
+           (s->kind == STAGE_PROJECT && !s->projection.keeps_others);
 }
 
 static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
@@ -327,6 +337,7 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
         const bool may_get_references = c->inherits_references || first_sharing_stage(*unended);
         struct doc_stage *const *place = c->end;
         struct doc_stage *stage;
+        bool shares_root;
 
         if (!doc_is_object(it.value) || sdb__doc_count(it.value) != 1)
             return FAIL(SDB_INVALID, "a pipeline stage must be an object with exactly one field");
@@ -352,15 +363,18 @@ static sdb_status compile_stages(struct stage_compiler *c, doc_ref spec)
         TRY(type->compile(c, stage, sdb__doc_field(it.value, name),
                           type->kind == STAGE_MATCH ? stage == *first && !c->is_in_facet
                                                     : type->variant));
-        if (type->kind == STAGE_GROUP || type->kind == STAGE_REPLACE || type->kind == STAGE_FACET ||
-            (type->kind == STAGE_PROJECT && !stage->projection.keeps_others)) {
+        shares_root = type->kind == STAGE_REPLACE && may_get_references && it.at != it.end &&
+                      sdb__doc_root_can_share(stage->replace.new_root);
+        if (builds_documents(stage, shares_root)) {
             sdb__doc_end_reads(c->program, *unended);
-            unended = type->kind == STAGE_PROJECT ? place : c->end;
+            unended = type->kind == STAGE_PROJECT || shares_root ? place : c->end;
             c->inherits_references = false;
         }
         if (type->kind == STAGE_PROJECT && may_get_references) {
             stage->projection.program = c->program;
             stage->projection.earlier_reads = c->program->reads;
+        } else if (shares_root) {
+            sdb__doc_share_root(c->program, stage);
         }
     }
     return end_sharing(c, *unended);
@@ -403,7 +417,7 @@ doc_ref sdb__doc_map(const struct doc_stage *stage, doc_ref document, struct doc
             document = sdb__doc_project(&stage->projection, env);
             if (stage->projection.root.creates) document = sdb__doc_checked(document, env);
         } else {
-            document = sdb__doc_checked(sdb__doc_eval(stage->new_root, env), env);
+            document = sdb__doc_checked(sdb__doc_new_root(stage, env), env);
             if (!doc_is_object(document))
                 return EVAL_FAIL(env, "the new root must be an object, got %s",
                                  sdb__doc_type_name(doc_type(document)));

@@ -62,7 +62,11 @@ struct doc_stage {
         struct doc_filter *filter;
         const struct doc_scorer *scorer;
         struct doc_projection projection;
-        const struct doc_expr *new_root;
+        struct {
+            const struct doc_expr *new_root;
+            struct doc_program *program; /* not NULL: it may pass references on (doc_replace.c) */
+            const struct doc_read *reads, *earlier_reads; /* without `reads`, it passes none */
+        } replace;
         struct doc_order order; /* without fields, it is random */
         struct doc_merge *merge;
         int64_t count; /* of $skip and $limit */

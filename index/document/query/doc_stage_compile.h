@@ -56,7 +56,21 @@ doc_ref *sdb__doc_sort_rows(doc_ref *rows, size_t count, doc_row_key_fn add_key,
 
 /* As sdb__doc_allow_reference, for all reads after `earlier`. */
 void sdb__doc_allow_references(struct doc_program *p, const struct doc_read *earlier);
+/* Notes that a read also resolves the references inside the object that it reads. */
+void sdb__doc_allow_inner_references(struct doc_read *read);
 /* The last stage so far builds new documents, which ends the reads of the stages from `first`. */
 void sdb__doc_end_reads(const struct doc_program *p, struct doc_stage *first);
+/* Whether the stages after a $replaceWith accept a reference as this field of its result. */
+bool sdb__doc_accepts_reference(const struct doc_stage *replace, sdb_slice name);
+
+/* ---- $replaceWith and $replaceRoot (doc_replace.c) ----------------------------------------- */
+
+/* Whether a new root may have the fields of $$ROOT, as the result of $set does. */
+bool sdb__doc_root_keeps_fields(const struct doc_expr *x);
+/* Whether a new root has a form that can pass references on. */
+bool sdb__doc_root_can_share(const struct doc_expr *x);
+/* Lets a stage with such a root do so. It must be the last thing that `p` has compiled. */
+void sdb__doc_share_root(struct doc_program *p, struct doc_stage *stage);
+doc_ref sdb__doc_new_root(const struct doc_stage *stage, struct doc_env *env);
 
 #endif

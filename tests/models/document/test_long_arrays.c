@@ -87,6 +87,13 @@ static const char *const readers[] = {
     "{'$set':{'k':5}},{'$unwind':'$a'},{'$group':{'_id':{'k':'$k','b':'$b'},'n':{'$sum':1}}},"
     MAX_OF("{'$add':['$n',-1,{'$first':'$_id.b'}]}"),
     "{'$unwind':'$a'},{'$sortByCount':'$b'}," MAX_OF("{'$add':['$count',-1,{'$first':'$_id'}]}"),
+    "{'$unwind':'$a'},{'$replaceWith':{'i':'$a','c':'$b'}}," MAX_OF("{'$arrayElemAt':['$c','$i']}"),
+    "{'$set':{'a':{'$map':{'input':'$a','in':{'i':'$$this'}}}}},{'$unwind':'$a'},{'$replaceRoot':"
+    "{'newRoot':{'$mergeObjects':['$$ROOT','$a']}}}," MAX_OF("{'$arrayElemAt':['$b','$i']}"),
+    "{'$unwind':'$a'},{'$replaceWith':{'$mergeObjects':[{'c':'$b','r':{'$last':'$b'}},'$$ROOT']}},"
+    "{'$sort':{'a':-1}},{'$limit':1},{'$unset':['a','b','c']}",
+    "{'$replaceWith':{'o':'$$ROOT'}},{'$unwind':'$o.a'},{'$replaceWith':'$o'},"
+    MAX_OF("{'$arrayElemAt':['$b','$a']}"),
 };
 
 static void open_counted(void)
@@ -165,6 +172,11 @@ START_TEST(shared_fields_return_to_the_results)
     ck_assert(expected && *expected == '{');
     ck_assert(strcmp(run_on_ranges(NESTED("'$a'") ",{'$unwind':'$o.a'},{'$match':{'o.a':7}},"
                                    "{'$unwind':'$p'},{'$match':{'p':7}}", 600), expected) == 0);
+    ck_assert(strcmp(run_on_ranges(NESTED("'$a'") ",{'$replaceWith':{'d':'$$ROOT'}},"
+                                   "{'$unwind':'$d.o.a'},{'$match':{'d.o.a':7}},{'$unwind':'$d.p'},"
+                                   "{'$replaceWith':'$d'},{'$match':{'p':7}},"
+                                   "{'$replaceWith':{'o':'$o','p':'$p','q':'$q'}}", 600),
+                     expected) == 0);
     free(expected);
 }
 END_TEST
@@ -194,6 +206,12 @@ START_TEST(sharing_gives_the_result_of_copying)
         "{'$set':{'_id':'$b','w.v':'$b'}}", "{'$set':{'b':'$o.p.x'}}", "{'$unset':'b'}",
         "{'$sort':{'b':-1,'a':1}}", "{'$sort':{'o.p.x':-1,'o':1,'a':-1}}",
         "{'$match':{'b':{'$type':'array'}}}", "{'$unwind':'$w'}", "{'$replaceWith':{'o':'$$ROOT'}}",
+        "{'$replaceWith':{'a':'$a','b':'$o.p','o':'$b','_id':'$b'}}", "{'$replaceWith':'$$ROOT'}",
+        "{'$replaceWith':{'$mergeObjects':['$$ROOT',{'c':'$b','b':'$o'},null]}}",
+        "{'$replaceWith':{'$mergeObjects':[{'f':'$b'},'$o','$$ROOT']}}",
+        "{'$facet':{'o':[{'$replaceWith':{'$mergeObjects':['$$ROOT',{'c':'$b'}]}},{'$limit':2}]}}",
+        "{'$set':{'t':{'$type':{'$getField':'b'}}}}", "{'$replaceWith':'$o'}",
+        "{'$replaceWith':'$o'},{'$set':{'t':{'$type':{'$getField':'p'}}}}",
         "{'$unwind':'$b'},{'$limit':3}", "{'$unwind':'$o.p'},{'$limit':3}",
         "{'$group':{'_id':0,'o':{'$last':'$$ROOT'},'b':{'$first':'$o'}}}",
         "{'$facet':{'b':[{'$project':{'b':1}},{'$limit':1}]}}",
@@ -278,6 +296,10 @@ START_TEST(each_reader_of_a_pipeline_gets_the_shared_values)
     SUCCEEDS(sdb_doc_aggregate(c, json("[" ONE_ROW ",{'$out':'c'}]"), &writes, &cursor));
     sdb_doc_cursor_close(cursor);
     EXPECT(aggregate(c, "[" SIZE_OF("'$b'") "]"), "{'n':600}");
+    SUCCEEDS(sdb_doc_aggregate(c, json("[{'$set':{'o.p':'$b'}},{'$unwind':'$b'},{'$limit':1},"
+                                       "{'$replaceWith':'$o'},{'$out':'c'}]"), &writes, &cursor));
+    sdb_doc_cursor_close(cursor);
+    EXPECT(aggregate(c, "[" SIZE_OF("'$p'") "]"), "{'n':600}");
 }
 END_TEST
 
