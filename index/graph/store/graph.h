@@ -148,8 +148,10 @@ SDB_MUST_USE sdb_status sdb__graph_set_edge_properties(struct graph *graph,
                                                        const struct graph_edge *edge,
                                                        const struct graph_property *properties,
                                                        size_t count, bool replace);
-/* Directly after setting the properties of a node or edge: the size of its record. */
+/* Directly after changing the labels or properties of a node or edge: the size of its record. */
 size_t sdb__graph_written_bytes(const struct graph *graph);
+/* The size of the node record, or edge record, that was read last. */
+size_t sdb__graph_read_bytes(const struct graph *graph, bool of_edge);
 SDB_MUST_USE sdb_status sdb__graph_delete_edge(struct graph *graph, const struct graph_edge *edge);
 
 /* ---- property indexes --------------------------------------------------------------------- */

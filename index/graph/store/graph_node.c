@@ -57,6 +57,11 @@ sdb_status sdb__graph_node_property(struct graph *graph, uint64_t node, uint32_t
     return sdb__graph_decode_property(graph, record, key, arena, out);
 }
 
+size_t sdb__graph_read_bytes(const struct graph *graph, bool of_edge)
+{
+    return of_edge ? graph->edge_record.size : graph->node_record.size;
+}
+
 /* ---- writing ------------------------------------------------------------------------------ */
 
 static sdb_status write_label(struct graph *graph, uint32_t label, uint64_t node, bool present)

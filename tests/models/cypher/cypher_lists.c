@@ -64,6 +64,14 @@ static const char *const readers[] = {
      "FOREACH (x IN l | SET r['k' + x] = null) WITH r WHERE keys(r) = ['l'] UNWIND r.l AS y"),
     "CREATE (n {l: l}) WITH n, l UNWIND l AS x SET n += {a: x, b: CASE x % 2 WHEN 0 THEN x END}",
     "CREATE (n {l: l}) FOREACH (x IN l | SET n.t = x REMOVE n.t) WITH l UNWIND l AS y",
+    ("CREATE (n)-[r:R]->() FOREACH (x IN l | SET n['k' + x] = 'v' + x, r['k' + x] = x) "
+     "WITH n, r UNWIND keys(n) AS k WITH n, r, k WHERE n[k] = 'v' + r[k]"),
+    ("CREATE (n) FOREACH (x IN l | SET n['k' + x] = x) FOREACH (k IN keys(n) | SET n[k] = -n[k]) "
+     "WITH n UNWIND [k IN keys(n) WHERE k = 'k' + -n[k]] AS y"),
+    ("CREATE (n) FOREACH (x IN l | SET n['k' + x % 2] = coalesce(n['k' + x % 2], []) + x) "
+     "WITH n UNWIND n.k0 + n.k1 AS y"),
+    ("CREATE (n {l: []}) FOREACH (x IN l | SET n += {l: n.l + x, k: size(n.l)}) "
+     "WITH n WHERE n.k = size(n.l) - 1 UNWIND n.l AS y"),
 };
 
 /* Inside head(), a step is evaluated as a whole. */
@@ -107,6 +115,45 @@ START_TEST(reduce_takes_linear_work)
 END_TEST
 
 START_TEST(a_list_is_not_read_for_each_row) { check_linear(readers[_i]); }
+END_TEST
+
+START_TEST(labels_and_indexed_properties_change_without_copying_a_list)
+{
+    RUN("CREATE INDEX FOR (n:N) ON (n.u)");
+    check_linear("CREATE (n:N {l: l}) FOREACH (x IN l | SET n.u = x) "
+                 "WITH l MATCH (m:N {u: size(l)}) UNWIND m.l AS y");
+    check_linear("CREATE (n {l: l}) WITH n, l UNWIND l AS x CALL (n) { SET n:L REMOVE n:L } "
+                 "WITH DISTINCT n UNWIND n.l AS y");
+}
+END_TEST
+
+START_TEST(a_failed_statement_restores_buffered_properties)
+{
+    RUN("CREATE INDEX FOR (n:N) ON (n.u)");
+    DO("BEGIN");
+    RUN("CREATE (:N {l: range(1, 600), u: 0})");
+    ck_assert(strstr(cypher_rows(sql, "MATCH (n) UNWIND range(1, 30) AS i SET n.u = 99 / (30 - i)"),
+                     "zero"));
+    DO("COMMIT");
+    RETURNS("MATCH (n:N {u: 0}) WHERE n.l = range(1, 600) RETURN count(*)", "1");
+}
+END_TEST
+
+/* The records exceed the cache in number and in size. */
+START_TEST(decoded_records_follow_changes_and_evictions)
+{
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
+
+    options.memory_bytes = 2 << 20;
+    sdb_sql_close(sql);
+    ck_assert_int_eq(sdb_sql_open(db, &options, &sql), SDB_OK);
+    RUN("UNWIND range(1, 20) AS i CREATE (n) "
+        "FOREACH (x IN range(1, 500) | SET n['k' + x] = 'k' + x + id(n))");
+#define READ_ALL "MATCH (n) WHERE all(k IN keys(n) WHERE n[k] = k + id(n)) "
+    ck_assert(strstr(cypher_rows(sql, READ_ALL "WITH last(collect(n)) AS m DELETE m RETURN m.k1"),
+                     "deleted"));
+    RETURNS(READ_ALL "SET n.k1 = 1 RETURN sum(n.k1)", "20");
+}
 END_TEST
 
 START_TEST(a_kept_result_follows_its_inputs)
@@ -173,11 +220,19 @@ START_TEST(buffered_properties_act_as_stored_ones)
         "SET n += {u: i, t: null}, r.k = size(keys(r))", "SET n += {l: null, s: n.p3}",
         "FOREACH (x IN range(i, 24) | SET n['p' + x] = coalesce(n['p' + x], 0) + 1)",
         "SET n.k = COUNT { CALL db.propertyKeys() YIELD propertyKey RETURN 1 }",
+        "SET n += {l: n.l + i, m: n.l, s: n.s + size(n.l), u: n.s}",
+        "SET n += {l: n.l + 1, l: n.l + 2}", "SET n += {l: n.l + CASE WHEN i < 5 THEN i END, u: i}",
+        "SET n['q' + i % 2] = coalesce(n['q' + i % 2], []) + i", "SET n['s'] = n['t'] + i",
+        "SET n.s = 's', n[n.s] = n[n.s] + i", "SET n['l'] = n.l + r['k']",
+        "FOREACH (x IN [1] | SET n:M REMOVE n:M)",
+        "FOREACH (x IN range(1, 5) | SET n.u = x, r.u = x)",
+        "SET n.k = size([x IN range(1, 24) WHERE n['p' + x] > 1 OR r['p' + x] > 1])",
         "SET n.l = n.l + CASE i WHEN 5 THEN [{}] ELSE 1 END"};
     unsigned seed = (unsigned)suite_seed("buffered properties", 1);
     char query[700], outcomes[2][1000];
 
     RUN("CREATE INDEX FOR (n:N) ON (n.u)");
+    RUN("CREATE INDEX FOR ()-[r:R]-() ON (r.u)");
     for (unsigned round = 0; round < suite_count(300, 10000); round++) {
         const char *chosen[4];
 
@@ -192,7 +247,7 @@ START_TEST(buffered_properties_act_as_stored_ones)
             size = snprintf(outcomes[i], sizeof *outcomes, "%.300s", cypher_rows(sql, query));
             (void)snprintf(outcomes[i] + size, sizeof *outcomes - (size_t)size, "%s",
                            cypher_rows(sql, "MATCH (n:N) OPTIONAL MATCH (n)-[r]->() "
-                                            "RETURN n {.*, pad: 0}, r.l, r.k"));
+                                            "RETURN n {.*, pad: n.pad[0]}, r {.*, pad: r.pad[0]}"));
             RUN("MATCH (n) DETACH DELETE n");
         }
         ck_assert_msg(!strstr(*outcomes, "Syntax") && strcmp(outcomes[0], outcomes[1]) == 0,
@@ -223,6 +278,9 @@ TCase *cypher_lists_case(void)
     tcase_add_loop_test(cases, growth_in_place_gives_the_result_of_copying, 0, COUNT(reductions));
     tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_STEPS);
     tcase_add_loop_test(cases, a_list_is_not_read_for_each_row, 0, COUNT(readers));
+    tcase_add_test(cases, labels_and_indexed_properties_change_without_copying_a_list);
+    tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
+    tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);
     tcase_add_loop_test(cases, long_lists_sort_as_they_compare, 0, 2);

@@ -86,13 +86,19 @@ void sdb__cy_split_accumulator(struct cy_expr *loop);
 SDB_MUST_USE sdb_status sdb__cy_reduce(struct cy_eval *e, struct cy_eval *inner,
                                        const struct cy_expr *loop, const struct value *list,
                                        struct value *out);
-/*
- * Gives a buffered property the value of `SET target.key = value`, as a step does an accumulator.
- * SDB_END: it has the value, but that is null or may be impossible to store.
- */
-struct cy_buffered;
-SDB_MUST_USE sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_update *update,
-                                             struct cy_buffered *property);
+/* One `target.name = value` of SET, for a buffered property that is not null. */
+struct cy_assignment {
+    const struct cy_update *update;
+    struct cy_name *name;
+    const struct cy_expr *value;
+    struct cy_buffered *property;
+    struct cy_array changes;
+};
+
+/* Evaluates the operands of the value into a->changes, as a step does for an accumulator. */
+SDB_MUST_USE sdb_status sdb__cy_plan_assignment(struct cy_eval *e, struct cy_assignment *a);
+/* SDB_END: the property has its new value, but that is null or may be impossible to store. */
+SDB_MUST_USE sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_assignment *a);
 
 /* ---- functions ---------------------------------------------------------------------------- */
 

@@ -128,6 +128,7 @@ void sdb__cy_context_done(struct cy_context *context)
     sdb__cy_list_cache_done(context);
     sdb__cy_memos_done(context);
     sdb__cy_records_done(context);
+    sdb__cy_decoded_done(context);
     sdb__cy_cache_done(context, &context->properties);
     sdb__cy_cache_done(context, &context->shared);
     sdb__cy_cache_done(context, &context->sort_keys);

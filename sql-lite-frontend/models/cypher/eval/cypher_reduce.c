@@ -103,18 +103,36 @@ struct reduce_member {
     struct value *value;
     struct cy_growing storage;
     struct cy_array changes; /* pairs of an action and its operand */
-    const struct cy_update *update; /* not NULL: the member is the property that this sets */
+    const struct cy_assignment *assignment; /* not NULL: the member is the property that it sets */
 };
+
+/* Whether two bound expressions are sure to give the same property key. */
+static bool is_same_key(const struct cy_expr *a, const struct cy_expr *b)
+{
+    if (a->kind != b->kind || a->kind > X_COALESCE || a->is_random || a->flag != b->flag ||
+        a->function != b->function || a->values != b->values || a->args.count != b->args.count ||
+        a->names.count != b->names.count || cy_type_of(&a->value) != cy_type_of(&b->value) ||
+        cy_is(&a->value, T_FLOAT) /* 0.0 equals -0.0 */ || !sdb__cy_equal(&a->value, &b->value) ||
+        (a->ops && memcmp(a->ops, b->ops, a->args.count - 1) != 0))
+        return false;
+    for (unsigned i = 0; i < a->names.count; i++)
+        if (find_key(a, b->names.at[i]) != i) return false;
+    for (unsigned i = 0; i < a->args.count; i++)
+        if (!is_same_key(a->args.at[i], b->args.at[i])) return false;
+    return true;
+}
 
 static bool is_member(const struct cy_expr *x, const struct reduce_member *m)
 {
-    const struct cy_expr *target = m->update ? m->update->target : NULL;
+    const struct cy_update *u = m->assignment ? m->assignment->update : NULL;
 
-    if (!target) return x->kind == X_VARIABLE && x->values == m->value;
+    if (!u) return x->kind == X_VARIABLE && x->values == m->value;
     if (x->kind == X_COALESCE) x = x->args.at[0]; /* the property is not null */
-    return x->kind == X_PROPERTY && find_key(x, m->update->names.at[0]) == 0 &&
-           target->kind == X_VARIABLE && x->args.at[0]->kind == X_VARIABLE &&
-           x->args.at[0]->values == target->values;
+    if ((x->kind != X_PROPERTY && x->kind != X_INDEX) || u->target->kind != X_VARIABLE ||
+        x->args.at[0]->kind != X_VARIABLE || x->args.at[0]->values != u->target->values)
+        return false;
+    return x->kind == X_PROPERTY ? find_key(x, m->assignment->name) == 0
+                                 : u->key && is_same_key(u->key, x->args.at[1]);
 }
 
 /* Whether the member is `x`, or is reached from it through + and CASE. */
@@ -131,7 +149,8 @@ static sdb_status plan_change(struct cy_eval *e, struct reduce_member *m, enum m
     struct value v;
 
     TRY(cy_eval(e, x, &v));
-    if (m->update && action == MEMBER_ASSIGN && cy_stamp(&v) && cy_stamp(&v) == cy_stamp(m->value))
+    if (m->assignment && action == MEMBER_ASSIGN && cy_stamp(&v) &&
+        cy_stamp(&v) == cy_stamp(m->value))
         return SDB_OK;
     TRY(sdb__cy_keep(e, &v));
     TRY(sdb__cy_array_add(e, &m->changes, value_int(action)));
@@ -195,17 +214,24 @@ static sdb_status apply_changes(struct cy_eval *e, struct reduce_member *m)
     return SDB_OK;
 }
 
-sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_update *update,
-                                struct cy_buffered *property)
+sdb_status sdb__cy_plan_assignment(struct cy_eval *e, struct cy_assignment *a)
 {
-    struct reduce_member m = {&property->value, property->storage, .update = update};
+    struct reduce_member m = {.value = &a->property->value, .assignment = a};
+
+    TRY(plan_member(e, &m, a->value));
+    a->changes = m.changes;
+    return SDB_OK;
+}
+
+sdb_status sdb__cy_set_in_place(struct cy_eval *e, const struct cy_assignment *a)
+{
+    struct reduce_member m = {&a->property->value, a->property->storage, a->changes, a};
     sdb_graph_value stored;
     sdb_status status;
 
-    TRY(plan_member(e, &m, update->value));
-    e->at = update->value->at;
+    e->at = a->value->at;
     status = apply_changes(e, &m);
-    property->storage = m.storage;
+    a->property->storage = m.storage;
     TRY(status);
     for (size_t i = 1; i < m.changes.count; i += 2)
         TRY(sdb__cy_to_stored(e, &m.changes.items[i], &stored));

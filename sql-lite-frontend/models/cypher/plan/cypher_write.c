@@ -5,6 +5,8 @@
 #include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 
+enum { ASSIGNMENTS_MAX = 32 };
+
 struct properties {
     struct graph_property *items;
     size_t count, null_count;
@@ -152,7 +154,22 @@ static sdb_status update_labels(struct cy_eval *e, const struct cy_update *u, ui
         TRY(sdb__cy_locate(e, sdb__graph_set_label(e->context->graph, node, u->names.at[i]->number,
                                                    adds, &is_changed)));
         e->context->counts[counter] += is_changed;
+        if (is_changed) TRY(sdb__cy_locate(e, sdb__cy_record_relabeled(e, node)));
     }
+    return SDB_OK;
+}
+
+static sdb_status eval_key(struct cy_eval *e, const struct cy_expr *x, struct cy_name *out)
+{
+    struct value v;
+
+    TRY(cy_eval(e, x, &v));
+    e->at = x->at;
+    if (!cy_is(&v, T_STRING))
+        return CY_FAIL(e, CY_E_TYPE, "a property key must be a string, not %s",
+                       sdb__cy_type_name(&v));
+    TRY(sdb__cy_keep(e, &v)); /* it may borrow from the property that it names */
+    *out = (struct cy_name){(const char *)v.data, v.size, 0};
     return SDB_OK;
 }
 
@@ -162,31 +179,68 @@ static sdb_status eval_one_property(struct cy_eval *e, const struct cy_update *u
     struct cy_name key;
     struct value v;
 
-    if (u->key) {
-        TRY(cy_eval(e, u->key, &v));
-        e->at = u->key->at;
-        if (!cy_is(&v, T_STRING))
-            return CY_FAIL(e, CY_E_TYPE, "a property key must be a string, not %s",
-                           sdb__cy_type_name(&v));
-        key = (struct cy_name){(const char *)v.data, v.size, 0};
-    }
+    if (u->key) TRY(eval_key(e, u->key, &key));
     TRY(cy_eval(e, u->value, &v));
     e->at = u->value->at;
     return add_property(e, out, u->key ? &key : u->names.at[0], &v);
 }
 
-static sdb_status update_buffered(struct cy_eval *e, const struct cy_update *u,
-                                  const struct value *target, struct cy_buffered *buffered)
+/* Evaluates an assignment. One that cannot be made in place is added to `others`. */
+static sdb_status eval_assignment(struct cy_eval *e, const struct cy_record *record,
+                                  struct cy_assignment *a, struct properties *others)
 {
-    const sdb_status status = sdb__cy_set_in_place(e, u, buffered);
-    struct graph_property one;
+    struct cy_buffered *b = sdb__cy_record_buffered(record, cy_find_name(e->context, a->name));
+    struct value v;
 
-    if (status < SDB_OK) return status;
-    e->context->counts[SDB_CYPHER_PROPERTIES_SET]++;
+    a->property = b && !cy_is_null(&b->value) ? b : NULL;
+    if (a->property) return sdb__cy_plan_assignment(e, a);
+    TRY(cy_eval(e, a->value, &v));
+    TRY(sdb__cy_keep(e, &v));
+    e->at = a->value->at;
+    return add_property(e, others, a->name, &v);
+}
+
+/* A short map literal without repeated keys, whose entries can be assigned one by one. */
+static bool is_simple_map(const struct cy_expr *x)
+{
+    if (x->kind != X_MAP || x->names.count > ASSIGNMENTS_MAX) return false;
+    for (unsigned i = 0; i < x->names.count; i++)
+        for (unsigned j = 0; j < i; j++)
+            if (strcmp(x->names.at[i]->text, x->names.at[j]->text) == 0) return false;
+    return true;
+}
+
+/* All values of a map see the old properties, so they are evaluated before any is assigned. */
+static sdb_status update_buffered(struct cy_eval *e, const struct cy_update *u,
+                                  const struct cy_record *record)
+{
+    const bool is_map = u->kind != U_PROPERTY;
+    const unsigned count = is_map ? u->value->args.count : 1;
+    struct properties others = {0};
+    struct cy_assignment *all;
+    struct cy_name key;
+
+    TRY(sdb__cy_alloc(e, count, sizeof *all, &all));
+    TRY(sdb__cy_alloc(e, count, sizeof *others.items, &others.items));
+    if (u->key) TRY(eval_key(e, u->key, &key));
+    for (unsigned i = 0; i < count; i++) {
+        all[i] = (struct cy_assignment){u, .value = is_map ? u->value->args.at[i] : u->value};
+        all[i].name = is_map ? u->value->names.at[i] : u->key ? &key : u->names.at[0];
+        TRY(eval_assignment(e, record, &all[i], &others));
+    }
+    e->context->counts[SDB_CYPHER_PROPERTIES_SET] += count;
     e->context->property_updates++;
-    if (status == SDB_OK) return sdb__cy_locate(e, sdb__cy_record_changed(e, buffered));
-    TRY(add_property(e, &(struct properties){.items = &one}, u->names.at[0], &buffered->value));
-    return sdb__cy_locate(e, sdb__cy_record_set(e, target, &one, 1, false));
+    for (const struct cy_assignment *a = all; a < all + count; a++) {
+        sdb_status status;
+
+        if (!a->property) continue;
+        status = sdb__cy_set_in_place(e, a);
+        if (status == SDB_OK) sdb__cy_record_changed(e->context, a->property);
+        TRY(status == SDB_END ? add_property(e, &others, a->name, &a->property->value) : status);
+    }
+    e->at = u->target->at;
+    return sdb__cy_locate(
+        e, sdb__cy_record_set(e, &record->entity, others.items, others.count, false));
 }
 
 sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
@@ -201,12 +255,12 @@ sdb_status sdb__cy_update(struct cy_eval *e, const struct cy_update *update)
     TRY(sdb__cy_require(e, &target, is_labels ? T_NODE : T_ENTITY, "the target of SET or REMOVE"));
     if (cy_is_null(&target)) return SDB_OK;
     if (is_labels) return update_labels(e, update, cy_id_of(&target));
-    if (e->context->records && update->kind == U_PROPERTY && !update->key) {
-        struct cy_buffered *buffered = sdb__cy_record_buffered(
-            sdb__cy_record_find(e->context, &target), update->names.at[0]->number);
+    if (e->context->records && !replaces) {
+        const struct cy_record *record = sdb__cy_record_find(e->context, &target);
 
-        if (buffered && !cy_is_null(&buffered->value))
-            return update_buffered(e, update, &target, buffered);
+        if (record && record->buffered &&
+            (update->kind == U_PROPERTY || is_simple_map(update->value)))
+            return update_buffered(e, update, record);
     }
     TRY(update->kind == U_PROPERTY ? eval_one_property(e, update, &p)
                                    : eval_properties(e, update->value, &p));

@@ -115,13 +115,33 @@ static bool find_in_memory(const struct cy_eval *e, const struct cy_record *reco
            sdb__cy_cache_find(&e->context->properties, (sdb_slice){&place, sizeof place}, out);
 }
 
+/* Leaves *out alone for key 0, which stands for a name that the graph does not have. */
+static sdb_status scan_record(struct cy_eval *e, const struct value *v, uint32_t key,
+                              sdb_graph_value *out)
+{
+    struct graph *graph = e->context->graph;
+    const bool is_edge = cy_type_of(v) != CY_NODE;
+    size_t bytes;
+
+    if (is_edge) {
+        if (key) TRY(sdb__graph_edge_property(graph, cy_id_of(v), key, e->arena, out));
+        if (out->type == SDB_GRAPH_NULL) TRY(check_edge(e, cy_id_of(v)));
+    } else {
+        TRY(sdb__cy_check_deleted(
+            e, key ? sdb__graph_node_property(graph, cy_id_of(v), key, e->arena, out)
+                   : sdb__graph_node_exists(graph, cy_id_of(v))));
+    }
+    bytes = key ? sdb__graph_read_bytes(graph, is_edge) : 0;
+    return bytes < CY_LARGE_RECORD_BYTES ? SDB_OK : sdb__cy_decoded_note_scan(e->context, v, bytes);
+}
+
 sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_name *key,
                             struct value *out)
 {
-    struct graph *graph = e->context->graph;
     sdb_graph_value stored = {.type = SDB_GRAPH_NULL};
     struct cy_record *record;
     uint32_t number;
+    bool is_decoded;
 
     if (cy_type_of(v) == CY_MAP) {
         *out = sdb__cy_map_get(v, key->text, key->size);
@@ -130,20 +150,15 @@ sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_
     number = cy_find_name(e->context, key);
     record = e->context->records ? sdb__cy_record_find(e->context, v) : NULL;
     if (record && find_in_memory(e, record, number, out)) return SDB_OK;
-    if (cy_type_of(v) == CY_NODE) {
-        TRY(sdb__cy_check_deleted(
-            e, number ? sdb__graph_node_property(graph, cy_id_of(v), number, e->arena, &stored)
-                      : sdb__graph_node_exists(graph, cy_id_of(v))));
-    } else {
-        if (number) TRY(sdb__graph_edge_property(graph, cy_id_of(v), number, e->arena, &stored));
-        if (stored.type == SDB_GRAPH_NULL) TRY(check_edge(e, cy_id_of(v)));
-    }
+    is_decoded = e->context->decoded && sdb__cy_decoded_find(e->context, v, number, &stored);
+    if (!is_decoded) TRY(scan_record(e, v, number, &stored));
     if (stored.type == SDB_GRAPH_LIST && stored.size >= CACHED_ITEMS_MIN) {
         if (!record)
             TRY(sdb__cy_record_add(e->context, v, e->context->run->memory_most / 32, &record));
         if (record) record->has_list = true;
     }
     TRY(sdb__cy_from_stored(e, &stored, out));
+    if (is_decoded && cy_is(out, T_STRING)) TRY(sdb__cy_keep(e, out));
     /* Small properties are cached too, because finding one means skipping the large ones. */
     if (!record || (!record->has_list && !record->buffered && !cy_is_null(out))) return SDB_OK;
     return cache_property(e, place_of(record, number), out);

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-enum { LARGE_RECORD_BYTES = 512, ARENA_OVERHEAD_BYTES = 1024 };
+enum { ARENA_OVERHEAD_BYTES = 1024, WRITES_BEFORE_SHRINKING = 8 };
 enum { UNHASHED_PROPERTIES_MAX = 16, HASH_ENTRY_BYTES = 48 };
 
 struct cy_records {
@@ -93,6 +93,7 @@ void sdb__cy_record_clear(struct cy_context *context, const struct value *entity
 {
     struct cy_record *record = sdb__cy_record_find(context, entity);
 
+    sdb__cy_decoded_forget(context, entity);
     if (!record) return;
     while (record->buffered) drop_buffered(context, &record->buffered);
     sdb_table_free(record->buffered_by_key);
@@ -171,11 +172,13 @@ static sdb_status buffer_properties(struct cy_eval *e, struct cy_record *record,
 
 /* ---- writing ------------------------------------------------------------------------------ */
 
-static sdb_status write_entity(struct graph *graph, const struct value *entity,
+static sdb_status write_entity(struct cy_context *context, const struct value *entity,
                                const struct graph_property *properties, size_t count, bool replaces)
 {
+    struct graph *graph = context->graph;
     struct graph_edge edge;
 
+    sdb__cy_decoded_forget(context, entity);
     if (cy_is(entity, T_NODE))
         return sdb__graph_set_node_properties(graph, cy_id_of(entity), properties, count, replaces);
     edge = cy_edge_of(entity);
@@ -197,7 +200,7 @@ static sdb_status write_dirty(struct cy_eval *e, const struct cy_record *record)
         properties[count].key = b->key;
         TRY(sdb__cy_to_stored(e, &b->value, &properties[count++].value));
     }
-    return write_entity(e->context->graph, &record->entity, properties, count, false);
+    return write_entity(e->context, &record->entity, properties, count, false);
 }
 
 static void unlist_first_record(struct cy_context *context)
@@ -206,6 +209,7 @@ static void unlist_first_record(struct cy_context *context)
 
     context->records->listed = record->next_listed;
     record->is_listed = false;
+    record->writes = 0;
     if (record->buffered) sdb__cy_record_clear(context, &record->entity);
 }
 
@@ -235,12 +239,86 @@ static sdb_status flush_if_full(struct cy_eval *e)
     return is_full ? sdb__cy_records_flush(e) : SDB_OK;
 }
 
-sdb_status sdb__cy_record_changed(struct cy_eval *e, struct cy_buffered *b)
+void sdb__cy_record_changed(struct cy_context *context, struct cy_buffered *b)
 {
     assert(!cy_is_null(&b->value));
     b->is_dirty = true;
-    count_buffered(e->context, b, size_of_buffered(b));
-    return flush_if_full(e);
+    count_buffered(context, b, size_of_buffered(b));
+}
+
+static void list_record(struct cy_context *context, struct cy_record *record)
+{
+    assert(!record->is_listed);
+    record->is_listed = true;
+    record->next_listed = context->records->listed;
+    context->records->listed = record;
+}
+
+/* e->arena holds only `stored`. Converting a value, and flushing it, take temporary copies. */
+static bool has_room_to_buffer(const struct cy_eval *e, const struct graph_node *stored)
+{
+    const struct run *run = e->context->run;
+    const uint64_t value_bytes = 3 * (uint64_t)e->arena->used_bytes;
+    uint64_t bytes = value_bytes;
+
+    for (size_t i = 0; i < stored->property_count; i++)
+        bytes += sizeof(struct cy_buffered) + HASH_ENTRY_BYTES +
+                 (stored->properties[i].value.size ? ARENA_OVERHEAD_BYTES : 0);
+    return e->context->records->buffered_bytes + bytes <= run->memory_most / 4 &&
+           run->memory + 3 * bytes <= run->memory_most / 8 * 7 &&
+           run_judge_size(run, value_bytes) == SDB_OK;
+}
+
+/* Moves the properties that are in no index from the stored record to the buffer. */
+static sdb_status shrink_record(struct cy_eval *e, struct cy_record *record)
+{
+    struct graph_property *indexed;
+    struct graph_node stored;
+    size_t count = 0;
+
+    TRY(sdb__cy_decode(e->context->graph, &record->entity, e->arena, &stored));
+    if (!has_room_to_buffer(e, &stored)) return SDB_OK;
+    TRY(sdb__cy_alloc(e, stored.property_count, sizeof *indexed, &indexed));
+    for (size_t i = 0; i < stored.property_count; i++) {
+        const struct graph_property *property = &stored.properties[i];
+        struct cy_buffered *b;
+
+        if (!sdb__cy_record_buffered(record, property->key))
+            TRY(buffer_properties(e, record, property, 1, false));
+        b = sdb__cy_record_buffered(record, property->key);
+        if (b) b->is_dirty = true;
+        else indexed[count++] = *property;
+    }
+    record->version++;
+    return write_entity(e->context, &record->entity, indexed, count, true);
+}
+
+static sdb_status count_write(struct cy_eval *e, struct cy_record *record)
+{
+    struct arena arena = {.allocator = e->context->run->allocator};
+    sdb_status status;
+
+    assert(record->is_listed);
+    if (++record->writes % WRITES_BEFORE_SHRINKING ||
+        sdb__graph_written_bytes(e->context->graph) < CY_LARGE_RECORD_BYTES)
+        return SDB_OK;
+    status = shrink_record(&(struct cy_eval){e->context, &arena, 0, e->at}, record);
+    sdb__arena_done(&arena);
+    return status;
+}
+
+sdb_status sdb__cy_record_relabeled(struct cy_eval *e, uint64_t node)
+{
+    struct cy_context *context = e->context;
+    const struct value entity = cy_node(node);
+    struct cy_record *record;
+
+    if (sdb__graph_written_bytes(context->graph) < CY_LARGE_RECORD_BYTES) return SDB_OK;
+    record = sdb__cy_record_find(context, &entity);
+    if (!record) TRY(sdb__cy_record_add(context, &entity, context->run->memory_most / 64, &record));
+    if (!record) return SDB_OK;
+    if (!record->is_listed) list_record(context, record);
+    return count_write(e, record);
 }
 
 sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
@@ -258,8 +336,8 @@ sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
         is_deferred = !is_indexed;
     }
     if (!is_deferred) {
-        TRY(write_entity(context->graph, entity, properties, count, replaces));
-        if (!record && sdb__graph_written_bytes(context->graph) >= LARGE_RECORD_BYTES)
+        TRY(write_entity(context, entity, properties, count, replaces));
+        if (!record && sdb__graph_written_bytes(context->graph) >= CY_LARGE_RECORD_BYTES)
             TRY(sdb__cy_record_add(context, entity, context->run->memory_most / 64, &record));
         if (!record) return SDB_OK;
         record->version++;
@@ -269,10 +347,9 @@ sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
     } else if (record->is_listed) {
         TRY(buffer_properties(e, record, properties, count, is_deferred));
     } else {
-        record->is_listed = true;
-        record->next_listed = context->records->listed;
-        context->records->listed = record;
+        list_record(context, record);
     }
+    if (!is_deferred && !replaces) TRY(count_write(e, record));
     return flush_if_full(e);
 }
 

@@ -6,6 +6,10 @@
  * large record on, the written properties are buffered: SET changes them in memory, reads find them
  * there, and they are flushed when the outermost updating clause ends.
  *
+ * Labels and indexed properties are written at once. If that happens often, all other properties
+ * move from the record to the buffer, so that the record is small until the flush. A statement that
+ * fails before the flush is rolled back.
+ *
  * A buffered property is in no index, so only reads of properties need to know of the buffer. It
  * may be missing from the stored record, and is null if it was removed. Reads borrow its value
  * until the next SET or DELETE, which is safe because an updating clause first copies its input.
@@ -15,6 +19,7 @@
 
 #include <sdb/table.h>
 
+#include "sql-lite-frontend/models/cypher/value/cypher_decoded.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_growing.h"
 
 struct cy_buffered {
@@ -32,6 +37,7 @@ struct cy_record {
     uint64_t version; /* grows when the stored record changes */
     bool has_list;    /* a large one has been read */
     bool is_listed;   /* for the next flush, since it was written */
+    uint64_t writes;  /* of the stored record, since it was listed */
     struct cy_record *next_listed;
     struct cy_buffered *buffered;
     size_t buffered_count;
@@ -51,8 +57,10 @@ void sdb__cy_record_clear(struct cy_context *context, const struct value *entity
 SDB_MUST_USE sdb_status sdb__cy_record_set(struct cy_eval *e, const struct value *entity,
                                            const struct graph_property *properties, size_t count,
                                            bool replaces);
-/* Notes that the caller has changed a value in place. This may flush, which frees `b`. */
-SDB_MUST_USE sdb_status sdb__cy_record_changed(struct cy_eval *e, struct cy_buffered *b);
+/* Notes a change in place. sdb__cy_record_set must follow, which flushes a full buffer. */
+void sdb__cy_record_changed(struct cy_context *context, struct cy_buffered *b);
+/* Notes that the caller has just added or removed a label. */
+SDB_MUST_USE sdb_status sdb__cy_record_relabeled(struct cy_eval *e, uint64_t node);
 SDB_MUST_USE sdb_status sdb__cy_records_flush(struct cy_eval *e);
 /* Discards what has not been flushed. */
 void sdb__cy_records_done(struct cy_context *context);

@@ -88,6 +88,7 @@ struct cy_context {
     uint64_t list_uses;
     struct cy_value_cache properties; /* large lists, so that n.list[i] decodes one only once */
     struct cy_records *records;       /* see cypher_records.h; may be NULL */
+    struct cy_decoded *decoded;       /* see cypher_decoded.h; may be NULL */
     unsigned update_depth;            /* of the updating clauses that are at work on a row */
     struct cy_value_cache shared;     /* by stamp (cypher_shared.c) */
     struct cy_value_cache sort_keys;  /* see cypher_sort_key.c */
