@@ -156,6 +156,23 @@ START_TEST(decoded_records_follow_changes_and_evictions)
 }
 END_TEST
 
+START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
+{
+    static char query[20000];
+    char *end = stpcpy(query, "CREATE (n {v: 0}) ");
+
+    RETURNS("CREATE (a)-[r:R]->(b)-[s:R]->() FOREACH (p IN [[s, b], [r, a]] | DELETE p[0] "
+            "DELETE p[1]) WITH 1 AS one MATCH (n) RETURN count(n)", "1");
+    RETURNS("CREATE (n {l: []}) FOREACH (x IN [1, 2] | SET n.a = x SET n.l = n.l + n.a) RETURN n.l",
+            "[1, 2]");
+    check_linear("CREATE (n {l: []}) FOREACH (x IN l | SET n.a = l[x - 1] SET n.l = n.l + n.a) "
+                 "WITH n UNWIND n.l AS y");
+    for (int i = 0; i < 390; i++) end = stpcpy(end, "FOREACH (x IN [1] | SET n.a=x SET n.v=n.v+1)");
+    (void)stpcpy(end, " RETURN n.v");
+    RETURNS(query, "390");
+}
+END_TEST
+
 START_TEST(a_kept_result_follows_its_inputs)
 {
     RETURNS("UNWIND [1, 1, 1, 1, 1.0, 'a', 'a', 'a', 'b'] AS k "
@@ -281,6 +298,7 @@ TCase *cypher_lists_case(void)
     tcase_add_test(cases, labels_and_indexed_properties_change_without_copying_a_list);
     tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
     tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
+    tcase_add_test(cases, foreach_runs_its_body_for_one_item_at_a_time);
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);
     tcase_add_loop_test(cases, long_lists_sort_as_they_compare, 0, 2);

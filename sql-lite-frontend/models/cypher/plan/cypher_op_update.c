@@ -8,6 +8,8 @@
  * is not buffered if nothing before the clause uses the graph. A large list that many rows share is
  * kept once, and the buffers hold references to it.
  */
+#include <assert.h>
+
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/models/cypher/plan/cypher_write.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_records.h"
@@ -201,7 +203,8 @@ static sdb_status update_open(struct op *op)
     if (status != SDB_END) return status;
     if (!u->context->update_depth) TRY(sdb__cy_locate(&e, sdb__cy_records_flush(&e)));
     /* In a subquery, trying again for each outer row would take quadratic time. */
-    return u->deletions.count && !op->group ? sdb__cy_delete_postponed(u->context, false) : SDB_OK;
+    if (op->group || (!u->deletions.count && u->clause->kind != C_EACH)) return SDB_OK;
+    return sdb__cy_delete_postponed(u->context, false);
 }
 
 static sdb_status update_next(struct op *op, unsigned want)
@@ -371,6 +374,11 @@ void sdb__cy_plan_update(struct cy_planner *p, struct cy_stream *s, const struct
     struct run *run = p->context->run;
     struct update_op *u;
 
+    /* The limit omits the two operators that group the updates of one FOREACH item. */
+    if (clause->is_foreach && clause->query->clauses.at[0]->kind != C_UNWIND) {
+        assert(p->operator_count >= 2);
+        p->operator_count -= 2;
+    }
     p->uses_graph = true;
     plan.cells = sdb__cy_cells(p, &scope);
     list_creations(p, &plan);

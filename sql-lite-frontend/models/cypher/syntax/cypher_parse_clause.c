@@ -180,6 +180,21 @@ static void parse_delete(struct cy_parser *p, struct cy_clause *clause, bool is_
     while (sdb__cy_accept(p, ','));
 }
 
+/* Moves the updates into a subquery, so that all of them run for one item before the next item. */
+static void nest_updates(struct cy_parser *p, struct cy_query *body)
+{
+    struct cy_query *updates = sdb__cy_new(p->c, 1, sizeof *updates);
+    struct cy_clause *each;
+
+    for (unsigned i = 1; i < body->clauses.count; i++)
+        CY_APPEND(p->c, updates->clauses, body->clauses.at[i]);
+    updates->writes = true;
+    body->clauses.count = 1;
+    each = sdb__cy_add_clause(p, body, C_EACH, updates->clauses.at[0]->at);
+    each->query = updates;
+    each->is_foreach = true;
+}
+
 /* FOREACH (x IN list | updates) runs the subquery UNWIND list AS x updates. */
 static void parse_foreach(struct cy_parser *p, struct cy_clause *clause)
 {
@@ -200,6 +215,7 @@ static void parse_foreach(struct cy_parser *p, struct cy_clause *clause)
                          "FOREACH may contain only clauses that write");
     sdb__cy_expect(p, ')');
     p->nesting--;
+    if (body->clauses.count > 2) nest_updates(p, body);
     clause->query = body;
     clause->is_foreach = unwind->is_foreach = true;
 }
