@@ -77,6 +77,8 @@ SDB_MUST_USE sdb_status sdb__graph_check(struct graph *graph, const struct graph
  * a name may not be kept.
  */
 uint64_t sdb__graph_identity(const struct graph *graph);
+/* It grows with every write of the transaction, and every rollback within it. */
+uint64_t sdb__graph_change_count(const struct graph *graph);
 /* Returns 0 if the name is unknown, so that nothing has it. */
 uint32_t sdb__graph_find_name(struct graph *graph, const char *text, size_t size);
 /* Finds or adds a name. SDB_LIMIT: it is too long, or there are too many. */

@@ -284,6 +284,7 @@ sdb_status sdb__graph_take_ids(struct graph *graph, enum model_counter counter, 
 
 void sdb__graph_forget(struct graph *graph)
 {
+    graph->changes++;
     graph->cached_node = GRAPH_NEW_ID;
     graph->deltas = DELTAS_UNKNOWN;
     graph->has_indexes = false;
@@ -386,6 +387,11 @@ sdb_status sdb__graph_get(struct graph *graph, sdb_slice key, struct buffer *val
 sdb_txn *sdb__graph_txn(const struct graph *graph)
 {
     return graph->txn;
+}
+
+uint64_t sdb__graph_change_count(const struct graph *graph)
+{
+    return graph->changes;
 }
 
 uint64_t sdb__graph_identity(const struct graph *graph)

@@ -8,6 +8,7 @@
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
 
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/models/cypher/value/cypher_decoded.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 
 enum { SIZE_CHECK_RUNS = 64 };
@@ -111,6 +112,7 @@ struct root_op {
     bool is_report;
     struct rowset report;
     size_t next;
+    uint64_t graph_changes; /* at the previous batch */
 };
 
 static sdb_status report_plan(struct root_op *r, bool is_measured)
@@ -160,6 +162,16 @@ static sdb_status root_open(struct op *op)
     return c->command->is_profile ? profile(r) : report_plan(r, false);
 }
 
+/* Another statement of the transaction may write between two batches of rows. */
+static void drop_stale_records(struct root_op *r)
+{
+    struct cy_context *context = &statement_of(r->stmt)->context;
+    const uint64_t changes = context->graph ? sdb__graph_change_count(context->graph) : 0;
+
+    if (changes != r->graph_changes) sdb__cy_decoded_done(context);
+    r->graph_changes = changes;
+}
+
 static sdb_status root_next(struct op *op, unsigned want)
 {
     struct root_op *r = (struct root_op *)op;
@@ -168,6 +180,7 @@ static sdb_status root_next(struct op *op, unsigned want)
     while (!r->is_report && !op->width && statement_of(r->stmt)->statement.kind == STATEMENT_SELECT)
         TRY(op_next(r->query, want));
     if (!r->is_report) {
+        drop_stale_records(r);
         TRY(op_next(r->query, want));
         op->count = r->query->count;
         return SDB_OK;

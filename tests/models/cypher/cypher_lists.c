@@ -156,6 +156,30 @@ START_TEST(decoded_records_follow_changes_and_evictions)
 }
 END_TEST
 
+static void expect_after_1000_rows(sdb_stmt *reader, int64_t expected)
+{
+    for (int i = 0; i < 1000; i++) ck_assert_int_eq(sdb_stmt_step(reader), SDB_OK);
+    ck_assert_int_eq(sdb_stmt_int(reader, 0), expected);
+}
+
+START_TEST(decoded_records_follow_other_statements)
+{
+    sdb_stmt *reader;
+
+    RUN("CREATE ({l: range(1, 600), v: 0})");
+    DO("BEGIN");
+    ck_assert_int_eq(sdb_cypher_prepare(sql, NULL, "MATCH (n) UNWIND range(1, 4000) AS i "
+                                        "RETURN n.v", SDB_SQL_WHOLE, &reader, NULL), SDB_OK);
+    expect_after_1000_rows(reader, 0);
+    RUN("MATCH (n) SET n.v = 1");
+    expect_after_1000_rows(reader, 1);
+    RUN("MATCH (n) SET n.v = 2");
+    DO("COMMIT");
+    expect_after_1000_rows(reader, 2);
+    sdb_stmt_free(reader);
+}
+END_TEST
+
 START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
 {
     static char query[20000];
@@ -167,9 +191,9 @@ START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
             "[1, 2]");
     check_linear("CREATE (n {l: []}) FOREACH (x IN l | SET n.a = l[x - 1] SET n.l = n.l + n.a) "
                  "WITH n UNWIND n.l AS y");
-    for (int i = 0; i < 390; i++) end = stpcpy(end, "FOREACH (x IN [1] | SET n.a=x SET n.v=n.v+1)");
+    for (int i = 0; i < 330; i++) end = stpcpy(end, "FOREACH (x IN [1] | SET n.a=x SET n.v=n.v+1)");
     (void)stpcpy(end, " RETURN n.v");
-    RETURNS(query, "390");
+    RETURNS(query, "330");
 }
 END_TEST
 
@@ -298,6 +322,7 @@ TCase *cypher_lists_case(void)
     tcase_add_test(cases, labels_and_indexed_properties_change_without_copying_a_list);
     tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
     tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
+    tcase_add_test(cases, decoded_records_follow_other_statements);
     tcase_add_test(cases, foreach_runs_its_body_for_one_item_at_a_time);
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);

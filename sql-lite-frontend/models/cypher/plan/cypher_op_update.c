@@ -374,10 +374,10 @@ void sdb__cy_plan_update(struct cy_planner *p, struct cy_stream *s, const struct
     struct run *run = p->context->run;
     struct update_op *u;
 
-    /* The limit omits the two operators that group the updates of one FOREACH item. */
+    /* The limit omits the three operators that group the updates of one FOREACH item. */
     if (clause->is_foreach && clause->query->clauses.at[0]->kind != C_UNWIND) {
-        assert(p->operator_count >= 2);
-        p->operator_count -= 2;
+        assert(p->operator_count >= 3);
+        p->operator_count -= 3;
     }
     p->uses_graph = true;
     plan.cells = sdb__cy_cells(p, &scope);
