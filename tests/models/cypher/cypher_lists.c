@@ -180,6 +180,18 @@ START_TEST(decoded_records_follow_other_statements)
 }
 END_TEST
 
+START_TEST(a_node_is_deleted_with_the_last_of_many_relationships)
+{
+    RUN("CREATE CONSTRAINT FOR (n:H) REQUIRE n.k IS UNIQUE");
+    RUN("CREATE (n:H {k: 1}) FOREACH (x IN range(1, 300) | CREATE (n)-[:R]->())");
+#define HUB "MATCH (n:H)-[r]->() WITH n, collect(r) AS l "
+    ck_assert(strstr(cypher_rows(sql, HUB "FOREACH (r IN l[..9] | DELETE r DELETE n)"),
+                     "DeleteConnectedNode"));
+    RUN(HUB "FOREACH (x IN [1] | FOREACH (r IN l | DELETE r DELETE n) CREATE (:H {k: 1}))");
+    RETURNS("MATCH (n:H) RETURN COUNT { (n)--() }", "0");
+}
+END_TEST
+
 START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
 {
     static char query[20000];
@@ -323,6 +335,7 @@ TCase *cypher_lists_case(void)
     tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
     tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
     tcase_add_test(cases, decoded_records_follow_other_statements);
+    tcase_add_test(cases, a_node_is_deleted_with_the_last_of_many_relationships);
     tcase_add_test(cases, foreach_runs_its_body_for_one_item_at_a_time);
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);

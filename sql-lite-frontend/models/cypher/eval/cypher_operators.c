@@ -131,6 +131,7 @@ void sdb__cy_context_done(struct cy_context *context)
     sdb__cy_decoded_done(context);
     sdb__cy_cache_done(context, &context->properties);
     sdb__cy_cache_done(context, &context->shared);
+    sdb__cy_cache_done(context, &context->blockers);
     sdb__cy_cache_done(context, &context->sort_keys);
     context->sort_keys_are_full = false;
     sdb__buffer_done(context->run->allocator, &context->scratch);

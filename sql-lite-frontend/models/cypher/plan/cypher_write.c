@@ -2,10 +2,11 @@
 /* cypher_write.c: creates, changes and deletes nodes and relationships, and counts the changes. */
 #include "sql-lite-frontend/models/cypher/plan/cypher_write.h"
 
+#include "engine/base/bloom.h"
 #include "sql-lite-frontend/models/cypher/value/cypher_records.h"
 #include "sql-lite-frontend/models/graph/graph_sql.h"
 
-enum { ASSIGNMENTS_MAX = 32 };
+enum { ASSIGNMENTS_MAX = 32, BLOCKER_DEGREE_MIN = 16 };
 
 struct properties {
     struct graph_property *items;
@@ -323,6 +324,50 @@ static sdb_status postpone(const struct cy_eval *e, uint64_t node)
     return sdb__run_hold(run, &e->context->postponed_bytes, list->capacity);
 }
 
+/* Chooses by hash, so that about half of the node's relationships are deleted before it. */
+static sdb_status add_blocker(struct cy_context *context, uint64_t node, sdb_slice key)
+{
+    struct graph_edges *cursor = NULL;
+    struct graph_edge edge;
+    struct value blocker = value_int(0);
+    uint64_t degree = 0;
+    sdb_status status = sdb__graph_scan_neighbors(context->graph, node, SDB_GRAPH_BOTH, 0, &cursor);
+
+    while (status == SDB_OK && (status = sdb__graph_next_edge(cursor, &edge)) == SDB_OK) {
+        if (!degree++ || bloom_mix(edge.id) > bloom_mix((uint64_t)blocker.i))
+            blocker = value_int((int64_t)edge.id);
+        status = cy_tick(context);
+    }
+    if (cursor) sdb__graph_close_edges(cursor);
+    if (status != SDB_END) return status;
+    if (degree < BLOCKER_DEGREE_MIN) return SDB_OK;
+    return sdb__cy_cache_add(context, &context->blockers, key, &blocker);
+}
+
+/*
+ * Each attempt scans the relationships that are already deleted. To avoid quadratic time, a
+ * postponed node is not tried again while one chosen relationship, its blocker, exists.
+ */
+static sdb_status delete_or_postpone(const struct cy_eval *e, uint64_t node)
+{
+    struct cy_context *context = e->context;
+    struct { uint64_t node, attempt; } place = {node, 0};
+    const sdb_slice key = {&place, sizeof place};
+    struct value blocker = value_null();
+    struct graph_edge edge;
+    sdb_status status;
+
+    while (sdb__cy_cache_find(&context->blockers, key, &blocker)) place.attempt++;
+    if (place.attempt) {
+        status = sdb__graph_read_edge(context->graph, (uint64_t)blocker.i, &edge);
+        if (status != SDB_NOTFOUND) return status;
+    }
+    status = delete_node(context, node, false);
+    if (status != SDB_CONSTRAINT) return status;
+    TRY(postpone(e, node));
+    return add_blocker(context, node, key);
+}
+
 sdb_status sdb__cy_delete(struct cy_eval *e, const struct value *v, bool detach)
 {
     sdb_status status = SDB_OK;
@@ -337,10 +382,9 @@ sdb_status sdb__cy_delete(struct cy_eval *e, const struct value *v, bool detach)
         e->context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED] += status == SDB_OK;
         return status == SDB_NOTFOUND ? SDB_OK : status;
     }
-    if (cy_is(v, T_NODE)) {
-        status = delete_node(e->context, cy_id_of(v), detach);
-        return status == SDB_CONSTRAINT ? postpone(e, cy_id_of(v)) : status;
-    }
+    if (cy_is(v, T_NODE))
+        return detach ? delete_node(e->context, cy_id_of(v), true)
+                      : delete_or_postpone(e, cy_id_of(v));
     for (size_t i = 0; !cy_is_null(v) && i < cy_count(v); i++) {
         const struct value item = cy_item(v, i);
 

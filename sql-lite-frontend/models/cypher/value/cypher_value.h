@@ -98,6 +98,7 @@ struct cy_context {
     uint64_t property_updates;        /* by SET and REMOVE */
     struct buffer postponed;   /* deletions of nodes that still had relationships */
     uint64_t postponed_bytes;
+    struct cy_value_cache blockers; /* relationships of those nodes (plan/cypher_write.c) */
     uint64_t counts[SDB_CYPHER_INDEXES_DROPPED + 1];
 };
 
