@@ -156,6 +156,59 @@ START_TEST(decoded_records_follow_changes_and_evictions)
 }
 END_TEST
 
+static void expect_after_1000_rows(sdb_stmt *reader, int64_t expected)
+{
+    for (int i = 0; i < 1000; i++) ck_assert_int_eq(sdb_stmt_step(reader), SDB_OK);
+    ck_assert_int_eq(sdb_stmt_int(reader, 0), expected);
+}
+
+START_TEST(decoded_records_follow_other_statements)
+{
+    sdb_stmt *reader;
+
+    RUN("CREATE ({l: range(1, 600), v: 0})");
+    DO("BEGIN");
+    ck_assert_int_eq(sdb_cypher_prepare(sql, NULL, "MATCH (n) UNWIND range(1, 4000) AS i "
+                                        "RETURN n.v", SDB_SQL_WHOLE, &reader, NULL), SDB_OK);
+    expect_after_1000_rows(reader, 0);
+    RUN("MATCH (n) SET n.v = 1");
+    expect_after_1000_rows(reader, 1);
+    RUN("MATCH (n) SET n.v = 2");
+    DO("COMMIT");
+    expect_after_1000_rows(reader, 2);
+    sdb_stmt_free(reader);
+}
+END_TEST
+
+START_TEST(a_node_is_deleted_with_the_last_of_many_relationships)
+{
+    RUN("CREATE CONSTRAINT FOR (n:H) REQUIRE n.k IS UNIQUE");
+    RUN("CREATE (n:H {k: 1}) FOREACH (x IN range(1, 300) | CREATE (n)-[:R]->())");
+#define HUB "MATCH (n:H)-[r]->() WITH n, collect(r) AS l "
+    ck_assert(strstr(cypher_rows(sql, HUB "FOREACH (r IN l[..9] | DELETE r DELETE n)"),
+                     "DeleteConnectedNode"));
+    RUN(HUB "FOREACH (x IN [1] | FOREACH (r IN l | DELETE r DELETE n) CREATE (:H {k: 1}))");
+    RETURNS("MATCH (n:H) RETURN COUNT { (n)--() }", "0");
+}
+END_TEST
+
+START_TEST(foreach_runs_its_body_for_one_item_at_a_time)
+{
+    static char query[20000];
+    char *end = stpcpy(query, "CREATE (n {v: 0}) ");
+
+    RETURNS("CREATE (a)-[r:R]->(b)-[s:R]->() FOREACH (p IN [[s, b], [r, a]] | DELETE p[0] "
+            "DELETE p[1]) WITH 1 AS one MATCH (n) RETURN count(n)", "1");
+    RETURNS("CREATE (n {l: []}) FOREACH (x IN [1, 2] | SET n.a = x SET n.l = n.l + n.a) RETURN n.l",
+            "[1, 2]");
+    check_linear("CREATE (n {l: []}) FOREACH (x IN l | SET n.a = l[x - 1] SET n.l = n.l + n.a) "
+                 "WITH n UNWIND n.l AS y");
+    for (int i = 0; i < 330; i++) end = stpcpy(end, "FOREACH (x IN [1] | SET n.a=x SET n.v=n.v+1)");
+    (void)stpcpy(end, " RETURN n.v");
+    RETURNS(query, "330");
+}
+END_TEST
+
 START_TEST(a_kept_result_follows_its_inputs)
 {
     RETURNS("UNWIND [1, 1, 1, 1, 1.0, 'a', 'a', 'a', 'b'] AS k "
@@ -281,6 +334,9 @@ TCase *cypher_lists_case(void)
     tcase_add_test(cases, labels_and_indexed_properties_change_without_copying_a_list);
     tcase_add_test(cases, a_failed_statement_restores_buffered_properties);
     tcase_add_test(cases, decoded_records_follow_changes_and_evictions);
+    tcase_add_test(cases, decoded_records_follow_other_statements);
+    tcase_add_test(cases, a_node_is_deleted_with_the_last_of_many_relationships);
+    tcase_add_test(cases, foreach_runs_its_body_for_one_item_at_a_time);
     tcase_add_test(cases, a_kept_result_follows_its_inputs);
     tcase_add_test(cases, a_slice_is_read_as_its_copy_is);
     tcase_add_loop_test(cases, long_lists_sort_as_they_compare, 0, 2);
