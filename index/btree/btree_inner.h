@@ -70,6 +70,9 @@ bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before
  */
 bool sdb__btree_see_inner(const struct btree *tree, struct bytes key, bool before,
                           uint64_t *missing, struct optimistic *out_node);
+/* Looks at a key's leaf without reading it. *parent: that of the key before, and then its own. */
+bool sdb__btree_see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
+                          struct optimistic *out_leaf);
 /* The leaf for `key` in the tree at `root`, latched exclusively. */
 bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes key, bool before,
                            struct page *out_leaf);

@@ -209,9 +209,8 @@ enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
 
 /* ---- several keys ------------------------------------------------------------------------- */
 
-/* Looks at a key's leaf without reading it. *parent: that of the key before, and then its own. */
-static bool see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
-                      struct optimistic *out_leaf)
+bool sdb__btree_see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
+                          struct optimistic *out_leaf)
 {
     uint64_t missing;
     struct node n;
@@ -274,14 +273,15 @@ void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, 
 
     for (; seen < count; seen++) { /* the slot keeps the step meanwhile */
         out_places[seen].slot = step_to(keys, seen);
-        if (!out_places[seen].slot && !see_below(tree, keys[seen], &parent, &out_places[seen].leaf))
+        if (!out_places[seen].slot &&
+            !sdb__btree_see_below(tree, keys[seen], &parent, &out_places[seen].leaf))
             break;
     }
     for (unsigned i = 0; i < seen; i++) {
         struct btree_expected *place = &out_places[i];
 
         if (place->slot && follow(tree, place, place->slot)) continue;
-        if (!place->slot || see_below(tree, keys[i], &parent, &place->leaf))
+        if (!place->slot || sdb__btree_see_below(tree, keys[i], &parent, &place->leaf))
             guess_slot(tree, keys[i], place);
         else
             place->leaf.id = PAGE_NONE;

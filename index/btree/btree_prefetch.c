@@ -5,26 +5,16 @@
 #include "engine/base/prefetch.h"
 #include "index/btree/btree_inner.h"
 
-static bool find_leaf(const struct btree *tree, struct btree_hint *hint)
-{
-    uint64_t missing;
-    struct node parent;
-
-    if (hint->key.size > btree_key_most(sdb__pager_page_size(tree->pager)) ||
-        !sdb__btree_see_inner(tree, hint->key, false, &missing, &hint->parent))
-        return false;
-    parent = seen_node(tree, &hint->parent);
-    return sdb__optimistic_begin(
-        tree->pager, node_child(parent, sdb__node_route(parent, hint->key, false)), &hint->leaf);
-}
-
 unsigned sdb__btree_prefetch(const struct btree *tree, struct btree_hint *hints, unsigned count)
 {
     enum { LINE = 64 };
     unsigned changes = 0;
 
-    for (unsigned i = 0; i < count; i++)
-        if (!find_leaf(tree, &hints[i])) hints[i].leaf.id = PAGE_NONE;
+    for (struct btree_hint *hint = hints; hint < hints + count; hint++) {
+        hint->parent.id = PAGE_NONE; /* scattered keys rarely share one */
+        if (!sdb__btree_see_below(tree, hint->key, &hint->parent, &hint->leaf))
+            hint->leaf.id = PAGE_NONE;
+    }
     for (unsigned i = 0; i < count; i++) {
         struct node leaf;
         const uint8_t *heap;
