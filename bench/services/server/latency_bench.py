@@ -3,6 +3,7 @@
 
 Each kind of request has a connection of its own, and is due every 10 ms. Its latency counts from
 that time, so a stall also counts for the requests that could not be sent during it.
+$TOPOLOGY is `single` (the default), `primary` with one replica, or `cluster` with three nodes.
 """
 import contextlib
 import http.client
@@ -78,8 +79,38 @@ def insert(server: Server, table: str) -> None:
                f"FROM generate_series(1, {int(2000000 * SCALE)})")
 
 
+@contextlib.contextmanager
+def start_servers(topology: str) -> Iterator[Server]:
+    """Yields the one that accepts writes."""
+    with contextlib.ExitStack() as stack:
+        def start(name: str, *options: str) -> Server:
+            server: Server = stack.enter_context(
+                serve(SDB, "--no-auth", "--set=query_timeout=10m", *options, database=name))
+            while not is_ready(server):
+                time.sleep(0.1)
+            return server
+
+        member = ("--cluster", "127.0.0.1:0", "--secret-file", "cluster.secret")
+        first = start("a.sdb", *{"single": (), "primary": ("--set=replication.backlog=1GiB",),
+                                 "cluster": (*member, "--bootstrap")}[topology])
+        if topology == "primary":
+            start("b.sdb", "--replica-of", f"http://{first.address}")
+        if topology == "cluster":
+            for name in ("b.sdb", "c.sdb"):
+                start(name, *member, "--join", first.facts["cluster"])
+            while not first.request("GET", "/v1/cluster")["interleaves"]:
+                time.sleep(0.1)
+        yield first
+
+
+def is_ready(server: Server) -> bool:
+    with contextlib.closing(http.client.HTTPConnection(server.address)) as connection:
+        connection.request("GET", "/ready")
+        return connection.getresponse().status == 200
+
+
 def main() -> None:
-    with serve(SDB, "--no-auth", "--set=query_timeout=10m") as server:
+    with start_servers(os.environ.get("TOPOLOGY", "single")) as server:
         for table in ("first(a, b)", "second(a, b)", "small(a)"):
             server.sql(f"CREATE TABLE {table}")
         server.request(*REQUESTS["key write"])

@@ -56,45 +56,76 @@ static void tell_upper_layers(sdb_db *db, const struct stage *stage, bool is_ste
     if (db->host) sdb__host_committed(db->host, NULL);
 }
 
+static void note_visible(void *context)
+{
+    struct entry_commit *e = context;
+
+    e->is_news = finish_pending(e->r, e->local.is_own, e->finished);
+    e->has_prepared = e->is_news && notice_prepared(e->r->db);
+}
+
+/* The write set that decides whether it can pass a large commit, or NULL if it cannot. */
+static const struct write_set *passing_writes(const struct local_commit *c)
+{
+    static const struct write_set nothing;
+
+    if (!c->data) return &nothing;
+    if (c->large || c->merged->count || !writes_may_pass(c->data)) return NULL;
+    if (!c->catalog->count) return c->data;
+    return c->data->count ? NULL : c->catalog;
+}
+
+sdb_status sdb__entry_commit_run(struct entry_commit *e)
+{
+    sdb_replication *r = e->r;
+    struct local_commit *c = &e->local;
+    sdb_db *db = r->db;
+    sdb_status status = r->try_lock ? r->try_lock(db, c) : sdb__local_begin(db, c);
+
+    if (status != SDB_OK) return sdb__local_done(db, c, status);
+    const bool is_lent =
+        !r->try_lock && sdb__local_lock(db, &db->commit_lock, passing_writes(c), NULL);
+
+    if (is_lent) c->spare = NULL;
+    c->is_own = e->stage && r->first_pending && r->first_pending->checksum == c->record.checksum;
+    if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && e->stage && !c->is_own))
+        status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
+                      "another member: call sdb_replication_follow first", db->path);
+    else
+        status = sdb__local_commit(r, c);
+    sdb__local_unlock(db, is_lent);
+    return sdb__local_done(db, c, status);
+}
+
 sdb_status sdb__replication_apply_stage(sdb_replication *r, struct stage *stage,
                                         const struct replication_record *record, bool is_step,
                                         struct waiter_list *finished)
 {
-    struct local_commit c = {.record = *record, .is_step = is_step || !stage};
+    struct entry_commit e = {r, stage, {.record = *record, .is_step = true}, .finished = finished};
+    const bool is_entry = stage && r->arrival.must_retry; /* not a snapshot, nor from a log */
+    struct local_commit *c = &e.local;
     sdb_db *db = r->db;
-    bool is_news = false, has_prepared = false;
-    sdb_status status;
 
     if (stage)
-        c = (struct local_commit){&stage->catalog, &stage->data, &stage->merged, &stage->tags,
-                                  .record = *record, .time_ms = record->time_ms,
-                                  .is_step = is_step};
+        *c = (struct local_commit){&stage->catalog, &stage->data, &stage->merged, &stage->tags,
+                                   .record = *record, .time_ms = record->time_ms,
+                                   .is_step = is_step, .publishes_early = true};
     if (stage && stage->joined) {
-        c.data = &stage->joined->stage.data;
-        c.merged = &stage->data;
-        if (stage->joined->has_large) c.large = &stage->joined->large;
+        c->data = &stage->joined->stage.data;
+        c->merged = &stage->data;
+        if (stage->joined->has_large) c->large = &stage->joined->large;
     }
-    c.record.flags |= RECORD_PROTECTED;
-    status = r->try_lock ? r->try_lock(db, &c) : sdb__local_begin(db, &c);
-    if (status == SDB_OK) {
-        if (!r->try_lock) sdb__commit_lock(db);
-        c.is_own = stage && r->first_pending && r->first_pending->checksum == record->checksum;
-        if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && stage && !c.is_own))
-            status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
-                          "another member: call sdb_replication_follow first", db->path);
-        else
-            status = sdb__local_commit(r, &c);
-        if (status == SDB_OK) is_news = finish_pending(r, c.is_own, finished);
-        if (is_news) has_prepared = notice_prepared(db);
-        (void)pthread_mutex_unlock(&db->commit_lock);
-    }
-    TRY(sdb__local_done(db, &c, status));
+    c->record.flags |= RECORD_PROTECTED;
+    c->visible = note_visible;
+    c->context = &e;
+    TRY(is_entry && r->background.run && !r->try_lock ? r->background.run(&e)
+                                                      : sdb__entry_commit_run(&e));
     if (stage && stage->has_drops) sdb__join_reset(&r->joined); /* it refers to keyspaces */
-    if (is_news && c.is_own) sdb__replication_new_epoch(db);
-    if (is_news && stage) tell_upper_layers(db, stage, is_step);
-    if (has_prepared) ASIDE(sdb__prepared_mark_file(db)); /* or else the next checkpoint does */
+    if (e.is_news && c->is_own) sdb__replication_new_epoch(db);
+    if (e.is_news && stage) tell_upper_layers(db, stage, is_step);
+    if (e.has_prepared) ASIDE(sdb__prepared_mark_file(db)); /* or else the next checkpoint does */
     /* The background sync is for change streams, which see only durable commits. */
-    TRY(sdb__commit_conclude(db, c.lsn,
+    TRY(sdb__commit_conclude(db, c->lsn,
                              db->has_workers ? SDB_DURABILITY_GROUP : SDB_DURABILITY_NONE));
     if (!db->has_workers && atomic_load(&db->unfreed)) ASIDE(sdb__keyspaces_tidy(db));
     return SDB_OK;

@@ -131,10 +131,21 @@ static sdb_status apply_set(sdb_db *db, const struct write_set *w, struct prepar
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* A large commit becomes visible before its data, the sets with extents, has been applied. */
-static sdb_status apply(sdb_db *db, const struct set_list *list, struct large_commit *large,
-                        bool keep)
+static void become_visible(void *context)
 {
+    struct local_commit *c = context;
+
+    (void)pthread_mutex_lock(&c->r->lock);
+    c->r->record = c->record;
+    (void)pthread_mutex_unlock(&c->r->lock);
+    if (c->visible) c->visible(c->context);
+}
+
+/* A large commit becomes visible before its data, the sets with extents, has been applied. */
+static sdb_status apply(struct local_commit *c, const struct set_list *list,
+                        struct large_commit *large, bool keep)
+{
+    sdb_db *db = c->r->db;
     const uint64_t commit = db->last_commit + 1;
     sdb_status status = SDB_OK;
     bool announces = false;
@@ -145,19 +156,22 @@ static sdb_status apply(sdb_db *db, const struct set_list *list, struct large_co
             status = apply_set(db, list->sets[i], list->extents[i], commit, keep);
     if (status != SDB_OK) large = NULL;
     if (large) {
-        large->publishes_early = true;
-        atomic_store(&db->unapplied.long_commit, commit);
+        large->publishes_early = c->publishes_early;
+        large->published = become_visible;
+        large->context = c;
         sdb__large_commit_begin(large, commit, keep, &announces);
     }
     for (size_t i = 0; large && i < list->count && status == SDB_OK; i++)
         if (list->extents[i]) status = apply_set(db, list->sets[i], list->extents[i], commit, keep);
-    if (status == SDB_OK)
-        db->last_commit = commit;
-    else
-        (void)sdb__db_kill(db, status);
+    const bool is_published = large && large->is_published;
+
+    if (status != SDB_OK) (void)sdb__db_kill(db, status);
+    else if (!is_published) db->last_commit = commit;
     if (large) sdb__large_commit_end(large);
     sdb__snapshot_publish(db, db->last_commit);
-    return status == SDB_OK ? SDB_OK : SDB_IO;
+    if (status != SDB_OK) return SDB_IO;
+    if (!is_published) become_visible(c);
+    return SDB_OK;
 }
 
 /* ---- the commit --------------------------------------------------------------------------- */
@@ -169,6 +183,47 @@ sdb_status sdb__local_begin(sdb_db *db, struct local_commit *c)
     TRY(sdb__commit_write_extents(db, c->data, &c->data_extents));
     sdb__commit_bring(db, c->data);
     return SDB_OK;
+}
+
+bool sdb__local_lock(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
+                     const struct read_set *reads)
+{
+    bool is_lent = false;
+
+    if (pthread_mutex_trylock(mutex) == 0) return false;
+    atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
+    if (w) is_lent = sdb__commit_lock_or_borrow_with(db, mutex, w, reads);
+    else (void)pthread_mutex_lock(mutex);
+    atomic_fetch_sub_explicit(&db->commits_waiting, 1, memory_order_relaxed);
+    return is_lent;
+}
+
+void sdb__local_unlock(sdb_db *db, bool is_lent)
+{
+    if (is_lent) sdb__commit_return_loan(db);
+    else (void)pthread_mutex_unlock(&db->commit_lock);
+}
+
+/* Decides whether it leaves versions, and whether its ranges make it a large commit. */
+static sdb_status ready_versions(sdb_db *db, struct local_commit *c, bool *out_keep,
+                                 struct large_commit **out_large)
+{
+    sdb_status status;
+
+    *out_large = db->prepared.is_active ? NULL : c->spare;
+    status = sdb__ready_versions_or_large(db, c->data, c->merged, out_keep, out_large);
+    if (*out_large) c->large = *out_large;
+    if (status != SDB_OK || !*out_large || !c->defers_large) return status;
+    sdb__snapshot_publish(db, db->last_commit);
+    return SDB_END;
+}
+
+/* The count for sdb__snapshot_apply, which leaves no versions for a low one without readers. */
+static uint64_t weight_of(const sdb_db *db, const struct local_commit *c,
+                          const struct set_list *list, bool is_large)
+{
+    if (is_large && c->publishes_early) return UINT64_MAX;
+    return is_large && sdb__commit_may_leave_many(db, c->data) ? 1 : list->op_count;
 }
 
 static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct set_list *list)
@@ -184,7 +239,7 @@ static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct s
     if (c->merged) TRY(sdb__commit_write_extents(db, c->merged, &c->merged_extents));
     TRY(sdb__pager_reserve(db->pager, RESERVE_PAGES * (list->op_count + 2) +
                                           RESERVE_RANGE * list->range_count));
-    if (may_leave_many) TRY(sdb__ready_versions(db, c->data, c->merged, &keep));
+    if (may_leave_many) TRY(ready_versions(db, c, &keep, &large));
     status = c->with && c->with->fn ? c->with->fn(c->with->context) : SDB_OK;
     if (status == SDB_OK && c->data && c->data->merges && !c->data->spill)
         for (struct write_chunk *chunk = c->data->first; chunk; chunk = chunk->next)
@@ -199,9 +254,10 @@ static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct s
         return status;
     }
     if (!c->is_step) db->last_user_commit = db->last_commit + 1;
+    if (large) atomic_store(&db->unapplied.long_commit, db->last_commit + 1);
     if (!may_leave_many)
-        keep = sdb__snapshot_apply(db, large ? UINT64_MAX : list->op_count, UINT64_MAX);
-    return apply(db, list, large, keep);
+        keep = sdb__snapshot_apply(db, weight_of(db, c, list, large != NULL), UINT64_MAX);
+    return apply(c, list, large, keep);
 }
 
 sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c)
@@ -213,6 +269,7 @@ sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c)
     struct write_room room;
     sdb_status status;
 
+    c->r = r;
     c->record.local_commit = db->last_commit + 1;
     sdb__writes_init(&record, db->allocator, false);
     sdb__writes_lend(&record, &room);
@@ -225,11 +282,7 @@ sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c)
     add_set(&list, &record, NULL);
     if (status == SDB_OK) status = commit_list(db, c, &list);
     sdb__writes_done(&record);
-    TRY(status);
-    (void)pthread_mutex_lock(&r->lock);
-    r->record = c->record;
-    (void)pthread_mutex_unlock(&r->lock);
-    return SDB_OK;
+    return status;
 }
 
 sdb_status sdb__local_done(sdb_db *db, struct local_commit *c, sdb_status status)

@@ -5,6 +5,7 @@
  * No snapshot sees them, so they all count as newer than any transaction. A trie holds the newest
  * pending write of each key. What concerns more than one key is a span, and spans are searched one
  * by one. A spilled commit is not indexed: it has a span for each keyspace that it changes.
+ * Neither is a large commit that others will pass, because all that touch its spans wait for it.
  */
 #include "index/kv/replication/replication_state.h"
 
@@ -221,6 +222,17 @@ static bool hits_large(sdb_replication *r, const struct large_commit *large)
     return false;
 }
 
+bool sdb__pending_blocks(const sdb_replication *r, const struct write_set *writes,
+                         const struct read_set *reads)
+{
+    for (const struct pending_commit *c = r->first_pending; r->pending_spans && c; c = c->next) {
+        struct unapplied u = {.spans = c->large_spans, .span_count = c->large_span_count};
+
+        if (u.spans && !(writes && sdb__commit_may_borrow(&u, writes, reads))) return true;
+    }
+    return false;
+}
+
 sdb_status sdb__pending_validate(sdb_replication *r, const struct write_set *writes,
                                  const struct read_set *reads, const struct snapshot *snapshot,
                                  const struct large_commit *large)
@@ -301,22 +313,48 @@ static sdb_status index_op(void *context, const struct kv_op *op)
     return op->code == OP_MAKE ? add_span(x, SPAN_MAKE, op) : SDB_OK;
 }
 
+static sdb_status index_large(const struct indexing *x, const struct large_commit *large)
+{
+    struct pending_commit *pending = x->pending;
+
+    pending->large_spans =
+        sdb__arena_alloc(&pending->memory, large->span_count * sizeof *large->spans);
+    if (!pending->large_spans) return SDB_NOMEM;
+    for (const struct key_span *s = large->spans; s < large->spans + large->span_count; s++) {
+        const struct kv_op range = {.keyspace = s->keyspace, .key = {s->lower.data, s->lower.size},
+                                    .value = {s->upper.data, s->upper.size}};
+        struct key_span *copy = &pending->large_spans[pending->large_span_count++];
+
+        TRY(add_span(x, SPAN_RANGE, &range));
+        *copy = *s;
+        copy->lower.data = (uint8_t *)(pending->spans + 1);
+        copy->upper.data = copy->lower.data + s->lower.size;
+    }
+    return SDB_OK;
+}
+
+static sdb_status index_commit(struct indexing *x, const struct write_set *writes,
+                               const struct write_set *merged, const struct large_commit *large)
+{
+    if (large && x->r->background.run) return index_large(x, large);
+    if (!large || !x->is_spilled) TRY(sdb__commit_each_op(writes, index_op, x));
+    for (size_t i = 0; large && x->is_spilled && i < large->span_count; i++)
+        TRY(add_span(x, SPAN_RANGE, &(struct kv_op){.keyspace = large->spans[i].keyspace}));
+    return merged && !x->is_spilled ? sdb__commit_each_op(merged, index_op, x) : SDB_OK;
+}
+
 sdb_status sdb__pending_new(sdb_replication *r, const struct write_set *writes,
                             const struct write_set *merged, const struct large_commit *large,
                             struct pending_commit **out_pending)
 {
     struct pending_commit *pending = sdb__mem_alloc(r->db->allocator, sizeof *pending);
     struct indexing x = {r, pending, writes->spill != NULL};
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     if (!pending) return SDB_NOMEM;
     *pending = (struct pending_commit){.is_step = maintenance_in_step(&r->db->maintenance),
                                        .memory = {.allocator = r->db->allocator}};
-    if (!large || !x.is_spilled) status = sdb__commit_each_op(writes, index_op, &x);
-    for (size_t i = 0; large && x.is_spilled && status == SDB_OK && i < large->span_count; i++)
-        status = add_span(&x, SPAN_RANGE, &(struct kv_op){.keyspace = large->spans[i].keyspace});
-    if (status == SDB_OK && merged && !x.is_spilled)
-        status = sdb__commit_each_op(merged, index_op, &x);
+    status = index_commit(&x, writes, merged, large);
     if (status == SDB_OK)
         *out_pending = pending;
     else

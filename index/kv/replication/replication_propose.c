@@ -3,12 +3,11 @@
  * replication_propose.c: a local transaction's commit on a replicated database.
  *
  * A leader validates it, hands its entries over and waits until they are applied. A primary applies
- * it at once, and gives the entries to the observers afterwards. A follower refuses it.
+ * it at once, and gives the entries to the observers once it is visible. A follower refuses it.
  */
 #include "index/kv/replication/replication_state.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
@@ -46,6 +45,14 @@ static void close_snapshot(struct proposal *p)
 static const struct write_set *merged_of(const struct proposal *p)
 {
     return p->merged.count ? &p->merged : NULL;
+}
+
+/* Its write set, or NULL if it can pass no large commit. */
+static const struct write_set *passing_writes(const struct proposal *p)
+{
+    return writes_may_pass(p->writes) && !p->with->fn && !p->pieces.count &&
+                   !maintenance_in_step(&p->r->db->maintenance)
+               ? p->writes : NULL;
 }
 
 static sdb_status resolve_merges(struct proposal *p)
@@ -133,6 +140,15 @@ static sdb_status check_room(struct proposal *p)
     return SDB_OK;
 }
 
+/* Entries are applied in order, so one that had to wait for a large commit would stop the rest. */
+static sdb_status check_large_pending(struct proposal *p)
+{
+    if (!sdb__pending_blocks(p->r, passing_writes(p), p->reads)) return SDB_OK;
+    if (p->no_wait) return sdb__no_wait_refuse(p->no_wait);
+    p->must_wait = !p->with->pending;
+    return p->must_wait ? SDB_BUSY : SDB_OK; /* a callback cannot wait, but may get a conflict */
+}
+
 /* Refuses now what the open readers would keep from being applied. */
 static sdb_status check_size(const struct proposal *p)
 {
@@ -209,6 +225,7 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
 
     TRY(check_leader(p));
     TRY(check_room(p));
+    TRY(check_large_pending(p));
     (void)sdb__no_wait_set(p->no_wait);
     status = validate(p);
     (void)sdb__no_wait_set(NULL);
@@ -229,36 +246,29 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
                      merged_of(p), waiter);
 }
 
-/* The thread that applies entries takes the lock often, and usually for less than this. */
-static bool take_lock_briefly(sdb_db *db)
-{
-    enum { PATIENCE_NS = 1000000, NS_PER_SECOND = 1000000000 };
-    struct timespec deadline;
-
-    (void)clock_gettime(CLOCK_REALTIME, &deadline);
-    deadline.tv_nsec += PATIENCE_NS;
-    deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
-    deadline.tv_nsec %= NS_PER_SECOND;
-    return pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0;
-}
-
 static sdb_status propose_once(struct proposal *p, struct commit_waiter *waiter)
 {
+    enum { PATIENCE_NS = 1000000 }; /* applying entries takes the lock often, usually for less */
+    sdb_db *db = p->r->db;
     sdb_status status;
+    bool is_lent;
 
     p->must_wait = false;
-    if (!p->no_wait) sdb__commit_lock(p->r->db);
-    else if (!take_lock_briefly(p->r->db)) return sdb__no_wait_refuse(p->no_wait);
-    status = prepare(p, waiter);
-    (void)pthread_mutex_unlock(&p->r->db->commit_lock);
+    if (!p->no_wait)
+        is_lent = sdb__local_lock(db, &db->commit_lock, passing_writes(p), p->reads);
+    else if (!sdb__commit_try_lock_or_borrow(db, passing_writes(p), p->reads, PATIENCE_NS,
+                                             &is_lent))
+        return sdb__no_wait_refuse(p->no_wait);
+    status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : prepare(p, waiter);
+    sdb__local_unlock(db, is_lent);
     return status;
 }
 
+/* The timeout is for a missing majority, so it starts again whenever earlier commits finish. */
 static sdb_status propose_and_wait(struct proposal *p)
 {
     sdb_replication *r = p->r;
     struct commit_waiter waiter = {0};
-    const uint64_t deadline_ns = sdb__replication_deadline(r);
     sdb_status status;
 
     while ((status = propose_once(p, &waiter)) != SDB_OK && p->must_wait) {
@@ -266,7 +276,7 @@ static sdb_status propose_and_wait(struct proposal *p)
         const bool is_final = status == SDB_CONFLICT && p->snapshot;
 
         if (is_final) close_snapshot(p);
-        if (!sdb__pending_await(r, deadline_ns))
+        if (!sdb__pending_await(r, sdb__replication_deadline(r)))
             return FAIL(SDB_BUSY, "not committed: it depends on earlier commits, which still wait "
                                   "for a majority of the members");
         if (is_final)
@@ -274,7 +284,7 @@ static sdb_status propose_and_wait(struct proposal *p)
                                       "data since this one began: retry it");
     }
     TRY(status);
-    return sdb__waiter_block(r, &waiter, deadline_ns);
+    return sdb__waiter_block(r, &waiter, sdb__replication_deadline(r));
 }
 
 /* Under commit_lock. A thread has one piece pending at a time, so there is room for it. */
@@ -295,13 +305,12 @@ static sdb_status commit_piece(void *context, struct bytes payload)
     struct proposal *p = context;
     sdb_replication *r = p->r;
     struct commit_waiter waiter = {0};
-    sdb_status status;
+    const bool is_lent = sdb__local_lock(r->db, &r->db->commit_lock, &(struct write_set){0}, NULL);
+    sdb_status status = check_leader(p);
 
-    sdb__commit_lock(r->db);
-    status = check_leader(p);
     if (status == SDB_OK) status = queue_piece(r, payload, &waiter);
     if (status == SDB_OK) p->piece_term = r->term;
-    (void)pthread_mutex_unlock(&r->db->commit_lock);
+    sdb__local_unlock(r->db, is_lent);
     TRY(status);
     status = sdb__waiter_block(r, &waiter, sdb__replication_deadline(r));
     if (status != SDB_IN_DOUBT) return status;
@@ -341,13 +350,27 @@ static sdb_status commit_in_pieces(struct proposal *p)
     return status;
 }
 
+static sdb_status propose_whole(struct proposal *p)
+{
+    struct large_commit large = {.db = p->r->db};
+    sdb_status status;
+
+    if (p->writes->count >= LARGE_COMMIT_OPS && p->r->background.run &&
+        !maintenance_in_step(&p->r->db->maintenance) && sdb__large_commit_add(&large, p->writes))
+        p->large = &large;
+    status = p->with->pending ? propose_once(p, p->with->pending) : propose_and_wait(p);
+    if (p->large) sdb__large_commit_done(&large);
+    p->large = NULL;
+    return status;
+}
+
 static sdb_status commit_as_leader(struct proposal *p)
 {
     sdb_replication *r = p->r;
     const uint64_t min_bytes = atomic_load(&r->piece_min_bytes), bytes = p->writes->bytes;
 
     if (p->with->pending) {
-        TRY(propose_once(p, p->with->pending));
+        TRY(propose_whole(p));
         return SDB_END;
     }
     if (!sdb__replication_may_block(r->db))
@@ -356,7 +379,7 @@ static sdb_status commit_as_leader(struct proposal *p)
     if (min_bytes && bytes >= min_bytes && bytes <= r->options.commit_max_bytes &&
         !maintenance_in_step(&r->db->maintenance))
         return commit_in_pieces(p);
-    return propose_and_wait(p);
+    return propose_whole(p);
 }
 
 /* ---- a primary ---------------------------------------------------------------------------- */
@@ -382,53 +405,83 @@ static sdb_status add_tag(const struct proposal *p, uint64_t checksum, struct wr
     return sdb__tag_write(db, tags, name_of(sdb__keyspace_by_id(db, op.keyspace)), 0);
 }
 
+/* The encodings of a commit on a primary. */
+struct announcement {
+    struct proposal *p;
+    struct entry_writer first, again;
+};
+
+static void announce(void *context)
+{
+    struct announcement *a = context;
+    sdb_replication *r = a->p->r;
+
+    a->again.emit = emit_to_observers;
+    if (a->first.head.flags & ENTRY_FIRST)
+        (void)emit_to_observers(r, &a->first.head, (sdb_slice){r->entry.data, r->entry.size});
+    else if (r->observer_count) /* if this fails, they find a gap before the next commit */
+        ASIDE(sdb__entries_write(&a->again, a->p->writes, merged_of(a->p)));
+}
+
 /*
  * The record needs the checksum of the last entry, but observers must not see entries of a commit
  * that then fails. A commit of several entries is therefore encoded twice. Under commit_lock.
  */
-static sdb_status apply_locally(struct proposal *p, struct local_commit *c)
+static sdb_status apply_locally(struct announcement *a, struct local_commit *c)
 {
+    struct proposal *p = a->p;
     sdb_replication *r = p->r;
-    struct entry_writer writer, again;
 
     if (r->role != SDB_ROLE_PRIMARY) return sdb__replication_refuse(r->db);
     TRY(validate(p));
     close_snapshot(p);
-    writer = writer_after(r, r->record.sequence, r->record.checksum);
-    again = writer_after(r, r->record.sequence, r->record.checksum);
-    TRY(sdb__entries_write(&writer, p->writes, merged_of(p)));
-    TRY(add_tag(p, writer.head.checksum, c->tags));
+    a->first = writer_after(r, r->record.sequence, r->record.checksum);
+    a->again = writer_after(r, r->record.sequence, r->record.checksum);
+    TRY(sdb__entries_write(&a->first, p->writes, merged_of(p)));
+    TRY(add_tag(p, a->first.head.checksum, c->tags));
     c->record = r->record;
     c->record.position.index++;
     c->record.sequence++;
-    c->record.checksum = writer.head.checksum;
-    c->record.time_ms = c->time_ms = writer.head.time_ms;
-    TRY(sdb__local_commit(r, c));
-    if (writer.head.flags & ENTRY_FIRST)
-        return emit_to_observers(r, &writer.head, (sdb_slice){r->entry.data, r->entry.size});
-    again.emit = emit_to_observers;
-    if (r->observer_count) /* if this fails, they find a gap before the next commit */
-        ASIDE(sdb__entries_write(&again, p->writes, merged_of(p)));
-    return SDB_OK;
+    c->record.checksum = a->first.head.checksum;
+    c->record.time_ms = c->time_ms = a->first.head.time_ms;
+    return sdb__local_commit(r, c);
+}
+
+static sdb_status lock_and_apply(struct announcement *a, struct local_commit *c)
+{
+    sdb_replication *r = a->p->r;
+    const bool is_lent = sdb__local_lock(r->db, &r->apply_lock, passing_writes(a->p), a->p->reads);
+    sdb_status status;
+
+    if (is_lent) c->spare = NULL;
+    else sdb__commit_lock(r->db);
+    status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : apply_locally(a, c);
+    trim_buffer(r);
+    sdb__local_unlock(r->db, is_lent);
+    if (!is_lent) (void)pthread_mutex_unlock(&r->apply_lock);
+    return status;
 }
 
 static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
 {
     sdb_db *db = p->r->db;
+    struct announcement announcement = {.p = p};
+    struct large_commit large;
     struct write_set tags;
     struct local_commit c = {.data = p->writes, .merged = &p->merged, .tags = &tags,
-                             .is_step = maintenance_in_step(&db->maintenance), .with = p->with};
+                             .is_step = maintenance_in_step(&db->maintenance), .with = p->with,
+                             .visible = announce, .context = &announcement};
     sdb_status status = sdb__local_begin(db, &c);
 
     sdb__writes_init(&tags, db->allocator, false);
-    if (status == SDB_OK) {
-        (void)pthread_mutex_lock(&p->r->apply_lock);
-        sdb__commit_lock(db);
-        status = apply_locally(p, &c);
-        trim_buffer(p->r);
-        (void)pthread_mutex_unlock(&db->commit_lock);
-        (void)pthread_mutex_unlock(&p->r->apply_lock);
-    }
+    if (!c.is_step) note_writer(&db->unapplied);
+    if (p->writes->range_ops && !p->with->fn) c.spare = &large;
+    if (status == SDB_OK && p->writes->count >= LARGE_COMMIT_OPS && !p->with->fn &&
+        sdb__large_commit_init(&large, db, p->writes, NULL))
+        p->large = c.large = &large;
+    if (status == SDB_OK) status = lock_and_apply(&announcement, &c);
+    if (c.large) sdb__large_commit_done(&large);
+    p->large = NULL;
     sdb__writes_done(&tags);
     *out_lsn = c.lsn;
     return sdb__local_done(db, &c, status);

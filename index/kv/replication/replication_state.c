@@ -80,6 +80,12 @@ void sdb__arrival_reset(sdb_replication *r)
     sdb__stage_reset(&a->stage);
 }
 
+void sdb__background_join(sdb_replication *r)
+{
+    if (r->background.has_thread) (void)pthread_join(r->background.thread, NULL);
+    r->background.has_thread = false;
+}
+
 static void free_state(sdb_replication *r)
 {
     const sdb_allocator *allocator = r->db->allocator;
@@ -295,6 +301,8 @@ void sdb_replication_close(sdb_replication *r)
 
     if (!r || r->db->inherited) return;
     (void)pthread_mutex_lock(&r->apply_lock);
+    sdb__background_join(r);
+    r->background.run = NULL;
     sdb__arrival_reset(r);
     sdb__join_reset(&r->joined);
     atomic_store(&r->piece_min_bytes, 0);

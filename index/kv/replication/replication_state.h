@@ -3,7 +3,8 @@
  * replication_state.h: what the files of this folder share.
  *
  * Locks, in this order: apply_lock, the database's commit_lock, `lock`. A field says which of them
- * guard it. One that is written under two can be read under either.
+ * guard it. One that is written under two can be read under either. A commit that borrows
+ * commit_lock from a large one holds it in this sense, and on a primary also apply_lock.
  */
 #ifndef SDB_INDEX_KV_REPLICATION_STATE_H
 #define SDB_INDEX_KV_REPLICATION_STATE_H
@@ -70,6 +71,17 @@ struct log_keyspace {
     size_t slots[2];        /* 1 + its slot and that of its large values; 0: none yet */
 };
 
+struct entry_commit;
+
+/* The thread that finishes a large commit after its apply has returned. */
+struct background_apply {
+    /* Replaces sdb__entry_commit_run, or is NULL. Only a program that sets it has to link it. */
+    sdb_status (*_Atomic run)(struct entry_commit *e);
+    pthread_t thread; /* this and has_thread are under apply_lock */
+    bool has_thread;
+    _Atomic bool is_running; /* cleared under `lock` */
+};
+
 struct sdb_replication {
     sdb_db *db;
     _Atomic bool is_open;
@@ -89,6 +101,7 @@ struct sdb_replication {
     sdb_status (*try_lock)(sdb_db *db, struct local_commit *c);
     struct arrival arrival;
     struct joined_pieces joined;
+    struct background_apply background;
     uint32_t stored_features; /* that the superblock is known to have */
     struct {
         sdb_observer_fn fn;
@@ -131,6 +144,8 @@ SDB_MUST_USE sdb_status sdb__replication_check(sdb_replication *r);
 void sdb__replication_new_epoch(sdb_db *db);
 /* Forgets the commit that is arriving. Under apply_lock. */
 void sdb__arrival_reset(sdb_replication *r);
+/* Waits for the thread of the last large commit. Under apply_lock. */
+void sdb__background_join(sdb_replication *r);
 /* Tells the observers. Under apply_lock. */
 void sdb__replication_announce(sdb_replication *r, sdb_position position,
                                const struct entry_head *head, sdb_slice entry);
@@ -148,13 +163,23 @@ struct local_commit {
     bool is_own;              /* it was pending here, so old versions have had room for it */
     struct commit_with *with; /* or NULL */
     struct large_commit *large; /* of `data` and `merged`, or NULL */
+    struct large_commit *spare; /* becomes `large` if its ranges turn out long; or NULL */
+    bool defers_large;          /* if they do, it returns SDB_END and has changed nothing */
+    bool publishes_early;       /* as in struct large_commit */
+    /* Or NULL. Called under commit_lock once it is visible, before any other commit passes it. */
+    void (*visible)(void *context);
+    void *context;
 
+    sdb_replication *r;
     struct prepared data_extents, merged_extents;
     uint64_t lsn;
 };
 /* Gets ready, without commit_lock. sdb__local_done must follow, even after a failure. */
 SDB_MUST_USE sdb_status sdb__local_begin(sdb_db *db, struct local_commit *c);
-/* Logs it, applies it and sets r->record. Under commit_lock. */
+/*
+ * Logs it, applies it and sets r->record. Under commit_lock. If `spare` has become `large`, the
+ * caller frees that.
+ */
 SDB_MUST_USE sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c);
 /* Returns `status`, after killing the handle if that is SDB_IO. */
 sdb_status sdb__local_done(sdb_db *db, struct local_commit *c, sdb_status status);
@@ -166,11 +191,37 @@ SDB_MUST_USE sdb_status sdb__record_store(sdb_replication *r,
                                           const struct replication_record *record,
                                           sdb_durability durability);
 
+/* Whether a commit is small enough to pass a large one. */
+static inline bool writes_may_pass(const struct write_set *w)
+{
+    return w->count < LARGE_COMMIT_OPS && !w->spill;
+}
+
+/*
+ * Takes `mutex`, which is commit_lock or a primary's apply_lock. Returns true if a large commit has
+ * lent its locks instead, which it never does if `w` is NULL.
+ */
+bool sdb__local_lock(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
+                     const struct read_set *reads);
+/* Releases commit_lock, or returns the loan. */
+void sdb__local_unlock(sdb_db *db, bool is_lent);
+
 /* ---- replication_join.c: under apply_lock ---- */
 /* Deletes the stored pieces, when no join can follow them. */
 SDB_MUST_USE sdb_status sdb__replication_drop_pieces(sdb_replication *r);
 
 /* ---- replication_apply.c: under apply_lock ---- */
+/* The local commit of a stage. */
+struct entry_commit {
+    sdb_replication *r;
+    struct stage *stage; /* or NULL */
+    struct local_commit local;
+    struct waiter_list *finished;
+    bool is_news, has_prepared; /* set when it becomes visible */
+};
+
+/* From sdb__local_begin to sdb__local_done. Once it is visible, `stage` is no longer used. */
+SDB_MUST_USE sdb_status sdb__entry_commit_run(struct entry_commit *e);
 /* The rest of sdb_replication_apply. It clears try_lock. */
 SDB_MUST_USE sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
                                                           sdb_slice entry);
@@ -190,8 +241,16 @@ struct pending_commit {
     struct arena memory;
     struct pending_key *keys;   /* newest first */
     struct pending_span *spans;
+    struct key_span *large_spans; /* if other commits will pass it; then it has no `keys` */
+    size_t large_span_count;
 };
 
+/*
+ * True if the commit could not pass a pending large one, and would hold up those behind it.
+ * `writes` is NULL for one that can pass none.
+ */
+bool sdb__pending_blocks(const sdb_replication *r, const struct write_set *writes,
+                         const struct read_set *reads);
 /* SDB_CONFLICT if the commit depends on a pending one. `large` may be NULL. */
 SDB_MUST_USE sdb_status sdb__pending_validate(sdb_replication *r, const struct write_set *writes,
                                               const struct read_set *reads,

@@ -59,7 +59,8 @@ void sdb__waiters_end_piece(sdb_replication *r, bool is_applied)
 /* Whether a large commit has advanced since the last call. Under r->lock. */
 static bool notice_progress(const sdb_replication *r, struct commit_waiter *waiter)
 {
-    const bool has_advanced = r->is_applying_piece || waiter->pieces != r->pieces;
+    const bool has_advanced =
+        r->is_applying_piece || r->background.is_running || waiter->pieces != r->pieces;
 
     waiter->pieces = r->pieces;
     return has_advanced;

@@ -194,6 +194,7 @@ static void publish_early(struct large_commit *large)
     sdb__snapshot_publish(db, large->commit);
     if (*large->announces) sdb__latest_announce(db->host);
     *large->announces = false;
+    if (large->published) large->published(large->context);
     if (publication_hook) publication_hook->published(publication_hook->context);
 }
 
@@ -391,43 +392,72 @@ bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,
                        has_read_unapplied(u, reads->guards)));
 }
 
-static bool borrow_lock(struct unapplied *u, const struct write_set *w,
-                        const struct read_set *reads)
+/* Under u->lock. `deadline` may be NULL. */
+static bool await_loan(struct unapplied *u, const struct timespec *deadline)
 {
-    bool has_loan = false, may_pass;
+    const uint64_t round = u->rounds;
+    int error = 0;
+
+    u->borrowers++;
+    while (u->rounds == round && (!u->loans_left || u->is_lent) && !error)
+        error = deadline ? pthread_cond_timedwait(&u->changed, &u->lock, deadline)
+                         : pthread_cond_wait(&u->changed, &u->lock);
+    if (u->rounds != round) return false;
+    u->borrowers--;
+    if (u->loans_left && !u->is_lent) return u->is_lent = true;
+    if (u->loans_left > u->borrowers + 1) u->loans_left--; /* nobody would take its turn */
+    return false;
+}
+
+static bool borrow_lock(struct unapplied *u, const struct write_set *w,
+                        const struct read_set *reads, const struct timespec *deadline)
+{
+    bool has_loan, may_pass;
 
     (void)pthread_mutex_lock(&u->lock);
     may_pass = sdb__commit_may_borrow(u, w, reads);
-    if (may_pass || (u->spans && sdb__span_refusal.writes == w)) {
-        const uint64_t round = u->rounds;
-
-        u->borrowers++;
-        while (u->rounds == round && (!u->loans_left || u->is_lent))
-            (void)pthread_cond_wait(&u->changed, &u->lock);
-        has_loan = u->rounds == round;
-        if (has_loan) {
-            u->borrowers--;
-            u->is_lent = true;
-            sdb__span_refusal.is_refused = !may_pass;
-        }
-    }
+    has_loan = (may_pass || (u->spans && sdb__span_refusal.writes == w)) && await_loan(u, deadline);
+    if (has_loan) sdb__span_refusal.is_refused = !may_pass;
     (void)pthread_mutex_unlock(&u->lock);
     return has_loan;
 }
 
+static struct timespec deadline_after(long wait_ns)
+{
+    struct timespec deadline;
+
+    (void)clock_gettime(CLOCK_REALTIME, &deadline);
+    deadline.tv_nsec += wait_ns;
+    deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
+    deadline.tv_nsec %= NS_PER_SECOND;
+    return deadline;
+}
+
 /* The wait for the mutex has a timeout, because a large commit may take it first. */
+bool sdb__commit_lock_or_borrow_with(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
+                                     const struct read_set *reads)
+{
+    while (!borrow_lock(&db->unapplied, w, reads, NULL)) {
+        const struct timespec deadline = deadline_after(LOAN_POLL_NS);
+
+        if (pthread_mutex_timedlock(mutex, &deadline) == 0) return false;
+    }
+    return true;
+}
+
 bool sdb__commit_lock_or_borrow(sdb_db *db, const struct write_set *w, const struct read_set *reads)
 {
-    for (;;) {
-        struct timespec deadline;
+    return sdb__commit_lock_or_borrow_with(db, &db->commit_lock, w, reads);
+}
 
-        if (borrow_lock(&db->unapplied, w, reads)) return true;
-        (void)clock_gettime(CLOCK_REALTIME, &deadline);
-        deadline.tv_nsec += LOAN_POLL_NS;
-        deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
-        deadline.tv_nsec %= NS_PER_SECOND;
-        if (pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0) return false;
-    }
+bool sdb__commit_try_lock_or_borrow(sdb_db *db, const struct write_set *w,
+                                    const struct read_set *reads, long patience_ns,
+                                    bool *out_is_lent)
+{
+    const struct timespec deadline = deadline_after(patience_ns);
+
+    *out_is_lent = w && borrow_lock(&db->unapplied, w, reads, &deadline);
+    return *out_is_lent || pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0;
 }
 
 void sdb__commit_return_loan(sdb_db *db)

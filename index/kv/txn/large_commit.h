@@ -22,6 +22,8 @@ struct large_commit {
     bool may_be_redirected;  /* validation may change its operations */
     struct wal_stage *stage; /* its body, if that is on the disk already */
     bool *announces; /* sdb__latest_announce is still due */
+    void (*published)(void *context); /* or NULL; before the lock is first lent */
+    void *context;
 };
 
 static inline void note_writer(struct unapplied *u)
@@ -90,6 +92,16 @@ SDB_MUST_USE sdb_status sdb__large_commit_pause(struct large_commit *large);
  */
 bool sdb__commit_lock_or_borrow(sdb_db *db, const struct write_set *w,
                                 const struct read_set *reads);
+/* The same with another mutex, which the large commit holds too. */
+bool sdb__commit_lock_or_borrow_with(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
+                                     const struct read_set *reads);
+/*
+ * One attempt of sdb__commit_lock_or_borrow, which takes at most `patience_ns`, under a second.
+ * Returns false if it has neither the lock nor a loan. Without `w` it does not borrow.
+ */
+bool sdb__commit_try_lock_or_borrow(sdb_db *db, const struct write_set *w,
+                                    const struct read_set *reads, long patience_ns,
+                                    bool *out_is_lent);
 void sdb__commit_return_loan(sdb_db *db);
 /* Under unapplied.lock. Spans only become applied, so a yes holds until the large commit ends. */
 bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,

@@ -132,7 +132,7 @@ static sdb_status commit(void *context, sdb_txn *txn, struct durable_wait *wait)
 
 static bool is_stalled(void *context)
 {
-    return sdb__node_is_applying_large(((struct cluster *)context)->node);
+    return sdb__node_is_stalled(((struct cluster *)context)->node);
 }
 
 sdb_status sdb_cluster_detach(sdb_db *db, uint64_t *out_commits)

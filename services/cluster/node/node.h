@@ -214,6 +214,8 @@ const char *sdb__node_role_name(enum node_role role);
  * for long, so the loop's thread should leave even short work to other threads.
  */
 bool sdb__node_is_applying_large(const struct raft_node *node);
+/* The same, but false once small commits can pass it. */
+bool sdb__node_is_stalled(const struct raft_node *node);
 
 /* The table for idempotent retries. Any thread. */
 struct request_table *sdb__node_requests(struct raft_node *node);

@@ -16,6 +16,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/replication/replication_background.h"
 #include "index/kv/replication/replication_no_wait.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "services/cluster/node/node_state.h"
@@ -346,13 +347,19 @@ static void on_applied(void *context, sdb_status status)
     sdb_raft_applied(node->raft, apply->applying_index);
 }
 
-bool sdb__node_is_applying_large(const struct raft_node *node)
+bool sdb__node_is_stalled(const struct raft_node *node)
 {
     const struct node_apply *apply = &node->apply;
 
     return apply->partial_bytes + apply->applying.size + apply->gathering.size >= LARGE_BYTES ||
            atomic_load_explicit(&node->shared.bytes, memory_order_relaxed) >= LARGE_BYTES ||
            apply->join_index > apply->stored_index || sdb__node_is_installing(node);
+}
+
+bool sdb__node_is_applying_large(const struct raft_node *node)
+{
+    return sdb__node_is_stalled(node) ||
+           (node->replication && sdb__replication_is_in_background(node->replication));
 }
 
 void sdb__node_apply_init(struct raft_node *node)

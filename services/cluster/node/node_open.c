@@ -14,6 +14,7 @@
 #include "engine/cluster/raft/raft_fetch.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/replication/replication_background.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/node/node_files.h"
 #include "services/cluster/node/node_state.h"
@@ -74,6 +75,8 @@ static sdb_status open_replication(struct raft_node *node)
         .pending_max_bytes = node->options.max_pending_bytes};
 
     TRY(sdb_replication_open(node->options.db, &options, &node->replication));
+    if (!node->options.has_no_threads && !node->options.send) /* other groups have small commits */
+        sdb__replication_use_background(node->replication);
     sdb__node_spool_remove_file(&node->shared.spool);
     sdb__replication_set_time(node->replication, 1, false); /* a backup needs times in order */
     return SDB_OK;
