@@ -449,11 +449,13 @@ __attribute__((cold)) sdb_status sdb__wal_begin_staged_locked(struct wal *wal,
                                                               struct wal_piece head)
 {
     struct remains r = {.piece = &head, .left = head.size};
-    size_t payload;
 
-    TRY(next_cut_locked(wal, head.size, &payload));
-    assert(payload == head.size);
-    TRY(append_plain_locked(wal, &r, payload, WAL_KIND_FIRST));
+    for (enum wal_kind kind = WAL_KIND_FIRST; r.left; kind = WAL_KIND_MIDDLE) {
+        size_t payload;
+
+        TRY(next_cut_locked(wal, r.left, &payload));
+        TRY(append_plain_locked(wal, &r, payload, kind));
+    }
     while (wal->current != wal->tail) TRY(next_segment_locked(wal));
     TRY(close_segment_locked(wal));
     wal->position = wal_segment_end(wal->tail);

@@ -170,7 +170,7 @@ static inline size_t wal_cut(const struct wal *wal, uint64_t room, uint64_t left
     return room < STUB + seal ? 0 : (size_t)room - WAL_RECORD_HEADER - seal;
 }
 
-/* Appends the first record of a body, for which there is room, and closes all segments. */
+/* Appends the start of a body, for which there is room, and closes all segments. */
 SDB_MUST_USE sdb_status sdb__wal_begin_staged_locked(struct wal *wal, struct wal_piece head);
 
 /* ---- wal_segment.c: files ----------------------------------------------------------------- */

@@ -220,6 +220,7 @@ sdb_status sdb__wal_stage_append(struct wal_stage *stage, struct wal_piece head,
     struct wal *wal = stage->wal;
     sdb_status status;
 
+    assert(head.size && head.size <= WAL_STAGE_HEAD_MAX);
     pthread_mutex_lock(&wal->mutex);
     while (wal->making) pthread_cond_wait(&wal->changed, &wal->mutex);
     if (wal->tail->number + 1 != stage->first->number ||

@@ -5,6 +5,8 @@
 
 #include "wal/wal.h"
 
+enum { WAL_STAGE_HEAD_MAX = 32 * 1024 };
+
 struct wal_stage;
 
 /*
@@ -14,9 +16,9 @@ struct wal_stage;
 struct wal_stage *sdb__wal_stage(struct wal *wal, uint64_t size, wal_give_fn give, void *context);
 
 /*
- * For the appender: appends `head`, of at most 32 bytes, and the staged rest as one body, which is
- * then durable. SDB_END: the log has outgrown the stage, and nothing was appended. Otherwise it
- * fails like sdb__wal_append.
+ * For the appender: appends `head`, of at most WAL_STAGE_HEAD_MAX bytes, and the staged rest as one
+ * body, which is then durable. SDB_END: the log has outgrown the stage, and nothing was appended.
+ * Otherwise it fails like sdb__wal_append.
  */
 SDB_MUST_USE sdb_status sdb__wal_stage_append(struct wal_stage *stage, struct wal_piece head,
                                               uint64_t *out_end);

@@ -88,6 +88,7 @@ sdb_status sdb__entry_commit_run(struct entry_commit *e)
 
     if (is_lent) c->spare = NULL;
     c->is_own = e->stage && r->first_pending && r->first_pending->checksum == c->record.checksum;
+    c->staged = c->is_own ? r->first_pending->staged : NULL;
     if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && e->stage && !c->is_own))
         status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
                       "another member: call sdb_replication_follow first", db->path);

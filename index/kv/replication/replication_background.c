@@ -106,7 +106,6 @@ static bool may_have_long_ranges(const struct local_commit *c)
 static void find_spans(struct apply_job *job)
 {
     struct local_commit *c = &job->commit.local;
-    sdb_db *db = job->commit.r->db;
 
     if (c->large) {
         job->large = *c->large;
@@ -114,7 +113,7 @@ static void find_spans(struct apply_job *job)
         c->large = &job->large;
     } else if (may_have_long_ranges(c)) {
         c->spare = &job->large;
-    } else if (sdb__large_commit_init(&job->large, db, c->data, NULL) &&
+    } else if (sdb__large_commit_add(&job->large, c->data) &&
                (!c->merged->count || sdb__large_commit_add(&job->large, c->merged))) {
         c->large = &job->large;
     }
@@ -127,7 +126,7 @@ static sdb_status run_in_background(struct entry_commit *e)
     struct apply_job *job = sdb__mem_alloc(r->db->allocator, sizeof *job);
 
     if (!job) return SDB_NOMEM;
-    *job = (struct apply_job){.commit = *e, .caller = e, .outcome = &outcome};
+    *job = (struct apply_job){.commit = *e, .large.db = r->db, .caller = e, .outcome = &outcome};
     sdb__stage_init(&job->sets, r->db);
     exchange_sets(job);
     job->commit.local.data = &job->sets.data;

@@ -9,11 +9,14 @@
 #include "index/kv/core/optional_log.h"
 #include "index/kv/replication/replication_state.h"
 
+#include <assert.h>
+
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/txn/commit_steps.h"
+#include "wal/wal_stage.h"
 
 enum { SETS_MAX = 5, PIECES_MAX = 16 };
 
@@ -87,8 +90,34 @@ static sdb_status read_body(void *context, uint8_t *to, size_t size)
     return SDB_OK;
 }
 
-static sdb_status append(sdb_db *db, const struct set_list *list, uint64_t *out_lsn)
+/*
+ * The other sets go before the staged data, with which they share no key.
+ * SDB_END: the stage cannot be used, and nothing was appended.
+ */
+static sdb_status append_staged(struct local_commit *c, const struct set_list *list,
+                                const uint8_t head[BODY_HEAD])
 {
+    const sdb_allocator *allocator = c->r->db->allocator;
+    struct buffer start = {0};
+    sdb_status status;
+
+    assert(list->sets[0] == c->data && !c->merged->count);
+    if (BODY_HEAD + list->bytes - c->data->bytes > WAL_STAGE_HEAD_MAX) return SDB_END;
+    status = sdb__buffer_append(allocator, &start, head, BODY_HEAD);
+    for (size_t i = 1; i < list->count; i++)
+        for (const struct write_chunk *chunk = list->sets[i]->first; chunk && status == SDB_OK;
+             chunk = chunk->next)
+            status = sdb__buffer_append(allocator, &start, chunk->data, chunk->used);
+    if (status == SDB_OK)
+        status = sdb__wal_stage_append(c->staged, (struct wal_piece){start.data, start.size},
+                                       &c->lsn);
+    sdb__buffer_done(allocator, &start);
+    return status;
+}
+
+static sdb_status append(struct local_commit *c, const struct set_list *list)
+{
+    sdb_db *db = c->r->db;
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_relaxed);
     uint8_t head[BODY_HEAD];
     struct wal_piece pieces[PIECES_MAX] = {{head, sizeof head}};
@@ -97,10 +126,15 @@ static sdb_status append(sdb_db *db, const struct set_list *list, uint64_t *out_
     if (!wal) return SDB_OK;
     put_u64(head, db->last_commit + 1);
     put_u64(head + 8, db->commit_ms);
+    if (c->staged) {
+        const sdb_status status = append_staged(c, list, head);
+
+        if (status != SDB_END) return status;
+    }
     if (list->is_spilled || list->chunks >= PIECES_MAX) {
         struct body_reader b = {list, 0, {.w = list->sets[0]}, head, sizeof head, false};
         const sdb_status status =
-            sdb__wal_append_from(wal, BODY_HEAD + list->bytes, read_body, &b, out_lsn);
+            sdb__wal_append_from(wal, BODY_HEAD + list->bytes, read_body, &b, &c->lsn);
 
         sdb__writes_walk_done(&b.walk);
         return b.has_failed ? sdb__db_kill(db, status) : status;
@@ -108,7 +142,7 @@ static sdb_status append(sdb_db *db, const struct set_list *list, uint64_t *out_
     for (size_t i = 0; i < list->count; i++)
         for (const struct write_chunk *chunk = list->sets[i]->first; chunk; chunk = chunk->next)
             if (chunk->used) pieces[count++] = (struct wal_piece){chunk->data, chunk->used};
-    return sdb__wal_append(wal, pieces, count, out_lsn);
+    return sdb__wal_append(wal, pieces, count, &c->lsn);
 }
 
 /* ---- the trees ---------------------------------------------------------------------------- */
@@ -248,7 +282,7 @@ static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct s
     if (status == SDB_OK && db->host)
         status = sdb__host_before_log(db, c->data ? c->data : list->sets[0],
                                       SDB_DURABILITY_DEFAULT, c->with && c->with->tells_host);
-    if (status == SDB_OK) status = append(db, list, &c->lsn);
+    if (status == SDB_OK) status = append(c, list);
     if (status != SDB_OK) {
         if (may_leave_many) sdb__snapshot_publish(db, db->last_commit);
         return status;

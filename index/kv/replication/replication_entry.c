@@ -129,9 +129,19 @@ sdb_status sdb__entry_put_op(sdb_status (*put)(void *context, const uint8_t *dat
     return put(context, op->value.data, op->value.size);
 }
 
+/* A plain put that fits is copied at once, because a large commit does this under the lock. */
 static sdb_status put_op(struct entry_writer *w, const struct kv_op *op, uint32_t slot)
 {
-    return sdb__entry_put_op(put_bytes, w, op, slot);
+    struct buffer *b = w->buffer;
+    const size_t end = b->size + OP_HEAD_MOST + op->key.size + op->value.size;
+
+    if (op->code != OP_PUT || op->time || end > b->capacity || end > w->max_bytes - CHECKSUM_BYTES)
+        return sdb__entry_put_op(put_bytes, w, op, slot);
+    b->size += sdb__op_head(b->data + b->size, OP_PUT, slot, op->key.size, op->value.size);
+    if (op->key.size) memcpy(b->data + b->size, op->key.data, op->key.size);
+    if (op->value.size) memcpy(b->data + b->size + op->key.size, op->value.data, op->value.size);
+    b->size += op->key.size + op->value.size;
+    return SDB_OK;
 }
 
 static sdb_status name_keyspace(struct entry_writer *w, sdb_keyspace *keyspace)

@@ -188,7 +188,8 @@ static sdb_status seal_pieces(struct joined_pieces *joined)
     /* The page cache is about to grow, and cannot use the memory that spilling has freed. */
     if (stage->data.spill) sdb__mem_trim(stage->db->allocator);
     atomic_store(&stage->db->shared, true); /* the apply has a thread of its own */
-    joined->has_large = sdb__large_commit_init(&joined->large, stage->db, &stage->data, NULL);
+    joined->large = (struct large_commit){.db = stage->db};
+    joined->has_large = sdb__large_commit_add(&joined->large, &stage->data);
     return SDB_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
+#include "wal/wal_stage.h"
 
 enum { ID_BYTES = 4 };
 
@@ -366,6 +367,7 @@ static void free_pending(sdb_replication *r, struct pending_commit *pending)
 {
     for (const struct pending_span *span = pending->spans; span; span = span->next)
         r->pending_spans--;
+    sdb__wal_stage_free(pending->staged);
     sdb__arena_done(&pending->memory);
     sdb__mem_free(r->db->allocator, pending);
 }

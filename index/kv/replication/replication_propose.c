@@ -55,6 +55,13 @@ static const struct write_set *passing_writes(const struct proposal *p)
                ? p->writes : NULL;
 }
 
+/* The log gets the results of merges, which are not known yet, so those cannot be staged. */
+static bool init_large(const struct proposal *p, struct large_commit *large)
+{
+    return sdb__large_commit_init(large, p->r->db, p->writes,
+                                  p->writes->merges ? NULL : p->snapshot);
+}
+
 static sdb_status resolve_merges(struct proposal *p)
 {
     sdb_db *db = p->r->db;
@@ -241,6 +248,10 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
     pending->bytes = waiting_bytes(p) + p->merged.bytes;
     if (!p->pieces.count)
         return hand_over(r, pending, 0, (struct bytes){NULL, 0}, p->writes, merged_of(p), waiter);
+    if (p->large) {
+        pending->staged = p->large->stage;
+        p->large->stage = NULL;
+    }
     sdb__piece_head_write(head, p->pieces, PIECE_LAST);
     return hand_over(r, pending, ENTRY_JOIN, (struct bytes){head, PIECE_REF_BYTES}, NULL,
                      merged_of(p), waiter);
@@ -341,7 +352,7 @@ static sdb_status commit_in_pieces(struct proposal *p)
 
     if (status == SDB_OK) {
         p->pieces = splitter.ref;
-        if (sdb__large_commit_init(&large, r->db, p->writes, NULL)) p->large = &large;
+        if (init_large(p, &large)) p->large = &large;
         status = propose_and_wait(p);
         if (p->large) sdb__large_commit_done(&large);
         p->large = NULL;
@@ -477,8 +488,10 @@ static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
     if (!c.is_step) note_writer(&db->unapplied);
     if (p->writes->range_ops && !p->with->fn) c.spare = &large;
     if (status == SDB_OK && p->writes->count >= LARGE_COMMIT_OPS && !p->with->fn &&
-        sdb__large_commit_init(&large, db, p->writes, NULL))
+        init_large(p, &large)) {
         p->large = c.large = &large;
+        c.staged = large.stage;
+    }
     if (status == SDB_OK) status = lock_and_apply(&announcement, &c);
     if (c.large) sdb__large_commit_done(&large);
     p->large = NULL;

@@ -164,6 +164,7 @@ struct local_commit {
     struct commit_with *with; /* or NULL */
     struct large_commit *large; /* of `data` and `merged`, or NULL */
     struct large_commit *spare; /* becomes `large` if its ranges turn out long; or NULL */
+    struct wal_stage *staged;   /* or NULL: `data` without merges, written ahead; borrowed */
     bool defers_large;          /* if they do, it returns SDB_END and has changed nothing */
     bool publishes_early;       /* as in struct large_commit */
     /* Or NULL. Called under commit_lock once it is visible, before any other commit passes it. */
@@ -243,6 +244,7 @@ struct pending_commit {
     struct pending_span *spans;
     struct key_span *large_spans; /* if other commits will pass it; then it has no `keys` */
     size_t large_span_count;
+    struct wal_stage *staged; /* for its local commit, or NULL; owned */
 };
 
 /*
