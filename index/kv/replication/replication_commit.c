@@ -199,7 +199,8 @@ static sdb_status apply(struct local_commit *c, const struct set_list *list,
         if (list->extents[i]) status = apply_set(db, list->sets[i], list->extents[i], commit, keep);
     const bool is_published = large && large->is_published;
 
-    if (status != SDB_OK) (void)sdb__db_kill(db, status);
+    /* With SDB_NOMEM, the next apply would be told to try again. */
+    if (status != SDB_OK) (void)sdb__db_kill(db, is_published ? SDB_IO : status);
     else if (!is_published) db->last_commit = commit;
     if (large) sdb__large_commit_end(large);
     sdb__snapshot_publish(db, db->last_commit);

@@ -80,6 +80,7 @@ struct background_apply {
     pthread_t thread; /* this and has_thread are under apply_lock */
     bool has_thread;
     _Atomic bool is_running; /* cleared under `lock` */
+    _Atomic bool has_failed; /* after its apply had returned */
 };
 
 struct sdb_replication {

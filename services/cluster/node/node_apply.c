@@ -279,8 +279,13 @@ static void apply_on_worker(struct raft_node *node)
 void sdb__node_apply_run(struct raft_node *node)
 {
     struct node_apply *apply = &node->apply;
+    const sdb_status status = sdb__replication_background_status(node->replication);
     sdb_raft_info core;
 
+    if (status != SDB_OK) { /* a leader would get no further entry that could report it */
+        sdb__node_end(node, NODE_FAILED, sdb__status_add(status, "cannot apply a large commit"));
+        return;
+    }
     if (apply->job.is_active || node_now_ns(node) < apply->retry_ns) return;
     core = node_core(node);
     if (!apply->applying.size && apply->gathering.size && !should_gather(node, &core)) {

@@ -5,7 +5,7 @@
 #include "engine/base/bytes.h"
 #include "index/kv/replication/replication_pieces.h"
 
-static void append(struct group *g, uint64_t term, sdb_slice entry)
+void group_append(struct group *g, uint64_t term, sdb_slice entry)
 {
     void *copy = malloc(entry.size + 1);
 
@@ -20,7 +20,7 @@ static sdb_status replicate(void *context, uint64_t term, sdb_slice entry)
 
     ck_assert_uint_le(entry.size, KIB);
     if (m->group->refuses) return SDB_FULL;
-    append(m->group, term, entry);
+    group_append(m->group, term, entry);
     return SDB_OK;
 }
 
@@ -128,7 +128,7 @@ void group_switch(struct group *g)
     sdb_replication_follow(g->leader->replication, "ask the other one");
     g->follower = g->leader;
     g->leader = next;
-    append(g, ++g->term, (sdb_slice){NULL, 0});
+    group_append(g, ++g->term, (sdb_slice){NULL, 0});
     member_apply(next);
     OK(sdb_replication_lead(next->replication, SDB_ROLE_LEADER, g->term));
 }

@@ -45,6 +45,7 @@ void group_close(struct group *g);
 /* Starts a term of the follower, which first applies the log. The old leader applies nothing. */
 void group_switch(struct group *g);
 void group_use_pieces(struct group *g, uint64_t min_bytes);
+void group_append(struct group *g, uint64_t term, sdb_slice entry);
 /* Drops the entries after `index`, which no member has been given. */
 void group_truncate(struct group *g, uint64_t index);
 
