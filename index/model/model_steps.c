@@ -63,25 +63,24 @@ static sdb_status step_locked(struct model *model, model_work_fn work, void *con
     return status;
 }
 
-static sdb_status try_as_step(struct model *model, model_work_fn work, void *context)
+static sdb_status try_as_step(struct model *model, model_work_fn work, void *context,
+                              bool is_optional)
 {
     struct maintenance *m = &model->db->maintenance;
     sdb_status status;
 
-    sdb__maintenance_lock(m);
-    atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
+    TRY(sdb__maintenance_begin_step(m, is_optional));
     status = step_locked(model, work, context);
-    atomic_store_explicit(&m->step_thread, 0, memory_order_relaxed);
-    sdb__maintenance_unlock(m);
+    sdb__maintenance_end_step(m);
     return status;
 }
 
 sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work, void *context)
 {
-    sdb_status status = try_as_step(model, work, context);
+    sdb_status status = try_as_step(model, work, context, false);
 
     for (unsigned i = 0; status == SDB_CONFLICT && model->db->guest && i < LOST_STEPS_MAX; i++)
-        status = try_as_step(model, work, context);
+        status = try_as_step(model, work, context, false);
     return status;
 }
 
@@ -91,10 +90,10 @@ static sdb_status call_own_step(struct model *model, sdb_txn *txn, void *out_bac
     return model->type->step(model, txn, out_backlog);
 }
 
-static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
+static sdb_status run_step(struct model *model, bool is_optional, enum model_backlog *out_backlog)
 {
     *out_backlog = MODEL_IDLE;
-    return try_as_step(model, call_own_step, out_backlog);
+    return try_as_step(model, call_own_step, out_backlog, is_optional);
 }
 
 static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)
@@ -134,7 +133,7 @@ static sdb_status run_round(void *context, bool woken)
 
             if (!atomic_exchange(&entry->due, false)) continue;
             worked = true;
-            if (run_step(&entry->model, &backlog) == SDB_OK && backlog != MODEL_IDLE)
+            if (run_step(&entry->model, false, &backlog) == SDB_OK && backlog != MODEL_IDLE)
                 atomic_store(&entry->due, true);
         }
     } while (worked);
@@ -172,12 +171,13 @@ struct schedule {
 static void after_commit(const struct schedule *schedule)
 {
     const enum model_backlog tolerated = wake_thread(schedule->model) ? MODEL_DUE : MODEL_IDLE;
+    const bool is_small = schedule->written_bytes < MODEL_STEP_BYTES;
     uint64_t steps = 1 + schedule->written_bytes * WRITE_AMPLIFICATION / MODEL_STEP_BYTES;
     enum model_backlog backlog = schedule->backlog;
 
     if (MUTANT(commit_never_helps) || !sdb__replication_may_block(schedule->model->db)) return;
     for (; backlog > tolerated && steps > 0; steps--)
-        if (run_step(schedule->model, &backlog) != SDB_OK) break;
+        if (run_step(schedule->model, is_small, &backlog) != SDB_OK) break;
 }
 
 static sdb_status on_txn_event(struct txn_hook *hook, enum txn_hook_event event)

@@ -2,6 +2,14 @@
 /* maintenance.c: the step lock and the lifetime of attachments. See maintenance.h. */
 #include "index/kv/core/maintenance.h"
 
+#include <assert.h>
+
+#include "engine/base/status.h"
+
+struct step_waiter {
+    struct step_waiter *next;
+};
+
 void sdb__maintenance_init(struct maintenance *m)
 {
     sdb__worker_init(&m->worker);
@@ -34,14 +42,63 @@ void sdb__maintenance_done(struct maintenance *m)
     (void)pthread_mutex_destroy(&m->mutex);
 }
 
-void sdb__maintenance_lock(struct maintenance *m)
+/* The link to a waiter, or with NULL the end of the queue. */
+static struct step_waiter **find_waiter(struct maintenance *m, const struct step_waiter *waiter)
 {
-    uint64_t ticket;
+    struct step_waiter **link = &m->waiters;
+
+    while (*link && *link != waiter) link = &(*link)->next;
+    assert(*link == waiter);
+    return link;
+}
+
+bool sdb__maintenance_lock_or_skip(struct maintenance *m, bool may_skip)
+{
+    static _Thread_local struct step_waiter self;
+    bool has_lock;
 
     (void)pthread_mutex_lock(&m->mutex);
-    ticket = m->next_ticket++;
-    while (m->serving != ticket) (void)pthread_cond_wait(&m->cond, &m->mutex);
+    self.next = NULL;
+    *find_waiter(m, NULL) = &self;
+    for (;;) {
+        has_lock = !m->is_locked && m->waiters == &self;
+        if (has_lock || (may_skip && m->has_large_commit)) break;
+        (void)pthread_cond_wait(&m->cond, &m->mutex);
+    }
+    /* The first waiter never leaves a free lock behind, so no other needs to be woken. */
+    *find_waiter(m, &self) = self.next;
+    if (has_lock) m->is_locked = true;
     (void)pthread_mutex_unlock(&m->mutex);
+    return has_lock;
+}
+
+void sdb__maintenance_lock(struct maintenance *m)
+{
+    (void)sdb__maintenance_lock_or_skip(m, false);
+}
+
+void sdb__maintenance_note_large(struct maintenance *m, bool is_running)
+{
+    (void)pthread_mutex_lock(&m->mutex);
+    m->has_large_commit = is_running;
+    (void)pthread_cond_broadcast(&m->cond);
+    (void)pthread_mutex_unlock(&m->mutex);
+}
+
+sdb_status sdb__maintenance_begin_step(struct maintenance *m, bool is_optional)
+{
+    if (!sdb__maintenance_lock_or_skip(m, is_optional))
+        return FAIL(SDB_BUSY, "maintenance is postponed until a large commit ends");
+    m->is_step_optional = is_optional;
+    atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
+    return SDB_OK;
+}
+
+void sdb__maintenance_end_step(struct maintenance *m)
+{
+    assert(maintenance_in_step(m));
+    atomic_store_explicit(&m->step_thread, 0, memory_order_relaxed);
+    sdb__maintenance_unlock(m);
 }
 
 void sdb__maintenance_unlock(struct maintenance *m)
@@ -53,7 +110,7 @@ void sdb__maintenance_unlock(struct maintenance *m)
         for (struct attachment *a = atomic_load(&m->attachments); a; a = a->next) a->dropped(a);
         (void)pthread_mutex_lock(&m->mutex);
     }
-    m->serving++;
+    m->is_locked = false;
     (void)pthread_cond_broadcast(&m->cond);
     (void)pthread_mutex_unlock(&m->mutex);
 }
@@ -64,8 +121,8 @@ void sdb__maintenance_clear(struct maintenance *m)
 
     (void)pthread_mutex_lock(&m->mutex);
     m->must_clear = true;
-    is_free = m->serving == m->next_ticket;
-    m->next_ticket += is_free;
+    is_free = !m->is_locked;
+    m->is_locked = true;
     (void)pthread_mutex_unlock(&m->mutex);
     if (is_free) sdb__maintenance_unlock(m);
 }

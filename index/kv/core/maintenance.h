@@ -8,6 +8,10 @@
  *   - its commit does not count as a change for keyspace locks and serializable reads;
  *   - a commit that could fail for lack of memory for old versions takes the step lock, so that it
  *     never finds a step's snapshot open.
+ *
+ * While a large commit is applied, the lock may stay taken: by that commit, or by a step that waits
+ * for it. A small range deletion then goes without the lock, and *optional* steps are skipped.
+ * Those are the ones that a thread runs after a small commit of its own.
  */
 #ifndef SDB_INDEX_KV_CORE_MAINTENANCE_H
 #define SDB_INDEX_KV_CORE_MAINTENANCE_H
@@ -36,10 +40,12 @@ struct maintenance {
     struct worker worker;
     _Atomic int worker_state;
     _Atomic uintptr_t step_thread; /* thread_self() of the running step, or 0 */
-    /* The step lock is a ticket lock, so that a busy worker cannot starve other threads. */
+    /* The step lock is fair, so that a busy worker cannot starve other threads. */
     pthread_mutex_t mutex;
     pthread_cond_t cond;
-    uint64_t next_ticket, serving;
+    struct step_waiter *waiters; /* in FIFO order */
+    bool is_locked, has_large_commit;
+    bool is_step_optional; /* under the step lock */
     bool must_clear; /* sdb__maintenance_clear has found the step lock taken */
 };
 
@@ -50,7 +56,14 @@ void sdb__maintenance_stop(struct maintenance *m);
 void sdb__maintenance_done(struct maintenance *m);
 
 void sdb__maintenance_lock(struct maintenance *m);
+/* With `may_skip`, returns false without the lock instead of waiting during a large commit. */
+bool sdb__maintenance_lock_or_skip(struct maintenance *m, bool may_skip);
 void sdb__maintenance_unlock(struct maintenance *m);
+/* Called before and after a large commit is applied. */
+void sdb__maintenance_note_large(struct maintenance *m, bool is_running);
+/* Takes the step lock for a step of this thread. SDB_BUSY: an optional one is to be skipped. */
+SDB_MUST_USE sdb_status sdb__maintenance_begin_step(struct maintenance *m, bool is_optional);
+void sdb__maintenance_end_step(struct maintenance *m);
 /* Drops what all models have cached: now, or when the running step ends. Never waits for it. */
 void sdb__maintenance_clear(struct maintenance *m);
 

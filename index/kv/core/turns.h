@@ -5,6 +5,10 @@
  * A handle with SDB_OPEN_TAKE_TURNS takes a *turn* for whatever could make another handle's commit
  * conflict. It holds the write lock for as long as any of its threads has a turn.
  *
+ * The commits of such handles need not exclude each other, because they expect conflicts. So one
+ * that may take long exchanges the lock for a *long turn*. Turns for a commit ignore that, while
+ * other turns and sdb_share_lock wait for it as for the lock.
+ *
  * An *exclusion* is the lock of PRAGMA locking_mode = EXCLUSIVE. It belongs to one SQL connection.
  */
 #ifndef SDB_INDEX_KV_CORE_TURNS_H
@@ -18,6 +22,7 @@
 struct turns {
     pthread_mutex_t mutex;
     _Atomic unsigned count;      /* changed under the mutex */
+    _Atomic unsigned long_count; /* not included in `count` */
     _Atomic uint64_t since_ns;   /* when other handles last had a chance to take the lock */
     _Atomic unsigned exclusions; /* of this handle's connections */
     _Atomic bool was_clear;      /* the last test found no exclusion at all */
@@ -25,6 +30,11 @@ struct turns {
 
 /* Sets *has_turn, unless none is needed. SDB_BUSY after the handle's timeout. */
 SDB_MUST_USE sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn);
+/* The same for a turn that covers only a commit. */
+SDB_MUST_USE sdb_status sdb__turn_begin_commit(sdb_db *db, bool *has_turn);
+/* Takes a turn for the transaction's commit, which may be a long one, unless it has a turn. */
+SDB_MUST_USE sdb_status sdb__turn_begin_txn(sdb_txn *txn);
+void sdb__turn_end_txn(sdb_txn *txn);
 /* Clears *has_turn. Does nothing unless it is set. */
 void sdb__turn_end(sdb_db *db, bool *has_turn);
 bool sdb__share_holds_lock(sdb_db *db);

@@ -62,7 +62,8 @@ static inline void prepared_invalidate(sdb_db *db)
 /* Checks a commit against the locks, if db->prepared.is_active. All but `db` may be NULL. */
 SDB_MUST_USE sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
                                                const struct read_set *reads,
-                                               const struct snapshot *snapshot);
+                                               const struct snapshot *snapshot,
+                                               const struct large_commit *large /* or NULL */);
 /* The same for a transaction that wants a keyspace to itself. */
 SDB_MUST_USE sdb_status sdb__prepared_check_claim(const sdb_keyspace *keyspace);
 /* True if the write set finishes a prepared transaction, and may exceed version_bytes. */

@@ -23,6 +23,7 @@ struct sdb_txn {
     unsigned flags;
     bool has_snapshot;
     bool has_read, has_turn;  /* see sdb__txn_has_read and turns.h */
+    bool is_turn_long;
     struct snapshot snapshot;
     uint64_t own_ms;          /* the time for own values, if the snapshot has none; 0: not yet */
     struct write_set writes;  /* unindexed for a batch */

@@ -5,19 +5,39 @@
 #include "engine/base/mutant.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/range.h"
+
+size_t sdb__spans_search(const struct key_span *spans, size_t count, uint32_t keyspace)
+{
+    size_t low = 0;
+
+    for (size_t high = count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (spans[middle].keyspace < keyspace) low = middle + 1;
+        else high = middle;
+    }
+    return low;
+}
+
+bool sdb__spans_overlap(const struct key_span *spans, size_t count, const struct read_set *ranges)
+{
+    for (size_t i = 0; ranges && i < count; i++)
+        if (!spans[i].is_applied &&
+            sdb__reads_overlap(ranges, spans[i].keyspace, view(&spans[i].lower), READ_WITHOUT,
+                               view(&spans[i].upper)))
+            return true;
+    return false;
+}
 
 bool sdb__unapplied_has(const struct unapplied *u, uint32_t keyspace, const struct bytes *key)
 {
-    for (size_t i = 0; i < u->span_count; i++) {
-        const struct key_span *span = &u->spans[i];
+    const size_t at = sdb__spans_search(u->spans, u->span_count, keyspace);
+    const struct key_span *span = at < u->span_count ? &u->spans[at] : NULL;
 
-        if (span->keyspace != keyspace) continue;
-        return !span->is_applied &&
-               (!key ||
-                (compare_bytes(key->data, key->size, span->lower.data, span->lower.size) >= 0 &&
-                 compare_bytes(key->data, key->size, span->upper.data, span->upper.size) < 0));
-    }
-    return false;
+    return span && span->keyspace == keyspace && !span->is_applied &&
+           (!key || (compare_keys(*key, view(&span->lower)) >= 0 &&
+                     compare_keys(*key, view(&span->upper)) < 0));
 }
 
 sdb_status sdb__unapplied_wait(sdb_db *db, uint32_t keyspace, const struct bytes *key)

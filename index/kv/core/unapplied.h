@@ -29,7 +29,7 @@ struct unapplied {
     pthread_cond_t changed;
     _Atomic uint64_t commit; /* that is published but not fully applied; 0: none */
     struct key_span *spans;  /* while a large commit lends commit_lock; otherwise NULL */
-    size_t span_count;
+    size_t span_count;       /* they are sorted by keyspace */
     _Atomic unsigned borrowers; /* small commits that wait for the loan */
     unsigned loans_left;        /* in this pause of the large commit */
     bool is_lent;
@@ -41,6 +41,13 @@ struct unapplied {
     _Atomic uintptr_t last_writer; /* a thread */
     _Atomic bool has_several_writers;
 };
+
+struct read_set;
+
+/* The index of the keyspace's span, or the index at which it would be inserted. */
+size_t sdb__spans_search(const struct key_span *spans, size_t count, uint32_t keyspace);
+/* Whether a span that is not applied yet overlaps one of the ranges, which may be NULL. */
+bool sdb__spans_overlap(const struct key_span *spans, size_t count, const struct read_set *ranges);
 
 /* Under the lock. Whether a span that is not applied yet contains the key; NULL means any key. */
 bool sdb__unapplied_has(const struct unapplied *u, uint32_t keyspace, const struct bytes *key);

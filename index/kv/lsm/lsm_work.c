@@ -200,7 +200,8 @@ static bool wake_tender(sdb_db *db)
 
 void sdb__lsm_tend(sdb_db *db)
 {
-    if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db))
+    if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db) &&
+        !db->unapplied.commit) /* that commit does the work when it ends */
         (void)!sdb__lsm_work(db);
 }
 

@@ -13,6 +13,7 @@
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_state.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/sequence_rows.h"
 
 struct lock_check {
@@ -147,8 +148,20 @@ static sdb_status validate_prepare(sdb_db *db, struct prepared_txn *p, const str
     return SDB_OK;
 }
 
+/* If not, a large commit need not search for each of its keys while other commits wait. */
+static bool has_lock_in_spans(const struct large_commit *large)
+{
+    for (const struct prepared_txn *p = large->db->prepared.first; p; p = p->next)
+        if (p->holds_locks && !MUTANT(large_commit_skips_prepared_locks) &&
+            (sdb__spans_overlap(large->spans, large->span_count, &p->write_locks) ||
+             sdb__spans_overlap(large->spans, large->span_count, &p->read_locks)))
+            return true;
+    return false;
+}
+
 sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
-                                  const struct read_set *reads, const struct snapshot *snapshot)
+                                  const struct read_set *reads, const struct snapshot *snapshot,
+                                  const struct large_commit *large)
 {
     struct lock_check c = {db, !snapshot};
     struct prepared_txn *own;
@@ -164,7 +177,8 @@ sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
         TRY(check_reads(&c, reads));
         TRY(check_reads(&c, reads->guards));
     }
-    return writes ? sdb__commit_each_op(writes, check_op, &c) : SDB_OK;
+    if (!writes || (large && !has_lock_in_spans(large))) return SDB_OK;
+    return sdb__commit_each_op(writes, check_op, &c);
 }
 
 sdb_status sdb__prepared_check_claim(const sdb_keyspace *keyspace)

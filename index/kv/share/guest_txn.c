@@ -237,9 +237,11 @@ static void put_commit(struct wire_out *out, const struct commit *c)
     const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
     const bool needs_seen = reads->sees && c->writes && c->writes->merges;
     const struct phase_request *phase = c->with && c->with->is_phase ? c->with->context : NULL;
+    const bool is_optional = c->txn->remote.step && c->txn->db->maintenance.is_step_optional;
 
     sdb__wire_put(out, (c->with && c->with->fn ? COMMIT_PREPARES : 0u) |
                            (phase ? COMMIT_IS_PHASE : 0u) |
+                           (is_optional ? COMMIT_IS_OPTIONAL : 0u) |
                            (commit_ends_turns(c->txn->db) ? 0u : COMMIT_KEEPS_LOCK) |
                            (reads->active ? COMMIT_TRACKS_RANGES : 0u) |
                            (reads->sees ? COMMIT_TRACKS_KEYS : 0u) |

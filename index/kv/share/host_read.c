@@ -6,6 +6,7 @@
  * its owner, so it is shown only commits that have been flushed. No commit number or keyspace id
  * that a guest knows can then mean something else under the next owner.
  */
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/range.h"
@@ -143,10 +144,14 @@ static sdb_status get_in(sdb_txn *txn, struct request *r, sdb_keyspace *keyspace
 {
     uint64_t expiry = 0;
 
-    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__txn_may_get(txn, keyspace));
     TRY(sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value, &expiry));
     sdb__wire_put(r->out, expiry);
     sdb__wire_put_bytes(r->out, value ? view(value) : (struct bytes){NULL, 0});
+    /* The cache also takes nearby keys, which a large commit may have yet to change. */
+    if (unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit) &&
+        !MUTANT(unapplied_neighbour_cached))
+        return SDB_OK;
     if (value && r->served && !expiry) sdb__host_cache_value(r, keyspace, key, view(value));
     return SDB_OK;
 }

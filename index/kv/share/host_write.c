@@ -245,23 +245,25 @@ static sdb_status take_commit(struct guest_commit *c)
  * The steps of a model must run one after the other. A guest's step runs without the owner's step
  * lock, so it fails if another one has committed in its keyspace meanwhile.
  */
-static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, struct commit_with *with)
+static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, bool is_optional,
+                              struct commit_with *with)
 {
     struct maintenance *m = &txn->db->maintenance;
-    sdb_status status;
+    sdb_status status = sdb__maintenance_begin_step(m, is_optional);
 
-    sdb__maintenance_lock(m);
+    if (status != SDB_OK) {
+        sdb_txn_abort(txn);
+        return status;
+    }
     if (keyspace->step_commit > txn->snapshot.commit && !MUTANT(guest_steps_overlap)) {
         sdb_txn_abort(txn);
         status = sdb__keyspace_conflict(keyspace);
     } else {
         atomic_store(&keyspace->has_steps, true);
-        atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
         status = sdb__txn_commit_with(txn, with);
-        atomic_store_explicit(&m->step_thread, 0, memory_order_relaxed);
         if (with->is_done) keyspace->step_commit = sdb__snapshot_visible(keyspace->db);
     }
-    sdb__maintenance_unlock(m);
+    sdb__maintenance_end_step(m);
     return status;
 }
 
@@ -281,7 +283,9 @@ sdb_status sdb__serve_commit(struct request *r)
         status = sdb__phase_end(txn, &c.phase, &with, add_receipt(r, txn, c.receipt, c.nonce));
         status = sdb__txn_finish(txn, status);
     } else {
-        status = c.step ? commit_step(txn, c.step, &with) : sdb__txn_commit_with(txn, &with);
+        with.is_quick = !(c.flags & COMMIT_PREPARES);
+        status = c.step ? commit_step(txn, c.step, c.flags & COMMIT_IS_OPTIONAL, &with)
+                        : sdb__txn_commit_with(txn, &with);
     }
     if (with.is_done) r->flags |= REPLY_COMMITTED;
     /* A leader's commit returns before the thread that has applied it flushes the log. */

@@ -18,8 +18,7 @@ void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms)
         atomic_store_explicit(&db->owner_timeout_ms, timeout_ms, memory_order_relaxed);
 }
 
-/* NULL unless the handle has a board that it may change. */
-static struct member *writing_member(const sdb_db *db)
+struct member *sdb__writing_member(const sdb_db *db)
 {
     struct guest *guest = db->host ? db->host->standby : db->guest;
 
@@ -27,21 +26,9 @@ static struct member *writing_member(const sdb_db *db)
                ? &guest->member : NULL;
 }
 
-sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
-{
-    const struct member *member;
-
-    if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
-    TRY(sdb__db_alive(db));
-    if (db->readonly || (db->options.flags & SDB_OPEN_READONLY))
-        return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    member = writing_member(db);
-    return member ? sdb__write_lock_take(member, timeout_ms) : SDB_OK;
-}
-
 void sdb_share_unlock(sdb_db *db)
 {
-    const struct member *member = db && !db->inherited ? writing_member(db) : NULL;
+    const struct member *member = db && !db->inherited ? sdb__writing_member(db) : NULL;
 
     if (member) sdb__write_lock_release(member->board, member->id);
 }
@@ -65,14 +52,14 @@ sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
 
 bool sdb__share_holds_lock(sdb_db *db)
 {
-    const struct member *member = writing_member(db);
+    const struct member *member = sdb__writing_member(db);
 
     return member && write_lock_hold(member->board, member->id);
 }
 
 _Atomic uint32_t *sdb__share_exclusion_hint(const sdb_db *db)
 {
-    const struct member *member = writing_member(db);
+    const struct member *member = sdb__writing_member(db);
 
     return member ? &member->board->has_exclusions : NULL;
 }

@@ -17,7 +17,7 @@
 #include "index/kv/share/file_locks.h"
 
 enum { BOARD_SNAPSHOTS = 1024, BOARD_MODELS = 256, BOARD_SLOTS = 1024, UNDO_FILES = 2 };
-enum { BOARD_KEYSPACES = 512 };
+enum { BOARD_KEYSPACES = 512, BOARD_LONG_TURNS = 4 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
 /* What an owner was opened with, and a handle that takes over from it needs too. */
@@ -65,6 +65,8 @@ struct board {
     struct {                                   /* write_lock.c */
         _Alignas(64) _Atomic uint64_t holder; /* a member's id, and above it its generation */
         _Atomic uint32_t has_head, is_wanted, bell, turns, holder_syncs;
+        _Atomic uint64_t long_turns[BOARD_LONG_TURNS]; /* the ids of members, or 0 */
+        _Atomic uint64_t awaited_ns; /* when a handle was last waiting for them, or 0 */
     } lock;
 
     /* Numbers of the last commit of each kind. The first four are set before it is logged. */
@@ -154,11 +156,30 @@ struct published_snapshot *sdb__board_publish(struct board *board, uint64_t tick
 void sdb__board_unpublish(struct published_snapshot *entry, uint64_t ticket);
 
 /* ---- write_lock.c ---- */
+/* True if the lock was free, or the member held it already. */
+bool sdb__write_lock_try(const struct member *member);
 SDB_MUST_USE sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms);
 /* Does nothing unless the member with this id holds it. `board` may be NULL. */
 void sdb__write_lock_release(struct board *board, uint64_t id);
 /* Does nothing if the member has lost its session and taken the lock again since `hold`. */
 void sdb__write_lock_end_hold(struct board *board, uint64_t hold);
+/* Registers a long turn (core/turns.h) of the lock's holder. False: it must keep the lock. */
+bool sdb__long_turn_add(const struct member *member);
+void sdb__long_turn_remove(const struct member *member);
+/* Waits until no other member has a long turn. SDB_BUSY at the deadline. */
+SDB_MUST_USE sdb_status sdb__long_turns_await(const struct member *member, uint64_t deadline_ns);
+
+static inline bool others_have_long_turns(const struct member *member)
+{
+    const struct board *board = member->board;
+
+    for (unsigned i = 0; i < BOARD_LONG_TURNS; i++) {
+        const uint64_t id = board->lock.long_turns[i];
+
+        if (id && id != member->id) return true;
+    }
+    return false;
+}
 
 /* What identifies this member's hold of the lock, or 0 if it has none. */
 static inline uint64_t write_lock_hold(const struct board *board, uint64_t id)
@@ -167,5 +188,9 @@ static inline uint64_t write_lock_hold(const struct board *board, uint64_t id)
 
     return holder % LOCK_NUMBERS == id ? holder : 0;
 }
+
+/* ---- share_api.c ---- */
+/* NULL unless the handle has a board that it may change. */
+struct member *sdb__writing_member(const sdb_db *db);
 
 #endif

@@ -8,7 +8,9 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/range_lock.h"
+#include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
+#include "index/kv/txn/large_commit.h"
 
 enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 
@@ -61,6 +63,59 @@ static sdb_status await_exclusion(sdb_db *db, unsigned timeout_ms)
     }
 }
 
+static unsigned ms_between(uint64_t now_ns, uint64_t deadline_ns)
+{
+    return deadline_ns > now_ns ? (unsigned)((deadline_ns - now_ns - 1) / SDB_MS_NS + 1) : 0;
+}
+
+static sdb_status take_write_lock(sdb_db *db, unsigned timeout_ms)
+{
+    const struct member *member;
+
+    TRY(sdb__db_alive(db));
+    if (db->readonly || (db->options.flags & SDB_OPEN_READONLY))
+        return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    member = sdb__writing_member(db);
+    return member ? sdb__write_lock_take(member, timeout_ms) : SDB_OK;
+}
+
+static bool meets_long_turn(const sdb_db *db)
+{
+    const struct member *member = sdb__writing_member(db);
+
+    return member && others_have_long_turns(member) && !MUTANT(write_lock_ignores_long_turn);
+}
+
+/* It waits for long turns without the lock, which the commits that pass them need. */
+static APART sdb_status wait_for_write_lock(sdb_db *db, unsigned timeout_ms)
+{
+    const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
+
+    TRY(take_write_lock(db, timeout_ms));
+    while (meets_long_turn(db)) {
+        const struct member *member = sdb__writing_member(db);
+
+        (void)pthread_mutex_lock(&db->turns.mutex);
+        if (!db->turns.count) sdb_share_unlock(db);
+        (void)pthread_mutex_unlock(&db->turns.mutex);
+        TRY(sdb__long_turns_await(member, deadline_ns));
+        TRY(take_write_lock(db, ms_between(sdb__clock_now_ns(), deadline_ns)));
+        member->board->lock.awaited_ns = 0;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
+{
+    const struct member *member;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
+    TRY(sdb__db_alive(db));
+    member = db->readonly ? NULL : sdb__writing_member(db);
+    if (member && sdb__write_lock_try(member) && !others_have_long_turns(member)) return SDB_OK;
+    return wait_for_write_lock(db, timeout_ms);
+}
+
 int sdb_share_has_lock(sdb_db *db)
 {
     return db && !db->inherited && sdb__share_holds_lock(db);
@@ -85,20 +140,19 @@ static bool is_locked_by_caller(sdb_db *db)
 static sdb_status lock_for_turn(sdb_db *db, uint64_t deadline_ns)
 {
     struct turns *turns = &db->turns;
-    uint64_t now_ns, left_ms;
+    uint64_t now_ns;
     sdb_status status;
 
     (void)pthread_mutex_lock(&turns->mutex);
     now_ns = sdb__clock_now_ns();
-    left_ms = deadline_ns > now_ns ? (deadline_ns - now_ns + SDB_MS_NS - 1) / SDB_MS_NS : 0;
     if (turns->count++ == 0) turns->since_ns = now_ns;
-    status = sdb_share_lock(db, (unsigned)left_ms);
+    status = take_write_lock(db, ms_between(now_ns, deadline_ns));
     if (status != SDB_OK) turns->count--;
     (void)pthread_mutex_unlock(&turns->mutex);
     return status;
 }
 
-sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn)
+static sdb_status begin_turn(sdb_db *db, bool is_for_commit, bool *has_turn)
 {
     struct turns *turns = &db->turns;
     unsigned timeout_ms = db->owner_timeout_ms;
@@ -114,11 +168,57 @@ sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn)
     if (is_locked_by_caller(db)) return SDB_OK;
     TRY(await_exclusion(db, timeout_ms));
     if (turns->count && sdb__share_has_others(db)) drain_turns(turns);
-    TRY(lock_for_turn(db, deadline_ns));
-    *has_turn = true;
+    for (;;) {
+        TRY(lock_for_turn(db, deadline_ns));
+        *has_turn = true;
+        if (is_for_commit || !meets_long_turn(db)) break;
+        sdb__turn_end(db, has_turn);
+        TRY(sdb__long_turns_await(sdb__writing_member(db), deadline_ns));
+    }
     status = await_exclusion(db, 0);
     if (status != SDB_OK) sdb__turn_end(db, has_turn);
     return status;
+}
+
+sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn)
+{
+    return begin_turn(db, false, has_turn);
+}
+
+sdb_status sdb__turn_begin_commit(sdb_db *db, bool *has_turn)
+{
+    return begin_turn(db, true, has_turn);
+}
+
+sdb_status sdb__turn_begin_txn(sdb_txn *txn)
+{
+    const struct write_set *w = &txn->writes;
+    const struct member *member;
+    sdb_db *db = txn->db;
+
+    if (txn->has_turn) return SDB_OK; /* for a DDL lock, which would make other commits fail */
+    TRY(begin_turn(db, true, &txn->has_turn));
+    if (!txn->has_turn || (w->count < LARGE_COMMIT_OPS && !w->range_ops)) return SDB_OK;
+    member = sdb__writing_member(db);
+    if (!member || !sdb__long_turn_add(member)) return SDB_OK;
+    db->turns.long_count++;
+    sdb__turn_end(db, &txn->has_turn);
+    txn->has_turn = txn->is_turn_long = true;
+    return SDB_OK;
+}
+
+void sdb__turn_end_txn(sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+
+    if (!txn->is_turn_long) {
+        sdb__turn_end(db, &txn->has_turn);
+        return;
+    }
+    assert(db->turns.long_count > 0);
+    txn->has_turn = txn->is_turn_long = false;
+    sdb__long_turn_remove(sdb__writing_member(db));
+    db->turns.long_count--;
 }
 
 void sdb__turn_end(sdb_db *db, bool *has_turn)

@@ -16,7 +16,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 7 };
+enum { PROTOCOL_VERSION = 8 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -64,7 +64,8 @@ enum {
     COMMIT_GUARDS_ALL = 32,
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
     COMMIT_KEEPS_LOCK = 128,
-    COMMIT_FLAGS = 255
+    COMMIT_IS_OPTIONAL = 256, /* of a maintenance step */
+    COMMIT_FLAGS = 511
 };
 enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4, SCAN_OMITS_LARGE = 8 };
 

@@ -13,6 +13,9 @@
  *
  * Only `holder` matters for exclusion. Any waiter may be stopped or killed, so the others make
  * themselves heads when the queue does not move. Several heads are harmless.
+ *
+ * Only the holder adds an entry to `long_turns`. So a holder that finds none of another member
+ * knows that there will be none until it releases the lock.
  */
 #include <linux/futex.h>
 #include <sched.h>
@@ -28,6 +31,7 @@ enum { HOLDER_NONE, HOLDER_RESERVED };
 enum { QUANTUM_MAX_US = 4000, QUANTUM_STEP_US = 1000, STEP_COMMITS_MIN = 2 };
 enum { YIELD_NS = 100000 };
 enum { HEAD_POLL_US = 10000, QUEUE_POLL_US = 200000 };
+enum { LONG_TURN_POLL_MS = 1, LONG_TURN_AWAITED_MS = 200 };
 
 /* True if it was woken. */
 static bool sleep_on(_Atomic uint32_t *word, uint32_t seen, uint64_t us, uint64_t deadline_ns)
@@ -131,7 +135,7 @@ static bool wait_as_head(const struct member *member, uint64_t deadline_ns)
     return has_lock;
 }
 
-static bool take_if_free(const struct member *member)
+bool sdb__write_lock_try(const struct member *member)
 {
     uint64_t holder = HOLDER_NONE;
 
@@ -145,9 +149,14 @@ static bool take_after_yielding(const struct member *member)
 
     while (!member->board->lock.holder_syncs && sdb__clock_now_ns() < until_ns) {
         (void)sched_yield();
-        if (take_if_free(member)) return true;
+        if (sdb__write_lock_try(member)) return true;
     }
     return false;
+}
+
+static sdb_status fail_held(const struct member *member)
+{
+    return FAIL(SDB_BUSY, "another handle holds the write lock of %s", member->db->path);
 }
 
 sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms)
@@ -155,12 +164,12 @@ sdb_status sdb__write_lock_take(const struct member *member, unsigned timeout_ms
     struct board *board = member->board;
     uint64_t deadline_ns;
 
-    if (take_if_free(member) || (timeout_ms && take_after_yielding(member))) return SDB_OK;
+    if (sdb__write_lock_try(member) || (timeout_ms && take_after_yielding(member))) return SDB_OK;
     deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;
     if (timeout_ms && become_head(board, deadline_ns) ? wait_as_head(member, deadline_ns)
                                                       : seize(member))
         return SDB_OK;
-    return FAIL(SDB_BUSY, "another handle holds the write lock of %s", member->db->path);
+    return fail_held(member);
 }
 
 void sdb__write_lock_release(struct board *board, uint64_t id)
@@ -177,4 +186,60 @@ void sdb__write_lock_end_hold(struct board *board, uint64_t hold)
         return;
     board->lock.bell++;
     (void)wake_one(&board->lock.bell);
+}
+
+/* ---- long turns --------------------------------------------------------------------------- */
+
+/* Removes the entries of members that have died. */
+static void sweep_long_turns(const struct member *member)
+{
+    for (unsigned i = 0; i < BOARD_LONG_TURNS; i++) {
+        _Atomic uint64_t *entry = &member->board->lock.long_turns[i];
+        uint64_t id = *entry;
+
+        if (!id || id == member->id ||
+            sdb__file_lock_conflicts(member->fd, F_WRLCK, LOCKS_ALIVE, id))
+            continue;
+        await_running_commit(member->db);
+        (void)atomic_compare_exchange_strong(entry, &id, 0);
+    }
+}
+
+static bool replace_long_turn(struct board *board, uint64_t from, uint64_t to)
+{
+    for (unsigned i = 0; i < BOARD_LONG_TURNS; i++) {
+        uint64_t expected = from;
+
+        if (atomic_compare_exchange_strong(&board->lock.long_turns[i], &expected, to)) return true;
+    }
+    return false;
+}
+
+bool sdb__long_turn_add(const struct member *member)
+{
+    struct board *board = member->board;
+    const uint64_t awaited_ns = board->lock.awaited_ns;
+
+    /* Overlapping long turns would starve a waiter. The note expires, because that may die. */
+    if (sdb__clock_now_ns() - awaited_ns < LONG_TURN_AWAITED_MS * SDB_MS_NS) return false;
+    if (replace_long_turn(board, 0, member->id)) return true;
+    sweep_long_turns(member);
+    return replace_long_turn(board, 0, member->id);
+}
+
+void sdb__long_turn_remove(const struct member *member)
+{
+    (void)replace_long_turn(member->board, member->id, 0); /* a new board has no entry */
+}
+
+sdb_status sdb__long_turns_await(const struct member *member, uint64_t deadline_ns)
+{
+    for (sweep_long_turns(member); others_have_long_turns(member); sweep_long_turns(member)) {
+        const uint64_t now_ns = sdb__clock_now_ns();
+
+        member->board->lock.awaited_ns = now_ns;
+        if (now_ns >= deadline_ns) return fail_held(member);
+        sdb__clock_sleep_ns(LONG_TURN_POLL_MS * SDB_MS_NS);
+    }
+    return SDB_OK;
 }

@@ -25,7 +25,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/io/cipher.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/optional_log.h"
@@ -39,9 +38,8 @@
 #include "index/kv/txn/sequence_rows.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/txn/write_probe.h"
-#include "index/kv/core/log_folder.h"
 
-enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };
+enum { KEYS_TOLD = 16 };
 enum { SAMPLE = 8 }; /* of so many commits one is asked whether it had to read */
 
 /* Calls fn for each operation, superseded ones too. */
@@ -237,68 +235,7 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
              !(large && sdb__large_commit_is_undisturbed(large, snapshot)))
         TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
-    return db->prepared.is_active ? sdb__prepared_validate(db, w, reads, snapshot) : SDB_OK;
-}
-
-/* sdb_release_path makes a handle read-only while its transactions are open. */
-static sdb_status may_commit(sdb_db *db)
-{
-    if (db->readonly) return FAIL(SDB_READONLY, "%s was deleted or replaced", db->path);
-    return sdb__db_alive(db);
-}
-
-/* Makes the log. Under checkpoint_lock and commit_lock, for it writes a superblock. */
-static sdb_status begin_log_locked(sdb_db *db)
-{
-    const struct superblock *superblock = sdb__pager_superblock(db->pager);
-    struct wal_options options = {.io = db->io, .allocator = db->allocator,
-                                  .folder = db->wal_folder, .first_lsn = db->lsn,
-                                  .segment_bytes = db->options.log_limit_bytes / 4,
-                                  .archive = db->shipper ? NULL : db->archive,
-                                  .previous = db->history,
-                                  .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
-    struct wal *wal;
-    sdb_status status;
-
-    if (atomic_load_explicit(&db->wal, memory_order_relaxed)) return SDB_OK;
-    TRY(may_commit(db));
-    /* A new log clears its folder, which may have the commits of a successor that crashed. */
-    if (sdb__io_is_native(db->io) && !sdb__io_is_same_file(db->file, db->real_path) &&
-        sdb__log_folders_exist(db->io, db->real_path) == SDB_OK)
-        return FAIL(db->options.flags & SDB_OPEN_SQLITE_NAMES ? SDB_READONLY : SDB_BUSY,
-                    "%s was renamed, deleted or replaced, and the log at its path belongs to "
-                    "another database", db->path);
-    if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
-    memcpy(options.identity.database_id, superblock->database_id,
-           sizeof options.identity.database_id);
-    options.identity.cipher = sdb__io_cipher(db->file);
-    options.identity.log_id = sdb__log_folder_new_id(db->options.flags, db->history);
-    TRY(sdb__log_folder_begin(&options, db->real_path, db->wal_folder, &wal));
-    status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
-    if (status != SDB_OK) {
-        sdb__wal_close(wal);
-        return status == SDB_IO ? sdb__db_kill(db, status) : status;
-    }
-    db->log_id = options.identity.log_id;
-    db->log_first = db->lsn;
-    atomic_store(&db->checkpoint_lsn, db->lsn);
-    atomic_store_explicit(&db->wal, wal, memory_order_release);
-    return SDB_OK;
-}
-
-/* Makes the log, if this is the first commit since the database was opened. */
-static sdb_status ready_log(sdb_db *db)
-{
-    sdb_status status;
-
-    if (db->is_memory || atomic_load_explicit(&db->wal, memory_order_acquire)) return SDB_OK;
-    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
-    (void)pthread_mutex_lock(&db->checkpoint_lock);
-    (void)pthread_mutex_lock(&db->commit_lock);
-    status = begin_log_locked(db);
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    (void)pthread_mutex_unlock(&db->checkpoint_lock);
-    return status;
+    return db->prepared.is_active ? sdb__prepared_validate(db, w, reads, snapshot, large) : SDB_OK;
 }
 
 /* What the merges of a commit come to: it is put after the rest. NULL, where it is given: none. */
@@ -325,7 +262,7 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
                         const struct snapshot *snapshot, struct outcome *merged,
                         const struct large_commit *large, uint64_t *out_keys)
 {
-    TRY(may_commit(db));
+    TRY(db_may_commit(db));
     if (db_is_replicated(db))
         return FAIL(SDB_CONFLICT, "replication was started during this commit: retry it");
     TRY(validate(db, w, reads, snapshot, large, out_keys));
@@ -443,15 +380,23 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
-/* Waits for a running maintenance step if its snapshot would make this commit costly. */
+/* Whether it may pass a large commit, if their keys allow that. */
+static bool is_small(const struct write_set *w)
+{
+    return w->count < LARGE_COMMIT_OPS && !w->spill;
+}
+
+/*
+ * Waits for a running maintenance step if its snapshot would make this commit costly. A small
+ * commit accepts that cost rather than wait for a large one.
+ */
 static bool pause_maintenance(sdb_db *db, const struct write_set *w)
 {
     if (!atomic_load_explicit(&db->maintenance.attachments, memory_order_relaxed) ||
         maintenance_in_step(&db->maintenance) || MUTANT(large_commit_ignores_step))
         return false;
     if (!needs_ready(db, w) && w->bytes < db->options.version_bytes / 2) return false;
-    sdb__maintenance_lock(&db->maintenance);
-    return true;
+    return sdb__maintenance_lock_or_skip(&db->maintenance, is_small(w));
 }
 
 static void take_turn(sdb_db *db)
@@ -472,7 +417,7 @@ sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
     if (status == SDB_OK && snapshot->commit != db->last_commit)
         status = validate_reads(db, reads, snapshot->commit);
     if (status == SDB_OK && db->prepared.is_active)
-        status = sdb__prepared_validate(db, NULL, reads, snapshot);
+        status = sdb__prepared_validate(db, NULL, reads, snapshot, NULL);
     if (status == SDB_OK && with->fn) status = with->fn(with->context);
     (void)pthread_mutex_unlock(&db->commit_lock);
     return status;
@@ -480,7 +425,8 @@ sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
 
 static inline sdb_status admit(sdb_db *db)
 {
-    TRY(ready_log(db));
+    if (!db->is_memory && !atomic_load_explicit(&db->wal, memory_order_acquire))
+        TRY(sdb__commit_create_log(db));
     TRY(sdb__db_wait_for_log(db));
     sdb__lsm_slow_down(db);
     return SDB_OK;
@@ -504,8 +450,8 @@ static inline bool take_or_borrow_turn(sdb_db *db, const struct write_set *w,
 
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return false;
     atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
-    if (is_plain && w->count < LARGE_COMMIT_OPS && !w->spill &&
-        !maintenance_in_step(&db->maintenance))
+    if (is_plain && is_small(w) &&
+        (!maintenance_in_step(&db->maintenance) || db->maintenance.is_step_optional))
         is_lent = sdb__commit_lock_or_borrow(db, w, reads);
     else
         (void)pthread_mutex_lock(&db->commit_lock);
@@ -538,11 +484,17 @@ static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_du
     return status;
 }
 
+/* A prepared transaction keeps its locks until after its commit, so nothing passes that. */
+static bool is_phase(const struct commit_with *with)
+{
+    return with && with->is_phase;
+}
+
 static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read_set *reads,
                               struct snapshot *snapshot, sdb_durability durability,
                               struct commit_with *with, struct no_wait *no_wait)
 {
-    const bool is_plain = !with || !with->fn;
+    const bool is_plain = !with || !with->fn || with->is_quick;
     struct committing c = {.w = w};
     struct large_commit large;
     struct outcome room;
@@ -568,8 +520,8 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     paused = !no_wait && pause_maintenance(db, w);
     is_lent = !no_wait && take_or_borrow_turn(db, w, reads, is_plain && status == SDB_OK);
     if (is_lent && sdb__span_refusal.is_refused) status = SDB_BUSY;
-    if (is_large && !db->prepared.is_active) c.large = &large;
-    if (w->range_ops && is_plain && !is_lent && !db->prepared.is_active) c.spare = &large;
+    if (is_large && !is_phase(with)) c.large = &large;
+    if (w->range_ops && is_plain && !is_lent && !is_phase(with)) c.spare = &large;
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     db->commit_ms = sdb__db_now_ms(db);
@@ -654,7 +606,7 @@ sdb_status sdb__commit_each_op(const struct write_set *w,
 
 sdb_status sdb__commit_admit(sdb_db *db)
 {
-    TRY(may_commit(db));
+    TRY(db_may_commit(db));
     return admit(db);
 }
 
@@ -680,7 +632,7 @@ sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w,
 {
     uint64_t keys;
 
-    TRY(may_commit(db));
+    TRY(db_may_commit(db));
     return validate(db, w, reads, snapshot, large, &keys);
 }
 

@@ -1,12 +1,68 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* commit_log.c: appends a write set to the log, as the body of a commit. */
+/* commit_log.c: creates the log, and appends write sets to it as the bodies of commits. */
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/io/cipher.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/large_commit.h"
 #include "wal/wal_stage.h"
+
+enum { SEGMENT_BYTES = 64 * 1024 * 1024 };
+
+/* Makes the log. Under checkpoint_lock and commit_lock, for it writes a superblock. */
+static sdb_status begin_log_locked(sdb_db *db)
+{
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    struct wal_options options = {.io = db->io, .allocator = db->allocator,
+                                  .folder = db->wal_folder, .first_lsn = db->lsn,
+                                  .segment_bytes = db->options.log_limit_bytes / 4,
+                                  .archive = db->shipper ? NULL : db->archive,
+                                  .previous = db->history,
+                                  .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
+    struct wal *wal;
+    sdb_status status;
+
+    if (atomic_load_explicit(&db->wal, memory_order_relaxed)) return SDB_OK;
+    TRY(db_may_commit(db));
+    /* A new log clears its folder, which may have the commits of a successor that crashed. */
+    if (sdb__io_is_native(db->io) && !sdb__io_is_same_file(db->file, db->real_path) &&
+        sdb__log_folders_exist(db->io, db->real_path) == SDB_OK)
+        return FAIL(db->options.flags & SDB_OPEN_SQLITE_NAMES ? SDB_READONLY : SDB_BUSY,
+                    "%s was renamed, deleted or replaced, and the log at its path belongs to "
+                    "another database", db->path);
+    if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
+    memcpy(options.identity.database_id, superblock->database_id,
+           sizeof options.identity.database_id);
+    options.identity.cipher = sdb__io_cipher(db->file);
+    options.identity.log_id = sdb__log_folder_new_id(db->options.flags, db->history);
+    TRY(sdb__log_folder_begin(&options, db->real_path, db->wal_folder, &wal));
+    status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
+    if (status != SDB_OK) {
+        sdb__wal_close(wal);
+        return status == SDB_IO ? sdb__db_kill(db, status) : status;
+    }
+    db->log_id = options.identity.log_id;
+    db->log_first = db->lsn;
+    atomic_store(&db->checkpoint_lsn, db->lsn);
+    atomic_store_explicit(&db->wal, wal, memory_order_release);
+    return SDB_OK;
+}
+
+sdb_status sdb__commit_create_log(sdb_db *db)
+{
+    sdb_status status;
+
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    status = begin_log_locked(db);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    return status;
+}
 
 /* Gives the log the body of a spilled commit. */
 struct spilled_body {

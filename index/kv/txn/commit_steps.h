@@ -3,7 +3,18 @@
 #ifndef SDB_INDEX_KV_TXN_COMMIT_STEPS_H
 #define SDB_INDEX_KV_TXN_COMMIT_STEPS_H
 
+#include "engine/base/status.h"
 #include "index/kv/core/database.h"
+
+/* sdb_release_path makes a handle read-only while its transactions are open. */
+static inline sdb_status db_may_commit(sdb_db *db)
+{
+    if (db->readonly) return FAIL(SDB_READONLY, "%s was deleted or replaced", db->path);
+    return sdb__db_alive(db);
+}
+
+/* Creates the log for the first commit since the file was opened. Takes locks. */
+SDB_MUST_USE sdb_status sdb__commit_create_log(sdb_db *db);
 
 /* Calls fn for each operation, superseded ones too. */
 SDB_MUST_USE sdb_status sdb__commit_each_op(const struct write_set *w,

@@ -10,9 +10,10 @@
  *
  * Invariants: I1 a borrower neither writes nor has read a key of a span that is not applied, so its
  *   validation and its merges need nothing that is missing. I2 the commit is published before the
- *   lock is lent. I3 it leaves versions while a snapshot older than it is open. I4 LSM keyspaces
- *   and data models have readers that do not wait, so their spans are applied before publication.
- *   I5 it never cuts a range out of a tree, because snapshots may open at any time.
+ *   lock is lent. I3 it leaves versions while a snapshot older than it is open. I4 the records of
+ *   replication and of prepared transactions are read without waiting, so their spans are applied
+ *   before publication. I5 it never cuts a range out of a tree, because snapshots may open at any
+ *   time. I6 no borrower freezes an LSM memtable, so all of the commit goes into the same one.
  * Costs: one more pass over the write set, outside the lock, and only if several threads use the
  *   database. Small commits wait while the large one is written to the log, unless it is staged.
  */
@@ -26,6 +27,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/range.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/loop_commit.h"
@@ -43,10 +45,12 @@ enum { PAUSE_OPS = 1024, LOAN_POLL_NS = 2000000, NS_PER_SECOND = 1000000000 };
 
 static struct key_span *find_span(struct large_commit *large, uint32_t keyspace)
 {
+    size_t at;
+
     if (large->current && large->current->keyspace == keyspace) return large->current;
-    for (size_t i = 0; i < large->span_count; i++)
-        if (large->spans[i].keyspace == keyspace) return large->current = &large->spans[i];
-    return NULL;
+    at = sdb__spans_search(large->spans, large->span_count, keyspace);
+    if (at == large->span_count || large->spans[at].keyspace != keyspace) return NULL;
+    return large->current = &large->spans[at];
 }
 
 /* Leaves `upper` at the last key. */
@@ -84,10 +88,13 @@ static sdb_status add_to_span(void *context, const struct kv_op *op)
 
     if (!op_replaces(op->code) && op->code != OP_MERGE && !is_range) return SDB_LIMIT;
     if (!span) {
+        const size_t at = sdb__spans_search(large->spans, large->span_count, op->keyspace);
+
         if (large->span_count == LARGE_COMMIT_KEYSPACES) return SDB_LIMIT;
         TRY(sdb__mem_reserve(allocator, &large->spans, &large->span_capacity,
                              large->span_count + 1, sizeof *large->spans));
-        span = large->current = &large->spans[large->span_count++];
+        span = large->current = &large->spans[at];
+        memmove(span + 1, span, (large->span_count++ - at) * sizeof *span);
         *span = (struct key_span){.keyspace = op->keyspace};
         TRY(sdb__buffer_set(allocator, &span->lower, op->key));
     }
@@ -123,7 +130,8 @@ __attribute__((cold)) bool sdb__large_commit_init(struct large_commit *large, sd
     struct wal *wal = atomic_load(&db->wal);
 
     if (w->range_ops || maintenance_in_step(&db->maintenance) ||
-        (!atomic_load(&db->shared) && !atomic_load(&db->unapplied.has_several_writers)))
+        (!atomic_load(&db->shared) && !atomic_load(&db->unapplied.has_several_writers) &&
+         !sdb__share_has_others(db)))
         return false;
     *large = (struct large_commit){.db = db};
     if (!sdb__large_commit_add(large, w)) return false;
@@ -160,7 +168,7 @@ __attribute__((cold)) bool sdb__large_commit_is_undisturbed(const struct large_c
         const struct bytes upper = view(&span->upper);
 
         if (!keyspace || atomic_load(&keyspace->dropped)) return false;
-        if (!snapshot || MUTANT(large_commit_skips_conflicts)) continue;
+        if (!snapshot || keyspace == db->receipts || MUTANT(large_commit_skips_conflicts)) continue;
         if (keyspace->claim.by != snapshot &&
             (keyspace->claim.by || keyspace->claim.ended > snapshot->commit))
             return false;
@@ -245,14 +253,14 @@ __attribute__((cold)) void sdb__large_commit_begin(struct large_commit *large, u
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(large->db, span->keyspace);
 
         span->delays_publication =
-            span->ops_left && (keyspace->lsm || atomic_load(&keyspace->attachment) ||
-                               atomic_load(&keyspace->has_steps) || keyspace_is_internal(keyspace));
+            span->ops_left && keyspace_is_internal(keyspace) && keyspace != large->db->receipts;
         large->delaying_spans += span->delays_publication;
     }
     (void)pthread_mutex_lock(&u->lock);
     u->spans = large->spans;
     u->span_count = large->span_count;
     (void)pthread_mutex_unlock(&u->lock);
+    sdb__maintenance_note_large(&large->db->maintenance, true);
     pause_large_commit(large);
     u->paced = large;
 }
@@ -343,6 +351,7 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
     struct unapplied *u = &large->db->unapplied;
 
     u->paced = NULL;
+    sdb__maintenance_note_large(&large->db->maintenance, false);
     (void)pthread_mutex_lock(&u->lock);
     assert(!u->is_lent && !u->loans_left);
     u->spans = NULL;
@@ -359,10 +368,15 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
 
 static sdb_status check_borrowed_op(void *context, const struct kv_op *op)
 {
+    const sdb_db *db = (const sdb_db *)((const char *)context - offsetof(sdb_db, unapplied));
+    const sdb_keyspace *prepared = db->prepared.keyspace;
     const bool is_keyed = op_is_keyed(op->code);
     const struct bytes *key = is_keyed && !op_creates_sequence(op) ? &op->key : NULL;
 
     if (!is_keyed && op->code != OP_DELRANGE && op->code != OP_MAKE && op->code != OP_TTL)
+        return SDB_BUSY;
+    /* Preparing a transaction validates keys that are not in the write set of that commit. */
+    if (prepared && op->keyspace == prepared->tree.id && !MUTANT(prepare_passes_large_commit))
         return SDB_BUSY;
     if (MUTANT(borrower_writes_unapplied_span)) return SDB_OK;
     return sdb__unapplied_has(context, op->keyspace, key) ? SDB_BUSY : SDB_OK;
@@ -370,15 +384,8 @@ static sdb_status check_borrowed_op(void *context, const struct kv_op *op)
 
 static bool has_read_unapplied(const struct unapplied *u, const struct read_set *reads)
 {
-    for (size_t i = 0; reads && i < u->span_count; i++) {
-        const struct key_span *span = &u->spans[i];
-
-        if (!span->is_applied && !MUTANT(borrower_has_read_unapplied_span) &&
-            sdb__reads_overlap(reads, span->keyspace, view(&span->lower), READ_WITHOUT,
-                               view(&span->upper)))
-            return true;
-    }
-    return false;
+    return sdb__spans_overlap(u->spans, u->span_count, reads) &&
+           !MUTANT(borrower_has_read_unapplied_span);
 }
 
 _Thread_local struct span_refusal sdb__span_refusal;

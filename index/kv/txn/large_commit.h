@@ -6,7 +6,7 @@
 #include "engine/base/thread.h"
 #include "index/kv/core/database.h"
 
-enum { LARGE_COMMIT_OPS = 16384, LARGE_COMMIT_KEYSPACES = 256 };
+enum { LARGE_COMMIT_OPS = 16384, LARGE_COMMIT_KEYSPACES = 16384 };
 
 struct large_commit {
     sdb_db *db;

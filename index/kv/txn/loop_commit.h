@@ -17,7 +17,7 @@ bool sdb__commit_is_quick(sdb_txn *txn);
 /* The same for a write set that is logged with `extra_bytes` more. */
 bool sdb__writes_are_quick(sdb_db *db, const struct write_set *w, size_t extra_bytes);
 
-/* True if it needs a key in the span of a large commit that is being applied, or its step lock. */
+/* True if it needs a key in the span of a large commit that is being applied. */
 bool sdb__commit_is_blocked(sdb_txn *txn);
 /* sdb_txn_commit, but instead of waiting for that commit, it fails and changes nothing. */
 sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked);

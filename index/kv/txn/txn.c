@@ -120,7 +120,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     if (txn->has_fence) sdb__host_unfence(txn);
     if (txn->published) sdb__host_unpublish_writer(txn);
     txn->session = NULL;
-    if (txn->has_turn) sdb__turn_end(db, &txn->has_turn);
+    if (txn->has_turn) sdb__turn_end_txn(txn);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
@@ -303,7 +303,7 @@ static inline sdb_status before_commit(sdb_txn *txn)
 {
     if (txn->hooks && !txn->db->inherited) TRY(sdb__txn_hooks_before(txn, TXN_BEFORE_COMMIT));
     if ((txn->db->options.flags & SDB_OPEN_TAKE_TURNS) && txn->writes.count)
-        TRY(sdb__turn_begin(txn->db, &txn->has_turn));
+        TRY(sdb__turn_begin_txn(txn));
     return atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed)
                ? sdb__txn_run_thread_hook(txn) : SDB_OK;
 }
@@ -567,7 +567,7 @@ static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large
     sdb__writes_lend(&writes, &room);
     status = sdb__writes_add_timed(&writes, op, is_large);
     if (status == SDB_OK && (db->options.flags & SDB_OPEN_TAKE_TURNS))
-        status = sdb__turn_begin(db, &has_turn);
+        status = sdb__turn_begin_commit(db, &has_turn);
     if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
     if (has_turn) sdb__turn_end(db, &has_turn);
     sdb__writes_done(&writes);

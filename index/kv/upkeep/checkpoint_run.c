@@ -309,6 +309,7 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
 
     if (db->has_workers) TRY(schedule_background(db));
     if (!is_due(db) || (db->has_workers && sdb__worker_wake(&db->checkpointer))) return SDB_OK;
+    if (db->unapplied.commit) return SDB_OK; /* that commit comes here when it ends */
     status = sdb__db_checkpoint(db, false);
     /* The commit itself succeeded; a full disk only puts the checkpoint off. */
     (void)status;

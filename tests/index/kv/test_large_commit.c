@@ -15,7 +15,7 @@
 #include "index/kv/txn/large_commit.h"
 #include "tests/index/kv/kv_fixture.h"
 
-enum { KEYS = 2 * LARGE_COMMIT_OPS, KEY_BYTES = 16, SPILLED = 1, MS = 1000000 };
+enum { KEYS = 2 * LARGE_COMMIT_OPS, KEY_BYTES = 16, SPILLED = 1, LSM = 2, MS = 1000000 };
 
 #define LAST_KEY "k032767"
 
@@ -78,10 +78,12 @@ static void open_scene(int variant)
     scene.options.txn_memory_bytes = variant == SPILLED ? 256 * KIB : 64 * MIB;
     if (variant == SPILLED) scene.options.version_bytes = UINT64_C(8) * MIB;
     scene.db = kv_open(scene.io, &scene.options);
-    scene.big = kv_keyspace(scene.db, "big");
+    scene.big = kv_make(scene.db, "big", variant == LSM ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
     scene.small = kv_keyspace(scene.db, "small");
     kv_put_text(scene.big, "a", "before the span");
     kv_put_text(scene.big, LAST_KEY, "old");
+    OK(sdb_compact(scene.big, 0, NULL, NULL));
+    kv_expect(scene.big, LAST_KEY, "old"); /* which caches the table */
     scene.old = kv_begin(scene.db, SDB_TXN_READ);
     scene.large = kv_begin(scene.db, SDB_TXN_WRITE);
     for (unsigned i = 0; i < KEYS; i++)
@@ -574,7 +576,7 @@ START_TEST(recovery_completes_a_range_deletion_that_was_passed)
 {
     sdb_txn *txn;
 
-    open_range_scene(0, NULL, 1);
+    open_range_scene(_i & LSM, NULL, 1);
     sdb_txn_set_durability(scene.large, SDB_DURABILITY_NONE);
     start_large_commit();
     txn = kv_begin(scene.db, SDB_TXN_WRITE);
@@ -625,7 +627,7 @@ int main(void)
         TCase *tcase = tcase_create(cases[i].name);
 
         tcase_set_timeout(tcase, 60);
-        tcase_add_loop_test(tcase, cases[i].test, 0, 2);
+        tcase_add_loop_test(tcase, cases[i].test, 0, LSM + 1);
         suite_add_tcase(suite, tcase);
     }
     return kv_main(suite);

@@ -332,7 +332,7 @@ static void fill_list(int fd, int runs)
     }
 }
 
-START_TEST(a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write)
+START_TEST(a_range_deletion_passes_a_flush_that_has_the_step_lock)
 {
     int deleter;
 
@@ -343,10 +343,10 @@ START_TEST(a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write)
     redis_call(deleter, "SELECT 1\r\n", "+OK\r\n");
     fill_list(deleter, 2);
     start_flush("FLUSHDB\r\n");
-    redis_submit(deleter, "DEL l\r\n");
+    redis_call(deleter, "DEL l\r\n", ":1\r\n");
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");
     WAIT_UNTIL(try_resume_flush());
-    redis_call(deleter, "EXISTS l\r\n", ":1\r\n:0\r\n");
+    redis_call(deleter, "EXISTS l\r\n", ":0\r\n");
     finish_flush_test();
 }
 END_TEST
@@ -410,7 +410,7 @@ void add_flush_tests(Suite *suite)
     tcase_add_test(tcase, tracking_reports_a_flush_only_when_it_is_visible);
     tcase_add_test(tcase, shutdown_answers_a_flush_that_was_passed);
     tcase_add_test(tcase, a_setting_applies_at_once_if_a_flush_ends_during_its_commit);
-    tcase_add_test(tcase, a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write);
+    tcase_add_test(tcase, a_range_deletion_passes_a_flush_that_has_the_step_lock);
     tcase_add_loop_test(tcase, a_large_key_is_deleted_without_a_large_commit, 0,
                         sizeof deletions / sizeof *deletions);
     suite_add_tcase(suite, tcase);

@@ -422,7 +422,7 @@ static sdb_status step_until_awaited(struct model *model, sdb_txn *txn,
     step_has_begun = true;
     for (bool is_awaited = false; !is_awaited; sdb__clock_sleep_ns(100000)) {
         (void)pthread_mutex_lock(&m->mutex);
-        is_awaited = m->next_ticket > m->serving + 1;
+        is_awaited = m->waiters != NULL;
         (void)pthread_mutex_unlock(&m->mutex);
     }
     return SDB_OK;
