@@ -560,8 +560,7 @@ struct commit_with {
     sdb_status (*fn)(void *context); /* NULL: nobody */
     void *context;
     bool is_done; /* it is committed, whatever sdb__commit_with answers */
-    bool is_quick;           /* `fn` does not wait, and commits no other database */
-    bool is_phase;           /* in a guest: `context` is a struct phase_request */
+    bool is_quick, is_phase; /* `fn` never waits; in a guest, `context` is a struct phase_request */
     bool tells_host;         /* sdb__host_committed is called once it is visible, */
     struct session *session; /* with this */
     struct commit_waiter *pending; /* if set, a replicated commit may return SDB_END */

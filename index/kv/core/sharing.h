@@ -182,6 +182,8 @@ struct log_state {
     uint32_t internal_ids[3]; /* of the keyspaces that streams leave out, or 0 */
 };
 SDB_MUST_USE sdb_status sdb__log_state(sdb_db *db, struct log_state *out_state);
+/* The same. With `may_pass`, a large commit in the log is visible, but perhaps not applied yet. */
+SDB_MUST_USE sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out_state);
 
 /* Calls that the owner runs as a whole. The comments name the arguments and the result. */
 enum admin_op {

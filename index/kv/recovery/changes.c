@@ -68,7 +68,7 @@ static sdb_status judge_place(sdb_changes *c, uint64_t *from_lsn)
 
         if (status != SDB_READONLY || db->guest) TRY(status);
     }
-    TRY(sdb__log_state(db, &c->log));
+    TRY(sdb__log_state_read(db, true, &c->log));
     end = c->log.end_lsn;
     if (*from_lsn == 0) *from_lsn = end;
     if (*from_lsn > end || *from_lsn % 8)

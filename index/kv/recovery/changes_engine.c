@@ -5,6 +5,7 @@
  */
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
+#include "index/kv/txn/large_commit.h"
 
 uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
 {
@@ -31,14 +32,16 @@ void sdb__log_internal_ids(const sdb_db *db, struct log_state *state)
         state->internal_ids[i] = internal[i] ? internal[i]->tree.id : 0;
 }
 
-sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
+sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
 {
     struct wal *wal;
     struct wal_stats stats;
+    bool is_lent = false;
 
     out->size = sizeof *out;
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .result = out);
-    (void)pthread_mutex_lock(&db->commit_lock);
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = may_pass, .result = out);
+    if (may_pass) is_lent = sdb__commit_lock_or_borrow(db, &(struct write_set){0}, NULL);
+    else (void)pthread_mutex_lock(&db->commit_lock);
     wal = atomic_load(&db->wal);
     if (wal) sdb__wal_stats(wal, &stats);
     out->log_id = wal ? db->log_id : 0;
@@ -46,6 +49,12 @@ sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
     out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
     out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
     sdb__log_internal_ids(db, out);
-    (void)pthread_mutex_unlock(&db->commit_lock);
+    if (is_lent) sdb__commit_return_loan(db);
+    else (void)pthread_mutex_unlock(&db->commit_lock);
     return SDB_OK;
+}
+
+sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
+{
+    return sdb__log_state_read(db, false, out);
 }

@@ -76,7 +76,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SNAPSHOT_DROP: return sdb_snapshot_drop(db, call->name);
     case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
     case ADMIN_PREPARED_NEXT: return sdb_prepared_next(db, call->name, &result->prepared);
-    case ADMIN_LOG_STATE: return sdb__log_state(db, &result->log);
+    case ADMIN_LOG_STATE: return sdb__log_state_read(db, call->a != 0, &result->log);
     default: return make_keyspace(db, call);
     }
 }

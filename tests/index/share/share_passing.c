@@ -6,6 +6,7 @@
  * The tests register borrowers that never come, so the large commit stays in a pause, where it
  * lends the commit lock. A call that wrongly waits for its end runs into the test's timeout.
  */
+#include <sdb/changes.h>
 #include <sdb/share.h>
 
 #include "engine/base/clock.h"
@@ -199,6 +200,24 @@ START_TEST(a_write_of_an_unapplied_key_conflicts)
 }
 END_TEST
 
+/* The shell opens a stream whenever it starts. */
+START_TEST(a_new_guest_opens_a_stream_and_writes_meanwhile)
+{
+    sdb_changes *changes;
+
+    open_handles(0, SDB_OPEN_TAKE_TURNS);
+    hold_large(commit_txn, fill_large());
+    small_db = share_open(SDB_OPEN_TAKE_TURNS);
+    OK(sdb_changes_open(small_db, 0, MIB, &changes));
+    OK(sdb_txn_commit(begin_put("small", "s")));
+    kv_expect(kv_keyspace(owner, "small"), "s", "small");
+    sdb_changes_close(changes);
+    finish_large();
+    kv_expect(kv_keyspace(small_db, "big"), FIRST_KEY, "large");
+    close_handles();
+}
+END_TEST
+
 /* The large commit gets no reply, and finds its receipt with the next owner. */
 START_TEST(a_passed_commit_is_made_once_across_a_takeover)
 {
@@ -293,21 +312,40 @@ START_TEST(long_turns_end_with_their_handle)
 }
 END_TEST
 
+START_TEST(the_write_lock_waits_for_the_commit_of_a_handle_that_has_gone)
+{
+    sdb_db *gone;
+
+    open_handles(SMALL_IN_GUEST, 0);
+    gone = share_open(0);
+    ck_assert(sdb__long_turn_add(sdb__writing_member(gone)));
+    OK(sdb_close(gone));
+    hold_large(commit_txn, fill_large());
+    OK(run_behind_large(lock_patiently, small_db));
+    close_handles();
+}
+END_TEST
+
 /* ---- data models -------------------------------------------------------------------------- */
 
+#define SERIES " FROM generate_series"
+
 static const struct {
-    const char *create, *insert, *count;
+    const char *create, *insert[2], *count; /* a range goes between the parts of `insert` */
 } models[] = {
-    {"CREATE VIRTUAL TABLE m USING fts5(a)", "INSERT INTO m SELECT 'all w' || value",
-     "SELECT count(*) FROM m('all')"},
-    {"CREATE VIRTUAL TABLE m USING rtree(id, a, b)", "INSERT INTO m SELECT NULL, value, value",
-     "SELECT count(*) FROM m WHERE a > 0"},
-    {"CREATE VIRTUAL TABLE m USING collection", "INSERT INTO m(doc) SELECT json_object('a', value)",
-     "SELECT count(*) FROM m"},
-    {"CREATE TABLE m(a INTEGER) ENGINE = COLUMN", "INSERT INTO m SELECT value",
-     "SELECT count(*) FROM m WHERE a > 0"},
+    {"CREATE VIRTUAL TABLE m USING fts5(a)",
+     {"INSERT INTO m SELECT 'all w' || value" SERIES, ""}, "SELECT count(*) FROM m('all')"},
+    {"CREATE VIRTUAL TABLE m USING rtree(id, a, b)",
+     {"INSERT INTO m SELECT NULL, value, value" SERIES, ""}, "SELECT count(*) FROM m WHERE a > 0"},
+    {"CREATE VIRTUAL TABLE m USING collection",
+     {"INSERT INTO m(doc) SELECT json_object('a', value)" SERIES, ""}, "SELECT count(*) FROM m"},
+    {"CREATE TABLE m(a INTEGER) ENGINE = COLUMN",
+     {"INSERT INTO m SELECT value" SERIES, ""}, "SELECT count(*) FROM m WHERE a > 0"},
     {"CREATE TABLE m(time TIMESTAMP, a REAL) ENGINE = SERIES",
-     "INSERT INTO m SELECT datetime(value, 'unixepoch'), value", "SELECT count(a) FROM m"}};
+     {"INSERT INTO m SELECT datetime(value, 'unixepoch'), 1" SERIES, ""}, "SELECT count(a) FROM m"},
+    {"CREATE VIRTUAL TABLE graph USING graph",
+     {"SELECT * FROM cypher('UNWIND range", " AS i CREATE (:A)-[:R]->(:B) RETURN i')"},
+     "SELECT * FROM cypher('MATCH (:A)-[r:R]->() RETURN count(r) AS n')"}};
 
 struct counting {
     sdb_sql *sql;
@@ -341,13 +379,13 @@ START_TEST(a_model_is_read_before_or_after_a_commit_that_is_passed)
     old = share_connect(owner);
     later.sql = share_connect(owner);
     share_run(writer, models[_i].create);
-    (void)snprintf(text, sizeof text, "%s FROM generate_series(1, 10)", models[_i].insert);
+    (void)snprintf(text, sizeof text, "%s(1, 10)%s", models[_i].insert[0], models[_i].insert[1]);
     share_run(writer, text);
     share_run(writer, "CREATE TABLE filler(a); CREATE TABLE other(a)");
     share_run(old, "BEGIN");
     ck_assert_int_eq(share_number(old, later.query), 10);
     share_run(writer, "BEGIN; INSERT INTO filler SELECT value FROM generate_series(1, 16384)");
-    (void)snprintf(text, sizeof text, "%s FROM generate_series(11, 500)", models[_i].insert);
+    (void)snprintf(text, sizeof text, "%s(11, 500)%s", models[_i].insert[0], models[_i].insert[1]);
     share_run(writer, text);
     OK(sdb_stmt_prepare(old, later.query, SDB_SQL_WHOLE, &planned, NULL));
     hold_large(commit_sql, writer);
@@ -508,10 +546,12 @@ TCase *share_passing_case(void)
     tcase_add_loop_test(tcase, small_commits_of_any_handle_pass, 0, 2 * PLACEMENTS);
     tcase_add_loop_test(tcase, a_write_of_an_unapplied_key_conflicts, 0, PLACEMENTS);
     tcase_add_test(tcase, a_passed_commit_is_made_once_across_a_takeover);
+    tcase_add_test(tcase, a_new_guest_opens_a_stream_and_writes_meanwhile);
     tcase_add_loop_test(tcase, the_write_lock_waits_for_a_long_turn_and_delays_no_commit, 0,
                         PLACEMENTS);
     tcase_add_loop_test(tcase, a_large_commit_keeps_a_write_lock_that_it_had_before, 0, 2);
     tcase_add_test(tcase, long_turns_end_with_their_handle);
+    tcase_add_test(tcase, the_write_lock_waits_for_the_commit_of_a_handle_that_has_gone);
     tcase_add_loop_test(tcase, a_model_is_read_before_or_after_a_commit_that_is_passed, 0,
                         sizeof models / sizeof *models);
     tcase_add_loop_test(tcase, the_step_after_a_small_commit_passes_or_is_skipped, 0, PLACEMENTS);
