@@ -171,12 +171,27 @@ static sdb_status move_element(struct resp_call *call)
     return sdb__resp_save_event(call, &source, from_tail ? "rpop" : "lpop");
 }
 
-static sdb_status subtract_bytes(struct resp_call *call, sdb_slice name, sdb_slice value,
-                                 void *list)
+static sdb_status add_element_size(struct resp_call *call, sdb_slice name, sdb_slice value,
+                                   void *bytes)
 {
     (void)call;
     (void)name;
-    ((struct resp_entry *)list)->bytes -= value.size;
+    *(uint64_t *)bytes += value.size;
+    return SDB_OK;
+}
+
+/* Reads the kept elements or the others, whichever are fewer. */
+static sdb_status count_kept_bytes(struct resp_call *call, struct resp_entry *list,
+                                   struct resp_span kept, uint64_t *out_bytes)
+{
+    const struct resp_span head = {0, kept.first}, tail = {kept.end, list->count};
+
+    *out_bytes = 0;
+    if (kept.end - kept.first < list->count / 2)
+        return sdb__rank_walk(call, list, kept, 0, add_element_size, out_bytes);
+    TRY(sdb__rank_walk(call, list, head, 0, add_element_size, out_bytes));
+    TRY(sdb__rank_walk(call, list, tail, 0, add_element_size, out_bytes));
+    *out_bytes = list->bytes - *out_bytes;
     return SDB_OK;
 }
 
@@ -195,17 +210,19 @@ static sdb_status open_span(struct resp_call *call, struct resp_entry *out_list,
 
 static sdb_status ltrim(struct resp_call *call)
 {
-    struct resp_entry list;
+    struct resp_entry list, trimmed;
     struct resp_span kept;
 
     TRY(open_span(call, &list, &kept));
     if (!list.count) return sdb__reply_simple(call->reply, "OK");
-    TRY(sdb__rank_walk(call, &list, (struct resp_span){0, kept.first}, 0, subtract_bytes, &list));
-    TRY(sdb__rank_walk(call, &list, (struct resp_span){kept.end, list.count}, 0, subtract_bytes,
-                       &list));
+    trimmed = list;
+    trimmed.first += kept.first;
+    trimmed.count = kept.end - kept.first;
+    TRY(count_kept_bytes(call, &list, kept, &trimmed.bytes));
+    /* The header goes first, so that it is applied before a long range deletion. */
+    TRY(sdb__resp_save_event(call, &trimmed, "ltrim"));
     TRY(drop_elements(call, &list, true, list.count - kept.end));
     TRY(drop_elements(call, &list, false, kept.first));
-    TRY(sdb__resp_save_event(call, &list, "ltrim"));
     return sdb__reply_simple(call->reply, "OK");
 }
 

@@ -108,8 +108,8 @@ def check_expiry():
     assert sdb("test.sdb", "count sdb/resp1/redis").stdout.strip() == "1"
 
 
-def private_entries() -> int:
-    return int(sdb("test.sdb", "count sdb/resp1/redis").stdout)
+def private_entries(file: str = "test.sdb") -> int:
+    return int(sdb(file, "count sdb/resp1/redis").stdout)
 
 
 def check_lazy_free() -> None:
@@ -134,6 +134,45 @@ def check_lazy_free() -> None:
         assert client.call("DEL", *names) == len(names)
         wait_for(lambda: private_entries() == 5, "the removal of the lists")
         assert [client.call("LPOP", key) for key in ("before", "set")] == ["b", "a"]
+
+
+def check_lazy_free_failover() -> None:
+    with Cluster(sys.argv[1]) as cluster:
+        cluster.leader().redis().call("RPUSH", "kept", "k")
+        for _ in range(5):  # until the leader dies before it has finished
+            cluster.wait_until_healthy()
+            leader, survivor, third = cluster.roles()
+            client, file = leader.redis(), f"{survivor.name}.sdb"
+            for _ in range(12):
+                client.call("RPUSH", "large", *range(8000))
+            assert client.call("DEL", "large") == 1
+            # Without a majority, the removal stands still.
+            leader.stop()
+            third.stop()
+            was_pending = min(private_entries(f"{node.name}.sdb") for node in cluster.nodes) > 8000
+            assert third.start()
+            # The other list's header and element, and the last id.
+            wait_for(lambda: private_entries(file) == private_entries(f"{third.name}.sdb") == 3,
+                     "the new leader to finish the removal")
+            assert survivor.redis().call("KEYS", "*") == ["kept"]
+            if was_pending:
+                return
+            assert leader.start()
+        raise AssertionError("no removal was pending at a change of leader")
+
+
+def check_trimmed_size() -> None:
+    with serve("--no-auth") as (_, port):
+        client, elements = connect(port), ["x" * size for size in range(400)]
+        for start, stop in (0, 9), (390, 399), (150, 160), (70, 330), (1, 399), (9, 0):
+            kept = elements[start:stop + 1]
+            client.call("DEL", "a", "b")
+            client.call("RPUSH", "a", *elements)
+            client.send(["LTRIM", "a", start, stop], ["RPUSH", "a", "end"])
+            assert [client.read(), client.read()] == ["OK", client.call("LLEN", "a")]
+            client.call("RPUSH", "b", *kept, "end")
+            assert client.call("LRANGE", "a", 0, -1) == [*kept, "end"]
+            assert client.call("MEMORY", "USAGE", "a") == client.call("MEMORY", "USAGE", "b")
 
 
 def check_eviction():
