@@ -132,6 +132,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(sdb__server_loop_init(server));
     sdb__leadership_init(server);
     sdb__batcher_init(server);
+    sdb__committer_init(server);
     TRY(sdb__auth_init(server));
     TRY(sdb__jobs_init(server));
     TRY(sdb__sql_pool_init(server));
@@ -140,8 +141,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(start_services(server, services));
     TRY(sdb__server_prepare_io_threads(server));
     TRY(sdb__syncer_init(server));
-    TRY(sdb__committer_init(server, &server->parts->committer));
-    TRY(sdb__committer_init(server, &server->parts->batcher.solo.committer));
+    TRY(sdb__committer_start(server));
     TRY(sdb__router_init(server, &address));
     return finish_start(server);
 }
@@ -206,7 +206,7 @@ static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
            parts->batcher.queue.first || parts->batcher.running.first ||
-           parts->batcher.blocked.first || parts->batcher.solo.write || parts->reads.waiting;
+           parts->batcher.blocked.first || parts->committer.background || parts->reads.waiting;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)
@@ -262,8 +262,7 @@ static void stop(sdb_server *server)
         if (parts->services[i].service->stop)
             parts->services[i].service->stop(parts->services[i].state);
     sdb__jobs_done(server);
-    sdb__committer_done(&parts->committer);
-    sdb__committer_done(&parts->batcher.solo.committer);
+    sdb__committer_done(server);
     sdb__syncer_done(server);
     sdb__loop_stop_threads(server->loop);
     while (sdb__loop_turn(server->loop, 0) == SDB_OK && has_work(parts)) continue;

@@ -112,22 +112,47 @@ struct syncer {
     char message[512];
 };
 
-struct committer {
+enum commit_outcome {
+    COMMIT_DONE,
+    COMMIT_PUBLISHED, /* committed and visible, and still being applied */
+    COMMIT_FAILED,
+    /* These have changed nothing, and the caller must repeat the transaction. */
+    COMMIT_REFUSED,        /* it would have made the loop wait */
+    COMMIT_BLOCKED,        /* it would have waited for a large commit */
+    COMMIT_HAS_LONG_RANGES /* and lacks COMMIT_IS_ALONE */
+};
+
+enum commit_flags {
+    COMMIT_IS_ALONE = 1,   /* it has one write, and may be applied in the background */
+    COMMIT_MAY_YIELD = 2,  /* if it is large, any other large commit blocks it */
+    COMMIT_HAS_WAITERS = 4 /* as after sdb__commit_note_waiter */
+};
+
+struct commit_thread {
     sdb_server *server;
-    struct publication_hook *hook; /* or NULL */
-    struct durable_wait *wait; /* of the commit in flight */
-    struct net_task finish_task;
-    bool was_refused;         /* the last commit, on the loop; it has changed nothing */
-    bool was_blocked;         /* the same on the thread, by the span of a large commit */
-    bool syncs, is_committed; /* these belong to the thread during a commit */
+    struct publication_hook hook;
+    struct net_task published_task, finish_task;
+    bool is_running;
+    pthread_t id;
+    unsigned flags; /* these belong to the thread during a commit */
+    bool syncs;
+    enum commit_outcome outcome;
     sdb_status status;
     char message[512];
-    bool has_thread;
-    pthread_t thread;
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t wake;
     sdb_txn *txn;
     bool is_stopping;
+};
+
+enum { COMMIT_THREADS = 2 };
+
+struct committer {
+    struct commit_thread threads[COMMIT_THREADS];
+    struct commit_thread *current;    /* takes the commits */
+    struct commit_thread *background; /* applies a published commit; or NULL */
+    struct durable_wait *wait;        /* of the commit in flight */
+    enum commit_outcome outcome;      /* of the last one */
 };
 
 enum { READ_ATTEMPT_DEPTH = 8 };
@@ -163,16 +188,6 @@ struct write_list {
     struct server_write *first, *last;
 };
 
-/* The commit in flight of a write with `is_solo`. */
-struct solo_commit {
-    struct server_write *write; /* NULL if there is none */
-    bool is_published;          /* the write has left batcher.running, so others pass it */
-    struct committer committer;
-    struct publication_hook hook;
-    struct net_task published_task;
-    struct durable_wait wait;
-};
-
 struct batcher {
     struct write_list queue;
     struct write_list running;  /* their transaction waits for its outcome */
@@ -188,7 +203,6 @@ struct batcher {
     uint64_t start_ns; /* of the last batch */
     sdb_txn *long_txn; /* of the write that runs on a worker */
     struct durable_wait wait;
-    struct solo_commit solo;
     struct metric writes, batches, blocked_writes;
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
@@ -304,17 +318,23 @@ sdb_status sdb__sync_log(sdb_server *server);
 void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_status status,
                          const char *message);
 
-sdb_status sdb__committer_init(sdb_server *server, struct committer *committer);
+void sdb__committer_init(sdb_server *server);
+sdb_status sdb__committer_start(sdb_server *server);
 /*
  * Commits a local transaction, one at a time. `done` gets a failure of the commit, or else is
- * called as by sdb__durable_wait. After was_refused or was_blocked, the caller must repeat it.
+ * called as by sdb__durable_wait. It must check committer.outcome first.
  */
-void sdb__commit_submit(struct committer *committer, sdb_txn *txn, struct durable_wait *wait);
-/* Ends the thread. Later commits run on the loop. */
-void sdb__committer_done(struct committer *committer);
+void sdb__commit_submit(sdb_server *server, sdb_txn *txn, unsigned flags,
+                        struct durable_wait *wait);
+/* Has the commit in flight published early, if it is large and has COMMIT_IS_ALONE. */
+void sdb__commit_note_waiter(sdb_server *server);
+/* Ends the threads. Later commits run on the loop. */
+void sdb__committer_done(sdb_server *server);
 
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);
+/* Queues the writes that were set aside for a large commit. */
+void sdb__batcher_release_blocked(sdb_server *server);
 void sdb__api_jobs_init(sdb_server *server);
 void sdb__statements_init(sdb_server *server);
 

@@ -10,9 +10,10 @@
  * If only its commit would wait, because it changes a key in the span of a large one, the batch is
  * *blocked*. Its writes then run again and are *screened* one by one, so that the others can pass.
  *
- * A *solo* write, whose own commit may be large, has a batch to itself and a second commit thread.
- * It holds up the queue until its commit is published, so it cannot conflict with later writes, and
- * they all see it. From then on it is like any other large commit. Another solo write is set aside.
+ * A write that turns out to make a large commit runs again alone, so that no other write widens its
+ * spans. Its batch ends when the commit is published and durable, and later ones pass while it is
+ * applied in the background (commit_thread.c). A batch of many small writes is applied first,
+ * however large, because the next one would mostly need its spans.
  *
  * The clients of a large batch tend to write again as soon as they have their replies. The next
  * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
@@ -27,6 +28,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/extras/long_commit.h"
 #include "index/kv/txn/loop_commit.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
@@ -78,7 +80,7 @@ static void schedule(sdb_server *server)
 
     if (!batcher->queue.first) return;
     if (batcher->running.first) {
-        if (batcher->solo.write) batcher->solo.hook.is_requested = true;
+        sdb__commit_note_waiter(server);
     } else if (!batcher->pause_timer.active && !batcher->is_blocked) {
         sdb__loop_defer(server->loop, &batcher->start_task);
     }
@@ -93,10 +95,15 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     write->server = server;
     write->attempts = write->fetches = 0;
     write->message = NULL;
-    write->is_confirmed = write->is_long = write->is_solo = false;
+    write->is_confirmed = write->is_long = write->is_unapplied = write->was_blocked = false;
     add_write(&batcher->queue, write);
     metric_add(&batcher->writes, 1);
     schedule(server);
+}
+
+static void isolate_write(struct server_write *write)
+{
+    if (write->attempts < SHARED_ATTEMPTS) write->attempts = SHARED_ATTEMPTS;
 }
 
 /* Reports a failure of the batch, or else the result of the write's own function. */
@@ -171,17 +178,24 @@ static void start_creation(sdb_server *server)
 
 /* ---- writes that a large commit blocks ---------------------------------------------------- */
 
-static void release_blocked(void *context)
+void sdb__batcher_release_blocked(sdb_server *server)
+{
+    struct batcher *batcher = &server->parts->batcher;
+
+    sdb__timer_stop(server->loop, &batcher->blocked_timer);
+    requeue(batcher, &batcher->blocked);
+    schedule(server);
+}
+
+static void poll_blocker(void *context)
 {
     sdb_server *server = context;
     struct batcher *batcher = &server->parts->batcher;
 
-    if (sdb__commit_blocker(server->db) == batcher->blocker) {
+    if (sdb__commit_blocker(server->db) == batcher->blocker)
         sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
-        return;
-    }
-    requeue(batcher, &batcher->blocked);
-    schedule(server);
+    else
+        sdb__batcher_release_blocked(server);
 }
 
 static void block_write(sdb_server *server, struct server_write *write)
@@ -194,6 +208,7 @@ static void block_write(sdb_server *server, struct server_write *write)
         batcher->blocker = blocker ? blocker : UINT64_MAX; /* it may have just ended */
         sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
     }
+    write->was_blocked = true;
     add_write(&batcher->blocked, write);
     metric_add(&batcher->blocked_writes, 1);
 }
@@ -220,7 +235,7 @@ static void retry_blocked_batch(sdb_server *server)
 
     /* Screening does not see the changes that a data model adds during the commit. */
     for (struct server_write *write = first; write && batcher->is_screening; write = write->next)
-        if (write->attempts < SHARED_ATTEMPTS) write->attempts = SHARED_ATTEMPTS;
+        isolate_write(write);
     batcher->is_screening = true;
     dissolve_batch(server, is_cause ? first : NULL);
     schedule(server);
@@ -324,98 +339,34 @@ static void after_commit(void *context, sdb_status status)
         retry_batch(context, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
 }
 
-static void end_local_commit(const struct committer *committer, sdb_status status)
+static void after_local_commit(void *context, sdb_status status)
 {
-    sdb_server *server = committer->server;
+    sdb_server *server = context;
+    struct batcher *batcher = &server->parts->batcher;
+    const enum commit_outcome outcome = server->parts->committer.outcome;
+    struct server_write *first = batcher->running.first;
 
-    if (committer->was_blocked) {
+    if (outcome == COMMIT_BLOCKED) {
         retry_blocked_batch(server);
         return;
     }
-    server->parts->batcher.is_screening = false;
-    if (committer->was_refused) {
-        requeue(&server->parts->batcher, &server->parts->batcher.running);
-        schedule(server);
-        return;
-    }
-    if (!committer->is_committed) {
-        after_commit(server, status);
-        return;
-    }
-    /* The metric counts replies, and the whole batch has one wait. */
-    for (const struct server_write *write = server->parts->batcher.running.first->next;
-         write && server->syncs_commits; write = write->next)
-        metric_add(&server->parts->syncer.waits, 1);
-    finish_batch(server, status);
-}
-
-static void after_local_commit(void *context, sdb_status status)
-{
-    const sdb_server *server = context;
-
-    end_local_commit(&server->parts->committer, status);
-}
-
-/* ---- solo writes -------------------------------------------------------------------------- */
-
-static bool runs_solo(const struct server_write *write)
-{
-    return write->is_solo && !write->server->parts->leadership.replicator->commit;
-}
-
-/* On the commit thread, which posts the end of the commit after this. */
-static void post_publication(void *context)
-{
-    sdb_server *server = context;
-
-    sdb__loop_post(server->loop, &server->parts->batcher.solo.published_task);
-}
-
-static void after_publication(void *context)
-{
-    sdb_server *server = context;
-    struct batcher *batcher = &server->parts->batcher;
-    const struct server_write *write = take_write(&batcher->running);
-
-    assert(write && write == batcher->solo.write && !batcher->running.first);
-    batcher->solo.is_published = true;
     batcher->is_screening = false;
-    write->published(write->context);
-    schedule(server);
-}
-
-/* A published commit has taken effect, so it is not repeated after a failure. */
-static void after_solo_commit(void *context, sdb_status status)
-{
-    sdb_server *server = context;
-    struct solo_commit *solo = &server->parts->batcher.solo;
-    struct server_write *write = solo->write;
-
-    solo->write = NULL;
-    if (!solo->is_published) {
-        end_local_commit(&solo->committer, status);
-        return;
-    }
-    assert(write->status == SDB_OK && !write->message);
-    write->done(write->context, status);
-}
-
-static void commit_solo(sdb_server *server, sdb_txn *txn)
-{
-    struct batcher *batcher = &server->parts->batcher;
-    struct solo_commit *solo = &batcher->solo;
-
-    assert(!batcher->running.first->next && batcher->running.first->published);
-    if (solo->write) {
-        sdb_txn_abort(txn);
-        dissolve_batch(server, batcher->running.first);
+    if (outcome == COMMIT_FAILED) {
+        after_commit(server, status);
+    } else if (outcome == COMMIT_REFUSED || outcome == COMMIT_HAS_LONG_RANGES) {
+        for (struct server_write *write = first; write; write = write->next)
+            if (outcome == COMMIT_HAS_LONG_RANGES && write->has_ranges) isolate_write(write);
+        requeue(batcher, &batcher->running);
         schedule(server);
-        return;
+    } else {
+        assert(outcome == COMMIT_DONE || !first->next);
+        first->is_unapplied = outcome == COMMIT_PUBLISHED;
+        /* The metric counts replies, and the whole batch has one wait. */
+        for (const struct server_write *write = first->next; write && server->syncs_commits;
+             write = write->next)
+            metric_add(&server->parts->syncer.waits, 1);
+        finish_batch(server, status);
     }
-    solo->write = batcher->running.first;
-    solo->is_published = false;
-    solo->hook.is_requested = batcher->queue.first != NULL;
-    sdb__commit_submit(&solo->committer, txn, &solo->wait);
 }
 
 /* ---- committing --------------------------------------------------------------------------- */
@@ -428,6 +379,20 @@ static void unblock_batches(void *context)
     schedule(server);
 }
 
+static void commit_locally(sdb_server *server, sdb_txn *txn)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    const struct server_write *first = batcher->running.first;
+    unsigned flags = first->next ? 0 : COMMIT_IS_ALONE;
+
+    /* A large write yields only once to the large commits of others, or they could starve it. */
+    if (first->next || !first->was_blocked || server->parts->committer.background)
+        flags |= COMMIT_MAY_YIELD;
+    if (batcher->queue.first) flags |= COMMIT_HAS_WAITERS;
+    batcher->wait.done = after_local_commit;
+    sdb__commit_submit(server, txn, flags, &batcher->wait);
+}
+
 static void commit_batch(sdb_server *server, sdb_txn *txn)
 {
     const struct leadership *leadership = &server->parts->leadership;
@@ -435,13 +400,8 @@ static void commit_batch(sdb_server *server, sdb_txn *txn)
     sdb_status status;
 
     metric_add(&batcher->batches, 1);
-    if (runs_solo(batcher->running.first)) {
-        commit_solo(server, txn);
-        return;
-    }
     if (!leadership->replicator->commit) {
-        batcher->wait.done = after_local_commit;
-        sdb__commit_submit(&server->parts->committer, txn, &batcher->wait);
+        commit_locally(server, txn);
         return;
     }
     batcher->wait.done = after_commit;
@@ -509,15 +469,33 @@ static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *t
         return false;
     }
     if (outcome == READS_DONE) return true;
+    if (outcome == READS_NEED_COMMIT && server->parts->committer.background) {
+        block_write(server, write); /* it keeps its place, so that large writes cannot starve it */
+        return false;
+    }
     write->fetches += outcome == READS_NEED_DISK;
     write->status = sdb__reads_retry(server, resume_write, write);
     return write->status != SDB_OK;
+}
+
+/* Notes what the write has added. Returns true if it needs a batch of its own. */
+static bool weigh_write(struct server_write *write, struct change_count before, const sdb_txn *txn)
+{
+    const struct change_count after = sdb__txn_count_changes(txn);
+
+    write->has_ranges = after.ranges != before.ranges;
+    if (after.all < before.all + LONG_COMMIT_CHANGES ||
+        write->server->parts->leadership.replicator->commit)
+        return false;
+    isolate_write(write);
+    return true;
 }
 
 /* Moves the write to the list on which it belongs. Fails if the transaction is no longer usable. */
 static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
 {
     struct batcher *batcher = &server->parts->batcher;
+    const struct change_count before = sdb__txn_count_changes(txn);
     uint64_t savepoint = 0;
     const sdb_status status = sdb_savepoint_set(txn, &savepoint);
 
@@ -527,7 +505,7 @@ static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_
     write->status = status;
     if (status == SDB_OK && !try_write(server, write, txn))
         return MUTANT(postponed_write_not_undone) ? SDB_OK : sdb_savepoint_rollback(txn, savepoint);
-    if (status == SDB_OK && runs_solo(write) && batcher->running.first) {
+    if (write->status == SDB_OK && weigh_write(write, before, txn) && batcher->running.first) {
         add_write(&batcher->repeated, write);
         return sdb_savepoint_rollback(txn, savepoint);
     }
@@ -558,7 +536,11 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
             dissolve_batch(server, write);
             break;
         }
-        if (runs_solo(write)) break;
+        if (write->status == SDB_OK && write->attempts >= SHARED_ATTEMPTS) break;
+        /* Only a small commit can pass a large one. */
+        if (sdb__txn_count_changes(txn).all >= LONG_COMMIT_CHANGES / 2 &&
+            !server->parts->leadership.replicator->commit && sdb__commit_blocker(server->db))
+            break;
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
              !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
     return SDB_OK;
@@ -630,6 +612,10 @@ static void start_batch(void *context)
     sdb_status status;
 
     batcher->expected = 0;
+    /* A worker would wait for any unapplied key that it reads, and so hold up the queue. */
+    while (server->parts->committer.background && batcher->queue.first &&
+           batcher->queue.first->is_long)
+        block_write(server, take_write(&batcher->queue));
     if (!batcher->queue.first || batcher->running.first || batcher->is_blocked) return;
     batcher->start_ns = sdb__loop_now_ns(server->loop);
     if (leadership->replicator->is_stalled && sdb__server_is_leader(server) &&
@@ -664,13 +650,8 @@ void sdb__batcher_init(sdb_server *server)
 
     batcher->start_task = (struct net_task){.run = start_batch, .context = server};
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
-    batcher->blocked_timer = (struct net_timer){.run = release_blocked, .context = server};
+    batcher->blocked_timer = (struct net_timer){.run = poll_blocker, .context = server};
     batcher->wait.context = server;
-    batcher->solo = (struct solo_commit){
-        .committer.hook = &batcher->solo.hook,
-        .hook = {.published = post_publication, .context = server},
-        .published_task = {.run = after_publication, .context = server},
-        .wait = {.done = after_solo_commit, .context = server}};
     sdb__metric_register(server, &batcher->writes, METRIC_COUNTER, "sdb_batched_writes_total",
                          "Small writes that ran on the event loop.");
     sdb__metric_register(server, &batcher->batches, METRIC_COUNTER, "sdb_write_batches_total",

@@ -39,25 +39,19 @@ struct server_write {
     /* Optional. On the loop, between such a run and its commit. A failure counts as the run's. */
     sdb_status (*return_to_loop)(void *context);
     /*
-     * Needed with `is_solo`. Called on the loop if the commit becomes visible before it is fully
-     * applied. Later writes then run, and may be done before this one.
-     */
-    void (*published)(void *context);
-    /* `run` sets it if the commit may take long. Outside a cluster, the write commits alone. */
-    bool is_solo;
-    /*
      * Set this instead of `leave_loop` if `run` may read many keys and uses nothing of the loop's.
      * A worker may then call it for a dry run (engine/pager/held_reads.h), while others go on.
      */
     bool allows_dry_run;
     unsigned extra_attempts; /* `leave_loop` adds one for a conflict that the write itself caused */
+    bool is_unapplied; /* for `done`: the commit is large, and reads of its keys may still wait */
 
     struct server_write *next; /* private from here on */
     sdb_status status;
     char *message;
     sdb_server *server;
     unsigned attempts, fetches;
-    bool is_confirmed, is_long;
+    bool is_confirmed, is_long, has_ranges, was_blocked;
 };
 
 /* Queues the write. `done` is called once, never before this returns. It cannot be cancelled. */

@@ -182,7 +182,6 @@ struct resp_call {
     bool is_open[2];
     bool is_rearranging; /* it adds no data, so the size limit does not apply */
     bool has_joined;     /* APPEND has left its plain string in service->value */
-    bool has_flushed;    /* FLUSHDB or FLUSHALL has run */
     bool has_topics;
     struct topic_store topics;
     /* The stream of the last XADD, for the next one. Any other use of a stream clears the size. */

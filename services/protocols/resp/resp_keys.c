@@ -179,7 +179,7 @@ static sdb_status flush_keyspaces(struct resp_call *call)
         if (!keyspace) continue;
         TRY(sdb_del_range(call->txn, keyspace, NULL));
     }
-    call->service->must_remeasure = call->has_flushed = true;
+    call->service->must_remeasure = true;
     return SDB_OK;
 }
 

@@ -40,7 +40,6 @@ struct resp_write {
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
     bool has_run, has_lost_watch;
-    bool is_published; /* its run has ended before its commit */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -146,8 +145,6 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
                            service->messages.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a message");
-    /* Messages are sent when a write is done, and must arrive in commit order. */
-    write->local.is_solo = call.has_flushed && !service->messages.size;
     return SDB_OK;
 }
 
@@ -176,23 +173,16 @@ static sdb_status accept_detached_run(void *context)
 
 static void end_local_run(struct resp_write *write)
 {
-    if (write->is_published) { /* the service now holds the effects of an uncommitted batch */
-        write->is_published = false;
-        return;
-    }
+    struct resp_service *service = write->service;
+
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
-    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
-}
-
-/* The timer cannot measure until the flush is applied, and the old sizes must not refuse writes. */
-static void after_flush_published(void *context)
-{
-    struct resp_write *write = context;
-
-    sdb__eviction_stop(write->service);
-    end_local_run(write);
-    write->is_published = true;
+    /* The timer cannot measure until the commit is applied, and old sizes must refuse no write. */
+    if (write->local.is_unapplied) {
+        if (service->must_remeasure) sdb__eviction_stop(service);
+        service->is_full = false;
+    }
+    ASIDE((sdb__resp_after_write(service), SDB_OK));
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */
@@ -320,7 +310,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     *write = (struct resp_write){
         .service = service,
         .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write,
-                  .return_to_loop = accept_detached_run, .published = after_flush_published},
+                  .return_to_loop = accept_detached_run},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;

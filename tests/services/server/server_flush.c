@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * server_flush.c: writes during a Redis flush that an older snapshot makes a large commit, and
- * the deletion of a large key, which must not become one.
+ * during other large commits of the write queue. Deleting a large key must not become one.
  *
  * Once the flush is published, the database's allocator adds borrowers that never arrive. The flush
  * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
@@ -23,7 +23,7 @@ static struct {
     sdb_allocator allocator;
     atomic_bool is_armed;
     atomic_bool holds_unpublished; /* the flush stops at its first allocation after the log */
-    atomic_bool needs_hook;        /* hold_batch, which the first commit thread must set itself */
+    atomic_bool needs_hook;        /* hold_batch, which the second commit thread must set itself */
     atomic_bool holds_batch, is_batch_held;
     sdb_keyspace *keyspace;
     sdb_txn *old;
@@ -33,7 +33,7 @@ static struct {
 
 static bool is_flush_thread(void)
 {
-    return pthread_equal(pthread_self(), served.server->parts->batcher.solo.committer.thread);
+    return pthread_equal(pthread_self(), served.server->parts->committer.threads[0].id);
 }
 
 static sdb_status hold_batch(void *context, sdb_txn *txn)
@@ -46,7 +46,8 @@ static sdb_status hold_batch(void *context, sdb_txn *txn)
 
 static void *resize_and_pause(void *context, void *memory, size_t size)
 {
-    if (flush.needs_hook && pthread_equal(pthread_self(), served.server->parts->committer.thread)) {
+    if (flush.needs_hook &&
+        pthread_equal(pthread_self(), served.server->parts->committer.threads[1].id)) {
         flush.needs_hook = false;
         sdb_commit_hook_set(served.db, hold_batch, NULL);
     }
@@ -93,11 +94,19 @@ static bool has_reply(int fd)
     return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0;
 }
 
+static void fill_keyspace(sdb_db *db, sdb_keyspace *keyspace)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    for (uint32_t i = 0; i < LARGE_COMMIT_OPS; i++)
+        MUST(sdb_put(txn, keyspace, (sdb_slice){&i, sizeof i}, TEXT("old")));
+    OK(sdb_txn_commit(txn));
+}
+
 static void serve_large_database(const char *setting)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     char settings[128];
-    sdb_txn *txn;
     sdb_db *db;
 
     flush.allocator = sdb__mem_default;
@@ -106,10 +115,7 @@ static void serve_large_database(const char *setting)
     flush.disk = kv_disk(1);
     db = kv_open(flush.disk, &options);
     flush.keyspace = kv_keyspace(db, "redis");
-    txn = kv_begin(db, SDB_TXN_WRITE);
-    for (uint32_t i = 0; i < LARGE_COMMIT_OPS; i++)
-        MUST(sdb_put(txn, flush.keyspace, (sdb_slice){&i, sizeof i}, TEXT("old")));
-    OK(sdb_txn_commit(txn));
+    fill_keyspace(db, flush.keyspace);
     (void)snprintf(settings, sizeof settings, "auth = off\nresp.listen = 127.0.0.1:0\n%s", setting);
     server_start(db, settings);
     flush.flusher = redis_connect();
@@ -120,7 +126,7 @@ static void serve_large_database(const char *setting)
     flush.old = kv_begin(db, SDB_TXN_READ);
 }
 
-/* The flush is queued between two writes. Returns when both are answered, and it is not. */
+/* The flush is queued between two writes. Returns when both are answered, before its end. */
 static void start_flush(const char *commands)
 {
     const int first = redis_connect(), before = redis_connect();
@@ -130,6 +136,7 @@ static void start_flush(const char *commands)
     redis_submit(before, "SET before 1\r\n");
     redis_submit(flush.flusher, commands);
     redis_submit(flush.other, "SET a 1\r\n");
+    ck_assert(!served.server->parts->committer.threads[1].is_running);
     flush.is_armed = true;
     (void)pthread_mutex_unlock(&served.db->commit_lock);
     redis_call(first, "", "+OK\r\n");
@@ -163,12 +170,12 @@ static void finish_flush_test(void)
 }
 
 static const struct {
-    const char *setting, *commands, *early_replies, *replies;
+    const char *setting, *commands, *replies;
 } flush_forms[] = {
-    {"", "FLUSHDB\r\n", "", "+OK\r\n"},
-    {"durability = everysec", "FLUSHDB ASYNC\r\n", "", "+OK\r\n"},
-    {"", "INCR n\r\nFLUSHDB\r\nEXISTS n\r\n", "", ":42\r\n+OK\r\n:0\r\n"},
-    {"", "MULTI\r\nFLUSHDB\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n", "*1\r\n+OK\r\n"},
+    {"", "FLUSHDB\r\n", "+OK\r\n"},
+    {"durability = everysec", "FLUSHDB ASYNC\r\n", "+OK\r\n"},
+    {"", "INCR n\r\nFLUSHDB\r\nEXISTS n\r\n", ":42\r\n+OK\r\n:0\r\n"},
+    {"", "MULTI\r\nFLUSHDB\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n"},
 };
 
 START_TEST(writes_elsewhere_pass_a_flush_and_those_to_its_database_follow_it)
@@ -178,7 +185,8 @@ START_TEST(writes_elsewhere_pass_a_flush_and_those_to_its_database_follow_it)
     serve_large_database(flush_forms[_i].setting);
     EXPECT(client_call("", "PUT /v1/queues/q", "{}"), 204, "");
     start_flush(flush_forms[_i].commands);
-    redis_call(flush.flusher, "", flush_forms[_i].early_replies);
+    redis_call(flush.flusher, "", flush_forms[_i].replies);
+    redis_call(flush.flusher, "GET before\r\n", "");
     late = redis_connect();
     redis_submit(late, "INCR n\r\n");
     redis_call(flush.other, "INCR a\r\nRPUSH l x\r\n", ":2\r\n:1\r\n");
@@ -188,7 +196,7 @@ START_TEST(writes_elsewhere_pass_a_flush_and_those_to_its_database_follow_it)
                      2);
     ck_assert(!has_reply(flush.flusher) && !has_reply(late));
     WAIT_UNTIL(try_resume_flush());
-    redis_call(flush.flusher, "", flush_forms[_i].replies);
+    redis_call(flush.flusher, "", "$-1\r\n");
     redis_call(late, "DBSIZE\r\n", ":1\r\n:1\r\n");
     finish_flush_test();
 }
@@ -211,6 +219,7 @@ START_TEST(a_second_flush_waits_and_delays_no_other_write)
 
     serve_large_database("");
     redis_call(flush.other, "SELECT named\r\nSET a 0\r\n", "+OK\r\n+OK\r\n");
+    fill_keyspace(served.db, kv_keyspace(served.db, "named"));
     start_flush("FLUSHALL\r\n");
     second = redis_connect();
     redis_call(second, "SELECT named\r\n", "+OK\r\n");
@@ -251,12 +260,11 @@ START_TEST(messages_of_a_block_with_a_flush_keep_their_order)
     serve_large_database("");
     subscriber = redis_connect();
     redis_call(subscriber, "SUBSCRIBE c\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
-    (void)pthread_mutex_lock(&served.db->commit_lock);
-    redis_submit(flush.flusher, "MULTI\r\nFLUSHDB\r\nPUBLISH c 1\r\nEXEC\r\n");
+    start_flush("MULTI\r\nFLUSHDB\r\nPUBLISH c 1\r\nEXEC\r\n");
     redis_submit(flush.other, "MULTI\r\nINCR a\r\nPUBLISH c 2\r\nEXEC\r\n");
-    (void)pthread_mutex_unlock(&served.db->commit_lock);
     redis_call(subscriber, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n1\r\n");
     redis_call(subscriber, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n2\r\n");
+    WAIT_UNTIL(try_resume_flush());
     finish_flush_test();
 }
 END_TEST
@@ -300,16 +308,18 @@ START_TEST(a_setting_applies_at_once_if_a_flush_ends_during_its_commit)
     int subscriber;
 
     serve_large_database("");
-    flush.needs_hook = true;
     subscriber = redis_connect();
     redis_call(subscriber, "PSUBSCRIBE *\r\n", "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n");
     redis_call(flush.other, "CONFIG SET notify-keyspace-events E\r\n", "+OK\r\n");
     start_flush("FLUSHDB\r\n");
+    flush.needs_hook = true;
+    while (flush.needs_hook) redis_call(flush.other, "SET a 1\r\n", "+OK\r\n");
     flush.holds_batch = true;
     redis_submit(flush.other, "CONFIG SET notify-keyspace-events E$\r\n");
     WAIT_UNTIL(flush.is_batch_held);
     WAIT_UNTIL(try_resume_flush());
     redis_call(flush.flusher, "", "+OK\r\n");
+    WAIT_UNTIL(!sdb__commit_blocker(served.db));
     sdb__clock_sleep_ns(50 * NET_MS); /* lets the timer, which also reloads settings, go idle */
     flush.holds_batch = false;
     redis_call(flush.other, "", "+OK\r\n");
@@ -396,6 +406,125 @@ START_TEST(a_large_key_is_deleted_without_a_large_commit)
 }
 END_TEST
 
+/* Sets the keys from m00000 on. The text is valid until the next call. */
+static const char *large_mset(char value)
+{
+    static char command[32 * LARGE_COMMIT_OPS];
+    char *end = command + sprintf(command, "*%d\r\n$4\r\nMSET\r\n", 2 * LARGE_COMMIT_OPS + 1);
+
+    for (int i = 0; i < LARGE_COMMIT_OPS; i++)
+        end += sprintf(end, "$6\r\nm%05d\r\n$1\r\n%c\r\n", i, value);
+    return command;
+}
+
+/* Small writes overtake one that moves to a worker, so the next is sent during the commit. */
+static void start_large_mset(char value)
+{
+    redis_call(flush.flusher, "SET before 1\r\n", "+OK\r\n");
+    flush.is_armed = flush.holds_unpublished = true;
+    redis_submit(flush.flusher, large_mset(value));
+    WAIT_UNTIL(sdb__commit_blocker(served.db));
+    redis_submit(flush.other, "SET a 1\r\n");
+    WAIT_UNTIL(served.server->parts->committer.threads[0].hook.is_requested);
+    flush.holds_unpublished = false;
+    redis_call(flush.other, "", "+OK\r\n");
+    ck_assert(sdb__commit_blocker(served.db));
+}
+
+/* Returns when the write has been set aside. */
+static void submit_blocked(int fd, const char *commands)
+{
+    const struct metric *blocked = &served.server->parts->batcher.blocked_writes;
+    const int64_t before = (int64_t)blocked->value;
+
+    redis_call(fd, commands, "");
+    WAIT_UNTIL((int64_t)blocked->value > before);
+}
+
+static const struct {
+    const char *command, *reply, *check, *result;
+} large_writes[] = {
+    {"LTRIM l -2 -1\r\n", "+OK\r\n", "LPUSH l y\r\nLRANGE l 0 1\r\n",
+     ":3\r\n*2\r\n$1\r\ny\r\n$1\r\nx\r\n"},
+    {"COPY l m\r\n", ":1\r\n", "RPUSH m y\r\n", ":16449\r\n"},
+    {"SORT l ALPHA STORE m\r\n", ":16448\r\n", "RPUSH m y\r\n", ":16449\r\n"},
+    {NULL, "+OK\r\n", "INCR m16000\r\n", ":8\r\n"},
+};
+
+START_TEST(writes_pass_any_large_write_unless_they_need_its_keys)
+{
+    serve_large_database("");
+    fill_list(flush.flusher, LARGE_COMMIT_OPS / 64 + 1);
+    if (large_writes[_i].command) start_flush(large_writes[_i].command);
+    else start_large_mset('7');
+    redis_call(flush.flusher, "", large_writes[_i].reply);
+    submit_blocked(flush.flusher, large_writes[_i].check);
+    redis_call(flush.other, "INCR a\r\n", ":2\r\n");
+    redis_call(redis_connect(), "INCR before\r\n", ":2\r\n");
+    ck_assert(!has_reply(flush.flusher));
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "", large_writes[_i].result);
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(writes_that_wait_for_a_large_one_keep_their_order)
+{
+    int small, large;
+
+    serve_large_database("");
+    small = redis_connect();
+    large = redis_connect();
+    start_large_mset('1');
+    submit_blocked(small, "INCR m16000\r\n");
+    submit_blocked(large, large_mset('5'));
+    submit_blocked(flush.flusher, "INCR m16000\r\n");
+    redis_call(flush.other, "INCR a\r\n", ":2\r\n");
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(small, "", ":2\r\n");
+    redis_call(large, "", "+OK\r\n");
+    redis_call(flush.flusher, "", "+OK\r\n:6\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+/* The write that has the flush published is set aside, so no later commit syncs the log. */
+START_TEST(an_acknowledged_flush_survives_a_power_failure_before_it_is_applied)
+{
+    int first, late;
+
+    serve_large_database("");
+    first = redis_connect();
+    late = redis_connect();
+    (void)pthread_mutex_lock(&served.db->commit_lock);
+    redis_submit(first, "SET first 1\r\n");
+    redis_submit(flush.flusher, "FLUSHDB\r\n");
+    redis_submit(late, "INCR n\r\n");
+    flush.is_armed = true;
+    (void)pthread_mutex_unlock(&served.db->commit_lock);
+    redis_call(flush.flusher, "", "+OK\r\n");
+    ck_assert(sdb__commit_blocker(served.db));
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        sdb_options options = SDB_OPTIONS_INIT;
+        struct io *disk;
+        sdb_slice value;
+        sdb_txn *txn;
+        sdb_db *db;
+
+        OK(sdb__sim_clone(flush.disk, seed, &disk));
+        db = kv_open(disk, &options);
+        txn = kv_begin(db, SDB_TXN_READ);
+        ck_assert_int_eq(sdb_get(txn, kv_keyspace(db, "redis"), TEXT("n"), &value), SDB_NOTFOUND);
+        sdb_txn_abort(txn);
+        OK(sdb_close(db));
+        sdb__io_free(disk);
+    }
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(late, "", ":1\r\n");
+    finish_flush_test();
+}
+END_TEST
+
 void add_flush_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("flush");
@@ -413,5 +542,9 @@ void add_flush_tests(Suite *suite)
     tcase_add_test(tcase, a_range_deletion_that_waits_for_the_step_lock_delays_no_other_write);
     tcase_add_loop_test(tcase, a_large_key_is_deleted_without_a_large_commit, 0,
                         sizeof deletions / sizeof *deletions);
+    tcase_add_loop_test(tcase, writes_pass_any_large_write_unless_they_need_its_keys, 0,
+                        sizeof large_writes / sizeof *large_writes);
+    tcase_add_test(tcase, writes_that_wait_for_a_large_one_keep_their_order);
+    tcase_add_test(tcase, an_acknowledged_flush_survives_a_power_failure_before_it_is_applied);
     suite_add_tcase(suite, tcase);
 }

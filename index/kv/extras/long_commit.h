@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* long_commit.h: recognizing a long commit beforehand, and acknowledging it before its end. */
+#ifndef SDB_INDEX_KV_EXTRAS_LONG_COMMIT_H
+#define SDB_INDEX_KV_EXTRAS_LONG_COMMIT_H
+
+#include <sdb/kv.h>
+#include <stdbool.h>
+
+enum { LONG_COMMIT_CHANGES = 16384 };
+
+struct change_count {
+    size_t all, ranges;
+};
+
+struct change_count sdb__txn_count_changes(const sdb_txn *txn);
+
+/*
+ * True if the transaction's range deletions cover at least LONG_COMMIT_CHANGES keys. It reads that
+ * many at most, perhaps from the disk. False in a guest, after a spill, and if the commit is
+ * blocked (loop_commit.h).
+ */
+bool sdb__txn_has_long_ranges(sdb_txn *txn);
+
+/*
+ * For a publication hook (loop_commit.h). Gives the commit the guarantees of one that has returned
+ * with SDB_DURABILITY_NONE: it survives the process, and other processes notice it.
+ */
+SDB_MUST_USE sdb_status sdb__commit_settle_published(sdb_db *db);
+
+#endif
