@@ -39,7 +39,7 @@ struct resp_write {
     struct resp_service *detached; /* if it runs on a worker */
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
-    bool has_run, has_lost_watch;
+    bool has_lost_watch;
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -102,23 +102,32 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
     return SDB_OK;
 }
 
-/* On the loop. From the first run on, the block's own changes mark its watched keys too. */
+/* On the loop, before each run, because other writes may have passed since the last one. */
 static void note_lost_watch(struct resp_write *write)
 {
-    if (!write->has_run && write->connection)
-        write->has_lost_watch = write->connection->watch_failed;
-    write->has_run = true;
+    write->has_lost_watch = write->connection && write->connection->watch_failed;
+}
+
+/* A block's own changes mark its watched keys too, which must not fail its next run. */
+static void unmark_own_watches(const struct resp_write *write)
+{
+    if (write->connection && (write->message[1] & IS_BLOCK))
+        write->connection->watch_failed = write->has_lost_watch;
 }
 
 static sdb_status run_write_block(struct resp_write *write, struct resp_call *call)
 {
+    sdb_status status;
+
     if (!write->detached) {
         if (write->commands.size > RESP_LOOP_BLOCK_BYTES)
             return FAIL(RESP_TOO_LONG, "the block takes long");
         note_lost_watch(write);
     }
     if (write->has_lost_watch) return sdb__reply_null_array(call->reply);
-    return sdb__resp_run_block(call, write->watches, write->commands);
+    status = sdb__resp_run_block(call, write->watches, write->commands);
+    if (!write->detached) unmark_own_watches(write);
+    return status;
 }
 
 static sdb_status run_write(void *context, sdb_txn *txn)
@@ -168,7 +177,9 @@ static sdb_status accept_detached_run(void *context)
 
     TRY(sdb__resp_admit_messages(write->detached));
     sdb__tracking_adopt_changes(write->detached);
-    return sdb__resp_fail_watchers(write->detached);
+    TRY(sdb__resp_fail_watchers(write->detached));
+    unmark_own_watches(write);
+    return SDB_OK;
 }
 
 static void end_local_run(struct resp_write *write)

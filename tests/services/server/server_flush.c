@@ -488,6 +488,24 @@ START_TEST(writes_that_wait_for_a_large_one_keep_their_order)
 }
 END_TEST
 
+/* The block changes its watched key before it is set aside. In run 1, so does another client. */
+START_TEST(a_block_that_is_set_aside_goes_on_watching)
+{
+    int watcher;
+
+    serve_large_database("");
+    watcher = redis_connect();
+    start_flush("FLUSHDB\r\n");
+    redis_call(watcher, "SELECT 1\r\nWATCH a\r\nMULTI\r\nINCR a\r\nSELECT 0\r\nINCR n\r\n",
+               "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n");
+    submit_blocked(watcher, "EXEC\r\n");
+    if (_i) redis_call(flush.other, "INCR a\r\nDECR a\r\n", ":2\r\n:1\r\n");
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(watcher, "", _i ? "*-1\r\n" : "*3\r\n:2\r\n+OK\r\n:1\r\n");
+    finish_flush_test();
+}
+END_TEST
+
 /* The write that has the flush published is set aside, so no later commit syncs the log. */
 START_TEST(an_acknowledged_flush_survives_a_power_failure_before_it_is_applied)
 {
@@ -546,5 +564,6 @@ void add_flush_tests(Suite *suite)
                         sizeof large_writes / sizeof *large_writes);
     tcase_add_test(tcase, writes_that_wait_for_a_large_one_keep_their_order);
     tcase_add_test(tcase, an_acknowledged_flush_survives_a_power_failure_before_it_is_applied);
+    tcase_add_loop_test(tcase, a_block_that_is_set_aside_goes_on_watching, 0, 2);
     suite_add_tcase(suite, tcase);
 }
