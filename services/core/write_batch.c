@@ -192,6 +192,7 @@ static void poll_blocker(void *context)
     sdb_server *server = context;
     struct batcher *batcher = &server->parts->batcher;
 
+    if (server->parts->committer.background) return; /* its end releases them */
     if (sdb__commit_blocker(server->db) == batcher->blocker)
         sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
     else
