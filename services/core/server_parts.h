@@ -195,7 +195,8 @@ struct batcher {
     struct write_list parked;   /* until `missing_keyspace` has been created */
     struct write_list blocked;  /* until a large commit has been applied */
     uint64_t blocker;           /* that commit, as sdb__commit_blocker names it */
-    struct net_timer blocked_timer;
+    struct write_list polling;  /* their reads need a span of the background commit */
+    struct net_timer blocked_timer, polling_timer;
     bool is_screening; /* looks for the writes that have blocked a batch */
     struct net_task start_task;
     struct net_timer pause_timer;

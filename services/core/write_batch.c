@@ -178,13 +178,37 @@ static void start_creation(sdb_server *server)
 
 /* ---- writes that a large commit blocks ---------------------------------------------------- */
 
+static void retry_polling_writes(void *context)
+{
+    sdb_server *server = context;
+    struct batcher *batcher = &server->parts->batcher;
+
+    sdb__timer_stop(server->loop, &batcher->polling_timer);
+    requeue(batcher, &batcher->polling);
+    schedule(server);
+}
+
+/* The span that the write has to read may be applied long before the rest. */
+static void await_span(sdb_server *server, struct server_write *write)
+{
+    struct batcher *batcher = &server->parts->batcher;
+
+    if (!batcher->polling.first)
+        sdb__timer_start(server->loop, &batcher->polling_timer, READS_RETRY_MS * NET_MS);
+    add_write(&batcher->polling, write);
+    metric_add(&batcher->blocked_writes, !write->was_blocked);
+    write->was_blocked = true;
+}
+
+/* The polling writes go first, or a series of large writes could starve them. */
 void sdb__batcher_release_blocked(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
     sdb__timer_stop(server->loop, &batcher->blocked_timer);
-    requeue(batcher, &batcher->blocked);
-    schedule(server);
+    for (struct server_write *write; (write = take_write(&batcher->blocked)) != NULL;)
+        add_write(&batcher->queue, write);
+    retry_polling_writes(server);
 }
 
 static void poll_blocker(void *context)
@@ -193,10 +217,12 @@ static void poll_blocker(void *context)
     struct batcher *batcher = &server->parts->batcher;
 
     if (server->parts->committer.background) return; /* its end releases them */
-    if (sdb__commit_blocker(server->db) == batcher->blocker)
+    if (sdb__commit_blocker(server->db) == batcher->blocker) {
         sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
-    else
-        sdb__batcher_release_blocked(server);
+        return;
+    }
+    requeue(batcher, &batcher->blocked);
+    schedule(server);
 }
 
 static void block_write(sdb_server *server, struct server_write *write)
@@ -471,7 +497,7 @@ static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *t
     }
     if (outcome == READS_DONE) return true;
     if (outcome == READS_NEED_COMMIT && server->parts->committer.background) {
-        block_write(server, write); /* it keeps its place, so that large writes cannot starve it */
+        await_span(server, write);
         return false;
     }
     write->fetches += outcome == READS_NEED_DISK;
@@ -652,6 +678,7 @@ void sdb__batcher_init(sdb_server *server)
     batcher->start_task = (struct net_task){.run = start_batch, .context = server};
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
     batcher->blocked_timer = (struct net_timer){.run = poll_blocker, .context = server};
+    batcher->polling_timer = (struct net_timer){.run = retry_polling_writes, .context = server};
     batcher->wait.context = server;
     sdb__metric_register(server, &batcher->writes, METRIC_COUNTER, "sdb_batched_writes_total",
                          "Small writes that ran on the event loop.");

@@ -468,7 +468,7 @@ START_TEST(writes_pass_any_large_write_unless_they_need_its_keys)
 }
 END_TEST
 
-START_TEST(writes_that_wait_for_a_large_one_keep_their_order)
+START_TEST(writes_that_wait_for_a_large_one_run_before_the_next)
 {
     int small, large;
 
@@ -476,14 +476,13 @@ START_TEST(writes_that_wait_for_a_large_one_keep_their_order)
     small = redis_connect();
     large = redis_connect();
     start_large_mset('1');
-    submit_blocked(small, "INCR m16000\r\n");
     submit_blocked(large, large_mset('5'));
-    submit_blocked(flush.flusher, "INCR m16000\r\n");
+    submit_blocked(small, "INCR m16000\r\n");
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");
     WAIT_UNTIL(try_resume_flush());
     redis_call(small, "", ":2\r\n");
     redis_call(large, "", "+OK\r\n");
-    redis_call(flush.flusher, "", "+OK\r\n:6\r\n");
+    redis_call(flush.flusher, "INCR m16000\r\n", "+OK\r\n:6\r\n");
     finish_flush_test();
 }
 END_TEST
@@ -562,7 +561,7 @@ void add_flush_tests(Suite *suite)
                         sizeof deletions / sizeof *deletions);
     tcase_add_loop_test(tcase, writes_pass_any_large_write_unless_they_need_its_keys, 0,
                         sizeof large_writes / sizeof *large_writes);
-    tcase_add_test(tcase, writes_that_wait_for_a_large_one_keep_their_order);
+    tcase_add_test(tcase, writes_that_wait_for_a_large_one_run_before_the_next);
     tcase_add_test(tcase, an_acknowledged_flush_survives_a_power_failure_before_it_is_applied);
     tcase_add_loop_test(tcase, a_block_that_is_set_aside_goes_on_watching, 0, 2);
     suite_add_tcase(suite, tcase);
