@@ -410,10 +410,11 @@ END_TEST
 static const char *large_mset(char value)
 {
     static char command[32 * LARGE_COMMIT_OPS];
-    char *end = command + sprintf(command, "*%d\r\n$4\r\nMSET\r\n", 2 * LARGE_COMMIT_OPS + 1);
+    char *end = command;
 
+    end += snprintf(end, 32, "*%d\r\n$4\r\nMSET\r\n", 2 * LARGE_COMMIT_OPS + 1);
     for (int i = 0; i < LARGE_COMMIT_OPS; i++)
-        end += sprintf(end, "$6\r\nm%05d\r\n$1\r\n%c\r\n", i, value);
+        end += snprintf(end, 32, "$6\r\nm%05d\r\n$1\r\n%c\r\n", i, value);
     return command;
 }
 
