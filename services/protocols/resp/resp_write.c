@@ -39,8 +39,7 @@ struct resp_write {
     struct resp_service *detached; /* if it runs on a worker */
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
-    bool has_run, has_lost_watch;
-    bool is_published; /* its run has ended before its commit */
+    bool has_lost_watch;
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -103,23 +102,32 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
     return SDB_OK;
 }
 
-/* On the loop. From the first run on, the block's own changes mark its watched keys too. */
+/* On the loop, before each run, because other writes may have passed since the last one. */
 static void note_lost_watch(struct resp_write *write)
 {
-    if (!write->has_run && write->connection)
-        write->has_lost_watch = write->connection->watch_failed;
-    write->has_run = true;
+    write->has_lost_watch = write->connection && write->connection->watch_failed;
+}
+
+/* A block's own changes mark its watched keys too, which must not fail its next run. */
+static void unmark_own_watches(const struct resp_write *write)
+{
+    if (write->connection && (write->message[1] & IS_BLOCK))
+        write->connection->watch_failed = write->has_lost_watch;
 }
 
 static sdb_status run_write_block(struct resp_write *write, struct resp_call *call)
 {
+    sdb_status status;
+
     if (!write->detached) {
         if (write->commands.size > RESP_LOOP_BLOCK_BYTES)
             return FAIL(RESP_TOO_LONG, "the block takes long");
         note_lost_watch(write);
     }
     if (write->has_lost_watch) return sdb__reply_null_array(call->reply);
-    return sdb__resp_run_block(call, write->watches, write->commands);
+    status = sdb__resp_run_block(call, write->watches, write->commands);
+    if (!write->detached) unmark_own_watches(write);
+    return status;
 }
 
 static sdb_status run_write(void *context, sdb_txn *txn)
@@ -146,8 +154,6 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
                            service->messages.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a message");
-    /* Messages are sent when a write is done, and must arrive in commit order. */
-    write->local.is_solo = call.has_flushed && !service->messages.size;
     return SDB_OK;
 }
 
@@ -171,28 +177,23 @@ static sdb_status accept_detached_run(void *context)
 
     TRY(sdb__resp_admit_messages(write->detached));
     sdb__tracking_adopt_changes(write->detached);
-    return sdb__resp_fail_watchers(write->detached);
+    TRY(sdb__resp_fail_watchers(write->detached));
+    unmark_own_watches(write);
+    return SDB_OK;
 }
 
 static void end_local_run(struct resp_write *write)
 {
-    if (write->is_published) { /* the service now holds the effects of an uncommitted batch */
-        write->is_published = false;
-        return;
-    }
+    struct resp_service *service = write->service;
+
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
-    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
-}
-
-/* The timer cannot measure until the flush is applied, and the old sizes must not refuse writes. */
-static void after_flush_published(void *context)
-{
-    struct resp_write *write = context;
-
-    sdb__eviction_stop(write->service);
-    end_local_run(write);
-    write->is_published = true;
+    /* The timer cannot measure until the commit is applied, and old sizes must refuse no write. */
+    if (write->local.is_unapplied) {
+        if (service->must_remeasure) sdb__eviction_stop(service);
+        service->is_full = false;
+    }
+    ASIDE((sdb__resp_after_write(service), SDB_OK));
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */
@@ -320,7 +321,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     *write = (struct resp_write){
         .service = service,
         .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write,
-                  .return_to_loop = accept_detached_run, .published = after_flush_published},
+                  .return_to_loop = accept_detached_run},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;
