@@ -37,6 +37,7 @@
 #include "wal/wal_stage.h"
 
 enum { PAUSE_OPS = 1024, LOAN_POLL_NS = 2000000, NS_PER_SECOND = 1000000000 };
+enum { NARROWING_OPS = 128 };
 
 /* The results of merges are applied last, so a span that has one ends with the commit. */
 #define UNTIL_THE_END (UINT64_C(1) << 62)
@@ -48,6 +49,7 @@ static struct key_span *find_span(struct large_commit *large, uint32_t keyspace)
     size_t at;
 
     if (large->current && large->current->keyspace == keyspace) return large->current;
+    if (!large->span_count) return NULL;
     at = sdb__spans_search(large->spans, large->span_count, keyspace);
     if (at == large->span_count || large->spans[at].keyspace != keyspace) return NULL;
     return large->current = &large->spans[at];
@@ -301,6 +303,38 @@ static const uint8_t *count_slice(struct large_commit *large, const uint8_t *at,
     return at;
 }
 
+/*
+ * Shrinks a span to its remaining operations, if they are all among the next few. The keys that it
+ * loses are final. Without memory it stays as it is, which only makes others wait.
+ */
+__attribute__((cold)) static void narrow_span(sdb_db *db, struct key_span *span, const uint8_t *at,
+                                              const uint8_t *end)
+{
+    struct large_commit rest = {.db = db, .allows_ranges = true};
+    sdb_status status = SDB_OK;
+    struct kv_op op;
+
+    if (span->ops_left > NARROWING_OPS) return;
+    for (size_t i = 0, size; status == SDB_OK && i < NARROWING_OPS && at < end; i++, at += size) {
+        size = sdb__op_read(at, end, &op);
+        if (!size) break;
+        if (op.keyspace != span->keyspace || op.superseded) continue;
+        ASIDE(status = add_to_span(&rest, &op));
+    }
+    if (status == SDB_OK && rest.span_count && rest.spans->ops_left == span->ops_left &&
+        sdb__buffer_append(db->allocator, &rest.spans->upper, "", 1) == SDB_OK) {
+        const struct key_span wide = *span;
+
+        (void)pthread_mutex_lock(&db->unapplied.lock);
+        span->lower = rest.spans->lower;
+        span->upper = rest.spans->upper;
+        (void)pthread_cond_broadcast(&db->unapplied.changed);
+        (void)pthread_mutex_unlock(&db->unapplied.lock);
+        *rest.spans = wide;
+    }
+    sdb__large_commit_done(&rest);
+}
+
 /* Applies the range deletion at *at, and advances past it. */
 __attribute__((cold)) static sdb_status apply_paced_range(struct large_commit *large,
                                                           const uint8_t **at, const uint8_t *end)
@@ -313,6 +347,7 @@ __attribute__((cold)) static sdb_status apply_paced_range(struct large_commit *l
     *at += size;
     span = find_span(large, op.keyspace);
     assert(span && span->ops_left);
+    narrow_span(large->db, span, *at - size, end);
     TRY(sdb__large_commit_del_range(large, &op));
     large->ops_until_pause--;
     if (--span->ops_left == 0) finish_span(large, span);

@@ -418,18 +418,24 @@ static const char *large_mset(char value)
     return command;
 }
 
-/* Small writes overtake one that moves to a worker, so the next is sent during the commit. */
-static void start_large_mset(char value)
+/* Has a write pass the commit that `holds_unpublished` stops. */
+static void pass_held_commit(void)
 {
-    redis_call(flush.flusher, "SET before 1\r\n", "+OK\r\n");
-    flush.is_armed = flush.holds_unpublished = true;
-    redis_submit(flush.flusher, large_mset(value));
     WAIT_UNTIL(sdb__commit_blocker(served.db));
     redis_submit(flush.other, "SET a 1\r\n");
     WAIT_UNTIL(served.server->parts->committer.threads[0].hook.is_requested);
     flush.holds_unpublished = false;
     redis_call(flush.other, "", "+OK\r\n");
     ck_assert(sdb__commit_blocker(served.db));
+}
+
+/* Small writes overtake one that moves to a worker, so the next is sent during the commit. */
+static void start_large_mset(char value)
+{
+    redis_call(flush.flusher, "SET before 1\r\n", "+OK\r\n");
+    flush.is_armed = flush.holds_unpublished = true;
+    redis_submit(flush.flusher, large_mset(value));
+    pass_held_commit();
 }
 
 /* Returns when the write has been set aside. */
@@ -465,6 +471,38 @@ START_TEST(writes_pass_any_large_write_unless_they_need_its_keys)
     ck_assert(!has_reply(flush.flusher));
     WAIT_UNTIL(try_resume_flush());
     redis_call(flush.flusher, "", large_writes[_i].result);
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(other_keys_of_its_database_pass_a_large_ltrim)
+{
+    serve_large_database("");
+    fill_list(flush.flusher, LARGE_COMMIT_OPS / 64 + 1);
+    start_flush("LTRIM l 8000 8001\r\n");
+    redis_call(flush.flusher, "SET z 1\r\nRPUSH y x\r\nHSET x f v\r\n",
+               "+OK\r\n+OK\r\n:1\r\n:1\r\n");
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "LRANGE l 0 -1\r\n", "*2\r\n$1\r\nx\r\n$1\r\nx\r\n");
+    finish_flush_test();
+}
+END_TEST
+
+START_TEST(other_keys_pass_the_deletion_of_a_large_stream)
+{
+    char command[32], reply[32];
+
+    serve_large_database("durability = everysec");
+    for (int id = 10000; id < 10000 + LARGE_COMMIT_OPS; id++) {
+        (void)snprintf(command, sizeof command, "XADD s %d-1 f v\r\n", id);
+        (void)snprintf(reply, sizeof reply, "$7\r\n%d-1\r\n", id);
+        redis_call(flush.flusher, command, reply);
+    }
+    flush.is_armed = flush.holds_unpublished = true;
+    redis_submit(flush.flusher, "DEL s\r\n");
+    pass_held_commit();
+    redis_call(flush.flusher, "SET z 1\r\nEXISTS s\r\n", ":1\r\n+OK\r\n:0\r\n");
+    WAIT_UNTIL(try_resume_flush());
     finish_flush_test();
 }
 END_TEST
@@ -565,5 +603,7 @@ void add_flush_tests(Suite *suite)
     tcase_add_test(tcase, writes_that_wait_for_a_large_one_run_before_the_next);
     tcase_add_test(tcase, an_acknowledged_flush_survives_a_power_failure_before_it_is_applied);
     tcase_add_loop_test(tcase, a_block_that_is_set_aside_goes_on_watching, 0, 2);
+    tcase_add_test(tcase, other_keys_of_its_database_pass_a_large_ltrim);
+    tcase_add_test(tcase, other_keys_pass_the_deletion_of_a_large_stream);
     suite_add_tcase(suite, tcase);
 }
