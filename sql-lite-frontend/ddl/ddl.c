@@ -64,7 +64,7 @@ sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *na
         (void)snprintf(full, sizeof full, "sql/%s/%u%s%.0u", stem, id, serial ? "." : "", serial);
         status = make_named(stmt, database, full, &how, out);
         /* A name may be created and dropped thousands of times in one transaction. */
-        serial += serial == 2 ? sdb__keyspaces_mark(stmt->sql->databases[database].db) : 1;
+        if (serial++ == 2) serial += sdb__keyspaces_mark(stmt->sql->databases[database].db);
     } while (status == SDB_EXISTS);
     return status;
 }

@@ -227,11 +227,23 @@ START_TEST(step_of_a_guest_is_repeated_if_another_came_between)
 }
 END_TEST
 
+START_TEST(guest_creates_one_table_many_times_in_a_transaction)
+{
+    open_all();
+    share_run(sqls[1], "BEGIN");
+    for (unsigned i = 0; i < 6; i++) share_run(sqls[1], "CREATE TABLE t(a); DROP TABLE t");
+    share_run(sqls[1], "CREATE TABLE t AS SELECT 7 AS a; COMMIT");
+    ck_assert_int_eq(share_number(sqls[0], "SELECT a FROM t"), 7);
+    close_all();
+}
+END_TEST
+
 TCase *share_sql_case(void)
 {
     TCase *tcase = share_case("sql");
 
     tcase_add_test(tcase, schema_changes_and_data_version_are_seen);
+    tcase_add_test(tcase, guest_creates_one_table_many_times_in_a_transaction);
     tcase_add_test(tcase, guest_spills_sorts_and_scans_in_parallel);
     tcase_add_test(tcase, attached_databases_commit_together_or_not_at_all);
     tcase_add_loop_test(tcase, models_take_writes_from_all_handles, 0,
