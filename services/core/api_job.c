@@ -15,6 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
+#include "services/core/loop_reads.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -350,13 +351,14 @@ static bool must_reroute(const struct running_job *running)
            (running->needs_leader || sdb__api_lost_leader(running->request));
 }
 
-static void finish_job(void *context, sdb_status sync_status)
+static void reply_to_job(void *context)
 {
     struct running_job *running = context;
 
-    if (sync_status != SDB_OK) {
-        running->status = sync_status;
-        (void)snprintf(running->message, sizeof running->message, "%s", sdb_errmsg());
+    if (running->status == SDB_END && running->job.before_reply) {
+        sdb__reads_try(running->job.server, running);
+        running->job.before_reply(&running->job);
+        if (sdb__reads_postpone(running->job.server, reply_to_job, running)) return;
     }
     running->request->revoked = NULL;
     if (running->status == SDB_END)
@@ -366,6 +368,17 @@ static void finish_job(void *context, sdb_status sync_status)
     else
         reply_with_error(running);
     free_job(running);
+}
+
+static void finish_job(void *context, sdb_status sync_status)
+{
+    struct running_job *running = context;
+
+    if (sync_status != SDB_OK) {
+        running->status = sync_status;
+        (void)snprintf(running->message, sizeof running->message, "%s", sdb_errmsg());
+    }
+    reply_to_job(running);
 }
 
 static void resume(void *context)

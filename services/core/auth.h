@@ -55,5 +55,7 @@ uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential);
 
 /* Notifies the services of revoked tokens now. A timer also does it twice a second. */
 void sdb__auth_sweep(sdb_server *server);
+/* The same for a token that is known to be revoked. It needs no read, and so is never postponed. */
+void sdb__auth_note_revoked(sdb_server *server, const char *id);
 
 #endif

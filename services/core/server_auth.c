@@ -202,6 +202,24 @@ static void announce_revocation(sdb_server *server, const struct presented_token
             parts->services[i].service->revoked(parts->services[i].state, token->id);
 }
 
+static void drop_revoked(sdb_server *server, struct presented_token *token)
+{
+    (void)sdb_table_del(server->parts->auth.presented, (sdb_slice){&token->id, sizeof token->id});
+    announce_revocation(server, token);
+    free_presented(server, token);
+}
+
+void sdb__auth_note_revoked(sdb_server *server, const char *id)
+{
+    sdb_table_walk walk = {0};
+    void *token;
+
+    if (server->parts->has_stopped) return;
+    while (sdb_table_next(server->parts->auth.presented, &walk, NULL, &token))
+        if (strcmp(((struct presented_token *)token)->id_text, id) == 0)
+            drop_revoked(server, token);
+}
+
 void sdb__auth_sweep(sdb_server *server)
 {
     struct authenticator *auth = &server->parts->auth;
@@ -217,10 +235,7 @@ void sdb__auth_sweep(sdb_server *server)
         sdb__reads_try(server, token);
         status = load_record(server, token->id_text, &record);
         if (sdb__reads_postpone_timer(server, &auth->sweep_timer)) continue;
-        if (status != SDB_NOTFOUND && status != SDB_CORRUPT) continue;
-        (void)sdb_table_del(auth->presented, (sdb_slice){&token->id, sizeof token->id});
-        announce_revocation(server, token);
-        free_presented(server, token);
+        if (status == SDB_NOTFOUND || status == SDB_CORRUPT) drop_revoked(server, token);
     }
 }
 

@@ -214,6 +214,7 @@ static void after_revocation(struct api_request *request)
 {
     SERVER_LOG(request->server, LEVEL_INFO, "revoked a token",
                LOG_TEXT("id", request->captures[0].data));
+    sdb__auth_note_revoked(request->server, request->captures[0].data);
     sdb__auth_sweep(request->server);
 }
 

@@ -224,8 +224,15 @@ static sdb_status apply_change(struct api_job *job)
     return type->apply(&change);
 }
 
+/* On the loop's thread. The commit's signal may not have been enough, if its read had to wait. */
+static void load_change(struct api_job *job)
+{
+    sdb__balancer_refresh(job->request->state);
+}
+
 static sdb_status run_change(struct api_job *job)
 {
+    job->before_reply = load_change;
     TRY(sdb__api_job_transaction(job, false, apply_change));
     return SDB_END;
 }
