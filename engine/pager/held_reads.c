@@ -201,12 +201,14 @@ static sdb_status vacate_frame(struct no_wait *no_wait, uint64_t id)
 static const struct no_wait_reader dry_reader = {wait_for_page, wait_for_extent, vacate_frame};
 
 /* Inserts what it has read into the plan, after the first entry. */
-static void run_dry(const sdb_allocator *allocator, struct pager *pager, struct held_read *plan)
+void sdb__held_run_dry(const sdb_allocator *allocator, struct pager *pager, struct held_read *plan)
 {
     struct held_reads held = {allocator, .bytes = plan->planned_bytes};
     struct no_wait no_wait = {pager, &dry_reader, &held, .leaves_left = UINT_MAX};
-    struct no_wait *around = sdb__no_wait_set(&no_wait);
+    struct no_wait *around;
 
+    if (!plan->dry_run.run) return;
+    around = sdb__no_wait_set(&no_wait);
     plan->dry_run.run(plan->dry_run.context);
     (void)sdb__no_wait_set(around);
     sdb_table_free(held.copies);
@@ -301,14 +303,15 @@ static sdb_status fetch_copy(const sdb_allocator *allocator, struct pager *pager
     const struct extent extent = {ref->place, ref->checksum, ref->size, false};
     struct fetch fetch = {.id = ref->page, .entry = {ref->place, ref->checksum}};
 
-    if (!ref->place) return sdb__optimistic_fetch(pager, ref->page);
+    if (!ref->place) return ref->page ? sdb__optimistic_fetch(pager, ref->page) : SDB_OK;
     copy->data = sdb__mem_alloc(allocator, (size_t)ref->size);
     if (!copy->data) return SDB_NOMEM;
     return ref->page ? sdb__fetch_read(pager, &fetch, copy->data)
                      : sdb__pager_extent_read(pager, &extent, copy->data);
 }
 
-void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct held_read *list)
+void sdb__held_read_list(const sdb_allocator *allocator, struct pager *pager,
+                         struct held_read *list)
 {
     for (struct held_read *copy = list; copy; copy = copy->next) {
         copy->status = fetch_copy(allocator, pager, copy);
@@ -318,7 +321,12 @@ void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct
         sdb__mem_free(allocator, copy->data);
         copy->data = NULL;
     }
-    if (list && list->dry_run.run) run_dry(allocator, pager, list);
+}
+
+void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct held_read *list)
+{
+    sdb__held_read_list(allocator, pager, list);
+    if (list) sdb__held_run_dry(allocator, pager, list);
 }
 
 static void release_copy(struct held_reads *held, struct held_read *copy)
@@ -378,6 +386,7 @@ static void drop_copy(struct held_reads *held, struct held_read *copy)
 void sdb__held_trim(struct held_reads *held, bool is_complete, uint64_t now_ns)
 {
     if (is_complete) held->fetches = held->dry_run_delay = 0;
+    if (is_complete) held->guest = (struct guest_waits){0};
     if (is_complete || !held->is_offer_new) release_dry_run(&held->offer);
     held->is_offer_new = false;
     for (struct held_read *copy = held->newest, *older; copy && copy->is_used; copy = older) {

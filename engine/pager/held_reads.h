@@ -28,6 +28,14 @@ struct dry_run {
     void *context;
 };
 
+/* The attempts that a guest has refused since the last one that was complete. */
+struct guest_waits {
+    uint64_t awaited;  /* by the last of them; 0: there was none */
+    uint64_t since_ns; /* the time of the first */
+    unsigned furthest; /* the highest position of a late call in its attempt, from 1 */
+    unsigned stalls;   /* late calls that were no further than an earlier one */
+};
+
 /* For one piece of work. It starts zeroed, except for the allocator. */
 struct held_reads {
     const sdb_allocator *allocator;
@@ -38,6 +46,7 @@ struct held_reads {
     unsigned dry_run_delay; /* the fetches that do not count towards the next dry run */
     struct dry_run offer;   /* for the next plan */
     bool is_offer_new;      /* the running attempt has made it */
+    struct guest_waits guest;
 };
 
 extern const struct no_wait_reader sdb__held_reader;
@@ -56,6 +65,10 @@ bool sdb__in_dry_run(void);
 struct held_read *sdb__held_plan(const sdb_allocator *allocator, const struct no_wait *no_wait);
 /* On a worker: reads the list. A failure is kept, and reported to the attempt that needs it. */
 void sdb__held_fetch(const sdb_allocator *allocator, struct pager *pager, struct held_read *list);
+/* Its two steps, for a caller whose attempts and misses belong to different pagers. */
+void sdb__held_read_list(const sdb_allocator *allocator, struct pager *pager,
+                         struct held_read *list);
+void sdb__held_run_dry(const sdb_allocator *allocator, struct pager *pager, struct held_read *plan);
 /* Takes over a list that was fetched. */
 void sdb__held_add(struct held_reads *held, struct held_read *list, uint64_t now_ns);
 void sdb__held_free_list(const sdb_allocator *allocator, struct held_read *list);

@@ -28,6 +28,22 @@ sdb_status sdb__no_wait_refuse(struct no_wait *no_wait)
     return FAIL(SDB_BUSY, "the read would have to wait");
 }
 
+sdb_status sdb__no_wait_lock(const struct pager *pager, pthread_mutex_t *mutex)
+{
+    struct no_wait *no_wait = sdb__no_wait_of(pager);
+
+    if (!no_wait) (void)pthread_mutex_lock(mutex);
+    else if (pthread_mutex_trylock(mutex) != 0) return sdb__no_wait_refuse(no_wait);
+    return SDB_OK;
+}
+
+sdb_status sdb__no_wait_check(const struct pager *pager)
+{
+    struct no_wait *no_wait = sdb__no_wait_of(pager);
+
+    return no_wait && no_wait->has_refused ? sdb__no_wait_refuse(no_wait) : SDB_OK;
+}
+
 sdb_status sdb__no_wait_for_page(const struct pager *pager, uint64_t id)
 {
     struct no_wait *no_wait = sdb__no_wait_of(pager);

@@ -9,6 +9,7 @@
 #ifndef SDB_ENGINE_PAGER_NO_WAIT_H
 #define SDB_ENGINE_PAGER_NO_WAIT_H
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,7 +23,7 @@ struct held_reads;
 struct no_wait;
 struct pager;
 
-/* One version of a page or an extent. Without a place: a page to load into the cache. */
+/* One version of a page or an extent. Without a place: a page to load. All 0: nothing to read. */
 struct stored_ref {
     uint64_t page; /* 0 for an extent */
     uint64_t place, checksum, size;
@@ -37,6 +38,14 @@ struct no_wait_reader {
     sdb_status (*defer_page)(struct no_wait *no_wait, uint64_t id);
 };
 
+/* How far an attempt on a guest of a shared database came (index/kv/share/guest_loop.h). */
+struct guest_attempt {
+    uint64_t awaited;  /* the id of the background call that it was refused for, or 0 */
+    unsigned answers;  /* calls and cached reads before that */
+    bool was_late;     /* that call is its own, and has used up its time limit */
+    bool missed_in_engine; /* the misses are those of an engine that the guest has opened */
+};
+
 struct no_wait {
     struct pager *pager; /* other databases are read as usual */
     const struct no_wait_reader *reader;
@@ -44,6 +53,7 @@ struct no_wait {
     unsigned leaves_left;    /* that cursors may visit before they are refused too */
     bool covers_commit;      /* a commit is refused too, if it would wait before it is logged */
     bool has_refused;
+    struct guest_attempt guest;
     unsigned miss_count;
     struct stored_ref misses[NO_WAIT_MISSES]; /* the first ones */
 };
@@ -56,6 +66,10 @@ struct no_wait *sdb__no_wait_of(const struct pager *pager);
 SDB_MUST_USE sdb_status sdb__no_wait_refuse(struct no_wait *no_wait);
 /* Before a wait for a page's latch or frame: fails if this thread must not wait. */
 SDB_MUST_USE sdb_status sdb__no_wait_for_page(const struct pager *pager, uint64_t id);
+/* Locks a mutex that others may hold for long. A thread that must not wait only tries it. */
+SDB_MUST_USE sdb_status sdb__no_wait_lock(const struct pager *pager, pthread_mutex_t *mutex);
+/* After a call that cannot report a refusal: fails if its result must be discarded. */
+SDB_MUST_USE sdb_status sdb__no_wait_check(const struct pager *pager);
 
 /* For a cursor that moves to another leaf. */
 SDB_MUST_USE static inline sdb_status no_wait_count_leaf(const struct pager *pager)

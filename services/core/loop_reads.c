@@ -2,7 +2,8 @@
 /*
  * loop_reads.c: reads that give up instead of waiting, and their retries.
  *
- * A wait for a commit uses a timer, not a worker, so that many of them cannot fill the pool.
+ * A wait for a commit, or for the process that owns the file, uses a timer and not a worker, so
+ * that many of them cannot fill the pool.
  */
 #include "services/core/loop_reads.h"
 
@@ -10,11 +11,14 @@
 #include <limits.h>
 
 #include "engine/base/status.h"
+#include "index/kv/share/guest_loop.h"
 #include "services/core/jobs.h"
 #include "services/core/server_parts.h"
 
 #define COMMIT_POLL_NS (READS_RETRY_MS * NET_MS)
 #define ABANDONED_NS (5 * NET_SECOND)
+
+enum { LATE_CALLS_ON_LOOP = 3 };
 
 /* Work for which something was fetched. It may end without a further attempt. */
 struct read_owner {
@@ -31,6 +35,7 @@ struct read_retry {
     struct net_timer timer;
     struct read_owner *owner; /* NULL unless something is fetched */
     struct held_read *missing;
+    struct guest_attempt guest;
 };
 
 /* ---- owners ------------------------------------------------------------------------------- */
@@ -147,6 +152,14 @@ enum reads_outcome sdb__reads_end(sdb_server *server)
     return reads->no_wait.leaves_left ? READS_NEED_COMMIT : READS_TOO_LONG;
 }
 
+bool sdb__reads_await_process(const sdb_server *server)
+{
+    const struct no_wait *ended = &server->parts->reads.no_wait;
+
+    return ended->guest.awaited &&
+           (!ended->guest.was_late || !ended->held || ended->held->fetches < LATE_CALLS_ON_LOOP);
+}
+
 void sdb__reads_count_postponed(sdb_server *server)
 {
     metric_add(&server->parts->reads.postponed, 1);
@@ -157,7 +170,10 @@ static void fetch_missing(void *context)
     const struct read_retry *retry = context;
     struct no_wait *around = sdb__no_wait_set(NULL); /* at shutdown, a job runs on the loop */
 
-    sdb__loop_read_fetch(retry->server->db, retry->server->allocator, retry->missing);
+    if (retry->guest.missed_in_engine)
+        sdb__guest_loop_fetch(retry->server->db, retry->server->allocator, retry->missing);
+    else
+        sdb__loop_read_fetch(retry->server->db, retry->server->allocator, retry->missing);
     (void)sdb__no_wait_set(around);
 }
 
@@ -168,12 +184,36 @@ static void run_retry(void *context)
 
     server->parts->reads.waiting--;
     if (retry->owner) {
-        sdb__held_add(&retry->owner->held, retry->missing, sdb__loop_now_ns(server->loop));
+        /* A wait for a channel, or for another's call, does not count towards a dry run. */
+        if (retry->missing || retry->guest.was_late)
+            sdb__held_add(&retry->owner->held, retry->missing, sdb__loop_now_ns(server->loop));
         retry->owner->running_fetches--;
         retry->owner->is_recent = true;
     }
     if (retry->run) retry->run(retry->context);
     sdb__mem_free(server->allocator, retry);
+}
+
+static void poll_late_call(void *context)
+{
+    struct read_retry *retry = context;
+    sdb_server *server = retry->server;
+
+    if (sdb__guest_loop_is_pending(server->db, retry->guest.awaited))
+        sdb__timer_start(server->loop, &retry->timer, COMMIT_POLL_NS);
+    else if (!retry->missing || sdb__job_spawn(server, fetch_missing, run_retry, retry) != SDB_OK)
+        run_retry(retry);
+}
+
+/* A worker is needed only for a dry run, which a lack of memory may leave out. */
+static void await_late_call(struct read_retry *retry, const struct no_wait *ended)
+{
+    if (!ended->held) retry->owner->held.guest = (struct guest_waits){0}; /* a reused address */
+    sdb__guest_loop_note_wait(&retry->owner->held.guest, &ended->guest);
+    if (ended->guest.was_late && ended->held && ended->held->offer.run)
+        retry->missing = sdb__held_plan(retry->server->allocator, ended);
+    retry->timer.run = poll_late_call;
+    sdb__timer_start(retry->server->loop, &retry->timer, NET_MS);
 }
 
 static sdb_status start_fetch(struct read_retry *retry, const struct no_wait *ended,
@@ -182,9 +222,14 @@ static sdb_status start_fetch(struct read_retry *retry, const struct no_wait *en
     sdb_server *server = retry->server;
 
     retry->owner = find_or_add_owner(server, owner);
-    if (retry->owner) retry->missing = sdb__held_plan(server->allocator, ended);
-    if (!retry->missing) return SDB_NOMEM;
-    TRY(sdb__job_spawn(server, fetch_missing, run_retry, retry));
+    if (!retry->owner) return SDB_NOMEM;
+    if (ended->guest.awaited) {
+        await_late_call(retry, ended);
+    } else {
+        retry->missing = sdb__held_plan(server->allocator, ended);
+        if (!retry->missing) return SDB_NOMEM;
+        TRY(sdb__job_spawn(server, fetch_missing, run_retry, retry));
+    }
     retry->owner->running_fetches++;
     return SDB_OK;
 }
@@ -197,7 +242,7 @@ static sdb_status retry_after(sdb_server *server, const struct no_wait *ended, c
 
     if (!pending) return SDB_NOMEM;
     *pending = (struct read_retry){server, retry, context, {.run = run_retry, .context = pending},
-                                   NULL, NULL};
+                                   NULL, NULL, ended->guest};
     if (!ended->miss_count) {
         sdb__timer_start(server->loop, &pending->timer, COMMIT_POLL_NS);
     } else if (start_fetch(pending, ended, owner) != SDB_OK) {
@@ -292,7 +337,7 @@ sdb_status sdb__database_check(sdb_server *server)
 
     sdb__reads_begin(server, 0);
     status = sdb_txn_begin(server->db, SDB_TXN_READ, &txn);
-    if (sdb__reads_end(server) != READS_DONE) status = SDB_OK;
+    if (sdb__reads_end(server) != READS_DONE) status = sdb__guest_loop_status(server->db);
     sdb_txn_abort(txn);
     return status;
 }

@@ -21,7 +21,7 @@ enum { READS_RETRY_MS = 2 }; /* the pause before a timer tries again */
 
 enum reads_outcome {
     READS_DONE,
-    READS_NEED_DISK,
+    READS_NEED_DISK,   /* or a reply of the process that owns the file */
     READS_NEED_COMMIT, /* a large one, which is being applied */
     READS_TOO_LONG
 };
@@ -56,6 +56,11 @@ void sdb__reads_resume(sdb_server *server, const void *context);
 /* Raises a limit that has not been reached. */
 void sdb__reads_allow(sdb_server *server, unsigned more_leaves);
 enum reads_outcome sdb__reads_end(sdb_server *server);
+/*
+ * After READS_NEED_DISK: true if they wait for that process, and have had few late calls so far.
+ * They should not occupy a worker then, because the process may be waiting for a commit itself.
+ */
+bool sdb__reads_await_process(const sdb_server *server);
 /* For the metric: a read that was not refused has left the loop by its own choice. */
 void sdb__reads_count_postponed(sdb_server *server);
 
@@ -65,7 +70,7 @@ void sdb__reads_count_postponed(sdb_server *server);
  */
 sdb_status sdb__reads_retry(sdb_server *server, void (*retry)(void *context), void *context);
 
-/* Fails unless a transaction can begin, or would only have to wait for a commit. */
+/* Fails unless a transaction can begin, or would only have to wait for a commit or a live owner. */
 sdb_status sdb__database_check(sdb_server *server);
 
 #endif

@@ -8,6 +8,7 @@
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "engine/net/loop_threads.h"
+#include "index/kv/share/guest_loop.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -48,9 +49,10 @@ sdb_status sdb__server_loop_init(sdb_server *server)
     if (reason)
         SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",
                    LOG_TEXT("reason", reason));
+    TRY(sdb__guest_loop_enable(server->db));
     if (sdb_share_is_guest(server->db))
         sdb__log(server, LEVEL_WARN, "another process owns the database, and can delay every "
-                 "request; start the server first, or with --become-owner", NULL);
+                 "read and write; start the server first, or with --become-owner", NULL);
     sdb__loop_watch_callbacks(server->loop,
                               sdb__setting_number(server, "log.slow_callback") * NET_MS,
                               log_slow_callback, server);

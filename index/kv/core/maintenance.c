@@ -44,6 +44,17 @@ void sdb__maintenance_lock(struct maintenance *m)
     (void)pthread_mutex_unlock(&m->mutex);
 }
 
+bool sdb__maintenance_try_lock(struct maintenance *m)
+{
+    bool is_free;
+
+    (void)pthread_mutex_lock(&m->mutex);
+    is_free = m->serving == m->next_ticket;
+    m->next_ticket += is_free;
+    (void)pthread_mutex_unlock(&m->mutex);
+    return is_free;
+}
+
 void sdb__maintenance_unlock(struct maintenance *m)
 {
     (void)pthread_mutex_lock(&m->mutex);
@@ -60,12 +71,8 @@ void sdb__maintenance_unlock(struct maintenance *m)
 
 void sdb__maintenance_clear(struct maintenance *m)
 {
-    bool is_free;
-
     (void)pthread_mutex_lock(&m->mutex);
     m->must_clear = true;
-    is_free = m->serving == m->next_ticket;
-    m->next_ticket += is_free;
     (void)pthread_mutex_unlock(&m->mutex);
-    if (is_free) sdb__maintenance_unlock(m);
+    if (sdb__maintenance_try_lock(m)) sdb__maintenance_unlock(m);
 }

@@ -50,6 +50,7 @@ void sdb__maintenance_stop(struct maintenance *m);
 void sdb__maintenance_done(struct maintenance *m);
 
 void sdb__maintenance_lock(struct maintenance *m);
+bool sdb__maintenance_try_lock(struct maintenance *m);
 void sdb__maintenance_unlock(struct maintenance *m);
 /* Drops what all models have cached: now, or when the running step ends. Never waits for it. */
 void sdb__maintenance_clear(struct maintenance *m);

@@ -17,6 +17,7 @@ void sdb__loop_read_begin(sdb_db *db, struct no_wait *no_wait, unsigned max_leav
     no_wait->covers_commit = no_wait->has_refused = false;
     no_wait->reader = &sdb__held_reader;
     no_wait->held = NULL;
+    no_wait->guest = (struct guest_attempt){0};
     no_wait->miss_count = 0;
 }
 

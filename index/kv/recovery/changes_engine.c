@@ -3,6 +3,8 @@
  * changes_engine.c: what the engine does for change streams. It is apart from changes.c, so that a
  * static program that opens no stream does not link their reader.
  */
+#include "engine/base/status.h"
+#include "engine/pager/no_wait.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 
@@ -38,7 +40,7 @@ sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
 
     out->size = sizeof *out;
     if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .result = out);
-    (void)pthread_mutex_lock(&db->commit_lock);
+    TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
     wal = atomic_load(&db->wal);
     if (wal) sdb__wal_stats(wal, &stats);
     out->log_id = wal ? db->log_id : 0;

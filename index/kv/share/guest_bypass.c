@@ -56,7 +56,8 @@ bool sdb__guest_retry_owner(struct guest *guest, int wait_ms)
 {
     bool is_over;
 
-    (void)pthread_mutex_lock(&guest->connect_mutex);
+    if (!sdb__no_wait_of(guest->db->pager)) (void)pthread_mutex_lock(&guest->connect_mutex);
+    else if (pthread_mutex_trylock(&guest->connect_mutex) != 0) return false; /* another looks */
     is_over = !guest->is_bypassing || !guest->is_connected;
     if (!is_over && owner_is_back(guest, wait_ms)) {
         sdb__guest_disconnect(guest, guest->epoch);
@@ -99,7 +100,7 @@ static unsigned bypass_wait_ms(const struct call *call)
 sdb_status sdb__call_refused_in_bypass(struct call *call)
 {
     struct guest *guest = call->guest;
-    const unsigned wait_ms = bypass_wait_ms(call);
+    const unsigned wait_ms = call->limit_ns ? 0 : bypass_wait_ms(call);
     bool is_over = sdb__guest_retry_owner(guest, 0);
 
     for (unsigned ms = 0; !is_over && ms < wait_ms; ms += CHANNEL_SLICE_MS)

@@ -5,6 +5,7 @@
  * A call outside a transaction is repeated with the next owner. So is one in a transaction, after
  * that has been resumed there; if it cannot be, the call fails as retryable.
  */
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -42,29 +43,30 @@ sdb_status sdb__guest_refuse(sdb_db *db, const char *what)
 
 /* ---- lanes -------------------------------------------------------------------------------- */
 
-sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane)
+struct lane *sdb__lane_new(struct guest *guest)
 {
     const sdb_allocator *allocator = guest->db->allocator;
+    struct lane *lane = sdb__mem_zalloc(allocator, 1, sizeof *lane);
+
+    if (!lane) return NULL;
+    lane->channel.socket.fd = -1;
+    lane->guest = guest;
+    lane->request.allocator = lane->reply.allocator = allocator;
+    return lane;
+}
+
+sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane)
+{
     struct lane *lane;
 
     (void)pthread_mutex_lock(&guest->mutex);
     lane = guest->lanes;
     if (lane) guest->lanes = lane->next;
     (void)pthread_mutex_unlock(&guest->mutex);
-    if (!lane) {
-        lane = sdb__mem_zalloc(allocator, 1, sizeof *lane);
-        if (!lane) return SDB_NOMEM;
-        lane->channel.socket.fd = -1;
-        lane->guest = guest;
-        lane->request.allocator = lane->reply.allocator = allocator;
-    }
+    if (!lane) lane = sdb__lane_new(guest);
+    if (!lane) return SDB_NOMEM;
     *out_lane = lane;
     return SDB_OK;
-}
-
-static bool is_current(const struct guest *guest, uint64_t epoch)
-{
-    return atomic_load(&guest->is_connected) && atomic_load(&guest->epoch) == epoch;
 }
 
 void sdb__lane_put(struct lane *lane)
@@ -74,7 +76,7 @@ void sdb__lane_put(struct lane *lane)
     sdb__wire_trim(guest->db->allocator, &lane->request.buffer);
     sdb__wire_trim(guest->db->allocator, &lane->reply.buffer);
     (void)pthread_mutex_lock(&guest->mutex);
-    if (!is_current(guest, lane->epoch)) {
+    if (!guest_is_in_epoch(guest, lane->epoch)) {
         sdb__channel_close(&lane->channel);
         lane->epoch = 0;
     }
@@ -117,6 +119,14 @@ static bool is_repeatable(unsigned op)
            op == REQUEST_PING || op == REQUEST_CATALOG || op == REQUEST_COUNT;
 }
 
+void sdb__guest_leave_engine(struct guest *guest)
+{
+    (void)pthread_mutex_lock(&guest->mutex);
+    if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
+        (void)pthread_cond_broadcast(&guest->changed);
+    (void)pthread_mutex_unlock(&guest->mutex);
+}
+
 static enum channel_result serve_here(struct call *call, struct session *session)
 {
     const struct buffer *request = &call->out->buffer;
@@ -127,15 +137,14 @@ static enum channel_result serve_here(struct call *call, struct session *session
     const bool has_section = !is_repeatable(*request->data);
     bool is_served = !has_section || sdb__write_lease_enter(lease);
 
+    if (call->no_wait && !db_is_deferred(call->engine)) call->no_wait->pager = call->engine->pager;
     if (is_served) {
         is_served = sdb__host_serve(session, &call->caller,
                                     (struct bytes){request->data, request->size}, reply);
         if (has_section) sdb__write_lease_leave(lease);
     }
-    (void)pthread_mutex_lock(&guest->mutex);
-    if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
-        (void)pthread_cond_broadcast(&guest->changed);
-    (void)pthread_mutex_unlock(&guest->mutex);
+    if (call->no_wait) call->no_wait->pager = guest->db->pager;
+    sdb__guest_leave_engine(guest);
     return !is_served ? CHANNEL_CLOSED : reply->status == SDB_OK ? CHANNEL_OK : CHANNEL_NOMEM;
 }
 
@@ -149,11 +158,15 @@ static enum channel_result exchange(struct call *call)
 {
     struct lane *lane = call->lane;
     const struct buffer *reply = &lane->reply.buffer;
-    enum channel_result result = lane->owes_reply ? receive_reply(lane) : CHANNEL_OK;
+    enum channel_result result;
 
+    lane->channel.deadline_ns = call->limit_ns ? sdb__clock_now_ns() + call->limit_ns : 0;
+    result = lane->owes_reply ? receive_reply(lane) : CHANNEL_OK;
     if (result != CHANNEL_OK) return result;
     if (call->is_commit) sdb__channel_offer(&lane->channel);
-    result = sdb__channel_send(&lane->channel, call->out->buffer.data, call->out->buffer.size);
+    if (!call->is_sent)
+        result = sdb__channel_send(&lane->channel, call->out->buffer.data, call->out->buffer.size);
+    call->is_sent = result == CHANNEL_OK;
     lane->owes_reply = call->is_posted;
     lane->channel.is_slow = call->is_slow && !call->with;
     if (result == CHANNEL_OK && !call->is_posted) result = receive_reply(lane);
@@ -177,7 +190,7 @@ void sdb__guest_note_visible(sdb_db *db, uint64_t commit)
     atomic_store_explicit(&db->commits, commit, memory_order_relaxed);
 }
 
-static sdb_status read_reply(struct call *call)
+sdb_status sdb__call_read_reply(struct call *call)
 {
     const struct buffer *reply = &call->lane->reply.buffer;
     const uint8_t *head = reply->data;
@@ -213,7 +226,7 @@ static bool find_session_of(struct call *call, struct session **out_local)
 
     (void)pthread_mutex_lock(&guest->mutex);
     if (!ticket || !ticket->is_reader)
-        ticket = is_current(guest, call->epoch) ? guest->link.ticket : NULL;
+        ticket = guest_is_in_epoch(guest, call->epoch) ? guest->link.ticket : NULL;
     if (ticket) {
         *out_local = ticket->local;
         if (ticket->local) guest->local_calls++;
@@ -225,20 +238,20 @@ static bool find_session_of(struct call *call, struct session **out_local)
     return ticket != NULL;
 }
 
-/* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
-static sdb_status attempt(struct call *call)
+sdb_status sdb__call_attempt(struct call *call)
 {
     struct guest *guest = call->guest;
     struct lane *lane = call->lane;
     enum channel_result result = CHANNEL_CLOSED;
     struct session *local = NULL;
-    bool is_live = lane->epoch == call->epoch && is_current(guest, call->epoch);
+    bool is_live = lane->epoch == call->epoch && guest_is_in_epoch(guest, call->epoch);
 
     if (!is_live || call->takes_ticket) is_live = find_session_of(call, &local);
     if (is_live && !local) is_live = !sdb__board_is_deposed(&guest->member, &lane->link.address);
     if (is_live && !local && lane->epoch != call->epoch) {
-        const sdb_status status = sdb__lane_connect(lane);
+        const sdb_status status = call->limit_ns ? SDB_BUSY : sdb__lane_connect(lane);
 
+        call->needs_channel = call->limit_ns != 0;
         if (status != SDB_OK && status != SDB_END) return status;
         is_live = status == SDB_OK;
         if (is_live) lane->epoch = call->epoch;
@@ -247,11 +260,13 @@ static sdb_status attempt(struct call *call)
     call->by_reader = local && !local->may_write;
     if (is_live) result = local ? serve_here(call, local) : exchange(call);
     if (result == CHANNEL_OK) {
-        const sdb_status status = call->is_posted ? SDB_OK : read_reply(call);
+        const sdb_status status = call->is_posted ? SDB_OK : sdb__call_read_reply(call);
 
         return status == SDB_READONLY && call->by_reader && !guest->db->readonly
                    ? sdb__call_refused_in_bypass(call) : status;
     }
+    call->is_late = result == CHANNEL_LATE;
+    if (call->is_late) return SDB_BUSY;
     /* After a reply that was not read, the guest cannot know what the session holds. */
     sdb__guest_disconnect(guest, call->epoch);
     if (result == CHANNEL_TIMEOUT && sdb__guest_has_given_up(guest, &lane->link.address))
@@ -278,23 +293,32 @@ sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op, struct 
 
 sdb_status sdb__call_run(struct call *call)
 {
+    const struct guest_hooks *hooks = call->guest->hooks;
+
+    TRY(call->out->status);
+    return hooks ? hooks->run(call) : sdb__call_run_directly(call);
+}
+
+sdb_status sdb__call_run_directly(struct call *call)
+{
     const bool is_bound = call->epoch != 0;
     struct guest *guest = call->guest;
     sdb_txn *txn = call->txn;
 
-    TRY(call->out->status);
     if (txn && (txn->remote.id & (TXN_UNSERVED | TXN_HANDS_OVER)) == TXN_UNSERVED)
         txn->remote.id += request_only_reads(*call->out->buffer.data) ? TXN_READ_COUNT
                                                                       : TXN_HANDS_OVER;
     for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
         sdb_status status;
 
-        if (!is_bound) TRY(sdb__guest_connect(guest));
+        call->needs_channel = !is_bound && call->limit_ns && !guest->is_connected;
+        if (call->needs_channel) return SDB_BUSY;
+        if (!is_bound && !call->limit_ns) TRY(sdb__guest_connect(guest));
         if (!is_bound) call->epoch = atomic_load(&guest->epoch);
         put_u32(call->out->buffer.data + REQUEST_TXN, txn ? txn->remote.id : 0);
-        call->is_lost = false;
+        call->is_lost = call->is_sent = false;
         call->was_repeated = i > 0;
-        status = attempt(call);
+        status = sdb__call_attempt(call);
         if (status != SDB_OK) {
             sdb__ticket_drop(guest, call->ticket);
             call->ticket = NULL;

@@ -33,6 +33,11 @@ size_t sdb__admin_result_size(enum admin_op op)
     return admin_ops[op].result_size;
 }
 
+bool sdb__admin_only_reads(enum admin_op op)
+{
+    return admin_ops[op].only_reads;
+}
+
 static int stops(void *context, uint64_t done, uint64_t total)
 {
     (void)done;

@@ -138,7 +138,7 @@ uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter
 
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
-        if (status == SDB_OK) return before;
+        if (status == SDB_OK || sdb__no_wait_check(db->pager) != SDB_OK) return before;
         if (status == SDB_END) /* it cannot raise the owner's to what is stored */
             (void)sdb__keyspace_counter(keyspace, which, COUNTER_RAISE, before, 0);
         else if (status != SDB_NOTFOUND) /* nothing can be committed to a dropped keyspace */

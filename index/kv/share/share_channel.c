@@ -58,6 +58,7 @@ static int map(struct channel *channel, int memory, unsigned side)
     channel->mailbox = mailbox;
     channel->side = side;
     channel->has_lost_peer = false;
+    channel->late_bytes = 0;
     channel->sent = channel->received = channel->misses = channel->skipped = 0;
     return fcntl(channel->socket.fd, F_SETFL, 0) == 0 ? 0 : errno; /* waits block from now on */
 }
@@ -166,6 +167,15 @@ static bool spin(struct channel *channel)
     return false;
 }
 
+static bool is_readable_in_time(const struct channel *channel)
+{
+    const uint64_t now_ns = sdb__clock_now_ns(), left_ns = channel->deadline_ns - now_ns;
+    const struct timespec left = {(time_t)(left_ns / 1000000000), (long)(left_ns % 1000000000)};
+    struct pollfd input = {channel->socket.fd, POLLIN, 0};
+
+    return now_ns < channel->deadline_ns && ppoll(&input, 1, &left, NULL) > 0;
+}
+
 static enum channel_result sleep_for_frame(struct channel *channel)
 {
     _Atomic uint32_t *is_asleep = &channel->mailbox->sides[channel->side].is_asleep;
@@ -179,6 +189,10 @@ static enum channel_result sleep_for_frame(struct channel *channel)
 
         atomic_store(is_asleep, 1);
         if (has_frame(channel)) break;
+        if (channel->deadline_ns && !is_readable_in_time(channel)) {
+            result = CHANNEL_LATE;
+            break;
+        }
         size = recv(channel->socket.fd, &bell, 1, 0);
         if (size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR)) {
             result = CHANNEL_CLOSED;
@@ -221,14 +235,18 @@ static bool put_frame(struct channel *channel, const uint8_t *data, size_t size,
 
 enum channel_result sdb__channel_send(struct channel *channel, const uint8_t *data, size_t size)
 {
-    for (; size > FRAME_BYTES; data += FRAME_BYTES, size -= FRAME_BYTES) {
-        enum channel_result result;
+    size_t at = channel->late_bytes;
 
-        (void)put_frame(channel, data, FRAME_BYTES, true);
-        result = await_frame(channel); /* an empty frame asks for the next */
+    for (;; at += FRAME_BYTES) {
+        /* An empty frame asks for the next. */
+        const enum channel_result result = at ? await_frame(channel) : CHANNEL_OK;
+
+        channel->late_bytes = result == CHANNEL_LATE ? at : 0;
         if (result != CHANNEL_OK) return result;
+        if (size - at <= FRAME_BYTES) break;
+        (void)put_frame(channel, data + at, FRAME_BYTES, true);
     }
-    if (!put_frame(channel, data, size, false)) channel->has_lost_peer = true;
+    if (!put_frame(channel, at ? data + at : data, size - at, false)) channel->has_lost_peer = true;
     return CHANNEL_OK;
 }
 
@@ -238,11 +256,14 @@ enum channel_result sdb__channel_receive(struct channel *channel, const sdb_allo
     const struct side *peer = peer_of(channel);
     sdb_status status = SDB_OK;
 
-    message->size = 0;
+    message->size = channel->late_bytes;
+    max_size -= message->size;
     for (;;) {
         const enum channel_result result = await_frame(channel);
         size_t size;
 
+        if (result == CHANNEL_LATE && status != SDB_OK) return CHANNEL_CLOSED; /* it has a gap */
+        channel->late_bytes = result == CHANNEL_LATE ? message->size : 0;
         if (result != CHANNEL_OK) return result;
         size = atomic_load_explicit(&peer->size, memory_order_relaxed);
         if (size > FRAME_BYTES || size > max_size) return CHANNEL_CLOSED;

@@ -185,7 +185,7 @@ void sdb__resp_retry_blocked(void *context)
     sdb_txn *txn;
 
     if (!service->blocked_count.value) return;
-    sdb__reads_try(service->server, service);
+    sdb__reads_try(service->server, &service->block_timer);
     if (sdb_txn_begin(service->server->db, SDB_TXN_READ, &txn) == SDB_OK) {
         commit = sdb__model_snapshot(txn);
         sdb_txn_abort(txn);

@@ -5,7 +5,8 @@
  * A command or read-only MULTI block that needs the disk, many pages or much CPU time runs again on
  * a worker. It gets a service and a connection of its own there, with copies of what it needs from
  * the loop. One that waits for a large commit is retried on the loop, unless it may publish: its
- * messages must be sent even if its connection closes meanwhile.
+ * messages must be sent even if its connection closes meanwhile. The same goes for the first waits
+ * for another process that owns the file.
  */
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
@@ -41,12 +42,14 @@ static sdb_status run_short_command(struct resp_call *call)
 }
 
 static sdb_status read_without_waiting(struct resp_call *call, bool is_block,
+                                       const struct slow_read *repeated,
                                        enum reads_outcome *out_outcome)
 {
     sdb_server *server = call->service->server;
     sdb_status status;
 
     sdb__reads_begin(server, RESP_LOOP_LEAVES);
+    if (repeated) sdb__reads_resume(server, repeated);
     status = sdb__resp_read(call, is_block ? run_queued_block : run_short_command);
     *out_outcome = sdb__reads_end(server);
     if (*out_outcome == READS_DONE && status == RESP_TOO_LONG) {
@@ -160,8 +163,11 @@ static void retry_on_loop(void *context);
 
 static sdb_status postpone(struct slow_read *read, enum reads_outcome outcome)
 {
-    if (outcome != READS_NEED_COMMIT || read->uses_pubsub) return pass_to_worker(read);
-    return sdb__reads_retry(read->connection->service->server, retry_on_loop, read);
+    sdb_server *server = read->connection->service->server;
+    const bool stays = outcome == READS_NEED_COMMIT || sdb__reads_await_process(server);
+
+    if (!stays || read->uses_pubsub) return pass_to_worker(read);
+    return sdb__reads_retry(server, retry_on_loop, read);
 }
 
 static void retry_on_loop(void *context)
@@ -178,7 +184,7 @@ static void retry_on_loop(void *context)
         return;
     }
     status = load_read(read, c, &call);
-    if (status == SDB_OK) status = read_without_waiting(&call, read->is_block, &outcome);
+    if (status == SDB_OK) status = read_without_waiting(&call, read->is_block, read, &outcome);
     if (outcome != READS_DONE) {
         status = postpone(read, outcome);
         if (status == SDB_OK) return;
@@ -195,7 +201,7 @@ static sdb_status start_read(struct resp_call *call, sdb_slice commands, bool is
                                       : call->command->flags & RESP_USES_PUBSUB;
     enum reads_outcome outcome;
     struct slow_read *read;
-    sdb_status status = read_without_waiting(call, is_block, &outcome);
+    sdb_status status = read_without_waiting(call, is_block, NULL, &outcome);
 
     if (outcome == READS_DONE) return status;
     read = sdb__mem_alloc(server->allocator, sizeof *read + commands.size + watches_size);

@@ -59,7 +59,7 @@ sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id)
 
     TRY(sdb__model_open(keyspace, &mq_type, &model));
     sdb__model_reserve_id(model, id);
-    return SDB_OK;
+    return sdb__model_check_counters(model);
 }
 
 static sdb_status begin_sending(struct mq *mq)
@@ -131,7 +131,9 @@ sdb_status sdb__mq_send(struct mq *mq, sdb_slice body, const sdb_mq_send_options
         TRY(check_duplicate(mq, key, out_id));
     }
     if (!mq->ids) TRY(begin_sending(mq));
-    *out_id = record.id = mq->ids->last_id = sdb__model_next_id(mq->ids->model);
+    record.id = sdb__model_next_id(mq->ids->model);
+    TRY(sdb__model_check_counters(mq->ids->model));
+    *out_id = mq->ids->last_id = record.id;
     put_u64(id, record.id);
     if (key.size)
         TRY(sdb_put_expiring(mq->txn, mq->keyspace, key, (sdb_slice){id, sizeof id},

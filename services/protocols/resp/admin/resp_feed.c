@@ -147,14 +147,14 @@ static sdb_status report_if_visible(struct resp_feed *feed)
     if (feed->part.commit > feed->visible_commit) {
         sdb_txn *txn = NULL;
 
-        sdb__reads_try(feed->server, NULL);
+        sdb__reads_try(feed->server, feed);
         ASIDE(status = sdb_txn_begin(feed->server->db, SDB_TXN_READ, &txn));
         if (status == SDB_OK) feed->visible_commit = sdb__model_snapshot(txn);
         sdb_txn_abort(txn);
         if (status == SDB_OK ? feed->part.commit > feed->visible_commit
                              : status == SDB_BUSY || sdb__reads_are_void())
             status = SDB_TIMEOUT;
-        sdb__reads_finish(feed->server);
+        (void)sdb__reads_postpone(feed->server, NULL, NULL); /* the next poll repeats it */
     }
     feed->has_part = status == SDB_TIMEOUT;
     if (status == SDB_OK) feed->handler->changed(feed->context, &feed->part);
@@ -180,8 +180,11 @@ void sdb__resp_feed_poll(struct resp_feed *feed)
         return;
     }
     for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
-        if (!feed->has_part)
+        if (!feed->has_part) {
+            sdb__reads_try(feed->server, NULL); /* a guest asks its owner for the log's end */
             ASIDE(status = sdb__changes_next_cached(feed->changes, LOOP_LOG_BYTES, &feed->part));
+            sdb__reads_finish(feed->server);
+        }
         if (status == SDB_OK) status = report_if_visible(feed);
     }
     if (status != SDB_BUSY) {
