@@ -58,6 +58,7 @@ void sdb__maintenance_done(struct maintenance *m);
 void sdb__maintenance_lock(struct maintenance *m);
 /* With `may_skip`, returns false without the lock instead of waiting during a large commit. */
 bool sdb__maintenance_lock_or_skip(struct maintenance *m, bool may_skip);
+bool sdb__maintenance_try_lock(struct maintenance *m);
 void sdb__maintenance_unlock(struct maintenance *m);
 /* Called before and after a large commit is applied. */
 void sdb__maintenance_note_large(struct maintenance *m, bool is_running);
