@@ -5,7 +5,7 @@
  *
  * It takes one transaction at a time. It also syncs, which saves a hand-over to the sync thread.
  * A commit that needs no sync and changes only memory costs less than the hand-over to this thread,
- * so the loop tries it itself.
+ * so the loop tries it itself. In a cluster the loop proposes all but large transactions itself.
  *
  * A large commit can be published before it is applied (index/kv/txn/large_commit.c). It is then
  * logged and visible, so it is acknowledged as soon as the log is durable. Its thread applies it in
@@ -212,6 +212,19 @@ void sdb__commit_submit(sdb_server *server, sdb_txn *txn, unsigned flags, struct
     (void)pthread_cond_signal(&thread->wake);
 }
 
+sdb_status sdb__commit_propose(sdb_server *server, sdb_txn *txn, struct durable_wait *wait,
+                               bool *out_is_blocked)
+{
+    const struct leadership *leadership = &server->parts->leadership;
+    sdb_status status;
+
+    sdb__reads_cover_commit(server);
+    sdb__span_refusal_begin(txn);
+    status = leadership->replicator->commit(leadership->context, txn, wait);
+    *out_is_blocked = sdb__span_refusal_end();
+    return status;
+}
+
 void sdb__commit_note_waiter(sdb_server *server)
 {
     const struct committer *committer = &server->parts->committer;
@@ -238,7 +251,6 @@ void sdb__committer_init(sdb_server *server)
 
 sdb_status sdb__committer_start(sdb_server *server)
 {
-    if (server->parts->leadership.replicator->commit) return SDB_OK;
     return start_commit_thread(server->parts->committer.current);
 }
 

@@ -322,11 +322,17 @@ void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_stat
 void sdb__committer_init(sdb_server *server);
 sdb_status sdb__committer_start(sdb_server *server);
 /*
- * Commits a local transaction, one at a time. `done` gets a failure of the commit, or else is
+ * Commits one transaction at a time. `done` gets a failure of the commit, or else is
  * called as by sdb__durable_wait. It must check committer.outcome first.
  */
 void sdb__commit_submit(sdb_server *server, sdb_txn *txn, unsigned flags,
                         struct durable_wait *wait);
+/*
+ * replicator.commit, within sdb__reads_try. Instead of waiting for a span of a large commit, it
+ * fails and sets *out_is_blocked.
+ */
+sdb_status sdb__commit_propose(sdb_server *server, sdb_txn *txn, struct durable_wait *wait,
+                               bool *out_is_blocked);
 /* Has the commit in flight published early, if it is large and has COMMIT_IS_ALONE. */
 void sdb__commit_note_waiter(sdb_server *server);
 /* Ends the threads. Later commits run on the loop. */

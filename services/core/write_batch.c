@@ -49,6 +49,18 @@ enum {
 /* The wait for returning clients is at most this, and at most twice as long as their commit. */
 #define MAX_GATHER_NS (2 * NET_MS)
 
+static bool is_in_cluster(const sdb_server *server)
+{
+    return server->parts->leadership.replicator->commit != NULL;
+}
+
+/* Whether a large commit is being applied that may have been acknowledged already. */
+static bool has_background_commit(const sdb_server *server)
+{
+    return server->parts->committer.background ||
+           (is_in_cluster(server) && sdb__commit_blocker(server->db));
+}
+
 static void add_write(struct write_list *list, struct server_write *write)
 {
     write->next = NULL;
@@ -116,6 +128,8 @@ static void finish_write(sdb_server *server, struct server_write *write, sdb_sta
     }
     if (status != SDB_OK) (void)FAIL(status, "%s", message);
     sdb__mem_free(server->allocator, write->message);
+    if ((write->has_ranges || write->is_long) && is_in_cluster(server))
+        write->is_unapplied = has_background_commit(server);
     write->done(write->context, status);
 }
 
@@ -280,9 +294,7 @@ static void await_returning_clients(sdb_server *server)
         count++;
     if (count < LARGE_BATCH || count >= BATCH_WRITES / 2 || !wait_ns) return;
     /* Without a sync, a long batch gains nothing from waiting, which idles the server. */
-    if (wait_ns > MAX_GATHER_NS / 2 && !server->syncs_commits &&
-        !server->parts->leadership.replicator->commit)
-        return;
+    if (wait_ns > MAX_GATHER_NS / 2 && !server->syncs_commits && !is_in_cluster(server)) return;
     batcher->expected = count;
     sdb__timer_start(server->loop, &batcher->pause_timer,
                      wait_ns < MAX_GATHER_NS ? wait_ns : MAX_GATHER_NS);
@@ -348,7 +360,7 @@ static void retry_batch(sdb_server *server, sdb_status status)
         finish_batch(server, status);
         return;
     }
-    if (status == SDB_CONFLICT && server->parts->leadership.replicator->commit)
+    if (status == SDB_CONFLICT && is_in_cluster(server))
         sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
     schedule(server);
 }
@@ -366,7 +378,7 @@ static void after_commit(void *context, sdb_status status)
         retry_batch(context, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
 }
 
-static void after_local_commit(void *context, sdb_status status)
+static void after_thread_commit(void *context, sdb_status status)
 {
     sdb_server *server = context;
     struct batcher *batcher = &server->parts->batcher;
@@ -406,7 +418,7 @@ static void unblock_batches(void *context)
     schedule(server);
 }
 
-static void commit_locally(sdb_server *server, sdb_txn *txn)
+static void commit_on_thread(sdb_server *server, sdb_txn *txn)
 {
     struct batcher *batcher = &server->parts->batcher;
     const struct server_write *first = batcher->running.first;
@@ -416,27 +428,28 @@ static void commit_locally(sdb_server *server, sdb_txn *txn)
     if (first->next || !first->was_blocked || server->parts->committer.background)
         flags |= COMMIT_MAY_YIELD;
     if (batcher->queue.first) flags |= COMMIT_HAS_WAITERS;
-    batcher->wait.done = after_local_commit;
+    batcher->wait.done = after_thread_commit;
     sdb__commit_submit(server, txn, flags, &batcher->wait);
 }
 
 static void commit_batch(sdb_server *server, sdb_txn *txn)
 {
-    const struct leadership *leadership = &server->parts->leadership;
     struct batcher *batcher = &server->parts->batcher;
     sdb_status status;
+    bool is_blocked;
 
     metric_add(&batcher->batches, 1);
-    if (!leadership->replicator->commit) {
-        commit_locally(server, txn);
+    if (!is_in_cluster(server) || sdb__txn_is_slow_to_encode(txn)) {
+        commit_on_thread(server, txn);
         return;
     }
     batcher->wait.done = after_commit;
     sdb__reads_try(server, batcher);
-    sdb__reads_cover_commit(server);
-    status = leadership->replicator->commit(leadership->context, txn, &batcher->wait);
-    if (status == SDB_OK) {
+    status = sdb__commit_propose(server, txn, &batcher->wait, &is_blocked);
+    if (status == SDB_OK || is_blocked) {
         sdb__reads_finish(server);
+        if (is_blocked) retry_blocked_batch(server);
+        else batcher->is_screening = false;
     } else if (sdb__reads_postpone(server, unblock_batches, server)) {
         batcher->is_blocked = true;
         requeue(batcher, &batcher->running);
@@ -511,9 +524,7 @@ static bool weigh_write(struct server_write *write, struct change_count before, 
     const struct change_count after = sdb__txn_count_changes(txn);
 
     write->has_ranges = after.ranges != before.ranges;
-    if (after.all < before.all + LONG_COMMIT_CHANGES ||
-        write->server->parts->leadership.replicator->commit)
-        return false;
+    if (after.all < before.all + LONG_COMMIT_CHANGES) return false;
     isolate_write(write);
     return true;
 }
@@ -566,7 +577,7 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
         if (write->status == SDB_OK && write->attempts >= SHARED_ATTEMPTS) break;
         /* Only a small commit can pass a large one. */
         if (sdb__txn_count_changes(txn).all >= LONG_COMMIT_CHANGES / 2 &&
-            !server->parts->leadership.replicator->commit && sdb__commit_blocker(server->db))
+            sdb__commit_blocker(server->db))
             break;
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
              !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
@@ -640,8 +651,7 @@ static void start_batch(void *context)
 
     batcher->expected = 0;
     /* A worker would wait for any unapplied key that it reads, and so hold up the queue. */
-    while (server->parts->committer.background && batcher->queue.first &&
-           batcher->queue.first->is_long)
+    while (batcher->queue.first && batcher->queue.first->is_long && has_background_commit(server))
         block_write(server, take_write(&batcher->queue));
     if (!batcher->queue.first || batcher->running.first || batcher->is_blocked) return;
     batcher->start_ns = sdb__loop_now_ns(server->loop);

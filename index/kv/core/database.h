@@ -615,13 +615,6 @@ SDB_MUST_USE sdb_status sdb__apply_del(sdb_keyspace *keyspace, struct bytes key,
 /* Applies OP_DELRANGE. */
 SDB_MUST_USE sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op,
                                              uint64_t commit, bool keep);
-/*
- * For a write set that may leave very many versions, in place of sdb__snapshot_apply and before the
- * commit is logged: whether it must leave them. `merged`: what its merges come to, or NULL.
- * Until publish (which a failure has called) no snapshot opens, unless it leaves them.
- */
-SDB_MUST_USE sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *writes,
-                                            const struct write_set *merged, bool *out_keep);
 
 /* ---- recover.c ---- */
 /* What to replay, and what came of it. */

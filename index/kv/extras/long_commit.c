@@ -18,6 +18,13 @@ struct change_count sdb__txn_count_changes(const sdb_txn *txn)
     return (struct change_count){txn->writes.count, txn->writes.range_ops};
 }
 
+bool sdb__txn_is_slow_to_encode(const sdb_txn *txn)
+{
+    enum { SLOW_BYTES = 4 << 20 };
+
+    return !writes_may_pass(&txn->writes) || txn->writes.bytes >= SLOW_BYTES;
+}
+
 struct range_count {
     sdb_txn *reader;
     size_t keys;

@@ -13,6 +13,8 @@ struct change_count {
 };
 
 struct change_count sdb__txn_count_changes(const sdb_txn *txn);
+/* Whether making its replication entries takes too long for an event loop. */
+bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
 
 /*
  * True if the transaction's range deletions cover at least LONG_COMMIT_CHANGES keys. It reads that

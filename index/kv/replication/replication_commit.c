@@ -239,15 +239,26 @@ void sdb__local_unlock(sdb_db *db, bool is_lent)
     else (void)pthread_mutex_unlock(&db->commit_lock);
 }
 
+/* An entry does not say whether it is a phase of a prepared transaction, but its spans do. */
+static struct large_commit *unless_phase(const sdb_db *db, struct large_commit *large)
+{
+    const sdb_keyspace *records = db->prepared.keyspace;
+
+    for (size_t i = 0; large && records && i < large->span_count; i++)
+        if (large->spans[i].keyspace == records->tree.id) return NULL;
+    return large;
+}
+
 /* Decides whether it leaves versions, and whether its ranges make it a large commit. */
 static sdb_status ready_versions(sdb_db *db, struct local_commit *c, bool *out_keep,
                                  struct large_commit **out_large)
 {
     sdb_status status;
 
-    *out_large = db->prepared.is_active ? NULL : c->spare;
+    *out_large = c->large ? NULL : c->spare;
     status = sdb__ready_versions_or_large(db, c->data, c->merged, out_keep, out_large);
     if (*out_large) c->large = *out_large;
+    *out_large = unless_phase(db, *out_large);
     if (status != SDB_OK || !*out_large || !c->defers_large) return status;
     sdb__snapshot_publish(db, db->last_commit);
     return SDB_END;
@@ -263,7 +274,7 @@ static uint64_t weight_of(const sdb_db *db, const struct local_commit *c,
 
 static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct set_list *list)
 {
-    struct large_commit *large = db->prepared.is_active ? NULL : c->large;
+    struct large_commit *large = unless_phase(db, c->large);
     const bool may_leave_many = c->data && !large && sdb__commit_may_leave_many(db, c->data);
     sdb_status status;
     bool keep = false;

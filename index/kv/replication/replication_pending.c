@@ -229,7 +229,7 @@ bool sdb__pending_blocks(const sdb_replication *r, const struct write_set *write
     for (const struct pending_commit *c = r->first_pending; r->pending_spans && c; c = c->next) {
         struct unapplied u = {.spans = c->large_spans, .span_count = c->large_span_count};
 
-        if (u.spans && !(writes && sdb__commit_may_borrow(&u, writes, reads))) return true;
+        if (u.spans && !(writes && sdb__commit_may_borrow(r->db, &u, writes, reads))) return true;
     }
     return false;
 }

@@ -50,8 +50,8 @@ static const struct write_set *merged_of(const struct proposal *p)
 /* Its write set, or NULL if it can pass no large commit. */
 static const struct write_set *passing_writes(const struct proposal *p)
 {
-    return writes_may_pass(p->writes) && !p->with->fn && !p->pieces.count &&
-                   !maintenance_in_step(&p->r->db->maintenance)
+    return writes_may_pass(p->writes) && commit_is_plain(p->with) && !p->pieces.count &&
+                   thread_may_borrow(p->r->db)
                ? p->writes : NULL;
 }
 
@@ -476,6 +476,7 @@ static sdb_status lock_and_apply(struct announcement *a, struct local_commit *c)
 static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
 {
     sdb_db *db = p->r->db;
+    const bool may_lend = commit_is_plain(p->with) && !commit_is_phase(p->with);
     struct announcement announcement = {.p = p};
     struct large_commit large;
     struct write_set tags;
@@ -486,8 +487,8 @@ static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
 
     sdb__writes_init(&tags, db->allocator, false);
     if (!c.is_step) note_writer(&db->unapplied);
-    if (p->writes->range_ops && !p->with->fn) c.spare = &large;
-    if (status == SDB_OK && p->writes->count >= LARGE_COMMIT_OPS && !p->with->fn &&
+    if (p->writes->range_ops && may_lend) c.spare = &large;
+    if (status == SDB_OK && p->writes->count >= LARGE_COMMIT_OPS && may_lend &&
         init_large(p, &large)) {
         p->large = c.large = &large;
         c.staged = large.stage;

@@ -193,12 +193,6 @@ SDB_MUST_USE sdb_status sdb__record_store(sdb_replication *r,
                                           const struct replication_record *record,
                                           sdb_durability durability);
 
-/* Whether a commit is small enough to pass a large one. */
-static inline bool writes_may_pass(const struct write_set *w)
-{
-    return w->count < LARGE_COMMIT_OPS && !w->spill;
-}
-
 /*
  * Takes `mutex`, which is commit_lock or a primary's apply_lock. Returns true if a large commit has
  * lent its locks instead, which it never does if `w` is NULL.

@@ -283,7 +283,7 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
                                   RESERVE_RANGE * w->range_ops + 2 * RESERVE_PAGES);
 }
 
-/* Whether sdb__ready_versions is asked about a write set: it may leave more than there is room. */
+/* Whether sdb__ready_versions_or_large is asked: it may leave more versions than fit. */
 static bool needs_ready(const sdb_db *db, const struct write_set *w)
 {
     uint64_t most = sdb__pager_page_size(db->pager) / 4; /* of a value in a leaf */
@@ -325,7 +325,7 @@ struct committing {
     struct large_commit *large; /* or NULL */
     struct large_commit *spare; /* becomes `large` if its ranges turn out long; or NULL */
     uint64_t keys;              /* what validate found */
-    bool is_ready, keep;        /* sdb__ready_versions has decided whether it leaves versions */
+    bool is_ready, keep;        /* it has been decided whether it leaves versions */
     bool announces;
 };
 
@@ -380,12 +380,6 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
-/* Whether it may pass a large commit, if their keys allow that. */
-static bool is_small(const struct write_set *w)
-{
-    return w->count < LARGE_COMMIT_OPS && !w->spill;
-}
-
 /*
  * Waits for a running maintenance step if its snapshot would make this commit costly. A small
  * commit accepts that cost rather than wait for a large one.
@@ -396,7 +390,7 @@ static bool pause_maintenance(sdb_db *db, const struct write_set *w)
         maintenance_in_step(&db->maintenance) || MUTANT(large_commit_ignores_step))
         return false;
     if (!needs_ready(db, w) && w->bytes < db->options.version_bytes / 2) return false;
-    return sdb__maintenance_lock_or_skip(&db->maintenance, is_small(w));
+    return sdb__maintenance_lock_or_skip(&db->maintenance, writes_may_pass(w));
 }
 
 static void take_turn(sdb_db *db)
@@ -450,8 +444,7 @@ static inline bool take_or_borrow_turn(sdb_db *db, const struct write_set *w,
 
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return false;
     atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
-    if (is_plain && is_small(w) &&
-        (!maintenance_in_step(&db->maintenance) || db->maintenance.is_step_optional))
+    if (is_plain && writes_may_pass(w) && thread_may_borrow(db))
         is_lent = sdb__commit_lock_or_borrow(db, w, reads);
     else
         (void)pthread_mutex_lock(&db->commit_lock);
@@ -484,17 +477,11 @@ static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_du
     return status;
 }
 
-/* A prepared transaction keeps its locks until after its commit, so nothing passes that. */
-static bool is_phase(const struct commit_with *with)
-{
-    return with && with->is_phase;
-}
-
 static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read_set *reads,
                               struct snapshot *snapshot, sdb_durability durability,
                               struct commit_with *with, struct no_wait *no_wait)
 {
-    const bool is_plain = !with || !with->fn || with->is_quick;
+    const bool is_plain = commit_is_plain(with);
     struct committing c = {.w = w};
     struct large_commit large;
     struct outcome room;
@@ -520,8 +507,8 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     paused = !no_wait && pause_maintenance(db, w);
     is_lent = !no_wait && take_or_borrow_turn(db, w, reads, is_plain && status == SDB_OK);
     if (is_lent && sdb__span_refusal.is_refused) status = SDB_BUSY;
-    if (is_large && !is_phase(with)) c.large = &large;
-    if (w->range_ops && is_plain && !is_lent && !is_phase(with)) c.spare = &large;
+    if (is_large && !commit_is_phase(with)) c.large = &large;
+    if (w->range_ops && is_plain && !is_lent && !commit_is_phase(with)) c.spare = &large;
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     db->commit_ms = sdb__db_now_ms(db);

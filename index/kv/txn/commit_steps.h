@@ -43,7 +43,7 @@ SDB_MUST_USE sdb_status sdb__commit_validate(sdb_db *db, const struct write_set 
 
 /* SDB_LIMIT if old versions use all of version_bytes, and cannot be spilled. */
 SDB_MUST_USE sdb_status sdb__commit_check_versions(sdb_db *db, const struct write_set *w);
-/* True if the write set needs sdb__ready_versions: it may leave very many versions. */
+/* True if the write set needs sdb__ready_versions_or_large: it may leave very many versions. */
 bool sdb__commit_may_leave_many(const sdb_db *db, const struct write_set *w);
 
 /* Appends the body of a commit to the log, if there is one. Under commit_lock. */

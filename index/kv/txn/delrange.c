@@ -227,14 +227,6 @@ sdb_status sdb__ready_versions_or_large(sdb_db *db, const struct write_set *w,
     return status;
 }
 
-sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
-                               const struct write_set *merged, bool *out_keep)
-{
-    struct large_commit *none = NULL;
-
-    return sdb__ready_versions_or_large(db, w, merged, out_keep, &none);
-}
-
 /* ---- public ------------------------------------------------------------------------------- */
 
 /* Adds the operation to the transaction, or commits it by itself. */

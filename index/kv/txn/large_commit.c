@@ -402,10 +402,15 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
 
 /* ---- borrowers ---------------------------------------------------------------------------- */
 
+struct borrow_check {
+    const struct unapplied *unapplied;
+    const sdb_keyspace *prepared;
+};
+
 static sdb_status check_borrowed_op(void *context, const struct kv_op *op)
 {
-    const sdb_db *db = (const sdb_db *)((const char *)context - offsetof(sdb_db, unapplied));
-    const sdb_keyspace *prepared = db->prepared.keyspace;
+    const struct borrow_check *check = context;
+    const sdb_keyspace *prepared = check->prepared;
     const bool is_keyed = op_is_keyed(op->code);
     const struct bytes *key = is_keyed && !op_creates_sequence(op) ? &op->key : NULL;
 
@@ -415,7 +420,7 @@ static sdb_status check_borrowed_op(void *context, const struct kv_op *op)
     if (prepared && op->keyspace == prepared->tree.id && !MUTANT(prepare_passes_large_commit))
         return SDB_BUSY;
     if (MUTANT(borrower_writes_unapplied_span)) return SDB_OK;
-    return sdb__unapplied_has(context, op->keyspace, key) ? SDB_BUSY : SDB_OK;
+    return sdb__unapplied_has(check->unapplied, op->keyspace, key) ? SDB_BUSY : SDB_OK;
 }
 
 static bool has_read_unapplied(const struct unapplied *u, const struct read_set *reads)
@@ -426,10 +431,12 @@ static bool has_read_unapplied(const struct unapplied *u, const struct read_set 
 
 _Thread_local struct span_refusal sdb__span_refusal;
 
-bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,
+bool sdb__commit_may_borrow(const sdb_db *db, const struct unapplied *u, const struct write_set *w,
                             const struct read_set *reads)
 {
-    return u->spans && sdb__commit_each_op(w, check_borrowed_op, u) == SDB_OK &&
+    struct borrow_check check = {u, db->prepared.keyspace};
+
+    return u->spans && sdb__commit_each_op(w, check_borrowed_op, &check) == SDB_OK &&
            !(reads && (has_read_unapplied(u, reads->active ? reads : NULL) ||
                        has_read_unapplied(u, reads->guards)));
 }
@@ -451,13 +458,14 @@ static bool await_loan(struct unapplied *u, const struct timespec *deadline)
     return false;
 }
 
-static bool borrow_lock(struct unapplied *u, const struct write_set *w,
-                        const struct read_set *reads, const struct timespec *deadline)
+static bool borrow_lock(sdb_db *db, const struct write_set *w, const struct read_set *reads,
+                        const struct timespec *deadline)
 {
+    struct unapplied *u = &db->unapplied;
     bool has_loan, may_pass;
 
     (void)pthread_mutex_lock(&u->lock);
-    may_pass = sdb__commit_may_borrow(u, w, reads);
+    may_pass = sdb__commit_may_borrow(db, u, w, reads);
     has_loan = (may_pass || (u->spans && sdb__span_refusal.writes == w)) && await_loan(u, deadline);
     if (has_loan) sdb__span_refusal.is_refused = !may_pass;
     (void)pthread_mutex_unlock(&u->lock);
@@ -479,7 +487,7 @@ static struct timespec deadline_after(long wait_ns)
 bool sdb__commit_lock_or_borrow_with(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
                                      const struct read_set *reads)
 {
-    while (!borrow_lock(&db->unapplied, w, reads, NULL)) {
+    while (!borrow_lock(db, w, reads, NULL)) {
         const struct timespec deadline = deadline_after(LOAN_POLL_NS);
 
         if (pthread_mutex_timedlock(mutex, &deadline) == 0) return false;
@@ -498,7 +506,7 @@ bool sdb__commit_try_lock_or_borrow(sdb_db *db, const struct write_set *w,
 {
     const struct timespec deadline = deadline_after(patience_ns);
 
-    *out_is_lent = w && borrow_lock(&db->unapplied, w, reads, &deadline);
+    *out_is_lent = w && borrow_lock(db, w, reads, &deadline);
     return *out_is_lent || pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0;
 }
 

@@ -26,6 +26,29 @@ struct large_commit {
     void *context;
 };
 
+/* Whether it may pass a large commit, if their keys allow that. */
+static inline bool writes_may_pass(const struct write_set *w)
+{
+    return w->count < LARGE_COMMIT_OPS && !w->spill;
+}
+
+static inline bool thread_may_borrow(sdb_db *db)
+{
+    return !maintenance_in_step(&db->maintenance) || db->maintenance.is_step_optional;
+}
+
+/* Whether it does nothing else under the lock that keeps it from lending or borrowing that. */
+static inline bool commit_is_plain(const struct commit_with *with)
+{
+    return !with || !with->fn || with->is_quick;
+}
+
+/* A prepared transaction keeps its locks until after its commit, so nothing passes that. */
+static inline bool commit_is_phase(const struct commit_with *with)
+{
+    return with && with->is_phase;
+}
+
 static inline void note_writer(struct unapplied *u)
 {
     const uintptr_t last = atomic_load_explicit(&u->last_writer, memory_order_relaxed);
@@ -48,7 +71,11 @@ void sdb__large_commit_done(struct large_commit *large);
 bool sdb__large_commit_add(struct large_commit *large, const struct write_set *w);
 
 /*
- * Like sdb__ready_versions. If the commit leaves many versions and qualifies, it also initializes
+ * For a write set that may leave very many versions, in place of sdb__snapshot_apply and before the
+ * commit is logged: whether it must leave them. `merged` has the results of its merges, or is NULL.
+ * Until it is published, which a failure does, no snapshot opens, unless it leaves versions.
+ *
+ * If the commit leaves many versions and qualifies, this also initializes
  * **large, which then needs sdb__large_commit_done even after a failure. Otherwise it sets *large
  * to NULL. Pass NULL in *large for a commit that nothing may pass.
  */
@@ -104,7 +131,7 @@ bool sdb__commit_try_lock_or_borrow(sdb_db *db, const struct write_set *w,
                                     bool *out_is_lent);
 void sdb__commit_return_loan(sdb_db *db);
 /* Under unapplied.lock. Spans only become applied, so a yes holds until the large commit ends. */
-bool sdb__commit_may_borrow(struct unapplied *u, const struct write_set *w,
+bool sdb__commit_may_borrow(const sdb_db *db, const struct unapplied *u, const struct write_set *w,
                             const struct read_set *reads);
 
 /* A commit of this thread that would rather fail than wait for a span (loop_commit.h). */

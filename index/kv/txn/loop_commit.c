@@ -54,19 +54,31 @@ bool sdb__commit_is_blocked(sdb_txn *txn)
 
     if (txn->writes.spill) return false; /* it is large itself, and cannot be walked yet */
     (void)pthread_mutex_lock(&u->lock);
-    is_blocked = u->spans && !sdb__commit_may_borrow(u, &txn->writes, &txn->reads);
+    is_blocked = u->spans && !sdb__commit_may_borrow(txn->db, u, &txn->writes, &txn->reads);
     (void)pthread_mutex_unlock(&u->lock);
     return is_blocked;
+}
+
+void sdb__span_refusal_begin(const sdb_txn *txn)
+{
+    sdb__span_refusal = (struct span_refusal){&txn->writes, false};
+}
+
+bool sdb__span_refusal_end(void)
+{
+    const bool is_refused = sdb__span_refusal.is_refused;
+
+    sdb__span_refusal = (struct span_refusal){NULL, false};
+    return is_refused;
 }
 
 sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked)
 {
     sdb_status status;
 
-    sdb__span_refusal = (struct span_refusal){&txn->writes, false};
+    sdb__span_refusal_begin(txn);
     status = sdb_txn_commit(txn);
-    *out_is_blocked = sdb__span_refusal.is_refused;
-    sdb__span_refusal = (struct span_refusal){NULL, false};
+    *out_is_blocked = sdb__span_refusal_end();
     return status;
 }
 

@@ -21,6 +21,9 @@ bool sdb__writes_are_quick(sdb_db *db, const struct write_set *w, size_t extra_b
 bool sdb__commit_is_blocked(sdb_txn *txn);
 /* sdb_txn_commit, but instead of waiting for that commit, it fails and changes nothing. */
 sdb_status sdb__commit_unless_blocked(sdb_txn *txn, bool *out_is_blocked);
+/* The same around another kind of commit. The end returns true if it was blocked. */
+void sdb__span_refusal_begin(const sdb_txn *txn);
+bool sdb__span_refusal_end(void);
 /* A number that identifies that large commit, or 0 if there is none. */
 uint64_t sdb__commit_blocker(sdb_db *db);
 
