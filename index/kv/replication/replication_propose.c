@@ -150,7 +150,8 @@ static sdb_status check_room(struct proposal *p)
 /* Entries are applied in order, so one that had to wait for a large commit would stop the rest. */
 static sdb_status check_large_pending(struct proposal *p)
 {
-    if (!sdb__pending_blocks(p->r, passing_writes(p), p->reads)) return SDB_OK;
+    if (!sdb__pending_blocks(p->r, passing_writes(p), p->reads) || MUTANT(pending_span_proposed))
+        return SDB_OK;
     if (p->no_wait) return sdb__no_wait_refuse(p->no_wait);
     p->must_wait = !p->with->pending;
     return p->must_wait ? SDB_BUSY : SDB_OK; /* a callback cannot wait, but may get a conflict */

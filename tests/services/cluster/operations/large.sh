@@ -8,6 +8,7 @@ if [ -x /usr/bin/python3 ]; then
     script=tests/services/cluster/operations/large_scenarios.py
     python_check "a large insert and the writes beside it succeed" $script insert
     python_check "its outcome is true after a change of leader" $script change_of_leader
+    python_check "writes inside and outside the span of a large MSET all count" $script redis_writes
 else
     skip "needs python3"
 fi

@@ -87,4 +87,37 @@ def change_of_leader(sdb: str) -> None:
             assert rows["rows"] == [[ROWS if reply.status == 200 else 0]], rows
 
 
-run_scenario(insert, change_of_leader)
+def redis_writes(sdb: str) -> None:
+    """Counters inside and outside the span of a large MSET lose no increment."""
+    keys = 60_000
+    with Cluster(sdb, ("--no-auth",)) as cluster:
+        leader, follower, other = cluster.roles()
+
+        def write_large() -> None:
+            writer, reader = leader.redis(300), follower.redis(300)
+            for value in ("a", "b" * 200):  # the second is sent in pieces
+                writer.call("MSET", *(word for i in range(keys) for word in (f"k{i}", value)))
+                assert reader.call("STRLEN", "k9999") == len(value)
+
+        def count(database: int, large: Future) -> int:
+            client, total = leader.redis(300), 0
+            client.call("SELECT", database)
+            while not large.done():
+                total += 1
+                assert client.call("INCR", "k5-counter") == total
+            return total
+
+        wait_for(lambda: leader.status()["interleaves"], "the members to confirm pieces")
+        with ThreadPoolExecutor(3) as pool:
+            large = pool.submit(write_large)
+            totals = [pool.submit(count, database, large) for database in (0, 1)]
+        large.result()
+        leader.stop()
+        client = cluster.leader([follower, other]).redis(300)
+        for database, total in enumerate(totals):
+            client.call("SELECT", database)
+            assert client.call("INCR", "k5-counter") == total.result() + 1
+            assert client.call("DBSIZE") == (1 if database else keys + 1)
+
+
+run_scenario(insert, change_of_leader, redis_writes)
