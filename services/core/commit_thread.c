@@ -13,6 +13,7 @@
  * acknowledged one at a time, in commit order. At most one is in the background.
  */
 #include <assert.h>
+#include <sdb/share.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
@@ -59,6 +60,8 @@ static void post_publication(void *context)
     struct commit_thread *thread = context;
 
     sdb__commit_set_publication_hook(NULL); /* a data model's step may commit after this one */
+    /* After a takeover, a guest's engine runs on this thread. The guest still needs its reply. */
+    if (sdb_share_is_guest(thread->server->db)) return;
     if (sdb__commit_settle_published(thread->server->db) == SDB_OK)
         sdb__loop_post(thread->server->loop, &thread->published_task);
 }

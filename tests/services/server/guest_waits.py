@@ -183,6 +183,21 @@ def killed_owner() -> None:
     take_over_after(signal.SIGKILL)
 
 
+def large_writes() -> None:
+    keys = [f"k{i}" for i in range(40000)]
+    with two_servers() as (first, _, guest), ThreadPoolExecutor(1) as pool:
+        large, small, count = guest.redis(), guest.redis(), 1
+        first.process.kill()
+        first.process.wait()
+        for value in "ab":
+            reply = pool.submit(large.call, "MSET", *(w for key in keys for w in (key, value)))
+            while not reply.done():
+                count += 1
+                assert small.call("INCR", "small") == count
+            assert reply.result() == "OK"
+            assert small.call("MGET", keys[0], keys[-1]) == [value, value]
+
+
 def failed_takeover() -> None:
     with two_servers() as (first, _, guest):
         redis = guest.redis()

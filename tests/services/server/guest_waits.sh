@@ -18,5 +18,6 @@ python_check "requests finish once if every call is late, and leave nothing open
 python_check "a revocation and a new listener take effect before their replies" $script own_changes
 python_check "the loop neither deposes a stopped owner, nor recovers" $script stopped_owner
 python_check "nor does it recover after a kill, or read the disk later" $script killed_owner
+python_check "large writes succeed beside small ones after a takeover" $script large_writes
 python_check "a takeover that fails is reported, and tried again" $script failed_takeover
 done_testing
