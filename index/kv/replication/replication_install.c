@@ -262,6 +262,7 @@ static sdb_status install(struct install *in, struct waiter_list *finished)
     if (!db_is_follower(r->db))
         return FAIL(SDB_INVALID, "only a follower can install a snapshot");
     TRY(read_record(in, &record));
+    sdb__background_join(r); /* unlike cursors, the scans do not wait for unapplied keys */
     TRY(sdb__commit_admit(r->db));
     sdb__snapshot_open(r->db, &in->own_snapshot);
     in->own_snapshot.now_ms = 0;

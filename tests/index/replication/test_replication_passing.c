@@ -9,6 +9,7 @@
 #include <sched.h>
 #include <sys/prctl.h>
 
+#include "engine/base/clock.h"
 #include "index/kv/read/loop_read.h"
 #include "index/kv/replication/replication_background.h"
 #include "index/kv/txn/large_commit.h"
@@ -304,6 +305,30 @@ START_TEST(a_later_failure_disables_the_handle_and_loses_nothing)
 }
 END_TEST
 
+static void *release_after_a_while(void *unused)
+{
+    sdb__clock_sleep_ns(200 * SDB_MS_NS); /* time for a call that wrongly does not wait */
+    scene.is_free = true;
+    return unused;
+}
+
+/* The snapshot undoes the large commit, so it equals the follower's content before that. */
+START_TEST(a_snapshot_is_compared_with_all_of_a_large_commit)
+{
+    pthread_t thread;
+
+    open_scene(SDB_ROLE_FOLLOWER, IN_MEMORY);
+    OK(sdb_txn_commit(scene.large));
+    member_apply(group.follower);
+    assert_unapplied();
+    OK(sdb_del_range(NULL, scene.big, NULL));
+    ck_assert_int_eq(pthread_create(&thread, NULL, release_after_a_while, NULL), 0);
+    member_install(group.follower, group.leader);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    close_scene(0);
+}
+END_TEST
+
 /* The log has segments of 512 KiB, and no checkpoint takes its place. */
 START_TEST(a_staged_commit_is_recovered_with_its_position)
 {
@@ -337,6 +362,7 @@ int main(void)
                  {"pending", a_write_in_the_span_of_a_pending_commit_is_not_proposed, RANGE},
                  {"repeated", an_apply_that_fails_before_it_is_logged_can_be_repeated, VARIANTS},
                  {"failed", a_later_failure_disables_the_handle_and_loses_nothing, VARIANTS},
+                 {"snapshot", a_snapshot_is_compared_with_all_of_a_large_commit, 1},
                  {"staged", a_staged_commit_is_recovered_with_its_position, 2}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
