@@ -190,6 +190,15 @@ sdb_status sdb__turn_begin_commit(sdb_db *db, bool *has_turn)
     return begin_turn(db, true, has_turn);
 }
 
+/* No commit releases the lock beside a long turn of its handle, so the end of a turn has to. */
+static bool must_release_for_caller(const sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+
+    return db->turns.long_count && !db->inherited && txn->has_snapshot &&
+           !maintenance_in_step(&db->maintenance) && is_locked_by_caller(db);
+}
+
 sdb_status sdb__turn_begin_txn(sdb_txn *txn)
 {
     const struct write_set *w = &txn->writes;
@@ -197,6 +206,11 @@ sdb_status sdb__turn_begin_txn(sdb_txn *txn)
     sdb_db *db = txn->db;
 
     if (txn->has_turn) return SDB_OK; /* for a DDL lock, which would make other commits fail */
+    if (must_release_for_caller(txn)) {
+        TRY(lock_for_turn(db, 0));
+        txn->has_turn = true;
+        return SDB_OK;
+    }
     TRY(begin_turn(db, true, &txn->has_turn));
     if (!txn->has_turn || (w->count < LARGE_COMMIT_OPS && !w->range_ops)) return SDB_OK;
     member = sdb__writing_member(db);

@@ -100,10 +100,11 @@ static void lock_in_pause(void)
     struct unapplied *u = &owner->unapplied;
 
     for (;; sdb__clock_sleep_ns(SDB_MS_NS)) {
-        ck_assert_msg(!large.is_done, "the large commit has not lent the lock");
         (void)pthread_mutex_lock(&u->lock);
         if (u->loans_left && !u->is_lent) return;
         (void)pthread_mutex_unlock(&u->lock);
+        /* Only now, because after a takeover the call may return while the old owner pauses. */
+        ck_assert_msg(!large.is_done, "the large commit has not lent the lock");
     }
 }
 
@@ -289,6 +290,22 @@ START_TEST(a_large_commit_keeps_a_write_lock_that_it_had_before)
     IS(sdb_txn_commit(begin_put("small", "s")), SDB_BUSY);
     finish_large();
     OK(sdb_txn_commit(begin_put("small", "s")));
+    close_handles();
+}
+END_TEST
+
+START_TEST(a_commit_releases_the_write_lock_beside_a_long_turn_of_its_handle)
+{
+    sdb_txn *txn;
+
+    open_handles(_i, SDB_OPEN_TAKE_TURNS);
+    hold_large(commit_txn, fill_large());
+    OK(sdb_share_lock(large_db, 0));
+    txn = kv_begin(large_db, SDB_TXN_WRITE);
+    OK(sdb_put(txn, kv_keyspace(large_db, "small"), TEXT("s"), TEXT("small")));
+    OK(sdb_txn_commit(txn));
+    finish_large();
+    ck_assert(!sdb_share_has_lock(large_db));
     close_handles();
 }
 END_TEST
@@ -550,6 +567,8 @@ TCase *share_passing_case(void)
     tcase_add_loop_test(tcase, the_write_lock_waits_for_a_long_turn_and_delays_no_commit, 0,
                         PLACEMENTS);
     tcase_add_loop_test(tcase, a_large_commit_keeps_a_write_lock_that_it_had_before, 0, 2);
+    tcase_add_loop_test(tcase, a_commit_releases_the_write_lock_beside_a_long_turn_of_its_handle, 0,
+                        2);
     tcase_add_test(tcase, long_turns_end_with_their_handle);
     tcase_add_test(tcase, the_write_lock_waits_for_the_commit_of_a_handle_that_has_gone);
     tcase_add_loop_test(tcase, a_model_is_read_before_or_after_a_commit_that_is_passed, 0,
