@@ -22,6 +22,7 @@ bool sdb__txn_is_slow_to_encode(const sdb_txn *txn)
 {
     enum { SLOW_BYTES = 4 << 20 };
 
+    if (!txn->writes.count) return false; /* a spill outlasts a rollback */
     return !writes_may_pass(&txn->writes) || txn->writes.bytes >= SLOW_BYTES;
 }
 

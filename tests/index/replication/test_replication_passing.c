@@ -10,6 +10,7 @@
 #include <sys/prctl.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/extras/long_commit.h"
 #include "index/kv/read/loop_read.h"
 #include "index/kv/replication/replication_background.h"
 #include "index/kv/txn/large_commit.h"
@@ -329,6 +330,26 @@ START_TEST(a_snapshot_is_compared_with_all_of_a_large_commit)
 }
 END_TEST
 
+/* A server confirms the reads of an empty batch only if its event loop commits it. */
+START_TEST(a_spill_that_was_rolled_back_is_not_slow_to_encode)
+{
+    uint64_t savepoint;
+    sdb_txn *txn;
+
+    group_open(&group);
+    scene.big = kv_keyspace(group.leader->db, "big");
+    txn = kv_begin(group.leader->db, SDB_TXN_WRITE);
+    OK(sdb_savepoint_set(txn, &savepoint));
+    for (uint32_t i = 0; i < LARGE_COMMIT_OPS / 2; i++)
+        MUST(sdb_put(txn, scene.big, (sdb_slice){&i, sizeof i}, TEXT("a value")));
+    ck_assert(sdb__txn_is_slow_to_encode(txn));
+    OK(sdb_savepoint_rollback(txn, savepoint));
+    ck_assert(!sdb__txn_is_slow_to_encode(txn));
+    sdb_txn_abort(txn);
+    group_close(&group);
+}
+END_TEST
+
 /* The log has segments of 512 KiB, and no checkpoint takes its place. */
 START_TEST(a_staged_commit_is_recovered_with_its_position)
 {
@@ -363,6 +384,7 @@ int main(void)
                  {"repeated", an_apply_that_fails_before_it_is_logged_can_be_repeated, VARIANTS},
                  {"failed", a_later_failure_disables_the_handle_and_loses_nothing, VARIANTS},
                  {"snapshot", a_snapshot_is_compared_with_all_of_a_large_commit, 1},
+                 {"empty", a_spill_that_was_rolled_back_is_not_slow_to_encode, 1},
                  {"staged", a_staged_commit_is_recovered_with_its_position, 2}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
