@@ -143,6 +143,20 @@ def slow_owner() -> None:
         wait_for(lambda: metric(owner, "sdb_open_snapshots") == 0, "the end of the snapshots")
 
 
+def late_invalidation() -> None:
+    with two_servers() as (_, owner, guest):
+        owner.call("PUT", "/v1/queues/q", {})  # for an expiring value, as in slow_owner
+        owner.call("POST", "/v1/queues/q/messages", {"body": "0", "dedupe_key": "a"})
+        listener, tracker = guest.redis(), guest.redis()
+        listener_id = listener.call("CLIENT", "ID")
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        tracker.call("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "k", "REDIRECT", listener_id)
+        with control_file("slow"):
+            owner.redis().call("SET", "k", 1)
+            assert listener.read() == ["message", "__redis__:invalidate", ["k"]]
+            assert tracker.call("GET", "k") == "1"
+
+
 def own_changes() -> None:
     with two_servers() as (_, owner, guest):
         token = owner.call("POST", "/v1/tokens", {"name": "test", "role": "write"})

@@ -15,6 +15,7 @@ python_check "other keys and SQL are served while the owner reads the disk" $scr
 python_check "a kept reply is not used after a change or an expiry" $script kept_replies
 python_check "no request or timer waits on the loop for a silent owner" $script silent_owner
 python_check "requests finish once if every call is late, and leave nothing open" $script slow_owner
+python_check "a tracked key is invalidated if every call is late" $script late_invalidation
 python_check "a revocation and a new listener take effect before their replies" $script own_changes
 python_check "the loop neither deposes a stopped owner, nor recovers" $script stopped_owner
 python_check "nor does it recover after a kill, or read the disk later" $script killed_owner

@@ -154,7 +154,7 @@ static sdb_status report_if_visible(struct resp_feed *feed)
         if (status == SDB_OK ? feed->part.commit > feed->visible_commit
                              : status == SDB_BUSY || sdb__reads_are_void())
             status = SDB_TIMEOUT;
-        (void)sdb__reads_postpone(feed->server, NULL, NULL); /* the next poll repeats it */
+        (void)sdb__reads_postpone_timer(feed->server, &feed->timer); /* the next poll repeats it */
     }
     feed->has_part = status == SDB_TIMEOUT;
     if (status == SDB_OK) feed->handler->changed(feed->context, &feed->part);
