@@ -53,7 +53,7 @@ sdb_status sdb__auth_create_first_token(sdb_server *server);
  */
 uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential);
 
-/* Notifies the services of revoked tokens now. A timer also does it twice a second. */
+/* Notifies the services of revoked tokens, in slices of 1 ms. It also runs twice a second. */
 void sdb__auth_sweep(sdb_server *server);
 /* The same for a token that is known to be revoked. It needs no read, and so is never postponed. */
 void sdb__auth_note_revoked(sdb_server *server, const char *id);

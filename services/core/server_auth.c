@@ -24,12 +24,14 @@
 #include "services/core/token_store.h"
 
 #define SWEEP_INTERVAL_NS (500 * NET_MS)
+#define SWEEP_SLICE_NS NET_MS
 
 struct presented_token {
     uint64_t id;
     char id_text[SDB_TOKEN_ID_TEXT];
     sdb_limiter *limiter; /* NULL until its rate is limited */
     uint64_t rate;        /* of the limiter */
+    bool is_checked;      /* in the current sweep */
 };
 
 /* ---- checking ----------------------------------------------------------------------------- */
@@ -220,23 +222,43 @@ void sdb__auth_note_revoked(sdb_server *server, const char *id)
             drop_revoked(server, token);
 }
 
-void sdb__auth_sweep(sdb_server *server)
+/* Returns false if it has started the timer to go on later. */
+static bool sweep_slice(sdb_server *server)
 {
     struct authenticator *auth = &server->parts->auth;
+    uint64_t end_ns = 0;
     sdb_table_walk walk = {0};
     void *value;
 
-    if (!server->requires_auth || server->parts->has_stopped) return;
     while (sdb_table_next(auth->presented, &walk, NULL, &value)) {
         struct presented_token *token = value;
         struct token_record record;
         sdb_status status;
 
+        if (token->is_checked) continue;
+        if (!end_ns) end_ns = sdb_clock_ns() + SWEEP_SLICE_NS;
         sdb__reads_try(server, token);
         status = load_record(server, token->id_text, &record);
-        if (sdb__reads_postpone_timer(server, &auth->sweep_timer)) continue;
+        if (sdb__reads_postpone_timer(server, &auth->sweep_timer)) return false;
+        token->is_checked = true;
         if (status == SDB_NOTFOUND || status == SDB_CORRUPT) drop_revoked(server, token);
+        if (sdb_clock_ns() >= end_ns) {
+            sdb__timer_start(server->loop, &auth->sweep_timer, SWEEP_SLICE_NS);
+            return false;
+        }
     }
+    return true;
+}
+
+void sdb__auth_sweep(sdb_server *server)
+{
+    struct authenticator *auth = &server->parts->auth;
+    sdb_table_walk walk = {0};
+    void *token;
+
+    if (!server->requires_auth || server->parts->has_stopped || !sweep_slice(server)) return;
+    while (sdb_table_next(auth->presented, &walk, NULL, &token))
+        ((struct presented_token *)token)->is_checked = false;
 }
 
 static void sweep_periodically(void *context)

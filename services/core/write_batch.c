@@ -575,10 +575,7 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
             break;
         }
         if (write->status == SDB_OK && write->attempts >= SHARED_ATTEMPTS) break;
-        /* Only a small commit can pass a large one. */
-        if (sdb__txn_count_changes(txn).all >= LONG_COMMIT_CHANGES / 2 &&
-            sdb__commit_blocker(server->db))
-            break;
+        if (sdb__txn_should_end_batch(txn)) break;
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
              !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
     return SDB_OK;

@@ -26,6 +26,7 @@ struct txn_hook {
     sdb_status (*notify)(struct txn_hook *hook, enum txn_hook_event event);
     struct txn_hook *next; /* private */
     bool is_quick;         /* it does not read, write or wait, so an event loop may commit */
+    bool has_buffer; /* a savepoint makes it read and write */
 };
 
 /* Attaches a hook, which the caller owns. One that is added during an event misses that event. */

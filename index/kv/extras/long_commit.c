@@ -26,6 +26,13 @@ bool sdb__txn_is_slow_to_encode(const sdb_txn *txn)
     return !writes_may_pass(&txn->writes) || txn->writes.bytes >= SLOW_BYTES;
 }
 
+bool sdb__txn_should_end_batch(const sdb_txn *txn)
+{
+    for (const struct txn_hook *hook = txn->hooks; hook && db_is_guest(txn->db); hook = hook->next)
+        if (hook->has_buffer) return true;
+    return txn->writes.count >= LARGE_COMMIT_OPS / 2 && sdb__commit_blocker(txn->db);
+}
+
 struct range_count {
     sdb_txn *reader;
     size_t keys;

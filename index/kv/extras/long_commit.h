@@ -15,6 +15,11 @@ struct change_count {
 struct change_count sdb__txn_count_changes(const sdb_txn *txn);
 /* Whether making its replication entries takes too long for an event loop. */
 bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
+/*
+ * True if an event loop should add no further write: the transaction might no longer pass the large
+ * commit that is being applied, or its next savepoint would wait for the owner of the file.
+ */
+bool sdb__txn_should_end_batch(const sdb_txn *txn);
 
 /*
  * True if the transaction's range deletions cover at least LONG_COMMIT_CHANGES keys. It reads that

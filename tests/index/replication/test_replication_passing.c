@@ -235,6 +235,23 @@ START_TEST(entries_pass_on_a_leader_and_on_a_follower)
 }
 END_TEST
 
+START_TEST(an_estimate_includes_an_acknowledged_commit)
+{
+    struct no_wait attempt;
+    uint64_t count = 0;
+
+    open_scene(SDB_ROLE_LEADER, _i);
+    OK(sdb_txn_commit(scene.large));
+    sdb__loop_read_begin(group.leader->db, &attempt, 1);
+    IS(sdb_count_approx(scene.big, NULL, &count), SDB_BUSY);
+    ck_assert(sdb__loop_read_end());
+    scene.is_free = true;
+    OK(sdb_count_approx(scene.big, NULL, &count));
+    ck_assert_uint_gt(count, KEYS / 2);
+    close_scene(KEYS);
+}
+END_TEST
+
 static void note_outcome(void *unused, sdb_status status)
 {
     (void)unused;
@@ -380,6 +397,7 @@ int main(void)
         int count;
     } cases[] = {{"primary", small_commits_pass_on_a_primary, IN_PIECES},
                  {"members", entries_pass_on_a_leader_and_on_a_follower, 2 * VARIANTS},
+                 {"estimate", an_estimate_includes_an_acknowledged_commit, 1},
                  {"pending", a_write_in_the_span_of_a_pending_commit_is_not_proposed, RANGE},
                  {"repeated", an_apply_that_fails_before_it_is_logged_can_be_repeated, VARIANTS},
                  {"failed", a_later_failure_disables_the_handle_and_loses_nothing, VARIANTS},

@@ -168,6 +168,16 @@ def own_changes() -> None:
             guest.call("DELETE", f"/v1/tokens/{token['id']}")
             with contextlib.suppress(ConnectionError, RedisError):
                 assert revoked.call("PING") != "PONG"
+        # The sweep finds a token that the owner has revoked, although it takes many turns.
+        tokens = [owner.call("POST", "/v1/tokens", {"name": f"t{i}", "role": "read"})
+                  for i in range(4)]
+        clients = [Redis(guest.resp, token["token"]) for token in tokens]
+        with control_file("slow"):
+            for token in tokens[1:]:
+                owner.call("DELETE", f"/v1/tokens/{token['id']}")
+            wait_for(lambda: all(Path("server.log").read_text().count(f'valid" id={token["id"]}')
+                                 for token in tokens[1:]), "the sweep")
+        assert clients[0].call("PING") == "PONG"
 
 
 def take_over_after(number: signal.Signals) -> None:

@@ -109,7 +109,13 @@ def check_expiry():
 
 
 def private_entries(file: str = "test.sdb") -> int:
-    return int(sdb(file, "count sdb/resp1/redis").stdout)
+    """A change of the server's role ends the transactions of its guests, so this retries."""
+    def count() -> str:
+        result = sdb(file, "count sdb/resp1/redis")
+        assert result.returncode == 0 or "retry it" in result.stderr, result.stderr
+        return result.stdout
+
+    return int(wait_for(count, "the count"))
 
 
 def check_lazy_free() -> None:
