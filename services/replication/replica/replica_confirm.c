@@ -37,7 +37,9 @@ static sdb_status give_up(struct replica_service *s)
     if (s->role == SERVER_FENCED)
         return FAIL(SDB_IN_DOUBT, "the outcome is unknown: this server committed the write, but "
                                   "was fenced before its successor confirmed it");
-    if (s->mode == MODE_SYNC && !MUTANT(sync_replication_falls_back))
+    /* A primary that stops will never let its replicas catch up, so it must not degrade. */
+    if ((s->mode == MODE_SYNC && !MUTANT(sync_replication_falls_back)) ||
+        (s->mode == MODE_SEMI_SYNC && !s->is_degraded && s->server->is_draining))
         return FAIL(SDB_IN_DOUBT, "the outcome is unknown: the primary has committed the write, "
                                   "but its replicas have not confirmed it, so a failover may lose "
                                   "it");

@@ -168,6 +168,20 @@ def check_modes():
     replicas[0].process.send_signal(signal.SIGCONT)
     until(lambda: not status(primary)["degraded"])
 
+    stop(primary)
+    replicas[0].process.send_signal(signal.SIGSTOP)
+    primary = start("a.sdb", "--replication", "semi-sync", "--set", "replication.timeout=1m",
+                    "--set", "replication.fence_wait=0ms", address=primary.address)
+    replies = []
+    writer = threading.Thread(
+        target=lambda: replies.append(refusal(primary, "INSERT INTO t VALUES ('last', 1)")))
+    writer.start()
+    until(lambda: primary.sql("SELECT 1 FROM t WHERE a = 'last'"))
+    stop(primary)
+    writer.join()
+    replicas[0].process.send_signal(signal.SIGCONT)
+    assert replies[0][1]["outcome"] == "unknown", replies
+
 
 def check_switchover():
     """With tokens: no commit is lost, both keep their roles, and the old primary can follow."""
