@@ -60,9 +60,9 @@ static void post_publication(void *context)
     struct commit_thread *thread = context;
 
     sdb__commit_set_publication_hook(NULL); /* a data model's step may commit after this one */
-    /* After a takeover, a guest's engine runs on this thread. The guest still needs its reply. */
-    if (sdb_share_is_guest(thread->server->db)) return;
-    if (sdb__commit_settle_published(thread->server->db) == SDB_OK)
+    /* The owner has settled a guest's commit before it reports the publication. */
+    if (sdb_share_is_guest(thread->server->db) ||
+        sdb__commit_settle_published(thread->server->db) == SDB_OK)
         sdb__loop_post(thread->server->loop, &thread->published_task);
 }
 
@@ -207,8 +207,7 @@ void sdb__commit_submit(sdb_server *server, sdb_txn *txn, unsigned flags, struct
         sdb__loop_post(server->loop, &thread->finish_task);
         return;
     }
-    atomic_store_explicit(&thread->hook.is_requested, flags & COMMIT_HAS_WAITERS,
-                          memory_order_relaxed);
+    sdb__commit_request_publication(server->db, &thread->hook, flags & COMMIT_HAS_WAITERS);
     (void)pthread_mutex_lock(&thread->lock);
     thread->txn = txn;
     (void)pthread_mutex_unlock(&thread->lock);
@@ -233,7 +232,7 @@ void sdb__commit_note_waiter(sdb_server *server)
     const struct committer *committer = &server->parts->committer;
 
     if (committer->wait)
-        atomic_store_explicit(&committer->current->hook.is_requested, true, memory_order_relaxed);
+        sdb__commit_request_publication(server->db, &committer->current->hook, true);
 }
 
 void sdb__committer_init(sdb_server *server)

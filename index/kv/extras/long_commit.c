@@ -30,6 +30,7 @@ bool sdb__txn_should_end_batch(const sdb_txn *txn)
 {
     for (const struct txn_hook *hook = txn->hooks; hook && db_is_guest(txn->db); hook = hook->next)
         if (hook->has_buffer) return true;
+    if (sdb__guest_was_blocked(txn->db)) return true;
     return txn->writes.count >= LARGE_COMMIT_OPS / 2 && sdb__commit_blocker(txn->db);
 }
 
@@ -70,11 +71,11 @@ bool sdb__txn_has_long_ranges(sdb_txn *txn)
 {
     struct range_count count = {0};
 
-    if (!txn->writes.range_ops || txn->writes.spill || db_is_guest(txn->db) ||
+    if (!txn->writes.range_ops || txn->writes.spill ||
         sdb_txn_begin(txn->db, SDB_TXN_READ, &count.reader) != SDB_OK)
         return false;
     /* In this order, the reader sees no unapplied span of these keyspaces, and so never waits. */
-    if (!sdb__commit_is_blocked(txn))
+    if (txn->db->guest ? !sdb__commit_blocker(txn->db) : !sdb__commit_is_blocked(txn))
         ASIDE(sdb__commit_each_op(&txn->writes, count_range_keys, &count));
     sdb_txn_abort(count.reader);
     return count.keys == LARGE_COMMIT_OPS;

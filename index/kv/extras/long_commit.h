@@ -18,13 +18,14 @@ bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
 /*
  * True if an event loop should add no further write: the transaction might no longer pass the large
  * commit that is being applied, or its next savepoint would wait for the owner of the file.
+ * A guest cannot see spans, so after a blocked commit it sends its writes one at a time.
  */
 bool sdb__txn_should_end_batch(const sdb_txn *txn);
 
 /*
  * True if the transaction's range deletions cover at least LONG_COMMIT_CHANGES keys. It reads that
- * many at most, perhaps from the disk. False in a guest, after a spill, and if the commit is
- * blocked (loop_commit.h).
+ * many at most, perhaps from the disk. False after a spill, if the commit is blocked
+ * (loop_commit.h), and in a guest during any large commit.
  */
 bool sdb__txn_has_long_ranges(sdb_txn *txn);
 

@@ -12,6 +12,8 @@
 #include "engine/base/status.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_guest.h"
+#include "index/kv/txn/large_commit.h"
+#include "index/kv/txn/loop_commit.h"
 
 enum { COMMIT_TRIES_MAX = 1000 };
 
@@ -171,6 +173,8 @@ struct commit {
     struct write_set *writes; /* NULL: only its reads are validated */
     sdb_durability durability;
     struct commit_with *with;
+    struct publication_hook *hook; /* NULL once it has been called */
+    struct span_refusal refusal;
     unsigned receipt;
     uint64_t nonce;
     unsigned tries;
@@ -252,9 +256,13 @@ static void put_commit(struct wire_out *out, const struct commit *c)
     const bool needs_seen = reads->sees && c->writes && c->writes->merges;
     const struct phase_request *phase = c->with && c->with->is_phase ? c->with->context : NULL;
     const bool is_optional = c->txn->remote.step && c->txn->db->maintenance.is_step_optional;
+    const bool reports = c->hook && c->durability == SDB_DURABILITY_NONE;
+    const bool is_refusable = c->writes && c->refusal.writes == c->writes;
 
     sdb__wire_put(out, (c->with && c->with->fn ? COMMIT_PREPARES : 0u) |
                            (phase ? COMMIT_IS_PHASE : 0u) |
+                           (reports ? COMMIT_REPORTS_PUBLICATION : 0u) |
+                           (is_refusable ? COMMIT_UNLESS_BLOCKED : 0u) |
                            (is_optional ? COMMIT_IS_OPTIONAL : 0u) |
                            (commit_ends_turns(c->txn->db) ? 0u : COMMIT_KEEPS_LOCK) |
                            (reads->active ? COMMIT_TRACKS_RANGES : 0u) |
@@ -312,7 +320,11 @@ static sdb_status conclude(struct commit *c, const struct call *call, sdb_status
     struct guest *guest = call->guest;
     bool is_done = call->flags & REPLY_COMMITTED;
 
-    if (call->is_in_doubt && !c->writes) {
+    if (call->flags & REPLY_BLOCKED) c->refusal.is_refused = true;
+    if (call->is_published) {
+        c->hook = NULL;
+        if (!call->has_reply) status = SDB_OK; /* the next owner recovers it */
+    } else if (call->is_in_doubt && !c->writes) {
         status = SDB_OK; /* it had been validated, and that was all */
     } else if (call->is_in_doubt) {
         status = call->is_lost || status == SDB_NOMEM ? find_receipt(c) : fail_unknown();
@@ -341,6 +353,7 @@ static sdb_status send_commit(struct commit *c)
     put_commit(call.out, c);
     if (!is_large) status = put_piece(c, call.out);
     call.is_commit = true;
+    call.hook = c->hook;
     call.is_slow = c->durability == SDB_DURABILITY_FULL;
     call.with = c->with && c->with->fn ? c->with : NULL;
     if (status == SDB_END) status = sdb__call_run(&call);
@@ -389,12 +402,19 @@ sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes, const struct 
                              sdb_durability durability, struct commit_with *with)
 {
     struct commit c = {.txn = txn_of_snapshot(snapshot), .writes = writes, .with = with,
-                       .durability = durability ? durability : db->options.durability};
+                       .durability = durability ? durability : db->options.durability,
+                       .hook = sdb__publication_hook, .refusal = sdb__span_refusal};
+    sdb_status status;
 
     if (c.durability < SDB_DURABILITY_FULL || c.durability > SDB_DURABILITY_NONE)
         c.durability = SDB_DURABILITY_FULL;
     if (writes) TRY(sdb__writes_settle(writes));
-    return c.txn ? commit_txn(&c) : commit_batch(db, &c);
+    /* After a takeover the engine runs on this thread, and sets both for its own transaction. */
+    sdb__publication_hook = NULL;
+    status = c.txn ? commit_txn(&c) : commit_batch(db, &c);
+    sdb__publication_hook = c.hook;
+    sdb__span_refusal = c.refusal;
+    return status;
 }
 
 /* ---- rowids ------------------------------------------------------------------------------- */

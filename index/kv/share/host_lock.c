@@ -5,15 +5,22 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
 
+void sdb__session_count_commit(struct session *session)
+{
+    struct host *host = session->host;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    atomic_fetch_add(session->commits, 1);
+    atomic_fetch_add(host->commits, 1);
+    (void)pthread_mutex_unlock(&host->mutex);
+    atomic_fetch_add(&host->guest_commits, 1);
+    atomic_fetch_add(&host->db->sql_commits, 1); /* for PRAGMA data_version */
+}
+
 void sdb__host_committed(struct host *host, struct session *session)
 {
     if (session) {
-        (void)pthread_mutex_lock(&host->mutex);
-        atomic_fetch_add(session->commits, 1);
-        atomic_fetch_add(host->commits, 1);
-        (void)pthread_mutex_unlock(&host->mutex);
-        atomic_fetch_add(&host->guest_commits, 1);
-        atomic_fetch_add(&host->db->sql_commits, 1); /* for PRAGMA data_version */
+        sdb__session_count_commit(session);
     } else {
         atomic_fetch_add_explicit(host->commits, 1, memory_order_release);
     }

@@ -19,6 +19,8 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_host.h"
+#include "index/kv/txn/large_commit.h"
+#include "index/kv/txn/loop_commit.h"
 #include "index/kv/txn/txn.h"
 
 enum { RECEIPT_KEY_SIZE = 5 };
@@ -267,6 +269,43 @@ static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, bool is_opti
     return status;
 }
 
+/*
+ * Every successor finds the flushed record: either this thread is in a section of the lease, or
+ * sdb__host_after_log has tested that. The end of the commit reports a failed flush.
+ */
+static void report_publication(void *context)
+{
+    const struct request *r = context;
+    sdb_db *db = r->db;
+
+    sdb__publication_hook = NULL;
+    if (db_is_replicated(db) || sdb__host_flush_log(db) != SDB_OK) return;
+    /* The end of the commit changes both again. Their readers only look for a change. */
+    sdb__session_count_commit(r->session);
+    db->host->board->last_finished++;
+    r->caller->published(r->caller, db->last_commit);
+}
+
+/* On a member of a cluster, this thread may apply other commits, so the two flags do not count. */
+static sdb_status commit_with_flags(const struct guest_commit *c, struct commit_with *with)
+{
+    struct request *r = c->r;
+    struct board *board = r->db->host->board;
+    struct publication_hook hook = {.published = report_publication, .context = r};
+    sdb_status status;
+
+    if (board && !db_is_replicated(r->db)) {
+        hook.guest_request = &board->has_queued_writes[r->session->member % BOARD_QUEUES];
+        if (c->flags & COMMIT_REPORTS_PUBLICATION) sdb__publication_hook = &hook;
+        if (c->flags & COMMIT_UNLESS_BLOCKED) sdb__span_refusal.writes = &c->txn->writes;
+    }
+    status = sdb__txn_commit_with(c->txn, with);
+    if (sdb__span_refusal.is_refused && !with->is_done) r->flags |= REPLY_BLOCKED;
+    sdb__span_refusal = (struct span_refusal){NULL, false};
+    sdb__publication_hook = NULL;
+    return status;
+}
+
 sdb_status sdb__serve_commit(struct request *r)
 {
     struct guest_commit c = {.r = r, .txn = r->served->txn};
@@ -285,7 +324,7 @@ sdb_status sdb__serve_commit(struct request *r)
     } else {
         with.is_quick = !(c.flags & COMMIT_PREPARES);
         status = c.step ? commit_step(txn, c.step, c.flags & COMMIT_IS_OPTIONAL, &with)
-                        : sdb__txn_commit_with(txn, &with);
+                        : commit_with_flags(&c, &with);
     }
     if (with.is_done) r->flags |= REPLY_COMMITTED;
     /* A leader's commit returns before the thread that has applied it flushes the log. */

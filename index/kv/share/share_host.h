@@ -75,6 +75,8 @@ struct caller {
      * this returns SDB_OK. `prepares`: the guest wants to commit other databases now.
      */
     sdb_status (*confirm)(struct caller *caller, bool prepares);
+    /* Called under commit_lock when a commit is certain and visible. It must not wait. */
+    void (*published)(struct caller *caller, uint64_t commit);
 };
 
 struct peer {
@@ -87,6 +89,7 @@ struct peer {
     bool has_ended;           /* under host->mutex: its socket is about to be closed */
     _Atomic bool is_joinable; /* its thread has nothing left to do */
     bool is_broken;           /* the channel has lost its turn */
+    bool owes_answer;         /* to REPLY_PUBLISHED */
     uint64_t prepared_ns;
 };
 
@@ -215,6 +218,7 @@ void sdb__host_cache_value(struct request *r, sdb_keyspace *keyspace, struct byt
                            struct bytes value);
 
 /* ---- host_lock.c ---- */
+void sdb__session_count_commit(struct session *session);
 void sdb__host_fence(sdb_txn *txn);
 bool sdb__host_is_fenced(sdb_txn *txn);
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,

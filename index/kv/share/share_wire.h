@@ -65,7 +65,9 @@ enum {
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
     COMMIT_KEEPS_LOCK = 128,
     COMMIT_IS_OPTIONAL = 256, /* of a maintenance step */
-    COMMIT_FLAGS = 511
+    COMMIT_REPORTS_PUBLICATION = 512, /* send REPLY_PUBLISHED if it is published early */
+    COMMIT_UNLESS_BLOCKED = 1024,     /* fail rather than wait for the span of a large commit */
+    COMMIT_FLAGS = 2047
 };
 enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4, SCAN_OMITS_LARGE = 8 };
 
@@ -85,9 +87,11 @@ enum {
 };
 enum {
     REPLY_COMMITTED = 1, /* whatever the status says */
+    REPLY_BLOCKED = 2,   /* see COMMIT_UNLESS_BLOCKED; nothing was changed */
     REPLY_PREPARED = 4,  /* an interim reply: the guest answers with one byte, 1 to commit */
     REPLY_HAS_PREPARED = 8, /* these two describe the database, in reply to REQUEST_BEGIN */
-    REPLY_IS_REPLICATED = 16
+    REPLY_IS_REPLICATED = 16,
+    REPLY_PUBLISHED = 32 /* an interim reply: the guest answers with an empty message */
 };
 
 enum {

@@ -182,12 +182,7 @@ __attribute__((cold)) bool sdb__large_commit_is_undisturbed(const struct large_c
     return true;
 }
 
-static _Thread_local struct publication_hook *publication_hook;
-
-void sdb__commit_set_publication_hook(struct publication_hook *hook)
-{
-    publication_hook = hook;
-}
+_Thread_local struct publication_hook *sdb__publication_hook;
 
 static void publish_early(struct large_commit *large)
 {
@@ -205,7 +200,7 @@ static void publish_early(struct large_commit *large)
     if (*large->announces) sdb__latest_announce(db->host);
     *large->announces = false;
     if (large->published) large->published(large->context);
-    if (publication_hook) publication_hook->published(publication_hook->context);
+    if (sdb__publication_hook) sdb__publication_hook->published(sdb__publication_hook->context);
 }
 
 /* Commits that arrive meanwhile may take a turn, but do not add one: the pause has an end. */
@@ -225,11 +220,13 @@ static void lend_lock(struct unapplied *u)
 static void pause_large_commit(struct large_commit *large)
 {
     sdb_db *db = large->db;
+    const struct publication_hook *hook = sdb__publication_hook;
     const bool has_borrowers = atomic_load(&db->unapplied.borrowers) != 0;
 
     large->ops_until_pause = PAUSE_OPS;
     if (large->delaying_spans) return;
-    if (publication_hook && publication_hook->is_requested) large->publishes_early = true;
+    if (hook && (hook->guest_request ? *hook->guest_request : hook->is_requested))
+        large->publishes_early = true;
     if (!large->is_published && (has_borrowers || !large->keep || large->publishes_early))
         publish_early(large);
     if (has_borrowers) lend_lock(&db->unapplied);
@@ -264,6 +261,7 @@ __attribute__((cold)) void sdb__large_commit_begin(struct large_commit *large, u
     u->span_count = large->span_count;
     (void)pthread_mutex_unlock(&u->lock);
     sdb__maintenance_note_large(&large->db->maintenance, true);
+    sdb__host_note_large(large->db->host, commit);
     pause_large_commit(large);
     u->paced = large;
 }
@@ -388,6 +386,7 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
 
     u->paced = NULL;
     sdb__maintenance_note_large(&large->db->maintenance, false);
+    sdb__host_note_large(large->db->host, 0);
     (void)pthread_mutex_lock(&u->lock);
     assert(!u->is_lent && !u->loans_left);
     u->spans = NULL;

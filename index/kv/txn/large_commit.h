@@ -141,5 +141,6 @@ struct span_refusal {
 };
 
 extern _Thread_local struct span_refusal sdb__span_refusal;
+extern _Thread_local struct publication_hook *sdb__publication_hook;
 
 #endif

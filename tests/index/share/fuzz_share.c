@@ -47,7 +47,7 @@ static sdb_db *open_filled(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct wire_out reply = {.allocator = &sdb__mem_default};
-    struct caller caller = {has_gone, confirm};
+    struct caller caller = {.has_gone = has_gone, .confirm = confirm};
     const bool may_write = size && data[0] % 2;
     sdb_db *db = open_filled();
     const uint64_t commit = sdb__snapshot_visible(db);

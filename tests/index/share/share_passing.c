@@ -15,6 +15,7 @@
 #include "index/kv/read/loop_read.h"
 #include "index/kv/share/share_host.h"
 #include "index/kv/txn/large_commit.h"
+#include "index/kv/txn/loop_commit.h"
 #include "index/kv/txn/txn.h"
 #include "index/model/model.h"
 #include "tests/index/share/share_fixture.h"
@@ -245,6 +246,92 @@ START_TEST(a_passed_commit_is_made_once_across_a_takeover)
     kv_expect_in(between, kv_keyspace(small_db, "small"), "s", "old");
     sdb_txn_abort(old);
     sdb_txn_abort(between);
+    close_handles();
+}
+END_TEST
+
+static atomic_uint publications;
+
+static void count_publication(void *context)
+{
+    (void)context;
+    publications++;
+}
+
+static struct publication_hook counting_hook = {.published = count_publication};
+
+static sdb_status commit_with_hook(void *txn)
+{
+    publications = 0;
+    sdb__commit_set_publication_hook(&counting_hook);
+    return sdb_txn_commit(txn);
+}
+
+static sdb_status read_first_key(void *db)
+{
+    kv_expect(kv_keyspace(db, "big"), FIRST_KEY, "large");
+    return SDB_OK;
+}
+
+/* With _i, the owner is deposed before it has applied anything. */
+START_TEST(a_commit_is_certain_and_visible_when_its_guest_learns_of_the_publication)
+{
+    uint64_t before, after;
+    sdb_txn *old, *txn;
+
+    open_handles(LARGE_IN_GUEST | SMALL_IN_GUEST, SDB_OPEN_TAKE_TURNS);
+    old = kv_begin(small_db, SDB_TXN_READ);
+    kv_expect_in(old, kv_keyspace(small_db, "big"), FIRST_KEY, "old"); /* now it is cached */
+    OK(sdb_share_version(small_db, &before));
+    txn = fill_large();
+    OK(sdb_merge(txn, kv_keyspace(large_db, "big"), SDB_MERGE_APPEND, TEXT("m"), TEXT("x")));
+    hold_large(commit_with_hook, txn);
+    while (!publications) sdb__clock_sleep_ns(SDB_MS_NS);
+    OK(sdb_sync(large_db));
+    OK(sdb_share_version(small_db, &after));
+    ck_assert_uint_ne(before, after);
+    if (_i) {
+        share_depose(owner);
+        OK(read_first_key(small_db));
+        finish_large();
+    } else {
+        OK(run_behind_large(read_first_key, small_db));
+    }
+    kv_expect(kv_keyspace(large_db, "big"), "m", "x");
+    ck_assert_uint_eq(publications, 1);
+    ck_assert(!sdb__commit_blocker(large_db));
+    sdb_txn_abort(old);
+    close_handles();
+}
+END_TEST
+
+START_TEST(a_commit_beside_a_reader_is_published_early_only_if_its_guest_asks)
+{
+    sdb_txn *old;
+
+    open_handles(LARGE_IN_GUEST, SDB_OPEN_TAKE_TURNS);
+    old = kv_begin(owner, SDB_TXN_READ);
+    sdb__commit_request_publication(large_db, &counting_hook, _i);
+    start(&large, commit_with_hook, fill_large());
+    OK(join(&large));
+    ck_assert_int_eq(publications, _i);
+    sdb_txn_abort(old);
+    close_handles();
+}
+END_TEST
+
+START_TEST(a_commit_in_a_span_is_refused_on_request_and_releases_the_write_lock)
+{
+    bool is_blocked;
+
+    open_handles(_i, SDB_OPEN_TAKE_TURNS);
+    hold_large(commit_txn, fill_large());
+    IS(sdb__commit_unless_blocked(begin_put("big", LAST_KEY), &is_blocked), SDB_BUSY);
+    ck_assert(is_blocked && sdb__commit_blocker(small_db) && !sdb_share_has_lock(small_db));
+    OK(sdb__commit_unless_blocked(begin_put("small", "s"), &is_blocked));
+    ck_assert(!is_blocked);
+    OK(run_behind_large(commit_txn, begin_put("big", FIRST_KEY)));
+    kv_expect(kv_keyspace(small_db, "big"), LAST_KEY, "large");
     close_handles();
 }
 END_TEST
@@ -563,6 +650,12 @@ TCase *share_passing_case(void)
     tcase_add_loop_test(tcase, small_commits_of_any_handle_pass, 0, 2 * PLACEMENTS);
     tcase_add_loop_test(tcase, a_write_of_an_unapplied_key_conflicts, 0, PLACEMENTS);
     tcase_add_test(tcase, a_passed_commit_is_made_once_across_a_takeover);
+    tcase_add_loop_test(
+        tcase, a_commit_is_certain_and_visible_when_its_guest_learns_of_the_publication, 0, 2);
+    tcase_add_loop_test(tcase, a_commit_beside_a_reader_is_published_early_only_if_its_guest_asks,
+                        0, 2);
+    tcase_add_loop_test(tcase, a_commit_in_a_span_is_refused_on_request_and_releases_the_write_lock,
+                        0, PLACEMENTS);
     tcase_add_test(tcase, a_new_guest_opens_a_stream_and_writes_meanwhile);
     tcase_add_loop_test(tcase, the_write_lock_waits_for_a_long_turn_and_delays_no_commit, 0,
                         PLACEMENTS);

@@ -222,6 +222,17 @@ def large_writes() -> None:
             assert small.call("MGET", keys[0], keys[-1]) == [value, value]
 
 
+def kill_after_large_write() -> None:
+    with two_servers() as (first, _, guest):
+        large, count = guest.redis(), 100000
+        assert large.call("RPUSH", "list", *range(count)) == count
+        first.process.kill()  # usually while it applies the commit
+        first.process.wait()
+        assert large.call("RPUSH", "list", "end") == count + 1
+        assert large.call("LRANGE", "list", -2, -1) == [str(count - 1), "end"]
+        assert "cannot finish" not in Path("server.log").read_text()
+
+
 def failed_takeover() -> None:
     with two_servers() as (first, _, guest):
         redis = guest.redis()

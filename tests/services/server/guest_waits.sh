@@ -20,5 +20,6 @@ python_check "a revocation and a new listener take effect before their replies" 
 python_check "the loop neither deposes a stopped owner, nor recovers" $script stopped_owner
 python_check "nor does it recover after a kill, or read the disk later" $script killed_owner
 python_check "large writes succeed beside small ones after a takeover" $script large_writes
+python_check "an acknowledged large write survives its owner, once" $script kill_after_large_write
 python_check "a takeover that fails is reported, and tried again" $script failed_takeover
 done_testing

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "index/kv/share/share_guest.h"
 #include "index/kv/txn/large_commit.h"
 #include "services/core/server_parts.h"
 #include "tests/services/server/server_fixture.h"
@@ -19,6 +20,7 @@
 enum { ABSENT_BORROWERS = 1000000, MAX_CLIENTS = 8 };
 
 static struct {
+    sdb_db *engine; /* served.db, unless that is a guest */
     struct io *disk;
     sdb_allocator allocator;
     atomic_bool is_armed;
@@ -42,6 +44,20 @@ static sdb_status hold_batch(void *context, sdb_txn *txn)
     (void)txn;
     for (; flush.holds_batch; fixture_pause()) flush.is_batch_held = true;
     return SDB_OK;
+}
+
+/* Any thread of an owner may be the one that applies a guest's flush. */
+static void *resize_in_owner(void *context, void *memory, size_t size)
+{
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+    (void)pthread_mutex_lock(&mutex);
+    if (flush.is_armed && flush.engine->unapplied.commit) {
+        flush.is_armed = false;
+        flush.engine->unapplied.borrowers += ABSENT_BORROWERS;
+    }
+    (void)pthread_mutex_unlock(&mutex);
+    return sdb__mem_default.resize(context, memory, size);
 }
 
 static void *resize_and_pause(void *context, void *memory, size_t size)
@@ -103,17 +119,10 @@ static void fill_keyspace(sdb_db *db, sdb_keyspace *keyspace)
     OK(sdb_txn_commit(txn));
 }
 
-static void serve_large_database(const char *setting)
+static void fill_and_serve(sdb_db *db, const char *setting)
 {
-    sdb_options options = SDB_OPTIONS_INIT;
     char settings[128];
-    sdb_db *db;
 
-    flush.allocator = sdb__mem_default;
-    flush.allocator.resize = resize_and_pause;
-    options.allocator = &flush.allocator;
-    flush.disk = kv_disk(1);
-    db = kv_open(flush.disk, &options);
     flush.keyspace = kv_keyspace(db, "redis");
     fill_keyspace(db, flush.keyspace);
     (void)snprintf(settings, sizeof settings, "auth = off\nresp.listen = 127.0.0.1:0\n%s", setting);
@@ -124,6 +133,18 @@ static void serve_large_database(const char *setting)
                "+OK\r\n:1\r\n$3\r\n1-1\r\n");
     redis_call(flush.other, "SELECT 1\r\nSET a 0\r\n", "+OK\r\n+OK\r\n");
     flush.old = kv_begin(db, SDB_TXN_READ);
+}
+
+static void serve_large_database(const char *setting)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    flush.allocator = sdb__mem_default;
+    flush.allocator.resize = resize_and_pause;
+    options.allocator = &flush.allocator;
+    flush.disk = kv_disk(1);
+    flush.engine = kv_open(flush.disk, &options);
+    fill_and_serve(flush.engine, setting);
 }
 
 /* The flush is queued between two writes. Returns when both are answered, before its end. */
@@ -147,7 +168,7 @@ static void start_flush(const char *commands)
 
 static bool try_resume_flush(void)
 {
-    struct unapplied *u = &served.db->unapplied;
+    struct unapplied *u = &flush.engine->unapplied;
     bool is_idle;
 
     (void)pthread_mutex_lock(&u->lock);
@@ -166,7 +187,7 @@ static void finish_flush_test(void)
     sdb_txn_abort(flush.old);
     while (flush.count) (void)close(flush.clients[--flush.count]);
     server_finish();
-    sdb__io_free(flush.disk);
+    if (flush.disk) sdb__io_free(flush.disk);
 }
 
 static const struct {
@@ -581,6 +602,51 @@ START_TEST(an_acknowledged_flush_survives_a_power_failure_before_it_is_applied)
 }
 END_TEST
 
+/* With _i, the server has taken over. */
+START_TEST(writes_of_a_guest_pass_its_flush_and_those_that_wait_for_it)
+{
+    const sdb_allocator allocator = {.resize = resize_in_owner};
+    sdb_options options = SDB_OPTIONS_INIT;
+    struct kv_folder folder;
+    sdb_db *owner, *guest;
+    int late, blind;
+    char path[300];
+
+    kv_folder_make(&folder);
+    (void)snprintf(path, sizeof path, "%s/" KV_PATH, folder.path);
+    options.flags |= SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS;
+    options.allocator = &allocator;
+    OK(sdb_open(path, &options, &owner));
+    OK(sdb_open(path, &options, &guest));
+    if (_i) OK(sdb_close(owner));
+    fill_and_serve(guest, "");
+    flush.disk = NULL;
+    flush.engine = _i ? guest->guest->hosted : owner;
+    (void)pthread_mutex_lock(&flush.engine->commit_lock);
+    redis_submit(flush.flusher, "FLUSHDB\r\n");
+    WAIT_UNTIL(guest->turns.long_count);
+    redis_submit(flush.other, "SET a 1\r\n");
+    redis_call(late = redis_connect(), "PING\r\n", "+PONG\r\n"); /* the loop has noted the waiter */
+    flush.is_armed = true;
+    (void)pthread_mutex_unlock(&flush.engine->commit_lock);
+    redis_call(flush.flusher, "", "+OK\r\n");
+    redis_call(flush.other, "", "+OK\r\n");
+    redis_call(flush.flusher, "EXISTS h\r\n", "");
+    redis_submit(late, "INCR n\r\n");
+    blind = client_send("", "PUT /v1/kv/redis/k", "", TEXT("v"));
+    WAIT_UNTIL(guest->guest->blocked_ns);
+    for (int i = 0; i < 20; i++) redis_call(flush.other, "SET a 2\r\n", "+OK\r\n");
+    ck_assert(!has_reply(flush.flusher) && !has_reply(late) && !has_reply(blind));
+    WAIT_UNTIL(try_resume_flush());
+    redis_call(flush.flusher, "", ":0\r\n");
+    EXPECT(client_receive(blind), 204, "");
+    redis_call(late, "DBSIZE\r\n", ":1\r\n:2\r\n");
+    finish_flush_test();
+    if (!_i) OK(sdb_close(owner));
+    kv_folder_remove(&folder);
+}
+END_TEST
+
 void add_flush_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("flush");
@@ -605,5 +671,6 @@ void add_flush_tests(Suite *suite)
     tcase_add_loop_test(tcase, a_block_that_is_set_aside_goes_on_watching, 0, 2);
     tcase_add_test(tcase, other_keys_of_its_database_pass_a_large_ltrim);
     tcase_add_test(tcase, other_keys_pass_the_deletion_of_a_large_stream);
+    tcase_add_loop_test(tcase, writes_of_a_guest_pass_its_flush_and_those_that_wait_for_it, 0, 2);
     suite_add_tcase(suite, tcase);
 }
