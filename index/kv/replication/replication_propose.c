@@ -504,10 +504,10 @@ static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
 
 /* ---- any role ----------------------------------------------------------------------------- */
 
-sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
-                                   const struct read_set *reads, struct snapshot *snapshot,
-                                   sdb_durability durability, struct commit_with *with,
-                                   struct no_wait *no_wait)
+sdb_status sdb__replication_propose(sdb_db *db, struct write_set *writes,
+                                    const struct read_set *reads, struct snapshot *snapshot,
+                                    sdb_durability durability, struct commit_with *with,
+                                    struct no_wait *no_wait)
 {
     struct commit_with nobody = {0};
     struct proposal p = {.r = atomic_load(&db->replication_memory), .writes = writes,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * replication_state.c: the stored record, opening and closing, roles, and observers.
+ * replication_state.c: the stored record, the handle, roles, and observers.
  *
  * The record holds the number of the commit that stored it. If the database's last commit is
  * another one, the file was written without replication, and its history no longer holds.
@@ -11,21 +11,17 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "index/kv/core/latest_commit.h"
 #include "index/kv/core/sharing.h"
-#include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
 
 enum { RECORD_VERSION = 1, RECORD_BYTES = 2 + 6 * 8 + LABEL_BYTES };
-enum { DEFAULT_TIMEOUT_MS = 5000, DEFAULT_ENTRY_BYTES = 256 * 1024 };
 enum { KEPT_STREAM_BYTES = 1024 * 1024 };
 
-static const uint8_t record_key[] = {'p'};
+static const uint8_t record_key[] = {RECORD_KEY};
 
 /* ---- the record --------------------------------------------------------------------------- */
 
@@ -105,7 +101,7 @@ static void free_state(sdb_replication *r)
     sdb__mem_free(allocator, r);
 }
 
-static sdb_status find_state(sdb_db *db, sdb_replication **out)
+sdb_status sdb__replication_find(sdb_db *db, sdb_replication **out)
 {
     sdb_replication *r;
     sdb_status status;
@@ -140,7 +136,7 @@ void sdb__replication_free(sdb_db *db)
     free_state(r);
 }
 
-static void set_role(sdb_replication *r, sdb_replication_role role)
+void sdb__replication_set_role(sdb_replication *r, sdb_replication_role role)
 {
     (void)pthread_mutex_lock(&r->lock);
     r->role = role;
@@ -158,139 +154,10 @@ sdb_status sdb__replication_protect(sdb_db *db)
     if (status != SDB_CORRUPT) TRY(status); /* a damaged member can still be read and detached */
     if ((status == SDB_OK && !(record.flags & RECORD_PROTECTED)) || MUTANT(member_file_unprotected))
         return SDB_OK;
-    TRY(find_state(db, &r));
-    set_role(r, SDB_ROLE_FOLLOWER);
+    TRY(sdb__replication_find(db, &r));
+    sdb__replication_set_role(r, SDB_ROLE_FOLLOWER);
     atomic_store(&db->replication, r);
     return SDB_OK;
-}
-
-static sdb_status fill_options(const sdb_replication_options *given, sdb_replication_options *out)
-{
-    *out = (sdb_replication_options){0};
-    if (given && given->size < sizeof given->size)
-        return FAIL(SDB_INVALID, "set options.size to sizeof(sdb_replication_options)");
-    if (given) memcpy(out, given, given->size < sizeof *out ? given->size : sizeof *out);
-    if (!out->timeout_ms) out->timeout_ms = DEFAULT_TIMEOUT_MS;
-    if (!out->entry_max_bytes) out->entry_max_bytes = DEFAULT_ENTRY_BYTES;
-    if (!out->commit_max_bytes) out->commit_max_bytes = UINT64_C(1) << 30;
-    if (!out->pending_max_bytes) out->pending_max_bytes = UINT64_C(64) << 20;
-    if (out->entry_max_bytes < ENTRY_BYTES_MIN)
-        return FAIL(SDB_INVALID, "entry_max_bytes must be at least %d, got %" PRIu32,
-                    ENTRY_BYTES_MIN, out->entry_max_bytes);
-    return SDB_OK;
-}
-
-/* After SDB_OK, the handle cannot be deposed until sdb__share_release. */
-static sdb_status check_handle(sdb_db *db)
-{
-    TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
-    if (!sdb__share_hold(db))
-        return FAIL(SDB_BUSY, "%s is in use by another process, which must close it first",
-                    db->path);
-    return SDB_OK;
-}
-
-static bool has_name(const char *name)
-{
-    return *name && strcmp(name, REPLICATION_NAME) != 0;
-}
-
-/* The stored record, or that of a new history. Under commit_lock. */
-static sdb_status current_record(sdb_db *db, struct replication_record *out)
-{
-    const sdb_status status = sdb__record_load(db, out);
-
-    if (status == SDB_NOTFOUND) {
-        *out = (struct replication_record){0};
-        if (sdb__keyspaces_count(db, has_name)) out->checksum = sdb__random_seed() | 1;
-        return SDB_OK;
-    }
-    if (status == SDB_OK && out->local_commit != db->last_commit) {
-        out->sequence++; /* followers are then behind, and have not diverged themselves */
-        out->checksum = sdb__random_seed() | 1;
-        out->flags |= RECORD_MODIFIED;
-    }
-    return status;
-}
-
-/* Stores the first record, and takes over all commits. Under apply_lock and commit_lock. */
-static sdb_status attach(sdb_replication *r, const sdb_replication_options *options,
-                         struct local_commit *c)
-{
-    static const struct bytes name = {(const uint8_t *)REPLICATION_NAME,
-                                      sizeof REPLICATION_NAME - 1};
-    sdb_db *db = r->db;
-    bool is_primary;
-
-    TRY(current_record(db, &c->record));
-    is_primary = options->is_primary && !(c->record.flags & RECORD_PROTECTED);
-    c->record.flags = is_primary ? 0 : c->record.flags | RECORD_PROTECTED;
-    if (!atomic_load(&db->replication_keyspace)) {
-        (void)pthread_mutex_lock(&db->keyspace_lock);
-        c->record_keyspace = db->next_keyspace++;
-        (void)pthread_mutex_unlock(&db->keyspace_lock);
-        TRY(sdb__writes_add(c->catalog, OP_MAKE, c->record_keyspace, name,
-                            (struct bytes){NULL, 0}, false));
-    }
-    if (db->host) sdb__latest_disable(db->host);
-    TRY(sdb__local_commit(r, c));
-    (void)pthread_mutex_lock(&r->lock);
-    r->options = *options;
-    r->hint[0] = '\0';
-    (void)pthread_mutex_unlock(&r->lock);
-    r->term = c->record.position.term;
-    set_role(r, is_primary ? SDB_ROLE_PRIMARY : SDB_ROLE_FOLLOWER);
-    atomic_store(&db->replication, r);
-    atomic_store(&r->is_open, true);
-    return SDB_OK;
-}
-
-static sdb_status open_locked(sdb_replication *r, const sdb_replication_options *options)
-{
-    sdb_db *db = r->db;
-    struct write_set catalog;
-    struct local_commit c = {.catalog = &catalog, .is_step = true, .is_own = true};
-    sdb_status status;
-
-    if (atomic_load(&r->is_open))
-        return FAIL(SDB_BUSY, "replication of %s is already open", db->path);
-    (void)pthread_mutex_lock(&db->checkpoint_lock);
-    r->stored_features = sdb__pager_superblock(db->pager)->features;
-    (void)pthread_mutex_unlock(&db->checkpoint_lock);
-    atomic_fetch_or(&db->sql_features, r->stored_features & ~(uint32_t)LOCAL_FEATURES);
-    sdb__writes_init(&catalog, db->allocator, false);
-    status = sdb__local_begin(db, &c);
-    if (status == SDB_OK) {
-        sdb__commit_lock(db);
-        status = attach(r, options, &c);
-        (void)pthread_mutex_unlock(&db->commit_lock);
-    }
-    sdb__writes_done(&catalog);
-    TRY(sdb__local_done(db, &c, status));
-    if (db_is_follower(db)) sdb__replication_new_epoch(db);
-    sdb__transfers_clean(r);
-    return sdb__commit_conclude(db, c.lsn, SDB_DURABILITY_FULL);
-}
-
-sdb_status sdb_replication_open(sdb_db *db, const sdb_replication_options *options,
-                                sdb_replication **out_replication)
-{
-    sdb_replication_options filled;
-    sdb_replication *r;
-    sdb_status status;
-
-    if (!db || !out_replication)
-        return FAIL(SDB_INVALID, "sdb_replication_open: an argument is NULL");
-    TRY(fill_options(options, &filled));
-    TRY(check_handle(db)); /* for good: no other process could take its place */
-    sdb__share_note_role(db);
-    TRY(find_state(db, &r));
-    (void)pthread_mutex_lock(&r->apply_lock);
-    status = open_locked(r, &filled);
-    (void)pthread_mutex_unlock(&r->apply_lock);
-    if (status == SDB_OK) *out_replication = r;
-    return status;
 }
 
 /* A primary goes on numbering its commits, so that its history continues at the next open. */
@@ -310,7 +177,7 @@ void sdb_replication_close(sdb_replication *r)
     r->has_log_keyspaces = false;
     sdb__commit_lock(r->db);
     was_leader = r->role == SDB_ROLE_LEADER;
-    if (was_leader) set_role(r, SDB_ROLE_FOLLOWER);
+    if (was_leader) sdb__replication_set_role(r, SDB_ROLE_FOLLOWER);
     sdb__pending_finish_all(r, SDB_IN_DOUBT, "replication was stopped", &finished);
     atomic_store(&r->is_open, false);
     atomic_store(&r->loop_thread, 0);
@@ -333,41 +200,6 @@ sdb_status sdb__replication_check(sdb_replication *r)
     TRY(sdb__db_alive(r->db));
     if (atomic_load(&r->is_open)) return SDB_OK;
     return FAIL(SDB_INVALID, "replication of %s has been closed", r->db->path);
-}
-
-static sdb_status detach_held(sdb_db *db)
-{
-    sdb_keyspace *keyspace = atomic_load(&db->replication_keyspace);
-    sdb_replication *r;
-    bool is_open;
-
-    if (!keyspace) return SDB_OK;
-    TRY(find_state(db, &r));
-    TRY(sdb__prepared_load(db));
-    (void)pthread_mutex_lock(&r->apply_lock);
-    is_open = atomic_load(&r->is_open);
-    if (!is_open) {
-        sdb__replication_new_epoch(db);
-        sdb__commit_lock(db);
-        atomic_store(&db->replication, NULL);
-        atomic_store(&db->is_follower, false);
-        (void)pthread_mutex_unlock(&db->commit_lock);
-    }
-    (void)pthread_mutex_unlock(&r->apply_lock);
-    if (is_open) return FAIL(SDB_BUSY, "replication of %s is open: close it first", db->path);
-    TRY(sdb_del(NULL, keyspace, (sdb_slice){record_key, 1}));
-    return sdb_sync(db);
-}
-
-sdb_status sdb_replication_detach(sdb_db *db)
-{
-    sdb_status status;
-
-    if (!db) return FAIL(SDB_INVALID, "sdb_replication_detach: db is NULL");
-    TRY(check_handle(db));
-    status = detach_held(db);
-    sdb__share_release(db);
-    return status;
 }
 
 /* ---- roles -------------------------------------------------------------------------------- */
@@ -401,6 +233,19 @@ sdb_status sdb__replication_refuse(sdb_db *db)
                 *hint ? ": " : "", hint);
 }
 
+sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
+                                   const struct read_set *reads, struct snapshot *snapshot,
+                                   sdb_durability durability, struct commit_with *with,
+                                   struct no_wait *no_wait)
+{
+    replicated_commit_fn *commit = atomic_load(&db->replication_memory)->commit;
+
+    if (commit) return commit(db, writes, reads, snapshot, durability, with, no_wait);
+    if (snapshot) sdb__snapshot_close(db, snapshot);
+    TRY(sdb__db_alive(db));
+    return sdb__replication_refuse(db);
+}
+
 /*
  * The new epoch begins before a commit that every later writer must have seen. A writer therefore
  * takes its ids from counters that have been seeded with all that the last leader stored.
@@ -417,7 +262,7 @@ static sdb_status lead_locked(sdb_replication *r, sdb_replication_role role, uin
     if (role == SDB_ROLE_LEADER && !r->options.replicate)
         return FAIL(SDB_INVALID, "a leader needs options.replicate");
     sdb__commit_lock(db);
-    set_role(r, SDB_ROLE_FOLLOWER);
+    sdb__replication_set_role(r, SDB_ROLE_FOLLOWER);
     if (term != r->term || role != SDB_ROLE_LEADER)
         sdb__pending_finish_all(r, SDB_BUSY, sdb__discarded_message, finished);
     (void)pthread_mutex_unlock(&db->commit_lock);
@@ -433,7 +278,7 @@ static sdb_status lead_locked(sdb_replication *r, sdb_replication_role role, uin
     atomic_store(&r->oldest_writer, db->last_commit);
     if (!r->first_pending) atomic_store(&r->keyspace_mark, sdb__keyspaces_mark(db));
     r->term = term;
-    set_role(r, role);
+    sdb__replication_set_role(r, role);
     (void)pthread_mutex_unlock(&db->commit_lock);
     return SDB_OK;
 }
@@ -472,7 +317,7 @@ void sdb_replication_follow(sdb_replication *r, const char *hint)
     role = r->role;
     (void)pthread_mutex_unlock(&r->lock);
     if (role == SDB_ROLE_FOLLOWER) return;
-    set_role(r, SDB_ROLE_FOLLOWER);
+    sdb__replication_set_role(r, SDB_ROLE_FOLLOWER);
     sdb__replication_new_epoch(r->db);
     if (role != SDB_ROLE_PRIMARY) return;
     (void)pthread_mutex_lock(&r->apply_lock);

@@ -16,6 +16,7 @@
 #include "index/kv/writeset/body.h"
 
 enum { OBSERVERS_MAX = 4, HINT_MAX = 255, LABEL_BYTES = 16 };
+enum { RECORD_KEY = 'p' };
 enum { RECORD_PROTECTED = 1, RECORD_MODIFIED = 2 };
 
 /* What every commit of a replicated database stores beside the data. */
@@ -83,8 +84,14 @@ struct background_apply {
     _Atomic bool has_failed; /* after its apply had returned */
 };
 
+typedef sdb_status replicated_commit_fn(sdb_db *db, struct write_set *writes,
+                                        const struct read_set *reads, struct snapshot *snapshot,
+                                        sdb_durability durability, struct commit_with *with,
+                                        struct no_wait *no_wait);
+
 struct sdb_replication {
     sdb_db *db;
+    replicated_commit_fn *_Atomic commit; /* NULL until it is first opened */
     _Atomic bool is_open;
     _Atomic sdb_replication_role role; /* changed under `lock` */
     _Atomic uint32_t keyspace_mark;    /* sdb__replication_take_mark */
@@ -139,6 +146,9 @@ struct sdb_replication {
 SDB_MUST_USE sdb_status sdb__record_load(sdb_db *db, struct replication_record *out_record);
 SDB_MUST_USE sdb_status sdb__record_write(const struct replication_record *record,
                                           uint32_t keyspace, struct write_set *writes);
+/* The state of a database, which is created on first use and freed with the database. */
+SDB_MUST_USE sdb_status sdb__replication_find(sdb_db *db, sdb_replication **out);
+void sdb__replication_set_role(sdb_replication *r, sdb_replication_role role);
 /* SDB_INVALID unless replication is open. */
 SDB_MUST_USE sdb_status sdb__replication_check(sdb_replication *r);
 /* From now on ids and schema versions that this process has handed out may mean something else. */
@@ -152,6 +162,9 @@ void sdb__replication_announce(sdb_replication *r, sdb_position position,
                                const struct entry_head *head, sdb_slice entry);
 /* Stores the features in the superblock, unless it has them. Under apply_lock. */
 SDB_MUST_USE sdb_status sdb__replication_need_features(sdb_replication *r, uint32_t features);
+
+/* ---- replication_propose.c ---- */
+replicated_commit_fn sdb__replication_propose;
 
 /* ---- replication_commit.c: all under apply_lock ---- */
 /* One commit of the local database. The write sets are settled, and each may be NULL. */
