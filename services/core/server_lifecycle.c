@@ -206,7 +206,8 @@ static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
            parts->batcher.queue.first || parts->batcher.running.first ||
-           parts->batcher.blocked.first || parts->committer.background || parts->reads.waiting;
+           parts->batcher.blocked.first || parts->batcher.long_write.write ||
+           parts->committer.background || parts->reads.waiting;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)

@@ -188,6 +188,16 @@ struct write_list {
     struct server_write *first, *last;
 };
 
+/* The write that runs on a worker, until it commits (writes/long_write.c). */
+struct long_write {
+    struct server_write *write; /* NULL if there is none */
+    sdb_txn *txn;
+    uint64_t catalog_version;  /* at its start */
+    struct write_list waiting; /* other long writes */
+    bool is_overtaken;         /* a batch has run since its start */
+    bool is_computed;          /* it waits to be the next batch */
+};
+
 struct batcher {
     struct write_list queue;
     struct write_list running;  /* their transaction waits for its outcome */
@@ -202,9 +212,9 @@ struct batcher {
     struct net_timer pause_timer;
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
     uint64_t start_ns; /* of the last batch */
-    sdb_txn *long_txn; /* of the write that runs on a worker */
+    struct long_write long_write;
     struct durable_wait wait;
-    struct metric writes, batches, blocked_writes;
+    struct metric writes, batches, blocked_writes, exclusive_writes;
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
     bool is_creating;

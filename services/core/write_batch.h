@@ -33,10 +33,14 @@ struct server_write {
     void *context;
     /*
      * Optional. With it, a `run` that reads many pages or returns WRITE_TOO_LONG is undone. This is
-     * then called on the loop, and `run` on a worker, alone, while later writes wait.
+     * then called on the loop, and `run` on a worker. Later writes overtake its first run there,
+     * and wait for any further one.
      */
     sdb_status (*leave_loop)(void *context);
-    /* Optional. On the loop, between such a run and its commit. A failure counts as the run's. */
+    /*
+     * Optional. On the loop, between such a run and its commit. A failure counts as the run's. If
+     * `was_overtaken`, it must return SDB_CONFLICT if an input other than `txn` is out of date.
+     */
     sdb_status (*return_to_loop)(void *context);
     /*
      * Set this instead of `leave_loop` if `run` may read many keys and uses nothing of the loop's.
@@ -44,13 +48,14 @@ struct server_write {
      */
     bool allows_dry_run;
     unsigned extra_attempts; /* `leave_loop` adds one for a conflict that the write itself caused */
+    bool was_overtaken; /* for `return_to_loop`: other writes have run since `leave_loop` */
     bool is_unapplied; /* for `done`: the commit is large, and reads of its keys may still wait */
 
     struct server_write *next; /* private from here on */
     sdb_status status;
     char *message;
     sdb_server *server;
-    unsigned attempts, fetches;
+    unsigned attempts, fetches, long_runs;
     bool is_confirmed, is_long, has_ranges, was_blocked;
 };
 

@@ -16,3 +16,8 @@ sdb_status sdb__keyspace_lookup(sdb_db *db, const char *name, sdb_keyspace **out
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return *out_keyspace ? SDB_OK : SDB_NOTFOUND;
 }
+
+uint64_t sdb__keyspace_catalog_version(const sdb_db *db)
+{
+    return atomic_load(&db->catalog_version);
+}

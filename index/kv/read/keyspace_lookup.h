@@ -11,4 +11,7 @@
  */
 sdb_status sdb__keyspace_lookup(sdb_db *db, const char *name, sdb_keyspace **out_keyspace);
 
+/* Changes when a keyspace is created or dropped, or its default TTL is set. Not for a guest. */
+uint64_t sdb__keyspace_catalog_version(const sdb_db *db);
+
 #endif

@@ -135,7 +135,8 @@ struct resp_service {
     size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
     struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
     struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
-    bool is_touched_incomplete, has_created_keyspace;
+    uint64_t valid_until_ms;   /* the first expiry of a key that a write has found; 0 in a read */
+    bool is_touched_incomplete, has_created_keyspace, has_killed_script;
 
     /* What running writes leave for sdb__resp_after_write. */
     bool may_unblock, is_config_stale, must_remeasure;

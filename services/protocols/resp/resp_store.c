@@ -177,13 +177,28 @@ static sdb_status look_up_key(struct resp_call *call, sdb_slice key, bool reads_
     return entry->type == RESP_NONE ? sdb__xstream_lookup(call, key, entry) : SDB_OK;
 }
 
+static sdb_status note_first_expiry(struct resp_call *call, sdb_slice key)
+{
+    struct resp_entry entry;
+    uint64_t expiry_ms;
+
+    if (call->held && call->held->is_known) return SDB_OK; /* noted at its first lookup */
+    TRY(look_up_key(call, key, false, &entry));
+    if (entry.type == RESP_NONE) return SDB_OK;
+    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
+    resp_limit_validity(call->service, expiry_ms);
+    return SDB_OK;
+}
+
 sdb_status sdb__resp_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
 {
+    if (call->service->valid_until_ms) TRY(note_first_expiry(call, key));
     return look_up_key(call, key, true, out_entry);
 }
 
 sdb_status sdb__resp_find(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
 {
+    if (call->service->valid_until_ms) TRY(note_first_expiry(call, key));
     return look_up_key(call, key, false, out_entry);
 }
 

@@ -238,4 +238,13 @@ sdb_status sdb__lazy_free_step(struct resp_call *call);
 sdb_status sdb__resp_measure(struct resp_call *call, const struct resp_entry *entry,
                              uint64_t *out_bytes);
 
+/*
+ * Expiry causes no conflict in the engine. But a write that overtakes a long one may find a key
+ * expired, and the long one must then not commit what it has derived from that key.
+ */
+static inline void resp_limit_validity(struct resp_service *service, uint64_t expiry_ms)
+{
+    if (expiry_ms && expiry_ms < service->valid_until_ms) service->valid_until_ms = expiry_ms;
+}
+
 #endif

@@ -30,8 +30,10 @@ static sdb_status find_topic(struct resp_call *call, sdb_slice key, struct topic
     *out_log = (struct topic_log){.store = &call->topics};
     TRY(open_topics(call));
     if (!call->topics.keyspace || key.size > TOPIC_PART_MAX) return SDB_OK;
-    return topic_errors_only(
-        sdb__topic_lookup(&call->topics, name_key(&name, call, key), &out_log->topic));
+    TRY(topic_errors_only(
+        sdb__topic_lookup(&call->topics, name_key(&name, call, key), &out_log->topic)));
+    if (out_log->topic.id) resp_limit_validity(call->service, out_log->topic.expiry_ms);
+    return SDB_OK;
 }
 
 /* TOPIC/N is a partition of a topic that has several. */

@@ -17,6 +17,8 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
+#include "index/kv/extras/long_commit.h"
 #include "services/core/leadership.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_snapshot.h"
@@ -40,6 +42,7 @@ struct resp_write {
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
     bool has_lost_watch;
+    bool has_changes; /* in its last run on a worker */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -148,6 +151,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     service->work = 0;
     if (write->message[1] & IS_BLOCK) TRY(run_write_block(write, &call));
     else TRY(sdb__resp_run_pipeline(&call, write->commands, &used));
+    if (write->detached) write->has_changes = sdb__txn_count_changes(txn).all != 0;
     TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
                    (sdb_slice){reply->bytes.data, reply->bytes.size}));
     put_u32(write->result.data + 9, (uint32_t)service->messages.size);
@@ -161,6 +165,9 @@ static sdb_status detach_write(void *context)
 {
     struct resp_write *write = context;
 
+    if (write->detached && write->detached->has_killed_script)
+        return FAIL(SDB_CANCELLED, "a script was killed, and the commands that were pipelined with "
+                                   "it have changed nothing");
     note_lost_watch(write);
     if (write->detached && write->detached->has_created_keyspace &&
         write->local.extra_attempts < write->commands.size / BYTES_PER_CREATION)
@@ -168,13 +175,39 @@ static sdb_status detach_write(void *context)
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
+    write->detached->valid_until_ms = UINT64_MAX;
     return sdb__resp_take_snapshot(write->detached);
+}
+
+static bool has_current_config(const struct resp_service *detached)
+{
+    const struct resp_service *origin = detached->origin;
+
+    return !origin->is_config_unread && origin->config.max_bytes == detached->config.max_bytes &&
+           origin->config.policy == detached->config.policy &&
+           strcmp(origin->config.events, detached->config.events) == 0;
+}
+
+/* For a run that other writes have overtaken: checks the inputs that its commit does not. */
+static bool is_run_outdated(const struct resp_write *write)
+{
+    const struct resp_service *detached = write->detached;
+
+    /* Without changes it is ordered before those writes, but its messages would follow theirs. */
+    if (!write->has_changes) return detached->messages.size != 0;
+    if ((write->message[1] & IS_BLOCK) && write->connection && write->connection->watch_failed)
+        return true;
+    return !has_current_config(detached) || (write->service->is_full && !detached->is_full) ||
+           detached->valid_until_ms <= sdb__clock_unix_ms();
 }
 
 static sdb_status accept_detached_run(void *context)
 {
-    const struct resp_write *write = context;
+    struct resp_write *write = context;
 
+    if (write->local.was_overtaken && is_run_outdated(write))
+        return FAIL(SDB_CONFLICT, "another write has changed what this one depends on");
+    note_lost_watch(write);
     TRY(sdb__resp_admit_messages(write->detached));
     sdb__tracking_adopt_changes(write->detached);
     TRY(sdb__resp_fail_watchers(write->detached));

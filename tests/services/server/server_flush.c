@@ -6,15 +6,13 @@
  * Once the flush is published, the database's allocator adds borrowers that never arrive. The flush
  * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
  */
-#include <poll.h>
 #include <sdb/replication.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "index/kv/txn/large_commit.h"
 #include "services/core/server_parts.h"
-#include "tests/services/server/server_fixture.h"
+#include "tests/services/server/redis_fixture.h"
 
 enum { ABSENT_BORROWERS = 1000000, MAX_CLIENTS = 8 };
 
@@ -62,36 +60,8 @@ static void *resize_and_pause(void *context, void *memory, size_t size)
 
 static int redis_connect(void)
 {
-    const char *port = strrchr(sdb_server_address(served.server, "resp"), ':') + 1;
-
     ck_assert_int_lt(flush.count, MAX_CLIENTS);
-    return flush.clients[flush.count++] = client_connect_to((uint16_t)strtoul(port, NULL, 10));
-}
-
-/* Either text may be empty. */
-static void redis_call(int fd, const char *commands, const char *replies)
-{
-    char text[256] = "";
-
-    if (*commands) ck_assert_int_gt(send(fd, commands, strlen(commands), MSG_NOSIGNAL), 0);
-    while (strlen(text) < strlen(replies))
-        ck_assert_int_gt(recv(fd, text + strlen(text), strlen(replies) - strlen(text), 0), 0);
-    ck_assert_str_eq(text, replies);
-}
-
-/* Returns when the write is queued. */
-static void redis_submit(int fd, const char *commands)
-{
-    const struct metric *writes = &served.server->parts->batcher.writes;
-    const int64_t before = (int64_t)writes->value;
-
-    redis_call(fd, commands, "");
-    WAIT_UNTIL((int64_t)writes->value > before);
-}
-
-static bool has_reply(int fd)
-{
-    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0;
+    return flush.clients[flush.count++] = redis_open();
 }
 
 static void fill_keyspace(sdb_db *db, sdb_keyspace *keyspace)

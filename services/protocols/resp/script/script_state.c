@@ -34,13 +34,15 @@ int sdb__script_abort(lua_State *lua, sdb_status status)
 
 static sdb_status check_time(const struct resp_scripts *scripts)
 {
-    const struct resp_service *service = scripts->service;
+    struct resp_service *service = scripts->service;
     const bool is_late = sdb__clock_now_ns() > scripts->deadline_ns;
 
     if (!service->origin) return is_late ? FAIL(RESP_TOO_LONG, "the script takes long") : SDB_OK;
     if (sdb__jobs_cancelled(service->server) ||
-        atomic_load(&service->origin->script_kills) != scripts->kills)
+        atomic_load(&service->origin->script_kills) != scripts->kills) {
+        service->has_killed_script = true;
         return FAIL(SDB_CANCELLED, "the script was killed, and has changed nothing");
+    }
     if (!is_late) return SDB_OK;
     return FAIL(SDB_LIMIT, "the script ran longer than resp.script_timeout (%llu ms), and has "
                 "changed nothing", (unsigned long long)(service->script_timeout_ns / NET_MS));

@@ -32,7 +32,7 @@
 #include "index/kv/txn/loop_commit.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
-#include "services/core/server_parts.h"
+#include "services/core/writes/batcher.h"
 
 enum {
     BATCH_WRITES = 1024,
@@ -61,41 +61,21 @@ static bool has_background_commit(const sdb_server *server)
            (is_in_cluster(server) && sdb__commit_blocker(server->db));
 }
 
-static void add_write(struct write_list *list, struct server_write *write)
-{
-    write->next = NULL;
-    *(list->first ? &list->last->next : &list->first) = write;
-    list->last = write;
-}
-
-static struct server_write *take_write(struct write_list *list)
-{
-    struct server_write *write = list->first;
-
-    if (write) list->first = write->next;
-    return write;
-}
-
-/* Moves all of `list` to the front of the queue. */
-static void requeue(struct batcher *batcher, struct write_list *list)
-{
-    if (!list->first) return;
-    list->last->next = batcher->queue.first;
-    if (!batcher->queue.first) batcher->queue.last = list->last;
-    batcher->queue.first = list->first;
-    list->first = NULL;
-}
-
 static void schedule(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
-    if (!batcher->queue.first) return;
+    if (!batcher->queue.first && !long_write_is_due(server)) return;
     if (batcher->running.first) {
         sdb__commit_note_waiter(server);
     } else if (!batcher->pause_timer.active && !batcher->is_blocked) {
         sdb__loop_defer(server->loop, &batcher->start_task);
     }
+}
+
+void sdb__batcher_schedule(sdb_server *server)
+{
+    schedule(server);
 }
 
 void sdb__write_submit(sdb_server *server, struct server_write *write)
@@ -105,7 +85,7 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     if (batcher->expected && !--batcher->expected)
         sdb__timer_stop(server->loop, &batcher->pause_timer);
     write->server = server;
-    write->attempts = write->fetches = 0;
+    write->attempts = write->fetches = write->long_runs = 0;
     write->message = NULL;
     write->is_confirmed = write->is_long = write->is_unapplied = write->was_blocked = false;
     add_write(&batcher->queue, write);
@@ -581,47 +561,32 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
     return SDB_OK;
 }
 
-static void run_long_write(void *context)
+void sdb__batcher_end_long_write(sdb_server *server, sdb_txn *txn)
 {
-    const sdb_server *server = context;
-    const struct batcher *batcher = &server->parts->batcher;
-    struct server_write *write = batcher->running.first;
+    const sdb_status status = server->parts->batcher.running.first->status;
 
-    write->status = write->run(write->context, batcher->long_txn);
-    if (write->status != SDB_OK) write->message = sdb__mem_strdup(server->allocator, sdb_errmsg());
-}
-
-static void after_long_write(void *context)
-{
-    sdb_server *server = context;
-    const struct batcher *batcher = &server->parts->batcher;
-    struct server_write *write = batcher->running.first;
-    sdb_status status = write->status;
-
-    if (status == SDB_OK && write->return_to_loop) {
-        status = write->status = write->return_to_loop(write->context);
-        if (status != SDB_OK) write->message = sdb__mem_strdup(server->allocator, sdb_errmsg());
-    }
     if (status == SDB_OK) {
-        commit_batch(server, batcher->long_txn);
+        commit_batch(server, txn);
         return;
     }
-    sdb_txn_abort(batcher->long_txn);
+    sdb_txn_abort(txn);
     if (status == SDB_CONFLICT) retry_batch(server, FAIL(status, "the write keeps conflicting"));
     else finish_batch(server, SDB_OK);
 }
 
-static sdb_status start_long_write(sdb_server *server, sdb_txn *txn)
+/* Takes long writes that cannot start now from the front of the queue. */
+static void set_long_writes_aside(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
-    struct server_write *write = take_write(&batcher->queue);
 
-    add_write(&batcher->running, write);
-    sdb__mem_free(server->allocator, write->message);
-    write->message = NULL;
-    batcher->long_txn = txn;
-    TRY(write->leave_loop(write->context));
-    return sdb__job_spawn(server, run_long_write, after_long_write, server);
+    while (batcher->queue.first && batcher->queue.first->is_long) {
+        if (batcher->long_write.write)
+            add_write(&batcher->long_write.waiting, take_write(&batcher->queue));
+        else if (has_background_commit(server)) /* a worker would wait for its unapplied keys */
+            block_write(server, take_write(&batcher->queue));
+        else
+            break;
+    }
 }
 
 static sdb_status begin_batch(sdb_server *server, sdb_txn **out_txn)
@@ -647,11 +612,14 @@ static void start_batch(void *context)
     sdb_status status;
 
     batcher->expected = 0;
-    /* A worker would wait for any unapplied key that it reads, and so hold up the queue. */
-    while (batcher->queue.first && batcher->queue.first->is_long && has_background_commit(server))
-        block_write(server, take_write(&batcher->queue));
-    if (!batcher->queue.first || batcher->running.first || batcher->is_blocked) return;
+    set_long_writes_aside(server);
+    if (batcher->running.first || batcher->is_blocked) return;
     batcher->start_ns = sdb__loop_now_ns(server->loop);
+    if (long_write_is_due(server)) {
+        sdb__long_write_resume(server);
+        return;
+    }
+    if (!batcher->queue.first) return;
     if (leadership->replicator->is_stalled && sdb__server_is_leader(server) &&
         leadership->replicator->is_stalled(leadership->context)) {
         sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
@@ -660,9 +628,10 @@ static void start_batch(void *context)
     status = begin_batch(server, &txn);
     if (batcher->is_blocked) return;
     if (status == SDB_OK && batcher->queue.first->is_long) {
-        status = start_long_write(server, txn);
+        status = sdb__long_write_start(server, txn);
         if (status == SDB_OK) return;
     } else if (status == SDB_OK) {
+        batcher->long_write.is_overtaken = batcher->long_write.write != NULL;
         status = run_writes(server, txn);
     } else {
         batcher->running = batcher->queue;
@@ -694,4 +663,7 @@ void sdb__batcher_init(sdb_server *server)
     sdb__metric_register(server, &batcher->blocked_writes, METRIC_COUNTER,
                          "sdb_blocked_writes_total",
                          "Small writes that were set aside until the end of a large commit.");
+    sdb__metric_register(server, &batcher->exclusive_writes, METRIC_COUNTER,
+                         "sdb_exclusive_writes_total",
+                         "Runs of long writes during which small writes had to wait.");
 }

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server_long_writes.c: small writes while a long Redis write computes on a worker.
+ *
+ * The long write ends with a command that has too many arguments for the loop. The server's
+ * allocator holds the worker when it parses those, after the commands before it have run.
+ */
+#include <unistd.h>
+
+#include "services/core/server_parts.h"
+#include "services/protocols/resp/resp.h"
+#include "tests/services/server/redis_fixture.h"
+
+static struct {
+    sdb_allocator allocator;
+    atomic_int holds, releases; /* the worker waits while there are more of the first */
+    atomic_bool is_armed;
+    int slow, quick, third;
+} race;
+
+static void *resize_and_hold(void *context, void *memory, size_t size)
+{
+    if (race.is_armed && size > RESP_LOOP_ARGS * sizeof(sdb_slice) &&
+        !pthread_equal(pthread_self(), served.thread)) {
+        race.is_armed = false;
+        race.holds++;
+        WAIT_UNTIL(race.releases == race.holds);
+    }
+    return sdb__mem_default.resize(context, memory, size);
+}
+
+static void start_race(void)
+{
+    race.allocator = sdb__mem_default;
+    race.allocator.resize = resize_and_hold;
+    served.allocator = &race.allocator;
+    server_start(NULL, "auth = off\nresp.listen = 127.0.0.1:0");
+    race.slow = redis_open();
+    race.quick = redis_open();
+    race.third = redis_open();
+    redis_call(race.quick, "SET n 1\r\nHSET h f v\r\nXADD s 1-1 f v\r\nCONFIG SET maxmemory 0\r\n",
+               "+OK\r\n:1\r\n$3\r\n1-1\r\n+OK\r\n");
+}
+
+static void finish_race(void)
+{
+    (void)close(race.slow);
+    (void)close(race.quick);
+    (void)close(race.third);
+    server_finish();
+}
+
+/* The block's last reply is ":0". */
+static void submit_long_block(int fd, const char *commands)
+{
+    char padding[2 * RESP_LOOP_ARGS + 16], *end = stpcpy(padding, "EXISTS");
+
+    for (int i = 0; i < RESP_LOOP_ARGS; i++) end = stpcpy(end, " _");
+    (void)stpcpy(end, "\r\n");
+    redis_call(fd, "MULTI\r\n", "+OK\r\n");
+    redis_call(fd, commands, "");
+    for (const char *at = commands; *at; at++)
+        if (*at == '\n') redis_call(fd, "", "+QUEUED\r\n");
+    redis_call(fd, padding, "+QUEUED\r\n");
+    redis_submit(fd, "EXEC\r\n");
+}
+
+static void hold_long_block(const char *commands)
+{
+    race.is_armed = true;
+    submit_long_block(race.slow, commands);
+    WAIT_UNTIL(race.holds > race.releases);
+}
+
+static void release_long_block(const char *reply, long exclusive_runs)
+{
+    ck_assert(!has_reply(race.slow));
+    race.releases++;
+    redis_call(race.slow, "", reply);
+    ck_assert_int_eq(server_metric("sdb_exclusive_writes_total"), exclusive_runs);
+}
+
+static const struct {
+    const char *slow, *quick, *quick_reply, *slow_reply;
+    long exclusive_runs;
+} races[] = {
+    {"INCR n\r\n", "INCR m\r\nRPUSH l x\r\nXADD s 2-1 f v\r\n", ":1\r\n:1\r\n$3\r\n2-1\r\n",
+     "*2\r\n:2\r\n:0\r\n", 0},
+    {"HSET g a 1\r\nHSET g b 1\r\n", "HSET h b 1\r\n", ":1\r\n", "*3\r\n:1\r\n:1\r\n:0\r\n", 0},
+    {"INCR n\r\n", "INCR n\r\n", ":2\r\n", "*2\r\n:3\r\n:0\r\n", 1},
+    {"COPY h g\r\nHLEN g\r\n", "HSET h b 1\r\n", ":1\r\n", "*3\r\n:1\r\n:2\r\n:0\r\n", 1},
+    {"DBSIZE\r\nINCR n\r\n", "INCR m\r\n", ":1\r\n", "*3\r\n:4\r\n:2\r\n:0\r\n", 1},
+    {"INCR n\r\n", "FLUSHDB\r\n", "+OK\r\n", "*2\r\n:1\r\n:0\r\n", 1},
+    {"XADD s 1-* f v\r\n", "XADD s 1-* f v\r\n", "$3\r\n1-2\r\n", "*2\r\n$3\r\n1-3\r\n:0\r\n", 1},
+    /* Reads of members are covered only by the read of their header. */
+    {"HSTRLEN h f\r\nINCR n\r\n", "HSET h f vvv\r\n", ":0\r\n", "*3\r\n:3\r\n:2\r\n:0\r\n", 1},
+    {"XRANGE s - +\r\nINCR n\r\n", "XDEL s 1-1\r\n", ":1\r\n", "*3\r\n*0\r\n:2\r\n:0\r\n", 1},
+    /* The keyspace that it has read is missing at first. */
+    {"INCR n\r\nSELECT 1\r\nEXISTS k\r\n", "SELECT 1\r\nINCR k\r\n", "+OK\r\n:1\r\n",
+     "*4\r\n:2\r\n+OK\r\n:1\r\n:0\r\n", 1},
+    {"INCR n\r\n", "CONFIG SET notify-keyspace-events E$\r\n", "+OK\r\n", "*2\r\n:2\r\n:0\r\n", 1},
+    /* It changes nothing, so only a message makes it run again. */
+    {"DEL x\r\nEXISTS n\r\n", "DEL n\r\n", ":1\r\n", "*3\r\n:0\r\n:1\r\n:0\r\n", 0},
+    {"DEL x\r\nEXISTS n\r\nPUBLISH c 1\r\n", "DEL n\r\n", ":1\r\n",
+     "*4\r\n:0\r\n:0\r\n:0\r\n:0\r\n", 1},
+};
+
+START_TEST(a_long_write_is_overtaken_and_runs_again_if_outdated)
+{
+    start_race();
+    hold_long_block(races[_i].slow);
+    redis_call(race.quick, races[_i].quick, races[_i].quick_reply);
+    release_long_block(races[_i].slow_reply, races[_i].exclusive_runs);
+    finish_race();
+}
+END_TEST
+
+START_TEST(the_second_run_is_exclusive)
+{
+    start_race();
+    hold_long_block("INCR n\r\n");
+    redis_call(race.quick, "INCR n\r\n", ":2\r\n");
+    race.is_armed = true;
+    race.releases++;
+    WAIT_UNTIL(race.holds > race.releases);
+    redis_submit(race.quick, "INCR n\r\n");
+    release_long_block("*2\r\n:3\r\n:0\r\n", 1);
+    redis_call(race.quick, "", ":4\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(another_long_write_waits_and_delays_no_small_one)
+{
+    start_race();
+    hold_long_block("INCR n\r\n");
+    submit_long_block(race.third, "INCR n\r\n");
+    redis_call(race.quick, "INCR m\r\n", ":1\r\n");
+    EXPECT(client_call("", "PUT /v1/kv/redis/k", "v"), 204, "");
+    release_long_block("*2\r\n:2\r\n:0\r\n", 0);
+    redis_call(race.third, "", "*2\r\n:3\r\n:0\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(watch_notices_an_overtaking_write_of_the_same_value)
+{
+    start_race();
+    redis_call(race.slow, "WATCH n\r\n", "+OK\r\n");
+    hold_long_block("INCR m\r\n");
+    redis_call(race.quick, "SET n 1\r\n", "+OK\r\n");
+    release_long_block("*-1\r\n", 1);
+    redis_call(race.quick, "EXISTS m\r\n", ":0\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(messages_follow_the_order_of_the_commits)
+{
+    start_race();
+    redis_call(race.third, "SUBSCRIBE c\r\n", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+    hold_long_block("INCR n\r\nPUBLISH c 2\r\n");
+    redis_submit(race.quick, "MULTI\r\nINCR m\r\nPUBLISH c 1\r\nEXEC\r\n");
+    redis_call(race.third, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n1\r\n");
+    release_long_block("*3\r\n:2\r\n:1\r\n:0\r\n", 0);
+    redis_call(race.third, "", "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n2\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(a_long_write_wakes_a_pop_that_blocked_meanwhile)
+{
+    start_race();
+    hold_long_block("RPUSH l x\r\n");
+    redis_submit(race.quick, "BLPOP l 0\r\n");
+    release_long_block("*2\r\n:1\r\n:0\r\n", 0);
+    redis_call(race.quick, "", "*2\r\n$1\r\nl\r\n$1\r\nx\r\n");
+    finish_race();
+}
+END_TEST
+
+/* The replies are the same if the key expires before the first run. */
+START_TEST(a_key_that_a_write_found_expired_does_not_return)
+{
+    start_race();
+    redis_call(race.quick, "PEXPIRE n 300\r\n", ":1\r\n");
+    hold_long_block("PERSIST n\r\n");
+    WAIT_UNTIL(client_call("", "GET /v1/kv/redis/n", "").status == 404);
+    redis_call(race.quick, "DEL n\r\n", ":0\r\n");
+    race.releases++;
+    redis_call(race.slow, "EXISTS n\r\n", "*2\r\n:0\r\n:0\r\n:0\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(shutdown_answers_running_and_waiting_long_writes)
+{
+    start_race();
+    hold_long_block("INCR n\r\n");
+    submit_long_block(race.third, "INCR n\r\n");
+    sdb_server_stop(served.server);
+    WAIT_UNTIL(strstr(server_log(), "shutting down"));
+    race.releases++;
+    redis_call(race.slow, "", "*2\r\n:2\r\n:0\r\n");
+    redis_call(race.third, "", "*2\r\n:3\r\n:0\r\n");
+    finish_race();
+}
+END_TEST
+
+#ifdef HAVE_LUA
+static bool try_kill_script(void)
+{
+    char reply[128] = "";
+
+    redis_call(race.third, "SCRIPT KILL\r\n", "");
+    for (size_t at = 0; !strchr(reply, '\n'); at++)
+        ck_assert(at + 1 < sizeof reply && read(race.third, reply + at, 1) == 1);
+    return reply[0] == '+';
+}
+
+/* The long argument has the worker held while the script runs. */
+START_TEST(a_killed_script_does_not_run_again_after_a_conflict)
+{
+    start_race();
+    race.is_armed = true;
+    redis_submit(race.slow, "INCR n\r\nEVAL \"redis.call('SET', 'k', ('x'):rep(200000)) "
+                            "redis.call('GET', 'k') while true do end\" 0\r\n");
+    WAIT_UNTIL(race.holds);
+    redis_call(race.quick, "INCR n\r\n", ":2\r\n");
+    WAIT_UNTIL(try_kill_script());
+    release_long_block("-ERR a script was killed", 0);
+    redis_call(race.quick, "INCR n\r\nEXISTS k\r\n", ":3\r\n:0\r\n");
+    finish_race();
+}
+END_TEST
+#endif
+
+void add_long_write_tests(Suite *suite)
+{
+    TCase *tcase = tcase_create("long_writes");
+
+    tcase_set_timeout(tcase, 60);
+    tcase_add_loop_test(tcase, a_long_write_is_overtaken_and_runs_again_if_outdated, 0,
+                        sizeof races / sizeof *races);
+    tcase_add_test(tcase, the_second_run_is_exclusive);
+    tcase_add_test(tcase, another_long_write_waits_and_delays_no_small_one);
+    tcase_add_test(tcase, watch_notices_an_overtaking_write_of_the_same_value);
+    tcase_add_test(tcase, messages_follow_the_order_of_the_commits);
+    tcase_add_test(tcase, a_long_write_wakes_a_pop_that_blocked_meanwhile);
+    tcase_add_test(tcase, a_key_that_a_write_found_expired_does_not_return);
+    tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
+#ifdef HAVE_LUA
+    tcase_add_test(tcase, a_killed_script_does_not_run_again_after_a_conflict);
+#endif
+    suite_add_tcase(suite, tcase);
+}
