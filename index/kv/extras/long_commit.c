@@ -18,6 +18,15 @@ struct change_count sdb__txn_count_changes(const sdb_txn *txn)
     return (struct change_count){txn->writes.count, txn->writes.range_ops};
 }
 
+sdb_status sdb__txn_merge_spill(sdb_txn *txn)
+{
+    if (!txn->writes.spill || !txn->writes.count || txn->hooks || txn->db->has_commit_hooks ||
+        txn->db->guest)
+        return SDB_OK;
+    TRY(sdb__db_alive(txn->db));
+    return sdb__writes_settle(&txn->writes);
+}
+
 bool sdb__txn_is_slow_to_encode(const sdb_txn *txn)
 {
     enum { SLOW_BYTES = 4 << 20 };

@@ -13,6 +13,11 @@ struct change_count {
 };
 
 struct change_count sdb__txn_count_changes(const sdb_txn *txn);
+/*
+ * Merges spilled changes now, so that the commit need not. It does nothing if a hook may still add
+ * changes, or in a guest. Afterwards the transaction can only end, and after a failure only abort.
+ */
+SDB_MUST_USE sdb_status sdb__txn_merge_spill(sdb_txn *txn);
 /* Whether making its replication entries takes too long for an event loop. */
 bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
 /*

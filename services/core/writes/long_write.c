@@ -25,8 +25,9 @@ static void set_long_write_status(struct server_write *write, sdb_status status)
 static void run_long_write(void *context)
 {
     const struct long_write *run = context;
+    const sdb_status status = run->write->run(run->write->context, run->txn);
 
-    set_long_write_status(run->write, run->write->run(run->write->context, run->txn));
+    set_long_write_status(run->write, status == SDB_OK ? sdb__txn_merge_spill(run->txn) : status);
 }
 
 /* A read set does not record that a keyspace was missing, or which keyspaces were listed. */

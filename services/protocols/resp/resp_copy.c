@@ -60,6 +60,9 @@ static sdb_status copy_members(struct resp_call *call, struct resp_entry entry, 
     struct prefix_copy copy = {.from = call->keyspaces[RESP_PRIVATE],
                                .expiry_ms = entry.id ? 0 : entry.expiry_ms};
 
+    /* The limit on pages would move a large copy to a worker only after very many members. */
+    if (entry.type != RESP_STRING)
+        TRY(sdb__string_check_work(call, entry.count * (RESP_LOOP_WORK / RESP_LOOP_ARGS)));
     TRY(member_prefix(call, &entry, &copy.old_prefix));
     sdb__resp_use_space(call, space);
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &copy.to));

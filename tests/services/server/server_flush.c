@@ -400,11 +400,11 @@ static void pass_held_commit(void)
 }
 
 /* Small writes overtake one that moves to a worker, so the next is sent during the commit. */
-static void start_large_mset(char value)
+static void start_long_write(const char *command)
 {
     redis_call(flush.flusher, "SET before 1\r\n", "+OK\r\n");
     flush.is_armed = flush.holds_unpublished = true;
-    redis_submit(flush.flusher, large_mset(value));
+    redis_submit(flush.flusher, command);
     pass_held_commit();
 }
 
@@ -432,8 +432,9 @@ START_TEST(writes_pass_any_large_write_unless_they_need_its_keys)
 {
     serve_large_database("");
     fill_list(flush.flusher, LARGE_COMMIT_OPS / 64 + 1);
-    if (large_writes[_i].command) start_flush(large_writes[_i].command);
-    else start_large_mset('7');
+    if (!large_writes[_i].command) start_long_write(large_mset('7'));
+    else if (strstr(large_writes[_i].command, "COPY")) start_long_write(large_writes[_i].command);
+    else start_flush(large_writes[_i].command);
     redis_call(flush.flusher, "", large_writes[_i].reply);
     submit_blocked(flush.flusher, large_writes[_i].check);
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");
@@ -484,7 +485,7 @@ START_TEST(writes_that_wait_for_a_large_one_run_before_the_next)
     serve_large_database("");
     small = redis_connect();
     large = redis_connect();
-    start_large_mset('1');
+    start_long_write(large_mset('1'));
     submit_blocked(large, large_mset('5'));
     submit_blocked(small, "INCR m16000\r\n");
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");

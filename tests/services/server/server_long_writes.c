@@ -15,6 +15,7 @@ static struct {
     sdb_allocator allocator;
     atomic_int holds, releases; /* the worker waits while there are more of the first */
     atomic_bool is_armed;
+    struct io *disk;
     int slow, quick, third;
 } race;
 
@@ -31,10 +32,14 @@ static void *resize_and_hold(void *context, void *memory, size_t size)
 
 static void start_race(void)
 {
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    options.txn_memory_bytes = 1 << 20;
+    race.disk = kv_disk(1);
     race.allocator = sdb__mem_default;
     race.allocator.resize = resize_and_hold;
     served.allocator = &race.allocator;
-    server_start(NULL, "auth = off\nresp.listen = 127.0.0.1:0");
+    server_start(kv_open(race.disk, &options), "auth = off\nresp.listen = 127.0.0.1:0");
     race.slow = redis_open();
     race.quick = redis_open();
     race.third = redis_open();
@@ -48,6 +53,7 @@ static void finish_race(void)
     (void)close(race.quick);
     (void)close(race.third);
     server_finish();
+    sdb__io_free(race.disk);
 }
 
 /* The block's last reply is ":0". */
@@ -111,6 +117,28 @@ START_TEST(a_long_write_is_overtaken_and_runs_again_if_outdated)
     hold_long_block(races[_i].slow);
     redis_call(race.quick, races[_i].quick, races[_i].quick_reply);
     release_long_block(races[_i].slow_reply, races[_i].exclusive_runs);
+    finish_race();
+}
+END_TEST
+
+/* In run 1, the small write changes the source. */
+START_TEST(a_long_write_that_spills_is_validated)
+{
+    sdb_stats stats = {.size = sizeof stats};
+
+    start_race();
+    for (int i = 1; i <= 4000; i++) {
+        char reply[16];
+
+        (void)snprintf(reply, sizeof reply, ":%d\r\n", 10 * i);
+        redis_call(race.quick, "RPUSH l 0 1 2 3 4 5 6 7 8 9\r\n", reply);
+    }
+    hold_long_block("COPY l copy\r\n");
+    OK(sdb_stat(served.db, &stats));
+    ck_assert_uint_gt(stats.spilled_bytes, 0);
+    redis_call(race.quick, _i ? "LSET l -1 x\r\n" : "SET n x\r\n", "+OK\r\n");
+    release_long_block("*2\r\n:1\r\n:0\r\n", _i);
+    redis_call(race.slow, "LINDEX copy 39999\r\n", _i ? "$1\r\nx\r\n" : "$1\r\n9\r\n");
     finish_race();
 }
 END_TEST
@@ -242,6 +270,7 @@ void add_long_write_tests(Suite *suite)
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, a_long_write_is_overtaken_and_runs_again_if_outdated, 0,
                         sizeof races / sizeof *races);
+    tcase_add_loop_test(tcase, a_long_write_that_spills_is_validated, 0, 2);
     tcase_add_test(tcase, the_second_run_is_exclusive);
     tcase_add_test(tcase, another_long_write_waits_and_delays_no_small_one);
     tcase_add_test(tcase, watch_notices_an_overtaking_write_of_the_same_value);
