@@ -6,16 +6,14 @@
  * Once the flush is published, the database's allocator adds borrowers that never arrive. The flush
  * then stays in its next pause, where real commits can borrow the lock, until the test ends that.
  */
-#include <poll.h>
 #include <sdb/replication.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "index/kv/share/share_guest.h"
 #include "index/kv/txn/large_commit.h"
 #include "services/core/server_parts.h"
-#include "tests/services/server/server_fixture.h"
+#include "tests/services/server/redis_fixture.h"
 
 enum { ABSENT_BORROWERS = 1000000, MAX_CLIENTS = 8 };
 
@@ -78,36 +76,8 @@ static void *resize_and_pause(void *context, void *memory, size_t size)
 
 static int redis_connect(void)
 {
-    const char *port = strrchr(sdb_server_address(served.server, "resp"), ':') + 1;
-
     ck_assert_int_lt(flush.count, MAX_CLIENTS);
-    return flush.clients[flush.count++] = client_connect_to((uint16_t)strtoul(port, NULL, 10));
-}
-
-/* Either text may be empty. */
-static void redis_call(int fd, const char *commands, const char *replies)
-{
-    char text[256] = "";
-
-    if (*commands) ck_assert_int_gt(send(fd, commands, strlen(commands), MSG_NOSIGNAL), 0);
-    while (strlen(text) < strlen(replies))
-        ck_assert_int_gt(recv(fd, text + strlen(text), strlen(replies) - strlen(text), 0), 0);
-    ck_assert_str_eq(text, replies);
-}
-
-/* Returns when the write is queued. */
-static void redis_submit(int fd, const char *commands)
-{
-    const struct metric *writes = &served.server->parts->batcher.writes;
-    const int64_t before = (int64_t)writes->value;
-
-    redis_call(fd, commands, "");
-    WAIT_UNTIL((int64_t)writes->value > before);
-}
-
-static bool has_reply(int fd)
-{
-    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0;
+    return flush.clients[flush.count++] = redis_open();
 }
 
 static void fill_keyspace(sdb_db *db, sdb_keyspace *keyspace)
@@ -451,11 +421,11 @@ static void pass_held_commit(void)
 }
 
 /* Small writes overtake one that moves to a worker, so the next is sent during the commit. */
-static void start_large_mset(char value)
+static void start_long_write(const char *command)
 {
     redis_call(flush.flusher, "SET before 1\r\n", "+OK\r\n");
     flush.is_armed = flush.holds_unpublished = true;
-    redis_submit(flush.flusher, large_mset(value));
+    redis_submit(flush.flusher, command);
     pass_held_commit();
 }
 
@@ -483,8 +453,9 @@ START_TEST(writes_pass_any_large_write_unless_they_need_its_keys)
 {
     serve_large_database("");
     fill_list(flush.flusher, LARGE_COMMIT_OPS / 64 + 1);
-    if (large_writes[_i].command) start_flush(large_writes[_i].command);
-    else start_large_mset('7');
+    if (!large_writes[_i].command) start_long_write(large_mset('7'));
+    else if (strstr(large_writes[_i].command, "COPY")) start_long_write(large_writes[_i].command);
+    else start_flush(large_writes[_i].command);
     redis_call(flush.flusher, "", large_writes[_i].reply);
     submit_blocked(flush.flusher, large_writes[_i].check);
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");
@@ -535,7 +506,7 @@ START_TEST(writes_that_wait_for_a_large_one_run_before_the_next)
     serve_large_database("");
     small = redis_connect();
     large = redis_connect();
-    start_large_mset('1');
+    start_long_write(large_mset('1'));
     submit_blocked(large, large_mset('5'));
     submit_blocked(small, "INCR m16000\r\n");
     redis_call(flush.other, "INCR a\r\n", ":2\r\n");
