@@ -74,9 +74,10 @@ def settle(nodes: list[Node]) -> dict:
 
 
 def wait_for_replicas(nodes: list[Node]) -> None:
-    """Waits until each of up to 3 nodes has a replica of every group."""
+    """Waits until each of up to 3 nodes has a replica of every group, and each has a leader."""
     ids = {node.id for node in nodes}
-    wait_for(lambda: all(ids <= set(group["nodes"]) for group in settle(nodes)["groups"]),
+    wait_for(lambda: all(ids <= set(group["nodes"]) and group["leader"]
+                         for group in settle(nodes)["groups"]),
              "a replica of each group on each node", 120)
 
 
