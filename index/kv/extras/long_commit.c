@@ -7,6 +7,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
+#include "index/kv/read/read.h"
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/loop_commit.h"
@@ -25,6 +26,19 @@ sdb_status sdb__txn_merge_spill(sdb_txn *txn)
         return SDB_OK;
     TRY(sdb__db_alive(txn->db));
     return sdb__writes_settle(&txn->writes);
+}
+
+sdb_status sdb__txn_snapshot_expiry(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                    uint64_t *out_expiry_ms)
+{
+    sdb_status status;
+
+    *out_expiry_ms = 0;
+    if (!txn->snapshot.now_ms || (!txn->db->guest && !keyspace->expiring)) return SDB_OK;
+    TRY(sdb__txn_may_get(txn, keyspace));
+    status = sdb__read_entry(keyspace, bytes_of(key), &txn->snapshot, txn->snapshot.now_ms, NULL,
+                             out_expiry_ms);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
 bool sdb__txn_is_slow_to_encode(const sdb_txn *txn)

@@ -18,6 +18,12 @@ struct change_count sdb__txn_count_changes(const sdb_txn *txn);
  * changes, or in a guest. Afterwards the transaction can only end, and after a failure only abort.
  */
 SDB_MUST_USE sdb_status sdb__txn_merge_spill(sdb_txn *txn);
+/*
+ * The expiry of a key in the transaction's snapshot, whatever it has changed since, or 0. It reads
+ * no value, so borrowed ones stay valid.
+ */
+SDB_MUST_USE sdb_status sdb__txn_snapshot_expiry(sdb_txn *txn, sdb_keyspace *keyspace,
+                                                 sdb_slice key, uint64_t *out_expiry_ms);
 /* Whether making its replication entries takes too long for an event loop. */
 bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
 /*

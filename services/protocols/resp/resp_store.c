@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
+#include "index/kv/extras/long_commit.h"
 #include "index/kv/read/keyspace_lookup.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_rank_cache.h"
@@ -109,6 +110,16 @@ sdb_status sdb__resp_keep(struct resp_call *call, struct buffer *scratch, sdb_sl
 
 /* ---- finding keys ------------------------------------------------------------------------- */
 
+sdb_status sdb__resp_note_found(struct resp_call *call, enum resp_part part, sdb_slice key)
+{
+    uint64_t expiry_ms;
+
+    if (!call->service->valid_until_ms) return SDB_OK;
+    TRY(sdb__txn_snapshot_expiry(call->txn, call->keyspaces[part], key, &expiry_ms));
+    resp_limit_validity(call->service, expiry_ms);
+    return SDB_OK;
+}
+
 /* Reads an entry of the private keyspace. One whose key would be too long is not found. */
 static sdb_status get_private(struct resp_call *call, enum resp_tag tag, sdb_slice key,
                               sdb_slice *out_value)
@@ -118,7 +129,8 @@ static sdb_status get_private(struct resp_call *call, enum resp_tag tag, sdb_sli
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
     TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
-    return sdb_get(call->txn, keyspace, key, out_value);
+    TRY(sdb_get(call->txn, keyspace, key, out_value));
+    return sdb__resp_note_found(call, RESP_PRIVATE, key);
 }
 
 static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_slice key)
@@ -170,35 +182,23 @@ static sdb_status look_up_key(struct resp_call *call, sdb_slice key, bool reads_
         status = reads_long_value
                      ? sdb_get(call->txn, strings, key, &entry->value)
                      : sdb__get_part(call->txn, strings, key, 0, 0, &entry->value, &large);
-    if (status == SDB_OK) entry->count = large.size ? large.size : entry->value.size;
+    if (status == SDB_OK) {
+        entry->count = large.size ? large.size : entry->value.size;
+        return sdb__resp_note_found(call, RESP_STRINGS, key);
+    }
     if (status != SDB_NOTFOUND) return status;
     TRY(sdb__resp_find_header(call, key, entry));
     if (call->held && entry->id) keep_in_held(call->held, entry);
     return entry->type == RESP_NONE ? sdb__xstream_lookup(call, key, entry) : SDB_OK;
 }
 
-static sdb_status note_first_expiry(struct resp_call *call, sdb_slice key)
-{
-    struct resp_entry entry;
-    uint64_t expiry_ms;
-
-    if (call->held && call->held->is_known) return SDB_OK; /* noted at its first lookup */
-    TRY(look_up_key(call, key, false, &entry));
-    if (entry.type == RESP_NONE) return SDB_OK;
-    TRY(sdb__resp_get_expiry(call, &entry, &expiry_ms));
-    resp_limit_validity(call->service, expiry_ms);
-    return SDB_OK;
-}
-
 sdb_status sdb__resp_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
 {
-    if (call->service->valid_until_ms) TRY(note_first_expiry(call, key));
     return look_up_key(call, key, true, out_entry);
 }
 
 sdb_status sdb__resp_find(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry)
 {
-    if (call->service->valid_until_ms) TRY(note_first_expiry(call, key));
     return look_up_key(call, key, false, out_entry);
 }
 

@@ -14,6 +14,7 @@
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large, and the rest is submitted when the client has read them.
  */
+#include <sdb/share.h>
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
@@ -175,7 +176,8 @@ static sdb_status detach_write(void *context)
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
-    write->detached->valid_until_ms = UINT64_MAX;
+    write->detached->valid_until_ms =
+        sdb_share_is_guest(write->service->server->db) ? 0 : UINT64_MAX; /* never overtaken */
     return sdb__resp_take_snapshot(write->detached);
 }
 

@@ -15,6 +15,7 @@ static struct {
     sdb_allocator allocator;
     atomic_int holds, releases; /* the worker waits while there are more of the first */
     atomic_bool is_armed;
+    atomic_size_t largest_allocation; /* of the database */
     struct io *disk;
     int slow, quick, third;
 } race;
@@ -30,10 +31,18 @@ static void *resize_and_hold(void *context, void *memory, size_t size)
     return sdb__mem_default.resize(context, memory, size);
 }
 
+static void *resize_and_measure(void *context, void *memory, size_t size)
+{
+    if (size > race.largest_allocation) race.largest_allocation = size;
+    return sdb__mem_default.resize(context, memory, size);
+}
+
 static void start_race(void)
 {
+    static const sdb_allocator measuring = {.resize = resize_and_measure};
     sdb_options options = SDB_OPTIONS_INIT;
 
+    options.allocator = &measuring;
     options.txn_memory_bytes = 1 << 20;
     race.disk = kv_disk(1);
     race.allocator = sdb__mem_default;
@@ -221,6 +230,24 @@ START_TEST(a_key_that_a_write_found_expired_does_not_return)
 }
 END_TEST
 
+START_TEST(a_long_write_finds_a_large_string_without_reading_it)
+{
+    enum { SIZE = 6000000 };
+    void *zeros = calloc(1, SIZE);
+
+    start_race();
+    OK(sdb_put_expiring(NULL, kv_keyspace(served.db, "redis"), TEXT("bits"),
+                        (sdb_slice){zeros, SIZE}, INT64_MAX));
+    free(zeros);
+    OK(sdb_checkpoint(served.db));
+    race.largest_allocation = 0;
+    submit_long_block(race.slow, "INCR n\r\nSTRLEN bits\r\nEXISTS bits\r\n");
+    redis_call(race.slow, "", "*4\r\n:2\r\n:6000000\r\n:1\r\n:0\r\n");
+    ck_assert_uint_lt(race.largest_allocation, SIZE);
+    finish_race();
+}
+END_TEST
+
 START_TEST(shutdown_answers_running_and_waiting_long_writes)
 {
     start_race();
@@ -277,6 +304,7 @@ void add_long_write_tests(Suite *suite)
     tcase_add_test(tcase, messages_follow_the_order_of_the_commits);
     tcase_add_test(tcase, a_long_write_wakes_a_pop_that_blocked_meanwhile);
     tcase_add_test(tcase, a_key_that_a_write_found_expired_does_not_return);
+    tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
     tcase_add_test(tcase, a_killed_script_does_not_run_again_after_a_conflict);
