@@ -200,6 +200,7 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
     matches = sdb__resp_glob_try(scan->pattern, name, resp_work_left(call), &steps);
     if (steps) TRY(sdb__string_check_work(call, steps));
     if (!matches) return SDB_OK;
+    if (scan->type == RESP_STRING) TRY(sdb__resp_note_found(call, RESP_STRINGS, name));
     if (scan->type > RESP_STRING || scan->counts_expiring) {
         TRY(sdb__resp_find(call, name, &entry));
         if (entry.type == RESP_NONE || walk_type_of(&entry) != scan->type ||
@@ -341,14 +342,15 @@ static sdb_status run_keys(struct resp_call *call)
 
 static sdb_status run_dbsize(struct resp_call *call)
 {
+    const bool visits_strings = call->service->valid_until_ms != 0; /* for their expiries */
     struct scan scan = scan_of((sdb_slice){"*", 1}, UINT64_MAX);
     sdb_keyspace *strings;
     uint64_t count = 0;
 
     TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
-    if (strings) TRY(sdb_count(call->txn, strings, NULL, &count));
+    if (strings && !visits_strings) TRY(sdb_count(call->txn, strings, NULL, &count));
     scan.only_counts = true;
-    scan.start = &(struct position){.type = RESP_HASH};
+    scan.start = &(struct position){.type = visits_strings ? RESP_STRING : RESP_HASH};
     TRY(walk_keys(call, &scan));
     return sdb__reply_integer(call->reply, (int64_t)(count + scan.count));
 }

@@ -140,7 +140,8 @@ static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
     TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
-    return sdb_del(call->txn, keyspace, key);
+    TRY(sdb_del(call->txn, keyspace, key));
+    return sdb__resp_note_found(call, RESP_PRIVATE, key);
 }
 
 sdb_status sdb__resp_find_header(struct resp_call *call, sdb_slice key,
@@ -363,6 +364,7 @@ sdb_status sdb__resp_delete(struct resp_call *call, sdb_slice key, bool *out_exi
     TRY(sdb__xstream_delete(call, key, out_existed));
     if (strings) statuses[0] = sdb_del(call->txn, strings, key);
     if (statuses[0] < 0) return statuses[0];
+    if (statuses[0] == SDB_OK) TRY(sdb__resp_note_found(call, RESP_STRINGS, key));
     statuses[1] = delete_private(call, RESP_TAG_LIMITER, key);
     if (statuses[1] < 0) return statuses[1];
     *out_existed |= statuses[0] == SDB_OK || statuses[1] == SDB_OK;

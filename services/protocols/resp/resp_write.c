@@ -18,7 +18,7 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "index/kv/extras/long_commit.h"
 #include "services/core/leadership.h"
 #include "services/protocols/resp/resp_eviction.h"
@@ -200,7 +200,7 @@ static bool is_run_outdated(const struct resp_write *write)
     if ((write->message[1] & IS_BLOCK) && write->connection && write->connection->watch_failed)
         return true;
     return !has_current_config(detached) || (write->service->is_full && !detached->is_full) ||
-           detached->valid_until_ms <= sdb__clock_unix_ms();
+           detached->valid_until_ms <= sdb__db_now_ms(detached->server->db);
 }
 
 static sdb_status accept_detached_run(void *context)

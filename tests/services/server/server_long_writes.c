@@ -7,6 +7,8 @@
  */
 #include <unistd.h>
 
+#include "engine/base/clock.h"
+#include "index/kv/core/database.h"
 #include "services/core/server_parts.h"
 #include "services/protocols/resp/resp.h"
 #include "tests/services/server/redis_fixture.h"
@@ -216,16 +218,34 @@ START_TEST(a_long_write_wakes_a_pop_that_blocked_meanwhile)
 }
 END_TEST
 
-/* The replies are the same if the key expires before the first run. */
+static uint64_t a_day_later_ms(void)
+{
+    return sdb__clock_unix_ms() + UINT64_C(86400000);
+}
+
+static const struct {
+    const char *key, *command, *reply;
+} expiries[] = {
+    {"n", "PERSIST n", ":0"}, {"h", "PERSIST h", ":0"}, {"s", "PERSIST s", ":0"},
+    {"n", "DEL n", ":0"},     {"h", "DEL h", ":0"},     {"s", "DEL s", ":0"},
+    {"n", "KEYS n*", "*0"},   {"h", "KEYS h*", "*0"},   {"n", "DBSIZE", ":2"},
+};
+
+/* The small write sees neither the key nor the long write's change, so it comes first. */
 START_TEST(a_key_that_a_write_found_expired_does_not_return)
 {
+    char text[64];
+
     start_race();
-    redis_call(race.quick, "PEXPIRE n 300\r\n", ":1\r\n");
-    hold_long_block("PERSIST n\r\n");
-    WAIT_UNTIL(client_call("", "GET /v1/kv/redis/n", "").status == 404);
-    redis_call(race.quick, "DEL n\r\n", ":0\r\n");
-    race.releases++;
-    redis_call(race.slow, "EXISTS n\r\n", "*2\r\n:0\r\n:0\r\n:0\r\n");
+    (void)snprintf(text, sizeof text, "EXPIRE %s 3600\r\n", expiries[_i].key);
+    redis_call(race.quick, text, ":1\r\n");
+    (void)snprintf(text, sizeof text, "%s\r\nINCR m\r\n", expiries[_i].command);
+    hold_long_block(text);
+    sdb__db_set_clock(served.db, a_day_later_ms);
+    (void)snprintf(text, sizeof text, "DEL %s m\r\n", expiries[_i].key);
+    redis_call(race.quick, text, ":0\r\n");
+    (void)snprintf(text, sizeof text, "*3\r\n%s\r\n:1\r\n:0\r\n", expiries[_i].reply);
+    release_long_block(text, 1);
     finish_race();
 }
 END_TEST
@@ -303,7 +323,8 @@ void add_long_write_tests(Suite *suite)
     tcase_add_test(tcase, watch_notices_an_overtaking_write_of_the_same_value);
     tcase_add_test(tcase, messages_follow_the_order_of_the_commits);
     tcase_add_test(tcase, a_long_write_wakes_a_pop_that_blocked_meanwhile);
-    tcase_add_test(tcase, a_key_that_a_write_found_expired_does_not_return);
+    tcase_add_loop_test(tcase, a_key_that_a_write_found_expired_does_not_return, 0,
+                        sizeof expiries / sizeof *expiries);
     tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
