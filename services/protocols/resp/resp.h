@@ -135,6 +135,7 @@ struct resp_service {
     size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
     struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
     struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
+    uint64_t snapshot_ms;      /* when the transaction of a write began; 0 in a read */
     uint64_t valid_until_ms;   /* the first expiry of a key that a write has found; 0 if unused */
     bool is_touched_incomplete, has_created_keyspace, has_killed_script;
 

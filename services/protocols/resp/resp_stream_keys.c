@@ -14,6 +14,7 @@ static sdb_status open_topics(struct resp_call *call)
     TRY(sdb__topic_store_open(db, NULL, &call->topics));
     if (call->topics.keyspace && !call->txn) TRY(sdb_txn_begin(db, call->txn_flags, &call->txn));
     call->topics.txn = call->txn;
+    if (call->service->snapshot_ms) call->topics.now_ms = call->service->snapshot_ms;
     call->has_topics = true;
     return SDB_OK;
 }

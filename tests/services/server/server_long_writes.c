@@ -268,6 +268,23 @@ START_TEST(a_long_write_finds_a_large_string_without_reading_it)
 }
 END_TEST
 
+/* The block changes nothing, and first looks for the stream in its last command. */
+START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one)
+{
+    char reply[32];
+
+    start_race();
+    redis_call(race.quick, "RENAME s _\r\nEXPIRE _ 3600\r\n", "+OK\r\n:1\r\n");
+    hold_long_block("SETNX n 1\r\n");
+    redis_call(race.quick, "PERSIST _\r\n", ":1\r\n");
+    sdb__db_set_clock(served.db, a_day_later_ms);
+    (void)snprintf(reply, sizeof reply, "*2\r\n:0\r\n:%d\r\n", RESP_LOOP_ARGS);
+    redis_call(race.slow, "PING\r\n", ""); /* so that a shorter reply fails at once */
+    release_long_block(reply, 0);
+    finish_race();
+}
+END_TEST
+
 START_TEST(shutdown_answers_running_and_waiting_long_writes)
 {
     start_race();
@@ -326,6 +343,7 @@ void add_long_write_tests(Suite *suite)
     tcase_add_loop_test(tcase, a_key_that_a_write_found_expired_does_not_return, 0,
                         sizeof expiries / sizeof *expiries);
     tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
+    tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
     tcase_add_test(tcase, a_killed_script_does_not_run_again_after_a_conflict);
