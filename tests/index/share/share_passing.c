@@ -8,10 +8,12 @@
  */
 #include <sdb/changes.h>
 #include <sdb/share.h>
+#include <sdb/text.h>
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/two_phase.h"
+#include "index/kv/extras/long_commit.h"
 #include "index/kv/read/loop_read.h"
 #include "index/kv/share/share_host.h"
 #include "index/kv/txn/large_commit.h"
@@ -336,6 +338,24 @@ START_TEST(a_commit_in_a_span_is_refused_on_request_and_releases_the_write_lock)
 }
 END_TEST
 
+/* The server indexes a chat message in this way. The next savepoint would call the owner. */
+START_TEST(only_a_guest_ends_its_batch_after_a_change_of_a_text_index)
+{
+    sdb_text *text;
+    sdb_txn *txn;
+
+    open_handles(_i ? SMALL_IN_GUEST : 0, 0);
+    OK(sdb_text_create(small_db, "text", NULL, &text));
+    txn = begin_put("small", "s");
+    ck_assert(!sdb__txn_should_end_batch(txn));
+    OK(sdb_text_add(txn, text, 1, &(sdb_slice){"hello", 5}, 1));
+    ck_assert_int_eq(sdb__txn_should_end_batch(txn), _i);
+    OK(sdb_txn_commit(txn));
+    sdb_text_close(text);
+    close_handles();
+}
+END_TEST
+
 /* ---- the write lock ----------------------------------------------------------------------- */
 
 static sdb_status lock_patiently(void *db)
@@ -656,6 +676,7 @@ TCase *share_passing_case(void)
                         0, 2);
     tcase_add_loop_test(tcase, a_commit_in_a_span_is_refused_on_request_and_releases_the_write_lock,
                         0, PLACEMENTS);
+    tcase_add_loop_test(tcase, only_a_guest_ends_its_batch_after_a_change_of_a_text_index, 0, 2);
     tcase_add_test(tcase, a_new_guest_opens_a_stream_and_writes_meanwhile);
     tcase_add_loop_test(tcase, the_write_lock_waits_for_a_long_turn_and_delays_no_commit, 0,
                         PLACEMENTS);
