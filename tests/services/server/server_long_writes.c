@@ -70,7 +70,7 @@ static void finish_race(void)
 /* The block's last reply is ":0". */
 static void submit_long_block(int fd, const char *commands)
 {
-    char padding[2 * RESP_LOOP_ARGS + 16], *end = stpcpy(padding, "EXISTS");
+    char padding[2 * RESP_LOOP_ARGS + 16], *end = stpcpy(padding, "SREM");
 
     for (int i = 0; i < RESP_LOOP_ARGS; i++) end = stpcpy(end, " _");
     (void)stpcpy(end, "\r\n");
@@ -271,16 +271,87 @@ END_TEST
 /* The block changes nothing, and first looks for the stream in its last command. */
 START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one)
 {
-    char reply[32];
-
     start_race();
     redis_call(race.quick, "RENAME s _\r\nEXPIRE _ 3600\r\n", "+OK\r\n:1\r\n");
     hold_long_block("SETNX n 1\r\n");
     redis_call(race.quick, "PERSIST _\r\n", ":1\r\n");
     sdb__db_set_clock(served.db, a_day_later_ms);
-    (void)snprintf(reply, sizeof reply, "*2\r\n:0\r\n:%d\r\n", RESP_LOOP_ARGS);
-    redis_call(race.slow, "PING\r\n", ""); /* so that a shorter reply fails at once */
-    release_long_block(reply, 0);
+    release_long_block("*2\r\n:0\r\n-WRO", 0); /* WRONGTYPE, since it exists */
+    finish_race();
+}
+END_TEST
+
+static const char *const paired_commands[] = {
+    "GET a", "SET a 1", "SET a 2 KEEPTTL", "SETNX x 1", "SET l 1", "SET s 1", "INCR a",
+    "APPEND a 0", "SETBIT a 6 1", "GETDEL a", "BITOP OR x a", "DECR x", "DEL a h", "DEL l t z",
+    "DEL s x", "TYPE x", "RENAME h x", "RENAME s x", "RENAME l a", "COPY z x", "COPY s x",
+    "EXPIREAT h 9000000000", "EXPIREAT s 9000000000", "EXPIRETIME h", "KEYS *", "DBSIZE", "FLUSHDB",
+    "HGET h f", "HGETALL h", "HSET h f 2", "HSET x f 1", "HSETNX h g 1", "HINCRBY h f 1",
+    "HDEL h f", "LRANGE l 0 -1", "LINDEX l 1", "LSET l 1 7", "LPOP l", "RPUSH x 1",
+    "LMOVE l l LEFT RIGHT", "LINSERT l BEFORE 2 5", "LREM l 0 2", "LTRIM l 1 1",
+    "SORT l GET h->f STORE x", "SISMEMBER t 3", "SADD t 3", "SREM t 1", "SMOVE t x 1",
+    "SUNIONSTORE x t", "ZSCORE z p", "ZRANK z p", "ZADD z 5 p", "ZINCRBY z 3 p", "ZPOPMIN z",
+    "ZUNIONSTORE x 2 z t", "ZREMRANGEBYSCORE z 0 1", "XRANGE s - +", "XREAD STREAMS s 1-2",
+    "XADD s 1-* f v", "XADD x 1-* f v", "XDEL s 1-1", "XDEL s 1-2", "XTRIM s MAXLEN 1",
+    "XSETID s 1-9", "XREADGROUP GROUP g d STREAMS s >", "XREADGROUP GROUP g c STREAMS s 0",
+    "XACK s g 1-1", "XCLAIM s g d 0 1-1", "XAUTOCLAIM s g e 0 0", "XPENDING s g", "XINFO GROUPS s",
+    "XGROUP CREATE s k $", "XGROUP SETID s g 0", "XGROUP DESTROY s g", "XGROUP DELCONSUMER s g c",
+    "XGROUP CREATECONSUMER s g d",
+};
+
+enum { TRANSCRIPT_MAX = 2000 };
+
+/* Sends the commands, and appends all outstanding replies. */
+static void record_replies(int fd, const char *commands, char transcript[TRANSCRIPT_MAX])
+{
+    char request[512], *start = transcript + strlen(transcript), *end = start;
+
+    (void)snprintf(request, sizeof request, "%s\r\nPING\r\n", commands);
+    redis_call(fd, request, "");
+    while (!strstr(start, "+PONG\r\n")) {
+        const ssize_t size = read(fd, end, (size_t)(transcript + TRANSCRIPT_MAX - 1 - end));
+
+        ck_assert_int_gt(size, 0);
+        *(end += size) = '\0';
+    }
+}
+
+static void run_pair(const char *slow, const char *quick, bool overlaps,
+                     char transcript[TRANSCRIPT_MAX])
+{
+    char block[128];
+
+    (void)snprintf(transcript, TRANSCRIPT_MAX, "%s, then %s: ", quick, slow);
+    record_replies(race.quick, "FLUSHDB\r\nSET a 1\r\nHSET h f 1 e 1\r\nRPUSH l 1 2 3\r\n"
+                   "SADD t 1 2\r\nZADD z 1 p 2 q\r\nXADD s 1-1 f v\r\nXADD s 1-2 f v\r\n"
+                   "XGROUP CREATE s g 0\r\nXREADGROUP GROUP g c COUNT 1 STREAMS s >", transcript);
+    (void)snprintf(block, sizeof block, "%s\r\nINCR m\r\n", slow);
+    if (overlaps) hold_long_block(block);
+    record_replies(race.quick, quick, transcript);
+    if (overlaps) race.releases++;
+    else submit_long_block(race.slow, block);
+    record_replies(race.slow, "KEYS *\r\nMGET a x\r\nTYPE x\r\nHGETALL h\r\nEXPIRETIME h\r\n"
+                   "LRANGE l 0 -1\r\nSMEMBERS t\r\nZRANGE z 0 -1 WITHSCORES\r\nSORT x ALPHA\r\n"
+                   "XRANGE s - +\r\nXINFO GROUPS s\r\nXPENDING s g\r\nEXPIRETIME s\r\n"
+                   "HGETALL x\r\nXRANGE x - +\r\nXPENDING x g", transcript);
+}
+
+/* The stride is a prime, so the full count covers every pair. */
+START_TEST(an_overtaken_write_has_the_result_of_running_second)
+{
+    enum { COUNT = sizeof paired_commands / sizeof *paired_commands, STRIDE = 1009 };
+    uint64_t pair = suite_seed("long_writes", 1);
+
+    start_race();
+    for (unsigned left = suite_counts(20, 200, COUNT * COUNT); left; left--, pair += STRIDE) {
+        const char *slow = paired_commands[pair % COUNT];
+        const char *quick = paired_commands[pair / COUNT % COUNT];
+        char serial[TRANSCRIPT_MAX], overlapped[TRANSCRIPT_MAX];
+
+        run_pair(slow, quick, false, serial);
+        run_pair(slow, quick, true, overlapped);
+        ck_assert_str_eq(overlapped, serial);
+    }
     finish_race();
 }
 END_TEST
@@ -331,7 +402,7 @@ void add_long_write_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("long_writes");
 
-    tcase_set_timeout(tcase, 60);
+    tcase_set_timeout(tcase, suite_count(60, 600));
     tcase_add_loop_test(tcase, a_long_write_is_overtaken_and_runs_again_if_outdated, 0,
                         sizeof races / sizeof *races);
     tcase_add_loop_test(tcase, a_long_write_that_spills_is_validated, 0, 2);
@@ -344,6 +415,7 @@ void add_long_write_tests(Suite *suite)
                         sizeof expiries / sizeof *expiries);
     tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
     tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one);
+    tcase_add_test(tcase, an_overtaken_write_has_the_result_of_running_second);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
     tcase_add_test(tcase, a_killed_script_does_not_run_again_after_a_conflict);
