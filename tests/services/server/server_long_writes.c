@@ -388,7 +388,7 @@ START_TEST(a_killed_script_does_not_run_again_after_a_conflict)
     race.is_armed = true;
     redis_submit(race.slow, "INCR n\r\nEVAL \"redis.call('SET', 'k', ('x'):rep(200000)) "
                             "redis.call('GET', 'k') while true do end\" 0\r\n");
-    WAIT_UNTIL(race.holds);
+    WAIT_UNTIL(race.holds > race.releases);
     redis_call(race.quick, "INCR n\r\n", ":2\r\n");
     WAIT_UNTIL(try_kill_script());
     release_long_block("-ERR a script was killed", 0);
