@@ -135,7 +135,7 @@ struct resp_service {
     size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
     struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
     struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
-    uint64_t snapshot_ms;      /* when the transaction of a write began; 0 in a read */
+    uint64_t snapshot_ms;      /* when the run began; 0 on the loop */
     uint64_t valid_until_ms;   /* the first expiry of a key that a write has found; 0 if unused */
     bool is_touched_incomplete, has_created_keyspace, has_killed_script;
 
@@ -290,6 +290,8 @@ void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size);
 struct resp_service *sdb__resp_detach(struct resp_service *service);
 /* On the loop: hands its results to the original, and frees it. NULL is allowed. */
 void sdb__resp_rejoin(struct resp_service *detached);
+/* resp_stream_keys.c: fixes the time by which the streams of a detached run expire. */
+void sdb__resp_freeze_time(struct resp_service *detached);
 
 /* resp_upkeep.c */
 

@@ -104,6 +104,7 @@ static void read_on_worker(void *context)
     struct resp_call call;
     sdb_status status = load_read(read, &read->scratch->stand_in, &call);
 
+    sdb__resp_freeze_time(read->scratch);
     if (status == SDB_OK)
         status = sdb__resp_read(&call, read->is_block ? run_queued_block : call.command->run);
     reply_if_failed(read->scratch, status);

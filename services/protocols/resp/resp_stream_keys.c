@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_stream_keys.c: maps Redis keys to topics, and renames, expires, lists and deletes them. */
+#include "index/kv/core/database.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* It is fixed, so that streams keep their place if the setting resp.keyspace changes. */
 #define SHARED_SPACE "redis"
+
+void sdb__resp_freeze_time(struct resp_service *detached)
+{
+    detached->snapshot_ms = sdb__db_now_ms(detached->server->db);
+}
 
 static sdb_status open_topics(struct resp_call *call)
 {

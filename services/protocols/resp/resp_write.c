@@ -176,7 +176,7 @@ static sdb_status detach_write(void *context)
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
-    write->detached->snapshot_ms = sdb__db_now_ms(write->service->server->db);
+    sdb__resp_freeze_time(write->detached);
     write->detached->valid_until_ms =
         sdb_share_is_guest(write->service->server->db) ? 0 : UINT64_MAX; /* never overtaken */
     return sdb__resp_take_snapshot(write->detached);

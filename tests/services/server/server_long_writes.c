@@ -67,10 +67,10 @@ static void finish_race(void)
     sdb__io_free(race.disk);
 }
 
-/* The block's last reply is ":0". */
-static void submit_long_block(int fd, const char *commands)
+/* The command `last` gets many arguments, which are all "_". */
+static void submit_padded_block(int fd, const char *commands, const char *last)
 {
-    char padding[2 * RESP_LOOP_ARGS + 16], *end = stpcpy(padding, "SREM");
+    char padding[2 * RESP_LOOP_ARGS + 16], *end = stpcpy(padding, last);
 
     for (int i = 0; i < RESP_LOOP_ARGS; i++) end = stpcpy(end, " _");
     (void)stpcpy(end, "\r\n");
@@ -80,6 +80,12 @@ static void submit_long_block(int fd, const char *commands)
         if (*at == '\n') redis_call(fd, "", "+QUEUED\r\n");
     redis_call(fd, padding, "+QUEUED\r\n");
     redis_submit(fd, "EXEC\r\n");
+}
+
+/* The block's last reply is ":0". */
+static void submit_long_block(int fd, const char *commands)
+{
+    submit_padded_block(fd, commands, "SREM");
 }
 
 static void hold_long_block(const char *commands)
@@ -281,6 +287,20 @@ START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one)
 }
 END_TEST
 
+START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_read)
+{
+    start_race();
+    redis_call(race.quick, "RENAME s _\r\nEXPIRE _ 3600\r\n", "+OK\r\n:1\r\n");
+    race.is_armed = true;
+    submit_padded_block(race.slow, "GET n\r\n", "SUNION");
+    WAIT_UNTIL(race.holds > race.releases);
+    redis_call(race.quick, "PERSIST _\r\n", ":1\r\n");
+    sdb__db_set_clock(served.db, a_day_later_ms);
+    release_long_block("*2\r\n$1\r\n1\r\n-WRO", 0);
+    finish_race();
+}
+END_TEST
+
 static const char *const paired_commands[] = {
     "GET a", "SET a 1", "SET a 2 KEEPTTL", "SETNX x 1", "SET l 1", "SET s 1", "INCR a",
     "APPEND a 0", "SETBIT a 6 1", "GETDEL a", "BITOP OR x a", "DECR x", "DEL a h", "DEL l t z",
@@ -415,6 +435,7 @@ void add_long_write_tests(Suite *suite)
                         sizeof expiries / sizeof *expiries);
     tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
     tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one);
+    tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_read);
     tcase_add_test(tcase, an_overtaken_write_has_the_result_of_running_second);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
