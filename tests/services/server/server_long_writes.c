@@ -110,6 +110,7 @@ static const struct {
     {"INCR n\r\n", "INCR m\r\nRPUSH l x\r\nXADD s 2-1 f v\r\n", ":1\r\n:1\r\n$3\r\n2-1\r\n",
      "*2\r\n:2\r\n:0\r\n", 0},
     {"HSET g a 1\r\nHSET g b 1\r\n", "HSET h b 1\r\n", ":1\r\n", "*3\r\n:1\r\n:1\r\n:0\r\n", 0},
+    {"SADD t x\r\n", "RPUSH q x\r\nLPOP q\r\n", ":1\r\n$1\r\nx\r\n", "*2\r\n:1\r\n:0\r\n", 0},
     {"INCR n\r\n", "INCR n\r\n", ":2\r\n", "*2\r\n:3\r\n:0\r\n", 1},
     {"COPY h g\r\nHLEN g\r\n", "HSET h b 1\r\n", ":1\r\n", "*3\r\n:1\r\n:2\r\n:0\r\n", 1},
     {"DBSIZE\r\nINCR n\r\n", "INCR m\r\n", ":1\r\n", "*3\r\n:4\r\n:2\r\n:0\r\n", 1},
