@@ -88,9 +88,10 @@ struct pending_entry {
 };
 
 struct stream_group {
+    struct resp_call *call;
     struct topic_log log;
-    sdb_slice name;
-    bool exists;
+    sdb_slice key, name;
+    bool exists, has_new_consumer;
     struct stream_group_record record, stored_record;
 
     /* One consumer is cached, so that a run of its entries writes it once. */
@@ -112,7 +113,7 @@ sdb_status sdb__xgroup_find_new(struct stream_group *group);
 
 /* Loads group->consumer, whose seen_ms is 0 if it does not exist. */
 sdb_status sdb__xgroup_use_consumer(struct stream_group *group, sdb_slice name);
-/* The same, and creates it or records that it was seen. */
+/* The same, and creates it or records that it was seen. Saving reports a new consumer. */
 sdb_status sdb__xgroup_see_consumer(struct stream_group *group, sdb_slice name);
 
 sdb_status sdb__xgroup_get_pending(struct stream_group *group, struct entry_id id,

@@ -66,7 +66,7 @@ static sdb_status change_consumer(struct resp_call *call, struct stream_group *g
 
     TRY(open_existing(call, KEY_REQUIRED, group));
     TRY(sdb__xgroup_use_consumer(group, call->args[4]));
-    if (creates && group->consumer.seen_ms) return sdb__reply_integer(call->reply, 0);
+    if (creates == (group->consumer.seen_ms != 0)) return sdb__reply_integer(call->reply, 0);
     result = creates ? 1 : (int64_t)group->consumer.pending;
     if (!creates) TRY(sdb__xgroup_walk_pending(group, all, &call->args[4], drop_pending, group));
     group->consumer.seen_ms = creates ? call->topics.now_ms : 0;

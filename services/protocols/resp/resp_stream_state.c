@@ -30,9 +30,11 @@ sdb_status sdb__xgroup_open(struct resp_call *call, sdb_slice key, sdb_slice nam
     struct topic_key stored;
     sdb_status status;
 
+    out_group->call = call;
+    out_group->key = key;
     out_group->name = name;
     out_group->consumer_key.size = 0;
-    out_group->is_consumer_changed = false;
+    out_group->is_consumer_changed = out_group->has_new_consumer = false;
     TRY(check_name_size(name));
     TRY(sdb__xstream_open(call, key, &out_group->log));
     status = sdb__topic_get(&call->topics, sdb__xgroup_key(&stored, out_group, TOPIC_REDIS_GROUPS),
@@ -60,6 +62,8 @@ sdb_status sdb__xgroup_save(struct stream_group *group)
     struct topic_key key;
 
     TRY(save_consumer(group));
+    if (group->has_new_consumer)
+        TRY(sdb__resp_notify(group->call, 't', "xgroup-createconsumer", group->key));
     if (group->exists && !memcmp(&group->record, &group->stored_record, sizeof group->record))
         return SDB_OK;
     return sdb__topic_put(group->log.store, sdb__xgroup_key(&key, group, TOPIC_REDIS_GROUPS),
@@ -109,6 +113,7 @@ sdb_status sdb__xgroup_see_consumer(struct stream_group *group, sdb_slice name)
 {
     TRY(sdb__xgroup_use_consumer(group, name));
     group->is_consumer_changed = true;
+    group->has_new_consumer |= !group->consumer.seen_ms;
     group->consumer.seen_ms = group->log.store->now_ms;
     return SDB_OK;
 }

@@ -167,6 +167,32 @@ def check_lazy_free_failover() -> None:
         raise AssertionError("no removal was pending at a change of leader")
 
 
+def check_consumer_events() -> None:
+    with serve("--no-auth") as (_, port):
+        client, listener = connect(port), connect(port)
+        for key in "x", "y":
+            client.call("XADD", key, "1-1", "f", "v")
+            client.call("XGROUP", "CREATE", key, "g", 0)
+        client.call("CONFIG", "SET", "notify-keyspace-events", "Kt", "maxmemory", "1gb")
+        listener.call("PSUBSCRIBE", "*")
+        for command, keys in (("XREADGROUP GROUP g a BLOCK 0 STREAMS x y > >", "xy"),
+                              ("XREADGROUP GROUP g a STREAMS x 0", ""),
+                              ("XREADGROUP GROUP g b STREAMS x >", ""),
+                              ("XREADGROUP GROUP g b STREAMS x 0", "x"),
+                              ("XCLAIM x g c 0 9-9", ""), ("XCLAIM x g c 0 1-1", "x"),
+                              ("XAUTOCLAIM x g d 9999999 0", ""), ("XAUTOCLAIM x g d 0 0", "x"),
+                              ("XGROUP DELCONSUMER x g e", ""),
+                              ("XGROUP CREATECONSUMER x g e", "x")):
+            client.call(*command.split())
+            client.call("PUBLISH", "end", "")
+            assert list(iter(lambda: listener.read()[2:], ["end", ""])) == [
+                [f"__keyspace@0__:{key}", "xgroup-createconsumer"] for key in keys], command
+        client.call("XADD", "x", "2-1", "f", "v")
+        client.call("XREADGROUP", "GROUP", "g", "a", "STREAMS", "x", ">")
+        client.call("XDEL", "x", "1-1")
+        assert client.call("XAUTOCLAIM", "x", "g", "f", 0, 0, "JUSTID") == ["0-0", ["2-1"], ["1-1"]]
+
+
 def check_trimmed_size() -> None:
     with serve("--no-auth") as (_, port):
         client, elements = connect(port), ["x" * size for size in range(400)]

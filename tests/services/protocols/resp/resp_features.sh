@@ -14,6 +14,7 @@ python_check "random members are distinct and uniform" $script sampling
 python_check "expiry reports its event and frees the members" $script expiry
 python_check "large keys are freed in steps, also after a crash" $script lazy_free
 python_check "a new leader finishes freeing a large key" $script lazy_free_failover
+python_check "each new consumer of a stream is reported once" $script consumer_events
 python_check "LTRIM keeps the size of a list exact" $script trimmed_size
 python_check "the size limit evicts or refuses" $script eviction
 python_check "a full database refuses all new data, until there is room" $script full
