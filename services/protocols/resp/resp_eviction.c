@@ -6,15 +6,22 @@
  * policy which key goes next. A name that the cache drops is a victim, whose key is then deleted.
  * The cache is rebuilt by a scan when a server becomes the leader, and after a flush. While writes
  * are refused, the scan is repeated, because keys can also expire or be deleted unnoticed.
+ *
+ * Changed keys are measured in rounds: each takes all that have gathered, and may need many steps.
  */
 #include "services/protocols/resp/resp_eviction.h"
 
+#include <assert.h>
 #include <sdb/cache.h>
 
 #include "engine/base/clock.h"
+#include "services/core/jobs.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { KEYS_PER_STEP = 256, CHANGE_HEAD = 5 };
+/* A step grows with the backlog, so that long writes cannot outrun the steps without bound. */
+enum { CHANGES_PER_STEP = 1024, BACKLOG_BYTES_PER_EXTRA_CHANGE = 4096 };
+enum { CATCH_UP_ROUNDS = 8 }; /* after these, the limit is enforced despite a backlog */
 /* Between repeated scans, the pause is this many times as long as a scan, and a second more. */
 enum { RESCAN_PAUSE_FACTOR = 10 };
 
@@ -34,6 +41,13 @@ struct resp_eviction {
     struct sized_key *victims, **last_victim;
     unsigned deleted; /* of the first victims, by the write in flight */
     bool is_stopping;
+    struct job disposal;
+
+    struct buffer round;  /* taken from upkeep.changed */
+    size_t measured;      /* bytes of it */
+    size_t loop_changes;  /* made on the loop; they extend a step, so they leave no backlog */
+    uint64_t rounds;      /* since the backlog was last empty */
+    uint64_t known_bytes; /* in use at that time */
 
     /* Where the scan goes on. */
     int database;
@@ -66,6 +80,24 @@ static void forget_victim(struct resp_eviction *eviction)
     sdb__mem_free(eviction->allocator, key);
 }
 
+static void free_sized_keys(void *context)
+{
+    struct resp_eviction *eviction = context;
+
+    eviction->is_stopping = true;
+    sdb_cache_free(eviction->cache);
+    while (eviction->victims) forget_victim(eviction);
+}
+
+static void free_eviction(void *context)
+{
+    struct resp_eviction *eviction = context;
+
+    sdb__buffer_done(eviction->allocator, &eviction->round);
+    sdb__buffer_done(eviction->allocator, &eviction->from);
+    sdb__mem_free(eviction->allocator, eviction);
+}
+
 void sdb__eviction_stop(struct resp_service *service)
 {
     struct resp_eviction *eviction = service->eviction;
@@ -74,11 +106,14 @@ void sdb__eviction_stop(struct resp_service *service)
     service->eviction = NULL;
     sdb__buffer_done(service->server->allocator, &service->upkeep.changed);
     if (!eviction) return;
-    eviction->is_stopping = true;
-    sdb_cache_free(eviction->cache);
-    while (eviction->victims) forget_victim(eviction);
-    sdb__buffer_done(eviction->allocator, &eviction->from);
-    sdb__mem_free(eviction->allocator, eviction);
+    if (service->upkeep.is_stopped) {
+        free_sized_keys(eviction);
+        free_eviction(eviction);
+        return;
+    }
+    eviction->disposal =
+        (struct job){.run = free_sized_keys, .done = free_eviction, .context = eviction};
+    sdb__job_continue(service->server, &eviction->disposal);
 }
 
 static sdb_status start_eviction(struct resp_service *service)
@@ -125,6 +160,7 @@ void sdb__eviction_note_change(struct resp_call *call, sdb_slice key)
     put_u32(to + 1, (uint32_t)key.size);
     if (key.size) memcpy(to + CHANGE_HEAD, key.data, key.size);
     service->changed.size = size;
+    if (service->eviction) service->eviction->loop_changes++;
 }
 
 void sdb__eviction_note_read(struct resp_call *call, sdb_slice key)
@@ -168,24 +204,45 @@ static sdb_status measure_key(struct resp_call *call, int database, sdb_slice na
     return status;
 }
 
-static sdb_status measure_changed(struct resp_call *call)
+/* Starts the next round if needed. Returns false if all changes have been measured. */
+static bool find_next_change(struct resp_eviction *eviction, struct buffer *changed)
+{
+    const struct buffer last = eviction->round;
+
+    assert(eviction->measured <= last.size);
+    if (eviction->measured < last.size) return true;
+    eviction->round = *changed;
+    eviction->measured = 0;
+    eviction->rounds = changed->size ? eviction->rounds + 1 : 0;
+    *changed = last;
+    changed->size = 0;
+    return eviction->rounds != 0;
+}
+
+static sdb_status measure_changed(struct resp_call *call, struct resp_eviction *eviction)
 {
     struct buffer *changed = &call->service->upkeep.changed;
-    sdb_status status = SDB_OK;
-    size_t at = 0;
+    const size_t backlog = eviction->round.size - eviction->measured + changed->size;
+    size_t budget = CHANGES_PER_STEP + backlog / BACKLOG_BYTES_PER_EXTRA_CHANGE;
 
-    while (at < changed->size && status == SDB_OK) {
-        const uint8_t *change = changed->data + at;
+    while (find_next_change(eviction, changed) && budget) {
+        const uint8_t *change = eviction->round.data + eviction->measured;
         const sdb_slice key = {change + CHANGE_HEAD, get_u32(change + 1)};
 
         if (sdb__resp_database_number(call->service, call->space) != change[0])
             sdb__resp_use_database(call, change[0]);
-        status = measure_key(call, change[0], key);
-        if (status == SDB_OK) at += CHANGE_HEAD + key.size;
+        TRY(measure_key(call, change[0], key));
+        eviction->measured += CHANGE_HEAD + key.size;
+        if (eviction->loop_changes) eviction->loop_changes--;
+        else budget--;
     }
-    /* A retry after a page miss must not start over, since the pages may not all stay cached. */
-    if (at) memmove(changed->data, changed->data + at, changed->size -= at);
-    return status;
+    return SDB_OK;
+}
+
+/* Whether the backlog may still show that a victim was rewritten, or that there is room. */
+static bool is_catching_up(const struct resp_eviction *eviction)
+{
+    return eviction->rounds && eviction->rounds <= CATCH_UP_ROUNDS;
 }
 
 static sdb_status measure_visited(struct resp_call *call, sdb_slice name, sdb_slice value,
@@ -261,9 +318,9 @@ sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
     if (!config->max_bytes) return SDB_OK;
     if (!service->eviction) TRY(start_eviction(service));
     eviction = service->eviction;
-    TRY(measure_changed(call));
+    TRY(measure_changed(call, eviction));
     TRY(measure_unknown(call, eviction));
-    *has_more |= eviction->database < RESP_DATABASES;
+    *has_more |= eviction->rounds || eviction->database < RESP_DATABASES;
     if (eviction->database == RESP_DATABASES && !eviction->rescan_ns) {
         now_ns = sdb__clock_now_ns();
         eviction->rescan_ns =
@@ -273,6 +330,8 @@ sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
     (void)sdb__eviction_used_bytes(service, &bytes);
     service->is_full =
         config->policy == RESP_NO_EVICTION && (eviction->was_full || bytes > config->max_bytes);
+    if (!eviction->rounds) eviction->known_bytes = bytes;
+    if (is_catching_up(eviction) && bytes < eviction->known_bytes) service->is_full = false;
     return SDB_OK;
 }
 
@@ -280,7 +339,7 @@ sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
 
 bool sdb__eviction_has_victims(const struct resp_service *service)
 {
-    return service->eviction && service->eviction->victims;
+    return service->eviction && service->eviction->victims && !is_catching_up(service->eviction);
 }
 
 sdb_status sdb__eviction_delete_victims(struct resp_call *call)
@@ -289,6 +348,7 @@ sdb_status sdb__eviction_delete_victims(struct resp_call *call)
 
     if (!eviction) return SDB_OK;
     eviction->deleted = 0;
+    if (is_catching_up(eviction)) return SDB_OK;
     TRY(sdb__resp_refresh_config(call->service));
     if (call->service->is_config_stale || is_outdated(call->service)) return SDB_OK;
     for (const struct sized_key *key = eviction->victims;

@@ -18,7 +18,7 @@ void sdb__eviction_note_change(struct resp_call *call, sdb_slice key);
 void sdb__eviction_note_read(struct resp_call *call, sdb_slice key);
 
 /*
- * Follows the configuration, and measures the changed keys and some that it does not know yet.
+ * Follows the configuration, and measures some changed keys and some that it does not know yet.
  * Sets *has_more if it should be called again at once.
  */
 sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more);

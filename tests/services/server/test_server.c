@@ -305,6 +305,7 @@ int main(void)
     tcase_add_test(tcase, lack_of_memory_is_an_ordinary_error);
     tcase_add_test(tcase, the_config_file_names_the_line_of_a_mistake);
     suite_add_tcase(suite, tcase);
+    add_eviction_tests(suite);
     add_query_tests(suite);
     add_route_tests(suite);
     add_safety_tests(suite);
