@@ -23,6 +23,7 @@ struct resp_blocked {
     struct resp_connection *connection;
     struct net_timer timeout;
     bool is_over;          /* the next null reply is final */
+    bool is_on_worker;     /* an attempt of XREAD */
     uint64_t tried_commit; /* the last commit before the last attempt */
     size_t size;
     uint8_t command[];
@@ -64,6 +65,7 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     struct resp_service *service = connection->service;
 
     if (!blocked) return false;
+    blocked->is_on_worker = false;
     if (!blocked->is_over && is_null_reply(reply)) return true;
     link_remove(&blocked->link);
     sdb__timer_stop(service->server->loop, &blocked->timeout);
@@ -73,6 +75,11 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     return false;
 }
 
+static bool has_running_attempt(const struct resp_connection *connection)
+{
+    return connection->write || connection->blocked->is_on_worker;
+}
+
 void sdb__resp_unblock(struct resp_connection *connection)
 {
     const char *reply = connection->is_resp3 ? "_\r\n" : "*-1\r\n";
@@ -80,7 +87,7 @@ void sdb__resp_unblock(struct resp_connection *connection)
     if (!connection->blocked) return;
     connection->blocked->is_over = true;
     sdb__timer_stop(connection->service->server->loop, &connection->blocked->timeout);
-    if (connection->write) return; /* its reply ends the wait */
+    if (has_running_attempt(connection)) return; /* its reply ends the wait */
     (void)sdb__resp_keeps_blocking(connection, topic_text(reply));
     if (connection->stream) sdb__stream_write(connection->stream, reply, strlen(reply));
     sdb__resp_wake(connection);
@@ -126,7 +133,7 @@ static sdb_slice reply_of(const struct resp_service *service)
     return (sdb_slice){service->reply.bytes.data, service->reply.bytes.size};
 }
 
-/* Leaves the reply in the service's buffer, or starts a write. */
+/* Leaves the reply in the service's buffer, or starts a write or a long read. */
 static sdb_status attempt(struct resp_connection *c, bool is_first)
 {
     struct resp_service *service = c->service;
@@ -139,6 +146,11 @@ static sdb_status attempt(struct resp_connection *c, bool is_first)
     if (!(call.command->flags & RESP_WRITE)) {
         const sdb_status status = sdb__resp_read(&call, call.command->run);
 
+        if (status == RESP_TOO_LONG && !sdb__reads_are_void()) {
+            TRY(sdb__resp_read_for_blocked(c, command));
+            c->blocked->is_on_worker = true;
+            return SDB_OK;
+        }
         if (status != SDB_OK) sdb__resp_offer_dry_run(c, (sdb_slice){NULL, 0}, command);
         return status;
     }
@@ -165,7 +177,7 @@ static bool is_answered(struct resp_connection *c, bool is_first)
         sdb__resp_truncate_reply(&c->service->reply, 0);
         (void)sdb__resp_reply_failure(c->service, status);
     }
-    if (!c->write && !sdb__resp_keeps_blocking(c, reply_of(c->service))) return true;
+    if (!has_running_attempt(c) && !sdb__resp_keeps_blocking(c, reply_of(c->service))) return true;
     sdb__resp_truncate_reply(&c->service->reply, 0);
     return false;
 }
@@ -196,7 +208,7 @@ void sdb__resp_retry_blocked(void *context)
         struct resp_connection *c = blocked->connection;
 
         next = at->next;
-        if (c->write || (commit && blocked->tried_commit == commit)) continue;
+        if (has_running_attempt(c) || (commit && blocked->tried_commit == commit)) continue;
         blocked->tried_commit = commit;
         if (!is_answered(c, false)) continue;
         if (service->reply.status != SDB_OK) c->is_quitting = true;

@@ -10,6 +10,7 @@ struct prefix_copy {
     sdb_keyspace *from, *to;
     sdb_slice old_prefix, new_prefix;
     uint64_t expiry_ms;
+    bool is_stream; /* its size with groups and pending entries is not known in advance */
 };
 
 static sdb_status copy_entry(struct resp_call *call, const struct prefix_copy *copy, sdb_slice key,
@@ -18,6 +19,7 @@ static sdb_status copy_entry(struct resp_call *call, const struct prefix_copy *c
     struct buffer *name = &call->service->name;
     sdb_slice prefix = copy->new_prefix;
 
+    if (copy->is_stream) TRY(sdb__string_check_work(call, STREAM_ENTRY_WORK + value.size));
     TRY(sdb__resp_keep(call, &call->service->value, &value));
     TRY(sdb__resp_keep(call, name, &prefix));
     if (sdb__buffer_append(call->service->server->allocator, name,
@@ -80,7 +82,7 @@ static sdb_status copy_stream(struct resp_call *call, const struct resp_entry *e
 {
     struct topic_key old_prefix, new_prefix;
     struct topic_log from, to;
-    struct prefix_copy copy = {0};
+    struct prefix_copy copy = {.is_stream = true};
 
     TRY(sdb__xstream_open(call, entry->key, &from));
     sdb__resp_use_space(call, space);

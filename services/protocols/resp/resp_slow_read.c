@@ -84,16 +84,19 @@ static void finish_read(struct slow_read *read, const struct resp_reply *reply)
 {
     struct resp_connection *c = read->connection;
     const sdb_allocator *allocator = c->service->server->allocator;
+    const sdb_slice text = {reply->bytes.data, reply->bytes.size};
+    const bool blocks = sdb__resp_keeps_blocking(c, text);
 
     if (reply->status != SDB_OK) c->is_quitting = true;
-    else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
+    else if (c->stream && !blocks) sdb__stream_write(c->stream, text.data, text.size);
     if (read->is_block) sdb__resp_discard(c);
     if (read->scratch)
         sdb__resp_deliver(c->service,
                           (sdb_slice){read->scratch->messages.data, read->scratch->messages.size});
     sdb__resp_rejoin(read->scratch);
     sdb__mem_free(allocator, read);
-    sdb__resp_wake(c);
+    if (blocks) sdb__timer_start(c->service->server->loop, &c->service->block_timer, 0);
+    else sdb__resp_wake(c);
 }
 
 /* ---- on a worker -------------------------------------------------------------------------- */
@@ -156,6 +159,21 @@ static sdb_status pass_to_worker(struct slow_read *read)
     sdb__resp_rejoin(scratch);
     read->scratch = NULL;
     return FAIL(SDB_NOMEM, "out of memory for a command");
+}
+
+sdb_status sdb__resp_read_for_blocked(struct resp_connection *connection, sdb_slice command)
+{
+    sdb_server *server = connection->service->server;
+    struct slow_read *read = sdb__mem_alloc(server->allocator, sizeof *read + command.size);
+    sdb_status status;
+
+    if (!read) return FAIL(SDB_NOMEM, "out of memory for a command");
+    *read = (struct slow_read){connection, .size = command.size};
+    memcpy(read->bytes, command.data, command.size);
+    status = pass_to_worker(read);
+    if (status == SDB_OK) sdb__reads_count_postponed(server);
+    else sdb__mem_free(server->allocator, read);
+    return status;
 }
 
 /* ---- on the loop -------------------------------------------------------------------------- */

@@ -16,6 +16,8 @@ enum { RESP_LOOP_LEAVES = 64 };
 sdb_status sdb__resp_read_or_postpone(struct resp_call *call, sdb_slice command);
 /* The same for the connection's read-only MULTI block. After a wait, it discards the block. */
 sdb_status sdb__resp_read_block_or_postpone(struct resp_call *call);
+/* Runs a blocked connection's read on a worker. After a null reply, it may go on blocking. */
+sdb_status sdb__resp_read_for_blocked(struct resp_connection *connection, sdb_slice command);
 
 /*
  * In an attempt, if a dry run is due: offers one that reads the watched keys and runs the commands.

@@ -60,6 +60,16 @@ struct entry_range {
     bool is_reverse;
 };
 
+/* The work of visiting an entry, apart from its bytes. */
+enum { STREAM_ENTRY_WORK = RESP_LOOP_WORK / RESP_LOOP_ARGS };
+
+/* Counts the work for `count` entries of average size, as sdb__string_check_work does. */
+sdb_status sdb__xstream_check_work(const struct resp_call *call, const struct topic_log *log,
+                                   uint64_t count);
+/* Lowers `limit` to the smallest count that would fail that check. */
+uint64_t sdb__xstream_limit_work(const struct resp_call *call, const struct topic_log *log,
+                                 uint64_t limit);
+
 /* Writes the entries without an array header. The limit must not be 0. */
 sdb_status sdb__xstream_write_range(struct resp_reply *reply, const struct topic_log *log,
                                     struct entry_range range, size_t *out_count);

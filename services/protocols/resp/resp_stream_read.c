@@ -98,6 +98,7 @@ static sdb_status deliver_new(void *context, const struct topic_entry *entry)
     struct resp_reply *reply = read->call->reply;
     struct pending_entry pending;
 
+    TRY(sdb__xstream_check_work(read->call, &group->log, 1));
     TRY(sdb__reply_entry(reply, entry));
     group->record.last_id = entry->id;
     group->record.offset = entry->offset + 1;
@@ -144,8 +145,10 @@ static sdb_status write_entries(struct stream_read *read)
     read->count = 0;
     read->start = read->call->reply->bytes.size;
     if (!read->names) {
+        range.limit = sdb__xstream_limit_work(read->call, &group->log, range.limit);
         if (has_range)
             TRY(sdb__xstream_write_range(read->call->reply, &group->log, range, &read->count));
+        TRY(sdb__xstream_check_work(read->call, &group->log, read->count));
         return read->count ? SDB_OK : SDB_END;
     }
     if (read->wants_new) TRY(sdb__xgroup_find_new(group));

@@ -6,15 +6,20 @@
  * Retention deletes at first_offset. Compaction records the message at compacted_offset as the
  * latest of its key, and deletes the one before. Old tombstones are deleted at purged_offset.
  */
+#include <assert.h>
+
 #include "index/model/model.h"
 #include "services/messaging/topic/store/topic_store.h"
 
 enum { SWEEP_BUDGET = 2048, VISITS_PER_APPEND = 4, EXTRA_VISITS = 16 };
+/* sdb__topic_trim deletes further messages as one range, which is quick to validate and log. */
+enum { TRIMMED_SINGLY_MAX = 2048 };
 
 struct cleaner {
     struct topic_log *log;
     uint64_t *budget;
     struct trim_rule rule;
+    uint64_t singly_max, trimmed, range_offset;
 };
 
 /* Returns an empty slice for a message that compaction ignores. */
@@ -28,7 +33,9 @@ static sdb_slice latest_key(struct topic_key *key, const struct topic_log *log,
     return sdb__topic_key_add(key, name);
 }
 
-static sdb_status remove_entry(struct topic_log *log, const struct topic_entry *entry)
+/* If `is_in_range`, the caller deletes the message itself. */
+static sdb_status remove_entry(struct topic_log *log, const struct topic_entry *entry,
+                               bool is_in_range)
 {
     const struct topic_store *store = log->store;
     struct topic_key key;
@@ -39,7 +46,8 @@ static sdb_status remove_entry(struct topic_log *log, const struct topic_entry *
         if (latest.size) TRY(topic_errors_only(sdb_del(store->txn, store->keyspace, latest)));
     }
     (void)sdb__topic_log_key(&key, log, TOPIC_MESSAGES);
-    TRY(sdb__topic_delete_known(store, sdb__topic_key_add_number(&key, entry->offset)));
+    if (!is_in_range)
+        TRY(sdb__topic_delete_known(store, sdb__topic_key_add_number(&key, entry->offset)));
     log->head.messages--;
     log->head.bytes -= entry->fields.size;
     if (!log->head.messages) log->head.first_offset = log->head.next_offset;
@@ -53,20 +61,44 @@ static bool is_too_large(const struct partition_head *head, const struct trim_ru
 
 static sdb_status trim_entry(void *context, const struct topic_entry *entry)
 {
-    const struct cleaner *cleaner = context;
+    struct cleaner *cleaner = context;
 
     if (!*cleaner->budget || (!is_too_large(&cleaner->log->head, &cleaner->rule) &&
                               !entry_id_less(entry->id, cleaner->rule.min_id)))
         return SDB_END;
     --*cleaner->budget;
     cleaner->log->head.first_offset = entry->offset + 1;
-    return remove_entry(cleaner->log, entry);
+    if (cleaner->trimmed++ == cleaner->singly_max) cleaner->range_offset = entry->offset;
+    return remove_entry(cleaner->log, entry, cleaner->trimmed > cleaner->singly_max);
+}
+
+static sdb_status delete_trimmed_range(const struct topic_log *log, uint64_t offset)
+{
+    struct topic_key keys[2];
+    sdb_slice lower, upper;
+
+    assert(offset < log->head.first_offset);
+    for (int i = 0; i < 2; i++) (void)sdb__topic_log_key(&keys[i], log, TOPIC_MESSAGES);
+    lower = sdb__topic_key_add_number(&keys[0], offset);
+    upper = sdb__topic_key_add_number(&keys[1], log->head.first_offset);
+    return sdb_del_range(log->store->txn, log->store->keyspace,
+                         &(sdb_range){.lower = &lower, .upper = &upper});
+}
+
+static sdb_status trim_partition(struct cleaner *cleaner)
+{
+    const struct topic_log *log = cleaner->log;
+    const struct trim_rule rule = cleaner->rule;
+
+    if (!is_too_large(&log->head, &rule) && !rule.min_id.ms && !rule.min_id.sequence) return SDB_OK;
+    TRY(sdb__topic_walk_writing(log, 0, trim_entry, cleaner));
+    if (cleaner->trimmed <= cleaner->singly_max) return SDB_OK;
+    return delete_trimmed_range(log, cleaner->range_offset);
 }
 
 sdb_status sdb__topic_trim(struct topic_log *log, struct trim_rule rule, uint64_t *budget)
 {
-    if (!is_too_large(&log->head, &rule) && !rule.min_id.ms && !rule.min_id.sequence) return SDB_OK;
-    return sdb__topic_walk_writing(log, 0, trim_entry, &(struct cleaner){log, budget, rule});
+    return trim_partition(&(struct cleaner){log, budget, rule, .singly_max = TRIMMED_SINGLY_MAX});
 }
 
 /* Messages before the returned time are at least `age_ms` old. */
@@ -78,7 +110,7 @@ static uint64_t cutoff_ms(const struct topic_log *log, uint64_t age_ms)
 sdb_status sdb__topic_delete_entry(struct topic_log *log, const struct topic_entry *entry)
 {
     if (entry_id_less(log->head.max_deleted_id, entry->id)) log->head.max_deleted_id = entry->id;
-    return remove_entry(log, entry);
+    return remove_entry(log, entry, false);
 }
 
 static sdb_status compact_entry(void *context, const struct topic_entry *entry)
@@ -125,13 +157,14 @@ static sdb_status clean_partition(struct topic_log *log, uint64_t *budget)
     struct cleaner cleaner = {log, budget,
                               {topic->retention_messages ? topic->retention_messages : UINT64_MAX,
                                topic->retention_bytes ? topic->retention_bytes : UINT64_MAX,
-                               {cutoff_ms(log, topic->retention_ms), 0}}};
+                               {cutoff_ms(log, topic->retention_ms), 0}},
+                              .singly_max = UINT64_MAX};
 
     if (topic->compact_after_ms) {
         TRY(sdb__topic_walk_writing(log, log->head.compacted_offset, compact_entry, &cleaner));
         TRY(sdb__topic_walk_writing(log, log->head.purged_offset, purge_entry, &cleaner));
     }
-    return sdb__topic_trim(log, cleaner.rule, budget);
+    return trim_partition(&cleaner);
 }
 
 sdb_status sdb__topic_clean_after_append(struct topic_log *log, uint64_t added)

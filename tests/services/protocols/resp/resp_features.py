@@ -9,6 +9,7 @@ import os
 import socket
 import subprocess
 import sys
+import urllib.request
 
 import redis
 
@@ -269,6 +270,48 @@ def check_full():
         assert client.call("SELECT", "users") and accepts_data() and client.call("SELECT", 0)
         server.request("DELETE", "/v1/kv/redis/large")
         wait_for(accepts_data, "the deletion to be noticed")
+
+
+def check_long_streams() -> None:
+    with serve("--no-auth", "--durability", "everysec") as (server, port):
+        client, reader, size = connect(port), connect(port), 9000
+        ids = [f"1-{i}" for i in range(size)]
+        entries = [[entry_id, ["f", "v"]] for entry_id in ids]
+
+        def postponed() -> int:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://{server.address}/metrics") as reply:
+                return int(reply.read().split(b"\nsdb_postponed_reads_total ")[1].split()[0])
+
+        def check_leaves_loop(command: str, reply: object) -> None:
+            before = postponed()
+            assert client.call(*command.split()) == reply, command
+            assert postponed() > before, command
+
+        client.send(*(["XADD", "x", entry_id, "f", "v"] for entry_id in ids))
+        assert [client.read() for _ in ids] == ids
+        for trim, reply, left in (("XTRIM y MAXLEN 1", size - 1, entries[-1:]),
+                                  ("XTRIM y MAXLEN ~ 1 LIMIT 8500", 8500, entries[8500:]),
+                                  ("XADD y MINID 2 2-0 f v", "2-0", [["2-0", ["f", "v"]]])):
+            check_leaves_loop("COPY x y REPLACE", 1)
+            check_leaves_loop(trim, reply)
+            assert client.call("XRANGE", "y", "-", "+") == left
+            # Each stream also has a name and a head, and one record holds the last id.
+            assert int(sdb("test.sdb", "count sdb/topics1").stdout) == size + len(left) + 5
+        check_leaves_loop("XREAD BLOCK 1 STREAMS x 0", [["x", entries]])
+        block(reader, client, "XREAD", "BLOCK", 0, "STREAMS", "z", 0)
+        assert client.call("COPY", "x", "z") == 1 and reader.read() == [["z", entries]]
+        reader.send(["XREAD", "BLOCK", 0, "STREAMS", "z", 0])
+        reader.socket.shutdown(socket.SHUT_RDWR)
+        client.call("XGROUP", "CREATE", "x", "g", 0)
+        check_leaves_loop("XREADGROUP GROUP g a BLOCK 0 STREAMS x >", [["x", entries]])
+        check_leaves_loop("XREADGROUP GROUP g a STREAMS x 0", [["x", entries]])
+        check_leaves_loop(f"XAUTOCLAIM x g b 0 0 COUNT {size} JUSTID", ["0-0", ids, []])
+        assert {item[3] for item in client.call("XPENDING", "x", "g", "-", "+", size)} == {2}
+        check_leaves_loop("XTRIM x MAXLEN 0", size)
+        check_leaves_loop("COPY x pending", 1)
+        check_leaves_loop("XGROUP DELCONSUMER pending g b", size)
+        wait_for(lambda: not info(client, "blocked_clients"), "the closed reader to be dropped")
 
 
 def check_long_bitmaps():

@@ -18,6 +18,7 @@ python_check "each new consumer of a stream is reported once" $script consumer_e
 python_check "LTRIM keeps the size of a list exact" $script trimmed_size
 python_check "the size limit evicts or refuses" $script eviction
 python_check "a full database refuses all new data, until there is room" $script full
+python_check "long stream commands run on a worker" $script long_streams
 python_check "long bitmaps are read on a worker" $script long_bitmaps
 python_check "resp.chunk_strings moves long strings into chunks" $script chunked_strings
 python_check "SORT and tracking keep to a token's scope" $script scope
