@@ -133,13 +133,13 @@ def check_lazy_free() -> None:
         server.process.kill()
     with serve("--no-auth") as (_, port):
         client = connect(port)
-        # Two lists of one element, and the last id.
-        wait_for(lambda: private_entries() == 5, "the removal to resume")
+        # Two lists of one element, and the last ids of short and of long writes.
+        wait_for(lambda: private_entries() == 6, "the removal to resume")
         names = [f"list{i}" for i in range(17)]  # one more than can wait
         for name in names:
             client.call("RPUSH", name, *range(8192))
         assert client.call("DEL", *names) == len(names)
-        wait_for(lambda: private_entries() == 5, "the removal of the lists")
+        wait_for(lambda: private_entries() == 6, "the removal of the lists")
         assert [client.call("LPOP", key) for key in ("before", "set")] == ["b", "a"]
 
 
