@@ -60,6 +60,16 @@ struct entry_range {
     bool is_reverse;
 };
 
+/* The work of visiting an entry, apart from its bytes. */
+enum { STREAM_ENTRY_WORK = RESP_LOOP_WORK / RESP_LOOP_ARGS };
+
+/* Counts the work for `count` entries of average size, as sdb__string_check_work does. */
+sdb_status sdb__xstream_check_work(const struct resp_call *call, const struct topic_log *log,
+                                   uint64_t count);
+/* Lowers `limit` to the smallest count that would fail that check. */
+uint64_t sdb__xstream_limit_work(const struct resp_call *call, const struct topic_log *log,
+                                 uint64_t limit);
+
 /* Writes the entries without an array header. The limit must not be 0. */
 sdb_status sdb__xstream_write_range(struct resp_reply *reply, const struct topic_log *log,
                                     struct entry_range range, size_t *out_count);
@@ -88,9 +98,10 @@ struct pending_entry {
 };
 
 struct stream_group {
+    struct resp_call *call;
     struct topic_log log;
-    sdb_slice name;
-    bool exists;
+    sdb_slice key, name;
+    bool exists, has_new_consumer;
     struct stream_group_record record, stored_record;
 
     /* One consumer is cached, so that a run of its entries writes it once. */
@@ -112,7 +123,7 @@ sdb_status sdb__xgroup_find_new(struct stream_group *group);
 
 /* Loads group->consumer, whose seen_ms is 0 if it does not exist. */
 sdb_status sdb__xgroup_use_consumer(struct stream_group *group, sdb_slice name);
-/* The same, and creates it or records that it was seen. */
+/* The same, and creates it or records that it was seen. Saving reports a new consumer. */
 sdb_status sdb__xgroup_see_consumer(struct stream_group *group, sdb_slice name);
 
 sdb_status sdb__xgroup_get_pending(struct stream_group *group, struct entry_id id,

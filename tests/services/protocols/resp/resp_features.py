@@ -9,6 +9,7 @@ import os
 import socket
 import subprocess
 import sys
+import urllib.request
 
 import redis
 
@@ -132,13 +133,13 @@ def check_lazy_free() -> None:
         server.process.kill()
     with serve("--no-auth") as (_, port):
         client = connect(port)
-        # Two lists of one element, and the last id.
-        wait_for(lambda: private_entries() == 5, "the removal to resume")
+        # Two lists of one element, and the last ids of short and of long writes.
+        wait_for(lambda: private_entries() == 6, "the removal to resume")
         names = [f"list{i}" for i in range(17)]  # one more than can wait
         for name in names:
             client.call("RPUSH", name, *range(8192))
         assert client.call("DEL", *names) == len(names)
-        wait_for(lambda: private_entries() == 5, "the removal of the lists")
+        wait_for(lambda: private_entries() == 6, "the removal of the lists")
         assert [client.call("LPOP", key) for key in ("before", "set")] == ["b", "a"]
 
 
@@ -165,6 +166,32 @@ def check_lazy_free_failover() -> None:
                 return
             assert leader.start()
         raise AssertionError("no removal was pending at a change of leader")
+
+
+def check_consumer_events() -> None:
+    with serve("--no-auth") as (_, port):
+        client, listener = connect(port), connect(port)
+        for key in "x", "y":
+            client.call("XADD", key, "1-1", "f", "v")
+            client.call("XGROUP", "CREATE", key, "g", 0)
+        client.call("CONFIG", "SET", "notify-keyspace-events", "Kt", "maxmemory", "1gb")
+        listener.call("PSUBSCRIBE", "*")
+        for command, keys in (("XREADGROUP GROUP g a BLOCK 0 STREAMS x y > >", "xy"),
+                              ("XREADGROUP GROUP g a STREAMS x 0", ""),
+                              ("XREADGROUP GROUP g b STREAMS x >", ""),
+                              ("XREADGROUP GROUP g b STREAMS x 0", "x"),
+                              ("XCLAIM x g c 0 9-9", ""), ("XCLAIM x g c 0 1-1", "x"),
+                              ("XAUTOCLAIM x g d 9999999 0", ""), ("XAUTOCLAIM x g d 0 0", "x"),
+                              ("XGROUP DELCONSUMER x g e", ""),
+                              ("XGROUP CREATECONSUMER x g e", "x")):
+            client.call(*command.split())
+            client.call("PUBLISH", "end", "")
+            assert list(iter(lambda: listener.read()[2:], ["end", ""])) == [
+                [f"__keyspace@0__:{key}", "xgroup-createconsumer"] for key in keys], command
+        client.call("XADD", "x", "2-1", "f", "v")
+        client.call("XREADGROUP", "GROUP", "g", "a", "STREAMS", "x", ">")
+        client.call("XDEL", "x", "1-1")
+        assert client.call("XAUTOCLAIM", "x", "g", "f", 0, 0, "JUSTID") == ["0-0", ["2-1"], ["1-1"]]
 
 
 def check_trimmed_size() -> None:
@@ -243,6 +270,48 @@ def check_full():
         assert client.call("SELECT", "users") and accepts_data() and client.call("SELECT", 0)
         server.request("DELETE", "/v1/kv/redis/large")
         wait_for(accepts_data, "the deletion to be noticed")
+
+
+def check_long_streams() -> None:
+    with serve("--no-auth", "--durability", "everysec") as (server, port):
+        client, reader, size = connect(port), connect(port), 9000
+        ids = [f"1-{i}" for i in range(size)]
+        entries = [[entry_id, ["f", "v"]] for entry_id in ids]
+
+        def postponed() -> int:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://{server.address}/metrics") as reply:
+                return int(reply.read().split(b"\nsdb_postponed_reads_total ")[1].split()[0])
+
+        def check_leaves_loop(command: str, reply: object) -> None:
+            before = postponed()
+            assert client.call(*command.split()) == reply, command
+            assert postponed() > before, command
+
+        client.send(*(["XADD", "x", entry_id, "f", "v"] for entry_id in ids))
+        assert [client.read() for _ in ids] == ids
+        for trim, reply, left in (("XTRIM y MAXLEN 1", size - 1, entries[-1:]),
+                                  ("XTRIM y MAXLEN ~ 1 LIMIT 8500", 8500, entries[8500:]),
+                                  ("XADD y MINID 2 2-0 f v", "2-0", [["2-0", ["f", "v"]]])):
+            check_leaves_loop("COPY x y REPLACE", 1)
+            check_leaves_loop(trim, reply)
+            assert client.call("XRANGE", "y", "-", "+") == left
+            # Each stream also has a name and a head, and one record holds the last id.
+            assert int(sdb("test.sdb", "count sdb/topics1").stdout) == size + len(left) + 5
+        check_leaves_loop("XREAD BLOCK 1 STREAMS x 0", [["x", entries]])
+        block(reader, client, "XREAD", "BLOCK", 0, "STREAMS", "z", 0)
+        assert client.call("COPY", "x", "z") == 1 and reader.read() == [["z", entries]]
+        reader.send(["XREAD", "BLOCK", 0, "STREAMS", "z", 0])
+        reader.socket.shutdown(socket.SHUT_RDWR)
+        client.call("XGROUP", "CREATE", "x", "g", 0)
+        check_leaves_loop("XREADGROUP GROUP g a BLOCK 0 STREAMS x >", [["x", entries]])
+        check_leaves_loop("XREADGROUP GROUP g a STREAMS x 0", [["x", entries]])
+        check_leaves_loop(f"XAUTOCLAIM x g b 0 0 COUNT {size} JUSTID", ["0-0", ids, []])
+        assert {item[3] for item in client.call("XPENDING", "x", "g", "-", "+", size)} == {2}
+        check_leaves_loop("XTRIM x MAXLEN 0", size)
+        check_leaves_loop("COPY x pending", 1)
+        check_leaves_loop("XGROUP DELCONSUMER pending g b", size)
+        wait_for(lambda: not info(client, "blocked_clients"), "the closed reader to be dropped")
 
 
 def check_long_bitmaps():
