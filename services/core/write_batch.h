@@ -34,7 +34,7 @@ struct server_write {
     /*
      * Optional. With it, a `run` that reads many pages or returns WRITE_TOO_LONG is undone. This is
      * then called on the loop, and `run` on a worker. Later writes overtake its first run there,
-     * and wait for any further one.
+     * and wait for some of the further ones.
      */
     sdb_status (*leave_loop)(void *context);
     /*
@@ -48,6 +48,7 @@ struct server_write {
      */
     bool allows_dry_run;
     unsigned extra_attempts; /* `leave_loop` adds one for a conflict that the write itself caused */
+    bool is_exclusive;  /* for a run on a worker: other writes wait for it */
     bool was_overtaken; /* for `return_to_loop`: other writes have run since `leave_loop` */
     bool is_unapplied; /* for `done`: the commit is large, and reads of its keys may still wait */
 

@@ -318,11 +318,11 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
     uint64_t place = 0;
     struct reading r;
 
-    *out_value = (struct large_value){0};
     for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
         TRY(locate(txn, keyspace, bytes_of(key), &r));
         if (!r.is_extent) {
             *out_part = slice_of(view(&txn->value));
+            *out_value = (struct large_value){0, r.expiry}; /* see REQUEST_PART */
             return r.found ? SDB_OK : SDB_NOTFOUND;
         }
         if (r.extent.place == place || !size) break;

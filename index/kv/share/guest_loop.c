@@ -21,6 +21,8 @@ enum {
     SCAN_BYTES_PER_LEAF = 8192
 };
 
+static _Thread_local uint64_t *tracked_expiry_ms;
+
 /* ---- calls -------------------------------------------------------------------------------- */
 
 /* The others change the database. Like a commit, they wait in any thread. */
@@ -160,6 +162,19 @@ static sdb_status post_end(struct call *call)
     return SDB_NOMEM;
 }
 
+/* The caller parses the reply again, and reports it if it is malformed. */
+static void track_expiry(const struct call *call)
+{
+    struct wire_in reply = call->in;
+
+    if (call_op(call) == REQUEST_GET ||
+        (call_op(call) == REQUEST_PART && !sdb__wire_get(&reply, UINT64_MAX))) {
+        const uint64_t expiry_ms = sdb__wire_get(&reply, UINT64_MAX);
+
+        if (expiry_ms && expiry_ms < *tracked_expiry_ms) *tracked_expiry_ms = expiry_ms;
+    }
+}
+
 static sdb_status run_hooked_call(struct call *call)
 {
     struct no_wait *no_wait = sdb__no_wait_of(call->guest->db->pager);
@@ -170,7 +185,9 @@ static sdb_status run_hooked_call(struct call *call)
         return sdb__in_dry_run() ? run_in_dry_run(call) : run_in_attempt(call, no_wait);
     }
     sdb__late_calls_await(late_calls_of(call->guest), call->txn);
-    return sdb__call_run_directly(call);
+    TRY(sdb__call_run_directly(call));
+    if (tracked_expiry_ms) track_expiry(call);
+    return SDB_OK;
 }
 
 static bool defer_txn_end(sdb_txn *txn)
@@ -238,6 +255,18 @@ void sdb__guest_loop_fetch(sdb_db *db, const sdb_allocator *allocator, struct he
     sdb__held_read_list(allocator, local->host->db->pager, list);
     sdb__guest_leave_engine(guest);
     sdb__held_run_dry(allocator, db->pager, list);
+}
+
+void sdb__guest_track_expiries(uint64_t *first_ms)
+{
+    tracked_expiry_ms = first_ms;
+}
+
+bool sdb__guest_tracks_expiries(const sdb_txn *txn)
+{
+    if (!tracked_expiry_ms || !txn->snapshot.is_remote || !txn->snapshot.now_ms) return false;
+    assert(txn->db->guest->hooks);
+    return true;
 }
 
 sdb_status sdb__guest_loop_status(sdb_db *db)

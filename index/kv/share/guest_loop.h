@@ -25,4 +25,12 @@ void sdb__guest_loop_fetch(sdb_db *db, const sdb_allocator *allocator, struct he
 /* For any handle. Fails if the last try to reach an owner, or to take over, has failed. */
 SDB_MUST_USE sdb_status sdb__guest_loop_status(sdb_db *db);
 
+/*
+ * For a worker, until it passes NULL: each of its point reads from the owner lowers *first_ms to
+ * the expiry of the value. Scans do not, nor does sdb__get_part of a value outside its page.
+ */
+void sdb__guest_track_expiries(uint64_t *first_ms);
+/* Whether that is on, and the transaction reads from an owner in which values can expire. */
+bool sdb__guest_tracks_expiries(const sdb_txn *txn);
+
 #endif

@@ -4,11 +4,11 @@
  *
  * The first run is optimistic: batches go on while it computes. It then becomes the next batch, so
  * replies and messages keep the order of the commits. Its transaction is serializable, so it fails
- * if a batch has changed what it read or wrote. Later runs are exclusive: they count as the running
- * batch from the start, so batches cannot starve them.
+ * if a batch has changed what it read or wrote. The next run is exclusive: it counts as the running
+ * batch from the start, so batches cannot starve it. Exclusion does not help against other threads
+ * and processes, so of the reruns only numbers 1, 2, 4, 8 and so on are exclusive.
  */
 #include <assert.h>
-#include <sdb/share.h>
 
 #include "engine/base/status.h"
 #include "index/kv/extras/long_commit.h"
@@ -49,6 +49,7 @@ static void end_long_write(sdb_server *server)
     assert(run.write && batcher->running.first == run.write && !run.write->next);
     batcher->long_write = (struct long_write){0};
     requeue(batcher, &run.waiting);
+    assert(!run.is_overtaken || !run.write->is_exclusive);
     run.write->was_overtaken = run.is_overtaken;
     if (run.write->status == SDB_OK) set_long_write_status(run.write, accept_long_write(&run));
     sdb__batcher_end_long_write(server, run.txn);
@@ -76,14 +77,13 @@ static void after_long_write(void *context)
     sdb__batcher_schedule(server);
 }
 
-/*
- * Runs that are repeated for a read barrier or for a conflict of the write's own do not count.
- * A guest's catalog version is not the owner's, so accept_long_write could not rely on it.
- */
-static bool may_be_optimistic(const struct server_write *write)
+/* Runs that are repeated for a read barrier or for a conflict of the write's own do not count. */
+static bool is_next_run_exclusive(const struct server_write *write)
 {
-    return write->long_runs <= write->extra_attempts + write->is_confirmed &&
-           !sdb_share_is_guest(write->server->db);
+    const unsigned uncounted = write->extra_attempts + write->is_confirmed;
+    const unsigned rerun = write->long_runs > uncounted ? write->long_runs - uncounted : 0;
+
+    return rerun && !(rerun & (rerun - 1));
 }
 
 sdb_status sdb__long_write_start(sdb_server *server, sdb_txn *txn)
@@ -98,6 +98,7 @@ sdb_status sdb__long_write_start(sdb_server *server, sdb_txn *txn)
     sdb__mem_free(server->allocator, write->message);
     write->message = NULL;
     TRY(write->leave_loop(write->context));
+    write->is_exclusive = is_next_run_exclusive(write);
     *run = (struct long_write){
         .write = write, .txn = txn, .catalog_version = sdb__keyspace_catalog_version(server->db)};
     status = sdb__job_spawn(server, run_long_write, after_long_write, run);
@@ -105,8 +106,8 @@ sdb_status sdb__long_write_start(sdb_server *server, sdb_txn *txn)
         *run = (struct long_write){0};
         return status;
     }
-    if (may_be_optimistic(write)) batcher->running.first = NULL;
-    else metric_add(&batcher->exclusive_writes, 1);
+    if (write->is_exclusive) metric_add(&batcher->exclusive_writes, 1);
+    else batcher->running.first = NULL;
     write->long_runs++;
     sdb__batcher_schedule(server);
     return SDB_OK;

@@ -76,6 +76,7 @@ struct resp_connection {
     bool has_barrier_failed, reads_stale;
 
     bool in_multi, multi_failed, watch_failed, queued_writes, queued_pubsub;
+    bool watch_in_doubt; /* a long write that changes a watched key is being committed */
     size_t queued_count;
     struct buffer queued;  /* the requests since MULTI */
     struct buffer watches; /* what the watched keys held (resp_multi.c) */
@@ -120,6 +121,9 @@ struct resp_service {
     struct topics channels, patterns;
     struct resp_snapshot *snapshot; /* of those two, or NULL */
     struct topics watched; /* named by the digest of a keyspace and a key */
+    const struct resp_service *committing; /* the run that has set `watch_in_doubt`, or NULL */
+    struct buffer touched; /* such digests of the keys that the running write has changed */
+    bool defers_watchers;  /* the loop collects those too, if they are watched */
     struct resp_scans *scans; /* workers use those of the origin */
     pthread_mutex_t scans_lock;
     struct resp_scripts *scripts;
@@ -133,10 +137,11 @@ struct resp_service {
     struct resp_stats stats;
     sdb_table *snapshot_index; /* the snapshot's channels by name; NULL before the first lookup */
     size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
-    struct buffer touched;     /* the digests of changed keys, for sdb__resp_fail_watchers */
     struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
     uint64_t snapshot_ms;      /* when the run began; 0 on the loop */
     uint64_t valid_until_ms;   /* the first expiry of a key that a write has found; 0 if unused */
+    uint64_t first_extended_ms; /* the same of one whose life an exclusive run has extended */
+    unsigned listed_strings;    /* whose expiry a guest has asked the owner for */
     bool is_touched_incomplete, has_created_keyspace, has_killed_script;
 
     /* What running writes leave for sdb__resp_after_write. */
@@ -389,7 +394,11 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches);
 /* Notes a change of a key, for WATCH, for tracking and for the size limit. */
 void sdb__resp_touch(struct resp_call *call, sdb_slice key);
 /* On the loop, before a worker's write commits: marks the watchers of the keys that it changed. */
-sdb_status sdb__resp_fail_watchers(const struct resp_service *detached);
+sdb_status sdb__resp_doubt_watchers(const struct resp_service *detached);
+/* Fails the watchers with that mark, or only removes it. */
+void sdb__resp_settle_watchers(struct resp_service *service, bool may_have_committed);
+/* After a run on the loop: fails the watchers of the keys in `touched`. */
+void sdb__resp_fail_watchers(const struct resp_service *service);
 
 /* resp_pubsub.c */
 

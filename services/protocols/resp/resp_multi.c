@@ -28,12 +28,16 @@ static uint64_t key_id(const struct resp_call *call, sdb_slice key)
     return sdb__digest(key.data, key.size, sdb__digest(call->space, strlen(call->space), 0));
 }
 
-static void fail_watchers_of(const struct resp_service *service, sdb_slice id)
+static void fail_watchers_of(const struct resp_service *service, sdb_slice id, bool is_certain)
 {
     const struct topic *watchers = sdb__topics_find(&service->watched, id);
 
-    for (struct subscription *s = watchers ? watchers->first : NULL; s; s = s->next_in_topic)
-        ((struct resp_connection *)s->subscriber->context)->watch_failed = true;
+    for (struct subscription *s = watchers ? watchers->first : NULL; s; s = s->next_in_topic) {
+        struct resp_connection *c = s->subscriber->context;
+
+        if (is_certain) c->watch_failed = true;
+        else c->watch_in_doubt = true;
+    }
 }
 
 void sdb__resp_touch(struct resp_call *call, sdb_slice key)
@@ -45,13 +49,33 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
     if (service->tracking || service->origin) sdb__tracking_note_change(call, key);
     if (!service->watched.count && !service->origin) return;
     id = key_id(call, key);
-    if (!service->origin) fail_watchers_of(service, (sdb_slice){&id, sizeof id});
-    else if (sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id))
-        service->is_touched_incomplete = true;
+    if (!service->origin && !sdb__topics_find(&service->watched, (sdb_slice){&id, sizeof id}))
+        return;
+    if ((service->origin || service->defers_watchers) &&
+        sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id) == SDB_OK)
+        return;
+    if (service->origin) service->is_touched_incomplete = true;
+    else fail_watchers_of(service, (sdb_slice){&id, sizeof id}, true);
+}
+
+void sdb__resp_fail_watchers(const struct resp_service *service)
+{
+    for (size_t at = 0; at < service->touched.size; at += sizeof(uint64_t))
+        fail_watchers_of(service, (sdb_slice){service->touched.data + at, sizeof(uint64_t)}, true);
+}
+
+void sdb__resp_settle_watchers(struct resp_service *service, bool may_have_committed)
+{
+    if (!service->committing) return;
+    service->committing = NULL;
+    for (struct resp_connection *c = service->connections; c; c = c->next) {
+        if (c->watch_in_doubt && may_have_committed) c->watch_failed = true;
+        c->watch_in_doubt = false;
+    }
 }
 
 /* Unless very many keys are watched, a filter spares most changes their hash lookup. */
-sdb_status sdb__resp_fail_watchers(const struct resp_service *detached)
+sdb_status sdb__resp_doubt_watchers(const struct resp_service *detached)
 {
     const struct buffer *ids = &detached->touched;
     const struct topics *watched = &detached->origin->watched;
@@ -66,7 +90,10 @@ sdb_status sdb__resp_fail_watchers(const struct resp_service *detached)
         filter[get_u64(topic->name.data) % WATCH_FILTER_SLOTS] = true;
     for (size_t at = 0; at < ids->size; at += sizeof(uint64_t))
         if (!is_filtered || filter[get_u64(ids->data + at) % WATCH_FILTER_SLOTS])
-            fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)});
+            fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)},
+                             false);
+    assert(!detached->origin->committing);
+    detached->origin->committing = detached;
     return SDB_OK;
 }
 
@@ -91,7 +118,7 @@ static void unwatch(struct resp_connection *c)
 {
     sdb__topics_unsubscribe_all(&c->service->watched, &c->watched);
     sdb__buffer_done(c->service->server->allocator, &c->watches);
-    c->watch_failed = false;
+    c->watch_failed = c->watch_in_doubt = false;
 }
 
 void sdb__resp_discard(struct resp_connection *connection)

@@ -110,7 +110,7 @@ sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, si
 
     while (goes_on(call, &pipeline)) {
         const size_t reply_size = call->reply->bytes.size, published = call->service->messages.size;
-        const size_t start = pipeline.at;
+        const size_t start = pipeline.at, touched = call->service->touched.size;
         size_t joined = 0;
         uint64_t savepoint = 0;
         sdb_status status;
@@ -126,6 +126,7 @@ sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, si
             !savepoint || joined)
             return status;
         call->service->messages.size = published;
+        call->service->touched.size = touched;
         sdb__resp_truncate_reply(call->reply, reply_size);
         if (is_run) {
             singly_until = pipeline.at > start ? pipeline.at : start + 1;

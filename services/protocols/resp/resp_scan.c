@@ -200,7 +200,7 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
     matches = sdb__resp_glob_try(scan->pattern, name, resp_work_left(call), &steps);
     if (steps) TRY(sdb__string_check_work(call, steps));
     if (!matches) return SDB_OK;
-    if (scan->type == RESP_STRING) TRY(sdb__resp_note_found(call, RESP_STRINGS, name));
+    if (scan->type == RESP_STRING) TRY(sdb__resp_note_listed(call, name));
     if (scan->type > RESP_STRING || scan->counts_expiring) {
         TRY(sdb__resp_find(call, name, &entry));
         if (entry.type == RESP_NONE || walk_type_of(&entry) != scan->type ||

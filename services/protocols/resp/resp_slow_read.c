@@ -26,7 +26,7 @@ static sdb_status run_queued_block(struct resp_call *call)
 {
     const struct resp_connection *c = call->connection;
 
-    if (c->watch_failed) return sdb__reply_null_array(call->reply);
+    if (c->watch_failed || c->watch_in_doubt) return sdb__reply_null_array(call->reply);
     if (!call->service->origin && c->queued.size > RESP_LOOP_BLOCK_BYTES)
         return FAIL(RESP_TOO_LONG, "the block takes long");
     TRY(sdb__resp_run_block(call, (sdb_slice){c->watches.data, c->watches.size},
@@ -116,7 +116,7 @@ static void after_worker(void *context)
     struct slow_read *read = context;
     struct resp_connection *c = read->connection;
     struct resp_service *scratch = read->scratch;
-    const bool has_lost_watch = read->is_block && c->watch_failed;
+    const bool has_lost_watch = read->is_block && (c->watch_failed || c->watch_in_doubt);
     const sdb_status status = scratch->messages.size ? sdb__resp_admit_messages(scratch) : SDB_OK;
 
     if (has_lost_watch || status != SDB_OK) scratch->messages.size = 0;

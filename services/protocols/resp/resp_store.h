@@ -46,8 +46,8 @@ sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspa
 sdb_status sdb__resp_private_key(struct resp_call *call, enum resp_tag tag, sdb_slice key,
                                  sdb_slice field, sdb_slice *out_key);
 
-/* In a long write, calls resp_limit_validity for an entry of an open keyspace. */
-sdb_status sdb__resp_note_found(struct resp_call *call, enum resp_part part, sdb_slice key);
+/* In a long write, calls resp_limit_validity for a string that a scan has found. */
+sdb_status sdb__resp_note_listed(struct resp_call *call, sdb_slice key);
 sdb_status sdb__resp_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry);
 /* The same, but leaves the value of a long plain string unread and empty. */
 sdb_status sdb__resp_find(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry);
@@ -241,8 +241,8 @@ sdb_status sdb__resp_measure(struct resp_call *call, const struct resp_entry *en
                              uint64_t *out_bytes);
 
 /*
- * Expiry causes no conflict in the engine. But a write that overtakes a long one may find a key
- * expired, and the long one must then not commit what it has derived from that key.
+ * Expiry causes no conflict in the engine. But during a long write, others may find a key
+ * expired, and the write must then not commit what it has derived from that key.
  */
 static inline void resp_limit_validity(struct resp_service *service, uint64_t expiry_ms)
 {

@@ -14,13 +14,14 @@
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large, and the rest is submitted when the client has read them.
  */
-#include <sdb/share.h>
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
 #include "index/kv/core/database.h"
 #include "index/kv/extras/long_commit.h"
+#include "index/kv/share/guest_loop.h"
 #include "services/core/leadership.h"
+#include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
@@ -31,6 +32,7 @@ enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE 
 enum { RESULT_HEAD = 13 };
 enum { BYTES_PER_CREATION = 8 }; /* of commands; only a script can create keyspaces with fewer */
 enum { IS_RESP3 = 1, IS_BLOCK = 2 };
+enum { REVIVING_RUNS_MAX = 2 }; /* that are discarded; other keys may expire during every run */
 
 struct resp_write {
     struct resp_service *service;
@@ -44,6 +46,7 @@ struct resp_write {
     sdb_slice watches, commands; /* in `message` */
     bool has_lost_watch;
     bool has_changes; /* in its last run on a worker */
+    unsigned reviving_runs;
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -121,22 +124,17 @@ static void unmark_own_watches(const struct resp_write *write)
 
 static sdb_status run_write_block(struct resp_write *write, struct resp_call *call)
 {
-    sdb_status status;
-
     if (!write->detached) {
         if (write->commands.size > RESP_LOOP_BLOCK_BYTES)
             return FAIL(RESP_TOO_LONG, "the block takes long");
         note_lost_watch(write);
     }
     if (write->has_lost_watch) return sdb__reply_null_array(call->reply);
-    status = sdb__resp_run_block(call, write->watches, write->commands);
-    if (!write->detached) unmark_own_watches(write);
-    return status;
+    return sdb__resp_run_block(call, write->watches, write->commands);
 }
 
-static sdb_status run_write(void *context, sdb_txn *txn)
+static sdb_status run_write_commands(struct resp_write *write, sdb_txn *txn)
 {
-    struct resp_write *write = context;
     struct resp_service *service = write->detached ? write->detached : write->service;
     struct resp_reply *reply = &service->reply;
     struct resp_call call = {.service = service, .connection = &service->stand_in, .reply = reply,
@@ -162,10 +160,42 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     return SDB_OK;
 }
 
+static sdb_status run_detached_write(struct resp_write *write, sdb_txn *txn)
+{
+    sdb_status status;
+
+    write->detached->valid_until_ms = UINT64_MAX;
+    write->detached->first_extended_ms = write->local.is_exclusive ? UINT64_MAX : 0;
+    sdb__guest_track_expiries(&write->detached->valid_until_ms);
+    status = run_write_commands(write, txn);
+    sdb__guest_track_expiries(NULL);
+    return status;
+}
+
+/* A run that is undone, for example to move to a worker, fails no watcher. */
+static sdb_status run_write(void *context, sdb_txn *txn)
+{
+    struct resp_write *write = context;
+    struct resp_service *service = write->service;
+    sdb_status status;
+
+    if (write->detached) return run_detached_write(write, txn);
+    if (!service->watched.count) return run_write_commands(write, txn);
+    note_lost_watch(write); /* also if the run fails before its block begins */
+    service->defers_watchers = true;
+    status = run_write_commands(write, txn);
+    service->defers_watchers = false;
+    if (status == SDB_OK && !sdb__reads_are_void()) sdb__resp_fail_watchers(service);
+    service->touched.size = 0;
+    unmark_own_watches(write);
+    return status;
+}
+
 static sdb_status detach_write(void *context)
 {
     struct resp_write *write = context;
 
+    sdb__resp_settle_watchers(write->service, false); /* no commit is in flight */
     if (write->detached && write->detached->has_killed_script)
         return FAIL(SDB_CANCELLED, "a script was killed, and the commands that were pipelined with "
                                    "it have changed nothing");
@@ -177,8 +207,6 @@ static sdb_status detach_write(void *context)
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
     sdb__resp_freeze_time(write->detached);
-    write->detached->valid_until_ms =
-        sdb_share_is_guest(write->service->server->db) ? 0 : UINT64_MAX; /* never overtaken */
     return sdb__resp_take_snapshot(write->detached);
 }
 
@@ -200,8 +228,22 @@ static bool is_run_outdated(const struct resp_write *write)
     if (!write->has_changes) return detached->messages.size != 0;
     if ((write->message[1] & IS_BLOCK) && write->connection && write->connection->watch_failed)
         return true;
-    return !has_current_config(detached) || (write->service->is_full && !detached->is_full) ||
-           detached->valid_until_ms <= sdb__db_now_ms(detached->server->db);
+    return !has_current_config(detached) || (write->service->is_full && !detached->is_full);
+}
+
+/* Readers in any process may have seen the key expire, even while other writes had to wait. */
+static sdb_status check_expiries(struct resp_write *write)
+{
+    const uint64_t now_ms = sdb__db_now_ms(write->service->server->db);
+
+    if (!write->has_changes || now_ms < write->detached->valid_until_ms) return SDB_OK;
+    if (write->local.is_exclusive) {
+        if (now_ms < write->detached->first_extended_ms ||
+            write->reviving_runs == REVIVING_RUNS_MAX)
+            return SDB_OK;
+        write->reviving_runs++;
+    }
+    return FAIL(SDB_CONFLICT, "a key has expired during the write");
 }
 
 static sdb_status accept_detached_run(void *context)
@@ -210,18 +252,19 @@ static sdb_status accept_detached_run(void *context)
 
     if (write->local.was_overtaken && is_run_outdated(write))
         return FAIL(SDB_CONFLICT, "another write has changed what this one depends on");
-    note_lost_watch(write);
+    TRY(check_expiries(write));
     TRY(sdb__resp_admit_messages(write->detached));
     sdb__tracking_adopt_changes(write->detached);
-    TRY(sdb__resp_fail_watchers(write->detached));
-    unmark_own_watches(write);
-    return SDB_OK;
+    return sdb__resp_doubt_watchers(write->detached);
 }
 
-static void end_local_run(struct resp_write *write)
+static void end_local_run(struct resp_write *write, sdb_status status)
 {
     struct resp_service *service = write->service;
 
+    if (write->detached && write->detached == service->committing)
+        sdb__resp_settle_watchers(service, status == SDB_OK || sdb__outcome_is_unknown(status));
+    write->reviving_runs = 0;
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
     /* The timer cannot measure until the commit is applied, and old sizes must refuse no write. */
@@ -316,7 +359,7 @@ static void after_local_write(void *context, sdb_status status)
     struct resp_write *write = context;
     sdb_server *server = write->service->server;
 
-    end_local_run(write);
+    end_local_run(write, status);
     if (status == SDB_READONLY && sdb__server_forwards(server)) {
         write->remote.body = (sdb_slice){write->message, write->size};
         status = sdb__leader_call(server, &write->remote);
@@ -402,7 +445,7 @@ static void reply_to_peer(void *context, sdb_status status)
     struct resp_write *write = context;
     const char *message = sdb_errmsg();
 
-    end_local_run(write);
+    end_local_run(write, status);
     if (status == SDB_READONLY)
         sdb__api_reroute(write->request);
     else if (status != SDB_OK &&

@@ -5,6 +5,7 @@
  * The long write ends with a command that has too many arguments for the loop. The server's
  * allocator holds the worker when it parses those, after the commands before it have run.
  */
+#include <sdb/share.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -19,6 +20,10 @@ static struct {
     atomic_bool is_armed;
     atomic_size_t largest_allocation; /* of the database */
     struct io *disk;
+    bool is_guest;
+    struct kv_folder folder;
+    sdb_db *owner; /* if the server is its guest */
+    _Atomic uint64_t skipped_ms;
     int slow, quick, third;
 } race;
 
@@ -39,6 +44,33 @@ static void *resize_and_measure(void *context, void *memory, size_t size)
     return sdb__mem_default.resize(context, memory, size);
 }
 
+static uint64_t race_clock_ms(void)
+{
+    return sdb__clock_unix_ms() + race.skipped_ms;
+}
+
+static void skip_a_day(void)
+{
+    race.skipped_ms += 86400000;
+}
+
+static sdb_db *open_race_database(sdb_options *options)
+{
+    char path[300];
+    sdb_db *guest;
+
+    if (!race.is_guest) return kv_open(race.disk, options);
+    kv_folder_make(&race.folder);
+    (void)snprintf(path, sizeof path, "%s/" KV_PATH, race.folder.path);
+    options->flags |= SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS;
+    options->durability = SDB_DURABILITY_NONE;
+    OK(sdb_open(path, options, &race.owner));
+    sdb__db_set_clock(race.owner, race_clock_ms);
+    OK(sdb_open(path, options, &guest));
+    ck_assert(sdb_share_is_guest(guest));
+    return guest;
+}
+
 static void start_race(void)
 {
     static const sdb_allocator measuring = {.resize = resize_and_measure};
@@ -50,7 +82,9 @@ static void start_race(void)
     race.allocator = sdb__mem_default;
     race.allocator.resize = resize_and_hold;
     served.allocator = &race.allocator;
-    server_start(kv_open(race.disk, &options), "auth = off\nresp.listen = 127.0.0.1:0");
+    race.skipped_ms = 0;
+    server_start(open_race_database(&options), "auth = off\nresp.listen = 127.0.0.1:0");
+    sdb__db_set_clock(served.db, race_clock_ms);
     race.slow = redis_open();
     race.quick = redis_open();
     race.third = redis_open();
@@ -65,6 +99,9 @@ static void finish_race(void)
     (void)close(race.third);
     server_finish();
     sdb__io_free(race.disk);
+    if (race.owner) OK(sdb_close(race.owner));
+    race.owner = NULL;
+    if (race.is_guest) kv_folder_remove(&race.folder);
 }
 
 /* The command `last` gets many arguments, which are all "_". */
@@ -92,6 +129,13 @@ static void hold_long_block(const char *commands)
 {
     race.is_armed = true;
     submit_long_block(race.slow, commands);
+    WAIT_UNTIL(race.holds > race.releases);
+}
+
+static void hold_next_run(void)
+{
+    race.is_armed = true;
+    race.releases++;
     WAIT_UNTIL(race.holds > race.releases);
 }
 
@@ -166,12 +210,73 @@ START_TEST(the_second_run_is_exclusive)
     start_race();
     hold_long_block("INCR n\r\n");
     redis_call(race.quick, "INCR n\r\n", ":2\r\n");
-    race.is_armed = true;
-    race.releases++;
-    WAIT_UNTIL(race.holds > race.releases);
+    hold_next_run();
     redis_submit(race.quick, "INCR n\r\n");
     release_long_block("*2\r\n:3\r\n:0\r\n", 1);
     redis_call(race.quick, "", ":4\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(exclusive_runs_get_rarer_while_another_thread_causes_the_conflicts)
+{
+    start_race();
+    hold_long_block("INCR n\r\n");
+    for (int rerun = 1; rerun <= 20; rerun++) {
+        OK(sdb_put(NULL, kv_keyspace(served.db, "redis"), TEXT("n"), TEXT("7")));
+        hold_next_run();
+    }
+    redis_call(race.quick, "INCR m\r\n", ":1\r\n");
+    release_long_block("*2\r\n:8\r\n:0\r\n", 5);
+    finish_race();
+}
+END_TEST
+
+/* The block stores the value that `n` has. In run 1, a small write keeps it from doing so. */
+START_TEST(only_a_run_that_commits_fails_a_watcher)
+{
+    start_race();
+    redis_call(race.quick, "SET source 1\r\n", "+OK\r\n");
+    redis_call(race.third, "WATCH n\r\nMULTI\r\nINCR w\r\n", "+OK\r\n+OK\r\n+QUEUED\r\n");
+    hold_long_block("COPY source n REPLACE\r\nINCR m\r\n");
+    if (_i) redis_call(race.quick, "DEL source\r\n", ":1\r\n");
+    release_long_block(_i ? "*3\r\n:0\r\n:1\r\n:0\r\n" : "*3\r\n:1\r\n:1\r\n:0\r\n", _i);
+    redis_call(race.third, "EXEC\r\n", _i ? "*1\r\n:1\r\n" : "*-1\r\n");
+    finish_race();
+}
+END_TEST
+
+/* In run 1, the small write changes the key of the long one. */
+START_TEST(a_long_write_outlasts_the_owner)
+{
+    start_race();
+    hold_long_block("INCR n\r\n");
+    OK(sdb_close(race.owner));
+    race.owner = NULL;
+    redis_call(race.quick, _i ? "INCR n\r\n" : "INCRBY m 2\r\n", ":2\r\n");
+    release_long_block(_i ? "*2\r\n:3\r\n:0\r\n" : "*2\r\n:2\r\n:0\r\n", 1);
+    hold_long_block("INCR a\r\n");
+    redis_call(race.quick, "INCR b\r\n", ":1\r\n");
+    release_long_block("*2\r\n:1\r\n:0\r\n", 1);
+    finish_race();
+}
+END_TEST
+
+START_TEST(a_long_write_commits_after_the_holder_of_the_write_lock)
+{
+    sdb_txn *txn;
+
+    start_race();
+    hold_long_block("INCR n\r\n");
+    redis_call(race.quick, "INCR m\r\n", ":1\r\n");
+    OK(sdb_share_lock(race.owner, 30000));
+    OK(sdb_txn_begin(race.owner, SDB_TXN_WRITE, &txn));
+    race.releases++;
+    WAIT_UNTIL(served.db->turns.count);
+    OK(sdb_put(txn, kv_keyspace(race.owner, "redis"), TEXT("n"), TEXT("7")));
+    OK(sdb_txn_commit(txn));
+    sdb_share_unlock(race.owner);
+    redis_call(race.slow, "", "*2\r\n:8\r\n:0\r\n");
     finish_race();
 }
 END_TEST
@@ -225,34 +330,105 @@ START_TEST(a_long_write_wakes_a_pop_that_blocked_meanwhile)
 }
 END_TEST
 
-static uint64_t a_day_later_ms(void)
-{
-    return sdb__clock_unix_ms() + UINT64_C(86400000);
-}
-
 static const struct {
     const char *key, *command, *reply;
 } expiries[] = {
     {"n", "PERSIST n", ":0"}, {"h", "PERSIST h", ":0"}, {"s", "PERSIST s", ":0"},
     {"n", "DEL n", ":0"},     {"h", "DEL h", ":0"},     {"s", "DEL s", ":0"},
     {"n", "KEYS n*", "*0"},   {"h", "KEYS h*", "*0"},   {"n", "DBSIZE", ":2"},
+    {"n", "GET n", "$-1"},    {"n", "EXISTS n", ":0"},
 };
 
-/* The small write sees neither the key nor the long write's change, so it comes first. */
-START_TEST(a_key_that_a_write_found_expired_does_not_return)
+/* The small command sees neither the key nor the long write's change, so it comes first. */
+static void expire_during_long_write(int index, const char *observer)
 {
     char text[64];
 
     start_race();
-    (void)snprintf(text, sizeof text, "EXPIRE %s 3600\r\n", expiries[_i].key);
+    (void)snprintf(text, sizeof text, "EXPIRE %s 3600\r\n", expiries[index].key);
     redis_call(race.quick, text, ":1\r\n");
-    (void)snprintf(text, sizeof text, "%s\r\nINCR m\r\n", expiries[_i].command);
+    (void)snprintf(text, sizeof text, "%s\r\nINCR m\r\n", expiries[index].command);
     hold_long_block(text);
-    sdb__db_set_clock(served.db, a_day_later_ms);
-    (void)snprintf(text, sizeof text, "DEL %s m\r\n", expiries[_i].key);
+    skip_a_day();
+    (void)snprintf(text, sizeof text, "%s %s m\r\n", observer, expiries[index].key);
     redis_call(race.quick, text, ":0\r\n");
-    (void)snprintf(text, sizeof text, "*3\r\n%s\r\n:1\r\n:0\r\n", expiries[_i].reply);
+    (void)snprintf(text, sizeof text, "*3\r\n%s\r\n:1\r\n:0\r\n", expiries[index].reply);
     release_long_block(text, 1);
+    finish_race();
+}
+
+START_TEST(a_key_that_a_write_or_a_read_found_expired_does_not_return)
+{
+    expire_during_long_write(_i / 2, _i % 2 ? "DEL" : "EXISTS");
+}
+END_TEST
+
+static const struct {
+    const char *command, *reply;
+    long exclusive_runs;
+} extensions[] = {
+    {"PERSIST n", ":0", 2},         {"EXPIRE h 900000", ":0", 2}, {"PERSIST s", ":0", 2},
+    {"SET n 2 XX", "$-1", 2},       {"INCR n", ":2", 1},          {"EXPIRE h 1800", ":1", 1},
+    {"EXISTS n h s", ":3", 1},
+};
+
+START_TEST(an_exclusive_run_is_repeated_only_if_it_would_revive_a_key)
+{
+    char text[64];
+
+    start_race();
+    redis_call(race.quick, "EXPIRE n 3600\r\nEXPIRE h 3600\r\nEXPIRE s 3600\r\n",
+               ":1\r\n:1\r\n:1\r\n");
+    (void)snprintf(text, sizeof text, "%s\r\nINCR m\r\n", extensions[_i].command);
+    hold_long_block(text);
+    redis_call(race.quick, "INCR m\r\n", ":1\r\n");
+    hold_next_run();
+    skip_a_day();
+    redis_call(race.quick, "EXISTS n h s\r\n", ":0\r\n");
+    (void)snprintf(text, sizeof text, "*3\r\n%s\r\n:2\r\n:0\r\n", extensions[_i].reply);
+    release_long_block(text, extensions[_i].exclusive_runs);
+    redis_call(race.quick, "EXISTS n h s\r\n", ":0\r\n");
+    finish_race();
+}
+END_TEST
+
+START_TEST(a_long_write_ends_although_a_key_expires_during_every_run)
+{
+    start_race();
+    for (int day = 0; day < 5; day++) {
+        char text[64];
+
+        (void)snprintf(text, sizeof text, "SET %d v EX %d\r\n", day, 86400 * day + 3600);
+        redis_call(race.quick, text, "+OK\r\n");
+    }
+    hold_long_block("INCR m\r\nPERSIST 0\r\nPERSIST 1\r\nPERSIST 2\r\nPERSIST 3\r\nPERSIST 4\r\n");
+    for (int day = 0; day < 4; day++) {
+        skip_a_day();
+        hold_next_run();
+    }
+    skip_a_day();
+    release_long_block("*7\r\n:1\r\n:0\r\n:0\r\n:0\r\n:0\r\n", 3);
+    finish_race();
+}
+END_TEST
+
+START_TEST(a_key_that_expires_at_the_end_of_a_long_listing_is_noticed)
+{
+    sdb_txn *txn;
+
+    start_race();
+    OK(sdb_txn_begin(served.db, SDB_TXN_WRITE, &txn));
+    for (int i = 0; i < 5000; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof key, "%04d", i);
+        OK(sdb_put(txn, kv_keyspace(served.db, "redis"), (sdb_slice){key, 4}, TEXT("v")));
+    }
+    OK(sdb_txn_commit(txn));
+    redis_call(race.quick, "EXPIRE n 3600\r\n", ":1\r\n");
+    hold_long_block("DBSIZE\r\nINCR m\r\n");
+    skip_a_day();
+    release_long_block("*3\r\n:5002\r\n:1\r\n:0\r\n", 1);
     finish_race();
 }
 END_TEST
@@ -282,7 +458,7 @@ START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one)
     redis_call(race.quick, "RENAME s _\r\nEXPIRE _ 3600\r\n", "+OK\r\n:1\r\n");
     hold_long_block("SETNX n 1\r\n");
     redis_call(race.quick, "PERSIST _\r\n", ":1\r\n");
-    sdb__db_set_clock(served.db, a_day_later_ms);
+    skip_a_day();
     release_long_block("*2\r\n:0\r\n-WRO", 0); /* WRONGTYPE, since it exists */
     finish_race();
 }
@@ -296,7 +472,7 @@ START_TEST(a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_read
     submit_padded_block(race.slow, "GET n\r\n", "SUNION");
     WAIT_UNTIL(race.holds > race.releases);
     redis_call(race.quick, "PERSIST _\r\n", ":1\r\n");
-    sdb__db_set_clock(served.db, a_day_later_ms);
+    skip_a_day();
     release_long_block("*2\r\n$1\r\n1\r\n-WRO", 0);
     finish_race();
 }
@@ -417,30 +593,75 @@ START_TEST(a_killed_script_does_not_run_again_after_a_conflict)
     finish_race();
 }
 END_TEST
+
+/* In run 1, a command that is pipelined with the script commits. */
+START_TEST(a_killed_script_fails_no_watcher)
+{
+    char text[128];
+
+    start_race();
+    redis_call(race.quick, "WATCH k\r\nMULTI\r\nINCR w\r\n", "+OK\r\n+OK\r\n+QUEUED\r\n");
+    (void)snprintf(text, sizeof text, "EVAL \"redis.call('SET', 'k', ('x'):rep(200000)) "
+                   "redis.call('GET', 'k') while true do end\" 0\r\n%s", _i ? "INCR n\r\n" : "");
+    race.is_armed = true;
+    redis_submit(race.slow, text);
+    WAIT_UNTIL(race.holds > race.releases);
+    WAIT_UNTIL(try_kill_script());
+    release_long_block("-ERR", 0);
+    redis_call(race.quick, "EXEC\r\n", "*1\r\n:1\r\n");
+    finish_race();
+}
+END_TEST
 #endif
 
-void add_long_write_tests(Suite *suite)
+static void toggle_guest(void)
 {
-    TCase *tcase = tcase_create("long_writes");
+    race.is_guest = !race.is_guest;
+}
+
+/* With the tests that run in an owner and in a guest. */
+static TCase *create_race_case(const char *name)
+{
+    TCase *tcase = tcase_create(name);
 
     tcase_set_timeout(tcase, suite_count(60, 600));
     tcase_add_loop_test(tcase, a_long_write_is_overtaken_and_runs_again_if_outdated, 0,
                         sizeof races / sizeof *races);
+    tcase_add_loop_test(tcase, a_key_that_a_write_or_a_read_found_expired_does_not_return, 0,
+                        2 * (sizeof expiries / sizeof *expiries));
+    tcase_add_loop_test(tcase, an_exclusive_run_is_repeated_only_if_it_would_revive_a_key, 0,
+                        sizeof extensions / sizeof *extensions);
+    tcase_add_test(tcase, a_key_that_expires_at_the_end_of_a_long_listing_is_noticed);
+    tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
+    tcase_add_loop_test(tcase, only_a_run_that_commits_fails_a_watcher, 0, 2);
+    return tcase;
+}
+
+void add_long_write_tests(Suite *suite)
+{
+    TCase *tcase = create_race_case("guest_long_writes");
+
+    tcase_add_checked_fixture(tcase, toggle_guest, toggle_guest);
+    tcase_add_loop_test(tcase, a_long_write_outlasts_the_owner, 0, 2);
+    tcase_add_test(tcase, a_long_write_commits_after_the_holder_of_the_write_lock);
+    suite_add_tcase(suite, tcase);
+
+    tcase = create_race_case("long_writes");
+    tcase_add_test(tcase, a_long_write_ends_although_a_key_expires_during_every_run);
+    tcase_add_test(tcase, exclusive_runs_get_rarer_while_another_thread_causes_the_conflicts);
     tcase_add_loop_test(tcase, a_long_write_that_spills_is_validated, 0, 2);
     tcase_add_test(tcase, the_second_run_is_exclusive);
     tcase_add_test(tcase, another_long_write_waits_and_delays_no_small_one);
     tcase_add_test(tcase, watch_notices_an_overtaking_write_of_the_same_value);
     tcase_add_test(tcase, messages_follow_the_order_of_the_commits);
     tcase_add_test(tcase, a_long_write_wakes_a_pop_that_blocked_meanwhile);
-    tcase_add_loop_test(tcase, a_key_that_a_write_found_expired_does_not_return, 0,
-                        sizeof expiries / sizeof *expiries);
-    tcase_add_test(tcase, a_long_write_finds_a_large_string_without_reading_it);
     tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_one);
     tcase_add_test(tcase, a_stream_that_a_write_made_persistent_does_not_expire_for_a_long_read);
     tcase_add_test(tcase, an_overtaken_write_has_the_result_of_running_second);
     tcase_add_test(tcase, shutdown_answers_running_and_waiting_long_writes);
 #ifdef HAVE_LUA
     tcase_add_test(tcase, a_killed_script_does_not_run_again_after_a_conflict);
+    tcase_add_loop_test(tcase, a_killed_script_fails_no_watcher, 0, 2);
 #endif
     suite_add_tcase(suite, tcase);
 }
