@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -280,7 +281,8 @@ sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
 }
 
 /* Looks for a committed value: a small one goes to txn->value, and a large one is only located. */
-static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key, struct reading *r)
+static APART sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
+                               struct reading *r)
 {
     struct lsm *lsm = keyspace->lsm;
 
