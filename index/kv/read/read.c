@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -280,7 +281,8 @@ sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
 }
 
 /* Looks for a committed value: a small one goes to txn->value, and a large one is only located. */
-static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key, struct reading *r)
+static APART sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
+                               struct reading *r)
 {
     struct lsm *lsm = keyspace->lsm;
 
@@ -318,11 +320,11 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
     uint64_t place = 0;
     struct reading r;
 
-    *out_value = (struct large_value){0};
     for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
         TRY(locate(txn, keyspace, bytes_of(key), &r));
         if (!r.is_extent) {
             *out_part = slice_of(view(&txn->value));
+            *out_value = (struct large_value){0, r.expiry}; /* see REQUEST_PART */
             return r.found ? SDB_OK : SDB_NOTFOUND;
         }
         if (r.extent.place == place || !size) break;
