@@ -23,7 +23,7 @@ static bool reads_snapshot(const struct call *call)
     return call->txn && request_only_reads(call_op(call));
 }
 
-/* Only the reply to REQUEST_GET tells when its value expires. */
+/* Only the reply to REQUEST_GET always tells when its value expires. */
 static uint64_t last_valid_ms(const struct call *call, sdb_status status)
 {
     struct wire_in results = call->in;
