@@ -40,6 +40,7 @@ WORDS = {
     "g": ["sum", "min", "max"],
     "D": ["0", "0", "1"],
 }
+# PFCOUNT of one key makes Redis rewrite its header, so only large_commands has that form.
 TYPES = """lpush $L $m $m|rpush $L $m $m $m|rpush $L $m|lpushx $L $m|rpushx $L $m|lpop $L|rpop $L $p
 |llen $L|lrange $L $n $n|lrange $L 0 -1|lindex $L $n|lset $L $n $m|linsert $L $a $m $m|lrem $L $n $m
 |ltrim $L $n -1|ltrim $L $n $n|lpos $L $m|lpos $L $m rank $n count $p maxlen $p|lmove $L $L $d $d
@@ -58,7 +59,7 @@ TYPES = """lpush $L $m $m|rpush $L $m $m $m|rpush $L $m|lpushx $L $m|rpushx $L $
 |zrange lex $w $w bylex $c|setbit $B $b $v|getbit $B $b|bitcount $B|bitcount $B $n $n $u
 |bitpos $B $v|bitpos $B $v $n|bitpos $B $v $n $n $u|bitop $l $B $B $B|bitop not $B $B|get $B
 |bitfield $B overflow $x incrby $t $f $i get $t $f|bitfield $B overflow $x set $t $f $i
-|bitfield_ro $B get $t $f|pfadd $P $m $m|pfcount $P|pfcount $P $P|pfmerge $P $P|sort $L alpha
+|bitfield_ro $B get $t $f|pfadd $P $m $m|pfcount $P no|pfcount $P $P|pfmerge $P $P|sort $L alpha
 |sort $S alpha desc limit $n $n|sort z3 by nosort get # get h->a|sort_ro $L|mset wa 3 wb 1 wc 2
 |sort l2 by nosort desc limit $n $n|sort $S by w* get w* get # store l2|hset h $m $m|hdel h $m
 |hincrby h 1 2|xadd x 1-* $m $m|xlen x|xtrim x maxlen $p|copy $K $K|copy $K $K db $D replace
