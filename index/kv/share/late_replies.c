@@ -12,7 +12,7 @@ enum { LATE_REPLIES_BYTES = 64 << 20, LATE_REPLIES_MAX = 16384 };
 
 struct late_reply {
     uint64_t epoch, commit, now_ms; /* of its snapshot */
-    uint64_t until_ms;              /* the last time at which nothing in it has expired */
+    uint64_t until_ms;              /* the reply is valid through this Unix time */
     unsigned op;
     size_t size;
     uint8_t data[];

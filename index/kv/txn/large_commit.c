@@ -453,7 +453,8 @@ static bool await_loan(struct unapplied *u, const struct timespec *deadline)
     if (u->rounds != round) return false;
     u->borrowers--;
     if (u->loans_left && !u->is_lent) return u->is_lent = true;
-    if (u->loans_left > u->borrowers + 1) u->loans_left--; /* nobody would take its turn */
+    /* After a timeout, the large commit must not wait for this thread to take the lock. */
+    if (u->loans_left > u->borrowers + 1) u->loans_left--;
     return false;
 }
 
