@@ -174,8 +174,7 @@ void sdb__model_expect_runs(struct model *model)
         is_lent = sdb__commit_lock_or_borrow(db, &(struct write_set){0}, NULL);
     }
     model->keyspace->tree.has_runs = true;
-    if (is_lent) sdb__commit_return_loan(db);
-    else (void)pthread_mutex_unlock(&db->commit_lock);
+    release_commit_lock(db, is_lent);
 }
 
 uint64_t sdb__model_snapshot(const sdb_txn *txn)

@@ -53,8 +53,7 @@ sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
     out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
     out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
     sdb__log_internal_ids(db, out);
-    if (is_lent) sdb__commit_return_loan(db);
-    else (void)pthread_mutex_unlock(&db->commit_lock);
+    release_commit_lock(db, is_lent);
     return SDB_OK;
 }
 

@@ -94,7 +94,7 @@ sdb_status sdb__entry_commit_run(struct entry_commit *e)
                       "another member: call sdb_replication_follow first", db->path);
     else
         status = sdb__local_commit(r, c);
-    sdb__local_unlock(db, is_lent);
+    release_commit_lock(db, is_lent);
     return sdb__local_done(db, c, status);
 }
 

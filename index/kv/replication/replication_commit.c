@@ -233,12 +233,6 @@ bool sdb__local_lock(sdb_db *db, pthread_mutex_t *mutex, const struct write_set 
     return is_lent;
 }
 
-void sdb__local_unlock(sdb_db *db, bool is_lent)
-{
-    if (is_lent) sdb__commit_return_loan(db);
-    else (void)pthread_mutex_unlock(&db->commit_lock);
-}
-
 /* An entry does not say whether it is a phase of a prepared transaction, but its spans do. */
 static struct large_commit *unless_phase(const sdb_db *db, struct large_commit *large)
 {

@@ -272,7 +272,7 @@ static sdb_status propose_once(struct proposal *p, struct commit_waiter *waiter)
                                              &is_lent))
         return sdb__no_wait_refuse(p->no_wait);
     status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : prepare(p, waiter);
-    sdb__local_unlock(db, is_lent);
+    release_commit_lock(db, is_lent);
     return status;
 }
 
@@ -322,7 +322,7 @@ static sdb_status commit_piece(void *context, struct bytes payload)
 
     if (status == SDB_OK) status = queue_piece(r, payload, &waiter);
     if (status == SDB_OK) p->piece_term = r->term;
-    sdb__local_unlock(r->db, is_lent);
+    release_commit_lock(r->db, is_lent);
     TRY(status);
     status = sdb__waiter_block(r, &waiter, sdb__replication_deadline(r));
     if (status != SDB_IN_DOUBT) return status;
@@ -469,7 +469,7 @@ static sdb_status lock_and_apply(struct announcement *a, struct local_commit *c)
     else sdb__commit_lock(r->db);
     status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : apply_locally(a, c);
     trim_buffer(r);
-    sdb__local_unlock(r->db, is_lent);
+    release_commit_lock(r->db, is_lent);
     if (!is_lent) (void)pthread_mutex_unlock(&r->apply_lock);
     return status;
 }

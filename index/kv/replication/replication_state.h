@@ -212,8 +212,6 @@ SDB_MUST_USE sdb_status sdb__record_store(sdb_replication *r,
  */
 bool sdb__local_lock(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
                      const struct read_set *reads);
-/* Releases commit_lock, or returns the loan. */
-void sdb__local_unlock(sdb_db *db, bool is_lent);
 
 /* ---- replication_join.c: under apply_lock ---- */
 /* Deletes the stored pieces, when no join can follow them. */

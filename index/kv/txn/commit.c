@@ -519,8 +519,7 @@ static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read
     c.announces = status == SDB_OK && db->host && sdb__latest_withdraw(db->host, w);
     if (status == SDB_OK) status = log_and_change(db, &c, durability, with, &lsn);
     if (c.announces) sdb__latest_announce(db->host);
-    if (is_lent) sdb__commit_return_loan(db);
-    else (void)pthread_mutex_unlock(&db->commit_lock);
+    release_commit_lock(db, is_lent);
     if (status == SDB_OK && with && with->tells_host) sdb__host_committed(db->host, with->session);
     if (paused) sdb__maintenance_unlock(&db->maintenance);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);

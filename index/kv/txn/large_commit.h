@@ -130,6 +130,13 @@ bool sdb__commit_try_lock_or_borrow(sdb_db *db, const struct write_set *w,
                                     const struct read_set *reads, long patience_ns,
                                     bool *out_is_lent);
 void sdb__commit_return_loan(sdb_db *db);
+
+static inline void release_commit_lock(sdb_db *db, bool is_lent)
+{
+    if (is_lent) sdb__commit_return_loan(db);
+    else (void)pthread_mutex_unlock(&db->commit_lock);
+}
+
 /* Under unapplied.lock. Spans only become applied, so a yes holds until the large commit ends. */
 bool sdb__commit_may_borrow(const sdb_db *db, const struct unapplied *u, const struct write_set *w,
                             const struct read_set *reads);

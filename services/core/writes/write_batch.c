@@ -61,7 +61,7 @@ static bool has_background_commit(const sdb_server *server)
            (is_in_cluster(server) && sdb__commit_blocker(server->db));
 }
 
-static void schedule(sdb_server *server)
+void sdb__batcher_schedule(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
@@ -71,11 +71,6 @@ static void schedule(sdb_server *server)
     } else if (!batcher->pause_timer.active && !batcher->is_blocked) {
         sdb__loop_defer(server->loop, &batcher->start_task);
     }
-}
-
-void sdb__batcher_schedule(sdb_server *server)
-{
-    schedule(server);
 }
 
 void sdb__write_submit(sdb_server *server, struct server_write *write)
@@ -90,7 +85,7 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     write->is_confirmed = write->is_long = write->is_unapplied = write->was_blocked = false;
     add_write(&batcher->queue, write);
     metric_add(&batcher->writes, 1);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void isolate_write(struct server_write *write)
@@ -154,7 +149,7 @@ static void after_creation(void *context)
     if (failed)
         finish_write(server, failed, status == SDB_IN_DOUBT ? SDB_BUSY : status,
                      batcher->creation_error);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void start_creation(sdb_server *server)
@@ -179,7 +174,7 @@ static void retry_polling_writes(void *context)
 
     sdb__timer_stop(server->loop, &batcher->polling_timer);
     requeue(batcher, &batcher->polling);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 /* The span that the write has to read may be applied long before the rest. */
@@ -216,7 +211,7 @@ static void poll_blocker(void *context)
         return;
     }
     requeue(batcher, &batcher->blocked);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void block_write(sdb_server *server, struct server_write *write)
@@ -259,7 +254,7 @@ static void retry_blocked_batch(sdb_server *server)
         isolate_write(write);
     batcher->is_screening = true;
     dissolve_batch(server, is_cause ? first : NULL);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 /* ---- the end of a batch ------------------------------------------------------------------- */
@@ -292,7 +287,7 @@ static void finish_batch(void *context, sdb_status status)
     batcher->running.first = NULL;
     for (struct server_write *write; (write = take_write(&list)) != NULL;)
         finish_write(server, write, status, message);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void after_barrier(void *context, sdb_status status)
@@ -307,7 +302,7 @@ static void after_barrier(void *context, sdb_status status)
     for (struct server_write *write = batcher->running.first; write; write = write->next)
         write->is_confirmed = true;
     requeue(batcher, &batcher->running);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void confirm_reads(sdb_server *server)
@@ -342,7 +337,7 @@ static void retry_batch(sdb_server *server, sdb_status status)
     }
     if (status == SDB_CONFLICT && is_in_cluster(server))
         sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void after_commit(void *context, sdb_status status)
@@ -376,7 +371,7 @@ static void after_thread_commit(void *context, sdb_status status)
         for (struct server_write *write = first; write; write = write->next)
             if (outcome == COMMIT_HAS_LONG_RANGES && write->has_ranges) isolate_write(write);
         requeue(batcher, &batcher->running);
-        schedule(server);
+        sdb__batcher_schedule(server);
     } else {
         assert(outcome == COMMIT_DONE || !first->next);
         first->is_unapplied = outcome == COMMIT_PUBLISHED;
@@ -395,7 +390,7 @@ static void unblock_batches(void *context)
     sdb_server *server = context;
 
     server->parts->batcher.is_blocked = false;
-    schedule(server);
+    sdb__batcher_schedule(server);
 }
 
 static void commit_on_thread(sdb_server *server, sdb_txn *txn)
@@ -447,7 +442,7 @@ static void resume_write(void *context)
 
     add_write(&list, write);
     requeue(&write->server->parts->batcher, &list);
-    schedule(write->server);
+    sdb__batcher_schedule(write->server);
 }
 
 static void run_write_dry(void *context)
