@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * cold_disk.c: preloaded into a server by loop_waits.py. The system's cache never has any data.
+ * cold_disk.c: preloaded into a server under test. The system's cache never has any data.
  *
  * Files in the current folder control it. A read of a database on the main thread, which runs the
  * event loop, appends its stack to "loop-reads" if that exists. While "gate" exists, such a read on

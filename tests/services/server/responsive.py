@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks of responsive.sh. Usage: responsive.py SDB CHECK"""
+import copy
 import http.client
 import json
 import os
@@ -11,7 +12,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Iterator
 
 from sdb_server import Server, serve
 
@@ -102,7 +103,14 @@ def evict_from_system_cache() -> None:
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def cold_data() -> None:
+def simulate_cold_disk() -> None:
+    """Eviction cannot force a miss: a read with RWF_NOWAIT starts I/O that may finish in time."""
+    os.environ["LD_PRELOAD"] = os.environ["COLD_DISK"]
+    os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+
+
+def evicted_data() -> int:
+    """Returns the number of postponed reads."""
     with serve(SDB) as server:
         fill(Redis(server))
         Redis(server)("SET", "large", "y" * 100000)
@@ -127,17 +135,17 @@ def cold_data() -> None:
         assert redis("GET", "k000500") == value(500) + "!"
         evict_from_system_cache()
         assert len(redis("SCAN", 0, "COUNT", 1000)[1]) == 1000
-        assert metric(server, "sdb_postponed_reads_total")[0] > 0
+        return metric(server, "sdb_postponed_reads_total")[0]
+
+
+def cold_data() -> None:
+    simulate_cold_disk()
+    assert evicted_data() > 0
 
 
 def cold_sessions() -> None:
     """Each check reads pages of its own, which no timer of the server has loaded."""
-    def was_postponed(check: Callable[[], bool]) -> bool:
-        before = metric(server, "sdb_postponed_reads_total")[0]
-        evict_from_system_cache()
-        assert check()
-        return metric(server, "sdb_postponed_reads_total")[0] > before
-
+    simulate_cold_disk()
     with serve(SDB) as server:
         fill(Redis(server))
         for i in range(0, 600, 100):
@@ -145,27 +153,30 @@ def cold_sessions() -> None:
                                     for n in range(100)])
     with serve(SDB, "--set=io_threads=1") as server:
         redis = Redis(server)
-        checks = [
-            lambda: redis("WATCH", "k001000", "k009000") == "OK",
-            lambda: redis.pipeline([("MULTI",), ("GET", "k005000"), ("GET", "k015000"), ("EXEC",),
-                                    ("PING",)])[3:] == [[value(5000), value(15000)], "PONG"],
-            lambda: redis("XREAD", "COUNT", 1, "BLOCK", 1, "STREAMS", "stream",
-                          "300-1")[0][1][0][0] == "301-1"]
-        assert any([was_postponed(check) for check in checks])
+        with leaving_the_loop(server):
+            assert redis("WATCH", "k001000", "k009000") == "OK"
+        with leaving_the_loop(server):
+            assert redis.pipeline([("MULTI",), ("GET", "k005000"), ("GET", "k015000"), ("EXEC",),
+                                   ("PING",)])[3:] == [[value(5000), value(15000)], "PONG"]
+        with leaving_the_loop(server):
+            assert redis("XREAD", "COUNT", 1, "BLOCK", 1, "STREAMS", "stream",
+                         "300-1")[0][1][0][0] == "301-1"
 
 
 def cold_routes() -> None:
+    """The scope makes a token too large for a page, so the page cache never has it."""
+    wanted = {"name": "reader", "scope": " ".join(f"read:table:t{i:050}" for i in range(62))}
+    simulate_cold_disk()
     with serve(SDB) as server:
-        tokens = [server.create_token("read")["token"] for _ in range(200)]
+        tokens = [server.request("POST", "/v1/tokens", wanted)["token"] for _ in range(2)]
     with serve(SDB) as server:
-        for server.token in tokens[::40]:
-            evict_from_system_cache()
-            assert '"read"' in get(server, "/v1/whoami")
-        for token in tokens[20::40]:
-            server.token = token
-            evict_from_system_cache()
-            assert Redis(server)("PING") == "PONG"
-        assert metric(server, "sdb_postponed_reads_total")[0] > 0
+        reader = copy.copy(server)
+        with leaving_the_loop(server):
+            reader.token = tokens[0]
+            assert "read:table:t0" in get(reader, "/v1/whoami")
+        with leaving_the_loop(server):
+            reader.token = tokens[1]
+            assert Redis(reader)("PING") == "PONG"
 
 
 def uncacheable_value() -> None:
@@ -191,6 +202,7 @@ def cold_bucket_policy() -> None:
         assert reply.status < 300, reply.read()
         return reply
 
+    simulate_cold_disk()
     with serve(SDB, "--no-auth", "--s3=127.0.0.1:0") as server:
         ask("PUT", "/site")
         ask("PUT", "/site/logo", "data")
@@ -199,18 +211,17 @@ def cold_bucket_policy() -> None:
         ask("PUT", "/site?policy", json.dumps({"Statement": [{
             "Effect": "Deny", "Principal": "*", "Action": "s3:GetObject",
             "Resource": [f"arn:aws:s3:::site/{value(i)}" for i in range(100)]}]}))
-        evict_from_system_cache()
         reply = ask("GET", "/site/logo", Origin="http://app.test")
         assert reply.headers.get_all("Access-Control-Allow-Origin") == ["*"], reply.headers
 
 
 def cold_gateway_pool() -> None:
     """The route's pool comes from a registration that is too large for a page."""
+    simulate_cold_disk()
     with serve(SDB, "--gateway=127.0.0.1:0", "--set=outbound.allow=127.0.0.1") as server:
         server.request("PUT", "/v1/services/web/a", {
             "address": "127.0.0.1", "port": int(server.address.rsplit(":", 1)[1]),
             "meta": {f"m{i}": value(i) for i in range(30)}})
-        evict_from_system_cache()
         server.request("PUT", "/v1/gateway/routes/health",
                        {"path": "/health", "pool": {"service": "web"}})
         status = server.request("GET", "/v1/gateway")

@@ -6,17 +6,25 @@
 script=tests/services/server/responsive.py
 python_check "threads share the connections" $script threads
 python_check "threads share the connections, with epoll" $script threads_with_epoll
-python_check "reads and writes that need the disk are postponed" $script cold_data
-python_check "so are WATCH, a read-only MULTI and a blocking read" $script cold_sessions
-python_check "so are the look-ups of tokens, for HTTP and AUTH" $script cold_routes
+python_check "data that left the system's cache is read and written" $script evicted_data
 python_check "a huge value is not fetched again and again, nor charged twice" \
     $script uncacheable_value
-if grep -q "define HAVE_EXPAT 1" "${build:?}/config.h"; then
-    python_check "a postponed S3 request has its CORS headers once" $script cold_bucket_policy
+if getconf GNU_LIBC_VERSION >/dev/null 2>&1; then
+    export COLD_DISK="${work:?}/cold_disk.so"
+    ok "the preloaded library compiles" cc -D_GNU_SOURCE -shared -fPIC -o "$COLD_DISK" \
+        "${top:?}/tests/services/server/cold_disk.c"
+    python_check "reads and writes that need the disk are postponed" $script cold_data
+    python_check "so are WATCH, a read-only MULTI and a blocking read" $script cold_sessions
+    python_check "so are the look-ups of tokens, for HTTP and AUTH" $script cold_routes
+    if grep -q "define HAVE_EXPAT 1" "${build:?}/config.h"; then
+        python_check "a postponed S3 request has its CORS headers once" $script cold_bucket_policy
+    else
+        skip "built without expat"
+    fi
+    python_check "a postponed read does not disable a gateway route" $script cold_gateway_pool
 else
-    skip "built without expat"
+    skip "preloading needs glibc"
 fi
-python_check "a postponed read does not disable a gateway route" $script cold_gateway_pool
 python_check "commits on the loop are neither lost nor repeated" $script quick_commits
 python_check "a long Redis read runs on a worker" $script long_read
 python_check "so does a long read-only MULTI block" $script long_block
