@@ -22,7 +22,7 @@ static struct {
     struct io *disk;
     sdb_allocator allocator;
     atomic_bool is_armed;
-    atomic_bool holds_unpublished; /* the flush stops at its first allocation after the log */
+    atomic_bool holds_unpublished; /* delays each allocation after the log, for minutes in all */
     atomic_bool needs_hook;        /* hold_batch, which the second commit thread must set itself */
     atomic_bool holds_batch, is_batch_held;
     sdb_keyspace *keyspace;
@@ -69,8 +69,9 @@ static void *resize_and_pause(void *context, void *memory, size_t size)
         flush.is_armed = false;
         served.db->unapplied.borrowers += ABSENT_BORROWERS;
     }
-    while (flush.holds_unpublished && is_flush_thread() && served.db->unapplied.spans)
-        fixture_pause();
+    /* It must not stop here: it may hold the versions lock, which the loop's timers need. */
+    if (flush.holds_unpublished && is_flush_thread() && served.db->unapplied.spans)
+        sdb__clock_sleep_ns(10 * NET_MS);
     return sdb__mem_default.resize(context, memory, size);
 }
 
@@ -409,7 +410,7 @@ static const char *large_mset(char value)
     return command;
 }
 
-/* Has a write pass the commit that `holds_unpublished` stops. */
+/* Has a write pass the commit that `holds_unpublished` delays. */
 static void pass_held_commit(void)
 {
     WAIT_UNTIL(sdb__commit_blocker(served.db));
