@@ -35,6 +35,12 @@ class Server:
         return self.request("POST", "/v1/tokens", {"name": role, "role": role})
 
 
+def preload(library):
+    """Loads the shared library into every process started from now on, also under ASan."""
+    os.environ["LD_PRELOAD"] = library
+    os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+
+
 @contextlib.contextmanager
 def serve(sdb, *options, database="test.sdb", listen="127.0.0.1:0"):
     """Yields a Server, whose log is server.log. It must end cleanly, unless it is killed."""

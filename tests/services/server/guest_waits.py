@@ -15,7 +15,7 @@ from typing import Iterator
 
 from cluster_harness import Redis, RedisError, free_address, split_address, wait_for
 from scopes_fixture import User, grants
-from sdb_server import Server, serve
+from sdb_server import Server, preload, serve
 
 SDB = sys.argv[1]
 OPTIONS = ("--set=io_threads=1", "--set=workers=2", "--durability=everysec",
@@ -252,6 +252,5 @@ def failed_takeover() -> None:
         assert redis.call("INCR", "n") == 1
 
 
-os.environ["LD_PRELOAD"] = os.environ["PRELOADED"]
-os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+preload(os.environ["PRELOADED"])
 globals()[sys.argv[2]]()

@@ -13,7 +13,7 @@ from typing import Iterator
 
 from cluster_harness import Cluster, free_address, wait_for
 from scopes_fixture import TOP, User, grants, redis_denied
-from sdb_server import Server, serve
+from sdb_server import Server, preload, serve
 from s3_forms import ANY_KEY, FORM, encode_form, sign_form
 
 sys.path.append(str(TOP / "tests/services/web/chat"))
@@ -299,6 +299,5 @@ def leaderless_backup() -> None:
         assert backup.count(value[100:132]) == 3  # in the file, and in each member's page
 
 
-os.environ["LD_PRELOAD"] = os.environ["COLD_DISK"]
-os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+preload(os.environ["COLD_DISK"])
 globals()[sys.argv[2]]()

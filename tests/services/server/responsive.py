@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Iterator
 
-from sdb_server import Server, serve
+from sdb_server import Server, preload, serve
 
 SDB = sys.argv[1]
 KEYS = 20000
@@ -105,8 +105,7 @@ def evict_from_system_cache() -> None:
 
 def simulate_cold_disk() -> None:
     """Eviction cannot force a miss: a read with RWF_NOWAIT starts I/O that may finish in time."""
-    os.environ["LD_PRELOAD"] = os.environ["COLD_DISK"]
-    os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    preload(os.environ["COLD_DISK"])
 
 
 def evicted_data() -> int:

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Iterator
 
 from cluster_harness import FAST_TIMERS, Cluster, Node, Redis, RedisError, wait_for
-from sdb_server import Server, serve
+from sdb_server import Server, preload, serve
 
 SDB = sys.argv[1]
 
@@ -149,6 +149,5 @@ def unsaved_fence() -> None:
             assert restarted.request("GET", "/v1/replica")["role"] == "fenced"
 
 
-os.environ["LD_PRELOAD"] = os.environ["WATCHED_DISK"]
-os.environ["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+preload(os.environ["WATCHED_DISK"])
 globals()[sys.argv[2]]()
