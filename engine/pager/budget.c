@@ -13,7 +13,7 @@
  *   and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are left. I2
  *   no frame below the limit is retired, and none from there on is free.
  *   I3 after the system has refused memory, the limit is at most frames_ready until a later
- *   attempt succeeds.
+ *   attempt succeeds. I1 is suspended while dirty pages cannot be written and leave no frame.
  * Costs: a pass over the free frames when the limit falls, which it does in steps of a thousandth.
  * Not here: who has the frames below the limit (pool.c).
  */
@@ -42,6 +42,7 @@ static uint32_t find_limit(const struct pager *p)
 
     limit -= limit % (p->frame_count / STEPS + 1);
     if (limit < POOL_FRAMES_LEAST) limit = POOL_FRAMES_LEAST;
+    if (limit < p->overdrawn_limit) limit = p->overdrawn_limit;
     return p->is_starved && limit > p->frames_ready ? p->frames_ready : limit;
 }
 
@@ -121,6 +122,18 @@ void sdb__pool_fit_locked(struct pager *p)
     if (limit == p->frame_limit && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;
     set_limit(p, limit);
     if (!MUTANT(pages_stay_beyond_the_budget)) sdb__pool_vacate_locked(p, limit);
+}
+
+void sdb__pool_overdraw_locked(struct pager *p)
+{
+    const uint32_t count = p->is_starved ? p->frames_ready : p->frame_count;
+    uint32_t limit = p->frame_limit;
+
+    while (!p->free_count && !frames_unused(p, limit) && limit < count) {
+        limit = count - limit > POOL_BATCH ? limit + POOL_BATCH : count;
+        set_limit(p, limit);
+    }
+    p->overdrawn_limit = limit;
 }
 
 void sdb__pager_lend(struct pager *p, uint64_t bytes)

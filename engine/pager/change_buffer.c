@@ -34,7 +34,7 @@
 enum {
     CACHE_SHARE = 6,       /* the buffer takes at most 1/6 of the cache */
     REPLACED_CACHES = 8,   /* replaced images may take this many times the cache, */
-    MEMORY_SHARE = 8,      /* and 1/8 of the memory: a read-only recovery holds as many pages */
+    MEMORY_SHARE = 8,      /* and 1/8 of the memory: a recovery on a full disk may hold them */
     RESERVE_CACHES = 2,    /* free disk space for a checkpoint, in caches */
     LIMIT_INTERVAL = 64,   /* replaced images between two checks of those limits */
     IDLE_SECONDS = 2,

@@ -378,18 +378,21 @@ static bool take_free(struct pager *p, uint64_t id, uint32_t *out_frame)
     return true;
 }
 
-/* Looks for frames that can be emptied without writing, until one is. Under pool_lock. */
+/*
+ * Empties frames that need no write. It does not ask the policy, which may never propose the few
+ * clean ones among many dirty ones. Under pool_lock.
+ */
 static void evict_clean(struct pager *p)
 {
-    uint32_t victims[POOL_BATCH];
-    size_t count = 1;
+    for (uint32_t seen = 0; seen < p->frames_used && p->free_count < POOL_BATCH; seen++) {
+        const uint32_t frame = p->clean_hand;
+        const struct frame *f = frame_at(p, frame);
 
-    for (uint64_t seen = 0; !p->free_count && count && seen < UINT64_C(3) * p->frames_used;
-         seen += count) {
-        count = find_victims(p, victims, POOL_BATCH);
-        for (size_t i = 0; i < count; i++)
-            let_go(p, victims[i],
-                   !atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed));
+        p->clean_hand = frame + 1 < p->frames_used ? frame + 1 : 0;
+        if (atomic_load_explicit(&f->dirty, memory_order_relaxed) || !try_victim(p, frame))
+            continue;
+        sdb__policy_take(p->policy, frame);
+        let_go(p, frame, !atomic_load_explicit(&f->dirty, memory_order_relaxed));
     }
 }
 
@@ -407,6 +410,8 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
     status = p->options.readonly || (dirty_count && sdb__no_wait_of(p))
                  ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
     (void)pthread_mutex_lock(&p->pool_lock);
+    if (dirty_count && !atomic_load_explicit(&frame_at(p, dirty[0])->dirty, memory_order_relaxed))
+        p->overdrawn_limit = 0;
     for (size_t i = 0; i < count; i++)
         let_go(p, victims[i],
                !atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed));
@@ -414,8 +419,8 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
 }
 
 /*
- * Empties some frames. If dirty victims cannot be written clean ones still go: a commit that is in
- * the log may need one though the disk is full.
+ * Empties some frames. If dirty victims cannot be written clean ones still go: a reader or a commit
+ * that is in the log, needs one though the disk is full.
  */
 static sdb_status evict_locked(struct pager *p)
 {
@@ -423,7 +428,10 @@ static sdb_status evict_locked(struct pager *p)
     size_t count = find_victims(p, victims, p->frames_used < 8 * POOL_BATCH ? 2 : POOL_BATCH);
     sdb_status status = empty_locked(p, victims, count);
 
-    if (status != SDB_OK) evict_clean(p);
+    if (status == SDB_OK || p->free_count || MUTANT(clean_pages_stay_on_a_full_disk)) return status;
+    evict_clean(p);
+    if (!p->free_count) sdb__pool_overdraw_locked(p);
+    if (!p->free_count) add_unused(p);
     return status;
 }
 

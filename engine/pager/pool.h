@@ -88,6 +88,7 @@ struct pager {
     uint32_t starved_requests;    /* counts towards the next attempt to get more memory */
     bool is_starved;              /* more memory was refused: frames_ready limits the cache */
     _Atomic uint32_t frame_limit; /* frames from here on are retired as soon as they are free */
+    uint32_t overdrawn_limit; /* the least frame_limit until pages can be written again, or 0 */
     uint32_t overdue;         /* frames that were asked for while some of these were in use */
     _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
     uint64_t budget_bytes;    /* options.cache_bytes, or what it has grown to */
@@ -95,7 +96,7 @@ struct pager {
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
     struct policy *policy;  /* of the frames that are not free */
     uint32_t unfolded;      /* victims since the policy last took the counters over */
-    uint32_t clean_hand;    /* where sdb__pager_reserve looks next */
+    uint32_t clean_hand;    /* where the next search for dirty or clean frames begins */
 
     pthread_mutex_t map_lock;
     struct map map;
@@ -320,6 +321,11 @@ SDB_MUST_USE sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit);
 void sdb__pool_measure_locked(struct pager *p);
 /* Has as many frames as there is room for. Under pool_lock, which it may let go of meanwhile. */
 void sdb__pool_fit_locked(struct pager *p);
+/*
+ * Raises the limit beyond the budget, at most to frame_count, until a frame is available. A sort or
+ * the page map may have taken the frames that commits left for readers. Under pool_lock.
+ */
+void sdb__pool_overdraw_locked(struct pager *p);
 /* Limits the cache to frames_ready after sdb__pool_extend_locked has failed. Under pool_lock. */
 void sdb__pool_starve_locked(struct pager *p);
 /* Retires neighbouring frames that nobody has. Under pool_lock. */
