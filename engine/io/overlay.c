@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * overlay.c: the written blocks are a sparse RAM image; all others are read from the file.
+ * overlay.c: the written blocks are in a block store; all others are read from the file.
  *
  * A block is filled from the file before its first write, so flushing it preserves the bytes around
  * a small write. For the same reason a truncation changes only the reported size: the bytes beyond
@@ -8,6 +8,7 @@
  */
 #include "engine/io/overlay.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdalign.h>
@@ -16,16 +17,18 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
-#include "engine/io/ram_image.h"
+#include "engine/io/block_store.h"
 
 enum overlay_state { OVERLAY_OPEN, OVERLAY_SEALED, OVERLAY_ENDED };
 
 struct io_overlay {
     pthread_rwlock_t lock;
-    struct ram_image blocks;
+    struct block_store blocks;
     uint64_t size;
     _Atomic enum overlay_state state;
 };
+
+static_assert((int)OVERLAY_BLOCK == (int)STORE_BLOCK, "blocks are stored as they are");
 
 struct block {
     alignas(IO_BLOCK) uint8_t bytes[OVERLAY_BLOCK]; /* aligned for direct I/O */
@@ -40,8 +43,7 @@ sdb_status sdb__overlay_begin(struct io_file *file)
     overlay = sdb__mem_zalloc(file->io->allocator, 1, sizeof *overlay);
     if (!overlay) return SDB_NOMEM;
     (void)pthread_rwlock_init(&overlay->lock, NULL);
-    overlay->blocks.allocator = file->io->allocator;
-    overlay->blocks.chunk_size = OVERLAY_BLOCK;
+    sdb__block_store_init(&overlay->blocks, file->io->allocator);
     overlay->size = size;
     file->overlay = overlay;
     file->flags |= IO_OPEN_WRITE;
@@ -59,21 +61,16 @@ void sdb__overlay_end(struct io_file *file)
 
     (void)pthread_rwlock_wrlock(&overlay->lock);
     overlay->state = OVERLAY_ENDED;
-    sdb__ram_image_done(&overlay->blocks);
+    sdb__block_store_done(&overlay->blocks);
     (void)pthread_rwlock_unlock(&overlay->lock);
 }
 
 void sdb__overlay_free(struct io_file *file)
 {
     if (!file->overlay) return;
-    sdb__ram_image_done(&file->overlay->blocks);
+    sdb__block_store_done(&file->overlay->blocks);
     (void)pthread_rwlock_destroy(&file->overlay->lock);
     sdb__mem_free(file->io->allocator, file->overlay);
-}
-
-static bool has_block(const struct io_overlay *overlay, uint64_t offset)
-{
-    return sdb__ram_image_missing(&overlay->blocks, offset, 1) == 0;
 }
 
 /* Reads, writes or syncs the file itself. A read beyond its end gives zeros. */
@@ -101,38 +98,53 @@ static void read_through(struct io_overlay *overlay, struct io_op *op)
     memset(memory + op->done, 0, op->size - op->done);
     op->done = end > op->offset ? (size_t)(end - op->offset) : 0;
     for (uint64_t at = op->offset, next; at < end; at = next) {
-        next = at - at % OVERLAY_BLOCK + OVERLAY_BLOCK;
-        if (next > end) next = end;
-        if (has_block(overlay, at))
-            (void)sdb__ram_image_read(&overlay->blocks, memory + (at - op->offset),
-                                      (size_t)(next - at), at);
+        const size_t skip = at % OVERLAY_BLOCK;
+        struct block block;
+        int error;
+
+        next = at - skip + OVERLAY_BLOCK < end ? at - skip + OVERLAY_BLOCK : end;
+        if (!sdb__block_store_has(&overlay->blocks, at - skip)) continue;
+        error = sdb__block_store_get(&overlay->blocks, at - skip, block.bytes);
+        if (error) {
+            sdb__io_end(op, error);
+            return;
+        }
+        memcpy(memory + (at - op->offset), block.bytes + skip, (size_t)(next - at));
     }
 }
 
-static void write_to_memory(struct io_overlay *overlay, struct io_op *op)
+/* Reads the newest bytes of a block. Returns 0 or an errno. */
+static int load_block(struct io_file *file, uint64_t offset, struct block *block)
 {
-    uint64_t end = op->offset + op->size;
+    return sdb__block_store_has(&file->overlay->blocks, offset)
+               ? sdb__block_store_get(&file->overlay->blocks, offset, block->bytes)
+               : run_below(file, IO_READ, block, offset).error;
+}
 
-    for (uint64_t at = op->offset - op->offset % OVERLAY_BLOCK; at < end; at += OVERLAY_BLOCK) {
+static void write_to_store(struct io_overlay *overlay, struct io_op *op)
+{
+    const uint64_t end = op->offset + op->size;
+    const uint8_t *memory = op->memory;
+    int error = 0;
+
+    for (uint64_t at = op->offset, next; at < end && !error; at = next) {
+        const size_t skip = at % OVERLAY_BLOCK;
         struct block block;
-        struct io_op fill;
 
-        if (has_block(overlay, at)) continue;
-        fill = run_below(op->file, IO_READ, &block, at);
-        if (fill.status != SDB_OK) {
-            sdb__io_end(op, fill.error);
-            return;
-        }
-        if (sdb__ram_image_prepare(&overlay->blocks, at, OVERLAY_BLOCK) != SDB_OK) {
-            op->status = SDB_NOMEM;
-            op->error = ENOMEM;
-            return;
-        }
-        sdb__ram_image_write(&overlay->blocks, block.bytes, OVERLAY_BLOCK, at);
+        next = at - skip + OVERLAY_BLOCK < end ? at - skip + OVERLAY_BLOCK : end;
+        if (next - at < OVERLAY_BLOCK) error = load_block(op->file, at - skip, &block);
+        memcpy(block.bytes + skip, memory + (at - op->offset), (size_t)(next - at));
+        if (!error) error = sdb__block_store_put(&overlay->blocks, at - skip, block.bytes);
     }
-    sdb__ram_image_write(&overlay->blocks, op->memory, op->size, op->offset);
-    if (overlay->size < end) overlay->size = end;
-    op->done = op->size;
+    if (error == ENOMEM) {
+        op->status = SDB_NOMEM;
+        op->error = ENOMEM;
+    } else if (error) {
+        sdb__io_end(op, error);
+    } else {
+        if (overlay->size < end) overlay->size = end;
+        op->done = op->size;
+    }
 }
 
 bool sdb__overlay_is_active(const struct io_file *file)
@@ -167,7 +179,7 @@ bool sdb__overlay_run(struct io_op *op)
     else if (overlay->state == OVERLAY_SEALED)
         sdb__io_end(op, ENOSPC);
     else if (op->kind == IO_WRITE)
-        write_to_memory(overlay, op);
+        write_to_store(overlay, op);
     else
         sdb__io_end(op, EOPNOTSUPP);
     (void)pthread_rwlock_unlock(&overlay->lock);
@@ -209,9 +221,12 @@ sdb_status sdb__overlay_flush(struct io_file *file, uint64_t from, uint64_t to)
     const struct io_overlay *overlay = file->overlay;
     struct block block;
 
-    for (uint64_t at = from; at < to && at < overlay->blocks.size; at += OVERLAY_BLOCK) {
-        if (!has_block(overlay, at)) continue;
-        (void)sdb__ram_image_read(&overlay->blocks, block.bytes, OVERLAY_BLOCK, at);
+    for (uint64_t at = from; at < to && at < overlay->blocks.end; at += OVERLAY_BLOCK) {
+        int error;
+
+        if (!sdb__block_store_has(&overlay->blocks, at)) continue;
+        error = sdb__block_store_get(&overlay->blocks, at, block.bytes);
+        if (error) return sdb__posix_fail("read the temporary copy of", file->path, error);
         TRY(apply_below(file, IO_WRITE, &block, at));
     }
     return apply_below(file, IO_SYNC, NULL, 0);

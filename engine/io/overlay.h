@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * overlay.h: a copy-on-write layer in memory over an open file.
+ * overlay.h: a copy-on-write layer over an open file.
  *
- * While a file has an overlay, writes and size changes stay in memory, reads see them, and syncs do
- * nothing. This lets a database replay its log although the disk is full or read-only. The overlay
- * takes 4 KiB of memory for each 4 KiB block that is written.
+ * While a file has an overlay, writes and size changes do not reach it, reads see them, and syncs
+ * do nothing. This lets a database replay its log although the disk is full or read-only. The
+ * written blocks are in memory or in a temporary file (block_store.h).
  *
  * Life cycle: begin, write, seal; then either close the file, which discards the overlay, or flush
  * every range and end it. Other threads may use the file from the seal on.

@@ -4,6 +4,7 @@
 
 #include <sdb/snapshot.h>
 
+#include "engine/io/block_store.h"
 #include "tests/index/kv/kv_fixture.h"
 #include "wal/wal_internal.h"
 
@@ -198,6 +199,117 @@ START_TEST(checkpoint_survives_a_full_disk_at_every_write)
 }
 END_TEST
 
+enum { KEYS = 30000 };
+
+static sdb_status put_key(sdb_txn *txn, sdb_keyspace *keyspace, unsigned number)
+{
+    kv_fill(buffer, 200, number);
+    return sdb_put(txn, keyspace, (sdb_slice){&number, sizeof number}, (sdb_slice){buffer, 200});
+}
+
+static void put_keys(sdb_keyspace *keyspace)
+{
+    for (unsigned first = 0; first < KEYS; first += 500) {
+        sdb_txn *txn = kv_begin(keyspace->db, SDB_TXN_BATCH);
+
+        for (unsigned i = first; i < first + 500; i++) MUST(put_key(txn, keyspace, i));
+        OK(sdb_txn_commit(txn));
+    }
+}
+
+static void expect_keys(sdb_keyspace *keyspace)
+{
+    sdb_txn *txn = kv_begin(keyspace->db, SDB_TXN_READ);
+    sdb_slice value;
+    uint64_t count;
+
+    OK(sdb_count(txn, keyspace, NULL, &count));
+    ck_assert_uint_eq(count, KEYS);
+    for (unsigned i = 0; i < KEYS; i += 211) {
+        MUST(sdb_get(txn, keyspace, (sdb_slice){&i, sizeof i}, &value));
+        ck_assert(value.size == 200 && kv_is_filled(value.data, value.size, i));
+    }
+    sdb_txn_abort(txn);
+}
+
+START_TEST(reads_go_on_when_dirty_pages_fill_the_cache)
+{
+    sdb_options options = kv_options(4096);
+    struct io *io = kv_disk(1);
+    sdb_status status = SDB_OK;
+    sdb_keyspace *tree;
+    sdb_db *db;
+
+    options.cache_policy = (sdb_cache_policy)_i;
+    db = create(io, &options);
+    tree = kv_keyspace(db, "tree");
+    put_keys(tree);
+    OK(sdb_checkpoint(db));
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
+    for (unsigned i = 0; i < KEYS && status == SDB_OK; i++)
+        status = put_key(NULL, tree, i * 7919 % KEYS);
+    IS(status, SDB_FULL);
+    expect_keys(tree);
+    sdb__pager_lend(db->pager, MIB / 2); /* as a sort does */
+    expect_keys(tree);
+    sdb__pager_unlend(db->pager, MIB / 2);
+    make_room(io);
+    OK(put_key(NULL, tree, 0));
+    expect_keys(tree);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+/* The log changes over 1,500 blocks, and each block in memory is one allocation. */
+START_TEST(replay_without_writing_keeps_few_blocks_in_memory)
+{
+    struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    sdb_options options = kv_options(4096);
+    struct io *io;
+    sdb_db *db;
+    long before;
+
+    OK(sdb__io_new_memory(&allocator, &io));
+    options.cache_bytes = UINT64_C(64) * MIB;
+    db = create(io, &options);
+    put_keys(kv_keyspace(db, "tree"));
+    sdb__db_free(db);
+    before = ledger.out;
+    options.cache_bytes = MIB;
+    options.flags |= SDB_OPEN_READONLY;
+    db = kv_open(io, &options);
+    ck_assert_int_lt(ledger.out - before, 2L * STORE_MEMORY_BLOCKS);
+    expect_keys(kv_keyspace(db, "tree"));
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+/* The temporary file takes only a part of the blocks, as on a full disk. */
+START_TEST(blocks_stay_in_memory_when_the_temporary_file_cannot_grow)
+{
+    enum { IN_FILE = 10, BLOCKS = STORE_MEMORY_BLOCKS + 2 * IN_FILE };
+    struct block_store store;
+
+    sdb__block_store_init(&store, &sdb__mem_default);
+    store.slot_limit = IN_FILE;
+    for (uint64_t seed = 0; seed < UINT64_C(2) * BLOCKS; seed++) {
+        kv_fill(buffer, STORE_BLOCK, seed);
+        ck_assert_int_eq(sdb__block_store_put(&store, seed % BLOCKS * 3 * STORE_BLOCK, buffer), 0);
+    }
+    ck_assert_uint_eq(store.memory.present, BLOCKS - IN_FILE);
+    for (uint64_t i = 0; i < BLOCKS; i++) {
+        ck_assert(!sdb__block_store_has(&store, (3 * i + 1) * STORE_BLOCK));
+        ck_assert_int_eq(sdb__block_store_get(&store, 3 * i * STORE_BLOCK, buffer), 0);
+        ck_assert(kv_is_filled(buffer, STORE_BLOCK, BLOCKS + i));
+    }
+    sdb__block_store_done(&store);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("full disk");
@@ -208,6 +320,10 @@ int main(void)
     tcase_add_test(tests, power_may_fail_while_a_deferred_recovery_is_stored);
     tcase_add_loop_test(tests, write_through_log_refuses_a_commit_and_carries_on, 0, 2);
     tcase_add_test(tests, checkpoint_survives_a_full_disk_at_every_write);
+    tcase_add_loop_test(tests, reads_go_on_when_dirty_pages_fill_the_cache, SDB_CACHE_S3FIFO,
+                        SDB_CACHE_TINYLFU + 1);
+    tcase_add_test(tests, replay_without_writing_keeps_few_blocks_in_memory);
+    tcase_add_test(tests, blocks_stay_in_memory_when_the_temporary_file_cannot_grow);
     suite_add_tcase(suite, tests);
     return kv_main(suite);
 }

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* temporary_file.c: see temporary_file.h. */
+#include "engine/io/temporary_file.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static bool open_in(struct io *io, const char *folder, struct io_file **out_file)
+{
+    char path[PATH_MAX];
+    sdb_status status;
+    int fd;
+
+    if (!folder || folder[0] != '/' ||
+        snprintf(path, sizeof path, "%s/sdb-spill-XXXXXX", folder) >= (int)sizeof path)
+        return false;
+    fd = mkostemp(path, O_CLOEXEC);
+    if (fd < 0) return false;
+    (void)close(fd);
+    status = sdb__io_open(io, path, IO_OPEN_WRITE, out_file);
+    (void)unlink(path);
+    return status == SDB_OK;
+}
+
+bool sdb__io_open_temporary(struct io *io, struct io_file **out_file)
+{
+    return open_in(io, secure_getenv("TMPDIR"), out_file) || open_in(io, "/var/tmp", out_file) ||
+           open_in(io, "/tmp", out_file);
+}
