@@ -497,7 +497,7 @@ static const char *advice(const struct io_op *op)
         return "direct I/O requires whole blocks of 512 bytes";
     if (op->status == SDB_INVALID) return "the file system does not support this operation";
     if (op->error == ESTALE && lease_is_revoked(&op->file->io->lease))
-        return "another process took over while this one was stopped";
+        return "this process was stopped or has failed, and no longer owns the database";
     if (op->error == EBADF) return "the file is open read-only";
     if (op->kind == IO_SYNC) return "the disk may be failing: close the database and open it again";
     return "check the disk and the kernel's log";

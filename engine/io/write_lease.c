@@ -9,15 +9,39 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 
-bool sdb__write_lease_enter(const struct write_lease *lease)
+#define ONE_PIN (UINT64_C(1) << LEASE_PIN_SHIFT)
+
+/* Adds to the gate and then masks it, unless the holder has lost the lease. */
+static bool change_gate(const struct write_lease *lease, uint64_t addend, uint64_t mask)
 {
     uint64_t gate;
 
     if (!lease->state) return true;
     gate = atomic_load_explicit(&lease->state->gate, memory_order_relaxed);
     while (gate >> LEASE_TAG_SHIFT == lease->tag)
-        if (atomic_compare_exchange_weak(&lease->state->gate, &gate, gate + 1)) return true;
+        if (atomic_compare_exchange_weak(&lease->state->gate, &gate, (gate + addend) & mask))
+            return true;
     return false;
+}
+
+bool sdb__write_lease_enter(const struct write_lease *lease)
+{
+    return change_gate(lease, 1, UINT64_MAX);
+}
+
+void sdb__write_lease_pin(const struct write_lease *lease)
+{
+    (void)change_gate(lease, ONE_PIN, UINT64_MAX);
+}
+
+void sdb__write_lease_unpin(const struct write_lease *lease)
+{
+    (void)change_gate(lease, -ONE_PIN, UINT64_MAX);
+}
+
+void sdb__write_lease_resign(const struct write_lease *lease)
+{
+    (void)change_gate(lease, 0, MUTANT(resignation_ignores_sections) ? 0 : ONE_PIN - 1);
 }
 
 void sdb__write_lease_leave(const struct write_lease *lease)
@@ -36,8 +60,8 @@ bool sdb__write_lease_revoke(struct lease_state *state)
 sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *path)
 {
     if (sdb__write_lease_enter(lease)) return SDB_OK;
-    return sdb__status_system(
-        ESTALE, FAIL(SDB_IO, "%s: another process took over while this one was stopped", path));
+    (void)FAIL(SDB_IO, "%s: this process was stopped or has failed, and no longer owns it", path);
+    return sdb__status_system(ESTALE, SDB_IO);
 }
 
 bool sdb__write_lease_admits(const struct io_op *op)

@@ -11,6 +11,9 @@
  *                              are free in the last checkpoint, and a successor leaves them alone.
  *   records of the log         go to segments that a successor removes. The holder tests the lease
  *                              after it has written a record, and before it relies on it.
+ *
+ * A holder that nobody could replace *pins* the lease. One that cannot go on *resigns*: that drops
+ * its pins and refuses new sections, and the lease is revoked when the last open section ends.
  */
 #ifndef SDB_ENGINE_IO_WRITE_LEASE_H
 #define SDB_ENGINE_IO_WRITE_LEASE_H
@@ -19,11 +22,11 @@
 
 #include "engine/io/io.h"
 
-enum { LEASE_TAG_SHIFT = 32 };
+enum { LEASE_PIN_SHIFT = 24, LEASE_TAG_SHIFT = 32 };
 
 /* In memory that the processes share. */
 struct lease_state {
-    _Atomic uint64_t gate;  /* the holder's tag, and below it the open sections; 0: revoked */
+    _Atomic uint64_t gate;  /* from the top: the holder's tag, pins, open sections; 0: revoked */
     _Atomic uint64_t limit; /* the holder uses no byte of the file from here on */
 };
 
@@ -43,8 +46,12 @@ static inline bool lease_is_revoked(const struct write_lease *lease)
 /* Opens a section. False if the lease was revoked. Sections nest, and belong to no thread. */
 bool sdb__write_lease_enter(const struct write_lease *lease);
 void sdb__write_lease_leave(const struct write_lease *lease);
-/* True if the lease is revoked now. False if a section is open. */
+/* True if the lease is revoked now. False if a section is open, or the lease is pinned. */
 bool sdb__write_lease_revoke(struct lease_state *state);
+/* These three do nothing once the lease is revoked or resigned. There can be up to 255 pins. */
+void sdb__write_lease_pin(const struct write_lease *lease);
+void sdb__write_lease_unpin(const struct write_lease *lease);
+void sdb__write_lease_resign(const struct write_lease *lease);
 
 /* sdb__write_lease_enter for a change to `path`. Fails with SDB_IO and ESTALE. */
 SDB_MUST_USE sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *path);

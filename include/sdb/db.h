@@ -14,7 +14,8 @@
  *   - A handle may be used by any number of threads at once, but not by a child after fork(): see
  *     sdb_is_inherited.
  *   - After SDB_IO from a failed sync, or a failure while a logged change was being applied, the
- *     handle answers every call with that error: close it and open it again, which recovers.
+ *     handle answers every call with that error: close it and open it again, which recovers. Other
+ *     handles that share the file recover it at once, and go on.
  *
  * Sizes are bytes, times are milliseconds unless the name says otherwise.
  */
@@ -277,8 +278,8 @@ typedef struct sdb_options {
  * recovers it if it was not closed cleanly. `:memory:` is a database that ends with its handle.
  * `options` may be NULL; it is copied. *out_db is owned: sdb_close.
  *
- * If the handle is read-only or the disk is full, the log is replayed in memory and stays on disk.
- * That takes memory for every page and large value that the log changes, in addition to the cache.
+ * If the handle is read-only or the disk is full, the replay changes neither the log nor the file.
+ * Changed pages go to an unnamed file in $TMPDIR, /var/tmp or /tmp, or to memory if that fails.
  * On a full disk changes return SDB_FULL, and succeed again once there is room.
  *
  * SDB_BUSY: another process (the message has its id) or handle has it open and does not share it

@@ -5,6 +5,7 @@
  * A handle dies after a failure that leaves memory and disk out of step, and in the child of a
  * fork(). Calls test one atomic flag for both. An inherited handle's locks may be held by threads
  * that do not exist in the child, so nothing there may take them, not even to free the handle.
+ * The owner of a shared file resigns when it dies, so that another process can recover the file.
  */
 #include <stdio.h>
 
@@ -37,6 +38,7 @@ sdb_status sdb__db_kill(sdb_db *db, sdb_status status)
         atomic_store_explicit(&db->dead, (int)status, memory_order_release);
     }
     (void)pthread_mutex_unlock(&db->dead_lock);
+    sdb__share_resign(db);
     return status;
 }
 

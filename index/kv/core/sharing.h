@@ -46,14 +46,17 @@ static inline bool reads_as_guest(const sdb_keyspace *keyspace, const struct sna
 }
 /*
  * Keeps an owner from being deposed until sdb__share_release; in an engine's own threads it only
- * tests. False if the handle is a guest or was deposed, and then there is nothing to release.
+ * tests. False if the handle is a guest, was deposed or has resigned: there is nothing to release.
  */
 bool sdb__share_hold(sdb_db *db);
 /* The same for a caller that may have locks: a deposed owner does not become a guest yet. */
 bool sdb__share_hold_quietly(sdb_db *db);
 void sdb__share_release(sdb_db *db);
 bool sdb__share_is_deposed(const sdb_db *db);
-SDB_MUST_USE sdb_status sdb__share_fail_deposed(const sdb_db *db); /* SDB_BUSY */
+/* SDB_BUSY, or the error of a dead handle. */
+SDB_MUST_USE sdb_status sdb__share_fail_deposed(sdb_db *db);
+/* Deposes an owner that has died. The handle stays dead, and does not become a guest. */
+void sdb__share_resign(sdb_db *db);
 /* Where write sets and sorts spill. */
 struct pager *sdb__share_spill_pager(const sdb_db *db);
 

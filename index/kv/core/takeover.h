@@ -16,8 +16,8 @@ void sdb__host_unpublish_writer(sdb_txn *txn);
 void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t rowid);
 
 /*
- * After a sdb__share_hold that will never be released: lets guests read the file themselves while
- * this process is stopped.
+ * Ends a sdb__share_hold, and keeps the owner from being deposed for good. Guests read the file
+ * themselves while this process is stopped.
  */
 void sdb__share_note_role(sdb_db *db);
 /* SDB_BUSY if the handle is such a guest, and its owner is still stopped. For any handle. */

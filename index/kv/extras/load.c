@@ -93,7 +93,10 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
             keyspace->name);
     load = sdb__mem_zalloc(db->allocator, 1, sizeof *load);
     if (!load) return SDB_NOMEM;
-    (void)sdb__share_hold(db); /* or else it is a guest now */
+    if (!sdb__share_hold(db) && !db->guest) {
+        sdb__mem_free(db->allocator, load);
+        return sdb__share_fail_deposed(db);
+    }
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_alive(keyspace);
     if (status == SDB_OK && !db->guest) keyspace->lsm->loads++;

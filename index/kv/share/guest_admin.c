@@ -187,38 +187,76 @@ static sdb_status open_view(sdb_db *db, sdb_db *view)
     return sdb__db_load(view);
 }
 
-/* A handle that reads the file itself, for a backup or a check. */
+/* What a backup or a check reads. */
 struct file_view {
-    sdb_db *db;
-    struct ticket *ticket; /* not NULL: `db` is its engine */
+    sdb_db *db;            /* one of these three: */
+    struct ticket *ticket; /* its engine, which only reads */
+    sdb_db *checkpoint;    /* the file's newest checkpoint, under a hold */
+    sdb_db *replayed;      /* that checkpoint with the log replayed */
 };
+
+static void end_view(sdb_db *db, struct file_view *view)
+{
+    sdb__ticket_drop(db->guest, view->ticket);
+    if (view->replayed) sdb__db_free(view->replayed);
+    if (view->checkpoint) sdb__db_free(view->checkpoint);
+    *view = (struct file_view){0};
+}
+
+/* SDB_END if the owner has changed the checkpoint or the log while they were being read. */
+static sdb_status open_file_view(sdb_db *db, bool needs_log, struct file_view *view)
+{
+    const uint64_t stamp = sdb__file_stamp(db->guest->member.fd);
+    sdb_options options = db->options;
+    sdb_status status;
+
+    options.flags = SDB_OPEN_READONLY | (options.flags & SDB_OPEN_NO_THREADS);
+    options.archive_folder = NULL;
+    options.progress = NULL;
+    TRY(sdb__db_new(db->path, &options, &view->checkpoint));
+    view->db = view->checkpoint;
+    TRY(open_view(db, view->checkpoint));
+    if (!needs_log) return SDB_OK;
+    options.flags |= SDB_OPEN_NO_LOCKS; /* the hold protects it */
+    status = sdb_open(db->real_path, &options, &view->replayed);
+    view->db = view->replayed;
+    return stamp == sdb__file_stamp(db->guest->member.fd) ? status : SDB_END;
+}
+
+/* Asks the owner for a checkpoint. If there is no room for one, the view replays the log. */
+static sdb_status try_view(sdb_db *db, struct file_view *view)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(db, NULL, REQUEST_FLUSH, &call));
+    call.takes_ticket = true;
+    status = sdb__call_end(&call, sdb__call_run(&call));
+    if (status == SDB_FULL) return open_file_view(db, true, view);
+    TRY(status);
+    /* An engine that only reads cannot make a checkpoint of a log that it has replayed. */
+    if (call.engine && call.ticket->is_reader) {
+        *view = (struct file_view){.db = call.engine, .ticket = call.ticket};
+        return SDB_OK;
+    }
+    sdb__ticket_drop(db->guest, call.ticket);
+    return open_file_view(db, false, view);
+}
 
 /* The view must be ended in any case. */
 static sdb_status begin_view(sdb_db *db, struct file_view *view)
 {
-    sdb_options options = db->options;
-    struct call call;
+    enum { TRIES_MAX = 10 };
 
     *view = (struct file_view){0};
-    TRY(sdb__call_begin(db, NULL, REQUEST_FLUSH, &call));
-    call.takes_ticket = true;
-    TRY(sdb__call_end(&call, sdb__call_run(&call)));
-    /* An engine that only reads cannot make a checkpoint of a log that it has replayed. */
-    if (call.engine && (call.ticket->is_reader || db_is_deferred(call.engine))) {
-        *view = (struct file_view){call.engine, call.ticket};
-        return SDB_OK;
-    }
-    sdb__ticket_drop(db->guest, call.ticket);
-    options.flags = SDB_OPEN_READONLY | (options.flags & SDB_OPEN_NO_THREADS);
-    options.archive_folder = NULL;
-    TRY(sdb__db_new(db->path, &options, &view->db));
-    return open_view(db, view->db);
-}
+    for (unsigned i = 0; i < TRIES_MAX; i++) {
+        const sdb_status status = try_view(db, view);
 
-static void end_view(sdb_db *db, const struct file_view *view)
-{
-    if (view->ticket) sdb__ticket_drop(db->guest, view->ticket);
-    else if (view->db) sdb__db_free(view->db);
+        if (status != SDB_END) return status;
+        end_view(db, view);
+    }
+    return FAIL(SDB_BUSY, "%s changed %d times while its log was being read: repeat the call",
+                db->path, TRIES_MAX);
 }
 
 sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)

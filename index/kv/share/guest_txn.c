@@ -307,10 +307,11 @@ static sdb_status find_receipt(const struct commit *c)
     if (status == SDB_OK) nonce = sdb__wire_get(&call.in, UINT64_MAX);
     if (status == SDB_OK) is_final = sdb__wire_get(&call.in, 1);
     if (sdb__call_end(&call, status) != SDB_OK) return fail_unknown();
-    if (nonce == c->nonce) return SDB_OK;
+    /* Until the log is replaced, a record may still appear in it, and one may lack its sync. */
+    if (nonce == c->nonce && (is_final || c->durability != SDB_DURABILITY_FULL)) return SDB_OK;
     if (is_final) return SDB_NOTFOUND;
-    (void)FAIL(SDB_FULL, "%s: its owner was stopped, and the disk is too full to replace its log",
-               c->txn->db->path);
+    (void)FAIL(SDB_FULL, "%s: its owner was stopped or has failed, and the disk is too full to "
+               "replace its log", c->txn->db->path);
     return fail_unknown();
 }
 

@@ -143,5 +143,8 @@ sdb_status sdb__serve_admin(struct request *r)
 sdb_status sdb__serve_flush(struct request *r)
 {
     TRY(sdb__wire_finish(&r->in));
+    /* The guest reads the file, which lacks a recovery that is only in this process's memory. */
+    if (db_is_deferred(r->db) && !MUTANT(guest_reads_the_file_before_recovery))
+        TRY(sdb__recover_store(r->db));
     return sdb__db_checkpoint(r->db, false);
 }

@@ -7,6 +7,8 @@
  * guest. Open transactions go on reading the old engine, whose blocks stay untouched for as long as
  * the handle has its seat or hold.
  *
+ * An owner whose handle has died deposes itself. Its engine cannot be read, so it is not retired.
+ *
  * A reader looks for writers once in READER_LEASE_NS, and a new owner waits longer than that.
  */
 #include <errno.h>
@@ -29,10 +31,10 @@ enum { TAKEOVER_LOG_BYTES = 32 * 1024 * 1024 };
 /* ---- noticing ----------------------------------------------------------------------------- */
 
 /* An owner writes a superblock before its first commit. */
-uint64_t sdb__host_file_stamp(const struct host *host)
+uint64_t sdb__file_stamp(int fd)
 {
     alignas(IO_BLOCK) uint8_t slots[SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE];
-    const ssize_t size = pread(host->fd, slots, sizeof slots, 0);
+    const ssize_t size = pread(fd, slots, sizeof slots, 0);
 
     return sdb__digest(slots, size > 0 ? (size_t)size : 0, 0);
 }
@@ -47,7 +49,7 @@ static bool reader_is_outdated(struct host *host)
     if (now_ns < host->current_until_ns || MUTANT(reader_never_looks_for_writers)) return false;
     if ((sdb__board_find_owner(host->member, host->fd, &owner) &&
          owner.token != host->ignored_token) ||
-        sdb__host_file_stamp(host) != host->file_stamp)
+        sdb__file_stamp(host->fd) != host->file_stamp)
         return true;
     host->current_until_ns = now_ns + READER_LEASE_NS;
     return false;
@@ -121,7 +123,7 @@ static APART void retire_if_possible(sdb_db *db)
 {
     struct host *host = db->host;
 
-    if (host->standby && host->has_place && !db->inherited && host->state != HOST_STARTING &&
+    if (host->standby && host->has_place && !db->dead && host->state != HOST_STARTING &&
         sdb__host_is_outdated(host) && !sdb__worker_is_engine_thread() &&
         !maintenance_in_step(&db->maintenance))
         retire(db);
@@ -156,7 +158,17 @@ void sdb__share_note_role(sdb_db *db)
 {
     const struct host *host = db->host;
 
-    if (host && host->board) host->board->seats[host->address.seat].has_role = true;
+    if (host && host->board && !atomic_exchange(&host->board->seats[host->address.seat].has_role,
+                                                true))
+        sdb__write_lease_pin(&db->io->lease);
+    sdb__share_release(db);
+}
+
+void sdb__share_resign(sdb_db *db)
+{
+    if (!db->host || !db->host->board || MUTANT(dead_owner_keeps_the_file)) return;
+    db->host->board->has_deposed = true;
+    sdb__write_lease_resign(&db->io->lease);
 }
 
 void sdb__share_release(sdb_db *db)
@@ -175,8 +187,9 @@ bool sdb__share_stay_local(sdb_db *db)
     return is_local;
 }
 
-sdb_status sdb__share_fail_deposed(const sdb_db *db)
+sdb_status sdb__share_fail_deposed(sdb_db *db)
 {
+    TRY(sdb__db_alive(db));
     return FAIL(SDB_BUSY, "%s: another process took over during this call: repeat it", db->path);
 }
 

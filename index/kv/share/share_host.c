@@ -366,7 +366,8 @@ bool sdb__host_serve(struct session *session, struct caller *caller, struct byte
         finish_reply(&r, op, (txn_id & TXN_UNSERVED ? dispatch_unserved : dispatch)(&r, op,
                                                                                     txn_id));
         leave(&r);
-        if (host_is_deposed(session->host)) return false;
+        /* A failure is reported in the engine's own process. Other guests ask the next owner. */
+        if (host_is_deposed(session->host) && !(session->is_local && r.db->dead)) return false;
         if (!r.is_deferred) return true;
         if (caller->has_gone(caller)) return false;
     }

@@ -245,7 +245,7 @@ int sdb__socket_file_connect(const struct member *member, const struct address *
                              struct descriptor *out, pid_t *out_pid);
 
 /* ---- host_tenure.c ---- */
-uint64_t sdb__host_file_stamp(const struct host *host);
+uint64_t sdb__file_stamp(int fd);
 bool sdb__host_is_outdated(struct host *host);
 /* Ends all sessions that have peers, and closes the orphans. */
 void sdb__host_shut(struct host *host);

@@ -11,8 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sdb/share.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,6 +18,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/io/temporary_file.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/share/share_guest.h"
@@ -35,34 +34,14 @@ static _Thread_local uint64_t silent_owner;
 
 /* ---- becoming a guest --------------------------------------------------------------------- */
 
-/* Opens a file that has no name, and that only this user could have opened while it had one. */
-static sdb_status open_temporary(struct guest *guest, const char *folder)
-{
-    char path[PATH_MAX];
-    sdb_status status;
-    int fd;
-
-    if (!folder || folder[0] != '/' ||
-        snprintf(path, sizeof path, "%s/sdb-spill-XXXXXX", folder) >= (int)sizeof path)
-        return SDB_NOTFOUND;
-    fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0) return SDB_NOTFOUND;
-    (void)close(fd);
-    status = sdb__io_open(guest->scratch_io, path, IO_OPEN_WRITE, &guest->scratch_file);
-    (void)unlink(path);
-    return status;
-}
-
-/* A guest that cannot write any of these folders spills to memory. */
+/* A guest that cannot create a temporary file spills to memory. */
 static sdb_status open_scratch_file(struct guest *guest)
 {
-    const char *const folders[] = {secure_getenv("TMPDIR"), "/var/tmp", "/tmp"};
     const sdb_db *db = guest->db;
 
     if (!db->readonly) { /* else it spills nothing */
         TRY(sdb__io_new(SDB_BACKEND_POSIX, db->allocator, &guest->scratch_io));
-        for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
-            if (open_temporary(guest, folders[i]) == SDB_OK) return SDB_OK;
+        if (sdb__io_open_temporary(guest->scratch_io, &guest->scratch_file)) return SDB_OK;
         sdb__io_free(guest->scratch_io);
         guest->scratch_io = NULL;
     }
@@ -185,7 +164,7 @@ static int become_reader(struct host *host)
     struct address owner;
 
     if (!sdb__hold_take(host->db->file)) return errno == EACCES ? EAGAIN : errno;
-    host->file_stamp = sdb__host_file_stamp(host);
+    host->file_stamp = sdb__file_stamp(host->fd);
     if (sdb__board_find_owner(host->member, host->fd, &owner)) {
         if (!host_board(host)) host->member->silent_token = 0;
         if (owner.token != host->member->silent_token) return EAGAIN;
@@ -329,7 +308,7 @@ sdb_status sdb__share_open_deposing(const sdb_db *like, sdb_db **out_engine)
 bool sdb__share_was_overtaken(const sdb_db *db)
 {
     return db->host && db->host->is_reader &&
-           sdb__host_file_stamp(db->host) != db->host->file_stamp;
+           sdb__file_stamp(db->host->fd) != db->host->file_stamp;
 }
 
 bool sdb__share_may_be_deposed(const sdb_db *db)
@@ -346,8 +325,9 @@ void sdb__share_ready(sdb_db *db)
         sdb__hold_narrow(db->file);
         host->member->silent_token = silent_owner = 0; /* next time it is asked again */
     }
-    /* A shipper ends the section of the open itself (shipping_owner.h). */
-    if (!db->shipper && sdb__share_may_be_deposed(db)) sdb__write_lease_leave(&db->io->lease);
+    /* A shipper removes the pin itself (shipping_owner.h). */
+    if (db->shipper || !sdb__share_may_be_deposed(db)) sdb__write_lease_pin(&db->io->lease);
+    sdb__write_lease_leave(&db->io->lease); /* the section of the open */
     sdb__host_set_state(host, HOST_READY);
 }
 

@@ -13,7 +13,7 @@ void sdb__shipping_begin(sdb_db *handle, sdb_db *engine)
     assert(handle->shipper && handle->shipper == engine->shipper);
     if (!engine->host || !engine->host->board) return;
     engine->host->board->shipper = handle->host->member->id;
-    if (sdb__share_may_be_deposed(engine)) sdb__write_lease_leave(&engine->io->lease);
+    if (sdb__share_may_be_deposed(engine)) sdb__write_lease_unpin(&engine->io->lease);
 }
 
 void sdb__shipping_end(sdb_db *handle)
