@@ -30,6 +30,7 @@
 #include "engine/io/cipher.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/recovery/shared_log.h"
@@ -299,6 +300,7 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
     sdb__pager_lend(db->pager, BATCHES_COST * (uint64_t)r.limit_bytes);
     r.batches[0].allocator = r.batches[1].allocator = r.body.allocator = db->allocator;
     status = run(&r);
+    if (status == SDB_OK && !r.within) status = sdb__lsm_freeze_full(db);
     sdb__recover_batch_done(&r.batches[0]);
     sdb__recover_batch_done(&r.batches[1]);
     sdb__body_done(&r.body);

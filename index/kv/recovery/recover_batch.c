@@ -7,11 +7,16 @@
  *   meet in the same leaf, and of those on one key that replace each other only the last.
  * Invariants: I1 operations on one key keep the order of the log. I2 an operation that concerns
  *   more than its key (making and dropping keyspaces) is in a batch that is applied as it stands.
+ *   I3 versions get the batch's last commit, and a snapshot takes a table that was frozen at that
+ *   commit for newer than they are. So no memtable is frozen between two batches
+ *   with the same last commit.
  * Costs: the bytes of the operations, 40 bytes an operation, and a sort.
  * Source: the gathering of redo by page in ARIES (Mohan et al. 1992, section 6.2), here by key.
  * Not here: what a batch may hold in all, and threads (recover.c).
  */
 #include "index/kv/recovery/recover_batch.h"
+
+#include <assert.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
@@ -175,20 +180,19 @@ static sdb_status apply_by_key(sdb_db *db, const struct recover_batch *batch,
 sdb_status sdb__recover_batch_apply(sdb_db *db, const struct recover_batch *batch,
                                     sdb_status (*step)(void *context), void *context)
 {
+    const uint64_t last = batch->first_commit + batch->commits - 1;
+
+    assert(batch->commits && last >= db->last_commit);
+    if (last > db->last_commit || MUTANT(memtable_frozen_within_a_commit)) /* I3 */
+        TRY(sdb__lsm_freeze_full(db));
     /* A merge reads a large value through a snapshot, which must not find the versions. */
-    if (db->oldest && batch->commits && !MUTANT(replayed_merge_reads_old_version))
-        db->visible = batch->first_commit + batch->commits - 1;
+    if (db->oldest && !MUTANT(replayed_merge_reads_old_version)) db->visible = last;
     if (batch->in_order)
         TRY(apply_in_order(db, batch));
     else
         TRY(apply_by_key(db, batch, step, context));
-    if (batch->commits) {
-        uint64_t last = batch->first_commit + batch->commits - 1;
-
-        db->recovered_commits += last - db->last_commit;
-        db->last_commit = last;
-    }
-    TRY(sdb__lsm_freeze_full(db));
+    db->recovered_commits += last - db->last_commit;
+    db->last_commit = last;
     return step(context);
 }
 
