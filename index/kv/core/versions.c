@@ -34,6 +34,7 @@
 #include "index/kv/core/versions.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -227,7 +228,7 @@ static void free_version(struct versions *v, struct version *version, struct ver
  * commit is later than its own. Snapshots that open from now on read only versions of commits that
  * are not visible yet. The key's oldest version is left to pruning.
  */
-static void sweep(sdb_db *db, struct version_key *key)
+static void sweep(sdb_db *db, struct versions *v, struct version_key *key)
 {
     struct version *unused = NULL, **link = &key->oldest, *last = key->oldest;
     const uint64_t visible = sdb__snapshot_visible(db);
@@ -255,7 +256,7 @@ static void sweep(sdb_db *db, struct version_key *key)
     key->kept = key->count;
     for (struct version *next; unused; unused = next) {
         next = unused->newer;
-        free_version(&db->versions, unused, NULL);
+        free_version(v, unused, NULL);
     }
 }
 
@@ -325,9 +326,10 @@ static struct version_run **find_full_levels(struct versions *v, unsigned fan, u
     return link;
 }
 
-RARE sdb_status sdb__versions_spill(sdb_db *db)
+RARE static sdb_status spill_versions(sdb_db *db, struct versions *v, enum run_place place)
 {
-    struct versions *v = &db->versions;
+    const unsigned fan = place == RUN_IN_MEMORY ? UINT_MAX /* it absorbs none from the file */
+                         : db->unapplied.commit ? PASSED_MERGE_FAN : VERSION_MERGE_FAN;
     struct version_run *run = NULL, **link;
     sdb_status status = SDB_OK;
     unsigned level;
@@ -335,15 +337,16 @@ RARE sdb_status sdb__versions_spill(sdb_db *db)
     lock_to_write(v);
     v->is_spilling = true;
     (void)pthread_rwlock_unlock(&v->lock);
-    link = find_full_levels(v, db->unapplied.commit ? PASSED_MERGE_FAN : VERSION_MERGE_FAN, &level);
-    if (v->newest && db_is_writable(db)) status = sdb__versions_build_run(db, *link, &run);
+    link = find_full_levels(v, fan, &level);
+    if (v->newest && (place == RUN_IN_MEMORY || db_is_writable(db)))
+        status = sdb__versions_build_run(db, v, *link, place, &run);
     lock_to_write(v);
     if (run) {
         run->level = level;
         run->max_commit = v->max_commit;
         run->newer = *link;
         *link = run;
-        atomic_fetch_add(&db->spilled_bytes, run->bytes);
+        if (place == RUN_IN_FILE) atomic_fetch_add(&db->spilled_bytes, run->bytes);
         atomic_fetch_add(&v->count, run->count);
         atomic_store(&v->spilled_commit, run->max_commit); /* I5 */
         while (run->newer) drop_version_run(v, &run->newer, run);
@@ -354,10 +357,35 @@ RARE sdb_status sdb__versions_spill(sdb_db *db)
     return status;
 }
 
-/* Sweeps all keys, spills if that leaves too much, and decides when to do so again. */
-RARE static void shrink_versions(sdb_db *db)
+RARE sdb_status sdb__versions_spill(sdb_db *db)
+{
+    return spill_versions(db, &db->versions, RUN_IN_FILE);
+}
+
+RARE sdb_status sdb__versions_prepend(sdb_db *db, struct versions *older)
 {
     struct versions *v = &db->versions;
+    struct version_run **end = &older->runs;
+
+    TRY(spill_versions(db, older, RUN_IN_MEMORY));
+    while (*end) end = &(*end)->newer;
+    lock_to_write(v);
+    assert(!v->is_spilling && !older->oldest);
+    assert(!v->oldest || v->oldest->commit > older->max_commit);
+    *end = v->runs;
+    v->runs = older->runs;
+    older->runs = NULL;
+    atomic_fetch_add(&v->count, atomic_exchange(&older->count, 0));
+    if (v->max_commit < older->max_commit) v->max_commit = older->max_commit;
+    if (v->spilled_commit < older->max_commit) atomic_store(&v->spilled_commit, older->max_commit);
+    set_oldest_locked(v, v->oldest);
+    (void)pthread_rwlock_unlock(&v->lock);
+    return SDB_OK;
+}
+
+/* Sweeps all keys, spills if that leaves too much, and decides when to do so again. */
+RARE static void shrink_versions(sdb_db *db, struct versions *v)
+{
     const uint64_t visible = sdb__snapshot_visible(db);
     uint64_t half_share = db->options.version_bytes / VERSION_SPILL_SHARE / 2, growth;
 
@@ -366,19 +394,18 @@ RARE static void shrink_versions(sdb_db *db)
     if ((v->runs || v->oldest_commit <= visible) && v->bytes > v->peak_bytes)
         v->peak_bytes = v->bytes;
     for (const struct version *at = v->oldest; at && at->commit <= visible; at = at->next)
-        if (at->newer && at->key->oldest == at) sweep(db, at->key);
+        if (at->newer && at->key->oldest == at) sweep(db, v, at->key);
     (void)pthread_rwlock_unlock(&v->lock);
-    if (v->bytes > half_share) ASIDE(sdb__versions_spill(db));
+    if (v->bytes > half_share) ASIDE(spill_versions(db, v, RUN_IN_FILE));
     growth = v->bytes > VERSION_SWEEP_MIN_BYTES ? v->bytes : VERSION_SWEEP_MIN_BYTES;
     v->bytes_until_sweep = (int64_t)(growth < half_share ? growth : half_share);
 }
 
 /* ---- commits and the end of snapshots ----------------------------------------------------- */
 
-sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, uint64_t commit,
-                             const struct btree_value *old)
+sdb_status sdb__versions_add_to(sdb_db *db, struct versions *v, uint32_t keyspace, struct bytes key,
+                                uint64_t commit, const struct btree_value *old)
 {
-    struct versions *v = &db->versions;
     struct version *version = NULL;
     struct version_key *node;
     sdb_status status;
@@ -390,13 +417,19 @@ sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, ui
         link_version(v, node, version);
         v->bytes_until_sweep -= (int64_t)(sizeof *version + version->size + version->extent.size +
                                           sizeof *node + key.size);
-        if (is_sweep_due(db, node)) sweep(db, node);
+        if (is_sweep_due(db, node)) sweep(db, v, node);
     } else if (node && !node->oldest) {
         drop_key(v, node);
     }
     (void)pthread_rwlock_unlock(&v->lock);
-    if (v->bytes_until_sweep < 0) shrink_versions(db);
+    if (v->bytes_until_sweep < 0) shrink_versions(db, v);
     return status;
+}
+
+sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, uint64_t commit,
+                             const struct btree_value *old)
+{
+    return sdb__versions_add_to(db, &db->versions, keyspace, key, commit, old);
 }
 
 void sdb__versions_prune(struct versions *v, uint64_t limit)

@@ -13,7 +13,8 @@
 enum { RUN_BLOCK_BYTES = 16 * 1024, RUN_BYTES_PER_FENCE_BYTE = 64 };
 
 struct run_block {
-    struct extent extent;
+    struct extent extent; /* with RUN_IN_MEMORY, only its size */
+    uint8_t *memory;
     uint32_t keyspace;
     struct bytes fence;
 };
@@ -39,9 +40,18 @@ static struct bytes read_run_key(const struct buffer *block, size_t offset, stru
 
 RARE sdb_status sdb__version_run_finish(struct run_builder *b)
 {
+    struct run_block *block;
+
     if (!b->block.size) return SDB_OK;
-    TRY(sdb__pager_extent_write(b->store->pager, b->block.data, b->block.size,
-                                &b->run->blocks[b->run->block_count].extent));
+    block = &b->run->blocks[b->run->block_count];
+    if (b->run->place == RUN_IN_FILE) {
+        TRY(sdb__pager_extent_write(b->store->pager, b->block.data, b->block.size, &block->extent));
+    } else {
+        block->memory = sdb__arena_alloc(&b->run->fences, b->block.size);
+        if (!block->memory) return SDB_NOMEM;
+        memcpy(block->memory, b->block.data, b->block.size);
+        block->extent.size = b->block.size;
+    }
     b->run->block_count++;
     b->run->bytes += b->block.size;
     b->block.size = 0;
@@ -118,7 +128,7 @@ RARE void sdb__version_run_free(const struct versions *store, struct version_run
         sdb__pager_extent_release(store->pager, &version->extent);
         sdb__mem_free(store->allocator, version);
     }
-    for (size_t i = 0; i < run->block_count; i++)
+    for (size_t i = 0; run->place == RUN_IN_FILE && i < run->block_count; i++)
         sdb__pager_extent_discard(store->pager, &run->blocks[i].extent);
     for (struct run_cursor *c = run->cursors; c < run->cursors + RUN_USERS; c++) {
         sdb__mem_free(store->allocator, c->bytes.data);
@@ -142,7 +152,10 @@ static sdb_status load_run_block(const struct versions *store, const struct vers
     c->block = c->key_count = 0;
     TRY(sdb__buffer_reserve(store->allocator, &c->bytes, extent->size));
     TRY(sdb__buffer_reserve(store->allocator, &c->version, sizeof(struct version) + extent->size));
-    TRY(sdb__pager_extent_read(store->pager, extent, c->bytes.data));
+    if (run->place == RUN_IN_FILE)
+        TRY(sdb__pager_extent_read(store->pager, extent, c->bytes.data));
+    else
+        memcpy(c->bytes.data, run->blocks[block].memory, extent->size);
     for (size_t offset = 0; offset < extent->size; offset = head.end) {
         TRY(sdb__mem_reserve(store->allocator, &c->offsets, &c->offset_capacity, c->key_count + 1,
                              sizeof *c->offsets));

@@ -5,6 +5,10 @@
  * A *run* has the versions of an interval of commits, sorted by key, in blocks. The blocks are
  * extents without an id, so checkpoints ignore them and a crash frees them. Only this process reads
  * them, so they are in its own byte order.
+ *
+ * Versions that are restored from an undo file (share/undo_file.h) are older than all others. They
+ * are gathered in a store of their own, whose runs are then put first. The last of those keeps its
+ * blocks in memory, because the file may be full or read-only.
  */
 #ifndef SDB_INDEX_KV_CORE_VERSIONS_RUN_H
 #define SDB_INDEX_KV_CORE_VERSIONS_RUN_H
@@ -30,11 +34,14 @@ struct run_cursor {
 
 enum run_user { RUN_READER /* under versions.run_lock */, RUN_MERGER, RUN_USERS };
 
+enum run_place { RUN_IN_FILE, RUN_IN_MEMORY };
+
 struct version_run {
     struct version_run *newer;
     struct run_block *blocks;
     size_t block_count, block_capacity;
-    struct arena fences;
+    enum run_place place;
+    struct arena fences; /* with RUN_IN_MEMORY also the blocks */
     uint64_t count, bytes, max_commit;
     unsigned level;          /* how often its versions were merged */
     struct version *extents; /* the versions of large values stay in memory, and own them */
@@ -69,7 +76,8 @@ const struct version *sdb__version_run_after(struct run_cursor *cursor, uint64_t
  * Builds a run of the versions in memory and of the runs from `first` on (NULL: none), without
  * those that no snapshot reads. The store must not change meanwhile.
  */
-SDB_MUST_USE sdb_status sdb__versions_build_run(struct sdb_db *db, struct version_run *first,
+SDB_MUST_USE sdb_status sdb__versions_build_run(struct sdb_db *db, const struct versions *v,
+                                                struct version_run *first, enum run_place place,
                                                 struct version_run **out_run);
 /* sdb__versions_walk over the runs and memory, under the store's lock. */
 SDB_MUST_USE sdb_status sdb__versions_walk_spilled(struct versions *v, struct version_walk *walk,
@@ -78,5 +86,14 @@ SDB_MUST_USE sdb_status sdb__versions_walk_spilled(struct versions *v, struct ve
 SDB_MUST_USE sdb_status sdb__versions_read_spilled(struct versions *v, uint32_t keyspace,
                                                    struct bytes key, uint64_t snapshot,
                                                    version_fn fn, void *context);
+
+/* ---- restored versions (versions.c), under commit_lock ------------------------------------ */
+
+/* sdb__versions_add for any store. */
+SDB_MUST_USE sdb_status sdb__versions_add_to(struct sdb_db *db, struct versions *v,
+                                             uint32_t keyspace, struct bytes key, uint64_t commit,
+                                             const struct btree_value *old);
+/* Moves all versions of `older` to the database's store, in which all are of later commits. */
+SDB_MUST_USE sdb_status sdb__versions_prepend(struct sdb_db *db, struct versions *older);
 
 #endif

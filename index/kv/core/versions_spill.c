@@ -118,17 +118,18 @@ static sdb_status copy_needed_versions(sdb_db *db, struct version_merge *m, stru
     return sdb__version_run_finish(to);
 }
 
-RARE sdb_status sdb__versions_build_run(sdb_db *db, struct version_run *first,
+RARE sdb_status sdb__versions_build_run(sdb_db *db, const struct versions *v,
+                                        struct version_run *first, enum run_place place,
                                         struct version_run **out_run)
 {
     struct version_walk all = {.side = START_BEFORE_KEY};
-    struct version_merge m = {.store = &db->versions, .first = first, .user = RUN_MERGER,
-                              .walk = &all};
+    struct version_merge m = {.store = v, .first = first, .user = RUN_MERGER, .walk = &all};
     struct run_builder builder = {.store = m.store,
                                   .run = sdb__mem_zalloc(db->allocator, 1, sizeof **out_run)};
     sdb_status status;
 
     if (!builder.run) return SDB_NOMEM;
+    builder.run->place = place;
     status = copy_needed_versions(db, &m, &builder);
     sdb__buffer_done(db->allocator, &builder.block);
     if (status == SDB_OK)

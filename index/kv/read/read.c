@@ -124,12 +124,25 @@ static sdb_status take_settled(void *context, const struct btree_value *value)
     return take_version(r, r->key, NULL);
 }
 
+/* Continues a search below the top, as long as older tables may know more. */
+static inline sdb_status search_tables(struct lsm *lsm, struct lsm_search *s, struct reading *r)
+{
+    sdb_status status = SDB_OK;
+    struct lsm_table *table;
+
+    while (status == SDB_OK && r->before &&
+           (table = sdb__lsm_next_table(s, r->before, &status)) != NULL) {
+        if (!table->live && !table->filter_root) sdb__lsm_note_blind(lsm, s->view);
+        status = sdb__btree_get(&table->tree, r->key, take_settled, r);
+    }
+    return status;
+}
+
 /* Asks the trees of an LSM keyspace, from the newest on, until one says something. */
 static sdb_status search(struct lsm *lsm, struct reading *r)
 {
     struct lsm_view *view = sdb__lsm_enter(lsm, r->snapshot);
     struct lsm_search s = lsm_search_of(view, r->key);
-    struct lsm_table *table;
     sdb_status status;
 
     r->top = view->top;
@@ -141,13 +154,26 @@ static sdb_status search(struct lsm *lsm, struct reading *r)
     r->top = NULL;
     if (!view->top->live) sdb__lsm_note_blind(lsm, view);
     if (r->before) sdb__lsm_note_get(lsm, view);
-    while (status == SDB_OK && r->before &&
-           (table = sdb__lsm_next_table(&s, r->before, &status)) != NULL) {
-        if (!table->live && !table->filter_root) sdb__lsm_note_blind(lsm, view);
-        status = sdb__btree_get(&table->tree, r->key, take_settled, r);
-    }
+    if (status == SDB_OK) status = search_tables(lsm, &s, r);
     sdb__lsm_leave(lsm, view);
     return status;
+}
+
+sdb_status sdb__read_shadowed(sdb_keyspace *keyspace, struct bytes key,
+                              const struct snapshot *snapshot, uint64_t commit,
+                              struct buffer *value, uint64_t *out_expiry)
+{
+    struct reading r = {.db = keyspace->db, .key = key, .value = value, .before = commit};
+    struct lsm_view *view = sdb__lsm_enter(keyspace->lsm, snapshot);
+    struct lsm_search s = lsm_search_of(view, key);
+    sdb_status status = SDB_OK;
+
+    if (atomic_load(&view->top->frozen_at) < commit) /* it had become a table by then */
+        status = sdb__btree_get(&view->top->tree, key, take_settled, &r);
+    if (status == SDB_OK) status = search_tables(keyspace->lsm, &s, &r);
+    sdb__lsm_leave(keyspace->lsm, view);
+    *out_expiry = r.expiry;
+    return status == SDB_OK && !r.found ? SDB_NOTFOUND : status;
 }
 
 sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,

@@ -36,7 +36,15 @@ SDB_MUST_USE sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key
                                         const struct snapshot *snapshot, uint64_t now_ms,
                                         struct buffer *value, uint64_t *out_expiry);
 
-/* The same with the snapshot's own time. */
+/*
+ * The value behind a version of an LSM keyspace that is VERSION_ABSENT: what the tables had when
+ * `commit` first put the key into the memtable. It ignores the time and the tree of large values.
+ */
+SDB_MUST_USE sdb_status sdb__read_shadowed(sdb_keyspace *keyspace, struct bytes key,
+                                           const struct snapshot *snapshot, uint64_t commit,
+                                           struct buffer *value, uint64_t *out_expiry);
+
+/* sdb__read_entry with the snapshot's own time. */
 SDB_MUST_USE sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes key,
                                             const struct snapshot *snapshot,
                                             struct buffer *value);

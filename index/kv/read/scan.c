@@ -164,7 +164,7 @@ static sdb_status add_version(void *context, struct bytes key, const struct vers
         *v = (struct scan_version){.kind = VERSION_ABSENT, .commit = UINT64_MAX, .is_later = true};
     } else {
         *v = (struct scan_version){.kind = version->kind, .extent = version->extent,
-                                   .commit = version->commit,
+                                   .commit = version->commit, .expiry = version->expiry,
                                    .is_gone = has_expired(scan, version->expiry)};
         TRY(copy_bytes(scan, version->data, version->size, &v->value));
     }

@@ -17,6 +17,7 @@ struct scan_version {
     bool is_gone;    /* it had a value that has expired */
     bool is_later;   /* SCAN_TOP: changed after the top was frozen, which has what it had */
     uint64_t commit; /* that changed it */
+    uint64_t expiry;
     struct bytes value;
     struct extent extent;
 };
@@ -141,6 +142,9 @@ enum scan_word sdb__scan_says(struct scan *scan, uint64_t *out_before);
 
 /* Makes a copy of the key at which the scan of one of its trees stands the entry's key. */
 SDB_MUST_USE sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree);
+
+/* When the entry's value expires, or 0. The scan is of one tree. */
+uint64_t sdb__scan_value_expiry(const struct scan *scan);
 
 /* Bytes that the entry's value takes in its leaf. */
 size_t sdb__scan_weight(const struct scan *scan);

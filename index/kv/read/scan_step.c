@@ -173,3 +173,13 @@ bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
     *out_value = payload;
     return true;
 }
+
+uint64_t sdb__scan_value_expiry(const struct scan *scan)
+{
+    struct bytes payload;
+    enum node_kind kind;
+
+    if (scan->from_version) return scan->from_version->expiry;
+    payload = node_payload(scan->leaf.node, scan->at, &kind);
+    return node_take_expiry(&kind, &payload);
+}
