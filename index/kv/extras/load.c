@@ -413,7 +413,7 @@ sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t 
         view->is_loaded = true;
         sdb__lsm_forget_gaps(lsm, commit);
         sdb__lsm_view_enter(lsm, view);
-        lsm->loaded_at = commit;
+        sdb__lsm_note_load(lsm, &run, commit);
     }
     for (size_t i = 0; status != SDB_OK && i < run.count; i++)
         sdb__lsm_table_free(db, run.tables[i]);

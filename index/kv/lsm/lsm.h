@@ -135,6 +135,14 @@ struct lsm_watch {
     uint64_t before, total; /* lsm.merged_bytes when it began, and what there was then */
 };
 
+/* Where the keys of the last bulk load lie. */
+enum { LSM_LOAD_PREFIX = 64 };
+struct lsm_load_span {
+    uint64_t since; /* the load before it; the span covers all loads after this commit */
+    uint8_t ends[2][LSM_LOAD_PREFIX]; /* prefixes of its first and its last key */
+    size_t sizes[2];
+};
+
 struct lsm {
     sdb_keyspace *keyspace;
     sdb_keyspace *large;
@@ -162,6 +170,7 @@ struct lsm {
     /* under commit_lock */
     uint32_t next_number;     /* of tables and runs */
     uint64_t loaded_at;       /* the commit of the last load (load.c); 0: there was none */
+    struct lsm_load_span load_span;
     struct lsm_merge *merge;  /* the one that is being made; NULL: none is */
     unsigned loads;           /* that have begun and not ended (load.c) */
     _Atomic uint64_t merges, merged_bytes, put_bytes, held_up_ns; /* sdb_keyspace_stats */
@@ -350,6 +359,8 @@ SDB_MUST_USE sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest,
                                         struct live_filter *live);
 /* Notes that a key will be put into the top, with so many bytes in all. Under commit_lock. */
 void sdb__lsm_note_put(struct lsm *lsm, struct bytes key, size_t bytes);
+/* Sets loaded_at and load_span for a run that was loaded. Under commit_lock. */
+void sdb__lsm_note_load(struct lsm *lsm, const struct lsm_run *run, uint64_t commit);
 /* Removes a key from the gaps, after it was put and before its commit is visible. */
 void sdb__lsm_fill_gap(struct lsm *lsm, struct bytes key);
 /* Forgets all gaps, for a commit that changes keys without leaving versions. */

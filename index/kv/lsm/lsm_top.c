@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/read/scan.h"
 
 enum { RESERVED = 64, ENTRY_COST = 24 };
 enum { FILTER_PART = 64 }; /* of a top's size: for entries of 100 bytes, 16 bits a key */
@@ -94,6 +95,36 @@ sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest, struct live_filter 
     sdb__lsm_view_enter(lsm, view);
     atomic_store(&lsm->top_bytes, 0);
     return SDB_OK;
+}
+
+/* ---- bulk loads --------------------------------------------------------------------------- */
+
+/* An empty prefix is no bound, so an end that cannot be read only widens the span. */
+static sdb_status find_load_end(struct lsm *lsm, const struct lsm_table *table, bool is_last)
+{
+    const struct snapshot any = {0};
+    struct lsm_load_span *span = &lsm->load_span;
+    struct scan scan;
+    sdb_status status;
+
+    sdb__scan_init(&scan, lsm->keyspace, &any);
+    sdb__scan_table(&scan, SCAN_TABLE, table);
+    status = is_last ? sdb__scan_seek_before(&scan, NULL)
+                     : sdb__scan_seek(&scan, (struct bytes){NULL, 0}, false);
+    if (status == SDB_OK && scan.key.size) {
+        span->sizes[is_last] = scan.key.size < LSM_LOAD_PREFIX ? scan.key.size : LSM_LOAD_PREFIX;
+        memcpy(span->ends[is_last], scan.key.data, span->sizes[is_last]);
+    }
+    sdb__scan_done(&scan);
+    return status;
+}
+
+void sdb__lsm_note_load(struct lsm *lsm, const struct lsm_run *run, uint64_t commit)
+{
+    lsm->load_span = (struct lsm_load_span){.since = lsm->loaded_at};
+    lsm->loaded_at = commit;
+    ASIDE(find_load_end(lsm, run->tables[0], false));
+    ASIDE(find_load_end(lsm, run->tables[run->count - 1], true));
 }
 
 /* ---- gaps --------------------------------------------------------------------------------- */
