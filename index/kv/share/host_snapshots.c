@@ -4,7 +4,7 @@
  *
  * An owner publishes each snapshot on the board, with the ticket of the guest's session. The next
  * owner opens them again as *orphans* while it replays the log, so the replay leaves the versions
- * that they need. Those that are older than the checkpoint come from an undo file (host_undo.c).
+ * that they need. Those that are older than the checkpoint come from an undo file (undo_file.h).
  * A guest resumes its transaction from a copy of the orphan, which lasts as long as the ticket.
  * Until then the orphan stands in for the transaction's fence and rowids.
  *
@@ -196,6 +196,19 @@ void sdb__host_drop_orphans(struct host *host, enum orphan_sweep which)
     (void)pthread_mutex_unlock(&host->orphan_mutex);
 }
 
+void sdb__host_end_orphans(struct host *host, uint64_t before, const uint64_t *kept, size_t count)
+{
+    (void)pthread_mutex_lock(&host->orphan_mutex);
+    for (struct orphan *orphan = host->orphans; orphan; orphan = orphan->next) {
+        size_t i = 0;
+
+        while (i < count && kept[i] != orphan->snapshot.commit) i++;
+        if (i == count && orphan->snapshot.commit < before) orphan->ticket = 0;
+    }
+    (void)pthread_mutex_unlock(&host->orphan_mutex);
+    sdb__host_drop_orphans(host, ORPHANS_ENDED);
+}
+
 bool sdb__host_has_fenced_orphan(struct host *host)
 {
     const struct orphan *orphan;
@@ -226,7 +239,9 @@ void sdb__share_loaded(sdb_db *db)
     memcpy(db->io->lease.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof db->io->lease.database_id);
     db->versions.pager = db->pager;
-    sdb__host_read_undo(host);
+    for (unsigned i = 0; i < UNDO_FILES; i++) /* if the last owner has closed the database */
+        host->may_extend_undo[i] = !sdb__pager_superblock(db->pager)->log_id;
+    sdb__host_open_undo(host);
     sdb__share_adopt_snapshots(db, db->last_commit);
 }
 
@@ -236,6 +251,8 @@ bool sdb__host_copy_orphan(struct host *host, const struct resumption *wanted, s
 {
     struct orphan *orphan;
 
+    if (wanted->commit < host->unread_before && !MUTANT(resumed_before_undo_is_read))
+        sdb__host_read_undo(host);
     (void)pthread_mutex_lock(&host->orphan_mutex);
     for (orphan = host->orphans; orphan; orphan = orphan->next)
         if (orphan->snapshot.commit == wanted->commit && orphan->snapshot.now_ms == wanted->now_ms)

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* host_undo.c: writing the undo file at a checkpoint. See undo_file.h. */
+#include <assert.h>
+
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/range.h"
@@ -8,6 +10,18 @@
 #include "index/kv/share/undo_file.h"
 
 enum { UNDO_CHUNK_BYTES = 256 * 1024 };
+enum { UNDO_SLACK_BYTES = 1024 * 1024 }; /* by which a file may grow beyond twice its first size */
+
+struct undo_writer {
+    struct undo_file file;
+    uint64_t size_limit;
+    /* The interval, and the newest snapshot that is not after its start. That one is open. */
+    uint64_t from, until;
+    struct snapshot snapshot;
+    sdb_keyspace *keyspace;
+    struct wire_out lookups; /* keys whose values the versions lack, each with its commit */
+    struct buffer value, later_value, last_key;
+};
 
 sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which, unsigned flags)
 {
@@ -17,7 +31,7 @@ sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which, unsig
     sdb__wire_start(&u->chunk, UNDO_HEAD);
     TRY(u->chunk.status);
     sdb__sidecar_path(db->real_path, which, path);
-    if (flags) (void)!sdb__io_remove(db->io, path); /* a deposed owner may have it open */
+    if (flags & IO_OPEN_NEW) (void)!sdb__io_remove(db->io, path); /* a deposed owner may have it open */
     TRY(sdb__io_open(db->io, path, flags, &u->file));
     return sdb__io_queue_new(db->io, 1, &u->queue);
 }
@@ -27,8 +41,6 @@ void sdb__undo_close(struct undo_file *u)
     sdb__io_queue_free(u->queue);
     sdb__io_close(u->file);
     sdb__buffer_done(u->db->allocator, &u->chunk.buffer);
-    sdb__buffer_done(u->db->allocator, &u->value);
-    sdb__buffer_done(u->db->allocator, &u->last_key);
 }
 
 static sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
@@ -48,198 +60,260 @@ static sdb_keyspace *keyspace_after(sdb_db *db, uint32_t id)
     return found;
 }
 
-static sdb_status write_undo_chunk(struct undo_file *u)
+static sdb_status write_undo_chunk(struct undo_writer *w)
 {
+    struct undo_file *u = &w->file;
     struct cipher *cipher = sdb__io_cipher(u->db->file);
     struct buffer *chunk = &u->chunk.buffer;
     const size_t size = chunk->size - UNDO_HEAD;
     struct cipher_label label;
 
+    if (u->offset + size > w->size_limit && !MUTANT(undo_file_grows_forever)) return SDB_LIMIT;
     TRY(sdb__buffer_reserve(u->db->allocator, chunk, chunk->size + cipher_overhead(cipher)));
     chunk->size += cipher_overhead(cipher);
     put_u64(chunk->data + UNDO_SIZE, chunk->size);
-    put_u64(chunk->data + UNDO_SNAPSHOT, u->walk.snapshot);
-    put_u64(chunk->data + UNDO_UNTIL, u->until);
+    put_u64(chunk->data + UNDO_SNAPSHOT, w->snapshot.commit);
+    put_u64(chunk->data + UNDO_UNTIL, w->until);
     label = undo_label(u);
     TRY(cipher_seal(cipher, &label, chunk->data + UNDO_HEAD, size));
     put_u64(chunk->data + UNDO_DIGEST, undo_digest(u));
     TRY(sdb__io_write(u->queue, u->file, chunk->data, chunk->size, u->offset));
     u->offset += chunk->size;
+    u->db->host->undo_bytes += chunk->size;
     chunk->size = UNDO_HEAD;
     return SDB_OK;
 }
 
-static sdb_status put_undo_entry(struct undo_file *u, struct bytes key, enum undo_kind kind,
+static sdb_status write_chunk_if_full(struct undo_writer *w)
+{
+    return w->file.chunk.buffer.size < UNDO_CHUNK_BYTES ? SDB_OK : write_undo_chunk(w);
+}
+
+static sdb_status put_undo_entry(struct undo_writer *w, struct bytes key, enum undo_kind kind,
                                  uint64_t number, struct bytes value)
 {
-    sdb__wire_put(&u->chunk, u->walk.keyspace);
-    sdb__wire_put_bytes(&u->chunk, key);
-    sdb__wire_put(&u->chunk, kind);
-    sdb__wire_put(&u->chunk, number);
-    sdb__wire_put_bytes(&u->chunk, value);
-    return u->chunk.status;
+    struct wire_out *chunk = &w->file.chunk;
+
+    sdb__wire_put(chunk, w->keyspace->tree.id);
+    sdb__wire_put_bytes(chunk, key);
+    sdb__wire_put(chunk, kind);
+    sdb__wire_put(chunk, number);
+    sdb__wire_put_bytes(chunk, value);
+    return chunk->status;
 }
 
-/* Ends the walk with SDB_END at a key that has changed in the interval. */
-static sdb_status pause_at_version(void *context, struct bytes key, const struct version *version)
+/* In an LSM keyspace, this also stands for a value that is in the tree of large values. */
+static sdb_status put_tombstone(struct undo_writer *w, struct bytes key)
 {
-    struct undo_file *u = context;
-
-    if (!version || version->commit > u->until) return SDB_OK;
-    TRY(sdb__buffer_set(u->db->allocator, &u->last_key, key));
-    return SDB_END;
+    return put_undo_entry(w, key, UNDO_VALUE, EXPIRY_DELETED, (struct bytes){NULL, 0});
 }
 
-/* Returns SDB_END when the chunk is full, so that commits do not wait while it is written. */
-static sdb_status put_undo_version(void *context, struct bytes key, const struct version *version)
+/* Whether the checkpoint has only the top tree of an LSM keyspace, and not its large values. */
+static bool is_dropped_lsm(const sdb_keyspace *keyspace)
 {
-    struct undo_file *u = context;
-    struct bytes value;
+    return keyspace->lsm && keyspace->dropped &&
+           keyspace->dropped <= keyspace->db->host->cut_commit;
+}
 
-    if (!version || version->commit > u->until) return SDB_OK;
-    value = (struct bytes){version->data, version->kind == VERSION_INLINE ? version->size : 0};
+/* ---- versions ----------------------------------------------------------------------------- */
+
+static sdb_status put_version_value(struct undo_writer *w, struct bytes key,
+                                    const struct version *version)
+{
+    struct bytes value = {version->data, version->kind == VERSION_INLINE ? version->size : 0};
+    sdb_db *db = w->file.db;
+
     if (version->kind == VERSION_EXTENT) {
-        TRY(sdb__buffer_reserve(u->db->allocator, &u->value, (size_t)version->extent.size));
-        TRY(sdb__pager_extent_read(u->db->pager, &version->extent, u->value.data));
-        value = (struct bytes){u->value.data, (size_t)version->extent.size};
+        TRY(sdb__buffer_reserve(db->allocator, &w->value, (size_t)version->extent.size));
+        TRY(sdb__pager_extent_read(db->pager, &version->extent, w->value.data));
+        value = (struct bytes){w->value.data, (size_t)version->extent.size};
     }
-    TRY(put_undo_entry(u, key, version->kind == VERSION_ABSENT ? UNDO_ABSENT : UNDO_VALUE,
-                       version->expiry, value));
-    return u->chunk.buffer.size < UNDO_CHUNK_BYTES ? SDB_OK : pause_at_version(u, key, version);
-}
-
-/* Whether the checkpoint has the keyspace as a dropped one. */
-static bool is_dropped_at_cut(const sdb_keyspace *keyspace)
-{
-    return keyspace->dropped && keyspace->dropped <= keyspace->db->host->cut_commit;
+    return put_undo_entry(w, key, version->kind == VERSION_ABSENT ? UNDO_ABSENT : UNDO_VALUE,
+                          version->expiry, value);
 }
 
 /*
- * A version of an LSM keyspace may refer to older tables, which the checkpoint has merged. So the
- * value is looked up. A key whose value is in the tree of large values has a tombstone here, unless
- * the next owner will not have that tree.
+ * Returns SDB_END when the chunk is full, so that commits do not wait while it is written. A
+ * version of an LSM keyspace may refer to older tables, which the checkpoint has merged. Its value
+ * is looked up then too.
  */
-static sdb_status put_lsm_version(struct undo_file *u, sdb_keyspace *keyspace, struct bytes key)
+static sdb_status put_undo_version(void *context, struct bytes key, const struct version *version)
 {
-    const struct snapshot snapshot = {.commit = u->walk.snapshot};
-    sdb_status status = SDB_NOTFOUND;
-    uint64_t expiry = 0;
+    struct undo_writer *w = context;
 
-    if (!is_dropped_at_cut(keyspace))
-        status = sdb__read_entry(keyspace->lsm->large, key, &snapshot, 0, NULL, NULL);
-    if (status == SDB_NOTFOUND) {
-        status = sdb__read_entry(keyspace, key, &snapshot, 0, &u->value, &expiry);
-        if (status == SDB_OK) return put_undo_entry(u, key, UNDO_VALUE, expiry, view(&u->value));
+    if (!version || version->commit > w->until) return SDB_OK;
+    if ((w->keyspace->lsm && version->kind == VERSION_ABSENT) || is_dropped_lsm(w->keyspace)) {
+        sdb__wire_put_bytes(&w->lookups, key);
+        sdb__wire_put(&w->lookups, version->commit);
+        TRY(w->lookups.status);
+    } else {
+        TRY(put_version_value(w, key, version));
     }
-    if (status < SDB_OK) return status;
-    return put_undo_entry(u, key, UNDO_VALUE, EXPIRY_DELETED, (struct bytes){NULL, 0});
+    if (w->file.chunk.buffer.size < UNDO_CHUNK_BYTES && w->lookups.buffer.size < UNDO_CHUNK_BYTES)
+        return SDB_OK;
+    TRY(sdb__buffer_set(w->file.db->allocator, &w->last_key, key));
+    return SDB_END;
 }
 
-static sdb_status put_undo_versions(struct undo_file *u, sdb_keyspace *keyspace)
+static sdb_status put_looked_up_values(struct undo_writer *w)
 {
-    const version_fn fn = keyspace->lsm ? pause_at_version : put_undo_version;
-    sdb_status status;
+    struct buffer *list = &w->lookups.buffer;
+    struct wire_in in;
 
-    while ((status = sdb__versions_walk(&u->db->versions, &u->walk, fn, u)) == SDB_END) {
-        if (keyspace->lsm) TRY(put_lsm_version(u, keyspace, view(&u->last_key)));
-        if (u->chunk.buffer.size >= UNDO_CHUNK_BYTES) TRY(write_undo_chunk(u));
-        u->walk.start = view(&u->last_key);
-        u->walk.side = START_AFTER_KEY;
+    if (!list->size) return SDB_OK;
+    for (in = (struct wire_in){list->data, list->data + list->size, false}; wire_has_more(&in);) {
+        const struct bytes key = sdb__wire_get_bytes(&in, SDB_KEY_MAX);
+        const uint64_t commit = sdb__wire_get(&in, UINT64_MAX);
+        uint64_t expiry = 0;
+        const sdb_status status =
+            is_dropped_lsm(w->keyspace)
+                ? sdb__read_entry(w->keyspace, key, &w->snapshot, 0, &w->value, &expiry)
+                : sdb__read_shadowed(w->keyspace, key, &w->snapshot, commit, &w->value, &expiry);
+
+        if (status < SDB_OK) return status;
+        TRY(status == SDB_OK ? put_undo_entry(w, key, UNDO_VALUE, expiry, view(&w->value))
+                             : put_tombstone(w, key));
+        TRY(write_chunk_if_full(w));
     }
-    return status;
+    assert(!in.is_bad);
+    list->size = 0;
+    return SDB_OK;
+}
+
+/*
+ * If no snapshot is open at w->from, a key's first version after it may have been swept. But then
+ * the key also has one between w->snapshot and w->from, and no snapshot reads this entry.
+ */
+static sdb_status put_undo_versions(struct undo_writer *w)
+{
+    struct version_walk walk = {.keyspace = w->keyspace->tree.id, .snapshot = w->from};
+
+    for (;;) {
+        const sdb_status status =
+            sdb__versions_walk(&w->file.db->versions, &walk, put_undo_version, w);
+
+        if (status != SDB_OK && status != SDB_END) return status;
+        TRY(put_looked_up_values(w));
+        TRY(write_chunk_if_full(w));
+        if (status == SDB_OK) return SDB_OK;
+        walk.start = view(&w->last_key);
+        walk.side = START_AFTER_KEY;
+    }
 }
 
 /* ---- changes of an LSM keyspace that leave no versions: drops and bulk loads -------------- */
 
-struct lsm_comparison {
-    struct undo_file *u;
-    sdb_keyspace *keyspace;
-    struct snapshot before, after;
-    bool is_dropped_after;
-    struct buffer later_value;
-};
-
-/* SDB_OK if the key, which one of the two snapshots has, is the same in both. SDB_END if not. */
-static sdb_status compare_lsm_key(struct lsm_comparison *c, struct bytes key, bool is_from_before)
-{
-    uint64_t expiries[2] = {0, 0};
-    sdb_status status;
-
-    if (c->is_dropped_after) return SDB_END;
-    status = sdb__read_entry(c->keyspace, key, &c->before, 0, is_from_before ? &c->u->value : NULL,
-                             &expiries[0]);
-    if (status == SDB_OK && !is_from_before) return SDB_OK; /* the other scan has compared it */
-    if (status == SDB_OK)
-        status = sdb__read_entry(c->keyspace, key, &c->after, 0, &c->later_value, &expiries[1]);
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_END : status;
-    return expiries[0] == expiries[1] && !compare_keys(view(&c->u->value), view(&c->later_value))
-               ? SDB_OK : SDB_END;
-}
-
-static sdb_status put_differing_keys(struct lsm_comparison *c, const struct snapshot *scanned)
-{
+/* One end of the interval. */
+struct compared_scan {
     struct scan scan;
     sdb_status status;
+};
 
-    sdb__scan_init(&scan, c->keyspace, scanned);
-    status = sdb__scan_seek(&scan, (struct bytes){NULL, 0}, false);
-    while (status == SDB_OK) {
-        status = compare_lsm_key(c, view(&scan.key), scanned == &c->before);
-        if (status == SDB_END) status = put_lsm_version(c->u, c->keyspace, view(&scan.key));
-        if (status == SDB_OK && c->u->chunk.buffer.size >= UNDO_CHUNK_BYTES)
-            status = write_undo_chunk(c->u);
-        if (status == SDB_OK) status = sdb__scan_next(&scan);
-    }
-    sdb__scan_done(&scan);
-    return status == SDB_END ? SDB_OK : status;
+static void settle_in_span(struct compared_scan *c, const struct lsm_load_span *span,
+                           sdb_status status)
+{
+    struct bytes prefix = view(&c->scan.key);
+
+    if (prefix.size > span->sizes[1]) prefix.size = span->sizes[1];
+    c->status = status == SDB_OK &&
+                        compare_keys(prefix, (struct bytes){span->ends[1], span->sizes[1]}) > 0
+                    ? SDB_END : status;
 }
 
-static sdb_status put_lsm_differences(struct undo_file *u, sdb_keyspace *keyspace)
+/* Puts the entry of `before`, unless `after`, which is NULL or at the same key, has it too. */
+static sdb_status put_if_different(struct undo_writer *w, struct scan *before, struct scan *after)
 {
-    const bool is_dropped = is_dropped_at_cut(keyspace);
-    struct lsm_comparison c = {.u = u, .keyspace = keyspace, .before = {.commit = u->walk.snapshot},
-                               .after = {.commit = u->until},
-                               .is_dropped_after = is_dropped && keyspace->dropped <= u->until};
+    const struct bytes key = view(&before->key);
+    struct scan *source = sdb__lsm_scan_at(before);
+    const uint64_t expiry = sdb__scan_value_expiry(source);
+    struct bytes value, later;
+
+    /* A load hides no large value: it replaces that, which leaves a version. */
+    if (source->keyspace != w->keyspace && !is_dropped_lsm(w->keyspace))
+        return after && sdb__lsm_scan_at(after)->keyspace == source->keyspace
+                   ? SDB_OK : put_tombstone(w, key);
+    TRY(sdb__scan_value(before, &w->value, &value));
+    if (after && sdb__scan_value_expiry(sdb__lsm_scan_at(after)) == expiry &&
+        (sdb__lsm_scan_at(after)->keyspace == source->keyspace || is_dropped_lsm(w->keyspace))) {
+        TRY(sdb__scan_value(after, &w->later_value, &later));
+        if (compare_keys(value, later) == 0) return SDB_OK;
+    }
+    return put_undo_entry(w, key, UNDO_VALUE, expiry, value);
+}
+
+static sdb_status put_differing_keys(struct undo_writer *w, const struct lsm_load_span *span,
+                                     struct compared_scan *before, struct compared_scan *after)
+{
+    while (before->status == SDB_OK || after->status == SDB_OK) {
+        int order;
+
+        if (before->status < SDB_OK || after->status < SDB_OK) break;
+        order = after->status != SDB_OK ? -1
+                : before->status != SDB_OK ? 1
+                : compare_keys(view(&before->scan.key), view(&after->scan.key));
+        TRY(order > 0 ? put_tombstone(w, view(&after->scan.key))
+                      : put_if_different(w, &before->scan, order ? NULL : &after->scan));
+        TRY(write_chunk_if_full(w));
+        if (order <= 0) settle_in_span(before, span, sdb__scan_next(&before->scan));
+        if (order >= 0) settle_in_span(after, span, sdb__scan_next(&after->scan));
+    }
+    return before->status < SDB_OK ? before->status : after->status < SDB_OK ? after->status
+                                                                             : SDB_OK;
+}
+
+static sdb_status put_lsm_differences(struct undo_writer *w)
+{
+    sdb_keyspace *keyspace = w->keyspace;
+    const bool is_dropped = is_dropped_lsm(keyspace);
+    const struct snapshot until = {.commit = w->until};
+    struct compared_scan before, after = {.status = SDB_END};
+    struct lsm_load_span span = {0};
+    struct bytes first;
     sdb_status status;
     bool is_needed;
 
-    (void)pthread_mutex_lock(&u->db->commit_lock);
-    is_needed = is_dropped ? keyspace->dropped > c.before.commit
-                           : lsm_is_loaded_since(keyspace->lsm, c.before.commit);
-    (void)pthread_mutex_unlock(&u->db->commit_lock);
-    if (!is_needed || c.before.commit == c.after.commit || MUTANT(lsm_differences_not_undone))
-        return SDB_OK;
-    status = put_differing_keys(&c, &c.before);
-    if (status == SDB_OK && !c.is_dropped_after) status = put_differing_keys(&c, &c.after);
-    sdb__buffer_done(u->db->allocator, &c.later_value);
+    (void)pthread_mutex_lock(&keyspace->db->commit_lock);
+    is_needed = is_dropped ? keyspace->dropped > w->from
+                           : lsm_is_loaded_since(keyspace->lsm, w->from);
+    if (!is_dropped && (keyspace->lsm->load_span.since <= w->from || MUTANT(earlier_load_missed)))
+        span = keyspace->lsm->load_span;
+    (void)pthread_mutex_unlock(&keyspace->db->commit_lock);
+    if (!is_needed || MUTANT(lsm_differences_not_undone)) return SDB_OK;
+    first = (struct bytes){span.ends[0], span.sizes[0]};
+    sdb__scan_init(&before.scan, keyspace, &w->snapshot);
+    sdb__scan_init(&after.scan, keyspace, &until);
+    settle_in_span(&before, &span, sdb__scan_seek(&before.scan, first, false));
+    if (!is_dropped || keyspace->dropped > w->until)
+        settle_in_span(&after, &span, sdb__scan_seek(&after.scan, first, false));
+    status = put_differing_keys(w, &span, &before, &after);
+    sdb__scan_done(&before.scan);
+    sdb__scan_done(&after.scan);
     return status;
 }
 
 /* ---- the file ----------------------------------------------------------------------------- */
 
 /* Notes a drop that has happened in the interval. */
-static sdb_status put_undo_catalog(struct undo_file *u, const sdb_keyspace *keyspace)
+static sdb_status put_undo_catalog(struct undo_writer *w)
 {
-    const struct bytes name = {(const uint8_t *)keyspace->name, strlen(keyspace->name)}, none = {0};
-    const uint64_t dropped = keyspace->dropped;
+    const char *text = w->keyspace->name;
+    const struct bytes name = {(const uint8_t *)text, strlen(text)}, none = {0};
+    const uint64_t dropped = w->keyspace->dropped;
 
-    if (!name.size || dropped <= u->walk.snapshot || dropped > u->until) return SDB_OK;
-    return put_undo_entry(u, name, UNDO_DROPPED, dropped, none);
+    if (!name.size || dropped <= w->from || dropped > w->until) return SDB_OK;
+    return put_undo_entry(w, name, UNDO_DROPPED, dropped, none);
 }
 
-static sdb_status write_interval(struct undo_file *u, uint64_t snapshot, uint64_t until)
+static sdb_status write_interval(struct undo_writer *w)
 {
-    sdb_keyspace *keyspace;
-
-    u->until = until;
-    u->walk = (struct version_walk){.snapshot = snapshot};
-    while ((keyspace = keyspace_after(u->db, u->walk.keyspace)) != NULL) {
-        u->walk = (struct version_walk){.keyspace = keyspace->tree.id, .snapshot = snapshot};
-        TRY(put_undo_catalog(u, keyspace));
-        TRY(put_undo_versions(u, keyspace));
-        if (keyspace->lsm) TRY(put_lsm_differences(u, keyspace));
+    assert(w->snapshot.commit <= w->from && w->from < w->until);
+    for (uint32_t id = 0; (w->keyspace = keyspace_after(w->file.db, id)) != NULL;) {
+        id = w->keyspace->tree.id;
+        TRY(put_undo_catalog(w));
+        TRY(put_undo_versions(w));
+        if (w->keyspace->lsm) TRY(put_lsm_differences(w));
     }
-    return write_undo_chunk(u);
+    return write_undo_chunk(w);
 }
 
 /* Opens a copy of the first published snapshot in [from, end) that is open here. */
@@ -260,30 +334,111 @@ static sdb_status set_undo_commit(struct host *host, unsigned which, uint64_t co
     return SDB_OK;
 }
 
-/* Both ends of an interval stay open while it is written, or its versions could be merged. */
-static sdb_status write_undo(struct host *host, unsigned which, uint64_t checkpoint)
+/*
+ * Writes the intervals that end after `from`, and the marker. Both ends of an interval stay open
+ * while it is written, or its versions could be merged. SDB_END: there is no snapshot.
+ */
+static sdb_status write_intervals(struct undo_writer *w, uint64_t from, uint64_t checkpoint,
+                                  uint64_t first_size)
 {
-    sdb_db *db = host->db;
+    sdb_db *db = w->file.db;
     struct snapshot ends[2];
-    struct undo_file u;
-    bool has_more = true;
-    sdb_status status;
+    sdb_status status = SDB_OK;
+    uint8_t size[UNDO_MARKER - UNDO_HEAD];
 
-    host->undo_bytes = 0;
-    TRY(set_undo_commit(host, which, 0));
-    if (!copy_published(db, 0, checkpoint, &ends[0])) return SDB_OK;
-    status = sdb__undo_open(&u, db, which, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW);
-    for (unsigned i = 0; has_more; i ^= 1) {
-        has_more = copy_published(db, ends[i].commit + 1, checkpoint, &ends[!i]);
-        if (status == SDB_OK)
-            status = write_interval(&u, ends[i].commit, has_more ? ends[!i].commit : checkpoint);
+    if (!copy_published(db, 0, checkpoint, &ends[0])) return SDB_END;
+    for (unsigned i = 0; w->until < checkpoint; i ^= 1) {
+        const bool has_more = copy_published(db, ends[i].commit + 1, checkpoint, &ends[!i]);
+
+        w->snapshot = (struct snapshot){.commit = ends[i].commit};
+        w->from = ends[i].commit > from ? ends[i].commit : from;
+        w->until = has_more ? ends[!i].commit : checkpoint;
+        if (status == SDB_OK && w->until > from) status = write_interval(w);
         sdb__snapshot_close(db, &ends[i]);
     }
-    if (status == SDB_OK) status = write_interval(&u, checkpoint, checkpoint); /* marks the end */
-    if (status != SDB_OK && u.file) (void)!sdb__io_truncate(u.file, 0); /* the disk may be full */
-    host->undo_bytes = u.offset;
-    sdb__undo_close(&u);
+    TRY(status);
+    w->snapshot.commit = checkpoint;
+    put_u64(size, first_size ? first_size : w->file.offset);
+    sdb__wire_raw(&w->file.chunk, size, sizeof size);
+    TRY(w->file.chunk.status);
+    return write_undo_chunk(w);
+}
+
+/* Moves to the end of a file, which must be the marker of `checkpoint`. */
+static sdb_status pass_marker(struct undo_file *u, uint64_t checkpoint, uint64_t *out_first_size)
+{
+    const uint64_t marker = UNDO_MARKER + cipher_overhead(sdb__io_cipher(u->db->file));
+    struct buffer *chunk = &u->chunk.buffer;
+    uint64_t size;
+
+    TRY(sdb__io_size(u->file, &size));
+    if (size < marker) return SDB_CORRUPT;
+    u->offset = size - marker;
+    TRY(sdb__undo_read_chunk(u));
+    if (chunk->size != UNDO_MARKER || get_u64(chunk->data + UNDO_SNAPSHOT) != checkpoint)
+        return SDB_CORRUPT;
+    *out_first_size = get_u64(chunk->data + UNDO_HEAD);
+    chunk->size = UNDO_HEAD;
+    return *out_first_size <= size ? SDB_OK : SDB_CORRUPT;
+}
+
+/* Appends to the file of checkpoint `from`, or writes one anew if that is 0. */
+static sdb_status write_undo(struct host *host, unsigned which, uint64_t from, uint64_t checkpoint)
+{
+    const sdb_allocator *allocator = host->db->allocator;
+    struct undo_writer w = {.size_limit = UINT64_MAX, .lookups = {.allocator = allocator}};
+    uint64_t first_size = 0;
+    sdb_status status = sdb__undo_open(&w.file, host->db, which,
+                                       IO_OPEN_WRITE | (from ? 0 : IO_OPEN_CREATE | IO_OPEN_NEW));
+
+    if (status == SDB_OK && from) {
+        status = pass_marker(&w.file, from, &first_size);
+        w.size_limit = 2 * first_size + UNDO_SLACK_BYTES;
+    }
+    if (status == SDB_OK) {
+        const uint64_t start = w.file.offset;
+
+        status = write_intervals(&w, from, checkpoint, first_size);
+        if (status != SDB_OK) (void)!sdb__io_truncate(w.file.file, start); /* it may need space */
+    }
+    sdb__undo_close(&w.file);
+    sdb__buffer_done(allocator, &w.lookups.buffer);
+    sdb__buffer_done(allocator, &w.value);
+    sdb__buffer_done(allocator, &w.later_value);
+    sdb__buffer_done(allocator, &w.last_key);
     return status == SDB_OK ? set_undo_commit(host, which, checkpoint) : status;
+}
+
+/* Whether the file of the previous checkpoint stays right for all its snapshots when it grows. */
+static bool can_extend(struct host *host, unsigned which, uint64_t previous)
+{
+    sdb_db *db = host->db;
+    uint64_t commit = sdb__share_next_snapshot(db, 0);
+
+    if (which == UNDO_FILES || !host->may_extend_undo[which] || commit >= previous ||
+        host->board->undo_commits[which] != previous)
+        return false;
+    for (; commit < previous; commit = sdb__share_next_snapshot(db, commit + 1))
+        if (!sdb__snapshot_between(db, commit, commit + 1)) return false; /* it has lost versions */
+    for (const sdb_keyspace *k = keyspace_after(db, 0); k; k = keyspace_after(db, k->tree.id))
+        if (is_dropped_lsm(k) && k->dropped > previous && !MUTANT(undo_extended_past_lsm_drop))
+            return false; /* its tombstones refer to large values that are gone */
+    return true;
+}
+
+static sdb_status save_undo(struct host *host, uint64_t previous, uint64_t checkpoint)
+{
+    const unsigned current = undo_file_of(host->board, previous), other = current == 0;
+
+    host->undo_bytes = 0;
+    if (can_extend(host, current, previous) && !MUTANT(undo_file_never_extended) &&
+        write_undo(host, current, previous, checkpoint) == SDB_OK)
+        return SDB_OK;
+    if (!MUTANT(undo_rewritten_unread)) sdb__host_read_undo(host);
+    TRY(set_undo_commit(host, other, 0));
+    TRY(write_undo(host, other, 0, checkpoint));
+    host->may_extend_undo[other] = true;
+    return SDB_OK;
 }
 
 bool sdb__share_cut(sdb_db *db, struct snapshot *out_cut)
@@ -299,10 +454,10 @@ bool sdb__share_cut(sdb_db *db, struct snapshot *out_cut)
 void sdb__share_save_snapshots(sdb_db *db, struct snapshot *cut)
 {
     const uint64_t previous = sdb__pager_superblock(db->pager)->commit;
-    struct host *host = db->host;
 
-    sdb__host_drop_orphans(host, ORPHANS_ABANDONED);
-    if (cut->commit != previous && !MUTANT(undo_file_not_written))
-        ASIDE(write_undo(host, host->board->undo_commits[0] == previous, cut->commit));
+    sdb__host_drop_orphans(db->host, ORPHANS_ABANDONED);
+    if (cut->commit != previous && sdb__share_next_snapshot(db, 0) < cut->commit &&
+        !MUTANT(undo_file_not_written))
+        ASIDE(save_undo(db->host, previous, cut->commit));
     sdb__snapshot_close(db, cut);
 }

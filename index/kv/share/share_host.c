@@ -46,6 +46,7 @@ sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
 
 void sdb__host_free(struct host *host)
 {
+    sdb__host_close_undo(host);
     (void)pthread_cond_destroy(&host->changed);
     (void)pthread_mutex_destroy(&host->mutex);
     (void)pthread_mutex_destroy(&host->retire_mutex);

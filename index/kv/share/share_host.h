@@ -124,6 +124,9 @@ struct host {
     struct orphan *_Atomic orphans;
     _Atomic uint64_t next_sweep_ns;
     _Atomic uint64_t cut_commit, undo_bytes; /* of the last checkpoint */
+    struct undo_file *unread_undo;  /* until a snapshot needs its versions; under commit_lock */
+    _Atomic uint64_t unread_before; /* its checkpoint, or 0 */
+    bool may_extend_undo[UNDO_FILES]; /* no deposed owner can still be writing to it */
 
     uint64_t catalog_base; /* random, so that no other host's catalog version is taken for ours */
 
@@ -275,7 +278,13 @@ bool sdb__host_resume(struct host *host, const struct resumption *wanted, sdb_tx
 void sdb__host_renew_holds(sdb_txn *txn, unsigned resume_flags);
 /* Whether a transaction that has not been resumed yet has a fence. */
 bool sdb__host_has_fenced_orphan(struct host *host);
+/* Ends the orphans before a commit, except those of the `count` commits in `kept`. */
+void sdb__host_end_orphans(struct host *host, uint64_t before, const uint64_t *kept, size_t count);
+/* Opens the undo file of the checkpoint, and adopts the snapshots that are older. */
+void sdb__host_open_undo(struct host *host);
+/* Restores its versions, once. Snapshots that it lacks end. Takes commit_lock. */
 void sdb__host_read_undo(struct host *host);
+void sdb__host_close_undo(struct host *host);
 
 /* ---- the requests, in host_read.c, host_write.c and host_admin.c ---- */
 /* Makes all that has been applied survive the death of this process. */

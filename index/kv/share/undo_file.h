@@ -6,13 +6,22 @@
  * Only running processes need it, so it is not synced. If it cannot be written or read, the
  * snapshots end with this owner.
  *
- * The file is a series of chunks, from the oldest snapshot to the checkpoint. Each has a head, and
- * then entries as in share_wire.h: keyspace, key, enum undo_kind, a number, value. If the database
- * is encrypted, so are the entries, and their seal ends the chunk.
+ * The file is a series of *intervals* of commits, from the oldest snapshot to the checkpoint. One
+ * begins at each snapshot, and has the old value of every key that was changed in it. An interval
+ * consists of chunks. Each has a head, and then entries as in share_wire.h: keyspace, key, enum
+ * undo_kind, a number, value. If the database is encrypted, so are the entries, and their seal ends
+ * the chunk. A *marker* is a chunk that says that the file is complete up to a checkpoint.
+ *
+ *     snapshots at 5 and 40, checkpoints at 20 and 50:   (5, 20] marker (20, 40] (40, 50] marker
+ *
+ * A checkpoint appends what has changed since the last one. That repeats keys which the snapshots
+ * already find in an earlier interval, so it writes the other file anew when the size has doubled.
+ * A new owner reads the entries only when a snapshot is resumed, or before it writes anew. So an
+ * idle reader costs each owner about as much as the owner's own changes.
  *
  * A dropped B+tree is still in the checkpoint, and only needs its name back. Of a dropped LSM
  * keyspace only the top tree is, so the file has all its values. After a bulk load it has those
- * that differ, which takes a scan of the keyspace at both ends of an interval.
+ * that differ, which takes a scan of the load's range of keys at both ends of an interval.
  */
 #ifndef SDB_INDEX_KV_SHARE_UNDO_FILE_H
 #define SDB_INDEX_KV_SHARE_UNDO_FILE_H
@@ -23,10 +32,13 @@
 enum { /* offsets of the u64s in a chunk's head */
     UNDO_DIGEST = 0, /* of the rest of the chunk */
     UNDO_SIZE = 8,
-    UNDO_SNAPSHOT = 16, /* that reads the entries */
-    UNDO_UNTIL = 24,    /* the next snapshot, or the checkpoint, which does not */
+    UNDO_SNAPSHOT = 16, /* the newest that reads the entries; in a marker, the checkpoint */
+    UNDO_UNTIL = 24,    /* the end of the interval: the next snapshot, or the checkpoint */
     UNDO_HEAD = 32
 };
+
+/* A marker has a u64 instead of entries: the size of the file when it was written anew. */
+enum { UNDO_MARKER = UNDO_HEAD + 8 };
 
 enum undo_kind {
     UNDO_ABSENT,
@@ -38,16 +50,28 @@ struct undo_file {
     sdb_db *db;
     struct io_file *file;
     struct io_queue *queue;
-    uint64_t offset, until;
-    struct version_walk walk;
+    uint64_t offset;
     struct wire_out chunk;
-    struct buffer value, last_key;
 };
 
 /* It must be closed in any case. */
 SDB_MUST_USE sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which,
                                        unsigned flags);
 void sdb__undo_close(struct undo_file *u);
+/* Reads and verifies the chunk at u->offset, and moves past it. */
+SDB_MUST_USE sdb_status sdb__undo_read_chunk(struct undo_file *u);
+
+/*
+ * The file that may serve a checkpoint, or UNDO_FILES. It was extended to a later one if that has
+ * not been completed.
+ */
+static inline unsigned undo_file_of(const struct board *board, uint64_t checkpoint)
+{
+    const uint64_t first = board->undo_commits[0], second = board->undo_commits[1];
+
+    if (first >= checkpoint && (first <= second || second < checkpoint)) return 0;
+    return second >= checkpoint ? 1 : UNDO_FILES;
+}
 
 static inline uint64_t undo_digest(const struct undo_file *u)
 {

@@ -1,10 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* undo_read.c: a new owner restores old versions from the undo file. See undo_file.h. */
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/versions_run.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/share/undo_file.h"
 
-static sdb_status read_undo_chunk(struct undo_file *u)
+struct undo_reader {
+    struct undo_file *file;
+    uint64_t checkpoint;
+    uint64_t until; /* of the last interval */
+    struct versions versions;
+    uint64_t snapshots[BOARD_SNAPSHOTS]; /* those published at which an interval begins */
+    size_t snapshot_count;
+};
+
+sdb_status sdb__undo_read_chunk(struct undo_file *u)
 {
     struct buffer *chunk = &u->chunk.buffer;
     struct cipher *cipher = sdb__io_cipher(u->db->file);
@@ -49,8 +60,9 @@ static void expect_large_values(sdb_db *db, uint32_t large_id)
     if (keyspace && keyspace->lsm) keyspace->lsm->has_large = true;
 }
 
-static sdb_status add_undo_entries(const struct undo_file *u)
+static sdb_status add_undo_entries(struct undo_reader *r)
 {
+    const struct undo_file *u = r->file;
     const struct buffer *chunk = &u->chunk.buffer;
     struct wire_in in = {chunk->data + UNDO_HEAD, chunk->data + chunk->size, false};
 
@@ -67,42 +79,108 @@ static sdb_status add_undo_entries(const struct undo_file *u)
         if (kind == UNDO_DROPPED)
             TRY(restore_dropped(u->db, keyspace, key, number));
         else
-            TRY(sdb__versions_add(u->db, keyspace, key, u->until,
-                                  kind == UNDO_VALUE ? &value : NULL));
+            TRY(sdb__versions_add_to(u->db, &r->versions, keyspace, key, r->until,
+                                     kind == UNDO_VALUE ? &value : NULL));
     }
     return sdb__wire_finish(&in);
 }
 
-static sdb_status read_undo(struct undo_file *u, sdb_db *db, unsigned which)
+static sdb_status read_intervals(struct undo_reader *r)
 {
-    TRY(sdb__undo_open(u, db, which, 0));
+    struct undo_file *u = r->file;
+
     for (;;) {
         uint64_t snapshot, until;
 
-        TRY(read_undo_chunk(u));
+        TRY(sdb__undo_read_chunk(u));
         snapshot = get_u64(u->chunk.buffer.data + UNDO_SNAPSHOT);
         until = get_u64(u->chunk.buffer.data + UNDO_UNTIL);
-        if (until < u->until || until > db->last_commit) return SDB_CORRUPT;
-        if (snapshot == db->last_commit) return until == snapshot ? SDB_OK : SDB_CORRUPT;
-        if (snapshot >= until) return SDB_CORRUPT;
-        if (until > u->until) sdb__share_adopt_snapshots(db, snapshot);
-        u->until = until;
-        TRY(add_undo_entries(u));
+        if (until < r->until || until > r->checkpoint || snapshot > until) return SDB_CORRUPT;
+        if (snapshot == until) {
+            if (until != r->until) return SDB_CORRUPT;
+            if (until == r->checkpoint) return SDB_OK;
+            continue;
+        }
+        /* An interval that begins at a checkpoint names a snapshot that has an earlier one. */
+        if (until > r->until && snapshot >= r->until && r->snapshot_count < BOARD_SNAPSHOTS &&
+            sdb__share_next_snapshot(u->db, snapshot) == snapshot)
+            r->snapshots[r->snapshot_count++] = snapshot;
+        r->until = until;
+        /* Once its snapshots have ended, an interval may name keyspaces that have been freed. */
+        if (sdb__snapshot_between(u->db, 0, until) || MUTANT(outdated_interval_restored))
+            TRY(add_undo_entries(r));
     }
+}
+
+static sdb_status restore_versions(struct host *host)
+{
+    sdb_db *db = host->db;
+    struct undo_reader *r = sdb__mem_zalloc(db->allocator, 1, sizeof *r);
+    sdb_status status;
+
+    if (!r) return SDB_NOMEM;
+    r->file = host->unread_undo;
+    r->checkpoint = host->unread_before;
+    sdb__versions_init(&r->versions, db->allocator, db->pager);
+    status = read_intervals(r);
+    if (status == SDB_OK) status = sdb__versions_prepend(db, &r->versions);
+    if (status == SDB_OK)
+        sdb__host_end_orphans(host, r->checkpoint, r->snapshots, r->snapshot_count);
+    sdb__versions_done(&r->versions);
+    sdb__mem_free(db->allocator, r);
+    return status;
+}
+
+void sdb__host_close_undo(struct host *host)
+{
+    if (!host->unread_undo) return;
+    sdb__undo_close(host->unread_undo);
+    sdb__mem_free(host->db->allocator, host->unread_undo);
+    host->unread_undo = NULL;
+    host->unread_before = 0;
 }
 
 void sdb__host_read_undo(struct host *host)
 {
-    const struct board *board = host_board(host);
+    sdb_status status = SDB_END;
+
+    if (!host->unread_before) return;
+    (void)pthread_mutex_lock(&host->db->commit_lock);
+    if (sdb__snapshot_between(host->db, 0, host->unread_before))
+        ASIDE(status = restore_versions(host));
+    if (status != SDB_OK) sdb__host_end_orphans(host, host->unread_before, NULL, 0);
+    sdb__host_close_undo(host);
+    (void)pthread_mutex_unlock(&host->db->commit_lock);
+}
+
+static bool has_dropped_keyspace(const sdb_db *db)
+{
+    for (size_t i = 0; i < db->keyspace_count; i++)
+        if (db->keyspaces[i]->dropped) return true;
+    return false;
+}
+
+/* The file stays open, because a later owner may replace it beside a read-only handle. */
+void sdb__host_open_undo(struct host *host)
+{
     sdb_db *db = host->db;
-    const unsigned which = board->undo_commits[0] != db->last_commit;
-    struct undo_file u;
+    const uint64_t checkpoint = db->last_commit;
+    const unsigned which = undo_file_of(host_board(host), checkpoint);
+    uint64_t commit = sdb__share_next_snapshot(db, 0);
     sdb_status status;
 
-    if (board->undo_commits[which] != db->last_commit ||
-        sdb__share_next_snapshot(db, 0) >= db->last_commit)
+    if (which == UNDO_FILES || commit >= checkpoint) return;
+    host->unread_undo = sdb__mem_alloc(db->allocator, sizeof *host->unread_undo);
+    if (!host->unread_undo) return;
+    ASIDE(status = sdb__undo_open(host->unread_undo, db, which, 0));
+    if (status != SDB_OK) {
+        sdb__host_close_undo(host);
         return;
-    ASIDE(status = read_undo(&u, db, which));
-    sdb__undo_close(&u);
-    if (status != SDB_OK) sdb__host_drop_orphans(host, ORPHANS_ALL);
+    }
+    host->unread_before = checkpoint;
+    for (; commit < checkpoint; commit = sdb__share_next_snapshot(db, commit + 1))
+        sdb__share_adopt_snapshots(db, commit);
+    /* Without its entry it would be freed, and be missing from the catalog that guests get. */
+    if (has_dropped_keyspace(db) && !MUTANT(dropped_keyspace_freed_unread))
+        sdb__host_read_undo(host);
 }

@@ -90,7 +90,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     REQUIRE(sdb__host_new(db, &db->host) == SDB_OK);
     db->host->member = &member;
     store_undo_file(db, data, size);
-    sdb__host_read_undo(db->host);
+    sdb__host_open_undo(db->host);
     for (int i = 0; i < UNDO_KEYSPACES; i++) {
         for (uint64_t commit = 1; commit < UNDO_COMMITS; commit++)
             (void)count_entries_at(db, commit, keyspaces[i]);

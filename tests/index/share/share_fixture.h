@@ -30,6 +30,7 @@ TCase *share_sql_case(void);
 TCase *share_process_case(void);
 TCase *share_takeover_case(void);
 TCase *share_transfer_case(void);
+TCase *share_undo_case(void);
 TCase *share_writer_case(void);
 TCase *share_passing_case(void);
 TCase *share_bypass_case(void);

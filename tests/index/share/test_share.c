@@ -495,6 +495,7 @@ int main(void)
     suite_add_tcase(suite, share_process_case());
     suite_add_tcase(suite, share_takeover_case());
     suite_add_tcase(suite, share_transfer_case());
+    suite_add_tcase(suite, share_undo_case());
     suite_add_tcase(suite, share_writer_case());
     suite_add_tcase(suite, share_passing_case());
     suite_add_tcase(suite, share_bypass_case());
