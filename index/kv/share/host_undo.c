@@ -31,7 +31,8 @@ sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which, unsig
     sdb__wire_start(&u->chunk, UNDO_HEAD);
     TRY(u->chunk.status);
     sdb__sidecar_path(db->real_path, which, path);
-    if (flags & IO_OPEN_NEW) (void)!sdb__io_remove(db->io, path); /* a deposed owner may have it open */
+    /* A deposed owner may have it open. */
+    if (flags & IO_OPEN_NEW) (void)!sdb__io_remove(db->io, path);
     TRY(sdb__io_open(db->io, path, flags, &u->file));
     return sdb__io_queue_new(db->io, 1, &u->queue);
 }
@@ -293,26 +294,38 @@ static sdb_status put_lsm_differences(struct undo_writer *w)
 
 /* ---- the file ----------------------------------------------------------------------------- */
 
-/* Notes a drop that has happened in the interval. */
-static sdb_status put_undo_catalog(struct undo_writer *w)
-{
-    const char *text = w->keyspace->name;
-    const struct bytes name = {(const uint8_t *)text, strlen(text)}, none = {0};
-    const uint64_t dropped = w->keyspace->dropped;
-
-    if (!name.size || dropped <= w->from || dropped > w->until) return SDB_OK;
-    return put_undo_entry(w, name, UNDO_DROPPED, dropped, none);
-}
-
 static sdb_status write_interval(struct undo_writer *w)
 {
     assert(w->snapshot.commit <= w->from && w->from < w->until);
     for (uint32_t id = 0; (w->keyspace = keyspace_after(w->file.db, id)) != NULL;) {
         id = w->keyspace->tree.id;
-        TRY(put_undo_catalog(w));
         TRY(put_undo_versions(w));
         if (w->keyspace->lsm) TRY(put_lsm_differences(w));
     }
+    return write_undo_chunk(w);
+}
+
+/* Writes the list of the keyspaces that were dropped after `oldest`, and the marker. */
+static sdb_status write_ending(struct undo_writer *w, uint64_t oldest, uint64_t first_size)
+{
+    const uint64_t list = w->file.offset;
+    uint8_t marker[UNDO_MARKER];
+
+    for (uint32_t id = 0; (w->keyspace = keyspace_after(w->file.db, id)) != NULL;) {
+        const char *text = w->keyspace->name;
+        const struct bytes name = {(const uint8_t *)text, strlen(text)}, none = {0};
+        const uint64_t dropped = w->keyspace->dropped;
+
+        id = w->keyspace->tree.id;
+        if (name.size && dropped > oldest && dropped <= w->until)
+            TRY(put_undo_entry(w, name, UNDO_DROPPED, dropped, none));
+    }
+    TRY(write_undo_chunk(w));
+    w->snapshot.commit = w->until;
+    put_u64(marker + UNDO_FIRST_SIZE, first_size ? first_size : w->file.offset);
+    put_u64(marker + UNDO_LIST, list);
+    sdb__wire_raw(&w->file.chunk, marker + UNDO_HEAD, UNDO_MARKER - UNDO_HEAD);
+    TRY(w->file.chunk.status);
     return write_undo_chunk(w);
 }
 
@@ -335,7 +348,7 @@ static sdb_status set_undo_commit(struct host *host, unsigned which, uint64_t co
 }
 
 /*
- * Writes the intervals that end after `from`, and the marker. Both ends of an interval stay open
+ * Writes the intervals that end after `from`, and the ending. Both ends of an interval stay open
  * while it is written, or its versions could be merged. SDB_END: there is no snapshot.
  */
 static sdb_status write_intervals(struct undo_writer *w, uint64_t from, uint64_t checkpoint,
@@ -344,9 +357,10 @@ static sdb_status write_intervals(struct undo_writer *w, uint64_t from, uint64_t
     sdb_db *db = w->file.db;
     struct snapshot ends[2];
     sdb_status status = SDB_OK;
-    uint8_t size[UNDO_MARKER - UNDO_HEAD];
+    uint64_t oldest;
 
     if (!copy_published(db, 0, checkpoint, &ends[0])) return SDB_END;
+    oldest = ends[0].commit;
     for (unsigned i = 0; w->until < checkpoint; i ^= 1) {
         const bool has_more = copy_published(db, ends[i].commit + 1, checkpoint, &ends[!i]);
 
@@ -356,30 +370,7 @@ static sdb_status write_intervals(struct undo_writer *w, uint64_t from, uint64_t
         if (status == SDB_OK && w->until > from) status = write_interval(w);
         sdb__snapshot_close(db, &ends[i]);
     }
-    TRY(status);
-    w->snapshot.commit = checkpoint;
-    put_u64(size, first_size ? first_size : w->file.offset);
-    sdb__wire_raw(&w->file.chunk, size, sizeof size);
-    TRY(w->file.chunk.status);
-    return write_undo_chunk(w);
-}
-
-/* Moves to the end of a file, which must be the marker of `checkpoint`. */
-static sdb_status pass_marker(struct undo_file *u, uint64_t checkpoint, uint64_t *out_first_size)
-{
-    const uint64_t marker = UNDO_MARKER + cipher_overhead(sdb__io_cipher(u->db->file));
-    struct buffer *chunk = &u->chunk.buffer;
-    uint64_t size;
-
-    TRY(sdb__io_size(u->file, &size));
-    if (size < marker) return SDB_CORRUPT;
-    u->offset = size - marker;
-    TRY(sdb__undo_read_chunk(u));
-    if (chunk->size != UNDO_MARKER || get_u64(chunk->data + UNDO_SNAPSHOT) != checkpoint)
-        return SDB_CORRUPT;
-    *out_first_size = get_u64(chunk->data + UNDO_HEAD);
-    chunk->size = UNDO_HEAD;
-    return *out_first_size <= size ? SDB_OK : SDB_CORRUPT;
+    return status == SDB_OK ? write_ending(w, oldest, first_size) : status;
 }
 
 /* Appends to the file of checkpoint `from`, or writes one anew if that is 0. */
@@ -391,8 +382,10 @@ static sdb_status write_undo(struct host *host, unsigned which, uint64_t from, u
     sdb_status status = sdb__undo_open(&w.file, host->db, which,
                                        IO_OPEN_WRITE | (from ? 0 : IO_OPEN_CREATE | IO_OPEN_NEW));
 
+    if (status == SDB_OK && from) status = sdb__undo_read_marker(&w.file, from);
     if (status == SDB_OK && from) {
-        status = pass_marker(&w.file, from, &first_size);
+        first_size = get_u64(w.file.chunk.buffer.data + UNDO_FIRST_SIZE);
+        w.file.chunk.buffer.size = UNDO_HEAD;
         w.size_limit = 2 * first_size + UNDO_SLACK_BYTES;
     }
     if (status == SDB_OK) {

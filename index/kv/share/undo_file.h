@@ -10,13 +10,15 @@
  * begins at each snapshot, and has the old value of every key that was changed in it. An interval
  * consists of chunks. Each has a head, and then entries as in share_wire.h: keyspace, key, enum
  * undo_kind, a number, value. If the database is encrypted, so are the entries, and their seal ends
- * the chunk. A *marker* is a chunk that says that the file is complete up to a checkpoint.
+ * the chunk. The last chunk before a checkpoint lists the dropped keyspaces that snapshots still
+ * read. A *marker* of a fixed size follows it, and is found from the file's end.
  *
- *     snapshots at 5 and 40, checkpoints at 20 and 50:   (5, 20] marker (20, 40] (40, 50] marker
+ *     snapshots at 5 and 40, checkpoints at 20 and 50:
+ *     (5, 20] list marker (20, 40] (40, 50] list marker
  *
  * A checkpoint appends what has changed since the last one. That repeats keys which the snapshots
  * already find in an earlier interval, so it writes the other file anew when the size has doubled.
- * A new owner reads the entries only when a snapshot is resumed, or before it writes anew. So an
+ * A new owner reads the intervals only when a snapshot is resumed, or before it writes anew. So an
  * idle reader costs each owner about as much as the owner's own changes.
  *
  * A dropped B+tree is still in the checkpoint, and only needs its name back. Of a dropped LSM
@@ -32,13 +34,16 @@
 enum { /* offsets of the u64s in a chunk's head */
     UNDO_DIGEST = 0, /* of the rest of the chunk */
     UNDO_SIZE = 8,
-    UNDO_SNAPSHOT = 16, /* the newest that reads the entries; in a marker, the checkpoint */
+    UNDO_SNAPSHOT = 16, /* the newest that reads the entries; in a marker, UNDO_UNTIL */
     UNDO_UNTIL = 24,    /* the end of the interval: the next snapshot, or the checkpoint */
     UNDO_HEAD = 32
 };
 
-/* A marker has a u64 instead of entries: the size of the file when it was written anew. */
-enum { UNDO_MARKER = UNDO_HEAD + 8 };
+enum { /* offsets of the u64s in a marker */
+    UNDO_FIRST_SIZE = UNDO_HEAD, /* of the file, when it was written anew */
+    UNDO_LIST = UNDO_HEAD + 8,   /* the offset of the chunk before it */
+    UNDO_MARKER = UNDO_HEAD + 16
+};
 
 enum undo_kind {
     UNDO_ABSENT,
@@ -58,8 +63,8 @@ struct undo_file {
 SDB_MUST_USE sdb_status sdb__undo_open(struct undo_file *u, sdb_db *db, unsigned which,
                                        unsigned flags);
 void sdb__undo_close(struct undo_file *u);
-/* Reads and verifies the chunk at u->offset, and moves past it. */
-SDB_MUST_USE sdb_status sdb__undo_read_chunk(struct undo_file *u);
+/* Reads the file's last chunk, and moves past it. SDB_CORRUPT unless it is that marker. */
+SDB_MUST_USE sdb_status sdb__undo_read_marker(struct undo_file *u, uint64_t checkpoint);
 
 /*
  * The file that may serve a checkpoint, or UNDO_FILES. It was extended to a later one if that has

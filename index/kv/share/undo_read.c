@@ -15,7 +15,7 @@ struct undo_reader {
     size_t snapshot_count;
 };
 
-sdb_status sdb__undo_read_chunk(struct undo_file *u)
+static sdb_status read_undo_chunk(struct undo_file *u)
 {
     struct buffer *chunk = &u->chunk.buffer;
     struct cipher *cipher = sdb__io_cipher(u->db->file);
@@ -38,10 +38,29 @@ sdb_status sdb__undo_read_chunk(struct undo_file *u)
     return SDB_OK;
 }
 
+sdb_status sdb__undo_read_marker(struct undo_file *u, uint64_t checkpoint)
+{
+    const uint64_t marker = UNDO_MARKER + cipher_overhead(sdb__io_cipher(u->db->file));
+    const struct buffer *chunk = &u->chunk.buffer;
+    uint64_t size;
+
+    TRY(sdb__io_size(u->file, &size));
+    if (size < marker) return SDB_CORRUPT;
+    u->offset = size - marker;
+    TRY(read_undo_chunk(u));
+    if (chunk->size != UNDO_MARKER || get_u64(chunk->data + UNDO_SNAPSHOT) != checkpoint ||
+        get_u64(chunk->data + UNDO_FIRST_SIZE) > size || get_u64(chunk->data + UNDO_LIST) > size)
+        return SDB_CORRUPT;
+    return SDB_OK;
+}
+
 static sdb_status restore_dropped(sdb_db *db, uint32_t id, struct bytes name, uint64_t commit)
 {
     sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
 
+    /* Once the snapshots from before the drop have ended, it may have been freed. */
+    if (!sdb__snapshot_between(db, 0, commit) && !MUTANT(outdated_drop_restored)) return SDB_OK;
+    if (keyspace && keyspace->name[0] && keyspace->dropped == commit) return SDB_OK;
     if (!keyspace || !keyspace->dropped || keyspace->name[0] || keyspace_is_hidden(keyspace) ||
         !commit || commit > db->last_commit || name.size > SDB_KEYSPACE_NAME_MAX ||
         sdb__keyspace_judge_name(name))
@@ -60,9 +79,9 @@ static void expect_large_values(sdb_db *db, uint32_t large_id)
     if (keyspace && keyspace->lsm) keyspace->lsm->has_large = true;
 }
 
-static sdb_status add_undo_entries(struct undo_reader *r)
+/* `versions` is NULL for the list of dropped keyspaces. */
+static sdb_status add_undo_entries(const struct undo_file *u, struct versions *versions)
 {
-    const struct undo_file *u = r->file;
     const struct buffer *chunk = &u->chunk.buffer;
     struct wire_in in = {chunk->data + UNDO_HEAD, chunk->data + chunk->size, false};
 
@@ -78,8 +97,11 @@ static sdb_status add_undo_entries(struct undo_reader *r)
         if (keyspace & LSM_LARGE) expect_large_values(u->db, keyspace);
         if (kind == UNDO_DROPPED)
             TRY(restore_dropped(u->db, keyspace, key, number));
+        else if (!versions)
+            return SDB_CORRUPT;
         else
-            TRY(sdb__versions_add_to(u->db, &r->versions, keyspace, key, r->until,
+            TRY(sdb__versions_add_to(u->db, versions, keyspace, key,
+                                     get_u64(chunk->data + UNDO_UNTIL),
                                      kind == UNDO_VALUE ? &value : NULL));
     }
     return sdb__wire_finish(&in);
@@ -89,10 +111,10 @@ static sdb_status read_intervals(struct undo_reader *r)
 {
     struct undo_file *u = r->file;
 
-    for (;;) {
+    for (u->offset = 0;;) {
         uint64_t snapshot, until;
 
-        TRY(sdb__undo_read_chunk(u));
+        TRY(read_undo_chunk(u));
         snapshot = get_u64(u->chunk.buffer.data + UNDO_SNAPSHOT);
         until = get_u64(u->chunk.buffer.data + UNDO_UNTIL);
         if (until < r->until || until > r->checkpoint || snapshot > until) return SDB_CORRUPT;
@@ -106,9 +128,7 @@ static sdb_status read_intervals(struct undo_reader *r)
             sdb__share_next_snapshot(u->db, snapshot) == snapshot)
             r->snapshots[r->snapshot_count++] = snapshot;
         r->until = until;
-        /* Once its snapshots have ended, an interval may name keyspaces that have been freed. */
-        if (sdb__snapshot_between(u->db, 0, until) || MUTANT(outdated_interval_restored))
-            TRY(add_undo_entries(r));
+        if (sdb__snapshot_between(u->db, 0, until)) TRY(add_undo_entries(u, &r->versions));
     }
 }
 
@@ -153,11 +173,12 @@ void sdb__host_read_undo(struct host *host)
     (void)pthread_mutex_unlock(&host->db->commit_lock);
 }
 
-static bool has_dropped_keyspace(const sdb_db *db)
+static sdb_status read_last_list(struct undo_file *u, uint64_t checkpoint)
 {
-    for (size_t i = 0; i < db->keyspace_count; i++)
-        if (db->keyspaces[i]->dropped) return true;
-    return false;
+    TRY(sdb__undo_read_marker(u, checkpoint));
+    u->offset = get_u64(u->chunk.buffer.data + UNDO_LIST);
+    TRY(read_undo_chunk(u));
+    return MUTANT(dropped_keyspace_freed_unread) ? SDB_OK : add_undo_entries(u, NULL);
 }
 
 /* The file stays open, because a later owner may replace it beside a read-only handle. */
@@ -180,7 +201,10 @@ void sdb__host_open_undo(struct host *host)
     host->unread_before = checkpoint;
     for (; commit < checkpoint; commit = sdb__share_next_snapshot(db, commit + 1))
         sdb__share_adopt_snapshots(db, commit);
-    /* Without its entry it would be freed, and be missing from the catalog that guests get. */
-    if (has_dropped_keyspace(db) && !MUTANT(dropped_keyspace_freed_unread))
-        sdb__host_read_undo(host);
+    /*
+     * Dropped keyspaces need their names now, or they would be freed. If an owner has died while it
+     * appended, the list is found from the start.
+     */
+    ASIDE(status = read_last_list(host->unread_undo, checkpoint));
+    if (status != SDB_OK) sdb__host_read_undo(host);
 }

@@ -90,13 +90,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     REQUIRE(sdb__host_new(db, &db->host) == SDB_OK);
     db->host->member = &member;
     store_undo_file(db, data, size);
-    sdb__host_open_undo(db->host);
+    sdb__host_open_undo(db->host); /* the first scan of an old snapshot reads the rest */
     for (int i = 0; i < UNDO_KEYSPACES; i++) {
         for (uint64_t commit = 1; commit < UNDO_COMMITS; commit++)
             (void)count_entries_at(db, commit, keyspaces[i]);
         REQUIRE(count_entries_at(db, UNDO_COMMITS, keyspaces[i]) == (i < 2));
     }
     sdb__host_drop_orphans(db->host, ORPHANS_ALL);
+    sdb__host_close_undo(db->host);
     db->host->member = NULL;
     sdb_txn_abort(txn);
     REQUIRE(sdb_check(db, NULL, NULL, NULL, NULL) == SDB_OK);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* share_undo.c: what an idle reader in another handle costs its owners, and what it reads later. */
 #include <sdb/load.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "engine/base/clock.h"
@@ -185,6 +186,7 @@ START_TEST(later_owners_write_only_their_own_changes)
 
     begin_reader(&reader, s.guest);
     change_rows(s.owner, 10, UNDO_ROWS, 10000);
+    OK(sdb_keyspace_drop(kv_keyspace(s.owner, "dropped")));
     OK(sdb_checkpoint(s.owner));
     ck_assert_uint_gt(s.owner->host->undo_bytes, UNDO_DATA_BYTES);
     for (unsigned i = 0; i < 4; i++) {
@@ -269,7 +271,30 @@ START_TEST(snapshot_outlasts_an_older_one_that_read_a_dropped_keyspace)
     OK(sdb_checkpoint(s.owner));
     sdb_txn_abort(older);
     OK(sdb_close(other));
-    change_rows(s.owner, 10, 20, 10000);
+    for (unsigned i = 0; i < 2; i++) change_owner(&s, false);
+    end_reader(&reader, s.keyspace);
+    close_scene(&s);
+}
+END_TEST
+
+/* As if the owner had died while it appended for a checkpoint that was never completed. */
+START_TEST(torn_append_is_ignored)
+{
+    static struct undo_rows reader;
+    struct undo_scene s = open_scene(false);
+    char path[PATH_MAX];
+    FILE *file;
+
+    begin_reader(&reader, s.guest);
+    change_rows(s.owner, 0, 100, 10000);
+    OK(sdb_keyspace_drop(kv_keyspace(s.owner, "k")));
+    OK(sdb_checkpoint(s.owner));
+    sdb__sidecar_path(share_path, undo_file_of(s.owner->host->board, s.owner->last_commit), path);
+    OK(sdb_close(s.owner));
+    ck_assert_ptr_nonnull(file = fopen(path, "ae"));
+    ck_assert(fputs("a part of a chunk", file) >= 0 && fclose(file) == 0);
+    s.owner = open_owner();
+    kv_put_text(kv_keyspace(s.owner, "other"), "k", "v");
     change_owner(&s, false);
     end_reader(&reader, s.keyspace);
     close_scene(&s);
@@ -319,6 +344,7 @@ TCase *share_undo_case(void)
     tcase_add_test(tcase, snapshot_outlasts_loads_of_different_ranges);
     tcase_add_loop_test(tcase, keyspace_is_dropped_after_the_undo_file_was_written, 0, 2);
     tcase_add_test(tcase, snapshot_outlasts_an_older_one_that_read_a_dropped_keyspace);
+    tcase_add_test(tcase, torn_append_is_ignored);
     tcase_add_loop_test(tcase, idle_readers_agree_with_a_model, 0, 2);
     return tcase;
 }
