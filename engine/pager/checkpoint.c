@@ -310,6 +310,7 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.sequence++;
     next.features &= state->features | ~(uint32_t)FEATURE_PREPARED;
     next.features |= atomic_load(&p->features);
+    if (next.lsn != state->lsn || next.commit != state->commit) next.lsn_skipped = 0;
     next.lsn = state->lsn;
     next.commit = state->commit;
     next.log_id = state->log_id;
@@ -358,6 +359,23 @@ sdb_status sdb__pager_announce_log(struct pager *p, uint64_t log_id, uint64_t ls
     next.written_ms = sdb__pager_now_ms();
     TRY(sdb__pool_queue_get(p, &queue));
     status = flip(p, queue, &next, false);
+    sdb__pool_queue_put(p, queue);
+    return status;
+}
+
+sdb_status sdb__pager_begin_history(struct pager *p, uint64_t lsn, uint64_t now_ms)
+{
+    struct superblock next = p->superblock;
+    struct io_queue *queue;
+    sdb_status status;
+
+    next.sequence++;
+    next.lsn_skipped += lsn - next.lsn;
+    next.lsn = lsn;
+    next.restored_ms = now_ms;
+    next.is_backup = false;
+    TRY(sdb__pool_queue_get(p, &queue));
+    status = flip(p, queue, &next, true);
     sdb__pool_queue_put(p, queue);
     return status;
 }

@@ -279,6 +279,9 @@ uint64_t sdb__pager_held_end(struct pager *pager);
  */
 SDB_MUST_USE sdb_status sdb__pager_announce_log(struct pager *pager, uint64_t log_id,
                                                 uint64_t lsn);
+/* Moves the superblock's LSN forward, as of a restore at `now_ms`. It must name no log. */
+SDB_MUST_USE sdb_status sdb__pager_begin_history(struct pager *pager, uint64_t lsn,
+                                                 uint64_t now_ms);
 /* Changes the superblock's `log_is_optional`, with the same conditions and errors. */
 SDB_MUST_USE sdb_status sdb__pager_set_log_optional(struct pager *pager, bool is_optional);
 

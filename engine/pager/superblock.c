@@ -24,7 +24,7 @@
 
 static const char magic[8] = {'s', 'd', 'b', ' ', 'f', 'i', 'l', 'e'};
 
-enum { AT_DIGEST = SUPERBLOCK_SIZE - 8, FLAG_LOG_IS_OPTIONAL = 1 };
+enum { AT_DIGEST = SUPERBLOCK_SIZE - 8, FLAG_LOG_IS_OPTIONAL = 1, FLAG_BACKUP = 2 };
 enum { AT_KEY_HEADER = 256, AT_SIGNATURE = AT_DIGEST - CIPHER_MAC_BYTES };
 enum { KNOWN_FEATURES = SUPERBLOCK_FEATURES | FEATURE_ENCRYPTED };
 
@@ -53,7 +53,10 @@ void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK
     put_u64(to + 144, from->kept_checksum);
     put_u64(to + 152, from->kept_count);
     put_u64(to + 160, from->history);
-    put_u64(to + 168, from->log_id && from->log_is_optional ? FLAG_LOG_IS_OPTIONAL : 0);
+    put_u64(to + 168, (from->log_id && from->log_is_optional ? FLAG_LOG_IS_OPTIONAL : 0) |
+                          (from->is_backup ? FLAG_BACKUP : 0));
+    put_u64(to + 176, from->lsn_skipped);
+    put_u64(to + 184, from->restored_ms);
     put_u64(to + AT_DIGEST, sdb__digest(to, AT_DIGEST, 0));
 }
 
@@ -124,6 +127,9 @@ sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct su
     s.kept_count = get_u64(from + 152);
     s.history = get_u64(from + 160);
     s.log_is_optional = s.log_id && (get_u64(from + 168) & FLAG_LOG_IS_OPTIONAL);
+    s.is_backup = !s.log_id && (get_u64(from + 168) & FLAG_BACKUP);
+    s.lsn_skipped = get_u64(from + 176);
+    s.restored_ms = get_u64(from + 184);
     if (!sdb__superblock_is_plausible(&s) || !has_plausible_kept(&s))
         return FAIL(SDB_CORRUPT,
                     "superblock: inconsistent fields (page size %u, %llu pages, %llu chunks)",

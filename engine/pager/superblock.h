@@ -68,6 +68,9 @@ struct superblock {
     uint64_t kept_checksum;
     uint64_t kept_count;
     bool log_is_optional; /* the log has no commit after `lsn`, except maintenance steps */
+    bool is_backup;       /* it has not been opened for writing since it was copied */
+    uint64_t lsn_skipped; /* `lsn` less the LSN at which the last commit ended, after a restore */
+    uint64_t restored_ms; /* when this history began; 0: the database was never restored */
 };
 
 void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK_SIZE]);
