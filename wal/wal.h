@@ -68,6 +68,7 @@ struct wal_options {
     struct wal_identity identity;
     uint64_t first_lsn; /* where the log begins; a multiple of 8 */
     uint64_t previous;  /* id of the log that it follows; 0: none */
+    uint64_t skipped;   /* LSNs between the end of that log and first_lsn */
     /*
      * Most bytes of a segment file. The first has WAL_SEGMENT_LEAST, then they double; one that is
      * made for a larger body holds that.

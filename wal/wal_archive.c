@@ -130,7 +130,8 @@ static sdb_status is_followed(struct archiving *a, bool *out_is)
     TRY(sdb__wal_archive_list(a->r.io, a->r.allocator, a->archive, a->r.identity.database_id, &logs,
                               &count));
     for (size_t i = 0; i < count && !*out_is; i++)
-        *out_is = logs[i].previous == a->r.identity.log_id && logs[i].first_lsn > a->end_lsn;
+        *out_is = logs[i].previous == a->r.identity.log_id &&
+                  wal_archived_continues_at(&logs[i]) > a->end_lsn;
     sdb__mem_free(a->r.allocator, logs);
     return SDB_OK;
 }
@@ -301,6 +302,7 @@ static sdb_status look_into(struct wal_reader *r, struct wal_archived *log)
         TRY(sdb__wal_window_open(r, r->numbers[i], &found));
         if (found != WAL_FOUND_OURS) continue;
         log->previous = r->header.previous;
+        log->skipped = r->header.skipped;
         if (r->header.first_lsn < log->first_lsn) log->first_lsn = r->header.first_lsn;
     }
     return SDB_OK;

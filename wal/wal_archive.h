@@ -31,7 +31,14 @@ struct wal_archived {
     uint64_t first_lsn; /* of its oldest segment there */
     uint64_t previous;  /* id of the log that it follows; 0: none, or not known */
     char name[17];      /* of its folder in the archive; empty: it is not from there */
+    uint64_t skipped;   /* LSNs that a restore has left out before it */
 };
+
+/* The LSN at which the log before it must end. */
+static inline uint64_t wal_archived_continues_at(const struct wal_archived *log)
+{
+    return log->first_lsn - log->skipped;
+}
 
 /*
  * The logs of a database in an archive, in the order of their first LSNs. *out_logs is owned:

@@ -44,6 +44,7 @@ struct wal_header {
     uint64_t file_bytes;
     uint64_t previous; /* id of the log that this one follows; 0: none, or not known */
     bool packed; /* WAL_FORMAT_PACKED */
+    uint64_t skipped; /* LSNs between the end of the previous log and the start of this one */
 };
 
 /* A record's fields, as they stand before its payload. */

@@ -84,6 +84,7 @@ struct wal {
     char *folder;
     struct wal_identity identity;
     uint64_t previous; /* id of the log before */
+    uint64_t skipped;  /* see wal_options */
     uint64_t segment_bytes;
     char *archive; /* NULL: none */
     bool packing;  /* records are packed */

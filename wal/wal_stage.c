@@ -53,7 +53,7 @@ static sdb_status create_staged_segment(struct wal_stage *stage)
     const uint64_t bytes = (needed / WAL_SEGMENT_LEAST + 2) * WAL_SEGMENT_LEAST;
     const struct wal_header header = {wal->identity, stage->number, stage->first_lsn,
                                       bytes < wal->segment_bytes ? bytes : wal->segment_bytes,
-                                      wal->previous, false};
+                                      wal->previous, false, wal->skipped};
     struct wal_segment *segment = sdb__mem_zalloc(wal->allocator, 1, sizeof *segment);
     struct io_op allocation = {.kind = IO_ALLOCATE, .size = (size_t)header.file_bytes};
     char path[WAL_PATH_MAX];

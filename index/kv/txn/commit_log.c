@@ -20,7 +20,7 @@ static sdb_status begin_log_locked(sdb_db *db)
                                   .folder = db->wal_folder, .first_lsn = db->lsn,
                                   .segment_bytes = db->options.log_limit_bytes / 4,
                                   .archive = db->shipper ? NULL : db->archive,
-                                  .previous = db->history,
+                                  .previous = db->history, .skipped = superblock->lsn_skipped,
                                   .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
     struct wal *wal;
     sdb_status status;
