@@ -232,6 +232,7 @@ struct sdb_db {
     bool log_is_optional;      /* as in the superblock; see optional_log.h */
     uint64_t log_first;        /* its first LSN */
     uint64_t history;          /* id of the last log before it that has commits; 0: none */
+    uint64_t restored_ms; /* as in the superblock */
     /*
      * With SDB_OPEN_DISCARD_LOG, whose it is that opens: the last commit to take from the log. If
      * one cannot be applied it is lowered to the one before.

@@ -68,4 +68,13 @@ SDB_MUST_USE sdb_status sdb__pending_read(const sdb_keyspace *keyspace, struct b
 SDB_MUST_USE sdb_status sdb__pending_next(const sdb_keyspace *keyspace, struct bytes *key,
                                           struct bytes *out_value);
 
+struct history_point;
+struct kv_op;
+
+/* For any database: adds the replicated part of the last commit, if any. Under commit_lock. */
+void sdb__replication_point(sdb_db *db, struct history_point *point);
+/* The same from a logged put to the keyspace of replication, if that stores its record. */
+SDB_MUST_USE sdb_status sdb__replication_decode_point(const sdb_db *db, const struct kv_op *put,
+                                                      struct history_point *point);
+
 #endif

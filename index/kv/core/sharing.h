@@ -183,6 +183,8 @@ struct log_state {
     size_t size;
     uint64_t log_id, first_lsn, durable_lsn, end_lsn;
     uint32_t internal_ids[3]; /* of the keyspaces that streams leave out, or 0 */
+    uint64_t restored_ms;     /* as in the superblock */
+    uint64_t is_replicated, sequence, checksum; /* at end_lsn, as in struct history_point */
 };
 SDB_MUST_USE sdb_status sdb__log_state(sdb_db *db, struct log_state *out_state);
 /* The same. With `may_pass`, a large commit in the log is visible, but perhaps not applied yet. */
