@@ -4,6 +4,7 @@
 #define SDB_INDEX_KV_RECOVERY_CHANGE_STREAM_H
 
 #include "index/kv/core/sharing.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/writeset/body.h"
 #include "wal/wal_stream.h"
 
@@ -17,6 +18,8 @@ struct sdb_changes {
     uint64_t keep_bytes;
     _Atomic uint64_t place; /* what was dealt with ends here: the log is wanted from here on */
     uint64_t resume;        /* behind the commit given last */
+    struct history_point point; /* at `resume`, unless its LSN is another */
+    struct history_point next_point; /* after the commit that is being read */
     struct wal_stream *stream; /* NULL: there was no log yet */
     struct wal_streamed part;  /* the part of the log that is being given */
     struct body body;          /* the operations that are whole in it */
@@ -27,6 +30,12 @@ struct sdb_changes {
     sdb_change *changes;
     size_t capacity;
 };
+
+static inline struct history_point log_end_point(const struct log_state *log)
+{
+    return (struct history_point){log->end_lsn, log->is_replicated != 0, log->sequence,
+                                  log->checksum};
+}
 
 /* Sets state->internal_ids, in a handle that runs the engine. */
 void sdb__log_internal_ids(const sdb_db *db, struct log_state *state);

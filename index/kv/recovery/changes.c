@@ -25,6 +25,7 @@
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/loop_read.h"
 #include "index/kv/recovery/change_stream.h"
@@ -58,7 +59,8 @@ static sdb_status fail_removed(const sdb_changes *c, uint64_t lsn)
                 PRIu64, lsn, c->db->path, c->log.first_lsn);
 }
 
-static sdb_status judge_place(sdb_changes *c, uint64_t *from_lsn)
+/* `given` is NULL for the end of the log. */
+static sdb_status judge_place(sdb_changes *c, const uint64_t *given, uint64_t *from_lsn)
 {
     sdb_db *db = c->db;
     uint64_t end;
@@ -70,7 +72,10 @@ static sdb_status judge_place(sdb_changes *c, uint64_t *from_lsn)
     }
     TRY(sdb__log_state_read(db, true, &c->log));
     end = c->log.end_lsn;
-    if (*from_lsn == 0) *from_lsn = end;
+    *from_lsn = given ? *given : end;
+    if (c->log.restored_ms && *from_lsn > end && *from_lsn % 8 == 0)
+        return FAIL(SDB_NOTFOUND, "LSN %" PRIu64 " is not in the history of %s, which has been "
+                    "restored: the oldest is %" PRIu64, *from_lsn, db->path, c->log.first_lsn);
     if (*from_lsn > end || *from_lsn % 8)
         return FAIL(SDB_INVALID,
                     "LSN %" PRIu64
@@ -78,12 +83,14 @@ static sdb_status judge_place(sdb_changes *c, uint64_t *from_lsn)
                     *from_lsn, db->path, end);
     if (*from_lsn < c->log.first_lsn) return fail_removed(c, *from_lsn);
     c->resume = *from_lsn;
+    c->point = log_end_point(&c->log);
     return c->lock ? publish_place(c) : SDB_OK;
 }
 
-sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
-                            sdb_changes **out_changes)
+static sdb_status open_changes(sdb_db *db, const uint64_t *given_lsn, uint64_t keep_bytes,
+                               sdb_changes **out_changes)
 {
+    uint64_t from_lsn = 0;
     sdb_changes *c;
     sdb_status status;
 
@@ -99,7 +106,7 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     c->body.allocator = db->allocator;
     c->keep_bytes = keep_bytes;
     (void)pthread_mutex_lock(&db->checkpoint_lock); /* nothing is trimmed meanwhile */
-    status = judge_place(c, &from_lsn);
+    status = judge_place(c, given_lsn, &from_lsn);
     if (status == SDB_OK) {
         atomic_store(&c->place, from_lsn);
         (void)pthread_mutex_lock(&db->stream_lock);
@@ -117,9 +124,26 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     return SDB_OK;
 }
 
+sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
+                            sdb_changes **out_changes)
+{
+    return open_changes(db, from_lsn ? &from_lsn : NULL, keep_bytes, out_changes);
+}
+
+sdb_status sdb__changes_open_at(sdb_db *db, uint64_t lsn, uint64_t keep_bytes,
+                                sdb_changes **out_changes)
+{
+    return open_changes(db, &lsn, keep_bytes, out_changes);
+}
+
 uint64_t sdb_changes_position(const sdb_changes *c)
 {
     return c->resume;
+}
+
+struct history_point sdb__changes_point(const sdb_changes *c)
+{
+    return c->point.lsn == c->resume ? c->point : (struct history_point){.lsn = c->resume};
 }
 
 void sdb_changes_close(sdb_changes *c)
@@ -210,6 +234,8 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
                         " of the log of %s contains an invalid operation",
                         c->part.part.lsn, c->db->path);
         here += step;
+        if (op.keyspace == internal[1] && op.code == OP_PUT)
+            TRY(sdb__replication_decode_point(c->db, &op, &c->next_point));
         if (op.superseded || op.code == OP_REAP || op.code == OP_STRATEGY ||
             op.keyspace == internal[0] || op.keyspace == internal[1] || op.keyspace == internal[2])
             continue; /* that changes nothing for anybody */
@@ -261,6 +287,15 @@ static sdb_committed committed(const sdb_changes *c, size_t count, bool first, b
                            .changes = c->changes, .count = count, .first = first, .last = last};
 }
 
+/* Moves the stream past the commit that has just been listed to its end. */
+static void pass_commit(sdb_changes *c)
+{
+    c->resume = c->part.next_lsn;
+    c->point = c->next_point;
+    c->point.lsn = c->resume;
+    c->next_point = (struct history_point){0};
+}
+
 /* Lists the next changes of a commit. *out_last: there are no more. */
 static sdb_status list_part(sdb_changes *c, struct wal *wal, size_t *out_count, bool *out_last)
 {
@@ -287,7 +322,7 @@ static sdb_status look_part(sdb_changes *c, struct wal *wal, sdb_committed *out_
     TRY(status);
     *out_part = committed(c, count, !c->within, last);
     c->within = !last;
-    if (last) c->resume = c->part.next_lsn;
+    if (last) pass_commit(c);
     return SDB_OK;
 }
 
@@ -339,7 +374,7 @@ static sdb_status look_whole(sdb_changes *c, struct wal *wal, sdb_committed *out
             c->part.part.lsn, c->db->path, SDB_CHANGES_WHOLE_MAX >> 20);
     TRY(status);
     c->at = NULL;
-    c->resume = c->part.next_lsn;
+    pass_commit(c);
     *out_commit = committed(c, count, true, true);
     return SDB_OK;
 }

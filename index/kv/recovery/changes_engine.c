@@ -5,6 +5,7 @@
  */
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 #include "index/kv/txn/large_commit.h"
@@ -38,6 +39,7 @@ sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
 {
     struct wal *wal;
     struct wal_stats stats;
+    struct history_point end = {0};
     bool is_lent = false;
 
     out->size = sizeof *out;
@@ -52,6 +54,11 @@ sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
     out->first_lsn = wal ? stats.first_lsn : db->lsn;
     out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
     out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
+    out->restored_ms = db->restored_ms;
+    sdb__replication_point(db, &end);
+    out->is_replicated = end.is_replicated;
+    out->sequence = end.sequence;
+    out->checksum = end.checksum;
     sdb__log_internal_ids(db, out);
     release_commit_lock(db, is_lent);
     return SDB_OK;
@@ -60,4 +67,14 @@ sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
 sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
 {
     return sdb__log_state_read(db, false, out);
+}
+
+sdb_status sdb__history_read(sdb_db *db, struct history *out_history)
+{
+    struct log_state log = {0};
+
+    (void)db_is_guest(db); /* a deposed owner becomes one */
+    TRY(sdb__log_state_read(db, true, &log));
+    *out_history = (struct history){log.restored_ms, log.first_lsn, log_end_point(&log)};
+    return SDB_OK;
 }

@@ -15,6 +15,7 @@
  *       log 1 ──b1────────── log 3 ── log 4        b1: 1, 3, 4    (5 begins before 1 ends: another
  *               └─ log 5 ──b2── log 6              b2: 5, 6        history)
  *
+ *   Log 5 begins at a higher LSN than b1's (history.c), and says how many LSNs it has skipped.
  *   Where two logs go on from the same end of the same log, nobody can tell which is meant.
  * Invariants: I1 nothing is at the wanted path before it is whole, durable and verified; what is
  *   there is not touched. I2 commits are applied in order of their numbers, none is left out
@@ -31,6 +32,7 @@
 #include "engine/io/cipher.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/database.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/verify/verify.h"
 #include "wal/wal_archive.h"
 #include "index/kv/core/log_folder.h"
@@ -217,6 +219,7 @@ static sdb_status copy_backup(struct restore *r, const sdb_options *options)
     TRY(sdb__db_open(r->io, r->backup, &reading, &db));
     r->cipher = sdb__io_cipher(db->file);
     r->from = *sdb__pager_superblock(db->pager);
+    r->from.lsn -= r->from.lsn_skipped;
     r->phase = SDB_PHASE_COPY;
     status = expect_earlier(r);
     if (status == SDB_OK) status = find_logs(r);
@@ -243,6 +246,13 @@ static uint64_t or_most(uint64_t until)
     return until ? until : UINT64_MAX;
 }
 
+/* True if `log` has the commit that follows `lsn` as its first. */
+static bool begins_at(const struct wal_archived *log, uint64_t lsn)
+{
+    return log->first_lsn == lsn ||
+           (wal_archived_continues_at(log) == lsn && !MUTANT(skipped_lsns_break_archive));
+}
+
 /* Replays log number `at` from *lsn on. */
 static sdb_status replay_log(struct restore *r, size_t at, uint64_t *lsn, bool *out_reached)
 {
@@ -253,6 +263,7 @@ static sdb_status replay_log(struct restore *r, size_t at, uint64_t *lsn, bool *
     sdb_status status;
     char *owned;
 
+    if (begins_at(&r->logs[at], *lsn)) what.from_lsn = r->logs[at].first_lsn;
     TRY(folders_of(r, at, what.folders, &owned));
     status = sdb__replay(r->db, &what);
     sdb__mem_free(r->allocator, owned);
@@ -292,7 +303,7 @@ static sdb_status find_named(const struct restore *r, uint64_t id, uint64_t lsn,
 {
     *out = NONE;
     for (size_t i = 0; i < r->log_count; i++) {
-        if (r->logs[i].first_lsn != lsn) continue;
+        if (!begins_at(&r->logs[i], lsn)) continue;
         if (r->logs[i].previous != id && !MUTANT(histories_mixed)) continue;
         if (*out != NONE) return two_histories(r, *out, i, lsn);
         *out = i;
@@ -313,7 +324,8 @@ static bool misses_some(const struct restore *r, uint64_t id, uint64_t lsn)
     for (size_t i = 0; i < r->log_count; i++) {
         uint64_t previous = r->logs[i].previous;
 
-        if (r->logs[i].first_lsn > lsn && (previous == id || find_log(r, previous) == NONE))
+        if (wal_archived_continues_at(&r->logs[i]) > lsn &&
+            (previous == id || find_log(r, previous) == NONE))
             return true;
     }
     return false;
@@ -323,10 +335,11 @@ static bool misses_some(const struct restore *r, uint64_t id, uint64_t lsn)
 static sdb_status judge_end(struct restore *r, size_t i)
 {
     size_t before = r->logs[i].previous ? find_log(r, r->logs[i].previous) : NONE;
+    const uint64_t lsn = wal_archived_continues_at(&r->logs[i]);
     bool has = false;
 
-    if (before != NONE) TRY(has_body(r, before, r->logs[i].first_lsn, false, &has));
-    return has ? two_histories(r, before, i, r->logs[i].first_lsn) : SDB_OK;
+    if (before != NONE) TRY(has_body(r, before, lsn, false, &has));
+    return has ? two_histories(r, before, i, lsn) : SDB_OK;
 }
 
 /*
@@ -337,13 +350,15 @@ static sdb_status guess_first(struct restore *r, uint64_t lsn, size_t *out)
 {
     TRY(find_named(r, 0, lsn, out));
     for (size_t i = 0; *out != NONE && i < r->log_count; i++)
-        if (i != *out && r->logs[i].first_lsn == lsn) return two_histories(r, *out, i, lsn);
+        if (i != *out && begins_at(&r->logs[i], lsn)) return two_histories(r, *out, i, lsn);
     if (*out != NONE) return SDB_OK;
     for (size_t i = 0; i < r->log_count; i++) {
+        const uint64_t start = wal_archived_continues_at(&r->logs[i]);
+
         for (size_t j = 0; j < i; j++)
             if (r->logs[i].previous == r->logs[j].previous &&
-                (r->logs[i].previous || r->logs[i].first_lsn == r->logs[j].first_lsn))
-                return two_histories(r, j, i, r->logs[i].first_lsn);
+                (r->logs[i].previous || begins_at(&r->logs[j], start)))
+                return two_histories(r, j, i, start);
         TRY(judge_end(r, i));
         if (r->logs[i].first_lsn <= lsn) *out = i;
     }
@@ -387,7 +402,8 @@ static sdb_status replay_all(struct restore *r)
         if (!reached) TRY(find_next(r, id, lsn, &at));
     }
     if (!reached && misses_some(r, id, lsn)) return gap(r, lsn);
-    if (!reached && !lived && r->logs[r->live].first_lsn >= r->from.lsn) return other_history(r);
+    if (!reached && !lived && wal_archived_continues_at(&r->logs[r->live]) >= r->from.lsn)
+        return other_history(r);
     if ((r->options.until_commit || r->options.until_lsn) && !is_there(r, lsn) && !reached)
         return FAIL(SDB_NOTFOUND,
                     "the log ends with commit %" PRIu64 " at LSN %" PRIu64
@@ -428,6 +444,7 @@ static sdb_status fill(struct restore *r, const sdb_options *options)
     r->cipher = sdb__io_cipher(r->db->file);
     status = db_is_deferred(r->db) ? sdb__recover_store(r->db) : SDB_OK;
     if (status == SDB_OK) status = replay_all(r);
+    if (status == SDB_OK) status = sdb__history_begin(r->db);
     if (status == SDB_OK) return sdb_close(r->db);
     ASIDE(sdb__db_kill(r->db, status)); /* so that closing writes nothing */
     ASIDE(sdb_close(r->db));

@@ -16,6 +16,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/txn/commit_steps.h"
 
 enum { RECORD_VERSION = 1, RECORD_BYTES = 2 + 6 * 8 + LABEL_BYTES };
@@ -24,6 +25,22 @@ enum { KEPT_STREAM_BYTES = 1024 * 1024 };
 static const uint8_t record_key[] = {RECORD_KEY};
 
 /* ---- the record --------------------------------------------------------------------------- */
+
+static sdb_status decode_record(const sdb_db *db, struct bytes bytes,
+                                struct replication_record *out_record)
+{
+    const uint8_t *value = bytes.data;
+
+    if (bytes.size != RECORD_BYTES || value[0] != RECORD_VERSION)
+        return FAIL(SDB_CORRUPT, "%s: its replication record is corrupt, or from a newer version",
+                    db->path);
+    *out_record = (struct replication_record){
+        .flags = value[1], .position = {get_u64(value + 2), get_u64(value + 10)},
+        .sequence = get_u64(value + 18), .checksum = get_u64(value + 26),
+        .time_ms = get_u64(value + 34), .local_commit = get_u64(value + 42)};
+    memcpy(out_record->label, value + 50, LABEL_BYTES);
+    return SDB_OK;
+}
 
 sdb_status sdb__record_load(sdb_db *db, struct replication_record *out_record)
 {
@@ -35,15 +52,7 @@ sdb_status sdb__record_load(sdb_db *db, struct replication_record *out_record)
     if (!keyspace) return SDB_NOTFOUND;
     status = sdb_get_copy(keyspace, (sdb_slice){record_key, 1}, value, sizeof value, &size);
     if (status != SDB_LIMIT) TRY(status);
-    if (size != RECORD_BYTES || value[0] != RECORD_VERSION)
-        return FAIL(SDB_CORRUPT, "%s: its replication record is corrupt, or from a newer version",
-                    db->path);
-    *out_record = (struct replication_record){
-        .flags = value[1], .position = {get_u64(value + 2), get_u64(value + 10)},
-        .sequence = get_u64(value + 18), .checksum = get_u64(value + 26),
-        .time_ms = get_u64(value + 34), .local_commit = get_u64(value + 42)};
-    memcpy(out_record->label, value + 50, LABEL_BYTES);
-    return SDB_OK;
+    return decode_record(db, (struct bytes){value, size}, out_record);
 }
 
 sdb_status sdb__record_write(const struct replication_record *record, uint32_t keyspace,
@@ -60,6 +69,31 @@ sdb_status sdb__record_write(const struct replication_record *record, uint32_t k
     memcpy(value + 50, record->label, LABEL_BYTES);
     return sdb__writes_add(writes, OP_PUT, keyspace, (struct bytes){record_key, 1},
                            (struct bytes){value, sizeof value}, false);
+}
+
+static void set_point(const struct replication_record *record, struct history_point *point)
+{
+    point->is_replicated = true;
+    point->sequence = record->sequence;
+    point->checksum = record->checksum;
+}
+
+void sdb__replication_point(sdb_db *db, struct history_point *point)
+{
+    const sdb_replication *r = atomic_load(&db->replication);
+
+    if (r && r->record.local_commit == db->last_commit) set_point(&r->record, point);
+}
+
+sdb_status sdb__replication_decode_point(const sdb_db *db, const struct kv_op *put,
+                                         struct history_point *point)
+{
+    struct replication_record record = {0};
+
+    if (put->key.size != 1 || put->key.data[0] != RECORD_KEY) return SDB_OK;
+    TRY(decode_record(db, put->value, &record));
+    set_point(&record, point);
+    return SDB_OK;
 }
 
 /* ---- the handle --------------------------------------------------------------------------- */

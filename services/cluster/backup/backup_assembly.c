@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/unlock.h"
+#include "index/kv/recovery/history.h"
 
 enum { ASSEMBLY_CACHE_BYTES = 8 * 1024 * 1024, MAIN_CACHE_BYTES = 64 * 1024 * 1024 };
 
@@ -147,7 +148,7 @@ sdb_status sdb__assembly_finish(struct assembly *assembly, const struct shard_ca
         TRY(sdb__io_parent_sync(assembly->io, to));
     }
     TRY(close_and_check(assembly, 0, options->encryption_key, NULL));
-    (void)sdb__assembly_path(assembly, 0, path);
+    TRY(sdb__history_begin_file(sdb__assembly_path(assembly, 0, path), options->encryption_key));
     TRY(check_unused(assembly->path));
     (void)snprintf(from, sizeof from, "%s" GROUP_FOLDERS_SUFFIX, path);
     (void)snprintf(to, sizeof to, "%s" GROUP_FOLDERS_SUFFIX, assembly->path);

@@ -18,6 +18,7 @@
 #include "services/replication/archive/store/archive_reader.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/unlock.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/verify/verify.h"
 #include "index/kv/writeset/body.h"
@@ -323,6 +324,7 @@ static sdb_status fill(struct restore *restore)
     status = options.encryption_key && header.end.commit != restore->db->last_commit
                  ? FAIL(SDB_CORRUPT, "the header of a checkpoint does not match its contents")
                  : roll_forward(restore);
+    if (status == SDB_OK) status = sdb__history_begin(restore->db);
     if (status == SDB_OK) return sdb_close(restore->db);
     ASIDE(sdb__db_kill(restore->db, status)); /* so that closing writes nothing */
     ASIDE(sdb_close(restore->db));

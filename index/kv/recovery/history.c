@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * history.c: starts a new history in a database that has been restored.
+ *
+ * A restore undoes commits whose LSNs clients may still hold. The restored file cannot know how far
+ * that history went, so it continues in a range of LSNs of its own:
+ *
+ *     first LSN = max(its LSN, 4096 for each millisecond since 2025) + 16 to 32 GiB at random
+ *
+ * The clock puts the range above that of a database which was never restored, or was restored long
+ * ago. The random part separates restores that follow each other closely, or under a wrong clock.
+ * LSNs stay exact in a double until the 2090s.
+ */
+#include "index/kv/recovery/history.h"
+
+#include <assert.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/database.h"
+
+#define EPOCH_MS UINT64_C(1735689600000)
+#define LSNS_PER_MS UINT64_C(4096)
+#define SKIP_MIN_BYTES (UINT64_C(1) << 34)
+
+static uint64_t larger_lsn(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+sdb_status sdb__history_begin(sdb_db *db)
+{
+    const uint64_t now_ms = sdb__pager_now_ms();
+    uint64_t lsn = larger_lsn(db->lsn, sdb__pager_superblock(db->pager)->lsn);
+
+    assert(!db->readonly && !atomic_load(&db->wal));
+    if (MUTANT(restore_reuses_lsns)) return SDB_OK;
+    if (now_ms > EPOCH_MS) lsn = larger_lsn(lsn, (now_ms - EPOCH_MS) * LSNS_PER_MS);
+    lsn += SKIP_MIN_BYTES + sdb__random_seed() % (SKIP_MIN_BYTES / 8) * 8;
+    TRY(sdb__pager_begin_history(db->pager, lsn, now_ms));
+    db->lsn = lsn;
+    db->restored_ms = now_ms;
+    return SDB_OK;
+}
+
+sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *key)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+    sdb_db *db;
+
+    /* Without locks, the open leaves a commit over attached databases as it is. */
+    options.flags = SDB_OPEN_NO_THREADS | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_LOCKS;
+    options.encryption_key = key;
+    TRY(sdb_open(path, &options, &db));
+    status = sdb__history_begin(db);
+    if (status == SDB_OK) return sdb_close(db);
+    ASIDE(sdb_close(db));
+    return status;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* history.h: points in the history of a database, and the new history after a restore. */
+#ifndef SDB_INDEX_KV_RECOVERY_HISTORY_H
+#define SDB_INDEX_KV_RECOVERY_HISTORY_H
+
+#include <sdb/changes.h>
+#include <stdbool.h>
+
+/* The state after a commit. */
+struct history_point {
+    uint64_t lsn;                /* of the next commit, in this file */
+    bool is_replicated;
+    uint64_t sequence, checksum; /* if it is replicated: the same on every member */
+};
+
+struct history {
+    uint64_t restored_ms; /* 0 if the database was never restored */
+    uint64_t first_lsn;   /* of the log that is still there; it may be inside a commit */
+    struct history_point end;
+};
+
+/* Also works in a process that does not own the file. */
+SDB_MUST_USE sdb_status sdb__history_read(sdb_db *db, struct history *out_history);
+
+/* Like sdb_changes_open, but an LSN of 0 is the start of the first log. */
+SDB_MUST_USE sdb_status sdb__changes_open_at(sdb_db *db, uint64_t lsn, uint64_t keep_bytes,
+                                             sdb_changes **out_changes);
+/* The point of sdb_changes_position. A stream opened before the log's end has only its LSN. */
+struct history_point sdb__changes_point(const sdb_changes *changes);
+
+/*
+ * Durably moves the database's LSN past those of the history that a restore has undone, and records
+ * the time. The handle must be the file's only one, and must not have created a log yet.
+ */
+SDB_MUST_USE sdb_status sdb__history_begin(sdb_db *db);
+
+/* The same for a file that is not open. `key` may be NULL. */
+SDB_MUST_USE sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *key);
+
+#endif
