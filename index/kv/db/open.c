@@ -31,6 +31,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/recovery/shared_log.h"
 #include "index/kv/share/share_board.h"
 #include "index/kv/core/two_phase.h"
@@ -242,6 +243,7 @@ sdb_status sdb__db_load(sdb_db *db)
     atomic_store(&db->visible, superblock->commit);
     db->lsn = superblock->lsn;
     db->history = superblock->history;
+    db->restored_ms = superblock->restored_ms;
     return sdb__keyspaces_load(db);
 }
 
@@ -282,6 +284,7 @@ static sdb_status open_database(sdb_db *db)
                                           &db->old_log.folder));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
+    if (!db->readonly && !log_id && superblock->is_backup) TRY(sdb__history_begin(db));
     if (!db->readonly || !log_id) sdb__share_loaded(db);
     if (db->readonly) return log_id ? SDB_END : SDB_OK;
     if (log_id) TRY(sdb__recover(db, log_id));
