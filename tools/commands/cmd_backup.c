@@ -24,6 +24,7 @@
 #include <unistd.h>
 #include <sdb/rados.h>
 
+#include "index/kv/recovery/history.h"
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
 #include "tools/common/progress.h"
@@ -357,6 +358,14 @@ static int check_backup(const struct restore *job)
     return done ? done : verify_file(job, job->backup, "checking the backup");
 }
 
+/* A backup of an earlier release does not do this by itself when it is opened. */
+static int begin_history(const struct restore *job)
+{
+    const sdb_status status = sdb__history_begin_file(job->part, job->tool->options.encryption_key);
+
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
+}
+
 static int restore(const struct restore *job, bool force)
 {
     int done = check_target(job, force);
@@ -368,6 +377,7 @@ static int restore(const struct restore *job, bool force)
                          "'sdb encrypt' on the backup, or restore it under another name",
                          job->file);
     done = copy_backup(job);
+    if (!done) done = begin_history(job);
     if (!done) done = verify_file(job, job->part, "checking the copy");
     if (!done) done = take_place(job, force);
     if (done) (void)unlink(job->part);
