@@ -54,8 +54,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_lock_table_new(const sdb_lock_table_options 
 SDB_API void sdb_lock_table_free(sdb_lock_table *table);
 
 /*
- * Adds a stored record to a table that has not stepped yet, in any order. Errors: SDB_CORRUPT,
- * SDB_NOMEM.
+ * Adds a stored record to a table that has not stepped yet, in any order. Of several records of
+ * the last token, the highest counts. Errors: SDB_CORRUPT, SDB_NOMEM.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_lock_table_restore(sdb_lock_table *table, uint64_t now_ms,
                                                        sdb_slice key, sdb_slice value);

@@ -463,7 +463,7 @@ sdb_status sdb_lock_table_restore(sdb_lock_table *table, uint64_t now_ms, sdb_sl
     if (key.size == 1 && *(const char *)key.data == LOCK_KEY_COUNTER) {
         if (value.size != sizeof(uint64_t) || get_u64(value.data) > SDB_LOCK_TOKEN_MAX)
             return fail_damaged();
-        table->last_token = get_u64(value.data);
+        if (get_u64(value.data) > table->last_token) table->last_token = get_u64(value.data);
         return SDB_OK;
     }
     if (!sdb__lock_key_decode(key, name, &ticket) || !sdb__lock_record_decode(value, &record))

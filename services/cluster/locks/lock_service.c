@@ -5,11 +5,19 @@
  * Every reply waits for a commit, even that to a renewal, which changes no record. The commit
  * proves that no other leader had loaded the table when the request arrived. A later leader
  * therefore starts the lease again after the time from which the client counts.
+ *
+ * A restored database cannot know the last token of the history that was undone. Its tokens start
+ * above the time of the restore in microseconds, which no earlier history has counted up to.
  */
 #include <inttypes.h>
+#include <sdb/replication.h>
 
+#include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/lock/lock_record.h"
 #include "engine/net/url.h"
+#include "index/kv/recovery/history.h"
 #include "services/core/fence.h"
 #include "services/core/leadership.h"
 #include "services/core/metrics.h"
@@ -24,6 +32,8 @@ static const struct setting settings[] = {
      10000000, NULL},
     {"locks.max_waiters", SETTING_COUNT, "1024", "The most waiters of one lock", 1, 100000, NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL}};
+
+static const sdb_slice counter_key = {&(const char){LOCK_KEY_COUNTER}, 1};
 
 /* A request is in `unanswered` until the table replies, and then waits for the commit. */
 struct lock_call {
@@ -119,6 +129,14 @@ static sdb_status step(struct lock_service *service, sdb_lock_event *event)
 {
     const sdb_lock_output *output;
 
+    if (service->must_store_floor) {
+        uint8_t counter[sizeof(uint64_t)];
+
+        put_u64(counter, service->token_floor);
+        sdb__leader_state_write(&service->stored, counter_key,
+                                (sdb_slice){counter, sizeof counter});
+        service->must_store_floor = false;
+    }
     event->size = sizeof *event;
     TRY(sdb_lock_table_step(service->table, sdb__leader_state_now_ms(&service->stored), event,
                             &output));
@@ -202,14 +220,24 @@ static sdb_status create_table(void *context)
     const sdb_lock_table_options options = {sizeof options, server->allocator,
                                             sdb__setting_number(server, "locks.max_entries"),
                                             sdb__setting_number(server, "locks.max_waiters")};
+    uint8_t counter[sizeof(uint64_t)];
 
-    return sdb_lock_table_new(&options, &service->table);
+    TRY(sdb_lock_table_new(&options, &service->table));
+    /* Only this node's file records the restore, and another node may lead next. */
+    service->must_store_floor = service->token_floor && sdb_replication_of(server->db) &&
+                                !MUTANT(token_floor_not_replicated);
+    put_u64(counter, service->token_floor);
+    return sdb_lock_table_restore(service->table, 0, counter_key,
+                                  (sdb_slice){counter, sizeof counter});
 }
 
 static sdb_status restore_record(void *context, sdb_slice key, sdb_slice value)
 {
     struct lock_service *service = context;
 
+    if (key.size == 1 && *(const char *)key.data == LOCK_KEY_COUNTER &&
+        value.size == sizeof(uint64_t) && get_u64(value.data) >= service->token_floor)
+        service->must_store_floor = false;
     return sdb_lock_table_restore(service->table, sdb__leader_state_now_ms(&service->stored), key,
                                   value);
 }
@@ -249,7 +277,9 @@ static void drop_table(void *context)
 
 static uint64_t next_deadline(void *context)
 {
-    return sdb_lock_table_deadline(((const struct lock_service *)context)->table);
+    const struct lock_service *service = context;
+
+    return service->must_store_floor ? 0 : sdb_lock_table_deadline(service->table);
 }
 
 static void tick(void *context)
@@ -265,12 +295,16 @@ static sdb_status start(sdb_server *server, void **out_state)
 {
     static const struct leader_state_type type = {LOCKS_KEYSPACE, create_table,  restore_record,
                                                   drop_table,     next_deadline, tick};
-    struct lock_service *service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
+    struct lock_service *service;
+    struct history history;
 
+    TRY(sdb__history_read(server->db, &history));
+    service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
     if (!service || sdb_table_new(server->allocator, &service->unanswered) != SDB_OK) {
         sdb__mem_free(server->allocator, service);
         return SDB_NOMEM;
     }
+    if (!MUTANT(tokens_repeat_after_restore)) service->token_floor = history.restored_ms * 1000;
     sdb__leader_state_init(&service->stored, server, &type, service);
     *out_state = service;
     return SDB_OK;

@@ -18,6 +18,8 @@ struct lock_service {
     sdb_table *unanswered;  /* struct lock_call, by request number */
     uint64_t last_request;
     sdb_lock_counts earlier; /* the grants and expiries of tables that were dropped */
+    uint64_t token_floor;  /* after a restore, all tokens are above it */
+    bool must_store_floor; /* the stored counter is lower */
 };
 
 extern const struct route sdb__lock_routes[];
