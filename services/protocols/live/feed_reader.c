@@ -2,8 +2,9 @@
 /*
  * feed_reader.c: turns the commits in the log into the messages of one change feed.
  *
- * A position is an LSN. A large commit takes several messages; all but the last carry the position
- * at which the commit starts, so a client that resumes there receives the whole commit again.
+ * A position is an LSN, or names a replicated commit (feed_position.c). A large commit takes
+ * several messages; all but the last carry the position at which the commit starts, so a client
+ * that resumes there receives the whole commit again.
  */
 #include "services/protocols/live/feed_reader.h"
 
@@ -11,11 +12,15 @@
 #include <sdb/sql.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "services/core/api.h"
 
 enum { MESSAGE_BYTES = 128 * 1024, VALUE_MAX = 64 * 1024, PARTS_PER_READ = 4096 };
+
+/* A position ahead of this node is either on its way here, or of another history. */
+#define CATCH_UP_NS (3 * NET_SECOND)
 
 static void end_message(struct feed_reader *reader)
 {
@@ -65,11 +70,73 @@ static sdb_status find_tables(struct feed_reader *reader)
     return status;
 }
 
-static sdb_status open_feed(struct feed_reader *reader)
+static uint64_t stream_position(const struct feed_reader *reader)
 {
+    const struct history_point point = sdb__changes_point(reader->changes);
+
+    return sdb__feed_position(&point);
+}
+
+static sdb_status fail_gone(void)
+{
+    return FAIL(SDB_NOTFOUND, "the position is not in the log");
+}
+
+/* Opens the stream at `from`, or before it if that is a replicated position. */
+static sdb_status open_stream(struct feed_reader *reader)
+{
+    const struct feed_mark *mark;
+    struct history history;
+
+    if (!sdb__feed_position_is_replicated(reader->from)) {
+        TRY(sdb_changes_open(reader->db, reader->from, reader->keep_bytes, &reader->changes));
+        reader->from = reader->position = stream_position(reader);
+        return SDB_OK;
+    }
+    TRY(sdb__history_read(reader->db, &history));
+    if (!history.end.is_replicated) return fail_gone();
+    mark = sdb__feed_marks_find(reader->marks, reader->from);
+    if (mark && mark->lsn < history.first_lsn) mark = NULL;
+    if (mark) reader->position = mark->position;
+    return sdb__changes_open_at(reader->db, mark ? mark->lsn : history.first_lsn,
+                                reader->keep_bytes, &reader->changes);
+}
+
+static sdb_status wait_for_catch_up(struct feed_reader *reader)
+{
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    reader->is_behind = false;
+    if (!reader->seek_deadline_ns) reader->seek_deadline_ns = now_ns + CATCH_UP_NS;
+    return now_ns < reader->seek_deadline_ns ? SDB_OK : fail_gone();
+}
+
+/* Skips commits up to `from`. That may take several calls. */
+static sdb_status seek(struct feed_reader *reader)
+{
+    for (int i = 0; i < PARTS_PER_READ && reader->position != reader->from; i++) {
+        sdb_committed part;
+        const sdb_status status = sdb_changes_next_part(reader->changes, 0, &part);
+
+        if (status == SDB_TIMEOUT) return wait_for_catch_up(reader);
+        if (status == SDB_INVALID) return fail_gone(); /* the log begins inside a commit */
+        TRY(status);
+        if (!part.last) continue;
+        reader->position = stream_position(reader);
+        if (sdb__feed_position_is_replicated(reader->position) &&
+            sdb__feed_position_is_after(reader->position, reader->from))
+            return fail_gone();
+    }
+    return SDB_OK;
+}
+
+static sdb_status subscribe(struct feed_reader *reader)
+{
+    if (!reader->changes) TRY(open_stream(reader));
+    TRY(seek(reader));
+    if (reader->position != reader->from) return SDB_OK;
     if (reader->table_count) TRY(find_tables(reader));
-    TRY(sdb_changes_open(reader->db, reader->from, reader->keep_bytes, &reader->changes));
-    reader->position = sdb_changes_position(reader->changes);
+    reader->is_subscribed = true;
     write_text(&reader->out, "{\"type\":\"subscribed\"");
     write_position(reader, reader->position);
     write_id(reader);
@@ -186,10 +253,10 @@ static void begin_changes(struct feed_reader *reader, const sdb_committed *part)
     reader->is_in_commit = true;
 }
 
-static void end_changes(struct feed_reader *reader, const sdb_committed *part, bool is_last)
+static void end_changes(struct feed_reader *reader, bool is_last)
 {
     sdb__write_format(&reader->out, "],\"last\":%s", is_last ? "true" : "false");
-    write_position(reader, is_last ? part->next_lsn : part->lsn);
+    write_position(reader, is_last ? stream_position(reader) : reader->position);
     end_message(reader);
     reader->is_in_commit = !is_last;
 }
@@ -206,7 +273,7 @@ static void write_part(struct feed_reader *reader, const sdb_committed *part)
         if (!table && !is_wanted(reader, change->keyspace_name)) continue;
         if (!table && !is_in_feed_scope(reader, change)) continue;
         if (count && out->buffer.size - start >= MESSAGE_BYTES) {
-            end_changes(reader, part, false);
+            end_changes(reader, false);
             start = out->buffer.size;
             count = 0;
         }
@@ -217,13 +284,14 @@ static void write_part(struct feed_reader *reader, const sdb_committed *part)
     }
     if (!count && part->last && reader->is_in_commit) begin_changes(reader, part);
     else if (!count) return;
-    end_changes(reader, part, part->last);
+    end_changes(reader, part->last);
 }
 
 static sdb_status read_commits(struct feed_reader *reader)
 {
-    if (!reader->changes) TRY(open_feed(reader));
     reader->is_behind = true;
+    if (!reader->is_subscribed) TRY(subscribe(reader));
+    if (!reader->is_subscribed) return SDB_OK;
     for (int i = 0; i < PARTS_PER_READ && reader->out.buffer.size < MESSAGE_BYTES; i++) {
         sdb_committed part;
         sdb_status status = sdb_changes_next_part(reader->changes, 0, &part);
@@ -231,7 +299,7 @@ static sdb_status read_commits(struct feed_reader *reader)
         if (status == SDB_TIMEOUT) reader->is_behind = false;
         if (status != SDB_OK) return status == SDB_TIMEOUT ? SDB_OK : status;
         write_part(reader, &part);
-        reader->position = part.next_lsn;
+        if (part.last) reader->position = stream_position(reader);
     }
     return SDB_OK;
 }
@@ -240,7 +308,8 @@ void sdb__feed_read(struct feed_reader *reader, bool reports_position)
 {
     sdb_status status = read_commits(reader);
 
-    if (status == SDB_OK && reports_position && reader->position != reader->reported_position) {
+    if (status == SDB_OK && reports_position && reader->is_subscribed &&
+        reader->position != reader->reported_position) {
         write_text(&reader->out, "{\"type\":\"position\"");
         write_position(reader, reader->position);
         end_message(reader);

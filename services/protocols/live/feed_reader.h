@@ -7,6 +7,7 @@
 
 #include "engine/text/text_writer.h"
 #include "services/core/token_scope.h"
+#include "services/protocols/live/feed_position.h"
 
 enum { FEED_NAMES_MAX = 64 };
 
@@ -19,6 +20,7 @@ struct feed_table {
 /* The caller sets the fields up to `out`, and zeroes the rest. */
 struct feed_reader {
     sdb_db *db;
+    const struct feed_marks *marks;
     uint64_t keep_bytes;
     uint64_t from; /* 0 for the commits from now on */
     const char *id; /* JSON to repeat in the first message, or NULL */
@@ -32,6 +34,8 @@ struct feed_reader {
     bool has_failed;  /* the last message is an error, and the feed has ended */
     bool is_behind;   /* the latest read stopped before the end of the log */
     sdb_changes *changes;
+    bool is_subscribed;        /* `changes` has reached `from` */
+    uint64_t seek_deadline_ns; /* until which this node may catch up with `from`; 0: not set */
     uint64_t position, reported_position;
     bool is_in_commit;      /* a message of the current commit has been begun */
 };

@@ -14,6 +14,7 @@
 #include "services/core/jobs.h"
 #include "services/core/metrics.h"
 #include "services/core/topics.h"
+#include "services/protocols/live/feed_position.h"
 
 #define LIVE_SHUTDOWN "the server is shutting down"
 
@@ -34,9 +35,11 @@ struct feeds {
     /* The job owns these while it runs. */
     struct feed *batch;
     sdb_changes *anchors[2]; /* streams that only keep the log: the older and the newer one */
-    bool rotates, wants_anchor, is_last;
+    struct feed_marks marks;
+    bool rotates, wants_anchor, wants_mark, is_last;
 
     uint64_t rotation_ns; /* when the anchors rotate next */
+    uint64_t mark_ns;     /* when the next mark is due */
     bool is_anchored;     /* the latest rotation opened an anchor */
 };
 

@@ -7,8 +7,11 @@
  * other client, and loses its position only when it is ws.feed_log behind.
  *
  * Checkpoints remove the log that no stream needs. So that a client can reconnect, two anchor
- * streams stay open at earlier positions, and the older is replaced every ws.feed_resume.
+ * streams stay open at earlier positions, and the older is replaced every ws.feed_resume. A
+ * replicated database has them even without a feed, because a client may come from another node.
  */
+#include <sdb/replication.h>
+
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/protocols/live/feed_reader.h"
@@ -96,12 +99,37 @@ static void rotate_anchors(struct live_service *service)
                    LOG_TEXT("error", sdb_errmsg()));
 }
 
+static bool shares_positions(const struct live_service *service)
+{
+    sdb_db *db = service->server->db;
+
+    return service->feeds.max_count && sdb_replication_of(db) &&
+           strcmp(sdb_path(db), ":memory:") != 0;
+}
+
+/* The marks cover the log that the anchors keep. */
+static uint64_t mark_interval_ns(const struct feeds *feeds)
+{
+    const uint64_t interval_ns = 2 * feeds->resume_ns / FEED_MARKS_MAX;
+
+    return interval_ns > POLL_NS ? interval_ns : POLL_NS;
+}
+
+static void add_mark(struct live_service *service)
+{
+    struct history history;
+
+    if (sdb__history_read(service->server->db, &history) == SDB_OK) /* else seeks start earlier */
+        sdb__feed_marks_add(&service->feeds.marks, &history.end);
+}
+
 static void read_batch(void *context)
 {
     struct live_service *service = context;
     struct feeds *feeds = &service->feeds;
 
     if (feeds->rotates) rotate_anchors(service);
+    if (feeds->wants_mark) add_mark(service);
     /* Only durable commits are sent. After a failed sync, each read reports the error. */
     if (feeds->is_last) ASIDE(sdb_sync(service->server->db));
     for (struct feed *feed = feeds->batch; feed; feed = feed->next_in_batch)
@@ -116,7 +144,7 @@ static void finish_batch(void *context)
 
     feeds->is_running = false;
     if (feeds->count) schedule(service, POLL_NS);
-    else if (feeds->anchors[0] || feeds->anchors[1]) schedule(service, feeds->resume_ns);
+    else schedule(service, shares_positions(service) ? mark_interval_ns(feeds) : feeds->resume_ns);
     for (struct feed *feed = feeds->batch; feed; feed = next) {
         struct live_client *client = feed->client;
 
@@ -141,7 +169,13 @@ static void start_batch(void *context)
     uint64_t now_ns = sdb__loop_now_ns(service->server->loop);
 
     feeds->is_last = service->server->is_draining;
-    feeds->wants_anchor = feeds->count > 0;
+    feeds->wants_anchor = feeds->count > 0 || shares_positions(service);
+    if (!feeds->wants_anchor && !feeds->anchors[0] && !feeds->anchors[1]) {
+        schedule(service, feeds->resume_ns); /* replication may start later */
+        return;
+    }
+    feeds->wants_mark = shares_positions(service) && now_ns >= feeds->mark_ns;
+    if (feeds->wants_mark) feeds->mark_ns = now_ns + mark_interval_ns(feeds);
     feeds->rotates = now_ns >= feeds->rotation_ns || (feeds->wants_anchor && !feeds->is_anchored);
     if (feeds->rotates) {
         feeds->rotation_ns = now_ns + feeds->resume_ns;
@@ -234,6 +268,7 @@ sdb_status sdb__live_subscribe(struct live_request *request)
     if (!feed) return FAIL(SDB_NOMEM, "out of memory for a change feed");
     feed->names.allocator = feed->reader.out.allocator = allocator;
     feed->reader.db = service->server->db;
+    feed->reader.marks = &service->feeds.marks;
     feed->reader.keep_bytes = service->feeds.keep_bytes;
     feed->client = client;
     status = configure(feed, request->fields);
@@ -265,6 +300,7 @@ void sdb__feeds_init(struct live_service *service)
     feeds->resume_ns = sdb__setting_number(service->server, "ws.feed_resume") * NET_MS;
     feeds->job = (struct job){.run = read_batch, .done = finish_batch, .context = service};
     feeds->timer = (struct net_timer){.run = start_batch, .context = service};
+    schedule(service, 0);
 }
 
 void sdb__feeds_stop(struct live_service *service)
@@ -275,6 +311,7 @@ void sdb__feeds_stop(struct live_service *service)
 
 void sdb__feeds_done(struct live_service *service)
 {
+    sdb__feeds_stop(service); /* the service may have failed to start */
     sdb_changes_close(service->feeds.anchors[0]);
     sdb_changes_close(service->feeds.anchors[1]);
 }

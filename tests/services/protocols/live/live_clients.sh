@@ -12,6 +12,10 @@ script=tests/services/protocols/live/live_clients.py
 python_check "rooms, roles and bad messages" $script rooms
 python_check "a slow member is dropped, and the others receive everything" $script slow_member
 python_check "the change feed filters, splits large commits and resumes" $script feed
+history=tests/services/protocols/live/live_history.py
+python_check "positions of an undone history are refused" $history restore
+python_check "a position is valid on every node, also after a failover" $history nodes
+python_check "a restored cluster refuses the old one's positions" $history cluster_restore
 NODE_PATH=${NODE_PATH:+$NODE_PATH:}/usr/share/nodejs
 export NODE_PATH
 if node -e 'require("ws")' 2>/dev/null; then
