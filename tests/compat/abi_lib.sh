@@ -13,7 +13,8 @@
 includes()
 {
     if [ "$1" = libsdb-sqlite3 ]; then
-        printf '#include "%s"\n' "$2"/sql-lite-frontend/sqlite3/abi*.h
+        printf '#include "%s"\n' "$2"/sql-lite-frontend/sqlite3/abi*.h \
+            "$2"/sql-lite-frontend/sqlite3/ext/abi*.h
     else
         printf '#include "%s"\n' "$2"/include/sdb/*.h
     fi

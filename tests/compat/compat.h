@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sdb/encryption.h>
 #include <sdb/sdb.h>
 
 /* 2200-01-01 in Unix milliseconds. */
@@ -25,6 +26,8 @@ _Noreturn void compat_fail(const char *what, const char *why);
 void compat_must(sdb_status status, const char *call);
 /* Default options with a small cache and the MERGE_PREPEND operator. */
 sdb_options compat_options(void);
+/* The key for a database: that of encrypted.key if "encrypted" is in its name, or else NULL. */
+const sdb_encryption_key *compat_key(const char *path);
 /* Opens an existing keyspace. */
 sdb_keyspace *compat_keyspace(sdb_db *db, const char *name);
 /* Returns the file's contents, NUL-terminated. The caller frees them. */
@@ -42,7 +45,7 @@ void compat_list(sdb_db *db, FILE *out);
 /* Loads a serialized filter, prints its answers, and adds a key. */
 void compat_list_filter(const char *path, FILE *out);
 
-/* Writes the files of one kind (clean, crashed, crashed-lz4, backup, filters) into ".". */
+/* Writes the files of one kind (see the usage in compat_tool.c) into ".". */
 void compat_generate(const char *kind);
 
 #endif

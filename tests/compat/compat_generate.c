@@ -271,6 +271,41 @@ static _Noreturn void generate_crashed(const char *path, const char *listing, sd
     _exit(0);
 }
 
+/*
+ * The data models have databases of their own, because they need optional libraries, and because
+ * only SQL may change their keyspaces. Small pages keep the encrypted file small.
+ */
+static sdb_db *create_models(const char *path, const char *listing)
+{
+    sdb_options options = compat_options();
+    FILE *file = compat_create_file(listing);
+    sdb_db *db = NULL;
+
+    options.flags = SDB_OPEN_MUST_MAKE | SDB_OPEN_NO_THREADS;
+    options.page_size = 4096;
+    options.encryption_key = compat_key(path);
+    MUST(sdb_open(path, &options, &db));
+    compat_run_sql(db, "models.sql", NULL, NULL);
+    MUST(sdb_checkpoint(db));
+    compat_run_sql(db, "models_log.sql", NULL, NULL);
+    compat_run_sql(db, "models_queries.sql", "main", file);
+    compat_close_file(file);
+    return db;
+}
+
+static _Noreturn void generate_crashed_encrypted(void)
+{
+    FILE *key_file = compat_create_file("encrypted.key");
+    sdb_db *db;
+
+    (void)fputs("the passphrase of the compatibility tests\n", key_file);
+    compat_close_file(key_file);
+    db = create_models("crashed-encrypted.sdb", "crashed-encrypted.txt");
+    MUST(sdb_sync(db));
+    if (stats_of(db).log_bytes == 0) compat_fail("crashed-encrypted.sdb", "the log is empty");
+    _exit(0);
+}
+
 static void generate_backup(void)
 {
     sdb_options options = compat_options();
@@ -327,6 +362,10 @@ void compat_generate(const char *kind)
         options.page_size = 4096;
         options.txn_memory_bytes = UINT64_C(16) << 10; /* large transactions spill */
         generate_crashed("crashed-lz4.sdb", "crashed-lz4.txt", options);
+    } else if (strcmp(kind, "models") == 0) {
+        MUST(sdb_close(create_models("models.sdb", "models.txt")));
+    } else if (strcmp(kind, "crashed-encrypted") == 0) {
+        generate_crashed_encrypted();
     } else if (strcmp(kind, "backup") == 0) {
         generate_backup();
     } else if (strcmp(kind, "filters") == 0) {

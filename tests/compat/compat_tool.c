@@ -10,10 +10,12 @@
 #include <sdb/sequence.h>
 
 static const char usage[] =
-    "usage: compat_tool generate clean|crashed|crashed-lz4|backup|filters\n"
+    "usage: compat_tool generate clean|crashed|crashed-lz4|backup|filters|models|crashed-encrypted\n"
     "       compat_tool list DATABASE      print the full contents\n"
     "       compat_tool recover DATABASE   print the number of commits replayed from the log\n"
     "       compat_tool change DATABASE    write to every keyspace and run change.sql\n"
+    "       compat_tool list-models DATABASE     print the results of models_queries.sql\n"
+    "       compat_tool change-models DATABASE   run models_change.sql\n"
     "       compat_tool filter FILE        print the answers of a serialized filter\n"
     "       compat_tool restore BACKUP ARCHIVE DATABASE COMMIT      COMMIT 0: to the end\n";
 
@@ -47,6 +49,15 @@ sdb_options compat_options(void)
     options.merge_operators = operators;
     options.merge_operator_count = 1;
     return options;
+}
+
+const sdb_encryption_key *compat_key(const char *path)
+{
+    static sdb_encryption_key *key;
+
+    if (!strstr(path, "encrypted")) return NULL;
+    if (!key) MUST(sdb_encryption_key_from_file("encrypted.key", &key));
+    return key;
 }
 
 sdb_keyspace *compat_keyspace(sdb_db *db, const char *name)
@@ -127,6 +138,10 @@ static void change(sdb_db *db)
 
 static void list(sdb_db *db) { compat_list(db, stdout); }
 
+static void list_models(sdb_db *db) { compat_run_sql(db, "models_queries.sql", "main", stdout); }
+
+static void change_models(sdb_db *db) { compat_run_sql(db, "models_change.sql", "change", stdout); }
+
 static void print_recovered(sdb_db *db)
 {
     sdb_stats stats = {.size = sizeof stats};
@@ -141,6 +156,7 @@ static void with_database(const char *path, void (*fn)(sdb_db *db))
     sdb_db *db = NULL;
 
     options.flags = SDB_OPEN_MUST_EXIST;
+    options.encryption_key = compat_key(path);
     options.durability = SDB_DURABILITY_NONE;
     MUST(sdb_open(path, &options, &db));
     fn(db);
@@ -169,6 +185,8 @@ int main(int argc, char **argv)
     else if (strcmp(command, "list") == 0) with_database(argv[2], list);
     else if (strcmp(command, "recover") == 0) with_database(argv[2], print_recovered);
     else if (strcmp(command, "change") == 0) with_database(argv[2], change);
+    else if (strcmp(command, "list-models") == 0) with_database(argv[2], list_models);
+    else if (strcmp(command, "change-models") == 0) with_database(argv[2], change_models);
     else if (strcmp(command, "filter") == 0) compat_list_filter(argv[2], stdout);
     else {
         (void)fputs(usage, stderr);

@@ -23,9 +23,20 @@ prints()
 # deep_check NAME WHEN
 deep_check()
 {
-    run "$sdb" check "$1.sdb"
+    case $1 in
+    *encrypted*) run "$sdb" check --key-file encrypted.key "$1.sdb" ;;
+    *) run "$sdb" check "$1.sdb" ;;
+    esac
     case $err in *"were not checked: "*"merge operator 64"*) err= ;; esac # only the log needs it
     is "$status:$err" 0: "$release: $1.sdb passes the deep check $2"
+}
+
+# Prints the optional libraries that the model databases need and this build lacks.
+missing_libraries()
+{
+    for library in GEOS OPENSSL SODIUM UTF8PROC; do
+        grep -q "^#define HAVE_$library 1" "$build/config.h" || printf ' %s' "$library"
+    done
 }
 
 for archive in "$compat"/releases/*/files.tar.xz; do
@@ -33,7 +44,13 @@ for archive in "$compat"/releases/*/files.tar.xz; do
     mkdir "$work/$release" && cd "$work/$release" && tar -xJf "$archive" || exit 1
 
     ok "$release: the backup is restored and the dump is imported" derive_databases
-    for name in $databases; do
+    names=$databases
+    if [ -f models.sdb ] && [ -n "$(missing_libraries)" ]; then
+        skip "$release: $model_databases: this build lacks$(missing_libraries)"
+    elif [ -f models.sdb ]; then
+        names="$names $model_databases"
+    fi
+    for name in $names; do
         deep_check "$name" "before it is opened"
         case $name in crashed*)
             run "$tool" recover "$name.sdb"

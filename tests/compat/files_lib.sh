@@ -5,6 +5,8 @@
 
 # Each has NAME.txt (its contents) and NAME.changed.txt (the result of `change_and_list`).
 databases='clean crashed crashed-lz4 backup point-in-time restored imported'
+# These hold the tables of models.sql, and exist from 0.3.0 on.
+model_databases='models crashed-encrypted'
 
 # Creates the databases that come from the backup, the archive and the dump.
 derive_databases()
@@ -14,23 +16,32 @@ derive_databases()
         "$sdb" import imported.sdb all.dump >/dev/null
 }
 
+# tool_on COMMAND NAME: runs `list` or `change` in the form that fits the database.
+tool_on()
+{
+    case " $model_databases " in
+    *" $2 "*) "$tool" "$1-models" "$2.sdb" ;;
+    *) "$tool" "$1" "$2.sdb" ;;
+    esac
+}
+
 # list NAME: a dump does not store engines or compression, so those lines are left out.
 list()
 {
-    "$tool" list "$1.sdb" >listing || return
+    tool_on list "$1" >listing || return
     if [ "$1" = imported ]; then grep -v '^main storage ' listing; else cat listing; fi
 }
 
 change_and_list()
 {
-    "$tool" change "$1.sdb" && list "$1"
+    tool_on change "$1" && list "$1"
 }
 
 # Writes the stored files and their expected listings.
 generate_files()
 {
     cp "$compat"/*.sql . && mkdir archive || return
-    for kind in clean crashed crashed-lz4 backup filters; do
+    for kind in clean crashed crashed-lz4 backup filters $model_databases; do
         "$tool" generate "$kind" || return
     done
     # Version 2 of the dump format has expiry times; a keyspace without any gives version 1.
@@ -44,14 +55,14 @@ generate_files()
         grep '^main ' "$name.txt" >listing && mv listing "$name.txt" || return
     done
     grep '^main ' clean.txt | grep -v '^main storage ' >imported.txt
-    rm archived.sdb schema.sql log.sql
+    rm archived.sdb schema.sql log.sql models.sql models_log.sql
 }
 
 # Records what `change_and_list` prints for each database. Works on copies.
 record_changes()
 (
     mkdir ../copies && cp -R . ../copies && folder=$PWD && cd ../copies && derive_databases || exit
-    for name in $databases; do
+    for name in $databases $model_databases; do
         list "$name" | cmp - "$name.txt" && change_and_list "$name" >"$folder/$name.changed.txt" ||
             exit
     done

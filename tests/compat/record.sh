@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# record.sh SOURCE PREFIX: adds tests/compat/releases/VERSION for the release whose source tree is
-# SOURCE and which is installed, with its shared libraries, under PREFIX. See README.md.
+# record.sh SOURCE PREFIX [VERSION]: adds tests/compat/releases/VERSION for the release whose source
+# tree is SOURCE and which is installed, with its shared libraries, under PREFIX. VERSION defaults
+# to what `sdb version` prints. See README.md.
 # shellcheck disable=SC1091
 set -u
 LC_ALL=C
@@ -13,7 +14,7 @@ fail()
     exit 1
 }
 
-[ $# -eq 2 ] || fail "usage: record.sh SOURCE PREFIX"
+[ $# -eq 2 ] || [ $# -eq 3 ] || fail "usage: record.sh SOURCE PREFIX [VERSION]"
 compat=$(cd "$(dirname "$0")" && pwd) && source=$(cd "$1" && pwd) && prefix=$(cd "$2" && pwd) ||
     exit 1
 cc=${CC:-cc}
@@ -24,7 +25,7 @@ export LD_LIBRARY_PATH
 . "$compat/files_lib.sh"
 
 is_baseline_target || fail "baselines are recorded on x86-64 with glibc"
-version=$("$sdb" version | awk '{ print $2; exit }')
+version=${3:-$("$sdb" version | awk '{ print $2; exit }')}
 [ -n "$version" ] || fail "$sdb did not print its version"
 target=$compat/releases/$version
 [ ! -e "$target" ] || fail "$target exists; the files of a release are never replaced"

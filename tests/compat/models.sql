@@ -1,0 +1,62 @@
+-- SPDX-License-Identifier: Apache-2.0
+-- The data models, and the SQL types and row formats that are new in 0.3.0.
+CREATE TABLE typed(
+    id INTEGER PRIMARY KEY, day DATE, clock TIME, instant TIMESTAMPTZ, span INTERVAL,
+    price DECIMAL(8, 2), flag BOOLEAN, note TEXT,
+    due GENERATED ALWAYS AS (day + 30) STORED) TYPED;
+CREATE INDEX typed_span ON typed(span);
+CREATE INDEX typed_double ON typed(price * 2);
+INSERT INTO typed VALUES
+    (1, '2024-02-29', '12:34:56', '2024-02-29 12:00:00+02', '1 day', '9.50', 1, 'one'),
+    (2, '1970-01-01', '00:00:00', '1970-01-01 00:00:00+00', '90 minutes', '-0.25', 0, 2);
+
+-- A NOCASE key with a NUL, and a row that is large enough to have block checksums.
+CREATE TABLE names(name TEXT PRIMARY KEY COLLATE NOCASE, data BLOB) WITHOUT ROWID;
+INSERT INTO names VALUES('A' || char(0) || 'b', x'01');
+CREATE TABLE large(id INTEGER PRIMARY KEY AUTOINCREMENT, data BLOB);
+INSERT INTO large(data) VALUES(zeroblob(17000));
+
+-- Column format 2: timestamps and decimals are stored as integers.
+CREATE TABLE sales(n INTEGER, at TIMESTAMP, price DECIMAL(8, 2), item TEXT)
+    STRICT, ENGINE = COLUMN;
+INSERT INTO sales
+    SELECT value, datetime(1704067200 + value * 60, 'unixepoch'), (value % 50) || '.25',
+           'item' || (value % 3)
+    FROM generate_series(1, 2000);
+
+-- Series format 2: a string metric and a tag that is not TEXT.
+CREATE TABLE cpu(time TIMESTAMP, host TEXT, usage REAL, state STRING, core INTEGER,
+    PRIMARY KEY(host, core, time)) ENGINE = SERIES;
+INSERT INTO cpu
+    SELECT datetime(1704067200 + value * 10, 'unixepoch'), 'host' || (value % 2), value / 4.0,
+           'state' || (value % 3), value % 2
+    FROM generate_series(1, 40);
+
+CREATE TABLE notes(id INTEGER PRIMARY KEY, body TEXT, embedding VECTOR(3));
+INSERT INTO notes VALUES(1, 'green tea', '[1, 0, 0]'), (2, '東京の緑茶', '[0, 1, 0]');
+INSERT INTO notes
+    SELECT value, 'note', json_array(value % 7, value % 11, value) FROM generate_series(10, 200);
+CREATE INDEX notes_near ON notes USING vector(embedding);
+CREATE INDEX notes_words ON notes USING fulltext(body);
+CREATE VIRTUAL TABLE mail USING fts4(subject);
+INSERT INTO mail VALUES('tea at five'), ('coffee at six');
+
+CREATE TABLE places(name TEXT, geom geography);
+CREATE INDEX places_geom ON places USING spatial(geom);
+INSERT INTO places VALUES('Paris', ST_Point(2.35, 48.85)), ('Oslo', ST_Point(10.75, 59.91));
+
+-- Collection format 2: a validator, a text index and a 2dsphere index.
+CREATE VIRTUAL TABLE shops USING collection;
+INSERT INTO shops(command, doc) VALUES('set_validator', '{"name": {"$type": "string"}}');
+INSERT INTO shops(command, doc) VALUES('create_index', '{"key": {"name": "text"}}');
+INSERT INTO shops(command, doc) VALUES('create_index', '{"key": {"at": "2dsphere"}}');
+INSERT INTO shops(doc)
+    VALUES('{"_id": 1, "name": "Café Nord", "at": {"type": "Point", "coordinates": [2, 48]}}');
+
+-- Graph format 2: a temporal property and a composite index.
+SELECT * FROM cypher('CREATE INDEX person_name FOR (p:Person) ON (p.first, p.last)');
+SELECT * FROM cypher('CREATE (:Person {first: "Ann", last: "Lee", born: date("1990-05-17")})
+    -[:KNOWS {length: duration("P2Y")}]->(:Person {first: "Bob", last: "Ray"})');
+
+-- Moves the new rows of column and series tables into their compact formats.
+VACUUM;
