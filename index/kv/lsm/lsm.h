@@ -169,7 +169,7 @@ struct lsm {
     /* under merge_lock */
     struct lsm_group groups[LSM_GROUPS];
     unsigned group_count;
-    bool owes_slice;          /* fresh runs have had their turn */
+    uint64_t owed_bytes;      /* to be written by slices before the next flush (lsm_due.c) */
     bool is_idle;             /* nobody puts anything: so merges last, and are in nobody's way */
     const struct lsm_watch *watch; /* NULL: nobody */
 };

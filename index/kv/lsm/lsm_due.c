@@ -5,8 +5,9 @@
  * Idea: fresh runs are merged first, since they hold memory. Others that the plan
  *   (index/lsm/plan.h) wants to be one are a *group*, which is merged slice by slice
  *   (lsm_merge.h); while it is, newer runs may form another. The newest group, which is the
- *   smallest, has its turn first. After each merge of fresh runs comes a slice: so what is put
- *   never outruns what is merged for long. Readers make a group due when they have spent as much
+ *   smallest, has its turn first. After each merge of fresh runs come slices, in proportion to
+ *   the backlog (work_owed). If those take long, the top overfills and commits slow down
+ *   (lsm_top.c). Readers make a group due when they have spent as much
  *   time in its runs as merging them takes: so reads cost at most twice what they would if one
  *   knew how many will come.
  *
@@ -29,6 +30,7 @@
 #include "index/kv/lsm/lsm_merge.h"
 
 enum { FROZEN_MOST = 2, PLANNED = 128 };
+enum { BACKLOG_FACTOR = 32, RETAINED_MEMTABLES = 8 };
 
 /* Finds the newest fresh runs that are neighbours: loads (load.c) may have come between. */
 static size_t find_fresh(const struct lsm_view *view, size_t *out_first)
@@ -154,21 +156,47 @@ static bool is_stale(const struct lsm *lsm)
            atomic_load(&lsm->stale_ms) <= sdb__snapshot_floor_ms(lsm->keyspace->db);
 }
 
-/* Chooses what to merge, and pins it. False: nothing is due. Under commit_lock. */
-static bool choose(struct lsm_merge *m)
+/*
+ * The bytes that slices must write after a flush, before the next one. The backlog is what has
+ * been flushed since the oldest group was formed. Each flushed byte owes BACKLOG_FACTOR times the
+ * ratio of the backlog to the older data. Summed over the flushes, that is all of the older data
+ * by the time the ratio is 1/4, so even a full compaction has ended by then.
+ */
+static uint64_t work_owed(const struct lsm *lsm, const struct lsm_run *flushed, size_t count)
+{
+    const struct lsm_view *view = lsm->newest;
+    double bytes = 0, backlog = 0, older = 1, owed;
+
+    if (!lsm->group_count || MUTANT(backlog_owes_one_slice)) return 1;
+    for (size_t i = 0; i < count; i++) bytes += (double)flushed[i].bytes;
+    for (size_t i = 0; i < view->count; i++)
+        *(view->runs[i].number > lsm->groups[0].newest ? &backlog : &older) +=
+            (double)view->runs[i].bytes;
+    owed = 1 + bytes * BACKLOG_FACTOR * backlog / older;
+    return owed < (double)INT64_MAX ? (uint64_t)owed : INT64_MAX;
+}
+
+/*
+ * Chooses what to merge, and pins it. False: nothing is due. *out_has_ended: the oldest group has
+ * just become one run. Under commit_lock.
+ */
+static bool choose(struct lsm_merge *m, bool *out_has_ended)
 {
     struct lsm *lsm = m->lsm;
     size_t first, fresh = find_fresh(lsm->newest, &first), end = lsm->newest->count;
 
     if (!fresh && are_groups_in_vain(lsm)) lsm->group_count = 0;
+    *out_has_ended = lsm->group_count > 0;
     while (lsm->group_count &&
            !find_group(lsm->newest, &lsm->groups[lsm->group_count - 1], &m->first, &m->count))
         lsm->group_count--;
-    if (!lsm->is_idle || !fresh || lsm->owes_slice) /* else the last ones are to be in it */
+    if (lsm->group_count) *out_has_ended = false;
+    if (!lsm->is_idle || !fresh || lsm->owed_bytes) /* else the last ones are to be in it */
         add_group(lsm, behind_fresh(lsm->newest), lsm->group_count ? m->first : end);
-    m->is_fresh = fresh && !(lsm->owes_slice && lsm->group_count);
-    lsm->owes_slice = m->is_fresh;
+    if (!lsm->group_count) lsm->owed_bytes = 0;
+    m->is_fresh = fresh && !lsm->owed_bytes;
     if (m->is_fresh) {
+        lsm->owed_bytes = work_owed(lsm, lsm->newest->runs + first, fresh);
         m->first = first;
         m->count = fresh;
     } else if (lsm->group_count) {
@@ -184,12 +212,38 @@ static bool choose(struct lsm_merge *m)
     return true;
 }
 
+/* Counts a slice. One that fails must not keep the memtable from being flushed. */
+static void pay(struct lsm *lsm, sdb_status status, uint64_t written)
+{
+    lsm->owed_bytes = status == SDB_OK && written < lsm->owed_bytes ? lsm->owed_bytes - written : 0;
+}
+
+/*
+ * Replaced tables keep their space until the next checkpoint. This asks for one if they take more
+ * than all current pages, which therefore bounds what the checkpoint has to sync.
+ */
+static void release_replaced_tables(sdb_db *db)
+{
+    struct pager_stats stats;
+    uint64_t content, owned;
+
+    if (!db->has_workers || MUTANT(replaced_tables_wait_for_the_log)) return;
+    sdb__pager_stats(db->pager, &stats);
+    owned = stats.used_bytes - stats.held_bytes;
+    content = sdb__pager_content_bytes(db->pager);
+    if (owned / 2 > content &&
+        (owned - content) / RETAINED_MEMTABLES > db->options.lsm_memory_bytes &&
+        !sdb__worker_wake(&db->checkpointer))
+        ASIDE(sdb__db_checkpoint(db, false)); /* a failure postpones it, or disables the handle */
+}
+
 sdb_status sdb__lsm_merge_due(struct lsm *lsm)
 {
+    const uint64_t before = atomic_load(&lsm->merged_bytes);
     struct lsm_merge m = {.lsm = lsm};
     sdb_db *db = lsm->keyspace->db;
     struct live_filter *live;
-    bool chosen = false;
+    bool chosen = false, has_ended = false;
     sdb_status status;
 
     if (atomic_load(&db->closing)) return SDB_END;
@@ -198,13 +252,16 @@ sdb_status sdb__lsm_merge_due(struct lsm *lsm)
     status = sdb__db_alive(db);
     if (status == SDB_OK && atomic_load(&lsm->keyspace->dropped)) status = SDB_END;
     if (status == SDB_OK) status = freeze_full(lsm, &live);
-    if (status == SDB_OK) chosen = choose(&m);
+    if (status == SDB_OK) chosen = choose(&m, &has_ended);
     (void)pthread_mutex_unlock(&db->commit_lock);
     sdb__mem_free(db->allocator, live);
     if (status != SDB_OK) return status;
+    if (has_ended) release_replaced_tables(db);
     if (!chosen) return SDB_END;
     sdb__lsm_common_begin(&m);
-    TRY(sdb__lsm_merge(&m));
+    status = sdb__lsm_merge(&m);
+    if (!m.is_fresh) pay(lsm, status, atomic_load(&lsm->merged_bytes) - before);
+    TRY(status);
     return sdb__db_after_merge(lsm->keyspace, m.is_fresh);
 }
 

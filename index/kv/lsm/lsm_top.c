@@ -10,12 +10,11 @@
  * Costs: freezing takes some microseconds. Not here: merges (lsm_merge.c), who freezes
  *   (lsm_work.c).
  */
-#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 
-enum { RESERVED = 64, ENTRY_COST = 24 };
+enum { RESERVED = 64, ENTRY_COST = 24, SMALL_ENTRY = 128 };
 enum { FILTER_PART = 64 }; /* of a top's size: for entries of 100 bytes, 16 bits a key */
 
 /* ---- tops --------------------------------------------------------------------------------- */
@@ -118,7 +117,8 @@ void sdb__lsm_forget_gaps(struct lsm *lsm, uint64_t commit)
 
 /*
  * From a quarter above what it is to be frozen at on, a top grows more slowly the larger it is:
- * 2 µs an entry at one and a half times, 18 at twice, 100 at three times.
+ * 2 µs an entry at one and a half times, 18 at twice, 100 at three times. A larger entry counts
+ * as several.
  */
 void sdb__lsm_note_put(struct lsm *lsm, struct bytes key, size_t bytes)
 {
@@ -139,19 +139,7 @@ void sdb__lsm_note_put(struct lsm *lsm, struct bytes key, size_t bytes)
     atomic_store_explicit(&db->lsm_due, true, memory_order_relaxed);
     eighths = top * 8 / fill;
     if (eighths <= 10) return;
-    owed = (eighths - 10) * (eighths - 10) * 500;
-    atomic_fetch_add_explicit(&db->lsm_debt_ns, owed, memory_order_relaxed);
+    owed = (eighths - 10) * (eighths - 10) * 500 * (1 + bytes / SMALL_ENTRY);
     if (db->has_workers) /* else the commit that merges waits, and no other */
-        atomic_fetch_add_explicit(&lsm->held_up_ns, owed, memory_order_relaxed);
-}
-
-void sdb__lsm_slow_down(sdb_db *db)
-{
-    const uint64_t least_ns = 500000, most_ns = 5000000;
-    uint64_t debt = atomic_load_explicit(&db->lsm_debt_ns, memory_order_relaxed);
-
-    if (debt < least_ns || !db->has_workers) return;
-    debt = atomic_exchange(&db->lsm_debt_ns, 0);
-    sdb__clock_sleep_ns(debt < most_ns ? debt : most_ns);
-    atomic_fetch_add(&db->merge_waits, 1);
+        atomic_fetch_add_explicit(&db->lsm_debt_ns, owed, memory_order_relaxed);
 }

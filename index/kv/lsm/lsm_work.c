@@ -14,6 +14,7 @@
 #include "index/kv/lsm/lsm.h"
 
 enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16 };
+enum { DELAY_STEP_NS = 500000, DELAY_MAX_NS = 1000000000 };
 enum tender_state { TENDER_NONE, TENDER_STARTED, TENDER_UNWANTED };
 
 /* The first LSM keyspace with a number above `after`. */
@@ -26,6 +27,16 @@ static struct lsm *next_lsm(sdb_db *db, uint32_t after)
         if (db->keyspaces[i]->tree.id > after) found = db->keyspaces[i]->lsm;
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
+}
+
+/* The first keyspace other than `except` whose memtable waits to be frozen, or NULL. */
+static struct lsm *find_full(sdb_db *db, const struct lsm *except)
+{
+    struct lsm *lsm = next_lsm(db, 0);
+
+    while (lsm && (lsm == except || atomic_load(&lsm->keyspace->dropped) || !sdb__lsm_is_full(lsm)))
+        lsm = next_lsm(db, lsm->keyspace->tree.id);
+    return lsm;
 }
 
 /*
@@ -62,7 +73,7 @@ static sdb_status watch_lull(struct lsm *lsm, struct lull *lull)
                    (lsm->keyspace->db->has_workers &&
                     now - lull->since_ns >= TEND_INTERVAL_MS * SDB_MS_NS);
     if (was_idle || !lsm->is_idle) return SDB_OK;
-    lsm->owes_slice = false;
+    lsm->owed_bytes = 0;
     return freeze_idle(lsm);
 }
 
@@ -71,8 +82,10 @@ static sdb_status watch_lull(struct lsm *lsm, struct lull *lull)
  * merge_lock. Where nothing has been committed yet a checkpoint follows each merge, as nobody else
  * makes one: the first commit, which syncs the file, would wait for all that was merged, and what
  * was replaced would take its space until then.
+ *
+ * With `out_has_more`, it stops early and sets that if another keyspace has a full memtable.
  */
-static sdb_status work_off(struct lsm *lsm, uint64_t since_ns)
+static sdb_status work_off(struct lsm *lsm, uint64_t since_ns, bool *out_has_more)
 {
     struct lull lull = {atomic_load(&lsm->put_bytes), since_ns};
     sdb_db *db = lsm->keyspace->db;
@@ -83,7 +96,9 @@ static sdb_status work_off(struct lsm *lsm, uint64_t since_ns)
         if (status == SDB_OK) status = sdb__lsm_merge_due(lsm);
         if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
             status = sdb__db_checkpoint(db, false);
-    } while (status == SDB_OK);
+    } while (status == SDB_OK &&
+             !(out_has_more && find_full(db, lsm) && !MUTANT(one_keyspace_starves_others)));
+    if (status == SDB_OK && out_has_more) *out_has_more = true;
     lsm->is_idle = false;
     return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
 }
@@ -93,11 +108,14 @@ static sdb_status work_off_all(sdb_db *db, bool is_quiet)
 {
     sdb_status result = SDB_OK;
 
-    for (struct lsm *lsm = next_lsm(db, 0); lsm; lsm = next_lsm(db, lsm->keyspace->tree.id)) {
-        const sdb_status status = work_off(lsm, is_quiet ? 0 : sdb__clock_now_ns());
+    for (bool has_more = true; has_more; is_quiet = false) {
+        has_more = false;
+        for (struct lsm *lsm = next_lsm(db, 0); lsm; lsm = next_lsm(db, lsm->keyspace->tree.id)) {
+            const sdb_status status = work_off(lsm, is_quiet ? 0 : sdb__clock_now_ns(), &has_more);
 
-        if (status != SDB_CORRUPT) TRY(status);
-        else result = status;
+            if (status != SDB_CORRUPT) TRY(status);
+            else result = status;
+        }
     }
     return result;
 }
@@ -152,7 +170,7 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     if (!keyspace->lsm) return SDB_OK;
     atomic_fetch_add(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_lock(&db->merge_lock);
-    status = is_due ? work_off(keyspace->lsm, 0)
+    status = is_due ? work_off(keyspace->lsm, 0, NULL)
                     : sdb__lsm_merge_all(keyspace->lsm, progress, context);
     atomic_fetch_sub(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_unlock(&db->merge_lock);
@@ -203,6 +221,31 @@ void sdb__lsm_tend(sdb_db *db)
     if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db) &&
         !db->unapplied.commit) /* that commit does the work when it ends */
         (void)!sdb__lsm_work(db);
+}
+
+/*
+ * The debt is an upper bound: the wait ends when no memtable is full any more, or when the
+ * compaction thread has ended its round, perhaps with an error.
+ */
+void sdb__lsm_slow_down(sdb_db *db)
+{
+    uint64_t debt = atomic_load_explicit(&db->lsm_debt_ns, memory_order_relaxed), start, now;
+    struct lsm *full;
+
+    if (debt < DELAY_STEP_NS) return;
+    debt = atomic_exchange(&db->lsm_debt_ns, 0);
+    if (MUTANT(writers_do_not_wait_for_compaction)) return;
+    if (debt > DELAY_MAX_NS) debt = DELAY_MAX_NS;
+    now = start = sdb__clock_now_ns();
+    while (now - start < debt && atomic_load(&db->tender.woken) &&
+           (full = find_full(db, NULL)) != NULL) {
+        const uint64_t before = now;
+
+        sdb__clock_sleep_ns(DELAY_STEP_NS);
+        now = sdb__clock_now_ns();
+        atomic_fetch_add_explicit(&full->held_up_ns, now - before, memory_order_relaxed);
+    }
+    if (now != start) atomic_fetch_add(&db->merge_waits, 1);
 }
 
 void sdb__lsm_ask(sdb_db *db)
