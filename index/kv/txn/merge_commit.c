@@ -21,11 +21,15 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/no_wait.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/txn.h"
+#include "index/kv/writeset/seen_keys.h"
 
 /* What a key has while the operations are passed. Behind its node in the list. */
 struct state {
@@ -269,6 +273,43 @@ void sdb__merge_hide(uint8_t *at, size_t size)
         if (op.code == OP_MERGE) *at |= OP_SUPERSEDED;
         at += step;
     }
+}
+
+static sdb_status note_if_read(void *context, const struct kv_op *op)
+{
+    sdb_txn *txn = context;
+    enum seen_answer answer;
+    uint64_t hash;
+
+    if (op->code != OP_MERGE || op_is_sequence(op)) return SDB_OK;
+    TRY(sdb__seen_keys_find(txn->reads.seen, op->keyspace, op->key, &answer));
+    if (answer == SEEN_NO) return SDB_OK;
+    if (answer == SEEN_IF_PRESENT && !MUTANT(absent_key_counts_as_scanned)) {
+        sdb_keyspace *keyspace = sdb__keyspace_by_id(txn->db, op->keyspace);
+        sdb_status status;
+
+        if (sdb__keyspace_alive(keyspace) != SDB_OK) return SDB_OK; /* validation refuses it */
+        status = sdb__read_committed(keyspace, op->key, &txn->snapshot, NULL);
+        if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    }
+    hash = seen_hash(op->keyspace, op->key);
+    return sdb__buffer_append(txn->db->allocator, &txn->reads.read_merges, &hash, sizeof hash);
+}
+
+sdb_status sdb__merge_find_reads(sdb_txn *txn)
+{
+    struct read_set *reads = &txn->reads;
+    struct no_wait *no_wait;
+    sdb_status status;
+
+    if (!txn->writes.merges || !reads->sees || !reads->seen || reads->everything) return SDB_OK;
+    no_wait = sdb__no_wait_set(NULL); /* a commit cannot be postponed like a read */
+    status = sdb__db_alive(txn->db);
+    if (status == SDB_OK) status = sdb__writes_settle(&txn->writes);
+    if (status == SDB_OK) status = sdb__commit_each_op(&txn->writes, note_if_read, txn);
+    (void)sdb__no_wait_set(no_wait);
+    sdb__seen_hashes_sort(&reads->read_merges);
+    return status;
 }
 
 enum { OPERAND_FEW = 256 };

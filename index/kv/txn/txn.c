@@ -37,6 +37,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/edit_stamp.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
@@ -122,7 +123,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     txn->session = NULL;
     if (txn->has_turn) sdb__turn_end_txn(txn);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
-    if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
+    if (txn->reads.active || txn->reads.sees) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
     if (txn->value.capacity > 65536) sdb__buffer_done(db->allocator, &txn->value);
     if (txn->before.capacity > 65536) sdb__buffer_done(db->allocator, &txn->before);
@@ -147,7 +148,7 @@ static void begin_reads(sdb_txn *txn)
     bool validates = writes && ((txn->flags & SDB_TXN_SERIALIZABLE) ||
                                 (txn->db->options.flags & SDB_OPEN_SERIALIZABLE));
 
-    if (writes || txn->reads.sees) sdb__reads_reset(&txn->reads, validates, writes && !validates);
+    if (writes) sdb__reads_reset(&txn->reads, validates, !validates);
 }
 
 /* In a guest, it reads what `like` reads, unless that is NULL. */
@@ -240,6 +241,7 @@ static sdb_status commit_writes(sdb_txn *txn, struct commit_with *with)
     sdb_db *db = txn->db;
     sdb_status status;
 
+    if (txn->writes.merges) TRY(sdb__merge_find_reads(txn));
     if (!with) with = &alone;
     with->tells_host = db->host && txn->has_snapshot && !maintenance_in_step(&db->maintenance);
     with->session = txn->session;

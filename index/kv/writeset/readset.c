@@ -14,7 +14,7 @@
  *   range until reset, or `everything` is set. I3 bytes <= limit when a call returns.
  * Costs: a search in a skip list and a copy of the key a read; nothing but the copy for a cursor
  *   that goes forward.
- * Source: the filter, Bloom, CACM 1970; read sets as predicates, and their widening, after Neumann
+ * Source: read sets as predicates, and their widening, after Neumann
  *   et al., SIGMOD 2015, §2.3, whose predicates are those of queries; these are the keys that were
  *   really passed.
  * Not here: asking what was changed in them (versions.c, commit.c).
@@ -26,6 +26,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
+#include "index/kv/writeset/seen_keys.h"
 
 /* Behind its skip node, whose key is the lower end. */
 struct read_range {
@@ -118,9 +119,9 @@ void sdb__reads_reset(struct read_set *r, bool active, bool sees)
     free_guards(r);
     forget(r);
     if (r->recent.capacity > RECENT_KEPT_BYTES) sdb__buffer_done(r->allocator, &r->recent);
-    if (r->sees) memset(r->seen, 0, sizeof r->seen);
+    if (r->seen) sdb__seen_keys_clear(r->seen);
+    if (r->read_merges.data) sdb__buffer_done(r->allocator, &r->read_merges);
     if (r->limit == MANY_KEYSPACES_BYTES) r->limit = READS_BYTES_MOST;
-    r->seen_count = 0;
     r->everything = false;
     r->active = active;
     r->sees = sees;
@@ -132,6 +133,9 @@ void sdb__reads_done(struct read_set *r)
     forget(r);
     sdb__buffer_done(r->allocator, &r->room);
     sdb__buffer_done(r->allocator, &r->recent);
+    sdb__buffer_done(r->allocator, &r->read_merges);
+    if (r->seen) sdb__seen_keys_free(r->seen);
+    r->seen = NULL;
 }
 
 /* When nothing else is left. */
@@ -463,33 +467,34 @@ void sdb__reads_add(struct read_set *r, uint32_t keyspace, struct bytes lower, e
     (r->defers ? add_recent : add_sorted)(r, keyspace, lower, end, upper);
 }
 
-/* The two places of a key in the filter. */
-static void places(uint32_t keyspace, struct bytes key, unsigned out_bits[2])
+void sdb__reads_sort(struct read_set *r)
 {
-    uint64_t digest = sdb__digest(key.data, key.size, keyspace);
+    if (r->recent.size) sort_recent(r);
+}
 
-    out_bits[0] = (unsigned)(digest % (READS_SEEN_WORDS * 64));
-    out_bits[1] = (unsigned)((digest >> 32) % (READS_SEEN_WORDS * 64));
+static bool has_seen_set(struct read_set *r)
+{
+    if (!r->seen) r->seen = sdb__seen_keys_new(r->allocator);
+    return r->seen != NULL;
 }
 
 void sdb__reads_see(struct read_set *r, uint32_t keyspace, struct bytes key)
 {
-    unsigned bits[2];
-
     if (r->everything) return;
-    r->everything = ++r->seen_count > READS_SEEN_MOST;
-    places(keyspace, key, bits);
-    for (unsigned i = 0; i < 2; i++) r->seen[bits[i] / 64] |= UINT64_C(1) << bits[i] % 64;
+    r->everything = !has_seen_set(r) || sdb__seen_keys_add(r->seen, keyspace, key) != SDB_OK;
+}
+
+void sdb__reads_see_steps(struct read_set *r, uint32_t keyspace, struct bytes from,
+                          struct bytes to, int steps)
+{
+    if (r->everything) return;
+    r->everything =
+        !has_seen_set(r) || sdb__seen_keys_add_steps(r->seen, keyspace, from, to, steps) != SDB_OK;
 }
 
 bool sdb__reads_may_have_seen(const struct read_set *r, uint32_t keyspace, struct bytes key)
 {
-    unsigned bits[2];
-
-    if (r->everything) return true;
-    places(keyspace, key, bits);
-    return (r->seen[bits[0] / 64] >> bits[0] % 64 & 1) &&
-           (r->seen[bits[1] / 64] >> bits[1] % 64 & 1);
+    return r->everything || sdb__seen_hashes_have(&r->read_merges, seen_hash(keyspace, key));
 }
 
 const struct read_range *sdb__reads_next(const struct read_set *r, const struct read_range *after,

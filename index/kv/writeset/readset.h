@@ -11,8 +11,8 @@
  * and in the end one that holds everything. Wider means that a commit may be refused needlessly,
  * never that one is let through.
  *
- * A transaction that is not serializable remembers only enough to tell, with errors on the safe
- * side, whether it has seen a given key: for merges, which conflict just then.
+ * A transaction that is not serializable remembers which keys it has read (seen_keys.h), because a
+ * merge conflicts only on those. Its commit first reduces them to `read_merges`.
  *
  * A set that defers appends ranges to a list, and sorts them only when the list is full. Most
  * transactions commit without being validated, and so never pay for the order.
@@ -26,10 +26,10 @@
 #include "engine/base/skiplist.h"
 #include "index/btree/node.h"
 
-/* Behind so many keys the filter would say of nearly all others, too, that they were seen. */
-enum { READS_BYTES_MOST = 1024 * 1024, READS_SEEN_WORDS = 32, READS_SEEN_MOST = 4096 };
+enum { READS_BYTES_MOST = 1024 * 1024 };
 
 struct read_range;
+struct seen_keys;
 
 struct read_set {
     const sdb_allocator *allocator;
@@ -45,8 +45,8 @@ struct read_set {
     struct buffer recent; /* unsorted, perhaps overlapping; at most half of `limit` */
     size_t recent_last;   /* the offset of its last range */
     struct read_set *guards; /* ranges that are validated at any isolation level; may be NULL */
-    unsigned seen_count;
-    uint64_t seen[READS_SEEN_WORDS]; /* a Bloom filter with two bits a key */
+    struct seen_keys *seen;    /* may be NULL */
+    struct buffer read_merges; /* sorted hashes of the keys that were both read and merged into */
 };
 
 /* From `lower` on: up to and without `upper`, or with it, or (upper not looked at) to the end. */
@@ -62,9 +62,14 @@ void sdb__reads_add(struct read_set *r, uint32_t keyspace, struct bytes lower, e
 /* True if a range of the set has a key of this one, which is not empty. */
 bool sdb__reads_overlap(const struct read_set *r, uint32_t keyspace, struct bytes lower,
                         enum read_end end, struct bytes upper);
+/* Sorts the deferred ranges, after which sdb__reads_overlap takes logarithmic time. */
+void sdb__reads_sort(struct read_set *r);
 /* Remembers that a key was seen. */
 void sdb__reads_see(struct read_set *r, uint32_t keyspace, struct bytes key);
-/* False: the key was not seen. */
+/* The same for the committed keys that a cursor came to in `steps` steps (negative: backwards). */
+void sdb__reads_see_steps(struct read_set *r, uint32_t keyspace, struct bytes from,
+                          struct bytes to, int steps);
+/* For the key of a merge, after sdb__merge_find_reads. False: the key was not seen. */
 bool sdb__reads_may_have_seen(const struct read_set *r, uint32_t keyspace, struct bytes key);
 
 static inline void reads_add_key(struct read_set *r, uint32_t keyspace, struct bytes key)

@@ -596,6 +596,60 @@ START_TEST(merges_are_refused_like_other_changes)
 }
 END_TEST
 
+enum reader { BY_GETS, FORWARDS, BACKWARDS, BY_COUNT, READERS };
+
+/* Reads the even keys from 02000 to 15998. */
+static void read_many(sdb_txn *txn, enum reader reader)
+{
+    const sdb_range range = {.lower = &(sdb_slice){"02000", 5}, .upper = &(sdb_slice){"16000", 5}};
+    sdb_cursor *cursor;
+    uint64_t count = 0;
+    char key[16];
+
+    OK(sdb_cursor_open(txn, keyspace, &range, &cursor));
+    for (int i = 2000; reader == BY_GETS && i < 16000; i += 2) {
+        (void)snprintf(key, sizeof key, "%05d", i);
+        count += (uint64_t)(seen(txn, key) > 0);
+    }
+    while (reader == FORWARDS && sdb_cursor_next(cursor, NULL, NULL) == SDB_OK) count++;
+    while (reader == BACKWARDS && sdb_cursor_prev(cursor, NULL, NULL) == SDB_OK) count++;
+    if (reader == BY_COUNT) OK(sdb_count(txn, keyspace, &range, &count));
+    sdb_cursor_close(cursor);
+    ck_assert_uint_eq(count, 7000);
+}
+
+/* For each reader: a B+tree or an LSM keyspace, and a write set in memory or spilled. */
+START_TEST(after_many_reads_a_merge_conflicts_only_on_a_key_that_was_read)
+{
+    static const int targets[] = {1998, 2000, 2002, 9000, 9001, 15998, 16000};
+    const bool spills = _i / READERS / 2;
+    sdb_txn *txn;
+    char key[16];
+
+    if (spills) options.txn_memory_bytes = 16 * KIB;
+    db = kv_reopen(io, &options, db);
+    keyspace = kv_make(db, "many", _i / READERS % 2 ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
+    txn = begin(SDB_TXN_BATCH);
+    for (int i = 0; i < 18000; i += 2) {
+        (void)snprintf(key, sizeof key, "%05d", i);
+        OK(sdb_put(txn, keyspace, kv_slice(key), number(1)));
+    }
+    OK(sdb_txn_commit(txn));
+    for (size_t i = 0; i < sizeof targets / sizeof *targets; i++) {
+        const bool is_read = targets[i] >= 2000 && targets[i] < 16000 && targets[i] % 2 == 0;
+
+        txn = begin(SDB_TXN_WRITE);
+        read_many(txn, (enum reader)(_i % READERS));
+        for (int n = 0; spills && n < 3000; n++) OK(add(txn, "other", 1));
+        (void)snprintf(key, sizeof key, "%05d", targets[i]);
+        OK(add(txn, key, 1));
+        OK(add(NULL, key, 1));
+        ck_assert_int_eq(sdb_txn_commit(txn), is_read ? SDB_CONFLICT : SDB_OK);
+        if (targets[i] % 2) OK(sdb_del(NULL, keyspace, kv_slice(key)));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("merge");
@@ -618,6 +672,8 @@ int main(void)
     tcase_add_test(cases, large_batches_merge);
     tcase_add_test(cases, recovery_wants_the_operators_of_the_log);
     tcase_add_test(cases, merges_are_refused_like_other_changes);
+    tcase_add_loop_test(cases, after_many_reads_a_merge_conflicts_only_on_a_key_that_was_read, 0,
+                        4 * READERS);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

@@ -13,6 +13,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "index/kv/writeset/readset.h"
+#include "index/kv/writeset/seen_keys.h"
 
 enum { SPACES = 3 };
 
@@ -180,39 +181,60 @@ START_TEST(what_is_not_active_remembers_nothing)
 }
 END_TEST
 
-START_TEST(a_key_that_was_seen_is_known_and_most_others_are_not)
+static enum seen_answer find_seen(uint32_t keyspace, uint32_t number)
 {
-    unsigned known = 0;
+    const uint32_t key = __builtin_bswap32(number);
+    const struct bytes bytes = {(const uint8_t *)&key, sizeof key};
+    enum seen_answer answer;
+
+    OK(sdb__seen_keys_find(reads.seen, keyspace, bytes, &answer));
+    return answer;
+}
+
+/* The second run has more reads than the list of hashes holds. */
+START_TEST(only_the_keys_that_were_read_are_seen)
+{
+    const uint32_t count = _i ? SEEN_HASHES_MAX + 1000 : 20000;
 
     sdb__reads_reset(&reads, false, true);
-    for (uint32_t k = 0; k < 100; k++)
-        reads_add_key(&reads, 7, (struct bytes){(const uint8_t *)&k, sizeof k});
-    for (uint32_t k = 0; k < 1100; k++) {
-        bool may = sdb__reads_may_have_seen(&reads, 7, (struct bytes){(uint8_t *)&k, sizeof k});
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t key = __builtin_bswap32(2 * i);
 
-        ck_assert(may || k >= 100);
-        known += may;
+        reads_add_key(&reads, 7, (struct bytes){(const uint8_t *)&key, sizeof key});
     }
-    ck_assert_uint_lt(known, 150);
-    ck_assert_uint_eq(check_order(), 0);
+    for (uint32_t i = 0; i < count; i += count / 1000) {
+        ck_assert_int_eq(find_seen(7, 2 * i), SEEN_YES);
+        ck_assert_int_eq(find_seen(7, 2 * i + 1), SEEN_NO);
+    }
+    ck_assert_int_eq(find_seen(8, 0), SEEN_NO);
     sdb__reads_reset(&reads, false, true);
-    for (uint32_t k = 0; k < 100; k++)
-        ck_assert(!sdb__reads_may_have_seen(&reads, 7, (struct bytes){(uint8_t *)&k, sizeof k}));
+    ck_assert_int_eq(find_seen(7, 0), SEEN_NO);
 }
 END_TEST
 
-/* It costs nothing more to see further keys then. */
-START_TEST(who_has_seen_very_many_keys_has_seen_all)
+static void see_step(uint32_t keyspace, uint32_t from, uint32_t to)
+{
+    const uint32_t keys[2] = {__builtin_bswap32(from), __builtin_bswap32(to)};
+
+    sdb__reads_see_steps(&reads, keyspace, (struct bytes){(const uint8_t *)&keys[0], 4},
+                         (struct bytes){(const uint8_t *)&keys[1], 4}, to > from ? 1 : -1);
+}
+
+START_TEST(the_steps_of_interleaved_cursors_are_all_seen)
 {
     sdb__reads_reset(&reads, false, true);
-    for (uint32_t k = 0; !reads.everything; k++) {
-        ck_assert_uint_le(k, READS_SEEN_MOST);
-        reads_add_key(&reads, 7, (struct bytes){(const uint8_t *)&k, sizeof k});
+    for (uint32_t i = 0; i < 100; i++) {
+        see_step(1, 100 + i, 101 + i);
+        see_step(1, 500 - i, 499 - i);
+        see_step(2, 500 - i, 499 - i);
     }
-    for (uint32_t k = 0; k < 10 * READS_SEEN_MOST; k++)
-        ck_assert(sdb__reads_may_have_seen(&reads, 7, (struct bytes){(uint8_t *)&k, sizeof k}));
-    sdb__reads_reset(&reads, false, true);
-    ck_assert(!reads.everything);
+    see_step(2, 400, 401);
+    for (uint32_t k = 0; k < 600; k++) {
+        const bool is_backward = k >= 400 && k < 500;
+
+        ck_assert_int_eq(find_seen(1, k) != SEEN_NO, is_backward || (k > 100 && k <= 200));
+        ck_assert_int_eq(find_seen(2, k) != SEEN_NO, is_backward || k == 500);
+    }
 }
 END_TEST
 
@@ -238,9 +260,9 @@ int main(void)
     tcase_add_loop_test(cases, nothing_is_lost_when_memory_is_refused, 0, 17);
     tcase_add_loop_test(cases, a_set_that_defers_loses_nothing, 0, 40);
     tcase_add_test(cases, a_walk_is_one_range_in_either_direction);
-    tcase_add_test(cases, a_key_that_was_seen_is_known_and_most_others_are_not);
+    tcase_add_loop_test(cases, only_the_keys_that_were_read_are_seen, 0, 2);
     tcase_add_test(cases, what_is_not_active_remembers_nothing);
-    tcase_add_test(cases, who_has_seen_very_many_keys_has_seen_all);
+    tcase_add_test(cases, the_steps_of_interleaved_cursors_are_all_seen);
     tcase_add_test(cases, one_range_in_each_of_many_keyspaces_stays_exact);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
