@@ -45,6 +45,11 @@ SDB_MUST_USE sdb_status sdb__merge_own(const sdb_txn *txn, const sdb_keyspace *k
  */
 SDB_MUST_USE sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *writes,
                                            struct write_set *puts);
+/*
+ * Finds the transaction's merges whose keys it has also read, which validation treats as puts.
+ * Call it when the transaction has made its last change, and before its commit takes any lock.
+ */
+SDB_MUST_USE sdb_status sdb__merge_find_reads(sdb_txn *txn);
 /* Marks the merges in a piece as superseded: once the log has them, their outcome is applied. */
 void sdb__merge_hide(uint8_t *ops, size_t size);
 

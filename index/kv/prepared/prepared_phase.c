@@ -7,6 +7,7 @@
  * the request with its commit, and the owner does the rest.
  */
 #include "engine/base/status.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
@@ -307,6 +308,7 @@ static sdb_status run_phase(sdb_txn *txn, struct phase_request *request)
     struct commit_with with = {.context = request, .is_phase = true};
     sdb_status status;
 
+    TRY(sdb__merge_find_reads(txn));
     if (!sdb__share_hold(txn->db)) {
         TRY(check_id(request->id));
         return commit_txn(txn, &with);

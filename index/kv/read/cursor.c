@@ -411,7 +411,10 @@ static sdb_status step_on(sdb_cursor *c, bool moved, sdb_slice *out_key, sdb_sli
         return status;
     }
     from = view(position);
-    return note(c, &from, status);
+    if (!c->txn->reads.sees || status != SDB_OK || !c->on_scan) return note(c, &from, status);
+    sdb__reads_see_steps(&c->txn->reads, c->keyspace->tree.id, from, view(&c->scan.key),
+                         c->direction);
+    return SDB_OK;
 }
 
 /* One step of the scan, on which the cursor stands and which alone has entries. */
@@ -423,7 +426,8 @@ static sdb_status step(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
     if (!moved || cursor_is_outside(c, view(&c->scan.key)) || c->txn->reads.active)
         return step_on(c, moved, out_key, out_value);
     if (c->txn->reads.sees)
-        sdb__reads_see(&c->txn->reads, c->keyspace->tree.id, view(&c->scan.key));
+        sdb__reads_see_steps(&c->txn->reads, c->keyspace->tree.id, view(&c->scan.previous),
+                             view(&c->scan.key), c->direction);
     if (out_key) *out_key = slice_of(view(&c->scan.key));
     if (out_value) *out_value = slice_of(value);
     return SDB_OK;

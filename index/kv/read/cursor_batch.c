@@ -43,17 +43,14 @@ static unsigned count_inside(const sdb_cursor *c, const sdb_slice *keys, unsigne
     return count;
 }
 
-/* What sdb__cursor_take has told, before the scan passes it. */
-static void note_taken(const sdb_cursor *c, uint8_t (*keys)[SHORT_KEY], unsigned count)
+/* Notes that `count` keys after `from`, up to and including `last`, were read. */
+static void note_passed(const sdb_cursor *c, struct bytes from, struct bytes last, unsigned count)
 {
     struct read_set *reads = &c->txn->reads;
-    uint32_t id = c->keyspace->tree.id;
 
-    for (unsigned i = 0; i < count && reads->sees && !reads->everything; i++)
-        sdb__reads_see(reads, id, (struct bytes){keys[i], SHORT_KEY});
-    if (reads->active)
-        sdb__reads_add(reads, id, view(&c->scan.key), READ_WITH,
-                       (struct bytes){keys[count - 1], SHORT_KEY});
+    if (reads->sees) sdb__reads_see_steps(reads, c->keyspace->tree.id, from, last, (int)count);
+    if (reads->active && !MUTANT(passed_keys_not_noted))
+        sdb__reads_add(reads, c->keyspace->tree.id, from, READ_WITH, last);
 }
 
 unsigned sdb__cursor_take(sdb_cursor *c, sdb_slice *values, uint8_t (*keys)[8], unsigned most)
@@ -69,24 +66,14 @@ unsigned sdb__cursor_take(sdb_cursor *c, sdb_slice *values, uint8_t (*keys)[8], 
     }
     for (unsigned i = 0; i < count; i++) values[i] = slice_of(found[i]);
     if (!count) return 0;
-    note_taken(c, keys, count);
+    note_passed(c, view(&c->scan.key), (struct bytes){keys[count - 1], SHORT_KEY}, count);
     sdb__scan_pass(&c->scan, count);
     return count;
 }
 
-/* Whether it may pass entries without noting each key as seen. */
 static bool may_pass(const sdb_cursor *c)
 {
-    const struct read_set *reads = &c->txn->reads;
-
-    return c->direction > 0 && c->where == AT_ENTRY && (!reads->sees || reads->everything);
-}
-
-/* Notes that the keys from `from` up to and including `last` were read. */
-static void note_passed(const sdb_cursor *c, struct bytes from, struct bytes last)
-{
-    if (c->txn->reads.active && !MUTANT(passed_keys_not_noted))
-        sdb__reads_add(&c->txn->reads, c->keyspace->tree.id, from, READ_WITH, last);
+    return c->direction > 0 && c->where == AT_ENTRY;
 }
 
 unsigned sdb__cursor_list(sdb_cursor *c, sdb_slice *keys, sdb_slice *values, unsigned most,
@@ -97,7 +84,7 @@ unsigned sdb__cursor_list(sdb_cursor *c, sdb_slice *keys, sdb_slice *values, uns
     if (!may_pass(c) || !is_plain(c)) return 0;
     count = count_inside(c, keys, sdb__scan_list(&c->scan, keys, values, most, room, room_size));
     if (!count) return 0;
-    note_passed(c, view(&c->scan.key), bytes_of(keys[count - 1]));
+    note_passed(c, view(&c->scan.key), bytes_of(keys[count - 1]), count);
     sdb__scan_pass(&c->scan, count);
     return count;
 }
@@ -115,7 +102,7 @@ static unsigned skip_committed(sdb_cursor *c, unsigned most)
     if (!count) return 0;
     sdb__scan_pass(&c->scan, count);
     /* the one step of sdb__scan_pass has left the key that it came from in `previous` */
-    note_passed(c, view(&c->scan.previous), view(&c->scan.key));
+    note_passed(c, view(&c->scan.previous), view(&c->scan.key), count);
     return count;
 }
 
@@ -144,7 +131,7 @@ static unsigned skip_own(sdb_cursor *c, unsigned most)
         lookahead_pass(&c->own, false);
     }
     if (!count) return 0;
-    note_passed(c, view(&position), last);
+    note_passed(c, view(&position), last, count);
     c->key = c->previous;
     c->previous = position;
     c->key.size = last.size;

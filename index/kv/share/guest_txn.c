@@ -253,7 +253,6 @@ static void put_ranges(struct wire_out *out, const struct read_set *reads)
 static void put_commit(struct wire_out *out, const struct commit *c)
 {
     const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
-    const bool needs_seen = reads->sees && c->writes && c->writes->merges;
     const struct phase_request *phase = c->with && c->with->is_phase ? c->with->context : NULL;
     const bool is_optional = c->txn->remote.step && c->txn->db->maintenance.is_step_optional;
     const bool reports = c->hook && c->durability == SDB_DURABILITY_NONE;
@@ -280,8 +279,7 @@ static void put_commit(struct wire_out *out, const struct commit *c)
         sdb__wire_put(out, phase->participant);
         sdb__wire_put_bytes(out, phase->folder);
     }
-    sdb__wire_put_bytes(out, (struct bytes){(const uint8_t *)reads->seen,
-                                            needs_seen ? sizeof reads->seen : 0});
+    sdb__wire_put_bytes(out, (struct bytes){reads->read_merges.data, reads->read_merges.size});
     put_ranges(out, reads);
     if (guards) put_ranges(out, guards);
 }

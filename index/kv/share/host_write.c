@@ -91,11 +91,13 @@ static sdb_status take_ranges(struct request *r, struct read_set *reads)
 static sdb_status take_reads(struct request *r, unsigned flags)
 {
     struct read_set *reads = &r->served->txn->reads;
-    const struct bytes seen = sdb__wire_get_bytes(&r->in, sizeof reads->seen);
+    const struct bytes read_merges = sdb__wire_get_bytes(&r->in, MESSAGE_MAX);
 
     sdb__reads_reset(reads, flags & COMMIT_TRACKS_RANGES, flags & COMMIT_TRACKS_KEYS);
     reads->everything = flags & COMMIT_READ_ALL;
-    if (reads->sees && seen.size) memcpy(reads->seen, seen.data, seen.size);
+    if (read_merges.size % sizeof(uint64_t)) return sdb__wire_fail();
+    TRY(sdb__buffer_append(reads->allocator, &reads->read_merges, read_merges.data,
+                           read_merges.size));
     TRY(take_ranges(r, reads));
     if (!(flags & COMMIT_HAS_GUARDS)) return SDB_OK;
     reads->guards = sdb__mem_alloc(reads->allocator, sizeof *reads->guards);
