@@ -10,7 +10,8 @@
 #include <sdb/sequence.h>
 
 static const char usage[] =
-    "usage: compat_tool generate clean|crashed|crashed-lz4|backup|filters|models|crashed-encrypted\n"
+    "usage: compat_tool generate clean|crashed|crashed-lz4|backup|filters\n"
+    "       compat_tool generate models|crashed-encrypted\n"
     "       compat_tool list DATABASE      print the full contents\n"
     "       compat_tool recover DATABASE   print the number of commits replayed from the log\n"
     "       compat_tool change DATABASE    write to every keyspace and run change.sql\n"

@@ -6,7 +6,9 @@
 
 #include "index/kv/lsm/lsm.h"
 
-enum { KEYS = 20000, VALUE_BYTES = 100, DATA_BYTES = KEYS * (VALUE_BYTES + 8) };
+enum { KEYS = 20000, VALUE_BYTES = 100 };
+
+static const uint64_t data_bytes = (uint64_t)KEYS * (VALUE_BYTES + 8);
 
 /* Overwrites `count` scattered keys in one commit. */
 static void overwrite(sdb_keyspace *keyspace, uint64_t *next, unsigned count)
@@ -49,11 +51,11 @@ START_TEST(flushes_do_not_outrun_compaction)
     uint64_t next = 0;
 
     lsm_begin(SDB_ENGINE_LSM);
-    while (next < 10 * KEYS) {
+    while (next < UINT64_C(10) * KEYS) {
         overfill(space, &next, 2000);
         while (sdb__lsm_is_full(space->lsm) || space->lsm->newest->runs[0].level == 0)
             OK(sdb__lsm_merge_due(space->lsm));
-        ck_assert_uint_le(bytes_of_runs(space->lsm), 3 * DATA_BYTES);
+        ck_assert_uint_le(bytes_of_runs(space->lsm), 3 * data_bytes);
     }
     lsm_end();
 }
@@ -126,7 +128,7 @@ START_TEST(writers_wait_for_compaction_on_one_processor)
     ck_assert_int_eq(sched_setaffinity(0, sizeof one, &one), 0);
     lsm_begin(SDB_ENGINE_LSM);
     options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
-    options.lsm_memory_bytes = 128 * KIB;
+    options.lsm_memory_bytes = UINT64_C(128) * KIB;
     options.durability = SDB_DURABILITY_NONE;
     lsm_reopen();
     keyspaces[0] = space;
@@ -135,7 +137,7 @@ START_TEST(writers_wait_for_compaction_on_one_processor)
         struct lsm *lsm = keyspaces[i % 2]->lsm;
 
         overwrite(keyspaces[i % 2], &next[i % 2], 1000);
-        ck_assert_uint_le(bytes_of_runs(lsm) + atomic_load(&lsm->top_bytes), 5 * DATA_BYTES);
+        ck_assert_uint_le(bytes_of_runs(lsm) + atomic_load(&lsm->top_bytes), 5 * data_bytes);
     }
     lsm_end();
     ck_assert_int_eq(sched_setaffinity(0, sizeof all, &all), 0);
