@@ -17,6 +17,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/write_probe.h"
 
 /* ---- committing --------------------------------------------------------------------------- */
 
@@ -75,6 +76,15 @@ static const struct write_set *passing_writes(const struct local_commit *c)
     return c->data->count ? NULL : c->catalog;
 }
 
+/* A member must not log an entry that needs a damaged page, or its file could not be opened. */
+static sdb_status probe_entry(sdb_db *db, const struct local_commit *c)
+{
+    if (!c->data || MUTANT(damaged_page_applied)) return SDB_OK;
+    TRY(sdb__db_alive(db));
+    TRY(sdb__writes_probe(db, c->data));
+    return sdb__writes_probe(db, c->merged);
+}
+
 sdb_status sdb__entry_commit_run(struct entry_commit *e)
 {
     sdb_replication *r = e->r;
@@ -92,8 +102,9 @@ sdb_status sdb__entry_commit_run(struct entry_commit *e)
     if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && e->stage && !c->is_own))
         status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
                       "another member: call sdb_replication_follow first", db->path);
-    else
-        status = sdb__local_commit(r, c);
+    else if (!r->try_lock) /* which has probed it */
+        status = probe_entry(db, c);
+    if (status == SDB_OK) status = sdb__local_commit(r, c);
     release_commit_lock(db, is_lent);
     return sdb__local_done(db, c, status);
 }

@@ -17,6 +17,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/replication/replication_time.h"
 #include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/write_probe.h"
 
 /* The entry buffer is kept between commits up to this size. */
 enum { KEPT_BUFFER_BYTES = 1024 * 1024 };
@@ -90,7 +91,8 @@ static sdb_status validate(struct proposal *p)
     status = sdb__pending_validate(r, p->writes, p->reads, p->snapshot, p->large);
     if (status == SDB_OK) status = resolve_merges(p);
     p->must_wait = status == SDB_CONFLICT;
-    return status;
+    TRY(status);
+    return MUTANT(damaged_page_proposed) ? SDB_OK : sdb__writes_probe(db, p->writes);
 }
 
 static struct entry_writer writer_after(sdb_replication *r, uint64_t sequence, uint64_t checksum)

@@ -491,6 +491,7 @@ int main(void)
     tcase_add_test(commits, a_new_leader_drops_the_keyspace_of_an_unfinished_table);
     tcase_add_loop_test(commits, first_autoincrement_rows_do_not_conflict, 0, 4);
     suite_add_tcase(suite, commits);
+    suite_add_tcase(suite, damage_cases());
     suite_add_tcase(suite, piece_cases());
     suite_add_tcase(suite, random_cases());
     suite_add_tcase(suite, snapshot_cases());
