@@ -32,6 +32,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/extras/load_record.h"
 #include "index/kv/lsm/lsm_build.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/replicating.h"
@@ -373,13 +374,15 @@ static sdb_status take_table(struct lsm *lsm, uint64_t load, struct bytes entry,
     return sdb__lsm_keep_table(db, table);
 }
 
-/* *out_count: how many entries there are behind the head. False: it is no value of an OP_LOAD. */
-static bool count_tables(struct bytes value, size_t *out_count)
+bool sdb__load_record_parse(struct bytes value, struct load_record *out)
 {
-    size_t at = LOAD_HEAD;
+    size_t at = LOAD_HEAD, count = 0;
 
-    for (*out_count = 0; at + 2 <= value.size; ++*out_count) at += 2 + get_u16(value.data + at);
-    return at == value.size && *out_count;
+    for (; at + 2 <= value.size; count++) at += 2 + get_u16(value.data + at);
+    if (at != value.size || !count) return false;
+    *out = (struct load_record){get_u64(value.data), get_u64(value.data + 8), count,
+                                value.data + LOAD_HEAD};
+    return true;
 }
 
 sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t commit)
@@ -388,25 +391,21 @@ sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t 
     sdb_db *db = keyspace->db;
     struct lsm_run run = {.level = 1};
     struct lsm_view *view;
+    struct load_record record;
     bool empty;
-    size_t count;
     sdb_status status;
 
-    if (!lsm || !count_tables(value, &count)) return bad_load(db, "in an unknown format");
+    if (!lsm || !sdb__load_record_parse(value, &record)) return bad_load(db, "in an unknown format");
     TRY(sdb__lsm_is_empty(db, &keyspace->tree, &empty));
     /* the commit's other operations come before */
     if (!empty) TRY(sdb__lsm_freeze(lsm, commit, NULL));
-    if (get_u64(value.data + 8)) TRY(sdb__keyspace_note_expiry(keyspace, get_u64(value.data + 8)));
-    run.tables = sdb__mem_alloc(db->allocator, count * sizeof(struct lsm_table *));
+    if (record.first_expiry) TRY(sdb__keyspace_note_expiry(keyspace, record.first_expiry));
+    run.tables = sdb__mem_alloc(db->allocator, record.table_count * sizeof(struct lsm_table *));
     if (!run.tables) return SDB_NOMEM;
     run.number = lsm->next_number++;
     status = SDB_OK;
-    for (const uint8_t *at = value.data + LOAD_HEAD; status == SDB_OK && run.count < count;) {
-        const struct bytes entry = {at + 2, get_u16(at)};
-
-        status = take_table(lsm, get_u64(value.data), entry, &run);
-        at = entry.data + entry.size;
-    }
+    while (status == SDB_OK && run.count < record.table_count)
+        status = take_table(lsm, record.id, load_record_next(&record), &run);
     if (status == SDB_OK)
         status = sdb__lsm_view_with(lsm, lsm->newest->top, &run, commit, &view);
     if (status == SDB_OK) {

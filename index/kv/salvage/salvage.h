@@ -6,7 +6,8 @@
  *     salvage_pages.c    reads pages, and finds orphans: intact pages that nothing references
  *     salvage_walk.c     visits the cells of a tree, using orphans below a damaged inner page
  *     salvage_catalog.c  lists the trees
- *     salvage_copy.c     writes the new database and replays the log into it
+ *     salvage_copy.c     writes the new database
+ *     salvage_log.c      replays the log into it
  *
  * Anything that is skipped, or taken without a matching checksum, becomes a finding.
  * Costs: each page is read twice, and takes 32 bytes of memory, or 72 if it is encrypted.
@@ -47,7 +48,10 @@ struct salvage_pages {
     size_t count, capacity;
 };
 
-/* A catalog entry. `order` sorts those of one keyspace in the order in which they are copied. */
+/*
+ * A catalog entry. `order` sorts those of one keyspace in the order in which they are copied. For a
+ * table of a bulk load, which has type 'c', it is the id of the load.
+ */
 struct salvage_entry {
     char type; /* the first byte of its key */
     uint32_t keyspace, packing;

@@ -58,6 +58,18 @@ static sdb_status parse_dictionary(struct salvage *s, struct bytes key, struct b
     return entry->data.data ? SDB_OK : SDB_NOMEM;
 }
 
+/* A tree that waits to be freed, or a table of a bulk load. */
+static sdb_status parse_detached_tree(struct salvage *s, struct bytes key, struct bytes value,
+                                      struct salvage_entry *entry)
+{
+    entry->keyspace = get_u32(value.data);
+    entry->root = be64toh(get_u64(key.data + 1));
+    sdb__salvage_reference(s, entry->root, entry->keyspace, true);
+    if (value.size != CUT_MOST) return SDB_END;
+    entry->order = get_u64(value.data + 5);
+    return SDB_OK;
+}
+
 /* SDB_END: the entry is valid, and there is nothing to copy. */
 static sdb_status parse_entry(struct salvage *s, struct bytes key, struct bytes value,
                               struct salvage_entry *entry)
@@ -69,10 +81,8 @@ static sdb_status parse_entry(struct salvage *s, struct bytes key, struct bytes 
     if (entry->type == 'l') return parse_lsm_table(s, key, value, entry);
     if (entry->type == 'z') return parse_dictionary(s, key, value, entry);
     if (entry->type == 'n') return SDB_END;
-    if (entry->type == 'c' && key.size == 9 && is_cut_size(value.size)) {
-        sdb__salvage_reference(s, be64toh(get_u64(key.data + 1)), get_u32(value.data), true);
-        return SDB_END;
-    }
+    if (entry->type == 'c' && key.size == 9 && is_cut_size(value.size))
+        return parse_detached_tree(s, key, value, entry);
     if (key.size != 5 || value.size < 8) return SDB_CORRUPT;
     switch (entry->type) {
     case 'b':
@@ -130,7 +140,7 @@ sdb_status sdb__salvage_catalog(struct salvage *s)
         qsort(s->entries, s->entry_count, sizeof *s->entries, compare_catalog_entries);
     /* A damaged catalog may name a root wrongly. Then only a walk shows that a tree is in use. */
     for (size_t i = 0; s->has_bad_catalog && i < s->entry_count; i++)
-        if (s->entries[i].root < s->superblock.page_limit)
+        if (s->entries[i].type != 'c' && s->entries[i].root < s->superblock.page_limit)
             s->ids[s->entries[i].root].is_referenced = false;
     return sdb__salvage_survey(s);
 }

@@ -10,20 +10,10 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
-#include "index/kv/core/log_folder.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/salvage/salvage.h"
+#include "index/kv/salvage/salvage_copy.h"
 
 enum { COPY_BATCH_BYTES = 256 * 1024 };
-
-struct salvage_copy {
-    struct salvage *s;
-    sdb_db *db;
-    sdb_keyspace *keyspace; /* that is being filled */
-    struct bytes lower;     /* keys below it were clipped from the current LSM table */
-    struct write_set writes;
-    uint64_t log_until;     /* the last commit to replay */
-};
 
 static sdb_status apply_batch(struct salvage_copy *c)
 {
@@ -50,7 +40,8 @@ static sdb_status copy_cell(void *context, struct bytes key, struct bytes value,
     return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : apply_batch(c);
 }
 
-static sdb_status copy_tree(struct salvage_copy *c, struct salvage_tree tree, struct bytes lower)
+sdb_status sdb__salvage_copy_tree(struct salvage_copy *c, struct salvage_tree tree,
+                                  struct bytes lower)
 {
     tree.keyspace = c->keyspace->name;
     tree.is_metadata = strcmp(tree.keyspace, "sql/schema") == 0;
@@ -127,12 +118,12 @@ static sdb_status copy_entries(struct salvage_copy *c)
             if (c->keyspace) TRY(copy_dictionary(c, entry->data));
         } else if (entry->type == 't') {
             if (c->keyspace) TRY(sdb__keyspace_apply_ttl(c->keyspace, entry->ttl_ms));
-        } else {
+        } else if (entry->type != 'c') { /* the log decides whether a bulk load was committed */
             if (!c->keyspace) TRY(create_nameless(c, entry->keyspace, entry->keyspace));
             if (!oldest || oldest->keyspace != entry->keyspace) oldest = entry;
             if (entry->type == 'b') tree.id |= LSM_LARGE;
             tree.hides_older = oldest->order < entry->order;
-            TRY(copy_tree(c, tree, entry->data));
+            TRY(sdb__salvage_copy_tree(c, tree, entry->data));
         }
     }
     return SDB_OK;
@@ -156,58 +147,10 @@ static sdb_status copy_orphans(struct salvage_copy *c, bool is_replayed)
             TRY(create_nameless(c, is_replayed ? c->db->next_keyspace : id, id));
             current = id;
         }
-        TRY(copy_tree(c, (struct salvage_tree){.root = orphan->id, .id = orphan->tree},
-                      (struct bytes){0}));
+        TRY(sdb__salvage_copy_tree(c, (struct salvage_tree){.root = orphan->id, .id = orphan->tree},
+                                   (struct bytes){0}));
     }
     return SDB_OK;
-}
-
-/* SDB_END: a commit was applied in part. Start again, with the lowered c->log_until. */
-static sdb_status replay_folder(struct salvage_copy *c, const char *folder)
-{
-    const struct superblock *super = &c->s->superblock;
-    struct replay replay = {.folders = {folder}, .identity.log_id = super->log_id,
-                            .from_lsn = super->lsn, .until_lsn = UINT64_MAX,
-                            .until_commit = c->log_until, .until_ms = UINT64_MAX};
-    struct io *own_io = c->db->io;
-    sdb_status status = SDB_OK;
-    char message[160];
-
-    memcpy(replay.identity.database_id, super->database_id, sizeof super->database_id);
-    if (!super->log_id)
-        status = sdb__wal_find(c->s->io, folder, super->database_id, super->lsn, &replay.identity);
-    if (status == SDB_NOTFOUND) return SDB_OK;
-    c->db->log_until = &c->log_until;
-    c->db->io = c->s->io; /* the log is read through this; the pager has its own reference */
-    if (status == SDB_OK) status = sdb__replay(c->db, &replay);
-    c->db->io = own_io;
-    c->db->log_until = NULL;
-    if (replay.failed)
-        return status == SDB_CORRUPT && c->log_until < replay.until_commit ? SDB_END : status;
-    if (status != SDB_CORRUPT && status != SDB_NOTFOUND) TRY(status);
-    c->s->result.commits = c->db->last_commit - super->commit;
-    if (status == SDB_NOTFOUND && super->log_is_optional && !c->s->has_bad_slot &&
-        !c->s->result.commits)
-        return SDB_OK;
-    if (status == SDB_OK && !replay.reached) return SDB_OK;
-    (void)snprintf(message, sizeof message, "the log %s: any commits after number %llu are lost",
-                   status == SDB_NOTFOUND ? "is missing" : "cannot be replayed to its end",
-                   (unsigned long long)c->db->last_commit);
-    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_LOST, .message = message});
-}
-
-static sdb_status replay_log(struct salvage_copy *c)
-{
-    struct salvage *s = c->s;
-    char *folder;
-    sdb_status status;
-
-    if (!s->superblock.log_id && !s->has_bad_slot) return SDB_OK;
-    TRY(sdb__log_folder_find(s->io, s->options.allocator, s->file, s->path, &s->superblock,
-                             &folder));
-    status = replay_folder(c, folder);
-    sdb__mem_free(s->options.allocator, folder);
-    return status;
 }
 
 /* A copy that may lack data must not claim a position in a replicated log. */
@@ -234,7 +177,7 @@ static sdb_status fill_database(struct salvage_copy *c)
     TRY(create_keyspaces(c));
     TRY(copy_entries(c));
     TRY(copy_orphans(c, false));
-    TRY(replay_log(c));
+    TRY(sdb__salvage_replay(c));
     TRY(copy_orphans(c, true));
     TRY(forget_replication(c));
     if (!super->kept_count) return SDB_OK;
