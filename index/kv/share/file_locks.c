@@ -64,6 +64,27 @@ void sdb__file_lock_show_pid(int fd, short type)
     (void)fcntl(fd, F_SETLK, &lock);
 }
 
+pid_t sdb__file_lock_find_pid(int fd)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_start = LOCKS_PID, .l_len = 1};
+
+    return fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 0 ? lock.l_pid
+                                                                                      : 0;
+}
+
+bool sdb__file_lock_is_in_use(int fd)
+{
+    struct flock lock;
+
+    return find_range(fd, F_WRLCK, 0, LOCKS_PID, &lock) ||
+           find_range(fd, F_WRLCK, LOCKS_PID + 1, INT64_MAX, &lock);
+}
+
+int sdb__file_lock_data(int fd, short type)
+{
+    return set_range(fd, type, 0, LOCKS_PID);
+}
+
 void sdb__file_lock_vacate(int fd)
 {
     (void)set_range(fd, F_UNLCK, 0, LOCKS_PID);

@@ -29,6 +29,8 @@ enum { SEATS_MAX = 64, SLOTS_MAX = 65536 };
 #define LOCKS_PID (INT64_C(1) << 62)
 /* Read lock: a process cannot reach the owner's abstract socket. */
 #define LOCKS_WANTS_SOCKET (LOCKS_PID + 1)
+/* Read lock: a handle that shares the file. Write lock: it is being replaced (replace_lock.c). */
+#define LOCKS_OPEN (LOCKS_PID + 2)
 /* Write lock on byte n: the guest whose commit receipts have the number n. */
 #define LOCKS_SLOTS (LOCKS_PID + SLOTS_MAX)
 /* Read lock on byte n: the handle or the ticket with the id n still exists. */
@@ -55,6 +57,12 @@ bool sdb__file_lock_conflicts(int fd, short type, int64_t area, uint64_t number)
 bool sdb__file_lock_is_foreign(int fd, short type);
 /* Closing any descriptor of a file drops the lock that shows its holder's pid. This sets it. */
 void sdb__file_lock_show_pid(int fd, short type);
+/* Returns the other process that shows its pid, or 0. */
+pid_t sdb__file_lock_find_pid(int fd);
+/* Whether another open file has any lock. Guests of version 0.3 do not lock LOCKS_OPEN. */
+bool sdb__file_lock_is_in_use(int fd);
+/* Takes the lock of a handle that does not share. */
+int sdb__file_lock_data(int fd, short type);
 /* Releases this open file's seat or hold. */
 void sdb__file_lock_vacate(int fd);
 
