@@ -31,6 +31,7 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/db/replace_lock.h"
 #include "index/kv/recovery/shared_log.h"
 #include "index/kv/share/share_board.h"
 #include "index/kv/core/two_phase.h"
@@ -316,6 +317,7 @@ sdb_status sdb__db_lock_file(sdb_db *db)
                                      db->readonly || MUTANT(writer_takes_a_readers_lock)
                                          ? IO_LOCK_SHARED : IO_LOCK_EXCLUSIVE, &holder);
 
+    if (status == SDB_OK) return sdb__replace_check_current(db);
     if (status != SDB_BUSY) return status;
     if (holder > 0)
         return FAIL(SDB_BUSY,
@@ -444,7 +446,9 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
 static sdb_status open_filled(struct io *io, const char *path, const sdb_options *filled,
                               struct log_shipper *shipper, sdb_db **out_db)
 {
+    enum { REOPENS_MAX = 8 }; /* of a file that was replaced meanwhile */
     uint64_t until = UINT64_MAX, before;
+    unsigned reopens = 0;
     bool discards = filled->flags & SDB_OPEN_DISCARD_LOG, in_memory = false;
     sdb_status status;
 
@@ -452,7 +456,8 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
         before = until;
         status = open_once(io, path, filled, shipper, discards ? &until : NULL, in_memory, out_db);
         in_memory = in_memory || status == SDB_END;
-    } while (status == SDB_END || (status == SDB_CORRUPT && until < before));
+    } while (status == SDB_END || (status == SDB_CORRUPT && until < before) ||
+             (status == SDB_BUSY && sdb_errno() == ESTALE && reopens++ < REOPENS_MAX));
     if (status == SDB_OK) (*out_db)->log_until = NULL;
     return status;
 }

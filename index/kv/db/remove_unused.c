@@ -5,10 +5,11 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/db/replace_lock.h"
 
 /* It stays open for reading meanwhile, so nothing is committed between the test and the removal. */
-sdb_status sdb__db_remove_unused_with_key(const sdb_allocator *allocator, const char *path,
-                                          const sdb_encryption_key *key)
+static sdb_status remove_if_unused(const sdb_allocator *allocator, const char *path,
+                                   const sdb_encryption_key *key)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_status status;
@@ -22,6 +23,18 @@ sdb_status sdb__db_remove_unused_with_key(const sdb_allocator *allocator, const 
                  ? sdb__io_remove(db->io, path)
                  : FAIL(SDB_EXISTS, "%s already exists and has been written to", path);
     ASIDE(sdb_close(db));
+    return status;
+}
+
+sdb_status sdb__db_remove_unused_with_key(const sdb_allocator *allocator, const char *path,
+                                          const sdb_encryption_key *key)
+{
+    sdb_replace_lock *lock;
+    sdb_status status;
+
+    TRY(sdb__replace_lock_out_sharers(allocator ? allocator : &sdb__mem_default, path, &lock));
+    status = remove_if_unused(allocator, path, key);
+    sdb_replace_lock_free(lock);
     return status;
 }
 

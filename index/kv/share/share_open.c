@@ -22,6 +22,7 @@
 #include "engine/io/backend.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/unlock.h"
+#include "index/kv/db/replace_lock.h"
 #include "index/kv/share/share_guest.h"
 
 enum { SCRATCH_CACHE_BYTES = 1024 * 1024, PAUSE_NS = 500000, ELECTIONS_MAX = 200 };
@@ -277,6 +278,7 @@ sdb_status sdb__share_join(sdb_db *db)
     sdb_status status;
 
     if (!sdb__io_is_native(db->io)) return sdb__db_lock_file(db);
+    TRY(sdb__replace_mark_open(db));
     if (fstat(posix_fd(db->file), &about) != 0) return sdb__posix_fail("examine", db->path, errno);
     db->device = about.st_dev;
     db->inode = about.st_ino;
