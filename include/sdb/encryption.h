@@ -58,7 +58,10 @@ SDB_API int sdb_file_is_encrypted(const char *path);
 SDB_API SDB_MUST_USE sdb_status sdb_encryption_key_check(const sdb_db *db,
                                                          const sdb_encryption_key *key);
 
-enum { SDB_REKEY_DATA_KEY = 1 }; /* also replace the data key, which rewrites all data */
+enum {
+    SDB_REKEY_DATA_KEY = 1, /* also replace the data key, which rewrites all data */
+    SDB_REKEY_IF_UNUSED = 2 /* fail with SDB_EXISTS if anything has ever been committed */
+};
 
 /*
  * Changes the key of a database that is not open, from options->encryption_key to `new_key`. If the
@@ -71,6 +74,7 @@ enum { SDB_REKEY_DATA_KEY = 1 }; /* also replace the data key, which rewrites al
  *
  * Errors: those of sdb_open and sdb_backup. SDB_INVALID: the database has something that a copy
  * would lose or leave behind, such as named snapshots or a Raft log. The message names it.
+ * SDB_BUSY: a handle has it open, as for sdb_replace_lock_take.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_rekey(const char *path, const sdb_options *options,
                                           const sdb_encryption_key *new_key, unsigned flags,

@@ -6,8 +6,8 @@
  *   verified
  * before it takes the place of anything.
  * Invariants: I1 FILE is either as it was before, or the whole verified copy. I2 a database that
- *   another process has open for writing is not replaced, nor one with a log that could belong to
- *   it left beside.
+ *   another process has open is not replaced, nor one with a log that could belong to it left
+ *   beside.
  * Costs: restore reads the backup twice and the copy once.
  * Not here: how a backup is taken while writers go on (sdb_backup), rolling one forward
  *   (forward.c).
@@ -17,6 +17,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sdb/encryption.h>
+#include <sdb/replace.h>
 #include <sdb/s3.h>
 #include <stdlib.h>
 #include <string.h>
@@ -321,10 +322,7 @@ static int take_place(const struct restore *job, bool force)
 /* Whether FILE may be made or replaced. */
 static int check_target(const struct restore *job, bool force)
 {
-    sdb_options options = job->tool->options;
     struct stat backup, file;
-    sdb_status status;
-    sdb_db *db;
 
     if (!is_there(job->file) && !is_there(job->log)) return STATUS_DONE;
     if (!force)
@@ -335,11 +333,7 @@ static int check_target(const struct restore *job, bool force)
         return tool_fail(job->tool,
                          "cannot restore to %s: it is the backup itself; choose another file",
                          job->file);
-    if (!is_there(job->file)) return STATUS_DONE;
-    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
-    status = sdb_open(job->file, &options, &db);
-    if (status == SDB_OK) (void)sdb_close(db);
-    return status == SDB_BUSY ? tool_fail_status(job->tool, status) : STATUS_DONE;
+    return STATUS_DONE;
 }
 
 static int check_backup(const struct restore *job)
@@ -357,11 +351,10 @@ static int check_backup(const struct restore *job)
     return done ? done : verify_file(job, job->backup, "checking the backup");
 }
 
-static int restore(const struct restore *job, bool force)
+static int restore_locked(const struct restore *job, bool force)
 {
-    int done = check_target(job, force);
+    int done = check_backup(job);
 
-    if (!done) done = check_backup(job);
     if (done) return done;
     if (sdb_file_is_encrypted(job->file) && !sdb_file_is_encrypted(job->backup))
         return tool_fail(job->tool, "%s is encrypted, and would be replaced by plain text; run "
@@ -371,6 +364,21 @@ static int restore(const struct restore *job, bool force)
     if (!done) done = verify_file(job, job->part, "checking the copy");
     if (!done) done = take_place(job, force);
     if (done) (void)unlink(job->part);
+    return done;
+}
+
+static int restore(const struct restore *job, bool force)
+{
+    int done = check_target(job, force);
+    sdb_replace_lock *lock;
+    sdb_status status;
+
+    if (done) return done;
+    status = sdb_replace_lock_take(job->file, &lock);
+    if (status != SDB_OK) return tool_fail_status(job->tool, status);
+    /* A file that a process creates from now on is not locked, and must not be replaced. */
+    done = restore_locked(job, force && (is_there(job->file) || is_there(job->log)));
+    sdb_replace_lock_free(lock);
     return done;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/replace.h>
 #include <sdb/s3.h>
 
 #include "engine/io/descriptor.h"
@@ -146,10 +147,15 @@ int tool_rename_new(const char *from, const char *to)
 
 int tool_end_file(const struct tool *tool, char *part, const char *target, bool force, int done)
 {
+    sdb_replace_lock *lock = NULL;
+    const sdb_status status = !done && force ? sdb_replace_lock_take(target, &lock) : SDB_OK;
+
+    if (status != SDB_OK) done = tool_fail_status(tool, status);
     if (!done && (force ? rename(part, target) : tool_rename_new(part, target)) != 0)
         done = errno == EEXIST ? tool_fail_exists(tool, target)
                                : tool_fail(tool, "cannot rename the temporary file to \"%s\": %s",
                                            target, strerror(errno));
+    sdb_replace_lock_free(lock);
     if (done) (void)unlink(part);
     free(part);
     return done;

@@ -4,7 +4,7 @@
  *
  * A new passphrase is a checkpoint whose superblocks have a new key header. Everything else is a
  * backup under the new key, which is verified and then renamed over the file. The database stays
- * open, and so locked, from before the copy until after the rename.
+ * open, and under the lock of sdb/replace.h, from before the copy until after the rename.
  *
  * The shards of a cluster's member get a new passphrase after its main database. They open through
  * the shared data key, so those that a crash leaves out are changed when they are next opened.
@@ -22,9 +22,11 @@
 #include "engine/base/status.h"
 #include "engine/crypto/user_key.h"
 #include "engine/io/backend.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/unlock.h"
+#include "index/kv/db/replace_lock.h"
 #include "index/kv/recovery/backup.h"
 #include "index/kv/verify/verify.h"
 
@@ -213,8 +215,8 @@ static sdb_status write_copy(sdb_db *db, const char *path, const sdb_encryption_
 }
 
 /*
- * A process that opened the old file before the rename may be waiting for its lock. It must not
- * find a database there, because whatever it wrote would be lost.
+ * A process of version 0.3 that opened the old file before the rename may be waiting for its lock.
+ * It must not find a database there, because whatever it wrote would be lost.
  */
 static sdb_status retire_old_file(sdb_db *db)
 {
@@ -247,16 +249,28 @@ static sdb_status rewrite(sdb_db *db, const sdb_encryption_key *key, sdb_progres
     return SDB_OK;
 }
 
+static sdb_status change_key(sdb_db *db, const sdb_encryption_key *new_key, unsigned flags,
+                             sdb_progress_fn progress, void *context)
+{
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    if ((flags & SDB_REKEY_IF_UNUSED) && !sdb__db_is_unused(db))
+        return FAIL(SDB_EXISTS, "%s has been written to", db->path);
+    return sdb_is_encrypted(db) && new_key && !(flags & SDB_REKEY_DATA_KEY)
+               ? rewrap_data_key(db, new_key) : rewrite(db, new_key, progress, context);
+}
+
 sdb_status sdb__rekey(struct io *io, const char *path, const sdb_options *options,
                       const sdb_encryption_key *new_key, unsigned flags, sdb_progress_fn progress,
                       void *context)
 {
+    const unsigned known_flags = SDB_REKEY_DATA_KEY | SDB_REKEY_IF_UNUSED;
+    sdb_replace_lock *lock = NULL;
     sdb_options opening;
     sdb_status status;
     sdb_db *db;
 
     TRY(sdb__options_fill(options, &opening));
-    if (!path || !*path || strcmp(path, ":memory:") == 0 || (flags & ~(unsigned)SDB_REKEY_DATA_KEY))
+    if (!path || !*path || strcmp(path, ":memory:") == 0 || (flags & ~known_flags))
         return FAIL(SDB_INVALID, "sdb_rekey: the path or the flags are invalid");
     if (!opening.encryption_key && !new_key)
         return FAIL(SDB_INVALID, "sdb_rekey: neither an old key nor a new one was given");
@@ -264,13 +278,15 @@ sdb_status sdb__rekey(struct io *io, const char *path, const sdb_options *option
         return FAIL(SDB_READONLY, "cannot change the key of %s while it is read-only", path);
     opening.flags = SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS |
                     (opening.flags & (SDB_OPEN_SQLITE_NAMES | SDB_OPEN_EMPTY_OK));
-    TRY(sdb__db_open(io, path, &opening, &db));
-    status = db_is_deferred(db) ? sdb__recover_store(db) : SDB_OK;
-    if (status == SDB_OK)
-        status = opening.encryption_key && new_key && !(flags & SDB_REKEY_DATA_KEY)
-                     ? rewrap_data_key(db, new_key) : rewrite(db, new_key, progress, context);
-    /* The file is durable as it is. Closing would write to one that may have been replaced. */
-    sdb__db_free(db);
+    if (io ? sdb__io_is_native(io) : !sdb_rados_is_url(path))
+        TRY(sdb__replace_lock_out_sharers(opening.allocator, path, &lock));
+    status = sdb__db_open(io, path, &opening, &db);
+    if (status == SDB_OK) {
+        status = change_key(db, new_key, flags, progress, context);
+        /* The file is durable as it is. Closing would write to one that may have been replaced. */
+        sdb__db_free(db);
+    }
+    sdb_replace_lock_free(lock);
     return status;
 }
 
