@@ -22,6 +22,7 @@
 #include <string.h>
 #include <sys/types.h>
 #include <sdb/connection.h>
+#include <sys/queue.h>
 #include <sdb/hook.h>
 #include <sdb/module.h>
 
@@ -36,6 +37,7 @@ struct database {
     bool readonly;
     bool is_placeholder;  /* for an encrypted file whose key the connection lacks (shim_key.c) */
     char *lock_reason;    /* why it lacks it; may be NULL */
+    bool is_evicted;      /* the placeholder stands for a new file (shim_new_file.c) */
     bool for_readers;     /* read-only although the file may be writable: writers do not join it */
     uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */
     atomic_bool has_moved; /* it has given up its path, and is read-only since */
@@ -117,6 +119,8 @@ struct sqlite3 {
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     sdb_encryption_key *key; /* from sqlite3_key; may be NULL */
+    LIST_ENTRY(sqlite3) listing; /* among the connections to files (shim_new_file.c) */
+    pid_t listed_by;       /* the process in whose list it is, or 0 */
     struct attached *attached;
     int code;              /* of the last call, with what is more exact in its upper bytes */
     char message[1000];

@@ -5,7 +5,7 @@
  * sdb needs the key to open a file, but a program for SQLCipher gives it afterwards. Until then,
  * the connection has a placeholder in memory, on which every statement fails with SQLITE_NOTADB. As
  * in SQLCipher, a wrong key is reported by the first statement. A new file has already been created
- * as a plain database when its key comes, and is then encrypted while it is still empty.
+ * as a plain database when its key comes, and is then encrypted (shim_new_file.c).
  */
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 
@@ -31,8 +31,18 @@ static int fail_locked(sqlite3 *db)
     return shim_fail(db, SQLITE_NOTADB, reason ? reason : sqlite3_errstr(SQLITE_NOTADB));
 }
 
+/* After an error, the connection keeps its placeholder. */
+static int unlock_connection(sqlite3 *db)
+{
+    const struct place place = {.name = db->filename, .readonly = db->readonly, .must_exist = true,
+                                .key = db->key};
+
+    return shim_reopen(db, &place);
+}
+
 int bridge_check_unlocked(sqlite3 *db)
 {
+    if (db->database->is_evicted) return unlock_connection(db);
     return db->database->is_placeholder ? fail_locked(db) : SQLITE_OK;
 }
 
@@ -51,8 +61,7 @@ int shim_open_locked(sqlite3 *db, const struct place *place, int code)
 
 /* ---- keys --------------------------------------------------------------------------------- */
 
-/* Lets go of the file, and of its handle unless another connection has it. */
-static int lock_connection(sqlite3 *db)
+int shim_use_placeholder(sqlite3 *db)
 {
     int code;
 
@@ -62,23 +71,14 @@ static int lock_connection(sqlite3 *db)
     return code;
 }
 
-/* After an error, the connection keeps its placeholder. */
-static int unlock_connection(sqlite3 *db)
-{
-    const struct place place = {.name = db->filename, .readonly = db->readonly, .must_exist = true,
-                                .key = db->key};
-
-    return shim_reopen(db, &place);
-}
-
-static int change_file_key(sqlite3 *db, const char *path, const sdb_encryption_key *from,
-                           const sdb_encryption_key *to)
+sdb_status shim_rekey_file(const char *path, const sdb_encryption_key *from,
+                           const sdb_encryption_key *to, unsigned flags)
 {
     sdb_options options = SDB_OPTIONS_INIT;
 
     options.flags = SDB_OPEN_SQLITE_NAMES | SDB_OPEN_EMPTY_OK;
     options.encryption_key = from;
-    return shim_note(db, sdb_rekey(path, &options, to, 0, NULL, NULL));
+    return sdb_rekey(path, &options, to, flags, NULL, NULL);
 }
 
 static bool is_new_and_plain(const sqlite3 *db)
@@ -113,8 +113,9 @@ static int use_key_in_memory(sqlite3 *db, const sdb_encryption_key *key)
 /* Takes `key` over. */
 static int use_key(sqlite3 *db, sdb_encryption_key *key)
 {
-    const bool is_new = is_new_and_plain(db), needs_file = !is_in_memory(db);
-    int code = needs_file ? lock_connection(db) : use_key_in_memory(db, key);
+    const bool is_new = is_new_and_plain(db) || (db->database->is_evicted && !db->readonly);
+    const bool needs_file = !is_in_memory(db);
+    int code = needs_file ? shim_use_placeholder(db) : use_key_in_memory(db, key);
 
     if (code != SQLITE_OK) {
         sdb_encryption_key_free(key);
@@ -123,7 +124,7 @@ static int use_key(sqlite3 *db, sdb_encryption_key *key)
     sdb_encryption_key_free(db->key);
     db->key = key;
     if (!needs_file) return SQLITE_OK;
-    if (is_new) code = change_file_key(db, db->filename, NULL, key);
+    if (is_new) code = shim_encrypt_new_file(db);
     if (code == SQLITE_OK) code = unlock_connection(db);
     return code == SQLITE_NOTADB ? note_lock(db) : code;
 }
@@ -143,12 +144,12 @@ static int replace_key(sqlite3 *db, sdb_encryption_key *key)
     else if (db->readonly)
         code = shim_fail(db, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
     else
-        code = lock_connection(db);
+        code = shim_use_placeholder(db);
     if (code != SQLITE_OK) {
         sdb_encryption_key_free(key);
         return code;
     }
-    code = change_file_key(db, db->filename, db->key, key);
+    code = shim_note(db, shim_rekey_file(db->filename, db->key, key, 0));
     memcpy(message, db->message, sizeof message);
     sdb_encryption_key_free(code == SQLITE_OK ? db->key : key);
     if (code == SQLITE_OK) db->key = key;
@@ -323,7 +324,7 @@ int shim_key_prepare(sqlite3 *db, const char *text, size_t size, const char **ou
     } else if (db->database->is_placeholder) {
         t.at = text;
         skip_spaces_and_comments(&t);
-        return t.at == t.end ? SQLITE_OK : fail_locked(db);
+        return t.at == t.end ? SQLITE_OK : bridge_check_unlocked(db);
     }
     *out_size = (size_t)(t.at - text);
     if (key && is_rekey) { /* it takes effect each time the statement runs */

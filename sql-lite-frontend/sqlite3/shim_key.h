@@ -28,6 +28,18 @@ int shim_key_prepare(sqlite3 *db, const char *text, size_t size, const char **ou
 /* Wipes and frees a string. NULL is allowed. */
 void shim_free_secret(char *text);
 
+/* Gives the connection a placeholder, which closes the file unless another connection has it. */
+int shim_use_placeholder(sqlite3 *db);
+sdb_status shim_rekey_file(const char *path, const sdb_encryption_key *from,
+                           const sdb_encryption_key *to, unsigned flags);
+
+/* These four are in shim_new_file.c. A connection may be removed without having been added. */
+void shim_connections_add(sqlite3 *db);
+void shim_connections_remove(sqlite3 *db);
+void shim_connections_after_fork(void);
+/* Encrypts the file with db->key, unless it has a key or a commit. `db` must have a placeholder. */
+int shim_encrypt_new_file(sqlite3 *db);
+
 /* These two are in shim_open.c. The second replaces the main database. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out);
 int shim_reopen(sqlite3 *db, const struct place *place);

@@ -30,6 +30,7 @@ void shim_databases_after_fork(void)
 {
     (void)pthread_mutex_init(&databases_mutex, NULL);
     databases = NULL;
+    shim_connections_after_fork();
 }
 
 static void free_database(struct database *d)
@@ -468,7 +469,9 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     shim_place_done(&place);
     if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
     if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
-    return code == SQLITE_OK ? shim_start_extensions(db) : code;
+    if (code == SQLITE_OK) code = shim_start_extensions(db);
+    if (code == SQLITE_OK && !place.memory) shim_connections_add(db);
+    return code;
 }
 
 void shim_init_mutex(sqlite3 *db)
@@ -559,6 +562,7 @@ static void leave(sqlite3 *db)
 
 static void release(sqlite3 *db)
 {
+    shim_connections_remove(db);
     if (db->trace && db->trace_mask & SQLITE_TRACE_CLOSE)
         (void)db->trace(SQLITE_TRACE_CLOSE, db->trace_context, db, NULL);
     db->closing = false; /* a virtual table may still finalize a statement */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "sql-lite-frontend/sqlite3/bridge.h"
 #include "sql-lite-frontend/sqlite3/shim_key.h"
 #include "sql-lite-frontend/sqlite3/shim_vtab.h"
 
@@ -335,6 +336,8 @@ static int start(sqlite3_stmt *s, bool *out_done)
         *out_done = s->ignored;
         if (code != SQLITE_OK || s->ignored) return code;
     }
+    if (s->db->database->is_evicted && bridge_check_unlocked(s->db) != SQLITE_OK)
+        return s->db->code;
     if (s->db->database->copy_stamp && shim_refresh_copy(s->db) != SQLITE_OK) return s->db->code;
     if (s->new_key &&
         sqlite3_rekey(s->db, s->new_key, (int)strnlen(s->new_key, SDB_PASSPHRASE_MAX + 1)) !=

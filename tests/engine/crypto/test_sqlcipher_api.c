@@ -4,6 +4,7 @@
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/abi.h"
@@ -68,6 +69,56 @@ START_TEST(each_connection_needs_the_key)
                               "INSERT INTO t VALUES (1)");
         if (is_open) ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
     }
+}
+END_TEST
+
+/* Each worker opens a pool of two connections before it gives either its key. */
+static void run_worker(int start_fd)
+{
+    sqlite3 *pool[2];
+    char byte;
+
+    ck_assert_int_eq(read(start_fd, &byte, 1), 0);
+    for (int i = 0; i < 2; i++) pool[i] = open_and_run("a.db", "PRAGMA busy_timeout = 30000");
+    for (int i = 0; i < 2; i++)
+        RUNS(pool[i], "PRAGMA key = " KEY_A "; CREATE TABLE IF NOT EXISTS t(a);"
+                      "INSERT INTO t VALUES (1)", SQLITE_OK);
+    for (int i = 0; i < 2; i++) ck_assert_int_eq(sqlite3_close(pool[i]), SQLITE_OK);
+    _exit(0);
+}
+
+START_TEST(workers_create_an_encrypted_file_together)
+{
+    enum { WORKERS = 4 };
+    sqlite3_stmt *count;
+    int start[2], status;
+    sqlite3 *db;
+
+    ck_assert_int_eq(pipe(start), 0);
+    for (int i = 0; i < WORKERS; i++)
+        if (fork() == 0 && close(start[1]) == 0) run_worker(start[0]);
+    ck_assert(close(start[0]) == 0 && close(start[1]) == 0);
+    for (int i = 0; i < WORKERS; i++) ck_assert(wait(&status) > 0 && status == 0);
+    expect_locked("a.db", "", "no key was given");
+    db = open_and_run("a.db", "PRAGMA key = " KEY_A);
+    ck_assert_int_eq(sqlite3_prepare_v2(db, "SELECT count(*) FROM t", -1, &count, NULL), SQLITE_OK);
+    ck_assert(sqlite3_step(count) == SQLITE_ROW && sqlite3_column_int(count, 0) == 2 * WORKERS);
+    ck_assert(sqlite3_finalize(count) == SQLITE_OK && sqlite3_close(db) == SQLITE_OK);
+}
+END_TEST
+
+START_TEST(an_earlier_connection_to_a_new_file_needs_the_key_too)
+{
+    sqlite3 *early = open_and_run("a.db", "");
+    sqlite3_stmt *create;
+
+    ck_assert_int_eq(sqlite3_prepare_v2(early, "CREATE TABLE u(a)", -1, &create, NULL), SQLITE_OK);
+    run_and_close("a.db", "PRAGMA key = " KEY_A "; CREATE TABLE t(a)");
+    ck_assert_int_eq(sqlite3_step(create), SQLITE_NOTADB);
+    (void)sqlite3_finalize(create);
+    RUNS(early, "SELECT * FROM sqlite_master", SQLITE_NOTADB);
+    RUNS(early, "PRAGMA key = " KEY_A "; INSERT INTO t VALUES (1)", SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(early), SQLITE_OK);
 }
 END_TEST
 
@@ -428,6 +479,8 @@ int main(void)
     tcase_add_checked_fixture(cases, enter_folder, leave_folder);
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, each_connection_needs_the_key);
+    tcase_add_loop_test(cases, workers_create_an_encrypted_file_together, 0, 5);
+    tcase_add_test(cases, an_earlier_connection_to_a_new_file_needs_the_key_too);
     tcase_add_test(cases, a_passphrase_is_the_same_in_both_forms_and_is_not_traced);
     tcase_add_test(cases, a_key_for_a_plain_database_is_not_ignored);
     tcase_add_test(cases, rekey_needs_the_only_connection);
