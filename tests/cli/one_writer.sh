@@ -26,6 +26,11 @@ for command in "kv put t.sdb users carol 3" "t.sdb .keyspaces" "checkpoint t.sdb
 done
 run "$sdb" restore t.sdb t.sdb --force
 is "$status" 1 "restore does not touch it"
+run "$sdb" backup t.sdb copy.sdb
+run "$sdb" restore copy.sdb t.sdb --force
+like "$status:$err" "1:*t.sdb is open in*" "nor does it replace it with a backup"
+run "$sdb" export copy.sdb users t.sdb --format csv --force
+like "$status:$err" "1:*t.sdb is open in*" "nor does an export"
 kill -9 "$shell"
 wait "$shell" 2>/dev/null
 exec 4>&-

@@ -395,7 +395,8 @@ sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t 
     bool empty;
     sdb_status status;
 
-    if (!lsm || !sdb__load_record_parse(value, &record)) return bad_load(db, "in an unknown format");
+    if (!lsm || !sdb__load_record_parse(value, &record))
+        return bad_load(db, "in an unknown format");
     TRY(sdb__lsm_is_empty(db, &keyspace->tree, &empty));
     /* the commit's other operations come before */
     if (!empty) TRY(sdb__lsm_freeze(lsm, commit, NULL));

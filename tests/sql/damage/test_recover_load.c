@@ -18,7 +18,8 @@ static void set_up(void)
     kv_folder_make(&folder);
     (void)snprintf(path, sizeof path, "%s", kv_in(&folder, "a.sdb"));
     (void)snprintf(copy_path, sizeof copy_path, "%s", kv_in(&folder, "b.sdb"));
-    options = (sdb_options){.size = sizeof options, .flags = SDB_OPEN_NO_THREADS};
+    options = (sdb_options){.size = sizeof options, .flags = SDB_OPEN_NO_THREADS,
+                            .encryption_key = kv_encryption_key()};
 }
 
 static void tear_down(void)
@@ -154,7 +155,8 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_set_timeout(cases, 60);
     tcase_add_loop_test(cases, the_copy_has_what_an_open_recovers, 0, 2);
-    tcase_add_test(cases, a_damaged_page_of_a_load_costs_only_its_keys);
+    if (!kv_encryption_key()) /* or else the page cannot be found by its text */
+        tcase_add_test(cases, a_damaged_page_of_a_load_costs_only_its_keys);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
