@@ -79,7 +79,7 @@ TCase *damage_cases(void)
 
     tcase_add_checked_fixture(cases, set_up, NULL);
     tcase_set_timeout(cases, 30);
-    if (kv_encryption_key()) return cases; /* the value cannot be found in the file */
+    if (getenv("SDB_TEST_ENCRYPTED")) return cases; /* the value cannot be found in the file */
     tcase_add_loop_test(cases, a_leader_or_a_primary_refuses_the_write_and_goes_on, 0, 2);
     tcase_add_test(cases, a_follower_refuses_the_entry_and_stays_readable);
     return cases;

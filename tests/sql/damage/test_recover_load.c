@@ -155,7 +155,7 @@ int main(void)
     tcase_add_checked_fixture(cases, set_up, tear_down);
     tcase_set_timeout(cases, 60);
     tcase_add_loop_test(cases, the_copy_has_what_an_open_recovers, 0, 2);
-    if (!kv_encryption_key()) /* or else the page cannot be found by its text */
+    if (!getenv("SDB_TEST_ENCRYPTED")) /* or else the page cannot be found by its text */
         tcase_add_test(cases, a_damaged_page_of_a_load_costs_only_its_keys);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
