@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * deferred.c: recovery that is kept in memory until the disk has room for it.
+ * deferred.c: recovery that is kept in an overlay until the disk has room for it.
  *
  * If recovery cannot write, sdb_open repeats it on an overlay of the file (engine/io/overlay.h) and
  * leaves the file and the log as they are. The handle then reads normally. A read-only handle stays
