@@ -6,20 +6,20 @@
  * damaged page would then lock the whole file. A leaf that takes buffered puts is not read, because
  * a replay does not use its stored image (engine/pager/change_buffer.c).
  *
- * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway.
- * To keep bulk writes fast, the probe ends after PROBE_MAX operations in a row have found their
- * leaves in the cache, or when it has filled a quarter of the cache. It is skipped while the whole
+ * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway,
+ * but those of a commit that exceeds the cache are read twice. The probe is skipped while the whole
  * database is cached.
  */
 #include "index/kv/txn/write_probe.h"
 
+#include <string.h>
+
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
 #include "index/btree/btree_buffered.h"
+#include "index/btree/node.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/txn/commit_steps.h"
-
-enum { PROBE_MAX = QUIET_MOST };
 
 struct write_probe {
     sdb_db *db;
@@ -27,8 +27,9 @@ struct write_probe {
     const sdb_keyspace *keyspace;
     const struct kv_op *op;
     struct change_plan *plan;
-    unsigned hits; /* operations since the last read */
     uint64_t read_bytes;
+    uint8_t *sound; /* a bit for each page id: a leaf that was read, and may have been evicted */
+    size_t sound_size;
     bool has_missed;
 };
 
@@ -58,19 +59,48 @@ static sdb_status pass_miss(struct write_probe *probe, sdb_status status)
     return SDB_OK;
 }
 
+static bool is_sound_leaf(const struct write_probe *probe, uint64_t id)
+{
+    return id / 8 < probe->sound_size && (probe->sound[id / 8] >> id % 8 & 1);
+}
+
+/* Keeps a commit that exceeds the cache from reading a leaf again for each of its keys. */
+static sdb_status note_sound_leaf(struct write_probe *probe, uint64_t id)
+{
+    struct pager *pager = probe->db->pager;
+    const size_t old_size = probe->sound_size;
+    struct page page;
+    bool is_leaf;
+
+    TRY(sdb__pager_latch_shared(pager, id, &page));
+    is_leaf = node_level((struct node){page.data, sdb__pager_page_size(pager)}) == 0;
+    sdb__pager_unlatch_shared(pager, &page);
+    if (!is_leaf) return SDB_OK;
+    TRY(sdb__mem_reserve(probe->db->allocator, &probe->sound, &probe->sound_size,
+                         (size_t)(id / 8) + 1, 1));
+    memset(probe->sound + old_size, 0, probe->sound_size - old_size);
+    probe->sound[id / 8] |= (uint8_t)(1U << id % 8);
+    return SDB_OK;
+}
+
 static sdb_status probe_key(struct write_probe *probe, const struct btree *tree, struct bytes key)
 {
-    if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager))) {
-        const uint64_t missing = sdb__btree_missing(tree, key, false);
+    uint64_t missing = PAGE_NONE;
+    sdb_status status;
 
-        if (missing == PAGE_NONE ||
+    if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager))) {
+        missing = sdb__btree_missing(tree, key, false);
+        if (missing == PAGE_NONE || is_sound_leaf(probe, missing) ||
             sdb__writes_will_buffer(probe->keyspace, probe->writes, probe->op, missing,
                                     probe->plan))
             return SDB_OK;
     }
-    probe->hits = 0;
     probe->read_bytes += sdb__pager_page_size(tree->pager);
-    return pass_miss(probe, sdb__btree_get(tree, key, sdb__btree_ignore, NULL));
+    status = sdb__btree_get(tree, key, sdb__btree_ignore, NULL);
+    if (status == SDB_OK && missing != PAGE_NONE &&
+        probe->read_bytes > probe->db->options.cache_bytes / 4)
+        status = note_sound_leaf(probe, missing);
+    return pass_miss(probe, status);
 }
 
 /* A range delete reads only the leaves at its two edges. */
@@ -94,8 +124,6 @@ static sdb_status probe_op(void *context, const struct kv_op *op)
     struct write_probe *probe = context;
     sdb_keyspace *keyspace = sdb__keyspace_by_id(probe->db, op->keyspace);
 
-    if (++probe->hits > PROBE_MAX || probe->read_bytes > probe->db->options.cache_bytes / 4)
-        return SDB_END;
     if (!keyspace || op->superseded) return SDB_OK;
     probe->keyspace = keyspace;
     probe->op = op;
@@ -110,9 +138,11 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 {
     struct change_plan plan;
     struct write_probe probe = {.db = db, .writes = writes, .plan = &plan};
+    sdb_status status;
 
     if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
     plan.cells = 0;
-    TRY(sdb__commit_each_op(writes, probe_op, &probe));
-    return probe.has_missed ? SDB_BUSY : SDB_OK;
+    status = sdb__commit_each_op(writes, probe_op, &probe);
+    if (probe.sound) sdb__mem_free(db->allocator, probe.sound);
+    return status == SDB_OK && probe.has_missed ? SDB_BUSY : status;
 }
