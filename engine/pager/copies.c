@@ -39,6 +39,8 @@ static sdb_status enter(struct pager *p, uint64_t id, struct frame *frame, struc
         sdb__map_set_seal(&p->map, id, seal, epoch);
         atomic_store_explicit(&frame->leaving, true, memory_order_relaxed);
         atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);
+        atomic_fetch_add_explicit(&p->leaving_count, 1, memory_order_relaxed);
+        atomic_fetch_sub_explicit(&p->dirty_count, 1, memory_order_relaxed);
     } else {
         sdb__space_give(&p->map.space, place_first(entry.place), place_blocks(entry.place));
     }
@@ -126,8 +128,7 @@ sdb_status sdb__pool_write_copies(struct pager *p, struct copies *copies)
         atomic_store_explicit(&frame_at(p, copies->frames[i])->leaving, false,
                               memory_order_release);
     }
-    /* Not earlier: commits would count on these frames, which are dirty again after a failure. */
-    atomic_fetch_sub_explicit(&p->dirty_count, copies->count, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&p->leaving_count, copies->count, memory_order_relaxed);
     if (status == SDB_OK)
         atomic_fetch_add_explicit(&p->written, copies->count, memory_order_relaxed);
     copies->count = 0;

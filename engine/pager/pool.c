@@ -420,7 +420,7 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
 
 /*
  * Empties some frames. If dirty victims cannot be written clean ones still go: a reader or a commit
- * that is in the log, needs one though the disk is full.
+ * that is in the log needs one though the disk is full.
  */
 static sdb_status evict_locked(struct pager *p)
 {
@@ -488,8 +488,7 @@ sdb_status sdb__pager_reserve(struct pager *p, uint64_t frames)
     uint32_t batch[POOL_BATCH], steps = 0;
     uint64_t least = frames < p->frame_limit / 2 ? frames : p->frame_limit / 2;
 
-    while (atomic_load_explicit(&p->dirty_count, memory_order_relaxed) + least > p->frame_limit &&
-           steps < p->frames_used) {
+    while (p->dirty_count + p->leaving_count + least > p->frame_limit && steps < p->frames_used) {
         size_t count = 0;
         sdb_status status;
 

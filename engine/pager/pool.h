@@ -127,6 +127,7 @@ struct pager {
     struct pack_rooms rooms;
 
     _Atomic uint64_t dirty_count, evicted, written, read_ahead;
+    _Atomic uint64_t leaving_count; /* frames that are dirty again if their copy is not written */
     uint64_t all_cached_at;  /* 1 + `evicted` when every page was found in the cache, or 0 */
     unsigned cache_queries;  /* both belong to the caller of sdb__pager_is_all_cached */
     _Atomic uint64_t synced; /* `written` when the last checkpoint began to sync */
