@@ -124,7 +124,7 @@ static void expect_recovered(const char *path)
 
 /* Makes a database of some pages, and puts into it after one of them was damaged. */
 static sdb_status put_into_damaged(const char *path, const sdb_options *options, long at,
-                                   int padding)
+                                   int padding, bool is_damaged_later)
 {
     static const uint8_t value[100];
     sdb_status status;
@@ -137,16 +137,23 @@ static sdb_status put_into_damaged(const char *path, const sdb_options *options,
     if (!flip_bit(path, at)) return SDB_END;
     status = sdb_open(path, options, &db);
     if (status != SDB_OK) return SDB_OK; /* it was the catalog: there is no handle */
+    if (is_damaged_later) ck_assert(flip_bit(path, at));
     status = sdb_keyspace_open(db, "b", 0, &keyspace);
     if (status == SDB_OK) status = sdb_put(NULL, keyspace, TEXT("before"), TEXT("1"));
     if (status == SDB_OK) status = sdb_keyspace_open(db, "a", 0, &keyspace);
     for (int i = 0; status == SDB_OK && i < 1000; i += 100)
         status = put_padded(i, padding);
+    if (is_damaged_later) {
+        OK(status);
+        sdb__db_free(db);
+        ck_assert(flip_bit(path, at));
+        return SDB_CORRUPT;
+    }
     (void)!sdb_close(db);
     return status;
 }
 
-/* A small commit is refused. A large one may find the damage only after it was logged. */
+/* Small and large commits are refused. Only a page damaged after its commit stops the replay. */
 START_TEST(a_damaged_page_does_not_lock_the_database)
 {
     sdb_options options = kv_options(4096);
@@ -159,7 +166,8 @@ START_TEST(a_damaged_page_does_not_lock_the_database)
     kv_folder_make(&folder);
     path = kv_in(&folder, "t.sdb");
     for (long at = 2 * 4096 + 100;
-         (status = put_into_damaged(path, &options, at, _i * 1100)) != SDB_END; at += 4096) {
+         (status = put_into_damaged(path, &options, at, _i == 1 ? 1100 : 0, _i == 2)) != SDB_END;
+         at += 4096) {
         options.flags = SDB_OPEN_NO_THREADS;
         if (status != SDB_OK && sdb_open(path, &options, &db) == SDB_CORRUPT) {
             locked++;
@@ -177,7 +185,7 @@ START_TEST(a_damaged_page_does_not_lock_the_database)
         path = kv_in(&folder, "t.sdb");
     }
     kv_folder_remove(&folder);
-    ck_assert(_i ? locked > 0 : locked == 0 && refused > 0);
+    ck_assert(_i == 2 ? locked > 0 : locked == 0 && refused > 0);
 }
 END_TEST
 
@@ -189,7 +197,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, a_sync_that_failed_is_not_believed_later);
     tcase_add_test(cases, a_vacuum_that_failed_is_not_believed_later);
-    tcase_add_loop_test(cases, a_damaged_page_does_not_lock_the_database, 0, 2);
+    tcase_add_loop_test(cases, a_damaged_page_does_not_lock_the_database, 0, 3);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
