@@ -74,6 +74,47 @@ START_TEST(guest_that_has_taken_over_outlives_a_failure_of_its_engine)
 }
 END_TEST
 
+START_TEST(open_bulk_load_does_not_delay_the_next_owner)
+{
+    sdb_db *owner = create(), *guest = state_open(0);
+    sdb_load *load;
+
+    OK(sdb_load_begin(kv_make(owner, "lsm", SDB_ENGINE_LSM), &load));
+    OK(sdb_load_put(load, TEXT("c"), TEXT("3")));
+    fail_a_sync(owner);
+    safety_put(guest, "a", "2");
+    IS(sdb_load_commit(load), SDB_IO);
+    kv_expect(kv_keyspace(guest, "lsm"), "c", NULL);
+    IS(sdb_close(owner), SDB_IO);
+    OK(sdb_close(guest));
+    safety_expect(STATE_PATH, "a", "2");
+}
+END_TEST
+
+START_TEST(only_a_handle_with_an_archive_follows_an_owner_with_one)
+{
+    const sdb_options plain = state_options(0);
+    sdb_options archiving = plain;
+    sdb_db *owner, *next, *reader;
+
+    OK(sdb_close(create()));
+    archiving.archive_folder = "archive";
+    OK(sdb_open(STATE_PATH, &archiving, &owner));
+    safety_put(owner, "a", "2");
+    fail_a_sync(owner);
+    SAYS(sdb_open(STATE_PATH, &plain, &next), SDB_IO, "must still be archived");
+    reader = state_open(SDB_OPEN_READONLY);
+    kv_expect(kv_keyspace(reader, "k"), "a", "2");
+    OK(sdb_close(reader));
+    OK(sdb_open(STATE_PATH, &archiving, &next));
+    reader = state_open(0);
+    safety_put(reader, "a", "3");
+    OK(sdb_close(reader));
+    OK(sdb_close(next));
+    IS(sdb_close(owner), SDB_IO);
+}
+END_TEST
+
 START_TEST(owner_with_a_role_in_replication_steps_down)
 {
     sdb_db *owner = create(), *reader = state_open(SDB_OPEN_READONLY), *next;
@@ -183,6 +224,8 @@ int main(void)
     tcase_add_test(tests, resigned_lease_is_revoked_when_its_last_section_ends);
     tcase_add_test(tests, dead_owner_refuses_calls_and_names_the_failure);
     tcase_add_test(tests, guest_that_has_taken_over_outlives_a_failure_of_its_engine);
+    tcase_add_test(tests, open_bulk_load_does_not_delay_the_next_owner);
+    tcase_add_test(tests, only_a_handle_with_an_archive_follows_an_owner_with_one);
     tcase_add_test(tests, owner_with_a_role_in_replication_steps_down);
     tcase_add_test(tests, full_disk_inside_a_large_commit_locks_nobody_out);
     tcase_add_test(tests, no_commit_is_lost_or_repeated_while_syncs_fail);

@@ -16,6 +16,12 @@ void sdb__host_unpublish_writer(sdb_txn *txn);
 void sdb__host_note_rowid(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t rowid);
 
 /*
+ * Ends a sdb__share_hold, but keeps guests from deposing the owner until sdb__share_unpin. Unlike a
+ * hold, this does not delay an owner that resigns.
+ */
+void sdb__share_pin(sdb_db *db);
+void sdb__share_unpin(sdb_db *db);
+/*
  * Ends a sdb__share_hold, and keeps the owner from being deposed for good. Guests read the file
  * themselves while this process is stopped.
  */

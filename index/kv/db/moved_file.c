@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 
 sdb_status sdb__db_set_path(sdb_db *db, const char *path, const char *name)
 {
@@ -56,6 +57,7 @@ sdb_status sdb_release_path(sdb_db *db)
     if (db->archive || !sdb__share_hold(db))
         return FAIL(SDB_BUSY, "%s was deleted or replaced while it was open; close it first",
                     db->path);
+    sdb__share_pin(db);
     sdb__workers_stop(db);
     while (!db->readonly) {
         TRY(sdb__db_checkpoint(db, true));

@@ -32,6 +32,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/extras/load_record.h"
 #include "index/kv/lsm/lsm_build.h"
 #include "index/kv/core/range.h"
@@ -68,7 +69,7 @@ static void end(sdb_load *load, bool committed)
         load->keyspace->lsm->loads--;
         (void)pthread_mutex_unlock(&db->commit_lock);
         sdb__lsm_build_done(&load->build);
-        sdb__share_release(db);
+        sdb__share_unpin(db);
     }
     sdb__writes_done(&load->writes);
     sdb__buffer_done(db->allocator, &load->first);
@@ -98,12 +99,13 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
         sdb__mem_free(db->allocator, load);
         return sdb__share_fail_deposed(db);
     }
+    if (!db->guest) sdb__share_pin(db);
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_alive(keyspace);
     if (status == SDB_OK && !db->guest) keyspace->lsm->loads++;
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (status != SDB_OK) {
-        if (!db->guest) sdb__share_release(db);
+        if (!db->guest) sdb__share_unpin(db);
         sdb__mem_free(db->allocator, load);
         return status;
     }

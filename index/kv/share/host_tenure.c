@@ -69,10 +69,15 @@ void sdb__host_shut(struct host *host)
     sdb__host_drop_orphans(host, ORPHANS_ALL);
 }
 
+static struct seat *host_seat(const struct host *host)
+{
+    return &host->board->seats[host->address.seat];
+}
+
 void sdb__host_vacate(struct host *host)
 {
     if (!host->has_place) return;
-    if (host->board) host->board->seats[host->address.seat].token = 0;
+    if (host->board) host_seat(host)->token = 0;
     sdb__file_lock_vacate(host->fd);
     host->has_place = false;
 }
@@ -154,20 +159,32 @@ bool sdb__share_hold(sdb_db *db)
     return false;
 }
 
+void sdb__share_pin(sdb_db *db)
+{
+    if (db->host) sdb__write_lease_pin(&db->io->lease);
+    sdb__share_release(db);
+}
+
+void sdb__share_unpin(sdb_db *db)
+{
+    if (db->host) sdb__write_lease_unpin(&db->io->lease);
+}
+
 void sdb__share_note_role(sdb_db *db)
 {
     const struct host *host = db->host;
 
-    if (host && host->board && !atomic_exchange(&host->board->seats[host->address.seat].has_role,
-                                                true))
-        sdb__write_lease_pin(&db->io->lease);
-    sdb__share_release(db);
+    if (host && host->board && !atomic_exchange(&host_seat(host)->has_role, true))
+        sdb__share_pin(db);
+    else
+        sdb__share_release(db);
 }
 
 void sdb__share_resign(sdb_db *db)
 {
     if (!db->host || !db->host->board || MUTANT(dead_owner_keeps_the_file)) return;
     db->host->board->has_deposed = true;
+    host_seat(db->host)->traits |= SEAT_HAS_FAILED;
     sdb__write_lease_resign(&db->io->lease);
 }
 

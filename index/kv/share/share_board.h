@@ -21,7 +21,8 @@ enum { BOARD_KEYSPACES = 512, BOARD_LONG_TURNS = 4, BOARD_QUEUES = 256 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
 /* What an owner was opened with, and a handle that takes over from it needs too. */
-enum { SEAT_ARCHIVES = 1, SEAT_MERGES = 2, SEAT_ENCRYPTS = 4, SEAT_SHIPS = 8 };
+enum { SEAT_ARCHIVES = 1, SEAT_MERGES = 2, SEAT_ENCRYPTS = 4, SEAT_SHIPS = 8,
+       SEAT_HAS_FAILED = 16 };
 
 struct seat {
     struct lease_state lease;

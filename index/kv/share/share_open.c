@@ -177,6 +177,23 @@ static int become_reader(struct host *host)
     return 0;
 }
 
+/* Recovery removes the log, so a successor without an archive folder would leave a gap there. */
+static sdb_status check_succession(const sdb_db *db, const struct member *member)
+{
+    const uint32_t failed_archiver = SEAT_HAS_FAILED | SEAT_ARCHIVES;
+    struct address other;
+
+    if (db->readonly || db->archive || MUTANT(failed_owners_archive_ignored)) return SDB_OK;
+    for (unsigned seat = 0; sdb__seat_find(member->fd, seat, &other); seat = other.seat + 1)
+        if (sdb__board_is_deposed(member, &other) &&
+            (member->board->seats[other.seat].traits & (failed_archiver | SEAT_SHIPS)) ==
+                failed_archiver)
+            return FAIL(SDB_IO, "the process that owned %s has failed, and its log must still be "
+                        "archived: restart it, or open the file read-only or with the same archive "
+                        "folder", db->path);
+    return SDB_OK;
+}
+
 /*
  * SDB_END if another handle was first. Where there are no sockets, threads or locks to be had, the
  * handle opens the file as one that does not share it, and later openers are told so.
@@ -187,6 +204,7 @@ static sdb_status become_host(sdb_db *db, struct guest *guest)
     const short lock_type = db->readonly ? F_RDLCK : F_WRLCK;
     int error;
 
+    TRY(check_succession(db, &guest->member));
     TRY(sdb__host_new(db, &db->host));
     db->host->fd = fd;
     db->host->member = &guest->member;
