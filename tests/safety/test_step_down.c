@@ -115,6 +115,23 @@ START_TEST(only_a_handle_with_an_archive_follows_an_owner_with_one)
 }
 END_TEST
 
+/* That is also the state of an owner that has opened the file on a full disk. */
+START_TEST(newcomer_passes_a_failed_owner_without_its_shared_memory_file)
+{
+    sdb_db *owner = create(), *next, *third;
+
+    SYSTEM_OK(unlink(STATE_PATH "-sdbshm"));
+    fail_a_sync(owner);
+    next = state_open(0);
+    safety_put(next, "a", "2");
+    third = state_open(0);
+    kv_expect(kv_keyspace(third, "k"), "a", "2");
+    OK(sdb_close(third));
+    OK(sdb_close(next));
+    IS(sdb_close(owner), SDB_IO);
+}
+END_TEST
+
 START_TEST(owner_with_a_role_in_replication_steps_down)
 {
     sdb_db *owner = create(), *reader = state_open(SDB_OPEN_READONLY), *next;
@@ -226,6 +243,7 @@ int main(void)
     tcase_add_test(tests, guest_that_has_taken_over_outlives_a_failure_of_its_engine);
     tcase_add_test(tests, open_bulk_load_does_not_delay_the_next_owner);
     tcase_add_test(tests, only_a_handle_with_an_archive_follows_an_owner_with_one);
+    tcase_add_test(tests, newcomer_passes_a_failed_owner_without_its_shared_memory_file);
     tcase_add_test(tests, owner_with_a_role_in_replication_steps_down);
     tcase_add_test(tests, full_disk_inside_a_large_commit_locks_nobody_out);
     tcase_add_test(tests, no_commit_is_lost_or_repeated_while_syncs_fail);

@@ -315,6 +315,8 @@ static sdb_status await_welcome(struct lane *lane, struct welcome *welcome)
         welcome->path[size - offsetof(struct welcome, path)] = 0;
         error = sdb__channel_attach(&lane->channel, memory.fd);
     }
+    if (!error && welcome->code == WELCOME_AGAIN && memory.fd >= 0 && !lane->guest->member.board)
+        error = sdb__board_adopt(&lane->guest->member, memory.fd); /* from a deposed owner */
     sdb__rendezvous_close(&memory);
     if (error) return fail_system(lane->guest, error);
     if (welcome->code == WELCOME_AGAIN || welcome->code == WELCOME_SLOT_IN_USE) return SDB_END;
@@ -379,6 +381,8 @@ static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome 
     if (guest->db->options.encryption_key || welcome->code == WELCOME_CHALLENGE)
         TRY(exchange_proofs(lane, welcome));
     if (kind == HELLO_OPEN && guest->slot) TRY(await_board(lane));
+    /* Its successor may be in the same process, and have answered in its place. */
+    if (sdb__board_is_deposed(&guest->member, &link->address)) return SDB_END;
     if (kind == HELLO_OPEN) TRY(await_cache(lane));
     sdb__channel_watch(&lane->channel, owner_responds);
     return SDB_OK;

@@ -20,11 +20,11 @@ enum { PEERS_MAX = 4096 };
 enum { PROOF_MS = 30000 }; /* for a guest to derive its key and answer */
 enum { PREPARED_MS = 30000 }; /* that a guest may hold commit_lock while it commits elsewhere */
 
-void sdb__peer_refuse(struct peer *peer, enum welcome_code code)
+void sdb__peer_refuse(struct peer *peer, enum welcome_code code, int board_fd)
 {
     const uint32_t answer = code;
 
-    (void)sdb__rendezvous_send(peer->channel.socket.fd, &answer, sizeof answer, -1);
+    (void)sdb__rendezvous_send(peer->channel.socket.fd, &answer, sizeof answer, board_fd);
 }
 
 /* ---- the caller --------------------------------------------------------------------------- */
@@ -175,7 +175,7 @@ static bool send_welcome(struct peer *peer)
 
     (void)snprintf(welcome.path, sizeof welcome.path, "%s", db->real_path);
     if (error)
-        sdb__peer_refuse(peer, WELCOME_EXHAUSTED);
+        sdb__peer_refuse(peer, WELCOME_EXHAUSTED, -1);
     else
         error = sdb__rendezvous_send(peer->channel.socket.fd, &welcome,
                                      offsetof(struct welcome, path) + strlen(welcome.path),
@@ -223,7 +223,7 @@ static void *run_peer(void *context)
     code = find_session(peer, &session);
     (void)pthread_mutex_unlock(&host->mutex);
     if (code != WELCOME_OK)
-        sdb__peer_refuse(peer, code);
+        sdb__peer_refuse(peer, code, -1);
     else if (send_welcome(peer))
         serve_requests(peer, session);
     (void)pthread_mutex_lock(&host->mutex);

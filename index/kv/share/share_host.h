@@ -232,7 +232,7 @@ uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum coun
 enum welcome_code sdb__host_admit(struct host *host, struct peer *peer);
 /* Disconnects and joins all peers of a closed host. */
 void sdb__host_dismiss(struct host *host);
-void sdb__peer_refuse(struct peer *peer, enum welcome_code code);
+void sdb__peer_refuse(struct peer *peer, enum welcome_code code, int board_fd); /* or -1 */
 
 /* ---- share_listener.c ---- */
 /* Returns 0 or an errno, and the token of this process. */

@@ -75,6 +75,7 @@ static bool answer(struct peer *peer, struct descriptor *proof)
     const bool is_guest = hello.kind == HELLO_OPEN || hello.kind == HELLO_JOIN;
     const bool has_rights = proves_rights(proof->fd, &hello, &file);
     enum welcome_code code = is_guest ? WELCOME_AGAIN : WELCOME_OK;
+    const struct host *deposed = NULL;
 
     sdb__rendezvous_close(proof);
     if (hello.kind > HELLO_PROBE || hello.version != PROTOCOL_VERSION) code = WELCOME_VERSION;
@@ -83,14 +84,19 @@ static bool answer(struct peer *peer, struct descriptor *proof)
     for (struct host *host = hosts; host; host = host->next) {
         if (host->db->device != file.st_dev || host->db->inode != file.st_ino || !host->has_place)
             continue;
-        if (host_is_deposed(host)) continue;
+        if (host_is_deposed(host)) {
+            if (code == WELCOME_AGAIN && hello.slot) deposed = host;
+            continue;
+        }
         sdb__file_lock_show_pid(host->fd, F_WRLCK);
         if (code == WELCOME_AGAIN) code = sdb__host_admit(host, peer);
     }
+    /* A board that was created on a full disk has no name, and only it shows who was deposed. */
+    if (!is_guest || code != WELCOME_OK)
+        sdb__peer_refuse(peer, code, deposed && code == WELCOME_AGAIN ? deposed->member->file.fd
+                                                                      : -1);
     (void)pthread_mutex_unlock(&hosts_mutex);
-    if (is_guest && code == WELCOME_OK) return true;
-    sdb__peer_refuse(peer, code);
-    return false;
+    return is_guest && code == WELCOME_OK;
 }
 
 static void drop_peer(struct peer *peer)
@@ -107,7 +113,7 @@ static bool take_hello(struct peer *peer)
     const int error = sdb__rendezvous_receive(peer->channel.socket.fd, &peer->hello, &size, &proof);
 
     if (error == EAGAIN || error == EINTR) return false;
-    if (error == EMFILE) sdb__peer_refuse(peer, WELCOME_EXHAUSTED);
+    if (error == EMFILE) sdb__peer_refuse(peer, WELCOME_EXHAUSTED, -1);
     if (size != sizeof peer->hello) peer->hello.version = 0;
     if (error || !answer(peer, &proof)) drop_peer(peer);
     return true;
