@@ -41,6 +41,30 @@ run "$sdb" t.sdb ".output link"
 like "$status:$err" "1:*link is the database itself; choose another file" \
     ".output does not truncate the database"
 
+# ---- replacing a file that is not a database ----------------------------------------------------
+"$sdb" export t.sdb k expected.csv >/dev/null
+if command -v python3 >/dev/null; then
+    echo old >locked.csv
+    run python3 -c 'import fcntl, subprocess, sys
+with open("locked.csv", "r+") as file:
+    fcntl.lockf(file, fcntl.LOCK_EX)
+    sys.exit(subprocess.call(sys.argv[1:]))' "$sdb" export t.sdb k locked.csv --force
+    is "$status:$(cmp locked.csv expected.csv)" 0: "--force replaces a file that is locked"
+else
+    skip "locking a file needs python3"
+fi
+ln -s loop.csv loop.csv
+run "$sdb" export t.sdb k loop.csv --force
+is "$status:$(cmp loop.csv expected.csv)" 0: "--force replaces a symbolic link that loops"
+echo old >unreadable.csv
+chmod 0 unreadable.csv
+# In a user namespace without a mapping, even root is subject to the permissions.
+if unshare -U true 2>/dev/null; then enter="unshare -U"; else enter=; fi
+# shellcheck disable=SC2086 # $enter is a command with its options, or nothing
+run $enter "$sdb" export t.sdb k unreadable.csv --force
+chmod 600 unreadable.csv
+is "$status:$(cmp unreadable.csv expected.csv)" 0: "--force replaces a file that it cannot read"
+
 # ---- failed writes ------------------------------------------------------------------------------
 run "$sdb" t.sdb ".output /dev/full" ".print a" ".print b"
 is "$status:$out:$err" "1::sdb: t.sdb: cannot write \"/dev/full\": No space left on device" \

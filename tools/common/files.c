@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <sdb/replace.h>
 #include <sdb/s3.h>
 
 #include "engine/io/descriptor.h"
+#include "index/kv/db/replace_lock.h"
 
 /* False for an in-memory database, which has no permissions to inherit. */
 static bool stat_database(const struct tool *tool, struct stat *out)
@@ -148,7 +148,9 @@ int tool_rename_new(const char *from, const char *to)
 int tool_end_file(const struct tool *tool, char *part, const char *target, bool force, int done)
 {
     sdb_replace_lock *lock = NULL;
-    const sdb_status status = !done && force ? sdb_replace_lock_take(target, &lock) : SDB_OK;
+    /* Only a database has handles that would go on writing to the replaced file. */
+    const bool needs_lock = !done && force && sdb__replace_is_database(target);
+    const sdb_status status = needs_lock ? sdb_replace_lock_take(target, &lock) : SDB_OK;
 
     if (status != SDB_OK) done = tool_fail_status(tool, status);
     if (!done && (force ? rename(part, target) : tool_rename_new(part, target)) != 0)

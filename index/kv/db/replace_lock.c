@@ -14,11 +14,13 @@
 #include <errno.h>
 #include <sdb/share.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+#include "engine/pager/superblock.h"
 #include "index/kv/core/database.h"
 #include "index/kv/share/file_locks.h"
 
@@ -62,6 +64,29 @@ sdb_status sdb__replace_mark_open(const sdb_db *db)
 }
 
 /* ---- replacers ---------------------------------------------------------------------------- */
+
+/* A damaged superblock counts, and so does one of a newer format. */
+static bool has_magic(int fd, unsigned slot)
+{
+    uint8_t bytes[SUPERBLOCK_SIZE] = {0};
+    struct superblock superblock;
+    uint64_t sequence;
+
+    return pread(fd, bytes, sizeof bytes, (off_t)slot * SUPERBLOCK_SIZE) > 0 &&
+           (sdb__superblock_decode(bytes, &superblock) != SDB_INVALID ||
+            sdb__superblock_is_foreign(bytes, &sequence));
+}
+
+bool sdb__replace_is_database(const char *path)
+{
+    const int fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+    bool found = false;
+
+    if (fd < 0) return false;
+    for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS && !found; slot++) found = has_magic(fd, slot);
+    (void)close(fd);
+    return found;
+}
 
 static bool has_name(int fd, const char *path)
 {

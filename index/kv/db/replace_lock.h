@@ -4,6 +4,10 @@
 #define SDB_INDEX_KV_DB_REPLACE_LOCK_H
 
 #include <sdb/replace.h>
+#include <stdbool.h>
+
+/* Whether the file can be read, and has sdb's magic number in one of its superblocks. */
+bool sdb__replace_is_database(const char *path);
 
 /*
  * Like sdb_replace_lock_take, but keeps out only handles that share the file. The caller keeps out
