@@ -89,9 +89,10 @@ static void print_recovered(FILE *out, const struct bytebuf *findings, const sdb
         return;
     }
     (void)escape_write(out, bytebuf_text(findings), findings->size);
-    (void)fprintf(out, "recovered %s (keyspaces: %s, entries: %s, commits from the log: %s)\n",
-                  r->lost || r->uncertain ? "in part" : "without loss", tool_number(r->keyspaces),
-                  tool_number(r->entries), tool_number(r->commits));
+    (void)fprintf(out, "recovered %s: the last checkpoint (keyspaces: %s, entries: %s), then %s "
+                  "commit%s from the log\n", r->lost || r->uncertain ? "in part" : "without loss",
+                  tool_number(r->keyspaces), tool_number(r->entries), tool_number(r->commits),
+                  r->commits == 1 ? "" : "s");
 }
 
 int recover_to(const struct tool *tool, const char *path, const char *target, FILE *out, bool json,
