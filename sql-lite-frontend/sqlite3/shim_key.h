@@ -33,12 +33,14 @@ int shim_use_placeholder(sqlite3 *db);
 sdb_status shim_rekey_file(const char *path, const sdb_encryption_key *from,
                            const sdb_encryption_key *to, unsigned flags);
 
-/* These four are in shim_new_file.c. A connection may be removed without having been added. */
+/* These five are in shim_new_file.c. A connection may be removed without having been added. */
 void shim_connections_add(sqlite3 *db);
 void shim_connections_remove(sqlite3 *db);
 void shim_connections_after_fork(void);
 /* Encrypts the file with db->key, unless it has a key or a commit. `db` must have a placeholder. */
 int shim_encrypt_new_file(sqlite3 *db);
+/* Sets db->database. If the place has a key, a plain file without a commit is encrypted first. */
+int shim_open_main(sqlite3 *db, const struct place *place);
 
 /* These two are in shim_open.c. The second replaces the main database. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out);

@@ -6,11 +6,12 @@
  * needs every handle of the file closed. Workers that start together close theirs when they get
  * their own key, so it is enough to wait for them. The other connections of this process may belong
  * to the same thread, as in a pool, so they are evicted: each gets a placeholder, and opens the
- * file again when it is next used.
+ * file again when it is next used. An open with a key in its URI does the same.
  *
  * Lock order: a connection's mutex, then connections_mutex. Other connections are only try-locked.
  */
 #include <sdb/share.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -77,21 +78,56 @@ static int64_t monotonic_ms(void)
 }
 
 /* A program cannot set its busy timeout by a pragma before the key, so there is a minimum. */
-int shim_encrypt_new_file(sqlite3 *db)
+static int encrypt_when_closed(sqlite3 *db, const char *path)
 {
     const int64_t min_ms = SDB_SHARE_TIMEOUT_MS;
     const int64_t deadline_ms = monotonic_ms() + (db->busy_ms > min_ms ? db->busy_ms : min_ms);
 
-    db->database->is_evicted = true;
-    while (!sdb_file_is_encrypted(db->filename)) {
+    while (!sdb_file_is_encrypted(path)) {
         sdb_status status;
 
-        evict_connections(db->filename);
-        status = shim_rekey_file(db->filename, NULL, db->key, SDB_REKEY_IF_UNUSED);
+        evict_connections(path);
+        status = shim_rekey_file(path, NULL, db->key, SDB_REKEY_IF_UNUSED);
         /* Another connection was first, with a key or with a commit. The open tells which. */
         if (status == SDB_WRONG_KEY || status == SDB_EXISTS) break;
         if (status != SDB_BUSY || monotonic_ms() >= deadline_ms) return shim_note(db, status);
         (void)nanosleep(&(struct timespec){0, ENCRYPT_PAUSE_NS}, NULL);
     }
     return SQLITE_OK;
+}
+
+int shim_encrypt_new_file(sqlite3 *db)
+{
+    db->database->is_evicted = true;
+    return encrypt_when_closed(db, db->filename);
+}
+
+/* The handle is read-only, so that a file with data is left as it is. */
+static bool is_unused_plain_file(const char *path)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_stats stats = {.size = sizeof stats};
+    sdb_db *plain;
+    bool is_unused;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_SHARED | SDB_OPEN_EMPTY_OK;
+    if (sdb_open(path, &options, &plain) != SDB_OK) return false;
+    is_unused = sdb_stat(plain, &stats) == SDB_OK && stats.commit_sequence == 0;
+    return sdb_close(plain) == SDB_OK && is_unused;
+}
+
+int shim_open_main(sqlite3 *db, const struct place *place)
+{
+    const bool may_be_plain = place->key && !place->memory && !sdb_file_is_encrypted(place->name);
+    int code = shim_find_database(db, place, &db->database);
+    char *path;
+
+    if (code != SQLITE_NOTADB || !may_be_plain) return code;
+    path = shim_resolve_path(place->name);
+    if (!path) return shim_note(db, SDB_NOMEM);
+    code = !place->readonly && is_unused_plain_file(path) ? encrypt_when_closed(db, path)
+                                                          : SQLITE_OK;
+    free(path);
+    /* Another process may have encrypted the file meanwhile, so the second open decides. */
+    return code == SQLITE_OK ? shim_find_database(db, place, &db->database) : code;
 }

@@ -460,7 +460,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags, const char 
     int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
     if (code == SQLITE_OK) code = shim_take_uri_key(db, name, &place);
-    if (code == SQLITE_OK) code = shim_find_database(db, &place, &db->database);
+    if (code == SQLITE_OK) code = shim_open_main(db, &place);
     code = shim_open_locked(db, &place, code);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
     db->vfs = place.vfs;

@@ -23,6 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 #include <sdb/convert.h>
+#include <sdb/encryption.h>
+#include <sdb/share.h>
 
 #include "engine/text/spelling.h"
 #include "tools/common/escape.h"
@@ -131,18 +133,72 @@ bool tool_is_url(const char *text)
     return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
 }
 
+/* Pauses and returns true if the database was busy, and there is time for another attempt. */
+static bool waits_to_retry(sdb_status status, double deadline)
+{
+    if (status != SDB_BUSY || tool_seconds() >= deadline || tool_interrupted()) return false;
+    (void)nanosleep(&(struct timespec){0, 10 * 1000 * 1000}, NULL);
+    return true;
+}
+
 /* Waits up to tool->busy_ms for another process to close the database. */
 static sdb_status open_when_free(const struct tool *tool, const char *path,
                                  const sdb_options *options, sdb_db **out_db)
 {
-    const struct timespec pause = {0, 10 * 1000 * 1000};
     double deadline = tool_seconds() + tool->busy_ms / 1000.0;
     sdb_status status;
 
-    while ((status = open_once(tool, path, options, out_db)) == SDB_BUSY &&
-           tool_seconds() < deadline && !tool_interrupted())
-        (void)nanosleep(&pause, NULL);
+    do status = open_once(tool, path, options, out_db);
+    while (waits_to_retry(status, deadline));
     return status;
+}
+
+/* The handle is read-only, so that a file with data is left as it is. */
+static bool is_unused_plain_file(const char *path)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_stats stats = {.size = sizeof stats};
+    sdb_db *plain;
+    bool is_unused;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_SHARED | SDB_OPEN_EMPTY_OK;
+    if (access(path, W_OK) != 0 || sdb_open(path, &options, &plain) != SDB_OK) return false;
+    is_unused = sdb_stat(plain, &stats) == SDB_OK && stats.commit_sequence == 0;
+    return sdb_close(plain) == SDB_OK && is_unused;
+}
+
+/* Waits as long as the first PRAGMA key does for other processes to close the file. */
+static sdb_status encrypt_unused_file(const struct tool *tool, const char *path)
+{
+    const int min_ms = SDB_SHARE_TIMEOUT_MS;
+    double deadline = tool_seconds() + (tool->busy_ms > min_ms ? tool->busy_ms : min_ms) / 1000.0;
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+
+    options.flags = SDB_OPEN_EMPTY_OK;
+    do {
+        if (sdb_file_is_encrypted(path)) return SDB_OK;
+        status = sdb_rekey(path, &options, tool->options.encryption_key, SDB_REKEY_IF_UNUSED, NULL,
+                           NULL);
+    } while (waits_to_retry(status, deadline));
+    /* Another process was first, with a key or with a commit. The open tells which. */
+    return status == SDB_WRONG_KEY || status == SDB_EXISTS ? SDB_OK : status;
+}
+
+/*
+ * A program that uses PRAGMA key has created a plain file before it gives its key. A command that
+ * would have created the database encrypts such a file, if it has no commit.
+ */
+static sdb_status open_or_encrypt(const struct tool *tool, const char *path,
+                                  const sdb_options *options, sdb_db **out_db)
+{
+    const bool may_be_plain = options->encryption_key && !sdb_file_is_encrypted(path);
+    const bool creates = !(options->flags & SDB_OPEN_MUST_EXIST);
+    sdb_status status = open_when_free(tool, path, options, out_db);
+
+    if (status != SDB_WRONG_KEY || !may_be_plain || !creates) return status;
+    status = is_unused_plain_file(path) ? encrypt_unused_file(tool, path) : SDB_OK;
+    return status == SDB_OK ? open_when_free(tool, path, options, out_db) : status;
 }
 
 void tool_note_skipped(void *context, const char *message)
@@ -186,7 +242,7 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
     if (access == TOOL_READ) options.flags |= SDB_OPEN_READONLY;
     if (access == TOOL_SHELL) options.flags |= SDB_OPEN_READONLY_FALLBACK;
     if (access == TOOL_READ || access == TOOL_WRITE || told) options.flags |= SDB_OPEN_MUST_EXIST;
-    status = open_when_free(tool, path, &options, &db);
+    status = open_or_encrypt(tool, path, &options, &db);
     (void)progress_end(&progress);
     if ((status == SDB_BUSY || status == SDB_CORRUPT) && tool->tolerates_busy) {
         *out_db = NULL;

@@ -30,6 +30,26 @@ like "$status $err" "1 *more than one line*" "a key file has one line"
 run "$sdb" p.sdb "PRAGMA key = 'secret'"
 like "$status $err" "1 *--key-file*" "the shell does not ignore PRAGMA key"
 
+# Like a worker before its PRAGMA key, this shell has created a plain file and keeps it open.
+mkfifo script
+"$sdb" new.sdb <script >shell.out &
+exec 4>script
+echo "SELECT 'opened';" >&4
+until [ -s shell.out ] || ! kill -0 $!; do sleep 0.05; done
+run "$sdb" --key-file one.key new.sdb "put users ann secret-value"
+like "$status $err" "1 *is open in*" "the wait for a process that keeps a new file plain is bounded"
+run "$sdb" kv get new.sdb users ann --key-file one.key
+like "$status $err" "1 *not encrypted*" "a command that only reads does not encrypt it"
+"$sdb" --key-file one.key new.sdb "put users ann secret-value" 4>&- &
+exec 4>&-
+wait
+run "$sdb" kv get new.sdb users ann --key-file one.key
+is "$status $out $(grep -c secret-value new.sdb)" "0 secret-value 0" "an unused file is encrypted"
+"$sdb" used.sdb "put users ann tea"
+cp used.sdb before.sdb
+run "$sdb" --key-file one.key used.sdb "put users bob secret-value"
+like "$status $(cmp used.sdb before.sdb) $err" "1  *not encrypted*" "a file with data is refused"
+
 refuses_uri()
 {
     run "$sdb" "$@"

@@ -12,6 +12,7 @@
 
 #define DIGITS "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcde"
 #define KEY_A "\"x'" DIGITS "a'\""
+#define URI_A "file:a.db?key=x'" DIGITS "a'"
 #define KEY_B "\"x'" DIGITS "b'\""
 
 #define RUNS(db, sql, expected)                                                                    \
@@ -72,21 +73,26 @@ START_TEST(each_connection_needs_the_key)
 }
 END_TEST
 
-/* Each worker opens a pool of two connections before it gives either its key. */
-static void run_worker(int start_fd)
+/* Each worker opens a pool of two connections before it uses either. */
+static void run_worker(int start_fd, bool uses_uri)
 {
     sqlite3 *pool[2];
     char byte;
 
     ck_assert_int_eq(read(start_fd, &byte, 1), 0);
-    for (int i = 0; i < 2; i++) pool[i] = open_and_run("a.db", "PRAGMA busy_timeout = 30000");
-    for (int i = 0; i < 2; i++)
-        RUNS(pool[i], "PRAGMA key = " KEY_A "; CREATE TABLE IF NOT EXISTS t(a);"
-                      "INSERT INTO t VALUES (1)", SQLITE_OK);
+    for (int i = 0; i < 2; i++) {
+        pool[i] = open_and_run(uses_uri ? URI_A : "a.db", "");
+        ck_assert_int_eq(sqlite3_busy_timeout(pool[i], 30000), SQLITE_OK);
+    }
+    for (int i = 0; i < 2; i++) {
+        if (!uses_uri) RUNS(pool[i], "PRAGMA key = " KEY_A, SQLITE_OK);
+        RUNS(pool[i], "CREATE TABLE IF NOT EXISTS t(a); INSERT INTO t VALUES (1)", SQLITE_OK);
+    }
     for (int i = 0; i < 2; i++) ck_assert_int_eq(sqlite3_close(pool[i]), SQLITE_OK);
     _exit(0);
 }
 
+/* In the odd runs, every second worker has the key in its URI. */
 START_TEST(workers_create_an_encrypted_file_together)
 {
     enum { WORKERS = 4 };
@@ -96,7 +102,7 @@ START_TEST(workers_create_an_encrypted_file_together)
 
     ck_assert_int_eq(pipe(start), 0);
     for (int i = 0; i < WORKERS; i++)
-        if (fork() == 0 && close(start[1]) == 0) run_worker(start[0]);
+        if (fork() == 0 && close(start[1]) == 0) run_worker(start[0], _i % 2 && i % 2);
     ck_assert(close(start[0]) == 0 && close(start[1]) == 0);
     for (int i = 0; i < WORKERS; i++) ck_assert(wait(&status) > 0 && status == 0);
     expect_locked("a.db", "", "no key was given");
@@ -119,6 +125,40 @@ START_TEST(an_earlier_connection_to_a_new_file_needs_the_key_too)
     RUNS(early, "SELECT * FROM sqlite_master", SQLITE_NOTADB);
     RUNS(early, "PRAGMA key = " KEY_A "; INSERT INTO t VALUES (1)", SQLITE_OK);
     ck_assert_int_eq(sqlite3_close(early), SQLITE_OK);
+}
+END_TEST
+
+static void expect_not_encrypted(const char *uri)
+{
+    sqlite3 *db;
+
+    ck_assert_int_eq(sqlite3_open(uri, &db), SQLITE_NOTADB);
+    ck_assert_msg(strstr(sqlite3_errmsg(db), "not encrypted"), "%s", sqlite3_errmsg(db));
+    ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
+}
+
+START_TEST(a_key_in_a_uri_encrypts_a_file_that_is_open_but_unused)
+{
+    sqlite3 *early = open_and_run("a.db", "");
+
+    expect_not_encrypted(URI_A "&mode=ro");
+    run_and_close(URI_A, "CREATE TABLE t(a)");
+    expect_locked("a.db", "", "no key was given");
+    RUNS(early, "PRAGMA key = " KEY_A "; INSERT INTO t VALUES (1)", SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(early), SQLITE_OK);
+}
+END_TEST
+
+/* The transaction keeps the file open, so an open that waited would end with SQLITE_BUSY. */
+START_TEST(a_key_in_a_uri_is_refused_for_an_open_file_with_data)
+{
+    sqlite3 *plain = open_and_run("a.db", "CREATE TABLE t(a); BEGIN; INSERT INTO t VALUES (1)");
+
+    expect_not_encrypted(URI_A);
+    RUNS(plain, "COMMIT", SQLITE_OK);
+    ck_assert_int_eq(sqlite3_close(plain), SQLITE_OK);
+    expect_not_encrypted(URI_A);
+    run_and_close("a.db", "SELECT * FROM t");
 }
 END_TEST
 
@@ -479,7 +519,9 @@ int main(void)
     tcase_add_checked_fixture(cases, enter_folder, leave_folder);
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, each_connection_needs_the_key);
-    tcase_add_loop_test(cases, workers_create_an_encrypted_file_together, 0, 5);
+    tcase_add_loop_test(cases, workers_create_an_encrypted_file_together, 0, 10);
+    tcase_add_test(cases, a_key_in_a_uri_encrypts_a_file_that_is_open_but_unused);
+    tcase_add_test(cases, a_key_in_a_uri_is_refused_for_an_open_file_with_data);
     tcase_add_test(cases, an_earlier_connection_to_a_new_file_needs_the_key_too);
     tcase_add_test(cases, a_passphrase_is_the_same_in_both_forms_and_is_not_traced);
     tcase_add_test(cases, a_key_for_a_plain_database_is_not_ignored);
