@@ -16,6 +16,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/database.h"
 #include "index/kv/replication/replication_background.h"
 #include "index/kv/replication/replication_no_wait.h"
 #include "index/kv/replication/replication_pieces.h"
@@ -279,11 +280,11 @@ static void apply_on_worker(struct raft_node *node)
 void sdb__node_apply_run(struct raft_node *node)
 {
     struct node_apply *apply = &node->apply;
-    const sdb_status status = sdb__replication_background_status(node->replication);
+    const sdb_status status = sdb__db_alive(node->options.db);
     sdb_raft_info core;
 
     if (status != SDB_OK) { /* a leader would get no further entry that could report it */
-        sdb__node_end(node, NODE_FAILED, sdb__status_add(status, "cannot apply a large commit"));
+        sdb__node_end(node, NODE_FAILED, status);
         return;
     }
     if (apply->job.is_active || node_now_ns(node) < apply->retry_ns) return;

@@ -258,6 +258,28 @@ START_TEST(a_failing_disk_stops_only_its_node)
 }
 END_TEST
 
+START_TEST(a_member_whose_database_fails_stops)
+{
+    struct host *failed;
+
+    cluster_form(3);
+    put_range(0, 3, 100);
+    for (size_t i = 0; i < 3; i++) expect_range(&hosts[i], 0, 3);
+    failed = _i ? cluster_other(cluster_leader()) : cluster_leader();
+    /* The simulation does not run meanwhile, so the Raft log meets no failure. */
+    sdb__sim_set_faults(failed->disk, &(struct sim_faults){.sync_error = 65536});
+    IS(sdb_checkpoint(failed->db), SDB_IO);
+    sdb__sim_set_faults(failed->disk, &(struct sim_faults){0});
+    RUN_UNTIL(status_of(failed)->state == NODE_FAILED);
+    ck_assert_int_eq(status_of(failed)->failure, SDB_IO);
+    ck_assert_ptr_nonnull(strstr(status_of(failed)->error, "unusable after a failure"));
+    put_range(3, 6, 100);
+    host_stop(failed);
+    OK(host_start(failed));
+    expect_range(failed, 0, 6);
+}
+END_TEST
+
 void add_write_cases(TCase *cases)
 {
     tcase_add_test(cases, a_write_is_visible_everywhere_after_a_barrier);
@@ -272,4 +294,5 @@ void add_write_cases(TCase *cases)
     tcase_add_test(cases, a_member_behind_the_compacted_log_resumes_its_snapshot);
     tcase_add_test(cases, acknowledged_writes_survive_a_power_failure_everywhere);
     tcase_add_loop_test(cases, a_failing_disk_stops_only_its_node, 0, 2);
+    tcase_add_loop_test(cases, a_member_whose_database_fails_stops, 0, 2);
 }
