@@ -30,6 +30,12 @@ static bool is_confirmed(const struct replica_service *s, uint64_t sequence)
     return s->role != SERVER_FENCED && (s->mode == MODE_ASYNC || count >= s->min_replicas);
 }
 
+static bool has_stopped_streaming(const struct replica_service *s)
+{
+    return s->server->is_draining ||
+           (s->role == SERVER_PRIMARY && sdb__primary_check(s->server->db) != SDB_OK);
+}
+
 /* What becomes of a write that has not been confirmed in time. */
 static sdb_status give_up(struct replica_service *s)
 {
@@ -39,7 +45,7 @@ static sdb_status give_up(struct replica_service *s)
                                   "was fenced before its successor confirmed it");
     /* A primary that stops will never let its replicas catch up, so it must not degrade. */
     if ((s->mode == MODE_SYNC && !MUTANT(sync_replication_falls_back)) ||
-        (s->mode == MODE_SEMI_SYNC && !s->is_degraded && s->server->is_draining))
+        (s->mode == MODE_SEMI_SYNC && !s->is_degraded && has_stopped_streaming(s)))
         return FAIL(SDB_IN_DOUBT, "the outcome is unknown: the primary has committed the write, "
                                   "but its replicas have not confirmed it, so a failover may lose "
                                   "it");
@@ -67,7 +73,7 @@ void sdb__confirm_advance(struct replica_service *s)
     while ((c = s->first_confirmation) != NULL) {
         const bool is_done = !must_wait(s) || is_confirmed(s, c->sequence);
 
-        if (!is_done && now_ns < c->deadline_ns && !s->server->is_draining) return;
+        if (!is_done && now_ns < c->deadline_ns && !has_stopped_streaming(s)) return;
         s->first_confirmation = c->next;
         if (!c->next) s->last_confirmation = NULL;
         for (struct durable_wait *wait = c->first, *next; wait; wait = next) {

@@ -241,12 +241,30 @@ static bool write_batch(struct replica_service *s, struct downstream *replica,
     return out->buffer.size > size;
 }
 
+/*
+ * Once the handle is unusable, another process may commit to the file, so a reply must not suggest
+ * that the replica is up to date. A fenced server's reply never does. It still hands over its
+ * durable commits, and fails only a pull that would wait for a sync.
+ */
+static sdb_status check_can_serve(const struct replica_service *s, const struct pull *pull)
+{
+    if (s->role == SERVER_FENCED &&
+        (pull->sequence < s->durable_sequence || pull->sequence >= replication_info(s).sequence))
+        return SDB_OK;
+    return sdb__primary_check(s->server->db);
+}
+
 /* Answers the replica's waiting pull, if there is something to send or `is_due` is set. */
 static void answer(struct replica_service *s, struct downstream *replica, bool is_due)
 {
     struct text_writer out = {.allocator = s->server->allocator};
     const sdb_replication_info info = replication_info(s);
+    const sdb_status status = check_can_serve(s, &replica->pull);
 
+    if (status != SDB_OK) {
+        sdb__api_fail(take_request(replica), status);
+        return;
+    }
     if (!s->is_observing || !sdb__database_id_is_set(info.label)) {
         sdb__source_attach(s);
         if (!is_due || (s->attaching.is_running && !s->server->is_draining)) return;
@@ -360,6 +378,7 @@ void sdb__source_pull(struct api_request *request)
     if (status == SDB_OK && s->role == SERVER_MEMBER && !s->replication)
         status = FAIL(SDB_INVALID, "this server is a replica that cannot be followed; follow its "
                                    "primary");
+    if (status == SDB_OK) status = check_can_serve(s, &pull);
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
         return;

@@ -6,6 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/replication/replica/replica_wire.h"
 
 #define KEYSPACE "sdb/replicas"
@@ -108,4 +109,10 @@ sdb_status sdb__replicas_list(sdb_db *db, sdb_status (*fn)(void *context, const 
     sdb_cursor_close(cursor);
     sdb_txn_abort(txn);
     return status == SDB_END ? SDB_OK : status;
+}
+
+/* The callers cannot include database.h, whose `struct job` is not the server's. */
+sdb_status sdb__primary_check(sdb_db *db)
+{
+    return sdb__db_alive(db);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * watched_disk.c: preloaded into servers by member_waits.py. The system's cache never has any data.
+ * watched_disk.c: preloaded into servers by tests in Python. The system's cache never has any data.
  *
  * While the file "waits-PID" exists, the main thread, which runs the event loop, appends its stack
  * there for each read or sync of any file. While "gate-PID" exists, a sync on another thread waits.

@@ -11,8 +11,9 @@ import sys
 import threading
 import time
 import urllib.error
+from pathlib import Path
 
-from sdb_server import Server
+from sdb_server import Server, preload
 
 SDB = sys.argv[1]
 FULL = os.environ.get("SDB_TEST_FULL") == "1"
@@ -299,6 +300,55 @@ def check_kills():
         assert set(acknowledged) <= {row[0] for row in replica.sql("SELECT a FROM t")}
         primary = replica
         names.reverse()
+
+
+def fail_one_write(primary):
+    broken = Path(f"broken-{primary.process.pid}")
+    broken.touch()
+    assert refusal(primary, "INSERT INTO t VALUES (2, 'not synced')")[0] >= 500
+    broken.unlink()
+
+
+def check_failed_sync():
+    """A primary with an unusable handle ends its streams, and refuses new ones."""
+    def has_lost_primary(server):
+        own = status(server)
+        return own["state"] == "connecting" and "unusable" in own.get("error", "")
+
+    preload(os.environ["WATCHED_DISK"])
+    primary = new_primary()
+    replica = start_replica("b.sdb", primary)
+    caught_up(replica, primary)
+    fail_one_write(primary)
+    sdb("a.sdb", "INSERT INTO t VALUES (3, 'from the new owner')")
+    until(lambda: has_lost_primary(replica))
+    stop(replica)
+    replica = start_replica("b.sdb", primary)
+    until(lambda: has_lost_primary(replica))
+    stop(primary, signal.SIGKILL)
+    primary = start("a.sdb", address=primary.address)
+    caught_up(replica, primary)
+    assert replica.sql("SELECT b FROM t WHERE a = 3") == [["from the new owner"]]
+
+    before = rows(replica)
+    fail_one_write(primary)
+    sdb("replica", "promote", replica.url, fails_with="last commits have not arrived")
+    sdb("replica", "promote", replica.url, "--force")
+    assert status(replica)["role"] == "primary" and rows(replica) == before
+
+
+def check_failed_semi_sync():
+    """A write that can no longer reach a replica is not acknowledged."""
+    preload(os.environ["WATCHED_DISK"])
+    primary = new_primary("--replication", "semi-sync", "--set", "replication.timeout=1m")
+    replies = []
+    writer = threading.Thread(
+        target=lambda: replies.append(refusal(primary, "INSERT INTO t VALUES ('last', 1)")))
+    writer.start()
+    until(lambda: primary.sql("SELECT 1 FROM t WHERE a = 'last'"))
+    fail_one_write(primary)
+    writer.join()
+    assert replies and not status(primary)["degraded"], replies
 
 
 try:
