@@ -111,7 +111,7 @@ bool sdb__io_judge(struct io_op *op);
 void sdb__io_run_now(struct io_op *op);
 
 /* Counts an ended operation; sdb__io_finish does it too. */
-void sdb__io_count(const struct io_op *op);
+void sdb__io_count(struct io_op *op);
 
 /* ---- direct.c ---- */
 

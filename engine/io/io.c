@@ -337,11 +337,12 @@ void sdb__io_run_now(struct io_op *op)
     if (!op->file->overlay || !sdb__overlay_run(op)) op->file->io->backend->run(op);
 }
 
-void sdb__io_count(const struct io_op *op)
+void sdb__io_count(struct io_op *op)
 {
     struct io *io = op->file->io;
     enum io_counter counter;
 
+    if (op->kind != IO_READ) sdb__write_lease_end_op(op);
     if (op->status == SDB_CANCELLED) return;
     switch (op->kind) {
     case IO_READ: counter = COUNT_READS; break;

@@ -2,6 +2,7 @@
 /* write_lease.c: sections and revocation. See write_lease.h. */
 #include "engine/io/write_lease.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -9,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 
+#define IS_COUNTED (1U << 31) /* in io_op.flags: it is one of the lease's `writes` */
 #define ONE_PIN (UINT64_C(1) << LEASE_PIN_SHIFT)
 
 /* Adds to the gate and then masks it, unless the holder has lost the lease. */
@@ -39,9 +41,23 @@ void sdb__write_lease_unpin(const struct write_lease *lease)
     (void)change_gate(lease, -ONE_PIN, UINT64_MAX);
 }
 
-void sdb__write_lease_resign(const struct write_lease *lease)
+void sdb__write_lease_resign(struct write_lease *lease)
 {
-    (void)change_gate(lease, 0, MUTANT(resignation_ignores_sections) ? 0 : ONE_PIN - 1);
+    if (!lease->state ||
+        !change_gate(lease, 0, MUTANT(resignation_ignores_sections) ? 0 : ONE_PIN - 1))
+        return;
+    lease->has_resigned = true;
+    if (!lease->writes || MUTANT(resignation_ignores_writes)) lease->state->limit = 0;
+}
+
+void sdb__write_lease_end_op(struct io_op *op)
+{
+    struct write_lease *lease = &op->file->io->lease;
+
+    if (!(op->flags & IS_COUNTED)) return;
+    op->flags &= ~IS_COUNTED;
+    assert(lease->writes > 0);
+    if (lease->writes-- == 1 && lease->has_resigned) lease->state->limit = 0;
 }
 
 void sdb__write_lease_leave(const struct write_lease *lease)
@@ -64,14 +80,16 @@ sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *p
     return sdb__status_system(ESTALE, SDB_IO);
 }
 
-bool sdb__write_lease_admits(const struct io_op *op)
+bool sdb__write_lease_admits(struct io_op *op)
 {
-    const struct write_lease *lease = &op->file->io->lease;
+    struct write_lease *lease = &op->file->io->lease;
 
     if (op->file == lease->file && op->kind != IO_SYNC) {
         const uint64_t end = op->offset + op->size;
         uint64_t limit = atomic_load(&lease->state->limit);
 
+        if (!(op->flags & IS_COUNTED)) lease->writes++;
+        op->flags |= IS_COUNTED;
         while (limit < end && !lease_is_revoked(lease) &&
                !atomic_compare_exchange_weak(&lease->state->limit, &limit, end))
             continue;

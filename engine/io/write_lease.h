@@ -13,7 +13,8 @@
  *                              after it has written a record, and before it relies on it.
  *
  * A holder that nobody could replace *pins* the lease. One that cannot go on *resigns*: that drops
- * its pins and refuses new sections, and the lease is revoked when the last open section ends.
+ * its pins and refuses new sections, and the lease is revoked when the last open section ends. It
+ * reads nothing more either, so `limit` falls to 0 when its last write has ended.
  */
 #ifndef SDB_ENGINE_IO_WRITE_LEASE_H
 #define SDB_ENGINE_IO_WRITE_LEASE_H
@@ -36,6 +37,8 @@ struct write_lease {
     const struct io_file *file; /* the database */
     bool follows_revoked;       /* an earlier holder may still have segments of the log locked */
     uint8_t database_id[16];    /* by which they are recognized */
+    _Atomic unsigned writes;    /* to `file`, that are under way */
+    _Atomic bool has_resigned;
 };
 
 static inline bool lease_is_revoked(const struct write_lease *lease)
@@ -51,12 +54,14 @@ bool sdb__write_lease_revoke(struct lease_state *state);
 /* These three do nothing once the lease is revoked or resigned. There can be up to 255 pins. */
 void sdb__write_lease_pin(const struct write_lease *lease);
 void sdb__write_lease_unpin(const struct write_lease *lease);
-void sdb__write_lease_resign(const struct write_lease *lease);
+void sdb__write_lease_resign(struct write_lease *lease);
 
 /* sdb__write_lease_enter for a change to `path`. Fails with SDB_IO and ESTALE. */
 SDB_MUST_USE sdb_status sdb__write_lease_begin(const struct write_lease *lease, const char *path);
-/* Whether an operation other than a read may start. */
-bool sdb__write_lease_admits(const struct io_op *op);
+/* Whether an operation other than a read may start. It may be asked more than once. */
+bool sdb__write_lease_admits(struct io_op *op);
+/* Called when any operation has ended, also one that was refused. */
+void sdb__write_lease_end_op(struct io_op *op);
 /* The backend's lease, or one that allows everything if `path` is not subject to it. */
 const struct write_lease *sdb__write_lease_of(const struct io *io, const char *path);
 

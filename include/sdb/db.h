@@ -93,7 +93,7 @@ typedef enum sdb_compression {
 } sdb_compression;
 
 enum {
-    SDB_OPEN_READONLY = 1 << 0,    /* writes nothing; a log is replayed in memory */
+    SDB_OPEN_READONLY = 1 << 0,    /* changes no file of the database, also after a crash */
     SDB_OPEN_MUST_EXIST = 1 << 1,  /* SDB_NOTFOUND instead of making a new database */
     SDB_OPEN_MUST_MAKE = 1 << 2,   /* SDB_EXISTS instead of opening an old one */
     SDB_OPEN_NO_THREADS = 1 << 3,  /* background work runs inside the calls that cause it */

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/io/write_lease.h"
+#include "engine/io/backend.h"
 #include "tests/safety/failure_states.h"
 
 static sdb_db *create(void)
@@ -28,7 +28,7 @@ static void fail_a_sync(sdb_db *db)
 START_TEST(resigned_lease_is_revoked_when_its_last_section_ends)
 {
     struct lease_state state = {.gate = UINT64_C(7) << LEASE_TAG_SHIFT};
-    const struct write_lease lease = {.state = &state, .tag = 7};
+    struct write_lease lease = {.state = &state, .tag = 7};
 
     sdb__write_lease_pin(&lease);
     ck_assert(!sdb__write_lease_revoke(&state));
@@ -40,6 +40,21 @@ START_TEST(resigned_lease_is_revoked_when_its_last_section_ends)
     sdb__write_lease_pin(&lease);
     sdb__write_lease_leave(&lease);
     ck_assert_uint_eq(state.gate, 0);
+}
+END_TEST
+
+START_TEST(dead_owner_gives_up_its_blocks_when_its_last_write_ends)
+{
+    sdb_db *owner = create();
+    const struct lease_state *state = owner->io->lease.state;
+    struct io_op write = {.file = owner->file, .kind = IO_WRITE, .offset = MIB, .size = KIB};
+
+    ck_assert(sdb__write_lease_admits(&write) && sdb__write_lease_admits(&write));
+    fail_a_sync(owner);
+    ck_assert_uint_ge(state->limit, MIB + KIB);
+    sdb__write_lease_end_op(&write);
+    ck_assert_uint_eq(state->limit, 0);
+    IS(sdb_close(owner), SDB_IO);
 }
 END_TEST
 
@@ -239,6 +254,7 @@ int main(void)
     TCase *tests = safety_case(suite);
 
     tcase_add_test(tests, resigned_lease_is_revoked_when_its_last_section_ends);
+    tcase_add_test(tests, dead_owner_gives_up_its_blocks_when_its_last_write_ends);
     tcase_add_test(tests, dead_owner_refuses_calls_and_names_the_failure);
     tcase_add_test(tests, guest_that_has_taken_over_outlives_a_failure_of_its_engine);
     tcase_add_test(tests, open_bulk_load_does_not_delay_the_next_owner);

@@ -57,7 +57,7 @@ void tool_note_skipped(void *context, const char *message);
 bool tool_is_url(const char *text);
 
 enum tool_access {
-    TOOL_READ,  /* read-only; a crashed log is replayed in memory */
+    TOOL_READ,  /* read-only; a crashed log is replayed, and stays as it is */
     TOOL_WRITE, /* a database that is there */
     TOOL_MAKE,  /* or a new one */
     TOOL_SHELL  /* as TOOL_MAKE, but read-only if it is write-protected */

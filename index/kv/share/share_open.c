@@ -153,8 +153,9 @@ static int become_owner(struct host *host)
     host->board->seats[own->seat].traits = traits_of(db);
     host->board->seats[own->seat].token = own->token;
     host->commits = &host->board->commits;
-    db->io->lease = (struct write_lease){&host->board->seats[own->seat].lease, tag, db->file,
-                                         host->board->has_deposed, {0}};
+    db->io->lease = (struct write_lease){.state = &host->board->seats[own->seat].lease, .tag = tag,
+                                         .file = db->file,
+                                         .follows_revoked = host->board->has_deposed};
     db->io->lease.state->limit = (uint64_t)about.st_size;
     if (sdb__hold_longest(host->fd)) sdb__clock_sleep_ns(2 * (uint64_t)READER_LEASE_NS);
     return 0;
