@@ -76,7 +76,6 @@ static void *run_job(void *context)
     const sdb_status status = sdb__entry_commit_run(&job->commit);
 
     if (job->caller) release_caller(job, status);
-    else if (status != SDB_OK) r->background.has_failed = true;
     if (job->commit.local.large) sdb__large_commit_done(&job->large);
     sdb__stage_done(&job->sets);
     sdb__mem_free(r->db->allocator, job);
@@ -183,9 +182,4 @@ void sdb__replication_use_background(sdb_replication *r)
 bool sdb__replication_is_in_background(sdb_replication *r)
 {
     return r->background.is_running;
-}
-
-sdb_status sdb__replication_background_status(sdb_replication *r)
-{
-    return r->background.has_failed ? sdb__db_alive(r->db) : SDB_OK;
 }

@@ -15,7 +15,5 @@ void sdb__replication_use_background(sdb_replication *replication);
 
 /* Whether that thread is at work. Any thread may ask. */
 bool sdb__replication_is_in_background(sdb_replication *replication);
-/* SDB_OK, or its failure. Any thread may ask. */
-SDB_MUST_USE sdb_status sdb__replication_background_status(sdb_replication *replication);
 
 #endif

@@ -81,7 +81,6 @@ struct background_apply {
     pthread_t thread; /* this and has_thread are under apply_lock */
     bool has_thread;
     _Atomic bool is_running; /* cleared under `lock` */
-    _Atomic bool has_failed; /* after its apply had returned */
 };
 
 typedef sdb_status replicated_commit_fn(sdb_db *db, struct write_set *writes,

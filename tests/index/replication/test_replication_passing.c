@@ -313,7 +313,7 @@ START_TEST(a_later_failure_disables_the_handle_and_loses_nothing)
     scene.fault = FAILS_WHEN_PUBLISHED;
     scene.is_free = true;
     while (sdb__replication_is_in_background(group.follower->replication)) (void)sched_yield();
-    SAYS(sdb__replication_background_status(group.follower->replication), SDB_IO, "out of memory");
+    SAYS(sdb__db_alive(group.follower->db), SDB_IO, "out of memory");
     IS(apply_last_entry(), SDB_IO);
     sdb_txn_abort(scene.old);
     scene.old = NULL;
