@@ -26,6 +26,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/backup_mark.h"
 
 void sdb__pager_checkpoint_cut(struct pager *p)
 {
@@ -361,6 +362,13 @@ sdb_status sdb__pager_announce_log(struct pager *p, uint64_t log_id, uint64_t ls
     status = flip(p, queue, &next, false);
     sdb__pool_queue_put(p, queue);
     return status;
+}
+
+void sdb__pager_mark_backup(struct pager *p)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->superblock.is_backup = true;
+    (void)pthread_mutex_unlock(&p->map_lock);
 }
 
 sdb_status sdb__pager_begin_history(struct pager *p, uint64_t lsn, uint64_t now_ms)

@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "index/kv/recovery/history.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
@@ -403,6 +404,7 @@ static int prepare_database(struct import *job)
     const bool is_dump = job->rows.config.format == FORMAT_DUMP;
     int done = job->name ? data_check_local(job->tool, job->db, job->name) : STATUS_DONE;
 
+    if (is_dump && !job->name) sdb__history_end_if_unused(job->db); /* this is a restore */
     if (!done && job->name && !is_dump) done = enter_keyspace(job, job->name, 0);
     if (!done) begin_counting(job);
     job->restores_sql = may_restore_sql(job);

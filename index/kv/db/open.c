@@ -227,10 +227,10 @@ static sdb_status find_log(sdb_db *db, uint64_t *log_id)
                                       &identity);
 
     if (status == SDB_OK) *log_id = identity.log_id;
-    if (status == SDB_NOTFOUND ||
-        (status == SDB_CORRUPT && (db->options.flags & SDB_OPEN_DISCARD_LOG)))
-        return SDB_OK;
-    return status;
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    if (status != SDB_CORRUPT || !(db->options.flags & SDB_OPEN_DISCARD_LOG)) return status;
+    sdb__history_end(db);
+    return SDB_OK;
 }
 
 sdb_status sdb__db_load(sdb_db *db)
@@ -285,16 +285,16 @@ static sdb_status open_database(sdb_db *db)
                                           &db->old_log.folder));
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
-    if (!db->readonly && !log_id && superblock->is_backup) TRY(sdb__history_begin(db));
     if (!db->readonly || !log_id) sdb__share_loaded(db);
     if (db->readonly) return log_id ? SDB_END : SDB_OK;
     if (log_id) TRY(sdb__recover(db, log_id));
     else sdb__streams_retain(db, NULL, db->history);
     if (!db->recovers_in_memory)
         TRY(sdb__log_folders_remove(db->io, db->real_path, db->options.flags));
-    if (log_id) return SDB_OK;
+    if (log_id) return sdb__history_open(db);
     db->changed = sdb__pager_is_lame(db->pager); /* a crash tore a superblock: write both anew */
-    return db->changed ? sdb__db_checkpoint(db, true) : SDB_OK;
+    if (db->changed) TRY(sdb__db_checkpoint(db, true));
+    return sdb__history_open(db);
 }
 
 /* Runs a step of opening as a writer would, but with its writes kept in memory (deferred.c). */

@@ -81,6 +81,8 @@ static sdb_status judge_place(sdb_changes *c, const uint64_t *given, uint64_t *f
                     "LSN %" PRIu64
                     " is not a valid position in the log of %s, which ends at %" PRIu64,
                     *from_lsn, db->path, end);
+    if (*from_lsn < c->log.first_lsn && c->log.restored_ms)
+        TRY(sdb__streams_skip(db, c->log.log_id, from_lsn));
     if (*from_lsn < c->log.first_lsn) return fail_removed(c, *from_lsn);
     c->resume = *from_lsn;
     c->point = log_end_point(&c->log);
@@ -435,6 +437,24 @@ static sdb_status look_as_guest(sdb_changes *c, look_fn look, sdb_committed *out
     return look(c, NULL, out);
 }
 
+/* Like `look`, but follows a history that has begun at the stream's position. */
+static sdb_status look_across_skip(sdb_changes *c, struct wal *wal, look_fn look,
+                                   sdb_committed *out)
+{
+    const sdb_status status = wal ? look(c, wal, out) : look_as_guest(c, look, out);
+    uint64_t lsn = c->resume;
+
+    if (status != SDB_NOTFOUND) return status;
+    ASIDE(sdb__streams_skip(c->db, wal ? c->db->log_id : c->log.log_id, &lsn));
+    if (lsn == c->resume) return status;
+    close_log_stream(c);
+    if (c->point.lsn == c->resume) c->point.lsn = lsn;
+    c->resume = lsn;
+    atomic_store(&c->place, lsn);
+    if (c->lock) TRY(publish_place(c));
+    return wal ? look(c, wal, out) : look_as_guest(c, look, out);
+}
+
 /* Looks until there is something, or the time is up. */
 static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sdb_committed *out)
 {
@@ -451,7 +471,7 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
         uint64_t waited_ms;
 
         if (wal || is_guest) {
-            sdb_status status = is_guest ? look_as_guest(c, look, out) : look(c, wal, out);
+            sdb_status status = look_across_skip(c, wal, look, out);
 
             if (status == SDB_NOTFOUND && !is_guest && db_is_guest(c->db)) continue;
             if (status != SDB_END) return status;

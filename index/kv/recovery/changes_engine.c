@@ -9,20 +9,23 @@
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 #include "index/kv/txn/large_commit.h"
+#include "wal/wal_internal.h"
 
 uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
 {
     struct wal *wal = atomic_load(&db->wal);
-    uint64_t end = wal ? sdb__wal_end(wal) : lsn;
+    const uint64_t end = wal ? sdb__wal_end(wal) : lsn, skipped = wal ? wal->skipped : 0;
 
     (void)pthread_mutex_lock(&db->stream_lock);
     for (const sdb_changes *c = db->streams; c; c = c->next) {
         uint64_t place = atomic_load(&c->place);
 
+        if (skipped && place + skipped == db->log_first) place = db->log_first;
         if (place < lsn && end - place <= c->keep_bytes) lsn = place;
     }
     (void)pthread_mutex_unlock(&db->stream_lock);
     sdb__streams_tidy(db);
+    if (skipped && lsn > db->log_first) lsn = sdb__streams_oldest(db, lsn - skipped) + skipped;
     return sdb__streams_oldest(db, lsn);
 }
 

@@ -10,6 +10,10 @@
  * The clock puts the range above that of a database which was never restored, or was restored long
  * ago. The random part separates restores that follow each other closely, or under a wrong clock.
  * LSNs stay exact in a double until the 2090s.
+ *
+ * A file with the backup mark has a *pending* history, which its first commit begins, so reading it
+ * changes nothing. Until then its position is the end of its last commit. That state belongs to
+ * both histories, so a change stream continues from there across the skipped LSNs (shared_log.h).
  */
 #include "index/kv/recovery/history.h"
 
@@ -18,7 +22,9 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/backup_mark.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/pending_history.h"
 
 #define EPOCH_MS UINT64_C(1735689600000)
 #define LSNS_PER_MS UINT64_C(4096)
@@ -42,6 +48,41 @@ sdb_status sdb__history_begin(sdb_db *db)
     db->lsn = lsn;
     db->restored_ms = now_ms;
     return SDB_OK;
+}
+
+sdb_status sdb__history_open(sdb_db *db)
+{
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+
+    if (!superblock->is_backup) return SDB_OK;
+    if (db->shipper) return sdb__history_begin(db);
+    db->lsn -= superblock->lsn_skipped;
+    db->restored_ms = sdb__pager_now_ms();
+    return SDB_OK;
+}
+
+sdb_status sdb__history_begin_pending(sdb_db *db)
+{
+    /* A shipper has told its archive where the log starts. The mark stays for the next open. */
+    if (!sdb__pager_superblock(db->pager)->is_backup || db->shipper) return SDB_OK;
+    return sdb__history_begin(db);
+}
+
+void sdb__history_end(sdb_db *db)
+{
+    if (MUTANT(lost_commits_keep_history)) return;
+    sdb__pager_mark_backup(db->pager);
+    db->restored_ms = sdb__pager_now_ms();
+}
+
+void sdb__history_end_if_unused(sdb_db *db)
+{
+    if (db->guest) return;
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    (void)pthread_mutex_lock(&db->commit_lock);
+    if (db->last_commit == 0 && !atomic_load(&db->wal)) sdb__history_end(db);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
 }
 
 sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *key)

@@ -14,7 +14,7 @@ struct history_point {
 };
 
 struct history {
-    uint64_t restored_ms; /* 0 if the database was never restored */
+    uint64_t restored_ms; /* 0 if it was never restored; if pending, the time of the open */
     uint64_t first_lsn;   /* of the log that is still there; it may be inside a commit */
     struct history_point end;
 };
@@ -30,11 +30,23 @@ struct history_point sdb__changes_point(const sdb_changes *changes);
 
 /*
  * Durably moves the database's LSN past those of the history that a restore has undone, and records
- * the time. The handle must be the file's only one, and must not have created a log yet.
+ * the time. The handle must not have created a log yet. If other threads use it, the caller holds
+ * checkpoint_lock and commit_lock.
  */
 SDB_MUST_USE sdb_status sdb__history_begin(sdb_db *db);
 
 /* The same for a file that is not open. `key` may be NULL. */
 SDB_MUST_USE sdb_status sdb__history_begin_file(const char *path, const sdb_encryption_key *key);
+
+/*
+ * The last step of a writable open. A pending history stays pending, and nothing is written, unless
+ * the handle has a log shipper, which needs the final LSN.
+ */
+SDB_MUST_USE sdb_status sdb__history_open(sdb_db *db);
+
+/* Makes a new history pending, during an open that loses commits. The next checkpoint stores it. */
+void sdb__history_end(sdb_db *db);
+/* The same before a dump is loaded, if this handle owns the database and it has had no commit. */
+void sdb__history_end_if_unused(sdb_db *db);
 
 #endif

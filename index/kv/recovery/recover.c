@@ -32,6 +32,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_archive.h"
@@ -355,6 +356,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
                           .until_commit = UINT64_MAX, .until_ms = UINT64_MAX};
     uint64_t begun = sdb__clock_now_ns();
     struct pager_stats pager;
+    bool is_discarded;
     sdb_status status;
 
     memcpy(what.identity.database_id, superblock->database_id, sizeof what.identity.database_id);
@@ -366,10 +368,10 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
         status = SDB_OK;
         log_id = 0; /* there is nothing to archive */
     }
-    if ((status == SDB_NOTFOUND || status == SDB_CORRUPT) &&
-        (db->options.flags & SDB_OPEN_DISCARD_LOG) && !what.failed)
-        status = SDB_OK;
-    if (status != SDB_OK) return log_trouble(db, status);
+    is_discarded = (status == SDB_NOTFOUND || status == SDB_CORRUPT) &&
+                   (db->options.flags & SDB_OPEN_DISCARD_LOG) && !what.failed;
+    if (status != SDB_OK && !is_discarded) return log_trouble(db, status);
+    if (is_discarded || what.reached) sdb__history_end(db);
     if (what.end_lsn > what.from_lsn && !MUTANT(recovered_log_forgotten)) db->history = log_id;
     db->old_log.id = log_id;
     if (!db->recovers_in_memory) TRY(sdb__recover_archive(db));

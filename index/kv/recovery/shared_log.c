@@ -23,6 +23,7 @@ struct segment_visit {
     /* SDB_END stops the visits, and leaves segment.file open. */
     sdb_status (*visit)(struct segment_visit *v);
     struct wal_located segment;
+    uint64_t number, skipped; /* from the segment's header */
     struct io_queue *queue;
     char path[WAL_PATH_MAX], retained[WAL_PATH_MAX];
 };
@@ -72,6 +73,8 @@ static sdb_status visit_segment(void *context, const char *name)
         *segment = (struct wal_located){op.file, header.first_lsn,
                                         v->folder ? wal_header_end(&header) : number,
                                         header.identity.log_id};
+        v->number = header.number;
+        v->skipped = header.skipped;
         status = v->visit(v);
     }
     if (status != SDB_END) sdb__io_close(op.file);
@@ -103,7 +106,11 @@ static sdb_status visit_log_folder(void *context, const char *folder)
 
 static bool is_kept_by_stream(const struct segment_visit *v)
 {
-    return find_stream(v->db, v->segment.first_lsn, v->segment.end_lsn) < v->segment.end_lsn;
+    const uint64_t first = v->segment.first_lsn, end = v->segment.end_lsn;
+
+    if (find_stream(v->db, first, end) < end) return true;
+    return v->skipped && first < end &&
+           find_stream(v->db, first - v->skipped, end - v->skipped) < end - v->skipped;
 }
 
 static sdb_status remove_unless_kept(struct segment_visit *v)
@@ -152,13 +159,36 @@ static sdb_status stop_at_lsn(struct segment_visit *v)
 }
 
 /* Segments only move from the log to the retained ones, so this order misses none. */
+static sdb_status visit_all_segments(struct segment_visit *v)
+{
+    const sdb_status status = sdb__log_folders_each(v->db->io, v->db->real_path, visit_log_folder,
+                                                    v);
+
+    return status == SDB_OK || status == SDB_NOTFOUND ? visit_segments(v) : status;
+}
+
 sdb_status sdb__streams_locate(sdb_db *db, uint64_t log_id, uint64_t lsn, struct wal_located *out)
 {
     struct segment_visit v = {.db = db, .log_id = log_id, .lsn = lsn, .visit = stop_at_lsn};
-    sdb_status status = sdb__log_folders_each(db->io, db->real_path, visit_log_folder, &v);
+    const sdb_status status = visit_all_segments(&v);
 
-    if (status == SDB_OK || status == SDB_NOTFOUND) status = visit_segments(&v);
     if (status != SDB_END) return status == SDB_OK ? SDB_NOTFOUND : status;
     *out = v.segment;
+    return SDB_OK;
+}
+
+static sdb_status stop_after_skip(struct segment_visit *v)
+{
+    return v->number == 1 && v->segment.first_lsn - v->skipped == v->lsn ? SDB_END : SDB_OK;
+}
+
+sdb_status sdb__streams_skip(sdb_db *db, uint64_t log_id, uint64_t *lsn)
+{
+    struct segment_visit v = {.db = db, .log_id = log_id, .lsn = *lsn, .visit = stop_after_skip};
+    const sdb_status status = visit_all_segments(&v);
+
+    if (status != SDB_END) return status == SDB_NOTFOUND ? SDB_OK : status;
+    sdb__io_close(v.segment.file);
+    *lsn = v.segment.first_lsn;
     return SDB_OK;
 }

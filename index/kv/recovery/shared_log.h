@@ -5,6 +5,9 @@
  * A stream publishes the LSNs that it keeps as a range lock, and a guest's stream reads the segment
  * files itself. Each owner has a log of its own, which continues the LSNs of the last one. When a
  * log ends, the segments that streams keep are *retained* in the folder NAME-changes.
+ *
+ * The first log of a new history starts after skipped LSNs (history.c). A stream that is still
+ * before them keeps that log as if they had not been skipped.
  */
 #ifndef SDB_INDEX_KV_RECOVERY_SHARED_LOG_H
 #define SDB_INDEX_KV_RECOVERY_SHARED_LOG_H
@@ -26,5 +29,10 @@ void sdb__streams_tidy(sdb_db *db);
 /* Opens the segment that has `lsn`: one of log `log_id`, or a retained one. SDB_NOTFOUND. */
 SDB_MUST_USE sdb_status sdb__streams_locate(sdb_db *db, uint64_t log_id, uint64_t lsn,
                                             struct wal_located *out);
+/*
+ * If log `log_id` or a retained one follows *lsn after skipped LSNs, and still has its first
+ * segment, moves *lsn to its start. Otherwise *lsn stays.
+ */
+SDB_MUST_USE sdb_status sdb__streams_skip(sdb_db *db, uint64_t log_id, uint64_t *lsn);
 
 #endif

@@ -11,6 +11,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/recovery/history.h"
 #include "index/kv/salvage/salvage_copy.h"
 
 enum { COPY_BATCH_BYTES = 256 * 1024 };
@@ -195,6 +196,7 @@ static sdb_status copy_once(struct salvage_copy *c, struct io *io, const char *p
     sdb__writes_init(&c->writes, options.allocator, false);
     status = fill_database(c);
     sdb__writes_done(&c->writes);
+    if (status == SDB_OK) status = sdb__history_begin(c->db); /* the copy may lack commits */
     if (status == SDB_OK) return sdb_close(c->db);
     if (status == SDB_END && sdb__io_truncate(c->db->file, 0) != SDB_OK) status = SDB_IO;
     sdb__db_free(c->db);

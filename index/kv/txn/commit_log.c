@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/pending_history.h"
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/large_commit.h"
 #include "wal/wal_stage.h"
@@ -17,10 +18,10 @@ static sdb_status begin_log_locked(sdb_db *db)
 {
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
     struct wal_options options = {.io = db->io, .allocator = db->allocator,
-                                  .folder = db->wal_folder, .first_lsn = db->lsn,
+                                  .folder = db->wal_folder,
                                   .segment_bytes = db->options.log_limit_bytes / 4,
                                   .archive = db->shipper ? NULL : db->archive,
-                                  .previous = db->history, .skipped = superblock->lsn_skipped,
+                                  .previous = db->history,
                                   .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
     struct wal *wal;
     sdb_status status;
@@ -33,6 +34,10 @@ static sdb_status begin_log_locked(sdb_db *db)
         return FAIL(db->options.flags & SDB_OPEN_SQLITE_NAMES ? SDB_READONLY : SDB_BUSY,
                     "%s was renamed, deleted or replaced, and the log at its path belongs to "
                     "another database", db->path);
+    status = sdb__history_begin_pending(db);
+    if (status != SDB_OK) return status == SDB_IO ? sdb__db_kill(db, status) : status;
+    options.first_lsn = db->lsn;
+    options.skipped = superblock->lsn_skipped;
     if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
     memcpy(options.identity.database_id, superblock->database_id,
            sizeof options.identity.database_id);

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fencing tokens keep rising across restores. Usage: lock_restore.py SDB CASE"""
+import filecmp
+import os
 import shutil
 import subprocess
 import sys
@@ -34,6 +36,41 @@ def case_file():
                 server.request("POST", "/v1/locks/held/renew", {"token": held})
     assert tokens[:3] == [1, 2, 3] and tokens == sorted(set(tokens)), tokens
     assert tokens[-1] < 1 << 52, tokens
+
+
+def next_token(database):
+    with serve(SDB, "--no-auth", database=database) as server:
+        return acquire(server.request, "later")
+
+
+def case_copies():
+    with serve(SDB) as server:
+        acquire(server.request, "first")
+    run("backup", "test.sdb", "backup.sdb")
+    run("export", "test.sdb", "--format", "dump", "all.dump")
+    shutil.copy("backup.sdb", "untouched")
+    run("backup.sdb", "SELECT count(*) FROM sqlite_schema")
+    assert filecmp.cmp("backup.sdb", "untouched", shallow=False)
+    tokens = [next_token("test.sdb")]
+    for name in "one.sdb", "two.sdb":
+        shutil.copy("backup.sdb", name)
+        tokens.append(next_token(name))
+    run("recover", "backup.sdb", "recovered.sdb")
+    tokens.append(next_token("recovered.sdb"))
+    run("import", "imported.sdb", "all.dump")
+    tokens.append(next_token("imported.sdb"))
+    assert tokens == sorted(set(tokens)), tokens
+
+
+def case_discard():
+    with serve(SDB) as server:
+        acquire(server.request, "first")
+        run("backup", "test.sdb", "checkpoint.sdb")
+        lost = acquire(server.request, "lost")
+        shutil.copy("test.sdb", "no-log.sdb")
+    assert not os.path.exists("no-log.sdb-wal")
+    run("checkpoint", "no-log.sdb", "--discard-log")
+    assert next_token("no-log.sdb") > lost
 
 
 def case_cluster():

@@ -2,6 +2,7 @@
 """Feed positions on other nodes and after restores. usage: live_history.py SDB CHECK"""
 import asyncio
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -46,15 +47,23 @@ def put(call, prefix, count=5):
         call("PUT", f"/v1/kv/a/{prefix}{number}", b"v")
 
 
+def recreate(*arguments):
+    os.remove("test.sdb")
+    run(*arguments)
+
+
 def check_restore():
     with serve(SDB) as server:
         put(server.request, "old")
     run("backup", "test.sdb", "backup.sdb")
+    run("export", "test.sdb", "--format", "dump", "all.dump")
     undone = []
     for restore in (lambda: None,
                     lambda: run("restore", "backup.sdb", "test.sdb", "--force"),
                     lambda: run("restore", "backup.sdb", "test.sdb", "--force"),
-                    lambda: shutil.copy("backup.sdb", "test.sdb")):
+                    lambda: shutil.copy("backup.sdb", "test.sdb"),
+                    lambda: recreate("recover", "backup.sdb", "test.sdb"),
+                    lambda: recreate("import", "test.sdb", "all.dump")):
         restore()
         with serve(SDB) as server:
             found = feed(server.address, server.token, None, lambda: put(server.request, "new"), 5)
