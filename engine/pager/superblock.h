@@ -68,7 +68,7 @@ struct superblock {
     uint64_t kept_checksum;
     uint64_t kept_count;
     bool log_is_optional; /* the log has no commit after `lsn`, except maintenance steps */
-    bool is_backup;       /* it has not been opened for writing since it was copied */
+    bool is_backup;       /* it has had no commit since it was copied */
     uint64_t lsn_skipped; /* `lsn` less the LSN at which the last commit ended, after a restore */
     uint64_t restored_ms; /* when this history began; 0: the database was never restored */
 };

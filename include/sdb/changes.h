@@ -16,7 +16,7 @@
  *     after a crash of the database, which only those outlive who had read to the end. What is gone
  *     is answered with SDB_NOTFOUND and the oldest LSN that is there: copy the database anew, or go
  *     on there.
- *   - A restore starts a new history at much higher LSNs, and so does opening a backup for writing.
+ *   - A restore starts a new history at much higher LSNs, and so does the first commit to a backup.
  *     The LSNs of the undone history get SDB_NOTFOUND.
  *   - In a shared database, what an open stream keeps outlasts the close or crash of the owner.
  *   - A commit may be larger than memory, for transactions are spilled. sdb_changes_next gives
