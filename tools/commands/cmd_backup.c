@@ -25,7 +25,7 @@
 #include <unistd.h>
 #include <sdb/rados.h>
 
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
 #include "tools/common/progress.h"

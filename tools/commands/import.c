@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"

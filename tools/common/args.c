@@ -69,7 +69,7 @@ static const struct tool_option table[OPTION_TOTAL] = {
                                 .help = "compression of the write-ahead log (default none)"},
     [OPTION_PAGE_SIZE] = {"page-size", "SIZE",
                           .help = "page size of a new database: 4K to 64K (default 8K)"},
-    [OPTION_READONLY] = {"readonly", NULL, .help = "open read-only; recovery leaves the file as is"},
+    [OPTION_READONLY] = {"readonly", NULL, .help = "open read-only; recovery changes no file"},
     [OPTION_DISCARD_LOG] = {"discard-log", NULL,
                             .help = "open despite a missing or corrupt log, losing its commits"},
     [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", .help = "I/O backend (default auto)"},

@@ -11,7 +11,7 @@
 #include <sdb/s3.h>
 
 #include "engine/io/descriptor.h"
-#include "index/kv/db/replace_lock.h"
+#include "index/kv/core/replace_lock.h"
 
 /* False for an in-memory database, which has no permissions to inherit. */
 static bool stat_database(const struct tool *tool, struct stat *out)

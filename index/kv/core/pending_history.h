@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pending_history.h: the first commit to a backup begins a new history (recovery/history.c). */
+/* pending_history.h: the first commit to a backup begins a new history (recovery/db_history.c). */
 #ifndef SDB_INDEX_KV_CORE_PENDING_HISTORY_H
 #define SDB_INDEX_KV_CORE_PENDING_HISTORY_H
 

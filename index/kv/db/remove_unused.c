@@ -5,7 +5,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
-#include "index/kv/db/replace_lock.h"
+#include "index/kv/core/replace_lock.h"
 
 /* It stays open for reading meanwhile, so nothing is committed between the test and the removal. */
 static sdb_status remove_if_unused(const sdb_allocator *allocator, const char *path,

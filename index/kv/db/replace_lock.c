@@ -9,7 +9,7 @@
  * A handle may open the old file before the rename, and get its lock after it. So both sides check,
  * once they have their lock, that the path still leads to the file.
  */
-#include "index/kv/db/replace_lock.h"
+#include "index/kv/core/replace_lock.h"
 
 #include <errno.h>
 #include <sdb/share.h>

@@ -26,7 +26,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/unlock.h"
-#include "index/kv/db/replace_lock.h"
+#include "index/kv/core/replace_lock.h"
 #include "index/kv/recovery/backup.h"
 #include "index/kv/verify/verify.h"
 

@@ -4,7 +4,7 @@
 #define SDB_INDEX_KV_RECOVERY_CHANGE_STREAM_H
 
 #include "index/kv/core/sharing.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/writeset/body.h"
 #include "wal/wal_stream.h"
 

@@ -32,7 +32,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_archive.h"

@@ -15,7 +15,7 @@
  *       log 1 ──b1────────── log 3 ── log 4        b1: 1, 3, 4    (5 begins before 1 ends: another
  *               └─ log 5 ──b2── log 6              b2: 5, 6        history)
  *
- *   Log 5 begins at a higher LSN than b1's (history.c), and says how many LSNs it has skipped.
+ *   Log 5 begins at a higher LSN than b1's (db_history.c), and says how many LSNs it has skipped.
  *   Where two logs go on from the same end of the same log, nobody can tell which is meant.
  * Invariants: I1 nothing is at the wanted path before it is whole, durable and verified; what is
  *   there is not touched. I2 commits are applied in order of their numbers, none is left out
@@ -32,7 +32,7 @@
 #include "engine/io/cipher.h"
 #include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/database.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/verify/verify.h"
 #include "wal/wal_archive.h"
 #include "index/kv/core/log_folder.h"

@@ -6,7 +6,7 @@
  * files itself. Each owner has a log of its own, which continues the LSNs of the last one. When a
  * log ends, the segments that streams keep are *retained* in the folder NAME-changes.
  *
- * The first log of a new history starts after skipped LSNs (history.c). A stream that is still
+ * The first log of a new history starts after skipped LSNs (db_history.c). A stream that is still
  * before them keeps that log as if they had not been skipped.
  */
 #ifndef SDB_INDEX_KV_RECOVERY_SHARED_LOG_H

@@ -16,7 +16,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/txn/commit_steps.h"
 
 enum { RECORD_VERSION = 1, RECORD_BYTES = 2 + 6 * 8 + LABEL_BYTES };

@@ -11,7 +11,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/salvage/salvage_copy.h"
 
 enum { COPY_BATCH_BYTES = 256 * 1024 };

@@ -21,7 +21,7 @@
 #include "engine/io/temporary_file.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/unlock.h"
-#include "index/kv/db/replace_lock.h"
+#include "index/kv/core/replace_lock.h"
 #include "index/kv/share/share_guest.h"
 
 enum { SCRATCH_CACHE_BYTES = 1024 * 1024, PAUSE_NS = 500000, ELECTIONS_MAX = 200 };

@@ -10,7 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/unlock.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 
 enum { ASSEMBLY_CACHE_BYTES = 8 * 1024 * 1024, MAIN_CACHE_BYTES = 64 * 1024 * 1024 };
 

@@ -17,7 +17,7 @@
 #include "engine/base/status.h"
 #include "engine/cluster/lock/lock_record.h"
 #include "engine/net/url.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "services/core/fence.h"
 #include "services/core/leadership.h"
 #include "services/core/metrics.h"

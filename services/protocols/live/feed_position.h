@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_PROTOCOLS_LIVE_FEED_POSITION_H
 #define SDB_SERVICES_PROTOCOLS_LIVE_FEED_POSITION_H
 
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 
 enum { FEED_MARKS_MAX = 512 };
 

@@ -18,7 +18,7 @@
 #include "services/replication/archive/store/archive_reader.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/unlock.h"
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "index/kv/verify/verify.h"
 #include "index/kv/writeset/body.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * history.c: starts a new history in a database that has been restored.
+ * db_history.c: starts a new history in a database that has been restored.
  *
  * A restore undoes commits whose LSNs clients may still hold. The restored file cannot know how far
  * that history went, so it continues in a range of LSNs of its own:
@@ -15,7 +15,7 @@
  * changes nothing. Until then its position is the end of its last commit. That state belongs to
  * both histories, so a change stream continues from there across the skipped LSNs (shared_log.h).
  */
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 
 #include <assert.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* history.h: points in the history of a database, and the new history after a restore. */
-#ifndef SDB_INDEX_KV_RECOVERY_HISTORY_H
-#define SDB_INDEX_KV_RECOVERY_HISTORY_H
+/* db_history.h: points in the history of a database, and the new history after a restore. */
+#ifndef SDB_INDEX_KV_RECOVERY_DB_HISTORY_H
+#define SDB_INDEX_KV_RECOVERY_DB_HISTORY_H
 
 #include <sdb/changes.h>
 #include <stdbool.h>

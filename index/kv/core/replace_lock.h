@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* replace_lock.h: the lock of sdb/replace.h, as a handle that is being opened sees it. */
-#ifndef SDB_INDEX_KV_DB_REPLACE_LOCK_H
-#define SDB_INDEX_KV_DB_REPLACE_LOCK_H
+#ifndef SDB_INDEX_KV_CORE_REPLACE_LOCK_H
+#define SDB_INDEX_KV_CORE_REPLACE_LOCK_H
 
 #include <sdb/replace.h>
 #include <stdbool.h>

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "index/kv/recovery/history.h"
+#include "index/kv/recovery/db_history.h"
 #include "tests/index/kv/restore_fixture.h"
 
 enum { COMMITS = 20 };
