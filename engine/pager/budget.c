@@ -32,10 +32,9 @@ void sdb__pool_measure_locked(struct pager *p)
     atomic_store_explicit(&p->other_bytes, bytes, memory_order_relaxed);
 }
 
-/* The limit that the budget has room for. Under pool_lock. */
-static uint32_t find_limit(const struct pager *p)
+uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes)
 {
-    uint64_t other = atomic_load_explicit(&p->other_bytes, memory_order_relaxed) + p->lent_bytes;
+    uint64_t other = other_bytes + p->lent_bytes;
     uint64_t left = other < p->budget_bytes ? p->budget_bytes - other : 0;
     uint64_t fitting = left / frame_cost(p);
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;
@@ -118,7 +117,7 @@ void sdb__pool_fit_locked(struct pager *p)
     uint32_t limit;
 
     if (p->is_starved && ++p->starved_requests % AGAIN_AFTER == 0) retry_starved(p);
-    limit = find_limit(p);
+    limit = sdb__pool_limit_locked(p, atomic_load_explicit(&p->other_bytes, memory_order_relaxed));
     if (limit == p->frame_limit && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;
     set_limit(p, limit);
     if (!MUTANT(pages_stay_beyond_the_budget)) sdb__pool_vacate_locked(p, limit);

@@ -327,7 +327,7 @@ bool sdb__pager_is_all_cached(struct pager *p)
 void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
 {
     struct pager_stats s = {0};
-    uint64_t now = sdb__pager_now_ms();
+    uint64_t now = sdb__pager_now_ms(), frames;
 
     (void)pthread_mutex_lock(&p->map_lock);
     if (now > p->superblock.written_ms) s.checkpoint_age_ms = now - p->superblock.written_ms;
@@ -343,9 +343,11 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
     (void)pthread_mutex_unlock(&p->map_lock);
     (void)pthread_mutex_lock(&p->pool_lock);
     s.cache_bytes = (uint64_t)(frames_live(p) - frames_free(p)) * p->at.page_size;
-    s.cache_limit_bytes = (uint64_t)frames_live(p) * p->at.page_size;
-    s.cache_other_bytes = atomic_load(&p->other_bytes) +
-                          frames_live(p) * (frame_cost(p) - p->at.page_size);
+    s.cache_other_bytes = atomic_load(&p->other_bytes);
+    frames = sdb__pool_limit_locked(p, s.cache_other_bytes); /* they return when one is needed */
+    if (frames < frames_live(p)) frames = frames_live(p);
+    s.cache_limit_bytes = frames * p->at.page_size;
+    s.cache_other_bytes += frames * (frame_cost(p) - p->at.page_size);
     (void)pthread_mutex_unlock(&p->pool_lock);
     s.dirty_pages = atomic_load(&p->dirty_count);
     s.evicted = atomic_load(&p->evicted);

@@ -320,6 +320,8 @@ SDB_MUST_USE sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit);
 
 /* Measures other_bytes anew. Under map_lock. */
 void sdb__pool_measure_locked(struct pager *p);
+/* The number of frames that the budget has room for, beside `other_bytes`. Under pool_lock. */
+uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes);
 /* Has as many frames as there is room for. Under pool_lock, which it may let go of meanwhile. */
 void sdb__pool_fit_locked(struct pager *p);
 /*
