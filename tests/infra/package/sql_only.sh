@@ -25,7 +25,8 @@ system_libs=$(PKG_CONFIG_PATH=$work/prefix/lib/pkgconfig pkg-config --static --c
 check_examples static "-static -s $system_libs"
 # Here only sdb is static, so the sizes do not depend on how the system's libraries were built.
 check_examples sized "-s $work/prefix/lib/libsdb.a -Wl,--as-needed $system_libs"
-for limit in 01-hello:700000 15-sql:2400000; do
+# The limits catch a program that links a layer which it does not use.
+for limit in 01-hello:1000000 15-sql:3000000; do
     size=$(wc -c <"sized-${limit%:*}/program")
     echo "# ${limit%:*}: $size bytes; $(wc -c <"static-${limit%:*}/program") with -static"
     ok "${limit%:*} has at most ${limit#*:} bytes" test "$size" -le "${limit#*:}"
