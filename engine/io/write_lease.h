@@ -12,9 +12,9 @@
  *   records of the log         go to segments that a successor removes. The holder tests the lease
  *                              after it has written a record, and before it relies on it.
  *
- * A holder that nobody could replace *pins* the lease. One that cannot go on *resigns*: that drops
- * its pins and refuses new sections, and the lease is revoked when the last open section ends. It
- * reads nothing more either, so `limit` falls to 0 when its last write has ended.
+ * The holder *pins* the lease to keep other processes from revoking it. After a fatal error the
+ * holder *resigns*: its pins are dropped, no new section opens, and the lease is revoked when the
+ * last section ends. The holder stops reading too, so `limit` falls to 0 after its last write.
  */
 #ifndef SDB_ENGINE_IO_WRITE_LEASE_H
 #define SDB_ENGINE_IO_WRITE_LEASE_H

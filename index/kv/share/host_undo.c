@@ -373,7 +373,7 @@ static sdb_status write_intervals(struct undo_writer *w, uint64_t from, uint64_t
     return status == SDB_OK ? write_ending(w, oldest, first_size) : status;
 }
 
-/* Appends to the file of checkpoint `from`, or writes one anew if that is 0. */
+/* Appends to the file of checkpoint `from`, or writes a new file if `from` is 0. */
 static sdb_status write_undo(struct host *host, unsigned which, uint64_t from, uint64_t checkpoint)
 {
     const sdb_allocator *allocator = host->db->allocator;

@@ -17,8 +17,8 @@
  *     (5, 20] list marker (20, 40] (40, 50] list marker
  *
  * A checkpoint appends what has changed since the last one. That repeats keys which the snapshots
- * already find in an earlier interval, so it writes the other file anew when the size has doubled.
- * A new owner reads the intervals only when a snapshot is resumed, or before it writes anew. So an
+ * already find in an earlier interval, so it rewrites the other file when the size has doubled.
+ * A new owner reads the intervals only when a snapshot is resumed, or before a rewrite. So an
  * idle reader costs each owner about as much as the owner's own changes.
  *
  * A dropped B+tree is still in the checkpoint, and only needs its name back. Of a dropped LSM
@@ -40,7 +40,7 @@ enum { /* offsets of the u64s in a chunk's head */
 };
 
 enum { /* offsets of the u64s in a marker */
-    UNDO_FIRST_SIZE = UNDO_HEAD, /* of the file, when it was written anew */
+    UNDO_FIRST_SIZE = UNDO_HEAD, /* of the file, after its last rewrite */
     UNDO_LIST = UNDO_HEAD + 8,   /* the offset of the chunk before it */
     UNDO_MARKER = UNDO_HEAD + 16
 };

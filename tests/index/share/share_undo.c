@@ -219,7 +219,7 @@ START_TEST(undo_file_stays_in_proportion_to_the_data)
 }
 END_TEST
 
-/* The file grows until it is written anew, with both loads in one interval. */
+/* The file grows until it is rewritten, with both loads in one interval. */
 START_TEST(snapshot_outlasts_loads_of_different_ranges)
 {
     static struct undo_rows reader;
