@@ -184,9 +184,6 @@ static sdb_status read_field(const char *at, size_t size, enum cron_field field,
 {
     const char *end = at + size;
 
-    /* Vixie cron looks only at the first character, so a star with a step counts as a star. */
-    if ((field == CRON_DAY || field == CRON_WEEKDAY) && strchr("*?", *at))
-        cron->matches_either_day = false;
     do {
         TRY(read_item(&at, field, cron));
     } while (accept_char(&at, ','));
@@ -213,7 +210,7 @@ static const char *expand_macro(const char *text)
     return text;
 }
 
-sdb_status sdb__cron_parse(const char *text, struct cron *out_cron)
+sdb_status sdb__cron_parse(const char *text, enum cron_day_rule rule, struct cron *out_cron)
 {
     unsigned count = 0;
 
@@ -230,6 +227,9 @@ sdb_status sdb__cron_parse(const char *text, struct cron *out_cron)
     for (unsigned field = CRON_FIELDS - count; *text; field++, text = next_field(text)) {
         const size_t size = strcspn(text, BLANKS);
 
+        if ((field == CRON_DAY || field == CRON_WEEKDAY) && strchr("*?", *text) &&
+            (size == 1 || rule == CRON_LEADING_STAR))
+            out_cron->matches_either_day = false;
         if (read_field(text, size, field, out_cron) == SDB_OK) continue;
         (void)sdb__status_add(SDB_INVALID, "cron field \"%.*s\"", size < 64 ? (int)size : 64, text);
         return SDB_INVALID;
@@ -239,21 +239,27 @@ sdb_status sdb__cron_parse(const char *text, struct cron *out_cron)
     return SDB_OK;
 }
 
-sdb_status sdb_cron_next(const char *cron, const char *time_zone, uint64_t after_ms,
-                         uint64_t *out_ms)
+sdb_status sdb__cron_next_ms(const char *text, enum cron_day_rule rule, const char *time_zone,
+                             uint64_t after_ms, uint64_t *out_ms)
 {
     struct time_zone *zone;
     struct cron parsed;
     int64_t next_s;
 
-    if (!cron || !out_ms) return FAIL(SDB_INVALID, "sdb_cron_next: an argument is NULL");
     if (!time_zone || !*time_zone) time_zone = "UTC";
     if (after_ms > SDB_JOB_TIME_MAX_MS) after_ms = SDB_JOB_TIME_MAX_MS;
-    TRY(sdb__cron_parse(cron, &parsed));
+    TRY(sdb__cron_parse(text, rule, &parsed));
     TRY(sdb__time_zone_load(&sdb__mem_default, time_zone, &zone));
     next_s = sdb__cron_next(&parsed, zone, (int64_t)(after_ms / 1000));
     sdb__time_zone_free(zone);
     if (next_s == CRON_NEVER) return SDB_END;
     *out_ms = (uint64_t)next_s * 1000;
     return SDB_OK;
+}
+
+sdb_status sdb_cron_next(const char *cron, const char *time_zone, uint64_t after_ms,
+                         uint64_t *out_ms)
+{
+    if (!cron || !out_ms) return FAIL(SDB_INVALID, "sdb_cron_next: an argument is NULL");
+    return sdb__cron_next_ms(cron, CRON_LEADING_STAR, time_zone, after_ms, out_ms);
 }

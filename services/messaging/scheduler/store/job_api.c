@@ -52,7 +52,8 @@ static sdb_status schedule(struct job_store *store, void *context)
     TRY(sdb__job_first(&spec, store->now_ms, &job.next_ms));
     job.spec = spec;
     job.instance = sdb__random_seed();
-    job.manual_ms = job.attempt = job.lease_ms = 0;
+    job.day_rule = CRON_LEADING_STAR;
+    job.manual_ms = job.scheduled_ms = job.attempt = job.lease_ms = 0;
     job.error = "";
     request->next_ms = next_run_ms(&job);
     if (!store->keyspace) TRY(sdb_keyspace_open(store->db, JOB_KEYSPACE, 0, &store->keyspace));
@@ -85,7 +86,8 @@ static sdb_status resume_job(struct job_store *store, struct stored_job *job)
 {
     if (!job->is_paused) return SDB_OK;
     job->is_paused = false;
-    if (job_recurs(&job->spec)) TRY(sdb__job_advance(&job->spec, store->now_ms, &job->next_ms));
+    if (job_recurs(&job->spec))
+        TRY(sdb__job_advance(&job->spec, job->day_rule, store->now_ms, &job->next_ms));
     return sdb__job_save(store, job);
 }
 

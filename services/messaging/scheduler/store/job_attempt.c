@@ -112,7 +112,7 @@ static sdb_status begin_occurrence(struct job_store *store, struct stored_job *j
 
     if (skips) after_ms -= spec->grace_ms + 1;
     job->scheduled_ms = job->next_ms;
-    status = sdb__job_advance(spec, after_ms, &job->next_ms);
+    status = sdb__job_advance(spec, job->day_rule, after_ms, &job->next_ms);
     if (status == SDB_INVALID) { /* this machine lacks the time zone */
         job->is_paused = true;
         job->error = clean_message(store, sdb_errmsg());

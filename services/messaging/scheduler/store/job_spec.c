@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
-#include "services/messaging/scheduler/store/cron.h"
 
 #define DURATION_MAX_MS (3650 * JOB_DAY_MS)
 
@@ -182,19 +182,56 @@ static bool is_past_end(const sdb_job *spec, uint64_t time_ms)
     return time_ms > (spec->until_ms ? spec->until_ms : SDB_JOB_TIME_MAX_MS);
 }
 
-sdb_status sdb__job_advance(const sdb_job *spec, uint64_t after_ms, uint64_t *next_ms)
+sdb_status sdb__job_advance(const sdb_job *spec, enum cron_day_rule rule, uint64_t after_ms,
+                            uint64_t *next_ms)
 {
     uint64_t found_ms = 0;
 
     if (!*next_ms || *next_ms > after_ms) return SDB_OK;
     if (*spec->cron) {
-        const sdb_status status = sdb_cron_next(spec->cron, spec->time_zone, after_ms, &found_ms);
+        const sdb_status status =
+            sdb__cron_next_ms(spec->cron, rule, spec->time_zone, after_ms, &found_ms);
 
         if (status < SDB_OK) return status;
     } else if (spec->every_ms) {
         found_ms = after_ms + spec->every_ms - (after_ms - *next_ms) % spec->every_ms;
     }
     *next_ms = is_past_end(spec, found_ms) ? 0 : found_ms;
+    return SDB_OK;
+}
+
+static bool is_occurrence(const struct cron *cron, const struct time_zone *zone, uint64_t time_ms)
+{
+    const int64_t time_s = (int64_t)(time_ms / 1000);
+
+    return time_ms && time_ms % 1000 == 0 && time_ms <= SDB_JOB_TIME_MAX_MS &&
+           sdb__cron_next(cron, zone, time_s - 1) == time_s;
+}
+
+sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t last_ms, uint64_t next_ms,
+                                   enum cron_day_rule *out_rule)
+{
+    struct cron lone, leading;
+    struct time_zone *zone;
+    sdb_status status = SDB_END;
+    uint64_t probe_ms = next_ms;
+
+    *out_rule = CRON_LEADING_STAR;
+    if (*spec->cron) ASIDE(status = sdb__cron_parse(spec->cron, CRON_LONE_STAR, &lone));
+    if (status != SDB_OK || !lone.matches_either_day) return SDB_OK;
+    ASIDE(status = sdb__cron_parse(spec->cron, CRON_LEADING_STAR, &leading));
+    if (status != SDB_OK) *out_rule = CRON_LONE_STAR; /* no day matches both fields */
+    if (status != SDB_OK || leading.matches_either_day) return SDB_OK;
+    /* The runner reports a missing zone, and leaves the occurrences as they are. */
+    ASIDE(status = sdb__time_zone_load(&sdb__mem_default, spec->time_zone, &zone));
+    if (status != SDB_OK) return status == SDB_INVALID ? SDB_OK : status;
+    /* The last occurrence may be of an earlier definition, unless the next one follows it. */
+    if (is_occurrence(&leading, zone, next_ms) && is_occurrence(&lone, zone, last_ms) &&
+        sdb__cron_next(&lone, zone, (int64_t)(last_ms / 1000)) == (int64_t)(next_ms / 1000))
+        probe_ms = last_ms;
+    if (is_occurrence(&lone, zone, probe_ms) && !is_occurrence(&leading, zone, probe_ms))
+        *out_rule = CRON_LONE_STAR;
+    sdb__time_zone_free(zone);
     return SDB_OK;
 }
 
@@ -206,7 +243,7 @@ sdb_status sdb__job_first(const sdb_job *spec, uint64_t now_ms, uint64_t *out_ms
     const uint64_t after_ms = keeps_start && spec->at_ms > 1 ? spec->at_ms - 1 : now_ms;
 
     *out_ms = *spec->cron || !spec->at_ms ? after_ms : spec->at_ms;
-    if (job_recurs(spec)) TRY(sdb__job_advance(spec, after_ms, out_ms));
+    if (job_recurs(spec)) TRY(sdb__job_advance(spec, CRON_LEADING_STAR, after_ms, out_ms));
     if (*out_ms && !is_past_end(spec, *out_ms)) return SDB_OK;
     return FAIL(SDB_INVALID, "the schedule ends before its first occurrence");
 }

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "services/messaging/scheduler/store/cron.h"
+
 #define JOB_DAY_MS UINT64_C(86400000)
 
 enum { JOB_HEADERS_MAX = 32 };
@@ -39,6 +41,13 @@ static inline bool job_recurs(const sdb_job *spec)
 /* The first occurrence of a new job. SDB_INVALID: it has none, or a bad expression or zone. */
 sdb_status sdb__job_first(const sdb_job *spec, uint64_t now_ms, uint64_t *out_ms);
 /* Moves the occurrence *next_ms on until it is after after_ms. It becomes 0 if none is left. */
-sdb_status sdb__job_advance(const sdb_job *spec, uint64_t after_ms, uint64_t *next_ms);
+sdb_status sdb__job_advance(const sdb_job *spec, enum cron_day_rule rule, uint64_t after_ms,
+                            uint64_t *next_ms);
+/*
+ * The rule by which a stored job was scheduled, judged by its last and its next occurrence. It is
+ * CRON_LONE_STAR if only that rule can have produced them.
+ */
+sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t last_ms, uint64_t next_ms,
+                                   enum cron_day_rule *out_rule);
 
 #endif

@@ -10,8 +10,11 @@
 #include "index/model/commit_signal.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 
-/* Only a job with headers has the second version, so 0.2.0 can read all others. */
-enum { FORMAT_VERSION = 1, HEADERS_VERSION = 2 };
+/*
+ * A job has a later version only if it needs one, so that 0.2.0 can read all others. The third has
+ * the members of the first, and marks a job with CRON_LONE_STAR. Such a job is older than headers.
+ */
+enum { FORMAT_VERSION = 1, HEADERS_VERSION = 2, LONE_STAR_VERSION = 3 };
 
 /* ---- transactions ------------------------------------------------------------------------- */
 
@@ -159,14 +162,14 @@ static bool decode(const struct member *member, sdb_slice record, void *object)
     const uint8_t *from = record.data, *end = from + record.size;
     const uint8_t version = record.size ? *from++ : 0;
 
-    if ((version != FORMAT_VERSION && version != HEADERS_VERSION) || end[-1]) return false;
+    if (version < FORMAT_VERSION || version > LONE_STAR_VERSION || end[-1]) return false;
     for (; member->type != END && from < end; member++) {
         void *to = (char *)object + member->offset;
         uint64_t number = 0;
         const size_t size = member->type >= TEXT ? strlen((const char *)from) + 1
                                                  : sdb__varint_get(from, end, &number);
 
-        if (member->type == LATER_TEXT && version == FORMAT_VERSION) {
+        if (member->type == LATER_TEXT && version != HEADERS_VERSION) {
             *(const char **)to = "";
             continue;
         }
@@ -180,18 +183,17 @@ static bool decode(const struct member *member, sdb_slice record, void *object)
 }
 
 static sdb_status put_record(struct job_store *store, sdb_slice key, const struct member *member,
-                             const void *object, uint64_t expiry_ms)
+                             const void *object, uint8_t version, uint64_t expiry_ms)
 {
     enum { TYPICAL_BYTES = 256 };
     uint8_t scratch[VARINT_MAX];
     struct buffer record = {0};
     sdb_status status = sdb__buffer_reserve(store->arena.allocator, &record, TYPICAL_BYTES);
 
-    if (status == SDB_OK) record.data[record.size++] = FORMAT_VERSION;
+    if (status == SDB_OK) record.data[record.size++] = version;
     for (; status == SDB_OK && member->type != END; member++) {
         const sdb_slice bytes = encode_member(member, object, scratch);
 
-        if (member->type == LATER_TEXT && bytes.size) record.data[0] = HEADERS_VERSION;
         status = sdb__buffer_append(store->arena.allocator, &record, bytes.data, bytes.size);
     }
     if (status == SDB_OK)
@@ -245,6 +247,7 @@ sdb_status sdb__job_decode(const char *name, sdb_slice record, struct stored_job
     *out_job = (struct stored_job){.spec.size = sizeof(sdb_job), .name = name};
     if (!decode(job_members, record, out_job) || sdb__job_check_spec(&out_job->spec) != SDB_OK)
         return fail_damaged(name);
+    if (*(const uint8_t *)record.data == LONE_STAR_VERSION) out_job->day_rule = CRON_LONE_STAR;
     make_index_key(out_job);
     return SDB_OK;
 }
@@ -258,7 +261,20 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
     TRY(sdb__job_check_name("job", name));
     status = get_record(store, record_key(&key, name), &record);
     if (status == SDB_NOTFOUND) return FAIL(status, "no such job: %s", name);
-    return status == SDB_OK ? sdb__job_decode(name, record, out_job) : status;
+    TRY(status);
+    TRY(sdb__job_decode(name, record, out_job));
+    /* 0.2.0 and 0.3.0 both wrote the first version, each with a rule of its own. */
+    if (*(const uint8_t *)record.data != FORMAT_VERSION) return SDB_OK;
+    return sdb__job_infer_day_rule(&out_job->spec, out_job->scheduled_ms, out_job->next_ms,
+                                   &out_job->day_rule);
+}
+
+static uint8_t version_of_job(const struct stored_job *job)
+{
+    if (job->day_rule == CRON_LEADING_STAR)
+        return *job->spec.headers ? HEADERS_VERSION : FORMAT_VERSION;
+    assert(!*job->spec.headers);
+    return LONE_STAR_VERSION;
 }
 
 static sdb_slice index_key_of(const struct stored_job *job)
@@ -276,7 +292,7 @@ sdb_status sdb__job_save(struct job_store *store, struct stored_job *job)
         TRY(sdb_put(store->txn, store->keyspace, index_key_of(job), (sdb_slice){"", 0}));
         if (!job->lease_ms) TRY(sdb__signal_on_commit(store->txn, JOB_KEYSPACE));
     }
-    return put_record(store, record_key(&key, job->name), job_members, job,
+    return put_record(store, record_key(&key, job->name), job_members, job, version_of_job(job),
                       job_has_ended(job) ? store->now_ms + job->spec.retention_ms : 0);
 }
 
@@ -298,7 +314,7 @@ sdb_status sdb__job_add_history(struct job_store *store, struct stored_job *job,
     struct job_key key;
 
     return put_record(store, history_key(&key, job->name, job->history_count++), attempt_members,
-                      &attempt, store->now_ms + job->spec.retention_ms);
+                      &attempt, FORMAT_VERSION, store->now_ms + job->spec.retention_ms);
 }
 
 sdb_status sdb__job_read_history(struct job_store *store, const struct stored_job *job,

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 #include "engine/base/mem.h"
+#include "services/messaging/scheduler/store/cron.h"
 
 #define JOB_KEYSPACE "sdb/jobs" /* also the channel of commit_signal.h */
 
@@ -24,6 +25,7 @@ struct stored_job {
     const char *name;
     uint64_t instance; /* random; changes with the definition */
     uint64_t is_paused;
+    enum cron_day_rule day_rule;
     uint64_t next_ms;   /* the first occurrence that has not begun */
     uint64_t manual_ms; /* when sdb_job_run_now was called */
 

@@ -17,7 +17,7 @@ static void check_occurrences(const char *text, const struct time_zone *zone, bo
     int64_t after_s = NOW_S;
     struct cron cron;
 
-    if (sdb__cron_parse(text, &cron) != SDB_OK) return;
+    if (sdb__cron_parse(text, CRON_LEADING_STAR, &cron) != SDB_OK) return;
     for (int i = 0; i < 3; i++) {
         const int64_t next_s = sdb__cron_next(&cron, zone, after_s);
 

@@ -365,6 +365,46 @@ START_TEST(reads_version_1_and_passes_over_unusable_jobs)
 }
 END_TEST
 
+/* A record as 0.2.0 and 0.3.0 write it for a job that starts on Tuesday, October 2, 2096. */
+#define STEPPED_JOB(next, last)                                                                    \
+    TEXT("\1\0\2" "INSERT INTO log VALUES(:scheduled_ms)\0" "\0" "\x80\xa8\x94\x96\xb5t" "\0"      \
+         "0 3 */2 * 1\0" "UTC\0" "\0" "\xb0\xea\1" "\5" "\xe8\7" "\xa0\xf7\x36" "\xe0\xd4\3"       \
+         "\x80\x90\xfb\xd3\t" "\0\0\0" "\11\0" next "\0" last "\0\0\0\0\0\0\0\0\0\0")
+#define OCTOBER_3 "\x80\x8f\xe3\xb6\xb5t"
+#define OCTOBER_13 "\x80\xbf\xe1\xd2\xb8\x74"
+#define OCTOBER_15 "\x80\xaf\x94\xa5\xb9t"
+
+START_TEST(stored_cron_job_keeps_the_days_of_its_release)
+{
+    const struct {
+        sdb_slice record;
+        const char *days;
+    } jobs[] = {
+        {STEPPED_JOB(OCTOBER_3, "\0"), "03 05 07 08 09 11 13 15 17 19 21 22 23 25 27 29"},
+        {STEPPED_JOB(OCTOBER_15, OCTOBER_13), "15 17 19 21 22 23 25 27 29"},
+        {STEPPED_JOB(OCTOBER_15, "\0"), "15 29"}, /* 0.3.0 */
+        {STEPPED_JOB(OCTOBER_15, OCTOBER_3), "15 29"}}; /* which has replaced another schedule */
+    sdb_keyspace *keyspace = kv_keyspace(db, JOB_KEYSPACE);
+    struct stored_job job;
+
+    OK(sdb__job_decode("j", jobs[_i].record, &job));
+    OK(sdb_put(NULL, keyspace, TEXT("jj\0"), jobs[_i].record));
+    OK(sdb_put(NULL, keyspace, (sdb_slice){job.index_key.bytes, job.index_key.size}, TEXT("")));
+    for (uint64_t day = 1; day <= 28; day++) {
+        run_at(day * 86400);
+        /* A program may define its jobs at each start. */
+        OK(sdb_job_schedule(db, NULL, "j", &job.spec));
+    }
+    EXPECT("SELECT strftime('%d', value / 1000, 'unixepoch') FROM log", jobs[_i].days);
+    job.spec.payload = "changed"; /* the new job catches up from the same start */
+    OK(sdb_job_schedule(db, NULL, "j", &job.spec));
+    query("DELETE FROM log");
+    run_at(UINT64_C(50) * 86400);
+    EXPECT("SELECT strftime('%m-%d', value / 1000, 'unixepoch') FROM log",
+           "10-15 10-29 11-05 11-19");
+}
+END_TEST
+
 /* ---- exactly once ------------------------------------------------------------------------- */
 
 static sdb_status send_and_complete(sdb_txn *txn, void *call)
@@ -510,6 +550,7 @@ int main(void)
     tcase_add_test(jobs, expired_lease_is_taken_over_and_fenced);
     tcase_add_test(jobs, bad_definition_changes_nothing);
     tcase_add_test(jobs, reads_version_1_and_passes_over_unusable_jobs);
+    tcase_add_loop_test(jobs, stored_cron_job_keeps_the_days_of_its_release, 0, 4);
     tcase_add_test(jobs, jobs_locked_by_a_prepared_transaction_do_not_block_others);
     tcase_add_test(jobs, each_job_runs_once_after_a_power_cut_at_any_step);
     tcase_add_test(jobs, each_job_runs_once_after_any_allocation_fails);
