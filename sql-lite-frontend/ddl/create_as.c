@@ -60,8 +60,9 @@ sdb_status sdb__create_as_text(struct sdb_stmt *stmt, const char *name, const st
         add_derived_type(&text, &s->columns[i], is_typed);
     }
     sdb__text_add(&text, fits ? ")" : "\n)");
-    if (is_typed)
-        sdb__text_add(&text, definition->method || definition->engine ? " TYPED," : " TYPED");
+    /* The statement declares no types, so the derived ones must not refuse later rows. */
+    if (is_typed) sdb__text_add(&text, " TYPED, UNCHECKED");
+    if (is_typed && (definition->method || definition->engine)) sdb__text_add(&text, ",");
     sdb__engine_text(&text, definition);
     return sdb__text_keep(&text, &stmt->arena, out);
 }

@@ -432,6 +432,7 @@ struct method_spec {
 struct table_options {
     bool without_rowid, strict, is_typed, has_engine;
     uint8_t engine;             /* sdb_engine */
+    bool is_unchecked;
     struct method_spec *method; /* of a table engine */
 };
 
@@ -447,6 +448,7 @@ struct definition {
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict, is_typed;
     uint8_t engine;                 /* sdb_engine */
+    bool is_unchecked;
     struct method_spec *method;     /* NULL: there is no USING, and no table engine */
     struct column_definition *columns;
     struct constraints constraints;

@@ -15,6 +15,8 @@ struct table_options sdb__parse_typing_option(struct parse *p, struct token name
 {
     if (sdb__name_compare(sdb__parse_name(p, name), "typed") == 0)
         return (struct table_options){.is_typed = true};
+    if (sdb__name_compare(sdb__parse_name(p, name), "unchecked") == 0)
+        return (struct table_options){.is_unchecked = true};
     return (struct table_options){.strict = sdb__parse_option(p, name, "strict", 1)};
 }
 
@@ -49,7 +51,8 @@ struct table_options sdb__parse_join_options(struct parse *p, struct table_optio
                         "a table can have only one ENGINE");
     return (struct table_options){a.without_rowid || b.without_rowid, a.strict || b.strict,
                                   a.is_typed || b.is_typed, a.has_engine || b.has_engine,
-                                  a.engine | b.engine, a.method ? a.method : b.method};
+                                  a.engine | b.engine, a.is_unchecked || b.is_unchecked,
+                                  a.method ? a.method : b.method};
 }
 
 void sdb__parse_set_options(struct definition *definition, struct table_options options)
@@ -57,6 +60,7 @@ void sdb__parse_set_options(struct definition *definition, struct table_options 
     definition->without_rowid = options.without_rowid;
     definition->strict = options.strict;
     definition->is_typed = options.is_typed;
+    definition->is_unchecked = options.is_unchecked;
     definition->engine = options.engine;
     definition->method = options.method;
 }

@@ -14,6 +14,7 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
     struct embedding vector;
 
     if (column_is_vector(column, &vector)) type.places = (uint8_t)vector.format;
+    if (sdb__vector_column_takes_numbers(column)) type.places = 0;
     if (!type.type && !type.places && column->type && strchr(column->type, '(') &&
         sdb__embedding_find_type(column->type, &vector) && vector.format == EMBEDDING_BIT)
         type.places = PLACES_OF_BIT_FIELD;

@@ -177,6 +177,8 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
     if (count > COLUMNS_MOST)
         sdb__parse_fail(p, SDB_LIMIT, d->at, "too many columns on %s; the limit is %d", table->name,
                         COLUMNS_MOST);
+    if (d->is_unchecked && (!d->is_typed || d->strict))
+        sdb__parse_fail(p, SDB_INVALID, d->at, "UNCHECKED needs TYPED, and excludes STRICT");
     table->columns = sdb__parse_array(p, count, sizeof *table->columns);
     for (const struct column_definition *c = d->columns; c && p->status == SDB_OK; c = c->next) {
         struct column *column = &table->columns[table->column_count];
@@ -185,6 +187,7 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
             sdb__parse_fail(p, SDB_INVALID, c->at, "duplicate column name: %s", c->name);
         column->name = c->name;
         column->type = c->type;
+        column->is_unchecked = d->is_unchecked;
         column->affinity = (uint8_t)sdb__affinity_of(c->type);
         if (table->strict || (table->is_typed && names_own_type(c->type)))
             take_type(p, table->name, c, column);

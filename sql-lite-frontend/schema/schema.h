@@ -38,6 +38,7 @@ struct column {
     struct strict strict;  /* its type in a STRICT table */
     bool not_null, is_key; /* is_key: of the primary key */
     bool is_hidden;        /* of a virtual table: `*` leaves it out */
+    bool is_unchecked;     /* of an UNCHECKED table: it keeps what does not fit `strict` */
     struct expr *generated; /* what it is computed of; NULL: it has values of its own */
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */

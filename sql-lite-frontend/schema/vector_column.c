@@ -2,6 +2,7 @@
 /* vector_column.c: see vector_column.h. */
 #include "sql-lite-frontend/schema/vector_column.h"
 
+#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
@@ -32,6 +33,23 @@ sdb_status sdb__vector_columns_mark(struct parse *p, const struct made *made)
     return p->status;
 }
 
+bool sdb__vector_column_takes_numbers(const struct column *column)
+{
+    enum { PRECISION_MAX = 64 };
+    struct embedding type;
+
+    return column_checks_vectors(column) && sdb__embedding_find_type(column->type, &type) &&
+           type.dimensions <= PRECISION_MAX && ascii_ncasecmp(column->type, "float", 5) == 0 &&
+           type.format != EMBEDDING_BIT && type.format != EMBEDDING_BFLOAT16;
+}
+
+static bool is_blob_or_array(struct value value)
+{
+    if (value.type != VALUE_TEXT) return value.type == VALUE_BLOB;
+    for (; value.size && ascii_is_space(*value.data); value.size--) value.data++;
+    return value.size && *value.data == '[';
+}
+
 sdb_status sdb__vector_column_check(const struct column *column, struct arena *arena,
                                     struct value value)
 {
@@ -39,6 +57,7 @@ sdb_status sdb__vector_column_check(const struct column *column, struct arena *a
     sdb_status status;
 
     if (!sdb__embedding_find_checked_type(column->type, &type)) return SDB_OK;
+    if (!is_blob_or_array(value) && sdb__vector_column_takes_numbers(column)) return SDB_OK;
     status = sdb__embedding_cast(&type, arena, &value);
     return status == SDB_INVALID ? SDB_END : status;
 }

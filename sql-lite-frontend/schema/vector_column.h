@@ -24,6 +24,12 @@ static inline bool column_checks_vectors(const struct column *column)
 }
 
 /*
+ * Whether a checked column is declared like FLOAT64(10), which also names a number type with its
+ * precision. It checks only blobs and arrays, and is not a vector to operators.
+ */
+bool sdb__vector_column_takes_numbers(const struct column *column);
+
+/*
  * Compares the vector types of a table with those of its new definition, which has as many columns.
  * Refuses a change that stored blobs or an index would not follow.
  */
@@ -48,7 +54,10 @@ SDB_MUST_USE static inline sdb_status column_take(const struct column *column, s
     struct embedding type;
     sdb_status status;
 
-    if (!column_is_vector(column, &type)) return sdb__strict_take(column->strict, arena, value);
+    if (!column_is_vector(column, &type)) {
+        status = sdb__strict_take(column->strict, arena, value);
+        return status == SDB_END && column->is_unchecked ? SDB_OK : status;
+    }
     status = sdb__embedding_cast(&type, arena, value);
     return status == SDB_INVALID ? SDB_END : status;
 }

@@ -8,7 +8,7 @@
  *   compared with           converted              refused
  *   the time of a series    every operand          all that is not a time
  *   DATE, TIMESTAMP(TZ)     all but text columns   a range bound that does not sort like a time;
- *                                                  any other literal but a time or ''
+ *                                                  any other literal but a time or a placeholder
  *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
  *
  * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
@@ -220,7 +220,7 @@ static enum time_refusal refusal_of(const struct typing *t, unsigned op, const s
 {
     if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
-    if (expr_is_text_literal(x) && !x->value.size) return REFUSES_NOTHING;
+    if (x->kind == EXPR_VALUE && sdb__value_is_placeholder(&x->value)) return REFUSES_NOTHING;
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }
 

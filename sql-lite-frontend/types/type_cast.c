@@ -47,7 +47,7 @@ static void make_typed_cast(const struct typing *t, struct expr *x, struct stric
     }
     /* A cast that changes nothing must not hide a column from its indexes. */
     if (from.type == to.type && strict_is_temporal(to) && !from.flags &&
-        made->kind == EXPR_COLUMN) {
+        made->kind == EXPR_COLUMN && x->op != OP_TRY_CAST) {
         *x = *made;
         return;
     }
@@ -75,6 +75,8 @@ static bool plain_cast_suffices(struct strict from, const struct expr *x, struct
 {
     if (!strict_is_own(from) || from.type == STRICT_JSON) return true;
     if (x->affinity != sdb__strict_affinity(to)) return false;
+    /* As in SQLite, the number of a date is its year, and that of a time its hour. */
+    if (strict_is_number(to) && (strict_is_datetime(from) || from.type == STRICT_TIME)) return true;
     if (to.type == STRICT_TEXT) return !strict_is_number(from) && from.type != STRICT_INTERVAL;
     return from.type == STRICT_BOOLEAN || (from.type == STRICT_DECIMAL && to.type == STRICT_REAL);
 }
@@ -98,9 +100,8 @@ void sdb__type_cast(const struct typing *t, struct expr *x)
             return;
         if (strict_is_own(to) || !plain_cast_suffices(x->left->strict, x, to))
             make_typed_cast(t, x, to);
-    } else if (strict_is_temporal(x->left->strict) && x->affinity >= AFFINITY_NUMERIC) {
-        sdb__type_refuse(t, x, "cannot cast a date, time or interval to %s",
-                         x->name ? x->name : "a number");
+    } else if (x->left->strict.type == STRICT_INTERVAL && x->affinity >= AFFINITY_NUMERIC) {
+        sdb__type_refuse(t, x, "cannot cast an interval to %s", x->name ? x->name : "a number");
     }
 }
 

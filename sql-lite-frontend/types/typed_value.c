@@ -103,6 +103,21 @@ sdb_status sdb__decimal_to_value(struct arena *arena, const struct decimal *d, s
     return copy_as_text(arena, text, sdb__decimal_write(d, text), out);
 }
 
+bool sdb__value_is_placeholder(const struct value *v)
+{
+    static const char *const words[] = {"now", "today", "tomorrow", "yesterday", "epoch",
+                                        "infinity", "-infinity", "on", "off"};
+
+    if (v->type != VALUE_TEXT) return false;
+    for (uint32_t i = 0; i < v->size; i++)
+        if (ascii_is_digit(v->data[i]) && v->data[i] != '0') return false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (v->size == strlen(words[i]) &&
+            ascii_ncasecmp((const char *)v->data, words[i], v->size) == 0)
+            return false;
+    return true;
+}
+
 /* ---- casts: each returns SDB_END for a value that does not convert ------------------------ */
 
 static sdb_status cast_to_decimal(struct arena *arena, struct strict to, struct value *v)

@@ -28,6 +28,12 @@ SDB_MUST_USE sdb_status sdb__decimal_from_value(struct arena *arena, const struc
 SDB_MUST_USE sdb_status sdb__decimal_to_value(struct arena *arena, const struct decimal *d,
                                               struct value *out);
 
+/*
+ * Whether it is text that stands for a missing value, such as '', 'unknown' or '0000-00-00'. It has
+ * no digit from 1 to 9, and is no word like 'today' that other databases read as a value.
+ */
+bool sdb__value_is_placeholder(const struct value *v);
+
 /* Whether some values of one type can be cast to the other. */
 bool sdb__typed_can_cast(struct strict from, struct strict to);
 /* The `::` operator. It rounds numbers, and leaves *v unchanged if it fails. */

@@ -29,7 +29,8 @@ sdb_status sdb__sphere_check_range(uint32_t srid, const struct geo_box *box)
 {
     if (srid && srid != GEO_SRID_WGS84)
         return FAIL(SDB_INVALID, "longitude and latitude (SRID 4326) are needed, but the geometry "
-                    "has SRID %u; see ST_Transform()", (unsigned)srid);
+                    "has SRID %u; see ST_Transform(), or measure in the plane with ::geometry",
+                    (unsigned)srid);
     if (box->min_y < -90 - GEO_RANGE_SLACK || box->max_y > 90 + GEO_RANGE_SLACK)
         return FAIL(SDB_INVALID, "latitude %.12g is outside -90 to 90; are the coordinates "
                     "swapped? X is the longitude and Y the latitude",

@@ -220,7 +220,7 @@ START_TEST(plain_columns_check_but_do_not_convert)
     static const char *const tables[] = {
         "CREATE TABLE p(id, v vector(2))", "CREATE TEMP TABLE p(id, v F32_BLOB (2)) TYPED",
         "CREATE TABLE p(id PRIMARY KEY, v halfvec(2)) WITHOUT ROWID",
-        "CREATE TABLE p(id, v FLOAT32(2)) ENGINE = column",
+        "CREATE TABLE p(id, v F32_BLOB(2)) ENGINE = column",
         "CREATE TABLE o(id); ALTER TABLE o ADD v INT8VEC(2); ALTER TABLE o RENAME TO p"};
 
     DO(tables[_i]);
@@ -239,10 +239,23 @@ START_TEST(plain_columns_check_but_do_not_convert)
 }
 END_TEST
 
+START_TEST(float_types_with_a_precision_take_numbers)
+{
+    DO("CREATE TABLE p(f FLOAT64(10), v float32(2), wide FLOAT32(65));"
+       "INSERT INTO p(f, v) VALUES (2.5, ' [3,4]'), ('1', NULL), ('n/a', NULL)");
+    GIVES("SELECT sum(f), max(f * 2), max(vector_norm(v)) FROM p", "3.5|5.0|5.0");
+    BALKS("INSERT INTO p(v) VALUES (' [1]')", "expected a vector of 2 dimensions, got 1");
+    BALKS("UPDATE p SET v = x'0000807F00000000'", "element 1 is infinite");
+    BALKS("INSERT INTO p(wide) VALUES (2.5)", "got a number");
+    BALKS("CREATE TABLE s(f FLOAT64(10)) STRICT; INSERT INTO s VALUES (2.5)", "got a number");
+}
+END_TEST
+
 START_TEST(a_dump_of_an_earlier_release_loads)
 {
     DO("CREATE TABLE before(v VECTOR(3));\nPRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
-       "CREATE TABLE p(v VECTOR(3) CHECK (v <> 0)); CREATE TABLE c(v FLOAT32(3)) ENGINE = column;"
+       "CREATE TABLE p(v VECTOR(3) CHECK (v <> 0)); CREATE TABLE c(v F32_BLOB(3))"
+       " ENGINE = column;"
        "INSERT INTO p VALUES('hello'); INSERT INTO c VALUES(1.5)");
     BALKS("INSERT INTO p VALUES(0)", "CHECK constraint failed");
     BALKS("INSERT INTO before VALUES('[1]')", "expected a vector of 3");
@@ -531,6 +544,7 @@ int main(void)
     tcase_add_test(cases, comparisons_convert_to_the_column_format);
     tcase_add_loop_test(cases, pgvector_operators_are_refused, 0, 2);
     tcase_add_loop_test(cases, plain_columns_check_but_do_not_convert, 0, 5);
+    tcase_add_test(cases, float_types_with_a_precision_take_numbers);
     tcase_add_test(cases, a_dump_of_an_earlier_release_loads);
     tcase_add_test(cases, a_new_column_type_must_fit_the_rows_and_indexes);
     tcase_add_test(cases, jsonb_is_not_read_as_floats);

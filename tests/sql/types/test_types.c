@@ -25,6 +25,10 @@ static const char *const tables[] = {
     "CREATE INDEX c ON t(p * n); CREATE INDEX d ON t(CAST(ts AS DATE)); CREATE INDEX e ON t(d)"};
 
 static const char *const answers[][2] = {
+    {FIRST("CAST(d AS INTEGER), CAST(ts AS BIGINT), CAST(tz AS NUMERIC), CAST(tm AS REAL)"),
+     "2024|2024|2024|23.0"},
+    {WHERE("d <> 'unknown' AND ts <> 'never' AND d NOT IN ('n/a', '2024-02-01')"), "1;3"},
+    {WHERE("d = '0000-00-00' OR tz IS '-' OR CASE d WHEN 'none' THEN 1 ELSE n = 2 END"), "2"},
     {FIRST("d + 30, 1 + d, d - '2023-12-31', d + i, d + tm"),
      "2024-03-01|2024-02-01|31|2024-02-29 00:00:00|2024-01-31 23:00:00"},
     {FIRST("ts - d, tz - i, tm + '2 hours', i * 1.5, -i"),
@@ -93,7 +97,10 @@ static const char *const refusals[][2] = {
     {"SELECT n * 1.5 + sum(p) FROM t GROUP BY ROLLUP (n * 1.5)", "has another type"},
     {FIRST("ts + 1"), "not defined for TIMESTAMP"},
     {FIRST("sum(d)"), "sum() is not defined"},
-    {FIRST("CAST(d AS INTEGER)"), "cannot cast DATE"},
+    {FIRST("d::INTEGER"), "cannot cast DATE"},
+    {FIRST("CAST(i AS INTEGER)"), "cannot cast INTERVAL"},
+    {WHERE("d = 'today'"), "cannot be compared"},
+    {WHERE("d < 'unknown'"), "cannot be compared"},
     {FIRST("CAST(p * 10 AS DECIMAL(2, 1))"), "cannot convert '95.00'"},
     {FIRST("d + 9223372036854775807"), "out of range"},
     {FIRST("i * 1e30"), "out of range"},
@@ -262,15 +269,36 @@ START_TEST(is_with_a_parameter_ignores_trailing_zeros)
 }
 END_TEST
 
-START_TEST(a_copy_checks_only_its_typed_columns)
+START_TEST(typed_tables_check_only_their_typed_columns)
 {
     DO(tables[0]);
-    DO("CREATE TABLE c AS SELECT d, n FROM t; ALTER TABLE c ADD note;"
-       "ALTER TABLE c ADD code VARCHAR(9)");
+    DO("CREATE TABLE c(d DATE, n INT) TYPED; INSERT INTO c SELECT d, n FROM t;"
+       "ALTER TABLE c ADD note; ALTER TABLE c ADD code VARCHAR(9)");
     GIVES("INSERT INTO c VALUES ('2024-01-01', 'n/a', 1.5, 7) RETURNING d + 1, n, typeof(code)",
           "2024-01-02|n/a|text");
     GIVES("SELECT d + n FROM c WHERE n = '2'", "2024-02-03");
     BALKS("UPDATE c SET d = 'soon'", "cannot store");
+    BALKS("CREATE TABLE u(d DATE) UNCHECKED", "UNCHECKED needs TYPED");
+    BALKS("CREATE TABLE u(d DATE) TYPED, UNCHECKED, STRICT", "excludes STRICT");
+}
+END_TEST
+
+START_TEST(a_copy_keeps_values_that_do_not_fit_its_types)
+{
+    DO(tables[0]);
+    DO(_i ? "CREATE TABLE c ENGINE = COLUMN AS SELECT n, d, ts, p, b FROM t"
+          : "CREATE TABLE c AS SELECT n, d, ts, p, b FROM t; CREATE INDEX k ON c(ts, d, p)");
+    DO("INSERT INTO c VALUES (4, '2024-04-01 00:00:00', '2024-04-01T09:30', 0.5, 0);"
+       "INSERT INTO c SELECT 5, 'total', 1704067200, avg(p), sum(b) FROM t");
+    GIVES("SELECT * FROM c WHERE n > 3 ORDER BY n",
+          "4|2024-04-01|2024-04-01 09:30:00|0.50|0;5|total|1704067200|43.1666666666667|2");
+    GIVES("SELECT n FROM c ORDER BY p", "4;1;3;5;2");
+    GIVES("SELECT sum(p), count(TRY_CAST(d AS DATE)) FROM c", "173.1666666666667|4");
+    GIVES("SELECT max(d + 1) FROM c WHERE d <> 'total'", "2024-04-02");
+    BALKS("SELECT max(d + 1) FROM c", "cannot convert 'total'");
+    GIVES("UPDATE c SET d = substr(d, 1, 7), p = p / 8 WHERE n = 1 RETURNING d, p",
+          "2024-01|1.1875");
+    GIVES("PRAGMA integrity_check", "ok");
 }
 END_TEST
 
@@ -399,7 +427,8 @@ int main(void)
     tcase_add_test(cases, definitions_over_booleans_and_decimals_stay_writable);
     tcase_add_test(cases, assigned_arithmetic_may_be_as_inexact_as_a_real);
     tcase_add_test(cases, is_with_a_parameter_ignores_trailing_zeros);
-    tcase_add_test(cases, a_copy_checks_only_its_typed_columns);
+    tcase_add_test(cases, typed_tables_check_only_their_typed_columns);
+    tcase_add_loop_test(cases, a_copy_keeps_values_that_do_not_fit_its_types, 0, 2);
     tcase_add_test(cases, recursive_decimals_are_rounded_only_on_request);
     tcase_add_loop_test(cases, trailing_zeros_of_stored_timestamps_do_not_count, 0, 3);
     tcase_add_test(cases, random_intervals_and_times_round_trip);

@@ -33,6 +33,10 @@ run "$sdb" export t.sdb b.parquet --query "SELECT d - ts FROM s"
 like "$status:$err" "1:*Parquet cannot hold*" "a negative interval is refused"
 run "$sdb" t.sdb ".dump --sqlite back"
 like "$out" "*c TEXT*e TEXT*" "a dump for SQLite uses its types"
+"$sdb" t.sdb "INSERT INTO back(a, b) VALUES ('total', 1.125)" ".dump back" >back.sql
+"$sdb" loaded.sdb <back.sql
+run "$sdb" loaded.sdb "SELECT b FROM back WHERE a = 'total'"
+is "$out$err" 1.125 "a dump keeps values that do not fit a derived type"
 
 "$sdb" t.sdb "CREATE TABLE e(ts TIMESTAMP PRIMARY KEY) STRICT;
     INSERT INTO e VALUES ('2024-01-31 10:00:00.120'), ('2024-01-31 11:00:00.000');
