@@ -521,6 +521,17 @@ static uint8_t *new_embedding_blob(enum embedding_format format, uint32_t count,
     return data;
 }
 
+sdb_status sdb__embedding_tag(const struct embedding *vector, struct arena *arena,
+                              struct value *out)
+{
+    uint8_t *data = new_embedding_blob(vector->format, vector->dimensions, arena, out);
+
+    assert(vector->format != EMBEDDING_BIT && vector->format != EMBEDDING_FLOAT8);
+    if (!data) return SDB_NOMEM;
+    memcpy(data, vector->data, (size_t)vector->dimensions * element_bits(vector->format) / 8);
+    return SDB_OK;
+}
+
 sdb_status sdb__embedding_write_numbers(const double *numbers, uint32_t count,
                                         enum embedding_format format, struct arena *arena,
                                         struct value *out)

@@ -63,7 +63,10 @@ void sdb__embedding_floats(const struct embedding *vector, uint32_t first, uint3
 SDB_MUST_USE sdb_status sdb__embedding_write(const struct embedding *vector,
                                              enum embedding_format format, struct arena *arena,
                                              struct value *out);
-/* The same for an array of numbers. */
+/* A blob of the elements as they are, unchecked. Their format is neither bits nor FLOAT8. */
+SDB_MUST_USE sdb_status sdb__embedding_tag(const struct embedding *vector, struct arena *arena,
+                                           struct value *out);
+/* The same as sdb__embedding_write for an array of numbers. */
 SDB_MUST_USE sdb_status sdb__embedding_write_numbers(const double *numbers, uint32_t count,
                                                      enum embedding_format format,
                                                      struct arena *arena, struct value *out);

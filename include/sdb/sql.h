@@ -221,6 +221,31 @@ SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_text(sdb_stmt *stmt, unsigned numb
                                                    const char *text, size_t size);
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_blob(sdb_stmt *stmt, unsigned number,
                                                    const void *data, size_t size);
+/*
+ * Binds a value of a named type: BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ, INTERVAL, DECIMAL or
+ * UUID. `text` is converted as by the :: operator; `size` may be SDB_SQL_WHOLE. The parameter then
+ * acts like a literal of that type, except in plain tables (docs/sql-types.md). The statement is
+ * planned again when the type changes, so its next step can report a type error.
+ * SDB_INVALID: also if there is no such type, or the text does not convert.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_typed(sdb_stmt *stmt, unsigned number,
+                                                    const char *type, const char *text,
+                                                    size_t size);
+
+typedef enum sdb_element {
+    SDB_ELEMENT_FLOAT32,
+    SDB_ELEMENT_FLOAT64,
+    SDB_ELEMENT_FLOAT16,
+    SDB_ELEMENT_INT8
+} sdb_element;
+
+/*
+ * Binds a copy of 1 to 16,000 little-endian elements. Vector columns and vector functions take
+ * them as a vector; anywhere else they are a blob of their bytes.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_vector(sdb_stmt *stmt, unsigned number,
+                                                     sdb_element element, const void *data,
+                                                     size_t count);
 
 /*
  * Its text with values in the place of parameters, for logs; it ends with a NUL that is not
@@ -245,7 +270,8 @@ typedef struct sdb_result_type {
 /*
  * Returns the type of a result column, also of an expression, and before the first step. The name
  * is BOOLEAN, DATE, TIME, TIMESTAMP, TIMESTAMPTZ, INTERVAL, DECIMAL, UUID, JSON, INTEGER, REAL,
- * TEXT or BLOB. As in SQLite, INTEGER arithmetic that overflows gives a real.
+ * TEXT or BLOB. As in SQLite, INTEGER arithmetic that overflows gives a real. The type can depend
+ * on the types of the parameters, so ask after binding them.
  */
 SDB_API sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column);
 /*

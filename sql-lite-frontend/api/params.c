@@ -12,6 +12,7 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 sdb_status sdb__params_begin(struct sdb_stmt *stmt)
 {
@@ -19,9 +20,10 @@ sdb_status sdb__params_begin(struct sdb_stmt *stmt)
     size_t count = (size_t)stmt->parse.params;
 
     if (!count) return SDB_OK;
-    stmt->run.params = sdb__mem_zalloc(a, count, sizeof *stmt->run.params);
-    stmt->bound = sdb__mem_zalloc(a, count, sizeof *stmt->bound);
-    if (!stmt->run.params || !stmt->bound) return SDB_NOMEM;
+    stmt->run.params = sdb__mem_zalloc(a, 2 * count, sizeof *stmt->run.params);
+    stmt->bound = sdb__mem_zalloc(a, 2 * count, sizeof *stmt->bound);
+    stmt->param_types = sdb__mem_zalloc(a, count, sizeof *stmt->param_types);
+    if (!stmt->run.params || !stmt->bound || !stmt->param_types) return SDB_NOMEM;
     stmt->run.param_count = (unsigned)count;
     return SDB_OK;
 }
@@ -30,9 +32,32 @@ void sdb__params_done(struct sdb_stmt *stmt)
 {
     const sdb_allocator *a = stmt->sql->allocator;
 
-    for (unsigned i = 0; i < stmt->run.param_count; i++) sdb__buffer_done(a, &stmt->bound[i]);
+    for (unsigned i = 0; i < run_param_slots(&stmt->run); i++) sdb__buffer_done(a, &stmt->bound[i]);
     sdb__mem_free(a, stmt->bound);
+    sdb__mem_free(a, stmt->param_types);
     sdb__mem_free(a, stmt->run.params);
+}
+
+void sdb__params_clear(struct sdb_stmt *stmt)
+{
+    for (unsigned i = 0; i < stmt->run.param_count; i++) {
+        stmt->run.params[i] = value_null();
+        stmt->param_types[i].bound = (struct bound_type){STRICT_NONE, VALUE_NULL};
+    }
+}
+
+void sdb__params_begin_plan(struct sdb_stmt *stmt)
+{
+    for (unsigned i = 0; i < stmt->run.param_count; i++)
+        stmt->param_types[i] = (struct param_type){.bound = stmt->param_types[i].bound};
+    stmt->parse.param_types = stmt->language ? NULL : stmt->param_types;
+}
+
+bool sdb__params_change_plan(const struct sdb_stmt *stmt)
+{
+    for (unsigned i = 0; i < stmt->run.param_count; i++)
+        if (param_type_has_changed(&stmt->param_types[i])) return true;
+    return false;
 }
 
 /* ---- parameters --------------------------------------------------------------------------- */
@@ -56,10 +81,21 @@ const char *sdb_stmt_param_name(const sdb_stmt *stmt, unsigned number)
     return NULL;
 }
 
+static INLINE sdb_status fill_slot(struct sdb_stmt *stmt, unsigned slot, struct value value)
+{
+    if (value_is_bytes(&value)) {
+        struct buffer *bound = &stmt->bound[slot];
+
+        bound->size = 0;
+        TRY(sdb__buffer_append(stmt->sql->allocator, bound, value.data, value.size));
+        value.data = value.size ? bound->data : (const uint8_t *)"";
+    }
+    stmt->run.params[slot] = value;
+    return SDB_OK;
+}
+
 static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct value value)
 {
-    struct buffer *bound;
-
     TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_ROWS)
         return FAIL(SDB_INVALID, "cannot bind to a running statement; call sdb_stmt_reset first");
@@ -67,14 +103,38 @@ static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct val
         return FAIL(SDB_INVALID,
                     "parameter index %u is out of range; the statement has %u parameters", number,
                     stmt->run.param_count);
-    if (value_is_bytes(&value)) {
-        bound = &stmt->bound[number - 1];
-        bound->size = 0;
-        TRY(sdb__buffer_append(stmt->sql->allocator, bound, value.data, value.size));
-        value.data = value.size ? bound->data : (const uint8_t *)"";
-    }
-    stmt->run.params[number - 1] = value;
+    TRY(fill_slot(stmt, number - 1, value));
+    stmt->param_types[number - 1].bound = (struct bound_type){STRICT_NONE, value.type};
     return SDB_OK;
+}
+
+sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct value plain,
+                                struct value typed, enum strict_type type)
+{
+    struct bound_type *bound;
+    sdb_status status;
+
+    TRY(bind(stmt, number, plain));
+    if (!type) return SDB_OK;
+    bound = &stmt->param_types[number - 1].bound;
+    status = fill_slot(stmt, stmt->run.param_count + number - 1, typed);
+    if (status != SDB_OK) { /* without its type, the value could mean something else */
+        stmt->run.params[number - 1] = value_null();
+        bound->storage = VALUE_NULL;
+        return status;
+    }
+    bound->type = (uint8_t)type;
+    if (type == STRICT_DECIMAL && plain.type == VALUE_INT) bound->storage = VALUE_REAL;
+    return SDB_OK;
+}
+
+sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *to, unsigned number)
+{
+    const struct value *plain = &from->run.params[number - 1];
+
+    assert(number >= 1 && number <= from->run.param_count);
+    return sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
+                                (enum strict_type)from->param_types[number - 1].bound.type);
 }
 
 sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)
@@ -114,7 +174,7 @@ sdb_status sdb_stmt_copy_bindings(const sdb_stmt *from, sdb_stmt *to)
     if (from->run.param_count != to->run.param_count)
         return FAIL(SDB_INVALID, "the statements have different numbers of parameters");
     for (unsigned i = 0; from != to && i < from->run.param_count; i++)
-        TRY(sdb__stmt_bind(to, i + 1, from->run.params[i]));
+        TRY(sdb__stmt_copy_binding(from, to, i + 1));
     return SDB_OK;
 }
 

@@ -120,7 +120,7 @@ static uint64_t bytes_of(const struct sdb_stmt *s)
 
     for (const struct op *op = s->planner.ops; op; op = op->made)
         bytes += op->eval.texts.used_bytes;
-    for (unsigned i = 0; i < s->run.param_count; i++) bytes += s->bound[i].capacity;
+    for (unsigned i = 0; i < run_param_slots(&s->run); i++) bytes += s->bound[i].capacity;
     if (!w) return bytes;
     return bytes + w->record.capacity + w->key.capacity + w->other_key.capacity +
            w->entry.capacity + w->eval.texts.used_bytes + w->other_texts.used_bytes;
@@ -135,8 +135,7 @@ static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
     options.parts = 1;
     options.drop = drop_plan;
     if (!sql->plans.cache) TRY(sdb_cache_new(sql->allocator, &options, &sql->plans.cache));
-    for (unsigned i = 0; i < s->run.param_count && !MUTANT(kept_plan_has_its_parameters); i++)
-        s->run.params[i] = value_null();
+    if (!MUTANT(kept_plan_has_its_parameters)) sdb__params_clear(s);
     s->is_cached = true;
     return sdb_cache_put(sql->plans.cache, (sdb_slice){s->text, s->size}, s, bytes_of(s), 0, NULL);
 }

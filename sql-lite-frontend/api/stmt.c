@@ -186,7 +186,7 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 /* Plans again for the same schema. Column names that the caller has obtained stay valid. */
 static sdb_status reoptimize(struct sdb_stmt *s)
 {
-    const struct fact *columns = s->columns;
+    struct fact *columns = (struct fact *)s->columns;
 
     if (!s->has_first_arena) {
         s->first_arena = s->arena;
@@ -194,8 +194,17 @@ static sdb_status reoptimize(struct sdb_stmt *s)
         s->has_first_arena = true;
     }
     TRY(plan_anew(s));
+    for (unsigned i = 0; i < s->column_count; i++) columns[i].strict = s->columns[i].strict;
     s->columns = columns;
     return SDB_OK;
+}
+
+sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt)
+{
+    if (stmt->state != STMT_READY || stmt->steps || !stmt_is_current(stmt) ||
+        !sdb__params_change_plan(stmt))
+        return SDB_OK;
+    return reoptimize(stmt);
 }
 
 sdb_status sdb__stmt_replan(struct sdb_stmt *s)
@@ -213,7 +222,7 @@ static sdb_status refresh(struct sdb_stmt *s)
     if (s->language) return sdb__language_refresh(s, plan_anew);
     TRY(sdb__session_schema(s->sql, s->run.txns));
     if (!stmt_is_current(s) || s->parse.status != SDB_OK) return sdb__stmt_replan(s);
-    return !sdb__planner_misled(&s->planner) &&
+    return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : reoptimize(s);
 }

@@ -3,6 +3,7 @@
  * stmt_columns.c: what a statement gives: its columns, and their values in the present row; and
  * which database it changes.
  */
+#include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/method.h"
@@ -26,7 +27,11 @@ const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column)
 sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column)
 {
     struct strict type = {0};
+    sdb_status status;
 
+    /* If that fails, there are no columns, and the next step reports why. */
+    ASIDE(status = sdb__stmt_follow_params((sdb_stmt *)stmt));
+    if (status != SDB_OK) return (sdb_result_type){0};
     if (column < stmt->column_count) type = stmt->columns[column].strict;
     if (strict_is_dynamic(type) || type.flags & TYPE_UNCERTAIN) return (sdb_result_type){0};
     if (type.type == STRICT_INT) type.type = STRICT_INTEGER;

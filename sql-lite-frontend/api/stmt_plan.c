@@ -97,6 +97,7 @@ static sdb_status plan_by_kind(struct sdb_stmt *s)
     const unsigned heads = s->sql->plans.heads;
     struct select *pragma;
 
+    sdb__params_begin_plan(s);
     s->settings = s->sql->settings;
     s->run.exact_like = s->sql->exact_like;
     s->run.schema = s->sql->schema;

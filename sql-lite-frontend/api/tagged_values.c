@@ -67,5 +67,5 @@ int sdb_arg_is_parameter(const sdb_call *call, unsigned arg)
     const struct run *run = arg < call->count ? call->call->run : NULL;
 
     return run && (uintptr_t)call->args[arg] - (uintptr_t)run->params <
-                      run->param_count * sizeof *run->params;
+                      run_param_slots(run) * sizeof *run->params;
 }

@@ -12,7 +12,8 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
@@ -53,8 +54,11 @@ static void type_assignments(struct parse *p, const struct table *table, const i
 {
     for (struct item *i = values->first; i && targets; i = i->next, targets++) {
         const struct column *column = *targets >= 0 ? &table->columns[*targets] : NULL;
+        struct embedding vector;
 
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
+        if (column && (column_is_vector(column, &vector) || column_checks_vectors(column)))
+            sdb__type_vector_param(p, i->expr);
         if (column) sdb__type_assigned_literal(p, i->expr, column->strict);
         if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
@@ -220,7 +224,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     for (const struct item *i = change->columns.first; i; i = i->next) /* names are no aliases */
         core->result = sdb__parse_add(r->p, core->result, i->expr, (struct token){0});
     if (r->p->status != SDB_OK) return NULL;
-    core->is_part = true;
+    core->is_part = core->has_plain_params = true;
     sdb__resolve_select(r, core, c->outer, names);
     if ((core->aggregates || core->windowed) && !from.count)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
@@ -430,6 +434,7 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         return c->rows;
     }
     if (change->is_new) r->unseen = source->table;
+    select_keep_params_plain(select);
     sdb__resolve_select(r, select, c->outer, names);
     if (r->p->status != SDB_OK) return false;
     width = select->column_count;

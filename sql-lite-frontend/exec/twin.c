@@ -107,7 +107,7 @@ void sdb__twin_cells(struct twin *t, const struct cells *of, struct cells *cells
 static bool is_fixed(const struct code *code, const struct run *run)
 {
     return code->constant || (uintptr_t)code->out - (uintptr_t)run->params <
-                                 run->param_count * sizeof *run->params;
+                                 run_param_slots(run) * sizeof *run->params;
 }
 
 static bool is_portable(const struct code *code)

@@ -47,7 +47,7 @@ struct run {
     const struct schema *schema;  /* its plan's: the connection may have read a newer one since */
     const sdb_allocator *allocator;
     const uint32_t *limits;       /* the connection's, by sdb_limit */
-    struct value *params;
+    struct value *params;         /* run_param_slots() of them */
     unsigned param_count;
     uint64_t memory, memory_most; /* bytes that operators hold, and may */
     uint64_t runs;                /* how often it was begun: what was found out before is void */
@@ -73,6 +73,9 @@ struct run {
     struct run_cache *geo_cache;  /* of the ST_ functions; NULL: none yet */
     struct run_cache *call_cache; /* patterns and time zones (call_cache.h), likewise */
 };
+
+/* Each parameter has a plain value and a typed one (types/type_param.h). */
+static inline unsigned run_param_slots(const struct run *run) { return 2 * run->param_count; }
 
 static inline void run_free_caches(struct run *run)
 {

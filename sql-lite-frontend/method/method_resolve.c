@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 /* Adds the position in the statement to the error of a method. */
 static bool succeeds(struct resolver *r, sdb_status status, uint32_t at)
@@ -225,6 +226,9 @@ void sdb__resolve_table_args(struct resolver *r, struct source *source)
                             source->name, number);
             return;
         }
+        if (source->columns[column].type &&
+            sdb__name_compare(source->columns[column].type, "VECTOR") == 0)
+            sdb__type_vector_param(r->p, value);
         if (sdb__expr_affinity(value) != AFFINITY_NONE)
             value = sdb__parse_unary(r->p, OP_PLUS, (struct token){r->p->text + value->at, 0},
                                      value);

@@ -100,6 +100,7 @@ struct expr {
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     bool only_searches;   /* it repeats the comparison before its AND, in a form for an index */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
+    bool keeps_fraction;  /* a division with it is not one of integers (types/type_division.c) */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -198,6 +199,7 @@ struct fact {
      * compound, that of the first and of the last arm. NULL: this one.
      */
     const struct fact *origin, *inner_origin;
+    bool keeps_fraction; /* as of an expression */
     bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */
@@ -294,6 +296,8 @@ struct select {
     /* found out by resolve.c */
     bool grouped;           /* a join in parentheses, without a name: all columns are its own */
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
+    bool has_plain_params;  /* its results are stored or searched, which decides their types */
+    bool reads_typed_table; /* one that SQLite cannot have, also through a subquery */
     bool is_asof;           /* it finds the right row of an ASOF join (op_asof.c) */
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */
@@ -309,6 +313,11 @@ struct select {
     struct fact *columns;
     unsigned column_count;
 };
+
+static inline void select_keep_params_plain(struct select *last)
+{
+    for (struct select *arm = last; arm; arm = arm->before) arm->has_plain_params = true;
+}
 
 /* Several sources in parentheses, without a name of their own? */
 static inline bool source_is_group(const struct source *source)

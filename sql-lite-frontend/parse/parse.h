@@ -36,6 +36,7 @@ struct parse {
     const char *databases[2];    /* two different ones of those that stand before a table's name */
     int params;                  /* the highest number */
     struct param_name *names;    /* of parameters that have one */
+    struct param_type *param_types; /* of each parameter (types/type_param.h); may be NULL */
     uint32_t most_bytes;         /* behind so many reading is given up */
     struct peak {
         uint32_t count, at;

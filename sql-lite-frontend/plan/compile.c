@@ -223,7 +223,7 @@ static sdb_status compile_leaf(struct planner *planner, const struct expr *x,
         code->constant = true;
         return SDB_OK;
     }
-    if (x->kind == EXPR_PARAM && (unsigned)x->column <= planner->run->param_count) {
+    if (x->kind == EXPR_PARAM && (unsigned)x->column <= run_param_slots(planner->run)) {
         code->out = &planner->run->params[x->column - 1];
         return SDB_OK;
     }

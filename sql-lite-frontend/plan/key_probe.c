@@ -59,7 +59,7 @@ static bool visit_bound(void *context, struct expr *x)
 
     if (x->kind != EXPR_PARAM)
         return x->kind != EXPR_COLUMN && sdb__planner_may_evaluate(w->planner, x);
-    if (w->params++ == PARAMS_MAX || (unsigned)x->column > run->param_count) return false;
+    if (w->params++ == PARAMS_MAX || (unsigned)x->column > run_param_slots(run)) return false;
     if (w->probe) w->probe->params[w->probe->param_count++] = &run->params[x->column - 1];
     return true;
 }
@@ -240,7 +240,7 @@ bool sdb__probe_parameter(struct planner *planner, const struct expr *parameter,
     struct key_probe *p = planner->probes;
     const struct value *bound;
 
-    if ((unsigned)parameter->column > planner->run->param_count) return false;
+    if ((unsigned)parameter->column > run_param_slots(planner->run)) return false;
     bound = &planner->run->params[parameter->column - 1];
     while (p && (p->literal != literal || p->params[0] != bound)) p = p->next;
     if (p) return p->was_literal;

@@ -398,7 +398,7 @@ const struct expr *sdb__from_matched(const struct expr *x)
 static const struct value *given(const struct run *run, const struct expr *x)
 {
     if (x->kind == EXPR_VALUE) return &x->value;
-    if (x->kind != EXPR_PARAM || (unsigned)x->column > run->param_count) return NULL;
+    if (x->kind != EXPR_PARAM || (unsigned)x->column > run_param_slots(run)) return NULL;
     return &run->params[x->column - 1];
 }
 

@@ -61,6 +61,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     x->affinity = fact->affinity;
     x->collation = fact->collation;
     x->strict = fact->strict;
+    x->keeps_fraction = fact->keeps_fraction;
     x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
 }
 
@@ -277,9 +278,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) sdb__resolve_subquery(r, x, core);
     sdb__collation_check_operation(r, x);
-    sdb__type_check_nested_dates(
-        &(struct typing){r->p, .origin = resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT},
-        x, core);
+    sdb__resolve_in_scope(r, x, core);
     sdb__resolve_strict(r, x);
     if (x->kind == EXPR_IN && x->column) x->kind = EXPR_ANY;
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
@@ -501,10 +500,12 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     }
     resolve_from(r, core);
     if (r->p->status != SDB_OK) return;
+    sdb__type_note_sources(core);
     expand_stars(r, core);
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     sdb__resolve_items(r, &core->result, core);
+    sdb__resolve_result_params(r, core);
     core->may_aggregate = core->may_window = core->resolving_result = false;
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->match < JOIN_SEMI) sdb__resolve_source_terms(r, s, core);
@@ -537,6 +538,7 @@ static void take_names(struct parse *p, struct select *const *arms, unsigned cou
 
         *fact = arms[count - 1]->columns[i];
         fact->collation = compared->collation;
+        fact->keeps_fraction = compared->keeps_fraction;
         fact->inner_origin = compared->inner_origin;
         fact->own_affinity = compared->own_affinity;
         fact->own_collation = compared->own_collation;
@@ -688,6 +690,7 @@ void sdb__resolve_results(struct resolver *r, struct select *over)
     expand_stars(r, over);
     if (r->p->status != SDB_OK) return;
     sdb__resolve_items(r, &over->result, over);
+    sdb__resolve_result_params(r, over);
     over->resolving_result = false;
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, over);
 }

@@ -189,8 +189,11 @@ static inline int resolver_only(int database)
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
 void sdb__resolve_strict(struct resolver *r, struct expr *x);
+/* Before that, the rules that depend on the tables that `core` reads. */
+void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core);
 /* The same for the columns of VALUES and of a compound; and the type of a table's column. */
 void sdb__resolve_values_types(struct resolver *r, struct select *values);
+void sdb__resolve_result_params(struct resolver *r, struct select *core);
 void sdb__resolve_compound_types(struct resolver *r, struct select *last);
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column);
 /* Has a BETWEEN compute its left side once, where that matters; resolved or not. */

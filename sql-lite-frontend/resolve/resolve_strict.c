@@ -5,8 +5,8 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/type_vector.h"
-#include "sql-lite-frontend/types/typing.h"
 
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column)
 {
@@ -38,6 +38,13 @@ static struct typing typing_of(const struct resolver *r)
     if (r->is_definition || r->has_digit_booleans)
         return (struct typing){r->p, TYPING_DEFINITION, r->has_digit_booleans};
     return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
+}
+
+void sdb__resolve_result_params(struct resolver *r, struct select *core)
+{
+    const struct typing t = typing_of(r);
+
+    if (r->p->status == SDB_OK) sdb__type_param_results(&t, core);
 }
 
 void sdb__resolve_values_types(struct resolver *r, struct select *values)
@@ -109,11 +116,22 @@ static void pass_on_geography(struct expr *x)
     }
 }
 
+void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core)
+{
+    const struct typing t = typing_of(r);
+
+    sdb__type_check_nested_dates(
+        &(struct typing){r->p, .origin = resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT},
+        x, core);
+    sdb__type_division(&t, x, core);
+}
+
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
     const struct typing t = typing_of(r);
 
     if (r->p->status != SDB_OK) return;
+    sdb__type_param_operands(&t, x);
     sdb__type_condition_operands(r->p, x);
     if (r->p->status == SDB_OK) sdb__type_vector_operands(&t, x);
     if (r->p->status != SDB_OK) return;

@@ -94,6 +94,9 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
         fact->strict = sdb__expr_type(i->expr);
+        fact->keeps_fraction = i->expr->keeps_fraction ||
+                               (core->before && count < core->before->column_count &&
+                                core->before->columns[count].keeps_fraction);
         if (!fact->strict.type && strict_is_plain_bits(i->expr->strict))
             fact->strict.places = PLACES_OF_BIT_FIELD;
         fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));

@@ -8,36 +8,14 @@
 
 struct strict sdb__decimal_type_of(const struct expr *x)
 {
-    enum { DIGITS_OF_INT32 = 10, DIGITS_OF_INT64 = 19 };
+    enum { DIGITS_OF_INT32 = 10 };
     const struct strict type = sdb__expr_type(x);
 
-    if (type.type == STRICT_DECIMAL) return type;
-    if (expr_is_null_literal(x)) return strict_decimal(1, 0);
-    if (!strict_is_integer(type)) return strict_of(STRICT_DECIMAL);
-    if (x->kind == EXPR_VALUE && x->value.i >= INT32_MIN && x->value.i <= INT32_MAX)
+    if (expr_is_null_literal(x) && type.type != STRICT_DECIMAL) return strict_decimal(1, 0);
+    if (x->kind == EXPR_VALUE && strict_is_integer(type) && x->value.i >= INT32_MIN &&
+        x->value.i <= INT32_MAX)
         return strict_decimal(DIGITS_OF_INT32, 0);
-    return strict_decimal(DIGITS_OF_INT64, 0);
-}
-
-/* A result stays within the 38 digits of Arrow and Parquet if its operands do. */
-static struct strict decimal_result(struct strict a, struct strict b, int precision, int places)
-{
-    const int portable = STRICT_PRECISION_PORTABLE;
-
-    if (!a.precision || !b.precision) return strict_of(STRICT_DECIMAL);
-    if (precision > portable && a.precision <= portable && b.precision <= portable &&
-        places < portable)
-        precision = portable;
-    return strict_decimal((unsigned)precision, (unsigned)places);
-}
-
-struct strict sdb__decimal_type_union(struct strict a, struct strict b, unsigned carry)
-{
-    const int places = a.places > b.places ? a.places : b.places;
-    const int whole_a = a.precision - a.places, whole_b = b.precision - b.places;
-
-    return decimal_result(a, b, (whole_a > whole_b ? whole_a : whole_b) + places + (int)carry,
-                          places);
+    return sdb__decimal_type_for(type);
 }
 
 /* Whether an operand is exact, or is a parameter, which counts as it is printed. */
@@ -65,8 +43,9 @@ static void type_decimal_operator(struct parse *p, struct expr *x)
         x->strict = strict_of(STRICT_REAL);
         return;
     }
-    type = x->op == OP_MUL ? decimal_result(a, b, a.precision + b.precision, a.places + b.places)
-                           : sdb__decimal_type_union(a, b, x->op != OP_REM);
+    type = x->op == OP_MUL
+               ? sdb__decimal_result_type(a, b, a.precision + b.precision, a.places + b.places)
+               : sdb__decimal_type_union(a, b, x->op != OP_REM);
     type.flags = DECIMAL_COMPUTED;
     *x = *sdb__expr_typed_op(p, (enum typed_op)ops[x->op], type, x->left, x->right, NULL);
 }

@@ -5,8 +5,8 @@
 
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
+#include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
-#include "sql-lite-frontend/types/typing.h"
 
 enum { REAL_EXACT_DIGITS = 15 };
 
@@ -57,8 +57,7 @@ static void make_typed_cast(const struct typing *t, struct expr *x, struct stric
     *x = *made;
 }
 
-/* The target of a CAST that SQLite would accept. NUMERIC alone is SQLite's own type. */
-static bool find_cast_target(const struct expr *x, struct strict *out)
+bool sdb__cast_target(const struct expr *x, struct strict *out)
 {
     return x->name && sdb__name_compare(x->name, "numeric") != 0 &&
            sdb__strict_find_alias(x->name, out);
@@ -92,7 +91,7 @@ void sdb__type_cast(const struct typing *t, struct expr *x)
         x->is_written_cast = true;
     } else if (sdb__expr_walk(x->left, is_untyped_node, NULL)) {
         return;
-    } else if (find_cast_target(x, &to)) {
+    } else if (sdb__cast_target(x, &to)) {
         if (t->has_digit_booleans && x->left->strict.type == STRICT_BOOLEAN &&
             to.type == STRICT_TEXT)
             return;
@@ -155,8 +154,10 @@ void sdb__type_promote(const struct typing *t, struct expr *x, struct strict con
     x->promoted |= pass;
     if (x->kind == EXPR_VALUE) {
         if (context.type == STRICT_DECIMAL) promote_literal(t->p, x);
+    } else if (x->kind == EXPR_PARAM) {
+        sdb__type_param(t->p, x);
     } else if (x->kind == EXPR_CAST) {
-        if (find_cast_target(x, &to) && strict_is_own(to)) make_typed_cast(t, x, to);
+        if (sdb__cast_target(x, &to) && strict_is_own(to)) make_typed_cast(t, x, to);
     } else if (expr_is_arithmetic(x)) {
         promote_operands(t, x, context);
         if (expr_is_typed(x->left) || expr_is_typed(x->right)) sdb__type_arithmetic(t, x);
@@ -294,7 +295,7 @@ static bool is_reduced_date(const struct expr *x, const struct select *scope)
         } else if (sdb__expr_calls(x, " min max coalesce ifnull ")) {
             x = x->list.first->expr;
         } else if (x->kind == EXPR_CAST) {
-            return is_nested && find_cast_target(x, &to) && strict_is_datetime(to);
+            return is_nested && sdb__cast_target(x, &to) && strict_is_datetime(to);
         } else {
             return is_nested && is_shifted &&
                    sdb__expr_calls(x, " current_date current_timestamp date datetime ");

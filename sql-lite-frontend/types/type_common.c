@@ -5,31 +5,31 @@
  * Branches without a common type are not an error, because SQLite programs write coalesce(day,
  * 'none'). Such values stay as they are, and the result is untyped.
  */
-#include "sql-lite-frontend/types/typing.h"
+#include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 static struct strict common_number_type(struct parse *p, struct expr **const *slots, size_t count)
 {
     struct strict all = strict_decimal(1, 0);
-    bool has_real = false, has_other = false;
+    bool has_other = false;
     uint8_t flags = 0;
 
     for (size_t i = 0; i < count; i++) {
         const struct expr *x = *slots[i];
-        const struct strict type = sdb__expr_type(x);
+        struct strict type = sdb__expr_type(x);
         struct value v;
 
         if (type.type == STRICT_BLOB) return strict_of(STRICT_NONE);
-        all = sdb__decimal_type_union(all, sdb__decimal_type_of(x), 0);
         flags |= type.flags & DECIMAL_COMPUTED;
-        has_real |= type.type == STRICT_REAL;
-        if (x->kind == EXPR_VALUE)
+        if (x->kind == EXPR_VALUE && type.type != STRICT_REAL) {
             has_other |= !sdb__literal_converts(p, x, strict_of(STRICT_DECIMAL), &v);
-        else
-            has_other |= !strict_is_number(type) || type.flags & TYPE_UNCERTAIN;
+            type = sdb__decimal_type_of(x);
+        }
+        has_other = has_other || !sdb__type_common(all, type, &all);
     }
     if (has_other) return (struct strict){.type = STRICT_DECIMAL, .flags = flags | TYPE_UNCERTAIN};
-    all.flags = flags;
-    return has_real ? strict_of(STRICT_REAL) : all;
+    if (all.type == STRICT_DECIMAL) all.flags = flags;
+    return all;
 }
 
 static struct strict common_datetime_type(struct parse *p, struct expr **const *slots, size_t count,
@@ -49,7 +49,7 @@ static struct strict common_datetime_type(struct parse *p, struct expr **const *
             type.type = memchr(x->value.data, ':', x->value.size) ? STRICT_TIMESTAMP : STRICT_DATE;
         has_other |= !strict_is_datetime(type);
         if (type.hint) type.type = type.hint;
-        if (strict_is_datetime(type) && type.type > all.type) all.type = type.type;
+        if (strict_is_datetime(type)) (void)sdb__type_common(all, strict_of(type.type), &all);
         is_stored = is_stored && type.flags;
         every_form &= type.flags;
         if (compares && type.flags & TIME_OF_FILE) every_form = 0;
@@ -94,7 +94,10 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
 
     if (!type.type) return type;
     for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
-    for (size_t i = 0; i < count && has_own; i++) sdb__type_promote(t, *slots[i], type);
+    for (size_t i = 0; i < count && has_own; i++) {
+        sdb__type_promote(t, *slots[i], type);
+        sdb__type_plain_param(p, slots[i], type);
+    }
     if (p->status != SDB_OK) return strict_of(STRICT_NONE);
     if (type.type == STRICT_DECIMAL)
         type = common_number_type(p, slots, count);
@@ -131,6 +134,39 @@ bool sdb__choice_returns(const struct expr *x, unsigned position)
     return position < expr_arg_count(x) && (position != 1 || !x->function->window);
 }
 
+static void convert_ordered(struct parse *p, struct strict type, struct expr **at)
+{
+    if (expr_is_null_literal(*at)) return;
+    if ((*at)->strict.type == STRICT_JSON && type.type != STRICT_JSON)
+        sdb__operand_read_json(p, at);
+    if (type.type == STRICT_TIME || type.type == STRICT_INTERVAL)
+        sdb__expr_coerce(p, at, type);
+    else if ((*at)->kind != EXPR_VALUE || !strict_is_datetime(type))
+        sdb__operand_convert(p, at, type, true);
+}
+
+/* min(), max() and their like order their operands, so those that have no common type fail. */
+static void unify_ordered(const struct typing *t, struct expr **const *slots, size_t count)
+{
+    struct strict all = {0};
+
+    for (size_t i = 0; i < count && !all.type; i++)
+        if (strict_is_own((*slots[i])->strict)) all = (*slots[i])->strict;
+    if (!all.type || all.flags & TYPE_UNCERTAIN || t->origin == TYPING_DEFINITION) return;
+    for (size_t i = 0; i < count; i++) {
+        struct strict common;
+
+        sdb__type_promote(t, *slots[i], all);
+        if (sdb__type_relate(all, sdb__expr_type(*slots[i]), &common) == TYPES_UNRELATED)
+            sdb__type_refuse_comparison(t, all, slots[i]);
+        else if (common.type != STRICT_TEXT && common.type != STRICT_BLOB)
+            all = strict_of(common.type);
+    }
+    for (size_t i = 0; i < count; i++)
+        if (sdb__type_relate(all, sdb__expr_type(*slots[i]), NULL) == TYPES_BY_VALUE)
+            convert_ordered(t->p, all, slots[i]);
+}
+
 void sdb__type_choice(const struct typing *t, struct expr *x)
 {
     const bool compares = x->kind == EXPR_CALL && x->function->scalar && !x->function->loop;
@@ -147,6 +183,7 @@ void sdb__type_choice(const struct typing *t, struct expr *x)
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) slots[count++] = &i->expr;
     if (x->right) slots[count++] = &x->right;
+    if (count > 1 && sdb__expr_calls(x, " min max least greatest ")) unify_ordered(t, slots, count);
     first = (*slots[0])->strict;
     type = count == 1 ? first : sdb__type_unify(t, slots, count, compares);
     if (strict_is_own(first) && strict_is_own(type) && !(type.flags & TYPE_UNCERTAIN) &&

@@ -2,58 +2,36 @@
 /*
  * type_compare.c: comparisons with a typed operand (typing.h).
  *
- * The typed side stays as it is, so that its indexes and zone maps apply, and the other side is
- * converted. A literal that does not convert is refused, except the '' with which programs test for
- * a missing value. A parameter that does not convert to a UUID or a BOOLEAN matches nothing.
+ * type_relation.h says whether two types compare. The typed side then stays as it is, so that its
+ * indexes and zone maps apply, and the other side is converted. A literal that does not convert is
+ * refused, except the '' with which programs test for a missing value. type_operand.h handles all
+ * values that are not known yet.
  */
-#include <float.h>
 #include <math.h>
 
-#include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_operand.h"
+#include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
-#include "sql-lite-frontend/types/typing.h"
 
-static sdb_status convert_if_possible(const struct call *call, const struct value *const *args,
-                                      unsigned count, struct value *out)
-{
-    sdb_status status = SDB_OK;
-
-    (void)count;
-    *out = *args[0];
-    if (value_is_bytes(out))
-        ASIDE(status = sdb__typed_cast(call->arena, strict_of(STRICT_NONE),
-                                       strict_of(call->function->returns), out));
-    return status == SDB_INVALID ? SDB_OK : status;
-}
-
-static struct expr *converted_if_possible(struct parse *p, struct expr *x, struct strict type)
-{
-    static const struct function functions[] = {
-        {.name = "boolean", 1, 1, PURE, convert_if_possible, .returns = STRICT_BOOLEAN},
-        {.name = "uuid", 1, 1, PURE, convert_if_possible, .returns = STRICT_UUID}};
-    const struct function *f = &functions[type.type == STRICT_UUID];
-
-    return sdb__expr_internal_call(p, f, x, strict_of(STRICT_ANY));
-}
+struct comparison {
+    const struct typing *t;
+    bool orders; /* it is not a test for equality, and it may refuse a value */
+};
 
 void sdb__type_condition(struct parse *p, struct expr **at)
 {
-    if (*at && (*at)->strict.flags & TEXT_OF_FILE && p->status == SDB_OK)
-        *at = converted_if_possible(p, *at, strict_of(STRICT_BOOLEAN));
+    if (*at && (*at)->strict.flags & TEXT_OF_FILE)
+        sdb__operand_convert(p, at, strict_of(STRICT_BOOLEAN), false);
 }
 
-static bool are_comparable_types(struct strict type, const struct expr *x)
+void sdb__type_refuse_comparison(const struct typing *t, struct strict type, struct expr **at)
 {
-    const struct strict other = sdb__expr_type(x);
+    char name[STRICT_NAME_MAX], other[STRICT_NAME_MAX];
 
-    if (other.type == type.type || other.type == STRICT_JSON ||
-        (type.flags | other.flags) & TYPE_UNCERTAIN)
-        return true;
-    if (strict_is_datetime(type) && x->kind == EXPR_VALUE && !x->strict.type)
-        return true; /* time_operand.c decides */
-    if (strict_is_number(other)) return strict_is_number(type);
-    return !strict_is_own(other) || (strict_is_datetime(type) && strict_is_datetime(other));
+    *at = sdb__expr_clone(t->p, *at);
+    sdb__type_refuse(t, *at, "%s cannot be compared with %s; cast one of them",
+                     sdb__strict_name(type, name), sdb__strict_name(sdb__expr_type(*at), other));
 }
 
 static void meet_literal(const struct typing *t, struct strict type, struct expr **at)
@@ -71,12 +49,6 @@ static void meet_literal(const struct typing *t, struct strict type, struct expr
     }
 }
 
-/* Whether the affinity and collation of a DECIMAL on the other side are enough. */
-static bool compares_as_decimal(const struct expr *x)
-{
-    return sdb__expr_is_constant(x) || sdb__expr_affinity(x) >= AFFINITY_NUMERIC;
-}
-
 static void wrap_as_decimal(struct parse *p, struct expr **at)
 {
     if ((*at)->strict.type == STRICT_DECIMAL) return;
@@ -84,98 +56,151 @@ static void wrap_as_decimal(struct parse *p, struct expr **at)
     sdb__expr_set_type(p, *at, (struct strict){.type = STRICT_DECIMAL, .flags = TYPE_UNCERTAIN});
 }
 
-/* The text "Inf" is not a decimal, and so would sort before all of them. */
-static sdb_status limit_infinity(const struct call *call, const struct value *const *args,
-                                 unsigned count, struct value *out)
+static bool may_be_infinite(const struct expr *x)
 {
-    (void)call;
-    (void)count;
-    *out = *args[0];
-    if (out->type == VALUE_REAL && isinf(out->r)) *out = value_real(copysign(DBL_MAX, out->r));
-    return SDB_OK;
-}
-
-static void make_finite(struct parse *p, struct expr **at)
-{
-    static const struct function f = {.name = "finite", 1, 1, PURE, limit_infinity};
-    const struct expr *x = *at;
-    const struct strict type = sdb__expr_type(x);
-
     if (sdb__expr_is_literal(x)) {
         const struct value v = sdb__expr_literal(x);
 
-        if (v.type != VALUE_REAL || !isinf(v.r)) return;
+        return v.type == VALUE_REAL && isinf(v.r);
     }
-    if ((x->kind == EXPR_PARAM || type.type == STRICT_REAL) &&
-        sdb__expr_affinity(x) < AFFINITY_NUMERIC)
-        *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+    return (x->kind == EXPR_PARAM || sdb__expr_type(x).type == STRICT_REAL) &&
+           sdb__expr_affinity(x) < AFFINITY_NUMERIC;
+}
+
+static void meet_decimal(const struct comparison *c, struct strict type, bool is_unknown,
+                         struct expr **at)
+{
+    struct parse *p = c->t->p;
+    const bool checks = is_unknown && c->orders && !(type.flags & TYPE_UNCERTAIN);
+
+    if (may_be_infinite(*at) || (checks && (*at)->kind != EXPR_VALUE))
+        sdb__operand_convert(p, at, type, checks);
+    if ((*at)->kind == EXPR_VALUE)
+        meet_literal(c->t, type, at);
+    else if (!sdb__expr_is_constant(*at) && sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
+        wrap_as_decimal(p, at); /* otherwise the affinity and collation of the DECIMAL suffice */
+}
+
+/* A value that may be a time or a number, such as coalesce(expires, 0), beside a number. */
+static void meet_number(const struct comparison *c, struct expr **at, const struct expr *other)
+{
+    const struct strict type = sdb__expr_type(other);
+
+    if (c->orders && (*at)->strict.hint && (*at)->kind != EXPR_COLUMN && strict_is_number(type) &&
+        !(type.flags & TYPE_UNCERTAIN))
+        sdb__operand_convert(c->t->p, at, strict_of(STRICT_REAL), true);
+}
+
+/* JSON is compared as text with text, and as the scalar that it holds with any other type. */
+static void meet_json(const struct comparison *c, struct expr **at, struct expr **other)
+{
+    struct parse *p = c->t->p;
+    struct strict type;
+
+    if ((*at)->strict.type != STRICT_JSON || c->t->origin == TYPING_DEFINITION) return;
+    sdb__type_param(p, *other);
+    if (c->orders) sdb__type_plain_param(p, other, strict_of(STRICT_DECIMAL));
+    type = sdb__expr_type(*other);
+    if (type.type == STRICT_JSON || (!strict_is_own(type) && !strict_is_number(type))) return;
+    sdb__operand_read_json(p, at);
+    if (!strict_is_own(type)) sdb__operand_convert(p, at, type, c->orders);
 }
 
 /* Converts *at, which is compared with a value of `type`. */
-static void meet_type(const struct typing *t, struct strict type, struct expr **at)
+static void meet_type(const struct comparison *c, struct strict type, struct expr **at)
 {
-    char name[STRICT_NAME_MAX], other[STRICT_NAME_MAX];
+    const struct typing *t = c->t;
     struct parse *p = t->p;
+    enum type_relation relation;
+    bool is_unknown;
 
     if (p->status != SDB_OK || (!strict_is_own(type) && !type.hint)) return;
     if (sdb__expr_is_literal(*at))
         sdb__type_assigned_literal(p, *at, strict_of(type.type));
-    else
+    else if (!type.hint || (*at)->kind != EXPR_PARAM)
         sdb__type_promote(t, *at, type);
-    if (type.hint || type.type == STRICT_JSON || (*at)->strict.type == type.type) return;
-    if (type.type == STRICT_DECIMAL) make_finite(p, at);
-    if (!are_comparable_types(type, *at)) {
-        *at = sdb__expr_clone(p, *at);
-        sdb__type_refuse(t, *at, "%s cannot be compared with %s; cast one of them",
-                         sdb__strict_name(type, name),
-                         sdb__strict_name(sdb__expr_type(*at), other));
-    } else if (strict_is_datetime(type)) {
-        return;
+    if (type.hint || (*at)->strict.type == type.type || expr_is_null_literal(*at)) return;
+    relation = sdb__type_relate(type, sdb__expr_type(*at), NULL);
+    is_unknown = relation == TYPES_BY_VALUE || sdb__expr_type(*at).type == STRICT_BLOB;
+    if (strict_is_datetime(type) && (*at)->kind == EXPR_VALUE && !(*at)->strict.type &&
+        (*at)->value.type != VALUE_BLOB)
+        return; /* time_operand.c decides, and takes 2024 for a year */
+    if (relation == TYPES_UNRELATED) {
+        sdb__type_refuse_comparison(t, type, at);
+    } else if (type.type == STRICT_DECIMAL) {
+        meet_decimal(c, type, is_unknown, at);
+    } else if (strict_is_datetime(type) || type.type == STRICT_JSON) {
+        if (c->orders && is_unknown && !sdb__expr_is_constant(*at))
+            sdb__operand_convert(p, at, type, true);
     } else if (strict_is_temporal(type)) {
         sdb__expr_coerce(p, at, type);
     } else if ((*at)->kind == EXPR_VALUE) {
         meet_literal(t, type, at);
-    } else if (type.type == STRICT_DECIMAL) {
-        if (!compares_as_decimal(*at)) wrap_as_decimal(p, at);
-    } else if (((*at)->kind != EXPR_COLUMN || (*at)->strict.flags & TEXT_OF_FILE) &&
-               !strict_is_number(sdb__expr_type(*at))) {
-        *at = converted_if_possible(p, *at, type);
+    } else if (is_unknown && (t->origin != TYPING_DEFINITION || (*at)->kind != EXPR_COLUMN)) {
+        sdb__operand_convert(p, at, type, c->orders);
     }
 }
 
-static void meet_subquery(const struct typing *t, struct expr **left, struct select *select,
+static void meet_pair(const struct comparison *c, struct expr **left, struct expr **right)
+{
+    meet_json(c, left, right);
+    meet_json(c, right, left);
+    meet_type(c, (*left)->strict, right);
+    meet_type(c, (*right)->strict, left);
+    meet_number(c, left, *right);
+    meet_number(c, right, *left);
+}
+
+static void meet_subquery(const struct comparison *c, struct expr **left, struct select *select,
                           unsigned column)
 {
+    struct parse *p = c->t->p;
+    struct expr result = {.kind = EXPR_COLUMN}, *as_result = &result;
     struct strict own, other;
     struct expr ***slots;
     size_t count;
 
     if (column >= select->column_count) return;
+    slots = sdb__column_slots(p, select, column, &count);
+    result.strict = other = select->columns[column].strict;
+    meet_json(c, left, &as_result);
+    for (size_t i = 0; i < count && other.type == STRICT_JSON; i++) {
+        meet_json(c, slots[i], left);
+        select->columns[column].strict = (*slots[i])->strict;
+    }
+    if (select->columns[column].strict.type != other.type) {
+        other = strict_of(STRICT_ANY);
+        select->columns[column].affinity = select->columns[column].own_affinity = AFFINITY_NONE;
+    }
     own = (*left)->strict;
-    other = select->columns[column].strict;
-    meet_type(t, other, left);
+    meet_type(c, other, left);
+    meet_number(c, left, &result);
     if (!strict_is_own(own) || strict_is_own(other)) return;
-    slots = sdb__column_slots(t->p, select, column, &count);
     for (size_t i = 0; i < count; i++) {
-        meet_type(t, own, slots[i]);
-        if (own.type == STRICT_DECIMAL) wrap_as_decimal(t->p, slots[i]);
+        meet_type(c, own, slots[i]);
+        if (own.type == STRICT_DECIMAL) wrap_as_decimal(p, slots[i]);
     }
     if (sdb__strict_collation(own) != ORDERED_BYTES) sdb__column_set_type(select, column, own);
 }
 
-static void meet_listed(const struct typing *t, struct expr *x)
+static void meet_listed(const struct comparison *c, struct expr *x)
 {
     const bool has_results = x->kind == EXPR_CASE && x->op != OP_AND;
 
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
+        meet_json(c, &x->left, &i->expr);
+        meet_json(c, &i->expr, &x->left);
+        meet_number(c, &x->left, i->expr);
+    }
+    for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
         if (strict_is_own(x->left->strict) || !strict_is_own(i->expr->strict)) continue;
-        meet_type(t, i->expr->strict, &x->left);
+        meet_type(c, i->expr->strict, &x->left);
         /* IN takes only the affinity and collation of its left side. */
-        if (i->expr->strict.type == STRICT_DECIMAL) wrap_as_decimal(t->p, &x->left);
+        if (i->expr->strict.type == STRICT_DECIMAL) wrap_as_decimal(c->t->p, &x->left);
         break;
     }
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
-        meet_type(t, x->left->strict, &i->expr);
+        meet_type(c, x->left->strict, &i->expr);
 }
 
 /* CHECK (stop - start < 5) keeps SQLite's subtraction, as an interval is not a number. */
@@ -192,8 +217,16 @@ static void restore_subtraction(struct parse *p, struct expr **at, const struct 
                                             .strict = strict_of(STRICT_ANY)});
 }
 
+static bool is_ordering(const struct expr *x)
+{
+    const unsigned op = x->kind == EXPR_IN ? (unsigned)x->column : x->op; /* of ANY and ALL */
+
+    return (op >= OP_LT && op <= OP_GE) || (x->kind == EXPR_CASE && op == OP_AND);
+}
+
 void sdb__type_comparison(const struct typing *t, struct expr *x)
 {
+    const struct comparison c = {t, is_ordering(x) && t->origin != TYPING_DEFINITION};
     unsigned column = 0;
 
     if (x->kind == EXPR_BINARY && t->origin == TYPING_DEFINITION) {
@@ -201,15 +234,14 @@ void sdb__type_comparison(const struct typing *t, struct expr *x)
         restore_subtraction(t->p, &x->right, x->left);
     }
     if (x->kind == EXPR_BINARY) {
-        meet_type(t, x->left->strict, &x->right);
-        meet_type(t, x->right->strict, &x->left);
+        meet_pair(&c, &x->left, &x->right);
     } else if (!x->select) {
-        meet_listed(t, x);
+        meet_listed(&c, x);
     } else if (x->left->kind != EXPR_ROW) {
-        meet_subquery(t, &x->left, x->select, 0);
+        meet_subquery(&c, &x->left, x->select, 0);
     } else {
         for (struct item *i = x->left->list.first; i; i = i->next)
-            meet_subquery(t, &i->expr, x->select, column++);
+            meet_subquery(&c, &i->expr, x->select, column++);
     }
     if (t->p->status == SDB_OK) sdb__time_resolve(t, x);
 }

@@ -5,6 +5,7 @@
 #include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 static sdb_status convert_to_format(const struct call *call, const struct value *const *args,
                                     unsigned count, struct value *out);
@@ -49,6 +50,11 @@ static bool is_strict_vector(const struct expr *x)
     " vector vector32 vector64 vector16 vectorb16 vector8 vector_int8 vector1bit binary_quantize " \
     "l2_normalize subvector vector_slice vector_concat "
 
+#define VECTOR_MEASURES                                                                            \
+    "vector_extract vector_norm l2_norm l1_distance l2_distance vector_distance_l2 "               \
+    "cosine_distance vector_distance_cos inner_product vector_negative_inner_product "             \
+    "vector_distance_dot "
+
 static bool yields_vector(const struct expr *x)
 {
     return is_vector_column(x) ||
@@ -84,6 +90,7 @@ static void convert_vector(struct parse *p, unsigned format, struct expr **at)
 /* Another column stays as it is, so that its indexes apply. */
 static void meet_vector(struct parse *p, const struct expr *column, struct expr **at)
 {
+    if (yields_vector(column)) sdb__type_vector_param(p, *at);
     if (is_strict_vector(column) && (*at)->kind != EXPR_COLUMN)
         convert_vector(p, column->strict.places, at);
 }
@@ -157,12 +164,18 @@ static void read_columns_as_bits(struct parse *p, const struct expr *call)
 {
     for (struct item *i = call->list.first; i; i = i->next) {
         if (strict_is_plain_bits(i->expr->strict) &&
-            sdb__expr_calls(call, VECTOR_TRANSFORMS "vector_extract vector_norm l2_norm "
-                            "l1_distance l2_distance vector_distance_l2 cosine_distance "
-                            "vector_distance_cos inner_product vector_negative_inner_product "
-                            "vector_distance_dot "))
+            sdb__expr_calls(call, VECTOR_TRANSFORMS VECTOR_MEASURES))
             convert_vector(p, EMBEDDING_BIT, &i->expr);
     }
+}
+
+static void type_vector_arguments(struct parse *p, const struct expr *call)
+{
+    if (!p->param_types ||
+        !sdb__expr_calls(call, VECTOR_TRANSFORMS VECTOR_MEASURES "vector_dims hamming_distance "
+                               "jaccard_distance "))
+        return;
+    for (struct item *i = call->list.first; i; i = i->next) sdb__type_vector_param(p, i->expr);
 }
 
 static void refuse_vector_call(const struct typing *t, struct expr *x)
@@ -191,6 +204,7 @@ static void refuse_vector_cast(const struct typing *t, struct expr *x)
 void sdb__type_vector_operands(const struct typing *t, struct expr *x)
 {
     if (x->kind == EXPR_CALL) {
+        type_vector_arguments(t->p, x);
         read_columns_as_bits(t->p, x);
         if (x->list.first && t->p->status == SDB_OK) refuse_vector_call(t, x);
     } else if (x->kind == EXPR_CAST) {

@@ -6,6 +6,7 @@
 #ifndef SDB_SQL_TYPES_TYPING_H
 #define SDB_SQL_TYPES_TYPING_H
 
+#include "sql-lite-frontend/types/type_relation.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
 /* Where the SQL comes from decides what a type error does. */
@@ -41,6 +42,8 @@ struct expr *sdb__expr_internal_call(struct parse *p, const struct function *f, 
 __attribute__((format(printf, 3, 4))) void sdb__type_refuse(const struct typing *t, struct expr *x,
                                                             const char *format, ...);
 void sdb__type_cast(const struct typing *t, struct expr *x);
+/* The target of a CAST that SQLite would accept. NUMERIC alone is SQLite's own type. */
+bool sdb__cast_target(const struct expr *x, struct strict *out);
 /*
  * Gives an untyped expression the meaning that it has beside a value of type `context`: casts to
  * sdb's types are real ones, CURRENT_DATE is a DATE, and beside a DECIMAL, 0.1 is exact.
@@ -71,8 +74,13 @@ void sdb__type_arithmetic(const struct typing *t, struct expr *x);
 void sdb__type_require_number(struct parse *p, struct expr **at);
 /* The narrowest DECIMAL that holds a decimal or an integer. */
 struct strict sdb__decimal_type_of(const struct expr *x);
-/* The DECIMAL that holds both, and `carry` more digits. */
-struct strict sdb__decimal_type_union(struct strict a, struct strict b, unsigned carry);
+
+/* ---- type_division.c ---------------------------------------------------------------------- */
+
+/* Records whether a select reads a table that SQLite cannot have. Its FROM is resolved. */
+void sdb__type_note_sources(struct select *core);
+/* Marks `x` if it is a number cast to DECIMAL in such a select, and lets / keep the fraction. */
+void sdb__type_division(const struct typing *t, struct expr *x, struct select *core);
 
 /* ---- type_common.c ------------------------------------------------------------------------ */
 
@@ -112,6 +120,8 @@ void sdb__type_condition_operands(struct parse *p, struct expr *x);
 
 /* Reads the text of a file as a BOOLEAN where it spells one. *at may be NULL. */
 void sdb__type_condition(struct parse *p, struct expr **at);
+/* Reports that *at cannot be compared with a value of `type`. */
+void sdb__type_refuse_comparison(const struct typing *t, struct strict type, struct expr **at);
 /* A comparison, IN, or the tests of a CASE with an operand. */
 void sdb__type_comparison(const struct typing *t, struct expr *x);
 /* The part of that which gives dates and timestamps the same textual form. */

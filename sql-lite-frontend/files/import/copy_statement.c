@@ -92,17 +92,6 @@ static sdb_status take_compression_option(struct copy_job *job)
 
 /* ---- COPY TO ------------------------------------------------------------------------------ */
 
-static sdb_status bind_copied_value(sdb_stmt *query, unsigned number, const struct value *v)
-{
-    switch (v->type) {
-    case VALUE_INT: return sdb_stmt_bind_int(query, number, v->i);
-    case VALUE_REAL: return sdb_stmt_bind_real(query, number, v->r);
-    case VALUE_TEXT: return sdb_stmt_bind_text(query, number, (const char *)v->data, v->size);
-    case VALUE_BLOB: return sdb_stmt_bind_blob(query, number, v->data, v->size);
-    default: return sdb_stmt_bind_null(query, number);
-    }
-}
-
 /* A column is qualified, because an unknown name in quotes would be read as a string. */
 static void add_copied_column(struct sql_text *text, const struct copy *copy, const char *name)
 {
@@ -164,7 +153,7 @@ static sdb_status prepare_copied_query(struct copy_job *job, sdb_stmt **out_quer
     TRY(sdb_stmt_prepare(job->stmt->sql, query, SDB_SQL_WHOLE, out_query, NULL));
     assert(sdb_stmt_params(*out_query) <= sdb_stmt_params(job->stmt));
     for (unsigned i = 0; i < sdb_stmt_params(*out_query); i++)
-        TRY(bind_copied_value(*out_query, i + 1, &job->stmt->run.params[i]));
+        TRY(sdb__stmt_copy_binding(job->stmt, *out_query, i + 1));
     return SDB_OK;
 }
 

@@ -108,8 +108,9 @@ static sdb_status blame_vector_table(const struct instance *instance, sdb_status
 static sdb_status open_top_k(struct instance *instance, bool is_new)
 {
     (void)is_new;
-    return sdb__method_declare(instance, "CREATE TABLE x(id INTEGER, idx HIDDEN, vector HIDDEN, "
-                                         "k HIDDEN, effort HIDDEN, distance REAL HIDDEN)");
+    return sdb__method_declare(instance, "CREATE TABLE x(id INTEGER, idx HIDDEN, "
+                                         "vector VECTOR HIDDEN, k HIDDEN, effort HIDDEN, "
+                                         "distance REAL HIDDEN)");
 }
 
 static sdb_status plan_top_k(struct instance *instance, struct method_path *path)

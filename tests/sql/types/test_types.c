@@ -58,6 +58,14 @@ static const char *const answers[][2] = {
     {"SELECT median(p), median(DISTINCT p ORDER BY n) + 1, median(p * n) FROM t",
      "20.00|21.00|60.00"},
     {FIRST("percentile(n, p * 2)"), "1.0"},
+    {"SELECT CAST(min(n) AS DECIMAL(9, 2)) / CAST(count(*) + 1 AS DECIMAL(9, 2)), "
+     "CAST(min(n) AS DECIMAL) * 10 / 4, CAST(min(n) AS DECIMAL(9, 2)) FROM t", "0.25|2.5|1"},
+    {"WITH c(x) AS (SELECT 1 UNION ALL SELECT CAST(n AS DECIMAL(9, 2)) FROM t) "
+     "SELECT sum(x) / 2 FROM c", "3.5"},
+    {"SELECT CAST((SELECT count(*) FROM t) AS DECIMAL(9, 2)) / 2", "1.5"},
+    {"SELECT CAST(3 AS DECIMAL(9, 2)) / 2", "1"},
+    {WHERE("json_array(p * 1)::JSON -> 0 > 19.5"), "2;3"},
+    {WHERE("d < 'never' || n AND d > '2024-02' || ''"), "2;3"},
     {"SELECT month(CAST(s AS DATE)), count(*) FROM (SELECT d || '' s FROM t) "
      "GROUP BY CAST(s AS DATE) ORDER BY 1", "1|1;2|1;3|1"},
     {"SELECT n * 1.5, sum(n * 1.5 * p) FROM t WHERE n = 1 GROUP BY ROLLUP (n * 1.5) ORDER BY ALL",
@@ -103,6 +111,15 @@ static const char *const refusals[][2] = {
     {"WITH c(s) AS (VALUES (current_date)) SELECT n FROM t, (SELECT * FROM c) "
      "WHERE ts BETWEEN s - 7 AND s", "becomes a number"},
     {WHERE("d > n"), "cannot be compared"},
+    {WHERE("ts > unixepoch()"), "cannot be compared with"},
+    {WHERE("ts > strftime('%s', 'now') - 3600"), "cannot be compared with a number"},
+    {WHERE("ts > strftime('%s', 'now')"), "cannot be compared with '"},
+    {WHERE("d > ANY (SELECT n || '' FROM t)"), "cannot be compared with '1'"},
+    {WHERE("coalesce(tz, 0) > 1700000000 + n"), "a number cannot be compared with '"},
+    {WHERE("p < 'x' || n"), "DECIMAL cannot be compared with 'x1'"},
+    {WHERE("b < 'x' || n"), "BOOLEAN cannot be compared with 'x1'"},
+    {WHERE("d < x'00'"), "DATE cannot be compared with BLOB"},
+    {FIRST("max(d, n)"), "DATE cannot be compared with INTEGER"},
     {WHERE("b = 'maybe'"), "cannot convert"},
     {WHERE("u IN ('none')"), "cannot convert"},
     {WHERE("p > '1,5'"), "cannot convert"},

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* typed_params.c: binds values with their types. types/type_param.h explains their two forms. */
+#include <math.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "engine/text/embedding.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/types/type_param.h"
+#include "sql-lite-frontend/types/typed_value.h"
+
+/* A number if that has the same digits, because SQLite sorts any text after all numbers. */
+static struct value plain_decimal(struct value text)
+{
+    enum { REAL_EXACT_DIGITS = 15 };
+    size_t first = 0, end = text.size;
+    struct value number;
+
+    (void)sdb__numeral_read(text.data, text.size, &number);
+    if (number.type == VALUE_INT) return number;
+    while (first < end && strchr("-0.", text.data[first])) first++;
+    while (first < end && strchr("0.", text.data[end - 1])) end--;
+    if (first == end) return number;
+    if (memchr(text.data + first, '.', end - first)) end--;
+    return end - first <= REAL_EXACT_DIGITS && isnormal(number.r) ? number : text;
+}
+
+static sdb_status bind_text_as(sdb_stmt *stmt, unsigned number, struct strict type,
+                               struct value plain, struct arena *arena)
+{
+    const enum strict_type base = (enum strict_type)type.type;
+    struct value typed = plain;
+
+    TRY(sdb__typed_cast(arena, strict_of(STRICT_TEXT), type, &typed));
+    if (base == STRICT_DECIMAL) plain = plain_decimal(typed);
+    if (base == STRICT_BOOLEAN || !strict_is_own(type)) plain = typed;
+    return sdb__stmt_bind_typed(stmt, number, plain, typed,
+                                strict_is_own(type) && base != STRICT_JSON ? base : STRICT_NONE);
+}
+
+sdb_status sdb_stmt_bind_typed(sdb_stmt *stmt, unsigned number, const char *type, const char *text,
+                               size_t size)
+{
+    struct arena arena = {.allocator = stmt->sql->allocator};
+    struct strict found;
+    sdb_status status;
+
+    if (!type || !text) return FAIL(SDB_INVALID, "sdb_stmt_bind_typed: an argument is NULL");
+    if (!sdb__strict_find(type, &found))
+        return FAIL(SDB_INVALID, "no such type: %s; the types are " STRICT_TYPE_NAMES, type);
+    if (size == SDB_SQL_WHOLE) size = strlen(text);
+    TRY(run_judge_size(&stmt->run, size));
+    status = bind_text_as(stmt, number, found, value_text(text, size), &arena);
+    sdb__arena_done(&arena);
+    return status;
+}
+
+sdb_status sdb_stmt_bind_vector(sdb_stmt *stmt, unsigned number, sdb_element element,
+                                const void *data, size_t count)
+{
+    static const struct { uint8_t format, size; } elements[] = {
+        [SDB_ELEMENT_FLOAT32] = {EMBEDDING_FLOAT32, 4},
+        [SDB_ELEMENT_FLOAT64] = {EMBEDDING_FLOAT64, 8},
+        [SDB_ELEMENT_FLOAT16] = {EMBEDDING_FLOAT16, 2},
+        [SDB_ELEMENT_INT8] = {EMBEDDING_INT8, 1}};
+    struct arena arena = {.allocator = stmt->sql->allocator};
+    struct embedding vector = {data, (uint32_t)count, EMBEDDING_FLOAT32};
+    struct value bytes, tagged;
+    sdb_status status;
+
+    if ((unsigned)element >= sizeof elements / sizeof *elements)
+        return FAIL(SDB_INVALID, "no such element type: %d", (int)element);
+    if (!data || !count || count > EMBEDDING_DIMENSIONS_MAX)
+        return FAIL(SDB_INVALID, "a vector must have between 1 and %d elements, got %zu",
+                    EMBEDDING_DIMENSIONS_MAX, data ? count : 0);
+    bytes = value_blob(data, count * elements[element].size);
+    TRY(run_judge_size(&stmt->run, bytes.size));
+    vector.format = (enum embedding_format)elements[element].format;
+    status = sdb__embedding_tag(&vector, &arena, &tagged);
+    if (status == SDB_OK) status = sdb__stmt_bind_typed(stmt, number, bytes, tagged, STRICT_BLOB);
+    sdb__arena_done(&arena);
+    return status;
+}

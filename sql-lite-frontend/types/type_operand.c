@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* type_operand.c: see type_operand.h. */
+#include "sql-lite-frontend/types/type_operand.h"
+
+#include <float.h>
+#include <math.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/types/typed_value.h"
+
+enum { YEAR_DIGITS = 4, SHOWN_TEXT_MAX = 40 };
+
+struct operand_conversion {
+    struct function function; /* first, so that a call finds the rest */
+    enum strict_type type;
+    bool orders;
+};
+
+/* A word such as 'never' sorts after all times, and a year or a month before those within it. */
+static bool is_ordered_like_a_time(const struct value *v)
+{
+    struct datetime ignored;
+    size_t digits = 0;
+
+    while (digits < v->size && ascii_is_digit(v->data[digits])) digits++;
+    if (digits == YEAR_DIGITS && (v->size == digits || v->data[digits] == '-')) return true;
+    return !digits || sdb__time_literal_read(v, &ignored);
+}
+
+static sdb_status read_number(struct value *v)
+{
+    struct value number;
+
+    if (value_is_number(v)) return SDB_OK;
+    if (v->type != VALUE_TEXT || sdb__numeral_read(v->data, v->size, &number) != NUMERAL_WHOLE)
+        return SDB_END;
+    *v = number;
+    return SDB_OK;
+}
+
+static sdb_status try_cast(struct arena *arena, enum strict_type type, struct value *v)
+{
+    sdb_status status;
+
+    ASIDE(status = sdb__typed_cast(arena, strict_of(STRICT_NONE), strict_of(type), v));
+    return status == SDB_INVALID ? SDB_END : status;
+}
+
+/* SDB_END: the value is of another kind. */
+static sdb_status convert_operand_value(struct arena *arena, enum strict_type type, struct value *v)
+{
+    struct value number = *v;
+    sdb_status status;
+
+    switch (type) {
+    case STRICT_DECIMAL: /* the text "Inf" is not a decimal, and so would sort before all of them */
+        if (v->type == VALUE_REAL && isinf(v->r)) *v = value_real(copysign(DBL_MAX, v->r));
+        return read_number(&number);
+    case STRICT_BOOLEAN:
+        return read_number(v) == SDB_OK ? SDB_OK : try_cast(arena, type, v);
+    case STRICT_UUID: /* other text, such as a prefix, is ordered as text */
+        status = value_is_bytes(v) ? try_cast(arena, type, v) : SDB_END;
+        return status == SDB_END && v->type == VALUE_TEXT ? SDB_OK : status;
+    case STRICT_TIMESTAMP:
+        return v->type == VALUE_TEXT && is_ordered_like_a_time(v) ? SDB_OK : SDB_END;
+    case STRICT_JSON: return v->type == VALUE_TEXT ? SDB_OK : SDB_END;
+    default: return read_number(v);
+    }
+}
+
+static sdb_status refuse_operand(enum strict_type type, const struct value *v)
+{
+    const char *name = type == STRICT_TIMESTAMP ? "a time"
+                       : type == STRICT_REAL    ? "a number"
+                                                : sdb__strict_base_name(strict_of(type));
+
+    if (v->type == VALUE_TEXT)
+        return FAIL(SDB_INVALID, "%s cannot be compared with '%.*s'; cast one of them", name,
+                    (int)(v->size < SHOWN_TEXT_MAX ? v->size : SHOWN_TEXT_MAX),
+                    (const char *)v->data);
+    return FAIL(SDB_INVALID, "%s cannot be compared with a %s; %s", name,
+                v->type == VALUE_BLOB ? "blob" : "number",
+                type == STRICT_TIMESTAMP && v->type != VALUE_BLOB
+                    ? "use datetime(seconds, 'unixepoch'), or cast a date with ::DATE before "
+                      "computing with it"
+                    : "cast one of them");
+}
+
+static sdb_status call_operand_conversion(const struct call *call, const struct value *const *args,
+                                          unsigned count, struct value *out)
+{
+    const struct operand_conversion *how = (const void *)call->function;
+    sdb_status status;
+
+    (void)count;
+    *out = *args[0];
+    /* Programs write '' for a missing value, and as a bound before all others. */
+    if (out->type == VALUE_NULL || (out->type == VALUE_TEXT && !out->size)) return SDB_OK;
+    status = convert_operand_value(call->arena, how->type, out);
+    if (status != SDB_END) return status;
+    return how->orders ? refuse_operand(how->type, out) : SDB_OK;
+}
+
+/* The number, boolean or string that a JSON text is, without its quotes. */
+static sdb_status read_json_scalar(const struct call *call, const struct value *const *args,
+                                   unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_TEXT) return SDB_OK;
+    if (out->size == strlen("null") && memcmp(out->data, "null", out->size) == 0)
+        *out = value_null();
+    else if (out->size > 2 && out->data[0] == '"' && out->data[out->size - 1] == '"')
+        *out = value_text(out->data + 1, out->size - 2);
+    return SDB_OK;
+}
+
+void sdb__operand_read_json(struct parse *p, struct expr **at)
+{
+    static const struct function f = {.name = "json_scalar", 1, 1, PURE, read_json_scalar};
+
+    *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+}
+
+#define OPERAND_CONVERSION(text, type, orders)                                                     \
+    {{.name = (text), 1, 1, PURE, call_operand_conversion}, (type), (orders)}
+#define OPERAND_CONVERSIONS(text, type)                                                            \
+    {OPERAND_CONVERSION(text, type, false), OPERAND_CONVERSION(text, type, true)}
+
+void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders)
+{
+    static const struct operand_conversion kinds[][2] = {
+        OPERAND_CONVERSIONS("decimal", STRICT_DECIMAL), OPERAND_CONVERSIONS("uuid", STRICT_UUID),
+        OPERAND_CONVERSIONS("boolean", STRICT_BOOLEAN), OPERAND_CONVERSIONS("json", STRICT_JSON),
+        OPERAND_CONVERSIONS("time", STRICT_TIMESTAMP),  OPERAND_CONVERSIONS("number", STRICT_REAL)};
+    const unsigned wanted = strict_is_datetime(type) ? STRICT_TIMESTAMP : type.type;
+    size_t i = 0;
+
+    while (i + 1 < sizeof kinds / sizeof *kinds && kinds[i]->type != wanted) i++;
+    assert(kinds[i]->type == wanted || strict_is_number(type));
+    if (p->status == SDB_OK)
+        *at = sdb__expr_internal_call(p, &kinds[i][orders].function, *at, strict_of(STRICT_ANY));
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_operand.h: operands of a comparison whose values, not their type, decide what they mean.
+ *
+ * Text, JSON and untyped values are converted one by one. A value that does not convert equals
+ * nothing, and an ordering comparison refuses it, because SQLite would order it by storage class.
+ */
+#ifndef SDB_SQL_TYPES_TYPE_OPERAND_H
+#define SDB_SQL_TYPES_TYPE_OPERAND_H
+
+#include "sql-lite-frontend/types/typing.h"
+
+/*
+ * Wraps *at, which is compared with a value of `type`. That is any number, a BOOLEAN, a date or
+ * timestamp, a UUID, or JSON.
+ */
+void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders);
+/* Makes JSON at *at an untyped value: its number, its word, or its string without the quotes. */
+void sdb__operand_read_json(struct parse *p, struct expr **at);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * type_param.h: parameters that are bound with a type.
+ *
+ * Such a parameter has two values. Its plain value is what a program would bind for SQLite: the
+ * text as given, a number, or the bytes of a vector. Its typed value is in the canonical form of
+ * its type. Of n parameters, number i has them in slots i and n + i of the run.
+ *
+ * An expression reads the plain value until a rule gives it its type. The plan then depends on that
+ * type, which is recorded here, and the statement is planned again when the type changes.
+ */
+#ifndef SDB_SQL_TYPES_TYPE_PARAM_H
+#define SDB_SQL_TYPES_TYPE_PARAM_H
+
+#include "sql-lite-frontend/types/typing.h"
+
+struct bound_type {
+    uint8_t type;    /* enum strict_type, where BLOB is a vector; STRICT_NONE for a plain value */
+    uint8_t storage; /* enum value_type of the plain value; VALUE_REAL for any DECIMAL but text */
+};
+
+struct param_type {
+    struct bound_type bound, planned;
+    bool plan_needs_type, plan_needs_storage;
+};
+
+static inline bool param_type_has_changed(const struct param_type *param)
+{
+    return (param->plan_needs_type && param->bound.type != param->planned.type) ||
+           (param->plan_needs_storage && param->bound.storage != param->planned.storage);
+}
+
+/* Gives `x` its type if it is a parameter that has one, other than a vector. */
+void sdb__type_param(struct parse *p, struct expr *x);
+/* The same for a vector, which also may be a branch of a CASE or coalesce(). */
+void sdb__type_vector_param(struct parse *p, struct expr *x);
+/* Beside a value of `type` in a CASE or a compound, a plain number or NULL takes that type. */
+void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type);
+/* Gives their types to the parameters among the operands of `x`, where that matters. */
+void sdb__type_param_operands(const struct typing *t, struct expr *x);
+/* The same for the result columns of a select. */
+void sdb__type_param_results(const struct typing *t, struct select *core);
+
+#endif

@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_typed_params.c: parameters that are bound with a type. */
+#include <math.h>
+#include <stdio.h>
+#include <sdb/connection.h>
+
+#include "tests/sql/sql_memory.h"
+
+#define TABLES                                                                                     \
+    "CREATE TABLE t(n INTEGER, d DATE, ts TIMESTAMP, p DECIMAL(9, 2), s TEXT) STRICT;"             \
+    "INSERT INTO t VALUES (50, '2019-05-05', '2019-05-05 08:00', NULL, '9'),"                      \
+    "(10, '2024-02-27', '2024-02-27 08:00', 9.5, '10.5');"                                         \
+    "CREATE TABLE plain(n INTEGER, at TIMESTAMP, any); CREATE INDEX plain_at ON plain(at);"        \
+    "INSERT INTO plain VALUES (3, '2024-01-01 10:00:00.500000', 1.5)"
+#define THIRD "33.33333333333333333333333333"
+
+/* The first value of a statement after its type, as in "DATE 2024-01-31", or its error. */
+static const char *first_value(sdb_stmt *stmt)
+{
+    static char text[400];
+    const char *before = sdb_stmt_result_type(stmt, 0).name;
+    const sdb_status status = sdb_stmt_step(stmt);
+    const sdb_slice value = sdb_stmt_text(stmt, 0);
+
+    if (status < SDB_OK) return sdb_errmsg();
+    ck_assert_pstr_eq(sdb_stmt_result_type(stmt, 0).name, before);
+    (void)snprintf(text, sizeof text, "%s %.*s", before ? before : "-", (int)value.size,
+                   value.size ? (const char *)value.data : "");
+    sdb_stmt_reset(stmt);
+    return text;
+}
+
+static sdb_stmt *prepared(const char *text)
+{
+    sdb_stmt *stmt = NULL;
+
+    OK(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+    return stmt;
+}
+
+static const struct {
+    const char *query, *type, *value, *wanted;
+} answers[] = {
+    {"SELECT ?", "DATE", "2024/2/29", "DATE 2024-02-29"},
+    {"SELECT ?", "DECIMAL", "1.50", "DECIMAL 1.50"},
+    {"SELECT ?", "BOOLEAN", "true", "BOOLEAN 1"},
+    {"SELECT ?", "TIMESTAMPTZ", "2024-01-01 10:00+02", "TIMESTAMPTZ 2024-01-01 08:00:00+00"},
+    {"SELECT x FROM (SELECT coalesce(?, NULL) AS x)", "INTERVAL", "90 minutes", "INTERVAL 01:30:00"},
+    {"SELECT ? - 7", "DATE", "2024-03-01", "DATE 2024-02-23"},
+    {"SELECT ?1 + ?1", "DECIMAL", "0.10", "DECIMAL 0.20"},
+    {"SELECT CAST(? AS DATE)", "TIMESTAMP", "2024-03-01 10:00", "DATE 2024-03-01"},
+    {"SELECT count(*) FROM t WHERE d > ? - 7", "DATE", "2024-02-29", "INTEGER 1"},
+    {"SELECT max(d) - ? FROM t", "DATE", "2024-02-01", "INTEGER 26"},
+    {"SELECT max(ts) - ? FROM t", "INTERVAL", "1 day", "TIMESTAMP 2024-02-26 08:00:00"},
+    {"SELECT sum(n) FROM t WHERE n * 2 < ?", "DECIMAL", THIRD, "INTEGER 10"},
+    {"SELECT sum(n) FROM t WHERE n * 2 BETWEEN 0 AND ?", "DECIMAL", THIRD, "INTEGER 10"},
+    {"SELECT sum(n) FROM t WHERE n * 2 < coalesce(?, 0)", "DECIMAL", THIRD, "INTEGER 10"},
+    {"SELECT n FROM t GROUP BY n HAVING sum(n) > ?", "DECIMAL", THIRD, "INTEGER 50"},
+    {"SELECT s FROM t WHERE s > ?", "DECIMAL", "9.5", "TEXT 10.5"},
+    {"SELECT n FROM t WHERE p = ?", "DECIMAL", "9.500", "INTEGER 10"},
+    {"SELECT n FROM t WHERE d IN (?, '2000-01-01')", "TIMESTAMP", "2024-02-27", "INTEGER 10"},
+    {"SELECT n FROM t WHERE n > ?", "DATE", "2024-02-27", "DATE cannot be compared with INTEGER"},
+    {"SELECT n FROM t WHERE d > ?", "TIME", "10:00", "DATE cannot be compared with TIME"},
+    {"SELECT 1 WHERE unixepoch() - 5 < ?", "DATE", "2024-02-27", "cannot be compared with"},
+    {"SELECT n FROM plain WHERE n < ?", "DATE", "2024-02-27", "cannot be compared with a number"},
+    {"SELECT n / ? FROM plain", "DECIMAL", "2", "REAL 1.5"},
+    {"SELECT coalesce(nullif(n, 3), ?) < 50 FROM plain", "DECIMAL", THIRD, "INTEGER 1"},
+    /* Plain tables and SQLite's functions see what a program would bind for SQLite. */
+    {"SELECT count(*) FROM plain WHERE at = ?", "TIMESTAMP", "2024-01-01 10:00:00.500000",
+     "INTEGER 1"},
+    {"SELECT count(*) FROM plain WHERE (n, at) IN (VALUES (3, ?))", "TIMESTAMP",
+     "2024-01-01 10:00:00.500000", "INTEGER 1"},
+    {"SELECT count(*) FROM plain WHERE any = ?", "DECIMAL", "1.50", "INTEGER 1"},
+    {"SELECT typeof(n * ?) FROM plain", "DECIMAL", "1.50", "TEXT real"},
+    {"SELECT typeof(?)", "DECIMAL", "2", "TEXT integer"},
+    {"SELECT ? || ''", "BOOLEAN", "true", "TEXT 1"},
+    {"INSERT INTO plain(any) VALUES (?) RETURNING quote(any)", "TIMESTAMPTZ",
+     "2024-01-01 10:00:00+02:00", " '2024-01-01 10:00:00+02:00'"},
+    {"UPDATE plain SET any = CASE n WHEN 3 THEN ? END RETURNING quote(any)", "TIMESTAMP",
+     "2024-01-01 10:00:00.100000", " '2024-01-01 10:00:00.100000'"},
+    {"UPDATE plain SET any = ? RETURNING quote(any)", "DECIMAL", "1.50", " 1.5"},
+    {"UPDATE plain SET any = ? RETURNING quote(any)", "DECIMAL", THIRD, " '" THIRD "'"}};
+
+START_TEST(a_parameter_has_its_type)
+{
+    sdb_stmt *stmt;
+    const char *got;
+
+    DO(TABLES);
+    stmt = prepared(answers[_i].query);
+    OK(sdb_stmt_bind_typed(stmt, 1, answers[_i].type, answers[_i].value, SDB_SQL_WHOLE));
+    got = first_value(stmt);
+    ck_assert_msg(strstr(answers[_i].wanted, "cannot") || *answers[_i].wanted == ' '
+                      ? strstr(got, answers[_i].wanted) != NULL
+                      : strcmp(got, answers[_i].wanted) == 0,
+                  "%s: %s", answers[_i].query, got);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(the_plan_follows_the_type)
+{
+    sdb_stmt *stmt = prepared("SELECT ? - 7 AS earlier");
+    const char *name = sdb_stmt_name(stmt, 0);
+
+    for (int round = 0; round < 2; round++) {
+        OK(sdb_stmt_bind_typed(stmt, 1, "DATE", "2024-03-01", SDB_SQL_WHOLE));
+        ck_assert_str_eq(first_value(stmt), "DATE 2024-02-23");
+        OK(sdb_stmt_bind_int(stmt, 1, 10));
+        ck_assert_str_eq(first_value(stmt), "- 3");
+        OK(sdb_stmt_bind_typed(stmt, 1, "DECIMAL", "7.10", SDB_SQL_WHOLE));
+        ck_assert_str_eq(first_value(stmt), "DECIMAL 0.10");
+    }
+    ck_assert_str_eq(name, "earlier");
+    OK(sdb_stmt_bind_typed(stmt, 1, "TIME", "10:00", SDB_SQL_WHOLE));
+    ck_assert_ptr_nonnull(strstr(first_value(stmt), "operator - is not defined for TIME"));
+    ck_assert_str_eq(name, "earlier");
+    OK(sdb_stmt_bind_int(stmt, 1, 10));
+    ck_assert_str_eq(first_value(stmt), "- 3");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_cached_plan_forgets_the_type)
+{
+    for (int round = 0; round < 4; round++) {
+        sdb_stmt *stmt = prepared("SELECT ?");
+
+        ck_assert_str_eq(first_value(stmt), "- ");
+        OK(sdb_stmt_bind_typed(stmt, 1, "DATE", "2024-03-01", SDB_SQL_WHOLE));
+        ck_assert_str_eq(first_value(stmt), "DATE 2024-03-01");
+        sdb_stmt_free(stmt);
+    }
+}
+END_TEST
+
+START_TEST(a_plain_number_beside_a_decimal_is_one)
+{
+    sdb_stmt *stmt;
+
+    DO(TABLES);
+    stmt = prepared("SELECT coalesce(p, ?) FROM t WHERE n = 50");
+    ck_assert_str_eq(first_value(stmt), "DECIMAL ");
+    OK(sdb_stmt_bind_int(stmt, 1, 0));
+    ck_assert_str_eq(first_value(stmt), "DECIMAL 0.00");
+    OK(sdb_stmt_bind_real(stmt, 1, 0.125));
+    ck_assert_str_eq(first_value(stmt), "DECIMAL 0.125");
+    OK(sdb_stmt_bind_text(stmt, 1, "n/a", 3));
+    ck_assert_str_eq(first_value(stmt), "- n/a");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(indexes_apply)
+{
+    static const char *const searches[][3] = {
+        {"plain WHERE at > ?", "TIMESTAMP", "2024-01-01"}, {"t WHERE d = ?", "DATE", "2024-01-01"},
+        {"t WHERE ts IN (?1, ?1)", "TIMESTAMP", "2024-01-01"}, {"t WHERE p = ?", "DECIMAL", "1"},
+        {"t WHERE n = ?", "DECIMAL", THIRD}, {"t WHERE s = ?", "DATE", "2024-01-01"}};
+
+    DO(TABLES "; CREATE INDEX a ON t(d); CREATE INDEX b ON t(ts); CREATE INDEX c ON t(p);"
+              "CREATE INDEX e ON t(n); CREATE INDEX f ON t(s)");
+    for (size_t i = 0; i < sizeof searches / sizeof *searches; i++) {
+        char text[100];
+        sdb_stmt *stmt;
+        sdb_slice line;
+
+        (void)snprintf(text, sizeof text, "EXPLAIN QUERY PLAN SELECT * FROM %s", searches[i][0]);
+        stmt = prepared(text);
+        OK(sdb_stmt_bind_typed(stmt, 1, searches[i][1], searches[i][2], SDB_SQL_WHOLE));
+        OK(sdb_stmt_step(stmt));
+        line = sdb_stmt_text(stmt, 3);
+        ck_assert_msg(line.size > 6 && memcmp(line.data, "SEARCH", 6) == 0, "%s", text);
+        sdb_stmt_free(stmt);
+    }
+}
+END_TEST
+
+START_TEST(nested_statements_and_copies_keep_the_type)
+{
+    sdb_stmt *create, *from = prepared("SELECT ?"), *to = prepared("SELECT ? + 1");
+
+    DO(TABLES);
+    create = prepared("CREATE TABLE r AS SELECT n FROM t WHERE d > ? - 7");
+    OK(sdb_stmt_bind_typed(from, 1, "DATE", "2024-02-29", SDB_SQL_WHOLE));
+    OK(sdb_stmt_copy_bindings(from, to));
+    OK(sdb_stmt_copy_bindings(from, create));
+    ck_assert_str_eq(first_value(to), "DATE 2024-03-01");
+    ck_assert_int_eq(sdb_stmt_step(create), SDB_END);
+    GIVES("SELECT n FROM r", "10");
+    sdb_stmt_free(create);
+    sdb_stmt_free(from);
+    sdb_stmt_free(to);
+}
+END_TEST
+
+START_TEST(a_vector_has_its_elements)
+{
+    static const char *const uses[][2] = {
+        {"SELECT l2_distance(e, ?) FROM v", " 5.0"}, {"SELECT vector_dims(?)", " 2"},
+        {"SELECT length(?)", " 16"}, {"UPDATE v SET raw = ? RETURNING length(raw)", " 16"},
+        {"UPDATE v SET e = coalesce(?, e) RETURNING vector_extract(e)", " [3,4]"},
+        {"SELECT count(*) FROM v WHERE e = ? AND raw = ?1", " 1"},
+        {"SELECT id FROM vector_top_k('near', ?, 1)", " 1"}};
+    const double elements[] = {3, 4}, missing[] = {NAN};
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE v(e VECTOR(2), raw BLOB) STRICT; INSERT INTO v VALUES ('[0, 0]', NULL);"
+       "CREATE INDEX near ON v USING vector(e)");
+    for (size_t i = 0; i < sizeof uses / sizeof *uses; i++) {
+        stmt = prepared(uses[i][0]);
+        OK(sdb_stmt_bind_vector(stmt, 1, SDB_ELEMENT_FLOAT64, elements, 2));
+        ck_assert_pstr_eq(strchr(first_value(stmt), ' '), uses[i][1]);
+        sdb_stmt_free(stmt);
+    }
+    stmt = prepared("SELECT length(?)");
+    OK(sdb_stmt_bind_vector(stmt, 1, SDB_ELEMENT_FLOAT64, missing, 1));
+    ck_assert_str_eq(first_value(stmt), "INTEGER 8");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(bad_input_leaves_the_parameter)
+{
+    sdb_stmt *stmt = prepared("SELECT ?");
+
+    OK(sdb_stmt_bind_typed(stmt, 1, "date", "2024-03-01 and more", 10));
+    ck_assert_int_eq(sdb_stmt_bind_typed(stmt, 1, "DATE", "2024-02-30", 10), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_typed(stmt, 1, "DECIMAL", "", 0), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_typed(stmt, 1, "MONEY", "1", 1), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_typed(stmt, 1, NULL, "1", 1), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_typed(stmt, 2, "DECIMAL", "1", 1), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_vector(stmt, 1, SDB_ELEMENT_INT8, "", 0), SDB_INVALID);
+    ck_assert_int_eq(sdb_stmt_bind_vector(stmt, 1, SDB_ELEMENT_INT8, "", 16001), SDB_INVALID);
+    ck_assert_str_eq(first_value(stmt), "DATE 2024-03-01");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("typed_params");
+    TCase *cases = tcase_create("typed_params");
+
+    tcase_set_timeout(cases, 60);
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_add_loop_test(cases, a_parameter_has_its_type, 0, sizeof answers / sizeof *answers);
+    tcase_add_test(cases, the_plan_follows_the_type);
+    tcase_add_test(cases, a_cached_plan_forgets_the_type);
+    tcase_add_test(cases, a_plain_number_beside_a_decimal_is_one);
+    tcase_add_test(cases, indexes_apply);
+    tcase_add_test(cases, nested_statements_and_copies_keep_the_type);
+    tcase_add_test(cases, a_vector_has_its_elements);
+    tcase_add_test(cases, bad_input_leaves_the_parameter);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
