@@ -232,6 +232,15 @@ static struct value bound_of(const struct parquet_type *type, sdb_slice bytes, s
     return v;
 }
 
+bool sdb__parquet_may_have_values(const struct parquet_file *file, size_t group,
+                                  const struct parquet_node *column)
+{
+    const struct parquet_chunk *chunk = &file->groups[group].chunks[column->first_leaf];
+
+    return column->shape != SHAPE_LEAF || chunk->state != CHUNK_READABLE || !column->definition ||
+           (uint64_t)chunk->null_count != chunk->value_count || chunk->min.data;
+}
+
 bool sdb__parquet_bounds(const struct parquet_file *file, size_t group,
                          const struct parquet_node *column, struct arena *texts,
                          struct vector_bounds *out)
@@ -243,8 +252,7 @@ bool sdb__parquet_bounds(const struct parquet_file *file, size_t group,
     /* Statistics do not count NaN, which reads as NULL. */
     *out = (struct vector_bounds){
         .has_nulls = type->kind == KIND_REAL || (column->definition && chunk->null_count != 0),
-        .has_values = !column->definition || (uint64_t)chunk->null_count != chunk->value_count ||
-                      chunk->min.data};
+        .has_values = sdb__parquet_may_have_values(file, group, column)};
     if (type->physical == PHYSICAL_INT96 || type->kind == KIND_INTERVAL ||
         type->kind == KIND_TIME || type->kind == KIND_JSON)
         return true;

@@ -50,6 +50,7 @@ struct parquet_node {
     uint8_t repetition;            /* a leaf's maximum; of a list or map, that of its later items */
     uint8_t item_definition;       /* the level from which a list or map is not empty */
     bool has_type_order;           /* a leaf's statistics use the order of its logical type */
+    bool has_null_type;            /* a leaf is annotated as always NULL */
     uint32_t first_leaf, leaf_count;
 };
 
@@ -87,6 +88,9 @@ SDB_MUST_USE sdb_status sdb__parquet_file_open(struct parquet_env *env,
                                                struct parquet_file *out);
 void sdb__parquet_file_close(struct parquet_file *file);
 
+/* False if the statistics show that a column has only NULLs in a row group. */
+bool sdb__parquet_may_have_values(const struct parquet_file *file, size_t group,
+                                  const struct parquet_node *column);
 /*
  * The statistics of a flat column in a row group, with their text in `texts`. Decimals are bounds
  * in numeric order, all others by sdb__value_compare. False: there are none.

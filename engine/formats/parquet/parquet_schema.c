@@ -50,6 +50,7 @@ sdb_status sdb__parquet_blame(const struct parquet_node *node, sdb_status status
 struct annotation {
     unsigned logical; /* LOGICAL_*, or one of the following; 0: none */
     int64_t precision, scale;
+    bool is_null;
 };
 enum { ANNOTATION_UNSIGNED = LOGICAL_FIELDS, ANNOTATION_INTERVAL, ANNOTATION_INSTANT };
 
@@ -70,9 +71,9 @@ static struct annotation converted_annotation(const struct thrift_field *fields)
 
     if (converted == CONVERTED_DECIMAL)
         return (struct annotation){LOGICAL_DECIMAL, thrift_int(&fields[ELEMENT_PRECISION], 0),
-                                   thrift_int(&fields[ELEMENT_SCALE], 0)};
+                                   thrift_int(&fields[ELEMENT_SCALE], 0), false};
     if (converted < 0 || converted > CONVERTED_INTERVAL) return (struct annotation){0};
-    return (struct annotation){by_converted[converted][0], 0, by_converted[converted][1]};
+    return (struct annotation){by_converted[converted][0], 0, by_converted[converted][1], false};
 }
 
 static struct annotation read_annotation(const struct thrift_field *fields)
@@ -82,7 +83,12 @@ static struct annotation read_annotation(const struct thrift_field *fields)
 
     (void)sdb__thrift_open(&fields[ELEMENT_LOGICAL], logical, LOGICAL_FIELDS);
     while (a.logical && !sdb__thrift_open(&logical[a.logical], details, TYPE_FIELDS)) a.logical--;
-    if (!a.logical || a.logical == LOGICAL_NULL) return converted_annotation(fields);
+    if (!a.logical || a.logical == LOGICAL_NULL) {
+        struct annotation converted = converted_annotation(fields);
+
+        converted.is_null = a.logical == LOGICAL_NULL;
+        return converted;
+    }
     if (a.logical == LOGICAL_DECIMAL) {
         a.precision = thrift_int(&details[DECIMAL_TYPE_PRECISION], 0);
         a.scale = thrift_int(&details[DECIMAL_TYPE_SCALE], 0);
@@ -226,6 +232,7 @@ static sdb_status read_element(struct builder *b, struct parquet_node *parent, u
         return read_children(b, *out, children, depth + 1);
     }
     e->node.leaf_count = 1;
+    e->node.has_null_type = a.is_null;
     file->leaves[file->leaf_count++] = *out;
     return sdb__parquet_blame(*out, read_type(b->env, fields, a, &e->node.type));
 }

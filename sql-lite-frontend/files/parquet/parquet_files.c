@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/formats/tabular/hive_path.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/strict.h"
 
 sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status)
 {
@@ -98,42 +99,23 @@ static bool has_column(const struct set_file *file, unsigned column)
     return file_column_at(file, column).node != NULL;
 }
 
-static const char *merged_type_name(const char *a, const char *b)
+static struct strict type_named(const char *name)
 {
-    static const char *const families[] = {"DECIMAL", "TIMESTAMP"};
+    struct strict type;
 
-    for (size_t i = 0; i < sizeof families / sizeof *families; i++)
-        if (!strncmp(a, families[i], strlen(families[i])) && !strncmp(a, b, strlen(families[i])))
-            return families[i];
-    return "ANY";
-}
-
-/* Instants are plain UTC timestamps in a column where other files have another type. */
-static void drop_unshared_zones(const struct file_set *set, struct set_file *file)
-{
-    for (unsigned i = 0; i < set->column_count; i++) {
-        struct parquet_node *node = file_column_at(file, i).node;
-
-        if (node && node->type.kind == KIND_INSTANT &&
-            strcmp(set->columns[i].type, "TIMESTAMPTZ") != 0)
-            node->type.kind = KIND_TIMESTAMP;
-    }
+    (void)sdb__strict_find(name, &type);
+    assert(type.type);
+    return type;
 }
 
 /* Gives the file column number `number`, which is new if it is the number of columns. */
 static sdb_status put_column(struct file_set *set, struct set_file *file, unsigned number,
-                             const struct set_column *column, struct file_column where)
+                             const char *name, struct file_column where)
 {
-    struct set_column *merged = &set->columns[number];
-
     if (number == set->column_max)
         return FAIL(SDB_LIMIT, "too many columns: the limit is %u", set->column_max);
-    if (number == set->column_count) {
-        set->columns[set->column_count++] = *column;
-    } else if (strcmp(merged->type, column->type) != 0) {
-        (void)snprintf(merged->type, sizeof merged->type, "%s",
-                       merged_type_name(merged->type, column->type));
-    }
+    if (number == set->column_count)
+        set->columns[set->column_count++] = (struct set_column){.name = name};
     if (number >= file->column_count) {
         const unsigned count = 2 * set->column_count;
         struct file_column *larger = sdb__arena_alloc(&set->arena, count * sizeof *larger);
@@ -157,17 +139,17 @@ static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
         struct parquet_node *node = file->footer.columns[i];
         const char *base = *node->name ? node->name : "column";
         const size_t size = strlen(base) + SUFFIX_SIZE;
-        struct set_column column = {.name = base};
         unsigned number = find_column(set, base, i);
-        char *renamed = NULL;
+        char *renamed = NULL, type[PARQUET_TYPE_NAME_SIZE];
 
         for (; has_column(file, number); number = find_column(set, renamed, i)) {
-            if (!renamed) column.name = renamed = sdb__arena_alloc(&set->arena, size);
+            if (!renamed) renamed = sdb__arena_alloc(&set->arena, size);
             if (!renamed) return SDB_NOMEM;
             (void)snprintf(renamed, size, "%s_%u", base, ++suffix);
         }
-        sdb__parquet_type_name(node->shape == SHAPE_LEAF ? &node->type : NULL, column.type);
-        TRY(put_column(set, file, number, &column, (struct file_column){.node = node}));
+        sdb__parquet_type_name(node->shape == SHAPE_LEAF ? &node->type : NULL, type);
+        TRY(put_column(set, file, number, renamed ? renamed : base,
+                       (struct file_column){.node = node, .type = type_named(type)}));
     }
     return SDB_OK;
 }
@@ -183,13 +165,10 @@ static sdb_status add_partitions(struct file_set *set, struct set_file *file)
 
     while ((status = sdb__hive_next(&set->arena, &at, &key)) == SDB_OK) {
         const unsigned number = find_column(set, key.name, 0);
-        const struct set_column column = number < set->column_count
-                                             ? set->columns[number]
-                                             : (struct set_column){key.name, "TEXT", true};
-        struct file_column where = {0};
+        struct file_column where = {.type = strict_of(STRICT_TEXT)};
 
         if (key.value) where.constant = value_text(key.value, strlen(key.value));
-        TRY(put_column(set, file, number, &column, where));
+        TRY(put_column(set, file, number, key.name, where));
         set->columns[number].is_partition = true;
     }
     return status == SDB_END ? SDB_OK : status;
@@ -197,47 +176,42 @@ static sdb_status add_partitions(struct file_set *set, struct set_file *file)
 
 static void type_partition(struct file_set *set, unsigned number)
 {
-    struct set_column *column = &set->columns[number];
-    uint8_t type = TYPE_INFERRED;
-    bool is_also_stored = false; /* in a file whose path lacks the key */
-    const char *name;
+    uint8_t inferred = TYPE_INFERRED;
+    struct strict type;
 
     for (size_t i = 0; i < set->file_count; i++) {
-        const struct file_column where = file_column_at(&set->files[i], number);
-
-        is_also_stored |= where.node != NULL;
-        if (where.constant.type == VALUE_TEXT)
-            type = sdb__hive_widen(type, (const char *)where.constant.data);
-    }
-    if (type == TYPE_INFERRED) return;
-    for (size_t i = 0; type == SDB_READER_INTEGER && i < set->file_count; i++) {
         const struct value text = file_column_at(&set->files[i], number).constant;
 
-        if (text.type == VALUE_TEXT)
+        if (text.type == VALUE_TEXT) inferred = sdb__hive_widen(inferred, (const char *)text.data);
+    }
+    if (inferred == TYPE_INFERRED) return;
+    type = type_named(sdb_reader_type_name((sdb_reader_type)inferred));
+    for (size_t i = 0; i < set->file_count; i++) {
+        const struct value text = file_column_at(&set->files[i], number).constant;
+
+        if (text.type != VALUE_TEXT) continue;
+        set->files[i].columns[number].type = type;
+        if (inferred == SDB_READER_INTEGER)
             set->files[i].columns[number].constant = sdb__value_number(&text);
     }
-    name = sdb_reader_type_name((sdb_reader_type)type);
-    if (is_also_stored && strcmp(column->type, name) != 0) name = "ANY";
-    (void)snprintf(column->type, sizeof column->type, "%s", name);
 }
 
 static sdb_status add_path_columns(struct file_set *set, const struct parquet_call *call)
 {
-    static const struct set_column filename = {"filename", "TEXT", false};
     unsigned number = 0;
 
     for (size_t i = 0; call->hive_partitioning && i < set->file_count; i++)
         TRY(add_partitions(set, &set->files[i]));
     for (; number < set->column_count; number++)
         if (set->columns[number].is_partition) type_partition(set, number);
-    if (call->filename && find_column(set, filename.name, 0) < number)
+    if (call->filename && find_column(set, "filename", 0) < number)
         return FAIL(SDB_INVALID, "filename=true cannot be used: there is a column of that name");
     for (size_t i = 0; call->filename && i < set->file_count; i++) {
         struct set_file *file = &set->files[i];
 
-        TRY(put_column(
-            set, file, number, &filename,
-            (struct file_column){.constant = value_text(file->path, strlen(file->path))}));
+        TRY(put_column(set, file, number, "filename",
+                       (struct file_column){.constant = value_text(file->path, strlen(file->path)),
+                                            .type = strict_of(STRICT_TEXT)}));
     }
     return SDB_OK;
 }
@@ -246,7 +220,7 @@ static sdb_status add_path_columns(struct file_set *set, const struct parquet_ca
 
 static bool is_padded_partition(const struct file_set *set, unsigned number)
 {
-    if (strcmp(set->columns[number].type, "TEXT") != 0) return false;
+    if (set->columns[number].type.type != STRICT_TEXT) return false;
     for (size_t i = 0; i < set->file_count; i++) {
         const struct file_column where = file_column_at(&set->files[i], number);
 
@@ -257,16 +231,25 @@ static bool is_padded_partition(const struct file_set *set, unsigned number)
     return set->columns[number].is_partition;
 }
 
+static const char *declared_type(struct strict type, char buffer[PARQUET_TYPE_NAME_SIZE])
+{
+    if (!type.precision) return sdb__strict_base_name(type);
+    sdb__parquet_type_name(&(struct parquet_type){.kind = KIND_DECIMAL, .precision = type.precision,
+                                                  .scale = type.places}, buffer);
+    return buffer;
+}
+
 static sdb_status declare(struct file_set *set)
 {
     struct sql_text text = {.allocator = &set->env.allocator};
+    char type[PARQUET_TYPE_NAME_SIZE];
 
     if (!set->column_count) return FAIL(SDB_INVALID, "the file has no columns");
     for (unsigned i = 0; i < set->column_count; i++) {
         sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
         sdb__text_name(&text, set->columns[i].name);
         sdb__text_add(&text, " ");
-        sdb__text_add(&text, set->columns[i].type);
+        sdb__text_add(&text, declared_type(set->columns[i].type, type));
         if (is_padded_partition(set, i)) sdb__text_add(&text, " COLLATE DECIMAL");
     }
     sdb__text_add(&text, ") STRICT");
@@ -294,7 +277,8 @@ sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *c
         TRY(sdb__file_set_blame(set, set->files[i].path, add_file_columns(set, &set->files[i])));
     }
     status = add_path_columns(set, call);
-    for (size_t i = 0; i < set->file_count; i++) drop_unshared_zones(set, &set->files[i]);
+    for (unsigned i = 0; status == SDB_OK && i < set->column_count; i++)
+        status = sdb__file_set_type_column(set, i, call->mixed_types);
     return sdb__file_set_blame(set, call->path, status == SDB_OK ? declare(set) : status);
 }
 

@@ -3,7 +3,8 @@
  * parquet_files.h: the files that one call of read_parquet() names, as one table.
  *
  * Its columns are those of all files, matched by name, then the partition keys in their paths, then
- * the file name. A file that lacks a column has NULL there.
+ * the file name. A file that lacks a column has NULL there. A column has the common type of the
+ * files that have values in it.
  */
 #ifndef SDB_SQL_FILES_PARQUET_PARQUET_FILES_H
 #define SDB_SQL_FILES_PARQUET_PARQUET_FILES_H
@@ -11,17 +12,20 @@
 #include "engine/formats/parquet/parquet_convert.h"
 #include "engine/formats/parquet/parquet_object.h"
 #include "engine/formats/tabular/path_pattern.h"
+#include "sql-lite-frontend/parse/sql_type.h"
 
 /* The arguments of read_parquet(). */
 struct parquet_call {
     const char *path;
     bool filename, hive_partitioning, binary_as_string, decimal_as_real, verify_checksums;
+    bool mixed_types;
 };
 
 /* Where one file has a column of the table. */
 struct file_column {
     struct parquet_node *node; /* NULL: every row has `constant` */
     struct value constant;
+    struct strict type; /* of the values as this file has them */
 };
 
 struct set_file {
@@ -35,8 +39,9 @@ struct set_file {
 
 struct set_column {
     const char *name;
-    char type[PARQUET_TYPE_NAME_SIZE];
+    struct strict type; /* STRICT_ANY: the files have no common type */
     bool is_partition;
+    const struct set_file *conflict[2]; /* if it cannot be read, two files that show why */
 };
 
 struct file_set {
@@ -65,12 +70,27 @@ static inline struct file_column file_column_at(const struct set_file *file, uns
     return column < file->column_count ? file->columns[column] : (struct file_column){0};
 }
 
+/* Whether the values that a file has in a column must be cast to the column's type. */
+static inline bool file_column_needs_cast(struct file_column where, const struct set_column *column)
+{
+    return column->type.type != STRICT_ANY &&
+           (where.type.type != column->type.type || where.type.places != column->type.places);
+}
+
 /* Prefixes the current error message with a path. Returns the status to report. */
 sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status);
 
 /* Opens a file of the set, on any thread. */
 SDB_MUST_USE sdb_status sdb__file_set_source(struct file_set *set, const struct set_file *file,
                                              struct parquet_source **out);
+
+/* ---- parquet_common_type.c ---------------------------------------------------------------- */
+
+/* Sets the type of a column, once all files are known, and converts its constants to it. */
+SDB_MUST_USE sdb_status sdb__file_set_type_column(struct file_set *set, unsigned number,
+                                                  bool allows_mixed_types);
+/* SDB_INVALID, naming two files and their types, if the column has a conflict. */
+SDB_MUST_USE sdb_status sdb__file_set_check_column(const struct file_set *set, unsigned number);
 
 /* ---- parquet_s3.c, and what it needs ------------------------------------------------------ */
 

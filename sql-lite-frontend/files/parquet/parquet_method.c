@@ -42,6 +42,7 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
                    {"hive_partitioning", &call->hive_partitioning},
                    {"binary_as_string", &call->binary_as_string},
                    {"decimal_as_real", &call->decimal_as_real},
+                   {"mixed_types", &call->mixed_types},
                    {"verify_checksums", &call->verify_checksums}};
     const char *name, *value;
 
@@ -56,8 +57,8 @@ static sdb_status read_options(const struct instance *instance, struct parquet_c
         while (i < sizeof options / sizeof *options && strcmp(options[i].name, name) != 0) i++;
         if (i == sizeof options / sizeof *options)
             return FAIL(SDB_INVALID, "read_parquet has no option %s=%s; the options are filename, "
-                        "hive_partitioning, binary_as_string, decimal_as_real and verify_checksums",
-                        name, value);
+                        "hive_partitioning, binary_as_string, decimal_as_real, mixed_types and "
+                        "verify_checksums", name, value);
         if (!is_true && strcmp(value, "0") != 0 && ascii_casecmp(value, "false") != 0)
             return FAIL(SDB_INVALID, "read_parquet: %s must be true or false, got %s", name, value);
         *options[i].value = is_true;

@@ -12,6 +12,7 @@
 #include "engine/base/thread.h"
 #include "engine/formats/parquet/parquet_reader.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/types/typed_value.h"
 
 enum { BATCH_BYTES = 8 << 20 }; /* batches of long rows have fewer than VECTOR_ROWS */
 
@@ -44,6 +45,8 @@ struct reader {
     const struct morsel *announced; /* to the source */
     uint64_t row, row_count;       /* in the row group */
     unsigned count, batch_rows;
+    struct value *values;          /* VECTOR_ROWS of them, from the first cast on */
+    struct arena texts;            /* of the batch's casts */
     struct column_state columns[]; /* by needed column */
 };
 
@@ -85,6 +88,19 @@ sdb_status sdb__parquet_table_files(const struct instance *instance, struct run 
 
 /* ---- the scan ----------------------------------------------------------------------------- */
 
+/* A cast to a common type keeps the order. If a bound does not convert, both are unknown. */
+static sdb_status cast_bounds(struct arena *arena, struct strict from, struct strict to,
+                              struct vector_bounds *bounds)
+{
+    sdb_status status;
+
+    ASIDE(status = sdb__typed_cast(arena, from, to, &bounds->min));
+    if (status == SDB_OK) ASIDE(status = sdb__typed_cast(arena, from, to, &bounds->max));
+    if (status != SDB_INVALID) return status;
+    bounds->min = bounds->max = value_null();
+    return SDB_OK;
+}
+
 static sdb_status compute_bounds(struct scan *scan, struct morsel *m)
 {
     m->bounds = sdb__arena_alloc(&scan->set.arena, (scan->needed_count + 1) * sizeof *m->bounds);
@@ -99,6 +115,8 @@ static sdb_status compute_bounds(struct scan *scan, struct morsel *m)
         else if (!sdb__parquet_bounds(&m->file->footer, m->group, column.node, &scan->set.arena,
                                       bounds))
             *bounds = (struct vector_bounds){.has_nulls = true, .has_values = true};
+        else if (file_column_needs_cast(column, &scan->set.columns[i]))
+            TRY(cast_bounds(&scan->set.arena, column.type, scan->set.columns[i].type, bounds));
     }
     return SDB_OK;
 }
@@ -114,6 +132,7 @@ static sdb_status list_morsels(struct scan *scan, struct vector_scan_info *out_i
     scan->places = sdb__arena_alloc(&set->arena, set->column_count * sizeof *scan->places);
     if (!scan->morsels || !scan->places) return SDB_NOMEM;
     for (unsigned i = 0; i < set->column_count; i++) {
+        if (scan->needed[i]) TRY(sdb__file_set_check_column(set, i));
         scan->places[i] = scan->needed_count;
         scan->needed_count += scan->needed[i];
     }
@@ -160,13 +179,14 @@ bool sdb__parquet_scan_bounds(void *scan, uint64_t morsel, int column, struct ve
                               enum ordered_text *out_order)
 {
     const struct scan *s = scan;
-    const struct parquet_node *node;
+    struct file_column where;
 
     if (column < 0 || !s->needed[column]) return false;
-    node = file_column_at(s->morsels[morsel].file, (unsigned)column).node;
+    where = file_column_at(s->morsels[morsel].file, (unsigned)column);
+    if (file_column_needs_cast(where, &s->set.columns[column]))
+        where.type = s->set.columns[column].type;
     *out = s->morsels[morsel].bounds[s->places[column]];
-    *out_order = node && (node->type.kind == KIND_DECIMAL || node->type.kind == KIND_UINT64)
-                     ? ORDERED_DECIMAL : ORDERED_BYTES;
+    *out_order = where.type.type == STRICT_DECIMAL ? ORDERED_DECIMAL : ORDERED_BYTES;
     return true;
 }
 
@@ -193,6 +213,7 @@ static sdb_status open_reader(void *self, sdb_txn *txn, void **out_reader)
     (void)txn;
     if (!r) return SDB_NOMEM;
     r->scan = scan;
+    r->texts.allocator = &scan->set.env.allocator;
     *out_reader = r;
     return SDB_OK;
 }
@@ -212,6 +233,8 @@ static void close_reader(void *self)
     for (unsigned i = 0; i < r->scan->needed_count; i++)
         sdb__parquet_reader_free(r->columns[i].reader);
     close_source(r);
+    sdb__mem_free(r->texts.allocator, r->values);
+    sdb__arena_done(&r->texts);
     sdb__mem_free(r->scan->set.env.parent, r);
 }
 
@@ -251,6 +274,7 @@ static sdb_status next_batch(void *self, struct selection *out)
 {
     struct reader *r = self;
 
+    sdb__arena_reset(&r->texts);
     r->row += r->count;
     r->count = r->row_count - r->row < r->batch_rows ? (unsigned)(r->row_count - r->row)
                                                      : r->batch_rows;
@@ -307,6 +331,20 @@ static sdb_status start_column(struct reader *r, struct column_state *state,
     return SDB_OK;
 }
 
+static sdb_status cast_vector(struct reader *r, struct strict from, struct strict to,
+                              struct selection s, struct vector_buffer *buffer, struct vector *v)
+{
+    if (!r->values) r->values = sdb__mem_alloc(r->texts.allocator, VECTOR_ROWS * sizeof *r->values);
+    if (!r->values) return SDB_NOMEM;
+    TRY(sdb__vector_to_values(v, s, &r->texts, r->values));
+    for (unsigned i = 0; i < s.count; i++) {
+        TRY(sdb__typed_cast(&r->texts, from, to, &r->values[i]));
+        buffer->values[s.rows[i]] = r->values[i];
+    }
+    sdb__vector_from_values(buffer->values, s, buffer, v);
+    return SDB_OK;
+}
+
 static sdb_status read_column(void *self, int column, struct selection s,
                               struct vector_buffer *buffer, struct vector *out)
 {
@@ -331,6 +369,10 @@ static sdb_status read_column(void *self, int column, struct selection s,
     status = state->is_started ? SDB_OK : start_column(r, state, where.node);
     if (status == SDB_OK)
         status = sdb__parquet_reader_read(state->reader, r->row, r->count, s, buffer, out);
+    if (status == SDB_OK && file_column_needs_cast(where, &r->scan->set.columns[column]))
+        status = sdb__parquet_blame(where.node, cast_vector(r, where.type,
+                                                            r->scan->set.columns[column].type, s,
+                                                            buffer, out));
     return status == SDB_OK ? status
                             : sdb__file_set_blame(&r->scan->set, r->morsel->file->path, status);
 }

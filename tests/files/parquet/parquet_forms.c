@@ -147,6 +147,15 @@ START_TEST(column_names_are_made_distinct_and_stay_text)
 }
 END_TEST
 
+START_TEST(a_column_of_the_null_type_takes_the_type_of_other_files)
+{
+    /* As pyarrow writes it: 32-bit integers without statistics. */
+    CRAFT(2, {.name = "a", .repetition = OPTIONAL, .definitions = "00", .logical = LOGICAL_NULL});
+    DO("COPY (SELECT DATE '2024-01-31' AS a) TO 'g.parquet'");
+    GIVES("SELECT a + 1 FROM '?.parquet'", "NULL;NULL;2024-02-01");
+}
+END_TEST
+
 void add_form_tests(Suite *suite)
 {
     TCase *tests = parquet_case(suite, "forms");
@@ -158,5 +167,6 @@ void add_form_tests(Suite *suite)
     tcase_add_test(tests, logical_types_become_sql_values);
     tcase_add_test(tests, deprecated_encodings_and_framings_are_read);
     tcase_add_test(tests, deprecated_statistics_apply_only_to_signed_types);
+    tcase_add_test(tests, a_column_of_the_null_type_takes_the_type_of_other_files);
     tcase_add_test(tests, column_names_are_made_distinct_and_stay_text);
 }
