@@ -4,7 +4,7 @@
  *
  * type_relation.h says whether two types compare. The typed side then stays as it is, so that its
  * indexes and zone maps apply, and the other side is converted. A literal that does not convert is
- * refused, except the '' with which programs test for a missing value. type_operand.h handles all
+ * refused, except '' and, in a test for equality, other placeholders. type_operand.h handles all
  * values that are not known yet.
  */
 #include <math.h>
@@ -34,8 +34,9 @@ void sdb__type_refuse_comparison(const struct typing *t, struct strict type, str
                      sdb__strict_name(type, name), sdb__strict_name(sdb__expr_type(*at), other));
 }
 
-static void meet_literal(const struct typing *t, struct strict type, struct expr **at)
+static void meet_literal(const struct comparison *c, struct strict type, struct expr **at)
 {
+    const struct typing *t = c->t;
     const struct strict plain = strict_of(type.type);
     struct value v;
 
@@ -44,7 +45,7 @@ static void meet_literal(const struct typing *t, struct strict type, struct expr
         *at = sdb__expr_constant(t->p, v);
         (*at)->strict = strict_of(STRICT_ANY);
     } else if (t->origin == TYPING_STATEMENT && !(type.flags & TYPE_UNCERTAIN) &&
-               t->p->status == SDB_OK) {
+               t->p->status == SDB_OK && (c->orders || !sdb__value_is_placeholder(&(*at)->value))) {
         t->p->status = sdb__typed_cast(t->p->arena, strict_of(STRICT_NONE), plain, &v);
     }
 }
@@ -76,7 +77,7 @@ static void meet_decimal(const struct comparison *c, struct strict type, bool is
     if (may_be_infinite(*at) || (checks && (*at)->kind != EXPR_VALUE))
         sdb__operand_convert(p, at, type, checks);
     if ((*at)->kind == EXPR_VALUE)
-        meet_literal(c->t, type, at);
+        meet_literal(c, type, at);
     else if (!sdb__expr_is_constant(*at) && sdb__expr_affinity(*at) < AFFINITY_NUMERIC)
         wrap_as_decimal(p, at); /* otherwise the affinity and collation of the DECIMAL suffice */
 }
@@ -135,7 +136,7 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
     } else if (strict_is_temporal(type)) {
         sdb__expr_coerce(p, at, type);
     } else if ((*at)->kind == EXPR_VALUE) {
-        meet_literal(t, type, at);
+        meet_literal(c, type, at);
     } else if (is_unknown && (t->origin != TYPING_DEFINITION || (*at)->kind != EXPR_COLUMN)) {
         sdb__operand_convert(p, at, type, c->orders);
     }

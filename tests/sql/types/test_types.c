@@ -28,6 +28,7 @@ static const char *const answers[][2] = {
     {FIRST("CAST(d AS INTEGER), CAST(ts AS BIGINT), CAST(tz AS NUMERIC), CAST(tm AS REAL)"),
      "2024|2024|2024|23.0"},
     {WHERE("d <> 'unknown' AND ts <> 'never' AND d NOT IN ('n/a', '2024-02-01')"), "1;3"},
+    {WHERE("p <> 'n/a' AND b <> 'maybe' AND u NOT IN ('none')"), "1"},
     {WHERE("d = '0000-00-00' OR tz IS '-' OR CASE d WHEN 'none' THEN 1 ELSE n = 2 END"), "2"},
     {FIRST("d + 30, 1 + d, d - '2023-12-31', d + i, d + tm"),
      "2024-03-01|2024-02-01|31|2024-02-29 00:00:00|2024-01-31 23:00:00"},
@@ -127,8 +128,9 @@ static const char *const refusals[][2] = {
     {WHERE("b < 'x' || n"), "BOOLEAN cannot be compared with 'x1'"},
     {WHERE("d < x'00'"), "DATE cannot be compared with BLOB"},
     {FIRST("max(d, n)"), "DATE cannot be compared with INTEGER"},
-    {WHERE("b = 'maybe'"), "cannot convert"},
-    {WHERE("u IN ('none')"), "cannot convert"},
+    {WHERE("b = 'on'"), "cannot convert"},
+    {WHERE("p < 'n/a'"), "cannot convert"},
+    {WHERE("u IN ('0189ab00')"), "cannot convert"},
     {WHERE("p > '1,5'"), "cannot convert"},
 };
 
