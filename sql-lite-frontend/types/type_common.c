@@ -167,6 +167,19 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
             convert_ordered(t->p, all, slots[i]);
 }
 
+/* Whether it is a nullif() that compares a typed value with text or an untyped value, as *out. */
+static bool is_nullif_by_value(const struct typing *t, const struct expr *x, struct strict *out)
+{
+    const struct expr *first = x->list.first->expr, *second = x->list.last->expr;
+
+    if (t->origin == TYPING_DEFINITION || !sdb__expr_calls(x, " nullif ") ||
+        (!strict_is_own(first->strict) && !strict_is_own(second->strict)) ||
+        first->kind == EXPR_VALUE || second->kind == EXPR_VALUE)
+        return false;
+    return sdb__type_relate(sdb__expr_type(first), sdb__expr_type(second), out) == TYPES_BY_VALUE &&
+           (strict_is_own(*out) || strict_is_number(*out)) && out->type != STRICT_JSON;
+}
+
 void sdb__type_choice(const struct typing *t, struct expr *x)
 {
     const bool compares = x->kind == EXPR_CALL && x->function->scalar && !x->function->loop;
@@ -178,6 +191,11 @@ void sdb__type_choice(const struct typing *t, struct expr *x)
 
     for (struct item *i = x->list.first; i; i = i->next) has_typed |= expr_is_typed(i->expr);
     if (!has_typed || t->p->status != SDB_OK) return;
+    if (is_nullif_by_value(t, x, &type)) {
+        sdb__operand_nullif(t->p, x, strict_is_integer(type) && type.type != STRICT_BOOLEAN
+                                         ? strict_of(STRICT_DECIMAL) : type);
+        return;
+    }
     slots = (struct expr ***)sdb__parse_array(t->p, x->list.count + 1, sizeof *slots);
     if (!slots) return;
     for (struct item *i = x->list.first; i; i = i->next)

@@ -102,19 +102,60 @@ static sdb_status call_operand_conversion(const struct call *call, const struct 
     return how->orders ? refuse_operand(how->type, out) : SDB_OK;
 }
 
-/* The number, boolean or string that a JSON text is, without its quotes. */
+static struct value json_scalar(const struct value *v)
+{
+    if (v->type != VALUE_TEXT) return *v;
+    if (v->size == strlen("null") && memcmp(v->data, "null", v->size) == 0) return value_null();
+    if (v->size > 2 && v->data[0] == '"' && v->data[v->size - 1] == '"')
+        return value_text(v->data + 1, v->size - 2);
+    return *v;
+}
+
 static sdb_status read_json_scalar(const struct call *call, const struct value *const *args,
                                    unsigned count, struct value *out)
 {
     (void)call;
     (void)count;
-    *out = *args[0];
-    if (out->type != VALUE_TEXT) return SDB_OK;
-    if (out->size == strlen("null") && memcmp(out->data, "null", out->size) == 0)
-        *out = value_null();
-    else if (out->size > 2 && out->data[0] == '"' && out->data[out->size - 1] == '"')
-        *out = value_text(out->data + 1, out->size - 2);
+    *out = json_scalar(args[0]);
     return SDB_OK;
+}
+
+/* args[2] is the type, and bit i of args[3] says that args[i] is JSON. */
+static sdb_status nullif_converted(const struct call *call, const struct value *const *args,
+                                   unsigned count, struct value *out)
+{
+    const enum strict_type type = (enum strict_type)args[2]->i;
+    struct value sides[2];
+
+    (void)count;
+    *out = *args[0];
+    for (unsigned i = 0; i < 2; i++) {
+        sdb_status status;
+
+        sides[i] = args[3]->i >> i & 1 ? json_scalar(args[i]) : *args[i];
+        status = try_cast(call->arena, type, &sides[i]);
+        if (status < SDB_OK) return status;
+    }
+    if (sides[1].type != VALUE_NULL &&
+        sdb__value_compare(&sides[0], &sides[1], sdb__strict_collation(strict_of(type))) == 0)
+        *out = value_null();
+    return SDB_OK;
+}
+
+void sdb__operand_nullif(struct parse *p, struct expr *call, struct strict type)
+{
+    static const struct function f = {.name = "nullif", 4, 4, PURE, nullif_converted};
+    const struct expr *first = call->list.first->expr, *second = call->list.last->expr;
+    const int json = (first->strict.type == STRICT_JSON) + 2 * (second->strict.type == STRICT_JSON);
+    const int64_t settings[] = {strict_is_datetime(type) ? STRICT_TIMESTAMP : type.type, json};
+    const struct strict result = sdb__expr_type(first);
+
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
+        call->list = sdb__parse_add(p, call->list, sdb__expr_constant(p, value_int(settings[i])),
+                                    (struct token){0});
+    call->function = &f;
+    sdb__expr_set_type(p, call, result);
+    if (!call->strict.type) call->strict.type = STRICT_ANY; /* which marks it as resolved */
 }
 
 void sdb__operand_read_json(struct parse *p, struct expr **at)

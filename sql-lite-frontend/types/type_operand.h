@@ -15,6 +15,8 @@
  * timestamp, a UUID, or JSON.
  */
 void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders);
+/* Makes a call of nullif() compare its operands as values of `type`, where both convert. */
+void sdb__operand_nullif(struct parse *p, struct expr *call, struct strict type);
 /* Makes JSON at *at an untyped value: its number, its word, or its string without the quotes. */
 void sdb__operand_read_json(struct parse *p, struct expr **at);
 

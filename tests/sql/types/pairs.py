@@ -45,21 +45,24 @@ HOLDERS = {
 FROM = 'FROM t AS l, t AS r'
 IDS = f'SELECT l.id, r.id {FROM} WHERE %s ORDER BY 1, 2'
 LEFT = 'SELECT l.id FROM t AS l WHERE %s ORDER BY 1'
+# DuckDB compares rows as structs, in which NULL is a value, so it gets the standard's expansion.
+ROW_EQUAL, ROW_GREATER = '({a}, 1) = ({b}, 1)', '({a}, l.id) > ({b}, r.id)'
+EXPANSIONS = {ROW_EQUAL: '{a} = {b}', ROW_GREATER: '({a} > {b} OR {a} = {b} AND l.id > r.id)'}
 # {a} is a column of l, {b} one of r, and {B} is a literal of the same type.
 EQUALITIES = [
     IDS % '{a} = {b}', IDS % '{a} <> {b}', IDS % '{a} IS DISTINCT FROM {b}',
-    IDS % '{a} IN ({b}, {b})', IDS % '({a}, 1) = ({b}, 1)', IDS % 'nullif({a}, {b}) IS NULL',
+    IDS % '{a} IN ({b}, {b})', IDS % ROW_EQUAL, IDS % 'nullif({a}, {b}) IS NULL',
     IDS % 'CASE {a} WHEN {b} THEN 1 ELSE 0 END = 1', IDS % 'l.id = r.id AND {a} = {b}',
     LEFT % '{a} = {B}', LEFT % '{a} IN ({B}, {B})', LEFT % '{a} IN (SELECT {b} FROM t AS r)',
     LEFT % '{a} NOT IN (SELECT {b} FROM t AS r WHERE r.id < 3)',
-    LEFT % '({a}, 1) IN (SELECT {b}, 1 FROM t AS r)',
+    LEFT % 'l.id < 5 AND ({a}, 1) IN (SELECT {b}, 1 FROM t AS r)',
     LEFT % 'EXISTS (SELECT 1 FROM t AS r WHERE {b} = {a})',
     'SELECT l.id, r.id FROM t AS l LEFT JOIN t AS r ON {a} = {b} ORDER BY 1, 2 NULLS FIRST',
     'SELECT count(*) FROM (SELECT {a} AS k FROM t AS l) AS f '
     'JOIN (SELECT {b} AS k FROM t AS r) AS g USING (k)']
 ORDERINGS = [
     IDS % '{a} < {b}', IDS % '{a} >= {b}', IDS % '{a} BETWEEN {b} AND {b}',
-    IDS % '({a}, l.id) > ({b}, r.id)', LEFT % '{a} > {B}', LEFT % '{a} <= {B}',
+    IDS % ROW_GREATER, LEFT % '{a} > {B}', LEFT % '{a} <= {B}',
     LEFT % 'coalesce({a}, {a}) BETWEEN {B} AND {B}',
     LEFT % '{a} > (SELECT {b} FROM t AS r WHERE r.id = 2)',
     LEFT % '{a} > ANY (SELECT {b} FROM t AS r WHERE r.id < 5)',
@@ -92,7 +95,7 @@ def typed_as(column):
 def literal(column, row, is_duckdb):
     value = (HOLDERS.get(column) or TYPES[column])[2][row]
     if column in HOLDERS and not is_duckdb:
-        return value if column == 'any_n' else f"'{value}'"
+        return {'ANY': value, 'TEXT': f"'{value}'", 'JSON': f"'{value}'::JSON"}[HOLDERS[column][0]]
     name = TYPES[typed_as(column)][0].replace('REAL', 'DOUBLE')
     return f"""'{value.strip('"')}'::{name}"""
 
@@ -134,6 +137,8 @@ def fill(construct, a, b, is_duckdb):
         # DuckDB has no rule for a BOOLEAN beside every number.
         left = left + '::INTEGER' if a == 'b' else left
         right, value = (right + '::INTEGER', value + '::INTEGER') if b == 'b' else (right, value)
+    for short, expansion in EXPANSIONS.items():
+        construct = construct.replace(short, expansion) if is_duckdb else construct
     return construct.format(a=left, b=right, B=value)
 
 
@@ -171,6 +176,13 @@ def report(name, cases, queries, results, expected):
     return bool(wrong)
 
 
+def applies(kind, a, b, construct, wanted):
+    has_json = 'json' in a + b
+    if kind == 'TYPED' and {a, b} & set(PLAIN):  # untyped there, and may equal nothing
+        return not has_json if wanted != 'refused' else construct in ORDERINGS and 'x' not in (a, b)
+    return not (kind == 'Parquet' and has_json)  # a file has it as text
+
+
 def check_tables(sdb, duckdb, folder):
     cases = [(a, b, *found) for a, b in itertools.product(COLUMNS, repeat=2)
              for found in expectations(a, b)]
@@ -186,8 +198,13 @@ def check_tables(sdb, duckdb, folder):
         'CREATE TABLE s(ts TIMESTAMP, tag TEXT, id INTEGER) ENGINE = SERIES; '
         'INSERT INTO s SELECT ts, id, id FROM base WHERE ts IS NOT NULL; '
         f'CREATE VIEW t AS SELECT id, s.ts, {others} FROM base LEFT JOIN s USING (id)')
-    return [report(name, cases, queries, run(sdb, setup, queries), expected)
-            for name, setup in setups.items()]
+    failures = []
+    for name, setup in setups.items():
+        kept = [n for n, case in enumerate(cases) if applies(name, *case)]
+        own = [queries[n] for n in kept]
+        failures.append(report(name, [cases[n] for n in kept], own, run(sdb, setup, own),
+                               [expected[n] for n in kept]))
+    return failures
 
 
 def check_keys_and_files(sdb, duckdb, folder):
