@@ -66,6 +66,5 @@ int sdb_arg_is_parameter(const sdb_call *call, unsigned arg)
 {
     const struct run *run = arg < call->count ? call->call->run : NULL;
 
-    return run && (uintptr_t)call->args[arg] - (uintptr_t)run->params <
-                      run->param_count * sizeof *run->params;
+    return run && run_is_parameter(run, call->args[arg]);
 }

@@ -261,6 +261,7 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     bool skip;
 
     sdb__arena_reset(&w->eval.texts);
+    for (unsigned i = 0; i < c->found_count; i++) c->found[i] = old[w->table->column_count + 1 + i];
     if (c->kind == STATEMENT_UPDATE)
         return update_row(c, old, row, c->targets, c->target_count, returned);
     TRY(hold_row(c, &old, &skip));

@@ -30,6 +30,10 @@ struct changer {
     uint64_t returns;       /* how often it was computed then */
     struct code **returned;
     struct binding *result; /* what they compute */
+    /* Values for RETURNING that `rows` computes, after its other columns (returning.c). */
+    struct value *found;
+    unsigned found_count;
+    int found_source;
     /* ON CONFLICT DO UPDATE */
     struct value *excluded; /* the row that could not be inserted */
     struct upserting {
@@ -45,6 +49,15 @@ struct changer {
 /* Inserts one row of a batch that has a binding for each target. The INSERT has no RETURNING. */
 SDB_MUST_USE sdb_status sdb__change_insert(struct changer *changer, const struct binding *from,
                                            unsigned row);
+
+/* returning.c. Sets c->returning to `over`, with `list` as its results, unless that is done. */
+void sdb__returning_resolve(struct resolver *r, struct changer *c, struct select *over,
+                            const struct items *list);
+/* Has `search`, the SELECT that finds the rows, compute the parts of RETURNING that only it can. */
+void sdb__returning_from_search(struct resolver *r, struct changer *c, struct select *over,
+                                const struct items *list, struct select *search);
+/* The columns that RETURNING reads. */
+struct scope sdb__returning_scope(struct planner *planner, const struct changer *c);
 
 /* bulk_insert.c: whether this is the INSERT that it runs; and if so, inserts all of its rows. */
 struct bulk_run;

@@ -200,8 +200,8 @@ static struct sources join_first(struct parse *p, struct sources from)
 
 /* SELECT old row, new values FROM table, … WHERE … */
 static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
-                                const struct change *change, const struct names *names,
-                                const struct changer *c)
+                                const struct change *change, struct select *over,
+                                const struct names *names, struct changer *c)
 {
     struct select *core = sdb__parse_alloc(r->p, sizeof *core);
     struct source *copy = sdb__parse_alloc(r->p, sizeof *copy);
@@ -229,6 +229,8 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     type_assignments(r->p, c->writer->table, c->targets, &core->result, true);
     mark_assigned(c);
     add_old_row(r, core, copy, c, change);
+    over->names = names;
+    sdb__returning_from_search(r, c, over, &change->returning, core);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
 }
 
@@ -252,16 +254,12 @@ static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
 static bool plan_returning(struct planner *planner, struct resolver *r, struct changer *c,
                            struct select *over, const struct items *list)
 {
-    const struct scope scope = {c->writer->bindings, c->writer->width, NULL};
-    const char *alias = over->from.first->alias;
+    struct scope scope;
 
     if (!list->count) return true;
-    over->result = *list;
-    over->from.first->alias = NULL; /* as SQLite has it: there the table has its own name */
-    sdb__resolve_results(r, over);
-    over->from.first->alias = alias;
+    sdb__returning_resolve(r, c, over, list);
+    scope = sdb__returning_scope(planner, c);
     if (r->p->status != SDB_OK) return false;
-    c->returning = over;
     c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
     if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
     for (const struct item *i = over->result.first; i; i = i->next)
@@ -651,7 +649,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         c->target_count = change->columns.count;
         c->is_joined = change->from.count && !c->is_view;
         c->targets = find_targets(planner, r, change->table, &change->columns, false);
-        c->rows = c->targets ? plan_old_rows(planner, r, change, names, c) : NULL;
+        c->rows = c->targets ? plan_old_rows(planner, r, change, over, names, c) : NULL;
         if (c->rows && c->is_joined) c->rows = plan_by_keys(planner, c);
         good = c->rows != NULL;
     }

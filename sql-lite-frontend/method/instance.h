@@ -139,13 +139,16 @@ bool sdb__resolve_method_call(struct resolver *r, struct expr *x, struct select 
 const char *sdb__method_lower_case(struct parse *p, const char *name);
 /* Such a call has the rowid as an extra, last argument. */
 bool sdb__function_is_method(const struct function *function);
-/* What find_function returned for it; NULL for any other function. */
-const void *sdb__method_function_id(const struct function *function);
-/* Whether two such functions belong to the same table or index. */
-bool sdb__method_same_owner(const struct function *a, const struct function *b);
-/* A copy with another identifier. NULL: `p` has failed. */
-const struct function *sdb__method_function_with(struct parse *p, const struct function *function,
-                                                 const void *id);
+/*
+ * A function that the method of `ref` implements; `id` and `column` are as in struct method_call.
+ * NULL: `p` has failed.
+ */
+const struct function *sdb__method_function(struct parse *p, struct method_ref ref,
+                                            const char *name, const void *id, int column);
+/* The index whose method implements such a function; NULL for a virtual table. */
+const struct index *sdb__method_function_index(const struct function *function);
+/* Whether a term of the source's ON was written as an argument: FROM t(a, b). */
+bool sdb__is_table_argument(const struct source *source, const struct expr *term);
 /* Whether the table, or one of its indexes, has an access method. */
 bool sdb__table_has_method(const struct table *table);
 /* The function to run for one call site. NULL: planner->p has failed. */
@@ -163,6 +166,7 @@ struct method_plan {
     unsigned column_count;
     struct code **operands; /* of the used terms, then of the sorted orders */
     uint8_t *affinities;    /* for each of those */
+    struct op **lists;      /* by term: the values of one with `wants_list`, which has no operand */
     uint64_t expected;
 };
 

@@ -28,6 +28,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 
 struct conversion;
+struct rowset;
 struct source_object;
 struct vector;
 struct vector_bounds;
@@ -70,6 +71,12 @@ static inline sdb_txn *instance_txn(const struct instance *instance, const struc
     return run->txns[instance->database];
 }
 
+/* Whether a value is one of the statement's bound parameters itself, and not a copy. */
+static inline bool run_is_parameter(const struct run *run, const struct value *value)
+{
+    return (uintptr_t)value - (uintptr_t)run->params < run->param_count * sizeof *run->params;
+}
+
 /*
  * Where a table function looks up a name: in the attached database whose view or trigger calls it.
  * NULL: in all databases.
@@ -93,6 +100,9 @@ enum term_op {
  * do not depend on this table. A comparison is turned so that the column is on the left, and its
  * value has had the comparison's affinity applied. FROM t(a, b) is a TERM_EQ on each of the first
  * hidden columns.
+ *
+ * A method that sets `takes_lists` is also offered `column IN (…)`, as a TERM_EQ with `is_list`. If
+ * it uses the term without setting `wants_list`, it is scanned once for each value.
  */
 struct method_term {
     int column;
@@ -104,12 +114,18 @@ struct method_term {
     unsigned arg_count;   /* the other operands */
     /* While planning, each literal and otherwise NULL. During a scan, all of a used term's. */
     const struct value *args[METHOD_TERM_ARGS_MAX];
+    /* During `start`: the bound parameter of which args[0] is an unchanged copy, or NULL. */
+    const struct value *parameter;
+    /* During a scan with `wants_list`, in place of `args`: the distinct values other than NULL. */
+    const struct rowset *list;
+    bool is_list;
     bool converts_column; /* the comparison applies another affinity to the column than its own */
     bool usable;                 /* false: an operand comes from a table that is joined later */
     bool descending, nulls_last; /* in an order */
     /* Set by the method. */
     bool used;  /* its operands are passed to the scan */
     bool exact; /* and SQL need not check it again */
+    bool wants_list; /* with `is_list`: one scan handles all the values */
 };
 
 enum path_verdict {
@@ -175,6 +191,7 @@ struct method_call {
     const struct value *rowid;
     const struct value *const *args; /* all of them, in the order of the call */
     unsigned count;
+    bool follows_writes; /* it runs between its statement's writes, as in RETURNING */
     void **state; /* for this call site: NULL at first; free_call_state gets it when the run ends */
 };
 
@@ -228,6 +245,7 @@ struct method {
     bool computes_hidden; /* hidden columns are not stored, so UPDATE passes NULL for them */
     bool shares_rows;     /* queries can also read its rows under other names */
     bool calls_through_views; /* a function of a hidden column needs only its value, no rowid */
+    bool takes_lists;     /* see struct method_term */
     unsigned extra_keyspaces;
     /* If releases without the method could define its tables, which lack those: what to do. */
     const char *upgrade_advice;

@@ -5,6 +5,7 @@
  * The columns that an index declares are appended to a source only when a name means nothing else.
  * So creating an index does not change what an existing query means, or what it costs to prepare.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -235,6 +236,14 @@ void sdb__resolve_table_args(struct resolver *r, struct source *source)
     source->args = (struct items){0};
 }
 
+/* Unlike a column that the statement names, that of an argument has the source's position. */
+bool sdb__is_table_argument(const struct source *source, const struct expr *term)
+{
+    return term->kind == EXPR_BINARY && term->left->kind == EXPR_COLUMN &&
+           term->left->source == source->number && term->left->at == source->at &&
+           source->columns[term->left->column].is_argument;
+}
+
 /* ---- functions ---------------------------------------------------------------------------- */
 
 /* A function that a method overloads. Each call site has a copy, inside an operator. */
@@ -243,7 +252,7 @@ struct method_function {
     struct method_ref ref;
     const void *id;
     int column;
-    bool works_through_views;
+    bool works_through_views, follows_writes;
     struct opened *opened; /* from the first call until the run ends */
     void *state;
 };
@@ -261,7 +270,8 @@ static sdb_status call_method(const struct call *call, const struct value *const
     struct method_call details = {.call = call, .function = f->id, .column = f->column,
                                   .rowid = args[count - 1]->type == VALUE_INT ? args[count - 1]
                                                                               : NULL,
-                                  .args = args, .count = count - 1, .state = &f->state};
+                                  .args = args, .count = count - 1, .state = &f->state,
+                                  .follows_writes = f->follows_writes};
 
     if (!f->opened) TRY(sdb__instance_get(call->run->sql, &f->ref, false, &f->opened));
     details.txn = instance_txn(&f->opened->instance, call->run);
@@ -274,29 +284,29 @@ bool sdb__function_is_method(const struct function *function)
     return function && function->scalar == call_method;
 }
 
-const void *sdb__method_function_id(const struct function *function)
+static struct method_function *new_function(struct parse *p, struct method_ref ref,
+                                            const char *name, const void *id, int column)
 {
-    if (!sdb__function_is_method(function)) return NULL;
-    return ((const struct method_function *)function)->id;
+    struct method_function *f = sdb__parse_array(p, 1, sizeof *f);
+
+    if (f)
+        *f = (struct method_function){{.name = name, .purity = PURE_IN_RUN, .scalar = call_method},
+                                      .ref = ref, .id = id, .column = column};
+    return f;
 }
 
-bool sdb__method_same_owner(const struct function *a, const struct function *b)
+const struct function *sdb__method_function(struct parse *p, struct method_ref ref,
+                                            const char *name, const void *id, int column)
 {
-    const struct method_ref *x = &((const struct method_function *)a)->ref;
-    const struct method_ref *y = &((const struct method_function *)b)->ref;
+    const struct method_function *f = new_function(p, ref, name, id, column);
 
-    return x->table == y->table && x->index == y->index;
+    return f ? &f->function : NULL;
 }
 
-const struct function *sdb__method_function_with(struct parse *p, const struct function *function,
-                                                 const void *id)
+const struct index *sdb__method_function_index(const struct function *function)
 {
-    struct method_function *copy = sdb__parse_array(p, 1, sizeof *copy);
-
-    if (!copy) return NULL;
-    *copy = *(const struct method_function *)function;
-    copy->id = id;
-    return &copy->function;
+    assert(sdb__function_is_method(function));
+    return ((const struct method_function *)function)->ref.index;
 }
 
 static void close_call_site(struct op *op)
@@ -319,6 +329,7 @@ const struct function *sdb__method_call_site(struct planner *planner,
 
     if (!site) return NULL;
     site->function = *(const struct method_function *)function;
+    site->function.follows_writes = planner->live;
     return &site->function.function;
 }
 
@@ -378,14 +389,9 @@ static struct method_function *ask_method(struct resolver *r, const struct expr 
     if (name)
         id = o->instance.method->find_function(&o->instance, name, x->list.count, column,
                                                r->p->arena);
-    if (id) f = sdb__parse_array(r->p, 1, sizeof *f);
+    if (id) f = new_function(r->p, ref, name, id, column);
     if (f) f->works_through_views = o->instance.method->calls_through_views;
     sdb__instance_put(o);
-    if (!f) return NULL;
-    f->function = (struct function){.name = name, .purity = PURE_IN_RUN, .scalar = call_method};
-    f->ref = ref;
-    f->id = id;
-    f->column = column;
     return f;
 }
 

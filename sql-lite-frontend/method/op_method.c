@@ -31,6 +31,7 @@ struct method_op {
     struct method_scan scan;
     struct eval operands;
     struct value *operand_values;
+    struct rowset *lists; /* by term */
     uint64_t returned;
     bool is_over;
     int64_t rowids[ROWS];
@@ -47,9 +48,25 @@ static void method_close(struct op *op)
     m->opened = NULL;
     m->cursor = NULL;
     if (cursor) opened->instance.method->close_cursor(cursor);
+    for (unsigned t = 0; t < m->plan.path.term_count; t++)
+        if (m->plan.lists[t]) sdb__rowset_done(&m->lists[t], op->eval.run);
     sdb__arena_done(&m->operands.texts);
     m->operands.texts = (struct arena){.allocator = op->eval.run->allocator};
     sdb__instance_put(opened);
+}
+
+/* Reads the values of an IN that the method takes as a whole. */
+static sdb_status read_list(struct op *values, struct rowset *list)
+{
+    struct run *run = values->eval.run;
+    sdb_status status;
+
+    sdb__rowset_done(list, run);
+    TRY(op_open(values));
+    while ((status = op_drain(values)) == SDB_OK)
+        for (unsigned row = 0; row < values->count; row++)
+            TRY(sdb__rowset_add(list, run, values->bindings, row));
+    return status == SDB_END ? SDB_OK : status;
 }
 
 /* The values are copied, because a parameter may be bound again while the scan runs. */
@@ -62,6 +79,11 @@ static sdb_status compute_operands(struct method_op *m)
     for (unsigned t = 0; t < path->term_count + path->sorted; t++) {
         struct method_term *term = &path->terms[t];
 
+        if (term->wants_list) {
+            TRY(read_list(m->plan.lists[t], &m->lists[t]));
+            term->list = &m->lists[t];
+            continue;
+        }
         for (unsigned k = 0; (term->used || t >= path->term_count) && k < term->arg_count; k++) {
             struct value *own = &m->operand_values[at];
             const struct value *value;
@@ -73,6 +95,9 @@ static sdb_status compute_operands(struct method_op *m)
                 TRY(sdb__value_apply(&m->operands.texts, (enum affinity)m->plan.affinities[at],
                                      own));
             term->args[k] = own;
+            if (!k)
+                term->parameter = own->type == value->type &&
+                                  run_is_parameter(m->op.eval.run, value) ? value : NULL;
             at++;
         }
     }
@@ -250,7 +275,10 @@ struct op *sdb__op_method(struct planner *planner, const struct source *source,
     m->stored_columns = sdb__plan_alloc(planner, width + 1, sizeof(struct value *));
     m->stored_at = sdb__plan_alloc(planner, width + 1, sizeof(struct value *));
     m->missing = sdb__plan_alloc(planner, source->table->column_count, sizeof *m->missing);
+    m->lists = sdb__plan_alloc(planner, plan->path.term_count + 1, sizeof *m->lists);
     if (planner->p->status != SDB_OK) return NULL;
+    for (unsigned t = 0; t < plan->path.term_count; t++)
+        if (plan->lists[t]) sdb__rowset_init(&m->lists[t], planner->run, 1);
     place_columns(m, source);
     return &m->op;
 }

@@ -5,6 +5,7 @@
  * Join ordering asks for the path to a source many times, mostly with the same usable terms. The
  * answers are therefore cached for the FROM clause.
  */
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -25,7 +26,7 @@ struct offer {
     const struct expr *column; /* the operand that the method knows */
     int only;                  /* as in struct term */
     int number;                /* the method's, for that column */
-    bool usable;
+    bool usable, is_list;
 };
 
 struct method_choice {
@@ -56,6 +57,14 @@ uint64_t sdb__virtual_estimate(struct table *table)
     if (o->instance.method->estimate) table->rows = o->instance.method->estimate(&o->instance);
     sdb__instance_put(o);
     return table->rows;
+}
+
+bool sdb__virtual_takes_lists(const struct table *table)
+{
+    const struct method *method =
+        table->spec && table->sql ? sdb__method_of(table->sql, table->spec, false) : NULL;
+
+    return method && method->takes_lists;
 }
 
 /* ---- what can be offered ------------------------------------------------------------------ */
@@ -123,34 +132,53 @@ static bool match_operands(const struct offers *o, const struct expr *x, struct 
 }
 
 /*
- * IN on a hidden column becomes a join with its list (plan_among.c). Until then it is offered as an
- * unusable equality, so that a method does not take its argument for missing.
+ * Is it `column IN (…)`? For a method that takes no lists, IN on a hidden column becomes a join
+ * with its values (plan_among.c). Until then it is offered as an unusable equality, so that the
+ * method does not take its argument for missing.
  */
-static bool match_argument_list(const struct offers *o, const struct term *term, struct offer *out)
+static bool match_list(const struct offers *o, const struct expr *x, struct offer *out)
 {
-    const struct expr *x = term->expr;
-    const int number = x->kind == EXPR_IN && !term->done && !o->index ? column_number(o, x->left)
-                                                                      : ROWID;
+    const struct table *table = o->from->sources[o->source]->table;
+    struct expr values = *x;
+    uint64_t needs;
 
-    *out = (struct offer){.expr = x, .column = x->left, .only = -1, .number = number};
-    return number >= 0 && o->from->sources[o->source]->table->columns[number].is_hidden;
+    if (x->kind != EXPR_IN || o->index) return false;
+    *out = (struct offer){.expr = x, .column = x->left, .only = -1,
+                          .number = column_number(o, without_collate(x->left))};
+    if (!sdb__virtual_takes_lists(table))
+        return x->left->kind == EXPR_COLUMN && out->number >= 0 &&
+               table->columns[out->number].is_hidden;
+    values.left = NULL;
+    needs = sdb__from_needs(o->from, &values);
+    out->is_list = true;
+    out->usable = !(needs & ~o->from->placed);
+    return out->number >= ROWID && !(needs >> o->source & 1);
+}
+
+bool sdb__method_may_use(const struct from *f, const struct term *term, unsigned i)
+{
+    const struct source *source = f->sources[i];
+
+    if (!(term->needs >> i & 1) || !term_may_lead(f, term, i)) return false;
+    /* The right side of a RIGHT JOIN is read whole, but its arguments define its rows. */
+    return !(source->join & JOIN_RIGHT) || sdb__is_table_argument(source, term->expr);
 }
 
 static void collect_terms(struct offers *o)
 {
     const struct from *f = o->from;
 
-    /* The right side of a RIGHT JOIN is read whole. */
-    if (f->sources[o->source]->join & JOIN_RIGHT) return;
     for (unsigned t = 0; t < f->term_count && o->terms < OFFERS_MAX; t++) {
         const struct term *term = &f->terms[t];
         struct offer *offer = &o->list[o->terms];
 
-        if (!(term->needs >> o->source & 1) || !term_may_lead(f, term, o->source) ||
-            (!match_operands(o, term->expr, offer) && !match_argument_list(o, term, offer)))
+        if (!sdb__method_may_use(f, term, o->source) ||
+            (!match_operands(o, term->expr, offer) && !match_list(o, term->expr, offer)))
             continue;
         offer->only = term->only;
-        if (f->alone && term->outside) offer->usable = false;
+        /* The rows of a RIGHT JOIN are read again when the outer rows change. */
+        if (f->alone && term->outside && !(f->sources[o->source]->join & JOIN_RIGHT))
+            offer->usable = false;
         o->terms++;
     }
 }
@@ -166,7 +194,7 @@ static void collect_orders(struct offers *o, const struct select *core)
 
         if (sdb__expr_collation(i->expr, &written) != ORDERED_BYTES) return;
         if (number >= ROWID)
-            *offer = (struct offer){i->expr, i->expr, -1, number, true};
+            *offer = (struct offer){i->expr, i->expr, -1, number, .usable = true};
         else if (i->expr->kind != EXPR_CALL || !match_operands(o, i->expr, offer) ||
                  !offer->usable || !sdb__expr_is_steady(i->expr, true))
             return;
@@ -218,7 +246,9 @@ static struct method_term describe_offer(struct planner *planner, const struct o
 
     if (x == offer->column) return term;
     if (x->kind == EXPR_IN)
-        return (struct method_term){.column = offer->number, .op = TERM_EQ, .arg_count = 1};
+        return (struct method_term){.column = offer->number, .op = TERM_EQ, .arg_count = 1,
+                                    .collation = (uint8_t)sdb__compare_collation(x->left, x->left),
+                                    .usable = offer->usable, .is_list = offer->is_list};
     for (unsigned i = 0; i < operand_count(x); i++) {
         if (operand(x, i) == offer->column)
             term.position = i;
@@ -293,6 +323,11 @@ static struct method_choice *new_choice(const struct offers *o, const struct sel
     return planner->p->status == SDB_OK ? c : NULL;
 }
 
+static bool is_scanned_per_value(const struct method_term *term)
+{
+    return term->used && term->is_list && !term->wants_list;
+}
+
 /* Makes an answer consistent, whatever the method wrote. */
 static void check_answer(struct method_choice *c)
 {
@@ -302,20 +337,28 @@ static void check_answer(struct method_choice *c)
     if (path->sorted > path->order_count) path->sorted = path->order_count;
     if (!(path->rows >= 0)) path->rows = 1;
     if (!(path->cost >= 0)) path->cost = 1;
-    path->rows = fmin(path->rows, IMPOSSIBLE_COST / 1e15);
-    path->cost = fmin(path->cost, IMPOSSIBLE_COST / 1e15);
     if (!c->plan.ref.index && path->verdict == PATH_NONE) path->verdict = PATH_FOUND;
     for (unsigned i = 0; i < path->term_count; i++) {
         struct method_term *term = &path->terms[i];
 
         if (term->used && !term->usable) path->verdict = PATH_IMPOSSIBLE;
         term->exact = term->exact && term->used;
+        term->wants_list = term->wants_list && term->used && term->is_list;
         c->uses_terms = c->uses_terms || term->used;
+        if (is_scanned_per_value(term)) {
+            const double scans = fmax(sdb__list_rows(c->offers[i].expr), 1);
+
+            path->rows *= scans;
+            path->cost *= scans;
+            path->sorted = 0;
+        }
         /* A term on a hidden column is an argument, which a hash join could not replace. */
         if (term->used && table->spec && term->column >= 0 && path->verdict == PATH_FOUND &&
             table->columns[term->column].is_hidden)
             path->verdict = PATH_REQUIRED;
     }
+    path->rows = fmin(path->rows, IMPOSSIBLE_COST / 1e15);
+    path->cost = fmin(path->cost, IMPOSSIBLE_COST / 1e15);
 }
 
 static bool is_same_request(const struct method_choice *c, const struct offers *o)
@@ -514,64 +557,122 @@ static enum affinity operand_affinity(const struct offer *offer)
     return mine == compared ? mine : AFFINITY_NONE;
 }
 
-static void compile_operands(struct from *f, const struct method_choice *m, struct cells *outer,
-                             struct method_plan *plan)
+/* A scan while it is built. */
+struct scan_builder {
+    struct from *from;
+    unsigned source;
+    const struct method_choice *choice;
+    struct method_plan plan;
+    struct scan_place place;
+    /* By term, for one that is scanned per value: the loop, and `column = the current value`. */
+    struct op *loops[OFFERS_MAX];
+    struct expr *equations[OFFERS_MAX];
+};
+
+/* Plans the values of each IN that the path uses. */
+static void plan_lists(struct scan_builder *b)
 {
+    struct planner *planner = b->from->planner;
+    const struct method_path *path = &b->plan.path;
+
+    b->plan.lists = sdb__plan_alloc(planner, path->term_count + 1, sizeof(struct op *));
+    for (unsigned t = 0; t < path->term_count && planner->p->status == SDB_OK; t++) {
+        struct expr *in = (struct expr *)(uintptr_t)b->choice->offers[t].expr;
+        const struct source *values;
+
+        if (!path->terms[t].used || !path->terms[t].is_list) continue;
+        values = sdb__list_source(planner, in, sdb__list_rows(in), &b->equations[t]);
+        if (!values) return;
+        if (path->terms[t].wants_list)
+            b->plan.lists[t] = sdb__op_among(planner, values, b->place.outer);
+        else
+            b->loops[t] = sdb__list_loop_begin(b->from, b->source, values, &b->place.outer);
+    }
+}
+
+static void compile_operands(struct scan_builder *b)
+{
+    struct planner *planner = b->from->planner;
+    struct method_plan *plan = &b->plan;
     const unsigned count = plan->path.term_count + plan->path.sorted;
-    const struct scope known = {NULL, 0, outer};
+    const struct scope known = {NULL, 0, b->place.outer};
     unsigned at = 0;
 
-    plan->operands = sdb__plan_alloc(f->planner, count * METHOD_TERM_ARGS_MAX + 1,
+    plan->operands = sdb__plan_alloc(planner, count * METHOD_TERM_ARGS_MAX + 1,
                                      sizeof(struct code *));
-    plan->affinities = sdb__plan_alloc(f->planner, count * METHOD_TERM_ARGS_MAX + 1, 1);
-    for (unsigned t = 0; t < count && f->planner->p->status == SDB_OK; t++) {
-        const struct offer *offer = &m->offers[t];
+    plan->affinities = sdb__plan_alloc(planner, count * METHOD_TERM_ARGS_MAX + 1, 1);
+    for (unsigned t = 0; t < count && planner->p->status == SDB_OK; t++) {
+        const struct offer *offer = &b->choice->offers[t];
         const struct method_term *term = &plan->path.terms[t];
+        const struct expr *x = b->loops[t] ? b->equations[t] : offer->expr;
 
-        for (unsigned k = 0; (term->used || t >= plan->path.term_count) && k < term->arg_count;
-             k++) {
+        if (term->wants_list || (!term->used && t < plan->path.term_count)) continue;
+        for (unsigned k = 0; k < term->arg_count; k++) {
             plan->affinities[at] = (uint8_t)operand_affinity(offer);
-            if (sdb__compile(f->planner, operand(offer->expr, k + (k >= term->position)), &known,
+            if (sdb__compile(planner, operand(x, k + (k >= term->position)), &known,
                              &plan->operands[at++]) != SDB_OK)
                 return;
         }
     }
 }
 
-static void spend_exact_terms(struct from *f, const struct method_choice *m)
+static void spend_terms(const struct scan_builder *b)
 {
-    for (unsigned i = 0; i < m->plan.path.term_count; i++) {
-        if (!m->plan.path.terms[i].exact && !(m->plan.path.terms[i].used &&
-                                              MUTANT(inexact_term_trusted)))
+    struct from *f = b->from;
+
+    for (unsigned i = 0; i < b->plan.path.term_count; i++) {
+        const struct method_term *term = &b->plan.path.terms[i];
+        const struct offer *offer = &b->choice->offers[i];
+
+        if (!term->exact && !b->loops[i] && !(term->used && MUTANT(inexact_term_trusted)))
             continue;
         for (unsigned t = 0; t < f->term_count; t++)
-            if (f->terms[t].expr == m->offers[i].expr && f->terms[t].only == m->offers[i].only)
+            if (f->terms[t].expr == offer->expr && f->terms[t].only == offer->only)
                 f->terms[t].done = true;
     }
+}
+
+/* The scan for one value of IN checks that value, or the next scan could return a row again. */
+static struct op *build_filtered_scan(const struct scan_builder *b, const struct choice *c)
+{
+    struct from *f = b->from;
+    const struct source *source = f->sources[b->source];
+    const struct scope scope = {source->bindings, source->binding_count, b->place.outer};
+    unsigned count;
+    struct code **filters = sdb__from_filters(f, b->source, c, b->place, &count);
+
+    if (!filters) return NULL;
+    for (unsigned t = 0; t < b->plan.path.term_count; t++) {
+        if (!b->loops[t] || b->plan.path.terms[t].exact) continue;
+        assert(count < f->term_count); /* the IN term is done, and has left its place */
+        if (sdb__compile(f->planner, b->equations[t], &scope, &filters[count++]) != SDB_OK)
+            return NULL;
+    }
+    return sdb__op_method(f->planner, source, &b->plan, filters, count);
 }
 
 struct op *sdb__method_scan(struct from *f, unsigned i, const struct choice *c,
                             struct scan_place place)
 {
     struct source *source = f->sources[i];
-    const struct method_choice *m = c->method;
-    struct method_plan plan;
-    struct code **filters;
+    struct scan_builder b = {.from = f, .source = i, .choice = c->method, .place = place};
     struct op *op;
-    unsigned count;
 
-    if (!m || m->plan.path.verdict == PATH_IMPOSSIBLE) {
+    if (!c->method || c->method->plan.path.verdict == PATH_IMPOSSIBLE) {
         sdb__parse_fail(f->planner->p, SDB_INVALID, source->at, "no query solution; %s needs an "
                         "argument that is missing, or that no join order provides", source->name);
         return NULL;
     }
-    plan = m->plan;
-    if (!plan.expected && f->wanted < UINT32_MAX && !f->placed) plan.expected = (uint64_t)f->wanted;
+    b.plan = c->method->plan;
+    if (!b.plan.expected && f->wanted < UINT32_MAX && !f->placed)
+        b.plan.expected = (uint64_t)f->wanted;
     source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
-    compile_operands(f, m, place.outer, &plan);
-    spend_exact_terms(f, m);
-    filters = sdb__from_filters(f, i, c, place, &count);
-    op = filters ? sdb__op_method(f->planner, source, &plan, filters, count) : NULL;
+    plan_lists(&b);
+    compile_operands(&b);
+    spend_terms(&b);
+    op = build_filtered_scan(&b, c);
+    for (unsigned t = b.plan.path.term_count; t-- > 0;)
+        if (b.loops[t]) op = sdb__list_loop_end(f, b.loops[t], op);
     if (op) op->rows = c->rows;
     return op;
 }

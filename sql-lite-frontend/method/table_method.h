@@ -49,6 +49,10 @@ struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
 
 uint64_t sdb__virtual_estimate(struct table *table);
 void sdb__virtual_consider(const struct from *f, unsigned i, struct choice *best);
+/* Whether IN is offered to the table's method, so that the planner must not join its values. */
+bool sdb__virtual_takes_lists(const struct table *table);
+/* Whether the joins let a term restrict a method's scan of source `i`. */
+bool sdb__method_may_use(const struct from *f, const struct term *term, unsigned i);
 /* Replaces *best if an index with a method is cheaper, or is required. */
 void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choice *best);
 /* Replaces `c`, the path of the first source, if a method can sort. Returns how many terms. */

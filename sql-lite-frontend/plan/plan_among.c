@@ -17,7 +17,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/method/table_method.h"
 
 enum { QUERY_ROWS = 25, AMONG_MOST = 4 };
 enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
@@ -73,7 +73,7 @@ static bool is_list(const struct from *f, const struct term *term)
     const struct source *source = x->kind == EXPR_IN ? table_of(f, term) : NULL;
 
     if (!source || x->left->kind == EXPR_ROW || !sdb__from_needs(f, x->left) ||
-        !sdb__source_has_key_on(source, x->left))
+        !sdb__source_has_key_on(source, x->left) || sdb__virtual_takes_lists(source->table))
         return false;
     for (const struct item *i = x->list.first; i; i = i->next)
         if (sdb__from_needs(f, i->expr) || i->expr->select) return false;

@@ -8,6 +8,7 @@
  */
 #include "sql-lite-frontend/plan/plan_asof.h"
 
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/extended_query.h"
 
 enum { READS_RIGHT = 1, READS_OTHERS = 2 };
@@ -159,6 +160,12 @@ static struct op *plan_asof_search(struct planner *planner, const struct select 
     return sdb__op_asof(planner, child, cells, keys, count);
 }
 
+static bool is_no_method_call(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL || !sdb__function_is_method(x->function);
+}
+
 struct op *sdb__plan_asof(struct planner *planner, struct select *core, struct cells *cells)
 {
     const struct item *order = core->order.first;
@@ -172,6 +179,9 @@ struct op *sdb__plan_asof(struct planner *planner, struct select *core, struct c
     c.bound.op = order->descending ? OP_LE : OP_GE;
     c.bound.collation = (uint8_t)sdb__expr_collation(order->expr, &is_written);
     split_asof_condition(planner->p, core->where, core->from.first->number, &c);
+    /* A condition such as MATCH also gives values to columns, so it is planned with the scan. */
+    for (const struct item *i = c.residual.first; i && planner->p->status == SDB_OK; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_no_method_call, NULL)) return NULL;
     if (planner->p->status != SDB_OK || choose_asof_index(&c, core->from.first)) return NULL;
     op = plan_asof_search(planner, core, &c, cells);
     if (!op) return NULL;

@@ -486,7 +486,10 @@ void sdb__rows_consider(const struct from *f, unsigned i, struct choice *best)
     const double scan_cost = best->cost, scan_rows = best->rows;
     const struct index *index = table->indexes;
 
-    if (f->alone && f->sources[i]->join & JOIN_RIGHT) return;
+    if (f->alone && f->sources[i]->join & JOIN_RIGHT) {
+        sdb__method_consider_indexes(f, i, best); /* for the arguments of FROM t(…) */
+        return;
+    }
     if (consider_trees(f, i, how, best) > 1 && best->by_key && !best->one &&
         table->rows > PROBED_TABLE) { /* the winner's value may be far more common than the mean */
         *best = (struct choice){.cost = scan_cost, .rows = scan_rows};

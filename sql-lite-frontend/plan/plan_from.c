@@ -193,42 +193,17 @@ static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
     return c->limits_each ? sdb__plan_first_rows(f->planner, op, f->core, place.outer) : op;
 }
 
-/* The columns of an operator, except the first. */
-static struct op *drop_first_column(struct from *f, struct op *child)
-{
-    struct code *codes = sdb__plan_alloc(f->planner, child->width, sizeof *codes);
-    struct code **list = sdb__plan_alloc(f->planner, child->width, sizeof *list);
-    struct op *op;
-
-    if (!codes || !list) return NULL;
-    for (unsigned k = 1; k < child->width; k++) {
-        codes[k] = (struct code){.out = child->bindings[k].values, .mask = child->bindings[k].mask};
-        list[k - 1] = &codes[k];
-    }
-    op = sdb__op_project(f->planner, child, list, child->width - 1);
-    for (unsigned k = 1; op && k < child->width; k++) op->bindings[k - 1] = child->bindings[k];
-    return op;
-}
-
 /* Loops over the values of the key lists in `lists`, around the scan. */
 static struct op *build_lists(struct from *f, unsigned i, const struct choice *c, unsigned lists,
                               struct scan_place place)
 {
     const struct key_list *list = key_list_of(c->equal_by[__builtin_ctz(lists)]);
-    const double runs = f->planner->runs;
-    struct op *values, *join, *right;
+    struct op *loop = sdb__list_loop_begin(f, i, list->values, &place.outer);
 
-    f->planner->runs = 0; /* the branches of an OR must use the indexes that they were chosen for */
-    values = sdb__op_among(f->planner, list->values, place.outer);
-    f->planner->runs = runs;
-    join = sdb__op_join(f->planner, values, place.outer, JOIN_INNER, f->sources[i]->binding_count,
-                        &place.outer);
-    if (!join) return NULL;
+    if (!loop) return NULL;
     lists &= lists - 1;
-    right = lists ? build_lists(f, i, c, lists, place) : build_path(f, i, c, place);
-    if (!right) return NULL;
-    sdb__join_right(join, right);
-    return drop_first_column(f, join);
+    return sdb__list_loop_end(f, loop, lists ? build_lists(f, i, c, lists, place)
+                                             : build_path(f, i, c, place));
 }
 
 struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
@@ -633,6 +608,22 @@ static struct op *build_all(struct from *f, struct select *core, bool *out_order
     return op;
 }
 
+bool sdb__from_read(struct from *f, const struct select *core)
+{
+    for (struct source *s = core->from.first; s; s = s->next) {
+        if (f->count == SOURCES_MOST) {
+            sdb__parse_fail(f->planner->p, SDB_LIMIT, s->at, "at most 64 tables in a join");
+            return false;
+        }
+        if (s->join & JOIN_RIGHT) f->last_right = (int)f->count;
+        f->sources[f->count++] = s;
+    }
+    sdb__from_say(f, core->where, -1);
+    for (unsigned i = 0; i < f->count; i++)
+        sdb__from_say(f, f->sources[i]->on, is_late(f, i) ? (int)i : -1);
+    return f->planner->p->status == SDB_OK;
+}
+
 struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
                           bool *out_ordered)
 {
@@ -646,18 +637,9 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     unsigned count;
 
     *out_ordered = false;
-    for (struct source *s = core->from.first; s; s = s->next) {
-        if (f.count == SOURCES_MOST) {
-            sdb__parse_fail(planner->p, SDB_LIMIT, s->at, "at most 64 tables in a join");
-            return NULL;
-        }
-        if (s->join & JOIN_RIGHT) f.last_right = (int)f.count;
-        if (s->table) take_size(planner, s->table);
-        f.sources[f.count++] = s;
-    }
-    sdb__from_say(&f, core->where, -1);
+    if (!sdb__from_read(&f, core)) return NULL;
     for (unsigned i = 0; i < f.count; i++)
-        sdb__from_say(&f, f.sources[i]->on, is_late(&f, i) ? (int)i : -1);
+        if (f.sources[i]->table) take_size(planner, f.sources[i]->table);
     for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,

@@ -197,6 +197,8 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
 bool sdb__from_calls(const struct expr *x);
 /* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
 void sdb__from_say(struct from *f, struct expr *x, int only);
+/* Fills an empty `f` with the sources and terms of a SELECT. False: planning has failed. */
+bool sdb__from_read(struct from *f, const struct select *core);
 /* What a LIKE or GLOB is tried on; NULL: it is none. */
 const struct expr *sdb__from_matched(const struct expr *x);
 /* Its pattern, if that has a beginning by which rows can be found; else NULL. */
@@ -358,6 +360,13 @@ struct expr *sdb__from_or_keys(struct from *f, const struct term *term, unsigned
                                double *out_cost, double *out_rows);
 /* Fills f->lists. */
 void sdb__from_add_key_lists(struct from *f);
+/*
+ * A loop over the values of a list source, around a scan of source `i`. The scan is built between
+ * the two calls, with *outer as the first one leaves it. NULL: planning has failed.
+ */
+struct op *sdb__list_loop_begin(struct from *f, unsigned i, const struct source *values,
+                                struct cells **outer);
+struct op *sdb__list_loop_end(struct from *f, struct op *loop, struct op *scan);
 /* Whether an expression may be planned and evaluated more than once. */
 bool sdb__expr_is_repeatable(const struct expr *x);
 /* Whether some key of a table has this expression of `source` as a part. */

@@ -141,3 +141,41 @@ void sdb__from_add_key_lists(struct from *f)
         }
     }
 }
+
+/* ---- the loop over a list ----------------------------------------------------------------- */
+
+/* The columns of an operator, except the first. */
+static struct op *drop_first_column(struct from *f, struct op *child)
+{
+    struct code *codes = sdb__plan_alloc(f->planner, child->width, sizeof *codes);
+    struct code **list = sdb__plan_alloc(f->planner, child->width, sizeof *list);
+    struct op *op;
+
+    if (!codes || !list) return NULL;
+    for (unsigned k = 1; k < child->width; k++) {
+        codes[k] = (struct code){.out = child->bindings[k].values, .mask = child->bindings[k].mask};
+        list[k - 1] = &codes[k];
+    }
+    op = sdb__op_project(f->planner, child, list, child->width - 1);
+    for (unsigned k = 1; op && k < child->width; k++) op->bindings[k - 1] = child->bindings[k];
+    return op;
+}
+
+struct op *sdb__list_loop_begin(struct from *f, unsigned i, const struct source *values,
+                                struct cells **outer)
+{
+    const double runs = f->planner->runs;
+    struct op *op;
+
+    f->planner->runs = 0; /* the branches of an OR must use the indexes that they were chosen for */
+    op = sdb__op_among(f->planner, values, *outer);
+    f->planner->runs = runs;
+    return sdb__op_join(f->planner, op, *outer, JOIN_INNER, f->sources[i]->binding_count, outer);
+}
+
+struct op *sdb__list_loop_end(struct from *f, struct op *loop, struct op *scan)
+{
+    if (!scan) return NULL;
+    sdb__join_right(loop, scan);
+    return drop_first_column(f, loop);
+}

@@ -18,7 +18,8 @@ const struct fts_definition sdb__fts_builtins[] = {
     {"tfidf", FTS_TFIDF, 0, UINT_MAX},  {"highlight", FTS_HIGHLIGHT, 3, 3},
     {"snippet", FTS_SNIPPET, 5, 5},     {"matchinfo", FTS3_MATCHINFO, 0, 1},
     {"offsets", FTS3_OFFSETS, 0, 0},    {"snippet", FTS3_SNIPPET, 0, 5},
-    {"describe", FTS_DESCRIBE, 1, 1},   {"rank", FTS_RANK, 1, 1},
+    {"describe", FTS_DESCRIBE, 1, 1},   {"combine", FTS_COMBINE, 1, 1},
+    {"rank", FTS_RANK, 1, 1},
 };
 
 static const struct fts_definition *find_definition(const struct fts_table *table, const char *name)
@@ -226,36 +227,64 @@ const void *sdb__fts_find_function(struct instance *instance, const char *name, 
     return column >= 0 && column < table->rank_column ? &sdb__fts_builtins[FTS_NO_FUNCTION] : NULL;
 }
 
-/* A MATCH that no scan could use: under OR, NOT or CASE, or in a result column. */
+/* Whether the row matches the query in args[0]. `language` is that of FTS4, or NULL. */
+static sdb_status find_row(struct fts_table *table, const struct method_call *call,
+                           const struct value *language, struct call_state *state, bool *out_found)
+{
+    struct buffer *descriptor = &state->descriptor;
+
+    descriptor->size = 0;
+    if (language && language->type != VALUE_NULL)
+        TRY(sdb__fts_describe(table, descriptor, FTS_LANGUAGE, 0, language));
+    TRY(sdb__fts_describe(table, descriptor, FTS_MATCH, call->column, call->args[0]));
+    TRY(sdb__fts_match_acquire(table, call->call->run,
+                               (sdb_slice){descriptor->data, descriptor->size},
+                               call->follows_writes, &state->match));
+    return sdb__fts_match_find(state->match, call->rowid->i, out_found);
+}
+
+/* match(query, column[, language]): a MATCH that no scan could use. */
 static sdb_status call_match(struct fts_table *table, const struct method_call *call,
                              struct call_state *state, struct value *out)
 {
-    struct buffer *descriptor = &state->descriptor;
     bool is_found;
 
-    descriptor->size = 0;
-    TRY(sdb__fts_describe(table, descriptor, FTS_MATCH, call->column, call->args[0]));
-    TRY(sdb__fts_match_acquire(table, call->call->run,
-                               (sdb_slice){descriptor->data, descriptor->size}, false,
-                               &state->match));
-    TRY(sdb__fts_match_find(state->match, call->rowid->i, &is_found));
+    TRY(find_row(table, call, call->count > 2 ? call->args[2] : NULL, state, &is_found));
     *out = value_int(is_found);
     return SDB_OK;
 }
 
-/* describe(query, earlier) of fts_branches.c */
+/*
+ * describe(query, language): the query value, if the row matches. A query without text is no error
+ * here, because the condition may have skipped its MATCH, as in `?1 = '' OR t MATCH ?1`.
+ */
 static sdb_status call_describe(struct fts_table *table, const struct method_call *call,
-                                struct buffer *descriptor, struct value *out)
+                                struct call_state *state, struct value *out)
 {
-    int64_t rowid = call->rowid->i;
-    sdb_slice earlier = {"", 0};
+    const struct value *query = call->args[0];
+    bool is_found;
 
-    if (call->args[1]->type != VALUE_NULL)
-        TRY(sdb__fts_query_value_read(table, call->args[1], &earlier, &rowid));
+    if (query->type == VALUE_NULL || (value_is_bytes(query) && !query->size)) return SDB_OK;
+    TRY(find_row(table, call, call->args[1], state, &is_found));
+    if (!is_found) return SDB_OK;
+    return sdb__fts_query_value(table, &state->descriptor, call->rowid->i, call->call->arena, out);
+}
+
+/* combine(a, b): the query value with the conditions of both. Either may be NULL. */
+static sdb_status call_combine(struct fts_table *table, const struct method_call *call,
+                               struct buffer *descriptor, struct value *out)
+{
     descriptor->size = 0;
-    TRY(sdb__buffer_append(table->instance->allocator, descriptor, earlier.data, earlier.size));
-    TRY(sdb__fts_describe(table, descriptor, FTS_MATCH, call->column, call->args[0]));
-    return sdb__fts_query_value(table, descriptor, rowid, call->call->arena, out);
+    for (unsigned i = 0; i < call->count; i++) {
+        sdb_slice part;
+        int64_t rowid;
+
+        if (call->args[i]->type == VALUE_NULL) continue;
+        TRY(sdb__fts_query_value_read(table, call->args[i], &part, &rowid));
+        TRY(sdb__buffer_append(table->instance->allocator, descriptor, part.data, part.size));
+    }
+    if (!descriptor->size) return SDB_OK;
+    return sdb__fts_query_value(table, descriptor, call->rowid->i, call->call->arena, out);
 }
 
 /* The query value is NULL where an outer join has no row, or an index did not produce the row. */
@@ -264,14 +293,15 @@ static sdb_status call_auxiliary(struct fts_table *table, const struct method_ca
 {
     const struct fts_definition *definition = call->function;
     struct fts_call auxiliary = {definition->function, definition, call->args + 1, call->count - 1};
-    int64_t rowid = call->rowid ? call->rowid->i : 0;
+    int64_t rowid = 0;
     struct arena *arena = call->call->arena;
     sdb_slice descriptor = {"", 0};
 
     if (call->args[0]->type != VALUE_NULL)
         TRY(sdb__fts_query_value_read(table, call->args[0], &descriptor, &rowid));
-    else if (!call->rowid)
+    else if (!call->rowid || auxiliary.function == FTS_RANK)
         return SDB_OK;
+    if (call->rowid) rowid = call->rowid->i; /* an UPDATE may have changed it */
     if (auxiliary.function == FTS_RANK) {
         const struct value *operand = call->args[1]->type == VALUE_NULL ? NULL : call->args[1];
         struct fts_rank rank;
@@ -279,7 +309,8 @@ static sdb_status call_auxiliary(struct fts_table *table, const struct method_ca
         TRY(sdb__fts_rank_of(table, call->txn, operand, arena, &rank));
         TRY(sdb__fts_rank_call(table, &rank, arena, &auxiliary));
     }
-    TRY(sdb__fts_match_acquire(table, call->call->run, descriptor, false, &state->match));
+    TRY(sdb__fts_match_acquire(table, call->call->run, descriptor, call->follows_writes,
+                               &state->match));
     return sdb__fts_evaluate(state->match, &auxiliary, rowid, arena, out);
 }
 
@@ -293,10 +324,11 @@ sdb_status sdb__fts_call(struct instance *instance, const struct method_call *ca
     if (!*call->state) *call->state = sdb__mem_zalloc(instance->allocator, 1, sizeof *state);
     state = *call->state;
     if (!state) return SDB_NOMEM;
-    if (function != FTS_NO_FUNCTION && function != FTS_DESCRIBE)
+    if (function != FTS_NO_FUNCTION && function != FTS_DESCRIBE && function != FTS_COMBINE)
         return call_auxiliary(instance->self, call, state, out);
     if (!call->rowid) return SDB_OK;
-    return function == FTS_DESCRIBE ? call_describe(instance->self, call, &state->descriptor, out)
+    if (function == FTS_COMBINE) return call_combine(instance->self, call, &state->descriptor, out);
+    return function == FTS_DESCRIBE ? call_describe(instance->self, call, state, out)
                                     : call_match(instance->self, call, state, out);
 }
 

@@ -131,10 +131,10 @@ static sdb_status prepare(struct fts_match *match)
 }
 
 static bool serves(const struct fts_match *match, const struct run *run, sdb_slice descriptor,
-                   bool is_scan)
+                   bool is_fresh)
 {
     return match->run == run && match->run_number == run->runs &&
-           (!is_scan || !fts_is_stale(match)) &&
+           (!is_fresh || !fts_is_stale(match)) &&
            !compare_bytes(match->descriptor, match->descriptor_size, descriptor.data,
                           descriptor.size);
 }
@@ -162,13 +162,13 @@ static sdb_status create(struct fts_table *table, struct run *run, sdb_slice des
 }
 
 sdb_status sdb__fts_match_acquire(struct fts_table *table, struct run *run, sdb_slice descriptor,
-                                  bool is_scan, struct fts_match **match)
+                                  bool is_fresh, struct fts_match **match)
 {
-    if (*match && (serves(*match, run, descriptor, is_scan) || MUTANT(fts_call_keeps_first_query)))
+    if (*match && (serves(*match, run, descriptor, is_fresh) || MUTANT(fts_call_keeps_first_query)))
         return SDB_OK;
     sdb__fts_match_release(*match);
     *match = table->matches;
-    while (*match && !serves(*match, run, descriptor, is_scan)) *match = (*match)->next;
+    while (*match && !serves(*match, run, descriptor, is_fresh)) *match = (*match)->next;
     if (!*match) return create(table, run, descriptor, match);
     (*match)->references++;
     return SDB_OK;

@@ -82,11 +82,11 @@ static inline bool fts_is_stale(const struct fts_match *match)
 }
 
 /*
- * Makes *match, which is NULL or held by the caller, the match of a descriptor. `is_scan`: it must
+ * Makes *match, which is NULL or held by the caller, the match of a descriptor. `is_fresh`: it must
  * see all writes so far. After a failure *match is NULL.
  */
 SDB_MUST_USE sdb_status sdb__fts_match_acquire(struct fts_table *table, struct run *run,
-                                               sdb_slice descriptor, bool is_scan,
+                                               sdb_slice descriptor, bool is_fresh,
                                                struct fts_match **match);
 /* A match for one phrase or one leaf of another, whose reader it borrows. Release it first. */
 SDB_MUST_USE sdb_status sdb__fts_match_part(const struct fts_match *whole,
@@ -120,8 +120,8 @@ enum fts_function {
     FTS_NO_FUNCTION, /* or MATCH itself */
     FTS_BM25, FTS_TFIDF, FTS_HIGHLIGHT, FTS_SNIPPET,
     FTS3_MATCHINFO, FTS3_OFFSETS, FTS3_SNIPPET,
-    FTS_DESCRIBE, FTS_RANK, /* only for fts_branches.c */
-    FTS_PROGRAM             /* its definition starts a `struct fts5_entry` */
+    FTS_DESCRIBE, FTS_COMBINE, FTS_RANK, /* only for fts_rewrite.c */
+    FTS_PROGRAM                          /* its definition starts a `struct fts5_entry` */
 };
 
 /* What find_function returns. */
@@ -178,7 +178,7 @@ sdb_status sdb__fts_call(struct instance *instance, const struct method_call *ca
                          struct value *out);
 void sdb__fts_free_call_state(struct instance *instance, void *state);
 
-/* ---- fts_branches.c ------------------------------------------------------------------------ */
+/* ---- fts_rewrite.c ------------------------------------------------------------------------ */
 
 /* The feature's `rewrite` callback. */
 bool sdb__fts_rewrite(struct planner *planner, struct select *core, struct group_stage *stage);

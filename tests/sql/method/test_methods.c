@@ -161,6 +161,7 @@ START_TEST(an_index_method_follows_its_table)
 {
     plan_has("SELECT note FROM t WHERE n = 12", "SEARCH t USING TENS INDEX i (lookup)");
     GIVES("SELECT note, tens FROM t WHERE n = 12", "b|1");
+    GIVES("UPDATE t SET note = note WHERE n = 12 RETURNING tens", "1");
     GIVES("SELECT tens FROM t NOT INDEXED WHERE n = 12", "NULL");
     GIVES("SELECT 7 AS tens FROM t WHERE tens = 7 AND n = 12", "7");
     DO("UPDATE t SET n = 13 WHERE id = 3; REPLACE INTO t VALUES (1, 44, 'd');"
@@ -289,7 +290,7 @@ static const char *const refusals[][2] = {
     {"ALTER TABLE b ADD COLUMN c", "virtual tables may not be altered"},
     {"ALTER TABLE b RENAME v TO c", "virtual tables may not be altered"},
     {"INSERT INTO b VALUES (1) ON CONFLICT DO NOTHING", "UPSERT not implemented"},
-    {"UPDATE t SET n = 1 RETURNING tens", "tens"},
+    {"INSERT INTO t(n) VALUES (1) RETURNING tens", "tens"},
     {"PRAGMA writable_schema = 1; UPDATE sqlite_schema SET sql = 'CREATE TABLE b(v)' "
      "WHERE name = 'b'", "cannot be edited"},
 };

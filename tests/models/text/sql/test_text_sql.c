@@ -316,7 +316,9 @@ START_TEST(out_of_memory_is_an_error_and_leaks_nothing)
 {
     const char *script = "INSERT INTO t(a) VALUES('red ant'); SELECT bm25(t), snippet(t, -1, '[', "
                          "']', '', 3) FROM t WHERE t MATCH 'red' AND b NOT MATCH 'x' "
-                         "ORDER BY rank LIMIT 2; DELETE FROM t WHERE t MATCH 'ant'";
+                         "ORDER BY rank LIMIT 2; DELETE FROM t WHERE t = 'ant' AND rowid > 7 OR "
+                         "iif(b = '', a MATCH 'ant', 0) RETURNING rank, bm25(t);"
+                         "DELETE FROM t WHERE t MATCH 'ant'";
     struct kv_ledger ledger = {.left = -1, .once = true};
     const sdb_allocator allocator = kv_ledger_allocator(&ledger);
     sdb_options options = kv_options(4096);
