@@ -84,6 +84,7 @@ struct sqlite3_value {
     unsigned char subtype;
     bool is_parameter;
     bool is_unchanged; /* an argument of xUpdate for a column that SET does not name */
+    struct sqlite3_value *item; /* of an IN list: the value that was last read; may be NULL */
 };
 
 /* The arguments of a call, in the form that SQLite's callbacks take. */
@@ -381,6 +382,8 @@ bool shim_str_is_full(const sqlite3_str *str);
 
 /* Calls what sqlite3_auto_extension was given, up to the first that fails (shim_process.c). */
 int shim_start_extensions(sqlite3 *db);
+/* Whether a name can be a URI without SQLITE_OPEN_URI: the setting of SQLITE_CONFIG_URI. */
+bool shim_takes_uris(void);
 
 /* The absolute path without symbolic links (shim_path.c). Owned: free. NULL: no memory. */
 char *shim_resolve_path(const char *path);

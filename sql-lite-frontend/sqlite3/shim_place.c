@@ -90,7 +90,7 @@ static bool has_link(char *path)
 int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place)
 {
     const bool is_uri = strncmp(name, "file:", 5) == 0 &&
-                        (flags & SQLITE_OPEN_URI || access(name, F_OK) != 0);
+                        (flags & SQLITE_OPEN_URI || (shim_takes_uris() && access(name, F_OK) != 0));
     bool is_memdb;
     int code;
 

@@ -30,11 +30,18 @@ void shim_process_after_fork(void)
 /* ---- the log ------------------------------------------------------------------------------ */
 
 enum {
-    CONFIG_GETMALLOC = 5, CONFIG_GETMUTEX = 11, CONFIG_GETPCACHE2 = 19, CONFIG_PCACHE_HDRSZ = 24,
-    CONFIG_LAST = 29
+    CONFIG_GETMALLOC = 5, CONFIG_GETMUTEX = 11, CONFIG_URI = 17, CONFIG_GETPCACHE2 = 19,
+    CONFIG_PCACHE_HDRSZ = 24, CONFIG_LAST = 29
 };
 
-/* The log is all that can be set: allocators, threads and page caches are sdb's own. */
+static atomic_bool takes_uris = true;
+
+bool shim_takes_uris(void)
+{
+    return atomic_load(&takes_uris);
+}
+
+/* Only the log and URIs can be set: allocators, threads and page caches are sdb's own. */
 int sqlite3_config(int what, ...)
 {
     va_list list;
@@ -42,12 +49,14 @@ int sqlite3_config(int what, ...)
     if (what < 1 || what > CONFIG_LAST || what == CONFIG_GETMALLOC || what == CONFIG_GETMUTEX ||
         what == CONFIG_GETPCACHE2 || what == CONFIG_PCACHE_HDRSZ)
         return SQLITE_ERROR; /* success would leave the caller's output unset */
-    if (what != SQLITE_CONFIG_LOG) return SQLITE_OK;
     va_start(list, what);
-    (void)pthread_mutex_lock(&mutex);
-    logger.fn = va_arg(list, log_fn);
-    logger.context = va_arg(list, void *);
-    (void)pthread_mutex_unlock(&mutex);
+    if (what == CONFIG_URI) atomic_store(&takes_uris, va_arg(list, int) != 0);
+    if (what == SQLITE_CONFIG_LOG) {
+        (void)pthread_mutex_lock(&mutex);
+        logger.fn = va_arg(list, log_fn);
+        logger.context = va_arg(list, void *);
+        (void)pthread_mutex_unlock(&mutex);
+    }
     va_end(list);
     return SQLITE_OK;
 }

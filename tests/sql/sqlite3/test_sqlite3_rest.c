@@ -196,6 +196,21 @@ START_TEST(the_name_of_a_file_has_the_options_that_its_connection_was_opened_wit
 }
 END_TEST
 
+START_TEST(a_name_is_no_uri_once_the_program_has_turned_uris_off)
+{
+    enum { CONFIG_URI = 17 };
+    static const char name[] = "file:plain?mode=memory";
+    sqlite3 *other;
+
+    OK(sqlite3_config(CONFIG_URI, 0));
+    OK(sqlite3_open(name, &other));
+    OK(sqlite3_config(CONFIG_URI, 1));
+    ck_assert_ptr_nonnull(strstr(sqlite3_db_filename(other, "main"), name));
+    OK(sqlite3_close(other));
+    ck_assert_int_eq(unlink(name), 0);
+}
+END_TEST
+
 START_TEST(the_system_says_why_a_file_cannot_be_opened)
 {
     ck_assert_int_eq(sqlite3_system_errno(db), 0);
@@ -510,6 +525,7 @@ int main(void)
     tcase_add_test(cases, databases_have_numbers_without_gaps_and_each_its_file);
     tcase_add_test(cases, what_is_attached_for_reading_is_not_changed);
     tcase_add_test(cases, the_name_of_a_file_has_the_options_that_its_connection_was_opened_with);
+    tcase_add_test(cases, a_name_is_no_uri_once_the_program_has_turned_uris_off);
     tcase_add_test(cases, the_system_says_why_a_file_cannot_be_opened);
     tcase_add_test(cases, the_system_says_why_a_file_cannot_be_written);
     tcase_add_test(cases, what_is_not_counted_is_refused);
