@@ -77,7 +77,13 @@ typedef enum sdb_term_op {
     SDB_TERM_LIMIT
 } sdb_term_op;
 
-/* A condition `column op operand` of WHERE or ON. The operand does not depend on this table. */
+/*
+ * A condition `column op operand` of WHERE or ON. The operand does not depend on this table.
+ *
+ * `column IN (...)`, with a list or a subquery, is an SDB_TERM_EQ for which the plan's `is_list` is
+ * set. If the plan uses it, `start` is called once for each value, and SQL sorts and limits the
+ * rows. A plan that also sets `wants_list` gets all the values in one call: see sdb_arg_list.
+ */
 typedef struct sdb_term {
     int column;
     sdb_term_op op;
@@ -112,7 +118,16 @@ typedef struct sdb_scan_plan {
     int number;       /* passed to `start` */
     const char *text; /* the same, or NULL. It is copied when `plan` returns. */
     size_t text_size; /* if not 0, so many bytes are copied, even beyond the NUL of `text` */
+    const unsigned char *is_list; /* input, by term: not 0 if it is IN */
+    unsigned char *wants_list;    /* output, by term, 0 at first: pass all values of IN at once */
 } sdb_scan_plan;
+
+/*
+ * During `start`: the values of an argument for which the plan set `wants_list`, as the arguments
+ * of another call. Read them with sdb_call_args and sdb_arg_*. They are distinct and not NULL, and
+ * there may be none. The argument itself reads as NULL. Returns NULL for any other argument.
+ */
+SDB_API sdb_call *sdb_arg_list(const sdb_call *call, unsigned arg);
 
 /* ---- writing ------------------------------------------------------------------------------ */
 

@@ -10,6 +10,7 @@
  * only when another row is wanted, so a scan under LIMIT does not read past its last row.
  */
 #include <math.h>
+#include <sdb/connection.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -38,6 +39,7 @@ struct request {
     sdb_scan_plan plan;
     sdb_term *terms;
     unsigned term_count;
+    unsigned char *is_list, *wants_list;
     uint32_t *origins; /* by public term: as chosen.terms */
     const struct value **literals;
     sdb_order *orders;
@@ -72,6 +74,8 @@ static void add_term(struct request *r, sdb_term term, uint32_t origin, const st
     term.is_literal = literal != NULL;
     r->terms[r->term_count] = term;
     r->origins[r->term_count] = origin;
+    r->is_list[r->term_count] = origin != LIMIT_TERM && r->path->terms[origin].is_list;
+    r->wants_list[r->term_count] = 0;
     r->literals[r->term_count++] = literal ? literal : &null;
 }
 
@@ -134,20 +138,22 @@ static sdb_status ask(struct request *r, bool with_limit)
         .size = sizeof r->plan, .terms = r->terms, .term_count = r->term_count,
         .orders = r->orders, .order_count = r->order_count,
         .needed = (const unsigned char *)path->needed, .column_count = r->instance->column_count,
-        .rows = DEFAULT_ESTIMATE, .cost = DEFAULT_ESTIMATE};
+        .rows = DEFAULT_ESTIMATE, .cost = DEFAULT_ESTIMATE,
+        .is_list = r->is_list, .wants_list = r->wants_list};
     if (!module->plan) return SDB_OK;
     return sdb__module_result(r->instance, "plan",
                               module->plan(r->instance->self, &call, &r->plan));
 }
 
-/* Did the module take the limit, although SQL must still filter or sort its rows? */
+/* Did the module take the limit, although SQL must still filter, sort or merge its rows? */
 static bool misuses_limit(const struct request *r)
 {
     const unsigned last = r->term_count - 1;
 
     if (!r->term_count || r->origins[last] != LIMIT_TERM || !r->terms[last].arg) return false;
     for (unsigned i = 0; i < last; i++)
-        if (!r->terms[i].arg || !r->terms[i].exact) return true;
+        if (!r->terms[i].arg || !r->terms[i].exact || (r->is_list[i] && !r->wants_list[i]))
+            return true;
     return r->order_count && !r->plan.sorted;
 }
 
@@ -174,6 +180,7 @@ static sdb_status take_terms(const struct request *r, struct chosen *chosen)
         chosen->arg_count++;
         if (!term) continue;
         term->used = true;
+        term->wants_list = r->wants_list[i] != 0;
         term->exact = r->terms[i].exact != 0 || MUTANT(module_trusts_inexact_term);
     }
     for (unsigned i = 0; i < chosen->arg_count; i++)
@@ -233,7 +240,9 @@ static sdb_status plan(struct request *r)
     r->origins = sdb__arena_alloc(&r->arena, terms * sizeof *r->origins);
     r->literals = sdb__arena_alloc(&r->arena, terms * sizeof(struct value *));
     r->orders = sdb__arena_alloc(&r->arena, orders * sizeof *r->orders);
-    if (!r->terms || !r->origins || !r->literals || !r->orders) return SDB_NOMEM;
+    r->is_list = sdb__arena_alloc(&r->arena, 2 * terms);
+    if (!r->terms || !r->origins || !r->literals || !r->orders || !r->is_list) return SDB_NOMEM;
+    r->wants_list = r->is_list + terms;
     TRY(ask(r, r->path->has_limit));
     if (misuses_limit(r)) TRY(ask(r, false));
     return take_plan(r);
@@ -262,6 +271,37 @@ struct module_cursor {
     bool at_end;
 };
 
+/* The values of IN. The argument that stands for them is a pointer value to `call`. */
+struct list_argument {
+    struct sdb_call call;
+    sdb_pointer pointer;
+};
+
+static const char list_type[] = "sdb_arg_list"; /* compared by its address, so it is not forged */
+
+sdb_call *sdb_arg_list(const sdb_call *call, unsigned arg)
+{
+    const sdb_pointer *pointer = sdb_arg_pointer(call, arg);
+
+    return pointer && pointer->type == list_type ? pointer->object : NULL;
+}
+
+/* NULL: out of memory. */
+static const struct value *argument_of(const struct call *context, const struct method_term *term)
+{
+    struct list_argument *list;
+
+    if (!term->arg_count) return &null;
+    if (!term->wants_list) return term->parameter ? term->parameter : term->args[0];
+    list = sdb__arena_alloc(context->arena, sizeof *list);
+    if (!list) return NULL;
+    *list = (struct list_argument){{.call = context, .count = (unsigned)term->list->count,
+                                    .args = (const struct value *const *)term->list->rows},
+                                   {&list->call, list_type}};
+    sdb_give_pointer(&list->call, &list->pointer);
+    return &list->call.out;
+}
+
 static sdb_status start(struct module_cursor *c, const struct method_scan *scan)
 {
     const struct chosen *chosen = scan->path->data;
@@ -277,7 +317,8 @@ static sdb_status start(struct module_cursor *c, const struct method_scan *scan)
         const struct method_term *term =
             chosen->terms[i] == LIMIT_TERM ? NULL : &scan->path->terms[chosen->terms[i]];
 
-        args[i] = !term ? &limit : term->arg_count ? term->args[0] : &null;
+        args[i] = term ? argument_of(&context, term) : &limit;
+        if (!args[i]) return SDB_NOMEM;
     }
     return sdb__module_result(c->instance, "start", c->module->start(c->instance->self, &call,
                                                                      chosen->number, chosen->text,

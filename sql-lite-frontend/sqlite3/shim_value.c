@@ -124,6 +124,7 @@ void shim_value_done(sqlite3_value *value)
 {
     free(value->text.data);
     free(value->wide.data);
+    sqlite3_value_free(value->item);
 }
 
 void sqlite3_value_free(sqlite3_value *value)

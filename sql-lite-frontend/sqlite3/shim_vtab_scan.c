@@ -18,6 +18,7 @@ enum { DEFAULT_ROWS = 25, LAST_COLUMN_BIT = 63 };
 
 struct constraint_origin {
     sdb_term *term;
+    unsigned char *wants_list; /* NULL: it is not IN */
     sqlite3_value operand;
 };
 
@@ -59,25 +60,41 @@ int sqlite3_vtab_distinct(sqlite3_index_info *info)
     return 0;
 }
 
-/* An IN list is never passed as a whole. */
 int sqlite3_vtab_in(sqlite3_index_info *info, int constraint, int handle)
 {
-    (void)info;
-    (void)constraint;
-    (void)handle;
-    return 0;
+    const struct constraint_origin *origin = origin_of(info, constraint);
+
+    if (!origin || !origin->wants_list) return 0;
+    if (handle >= 0) *origin->wants_list = handle != 0;
+    return 1;
+}
+
+/* Reads the first value of a list that xFilter got, or the one after the last that was read. */
+static int read_list(sqlite3_value *list, bool is_first, sqlite3_value **out)
+{
+    sdb_call *values = list && list->call ? sdb_arg_list(list->call, list->arg) : NULL;
+    unsigned at;
+
+    *out = NULL;
+    if (!values) return SQLITE_MISUSE;
+    at = is_first || !list->item ? 0 : list->item->arg + 1;
+    if (at >= sdb_call_args(values)) return SQLITE_DONE;
+    if (!list->item) list->item = shim_new(sizeof *list->item);
+    if (!list->item) return SQLITE_NOMEM;
+    shim_value_done(list->item);
+    *list->item = (sqlite3_value){.call = values, .arg = at};
+    *out = list->item;
+    return SQLITE_OK;
 }
 
 int sqlite3_vtab_in_first(sqlite3_value *list, sqlite3_value **out)
 {
-    (void)list;
-    *out = NULL;
-    return SQLITE_MISUSE;
+    return read_list(list, true, out);
 }
 
 int sqlite3_vtab_in_next(sqlite3_value *list, sqlite3_value **out)
 {
-    return sqlite3_vtab_in_first(list, out);
+    return read_list(list, false, out);
 }
 
 /* Returns SQLite's operator for a term, 0 if it has none, or -1 if there is no memory. */
@@ -112,7 +129,8 @@ static sdb_status add_constraints(struct request *r, struct shim_vtab *table, sd
 
         if (op < 0) return SDB_NOMEM;
         if (op == 0 || (term->op == SDB_TERM_LIMIT && (unsigned)r->count != i)) continue;
-        r->origins[r->count] = (struct constraint_origin){term, {.call = call, .arg = i}};
+        r->origins[r->count] = (struct constraint_origin){
+            term, plan->is_list[i] ? &plan->wants_list[i] : NULL, {.call = call, .arg = i}};
         r->info.aConstraint[r->count++] = (struct sqlite3_index_constraint){
             .iColumn = term->column, .op = (unsigned char)op, .usable = term->usable != 0};
     }

@@ -188,6 +188,55 @@ static void *resize(void *context, void *memory, size_t size)
     return NULL;
 }
 
+/* Takes each IN as a list, and leaves it to SQL to check it. */
+static sdb_status plan_lists(void *table, sdb_call *call, sdb_scan_plan *plan)
+{
+    unsigned args = 0;
+
+    (void)table;
+    (void)call;
+    for (unsigned i = 0; i < plan->term_count; i++) {
+        if (!plan->terms[i].usable || plan->terms[i].op != SDB_TERM_EQ) continue;
+        plan->terms[i].arg = ++args;
+        plan->wants_list[i] = plan->is_list[i] && plan->terms[i].column == 0;
+    }
+    return SDB_OK;
+}
+
+/* Returns rows up to the largest value of the list in argument 0. */
+static sdb_status start_list(void *table, sdb_call *call, int number, const char *text,
+                             void **cursor)
+{
+    const sdb_call *list = sdb_arg_list(call, 0);
+
+    ck_assert_ptr_null(sdb_arg_list(call, 1));
+    counter.rows = 0;
+    for (unsigned i = 0; i < sdb_call_args(list); i++)
+        if (sdb_arg_int(list, i) > counter.rows) counter.rows = sdb_arg_int(list, i);
+    return start(table, call, number, text, cursor);
+}
+
+static sdb_status register_lister(void)
+{
+    sdb_module lister = module;
+
+    lister.name = "lister";
+    lister.done = NULL;
+    lister.plan = plan_lists;
+    lister.start = start_list;
+    return sdb_module_register(sql, &lister);
+}
+
+#define LIST_QUERY "SELECT n FROM lister WHERE n IN (SELECT 9 UNION VALUES (NULL), (2), (5)) " \
+                   "AND word IN ('w1', 'w5', 'w9')"
+
+START_TEST(a_scan_reads_the_values_of_in)
+{
+    ck_assert_int_eq(register_lister(), SDB_OK);
+    GIVES(LIST_QUERY, "5;9");
+}
+END_TEST
+
 START_TEST(any_allocation_may_fail)
 {
     const sdb_allocator allocator = {resize, NULL};
@@ -206,6 +255,8 @@ START_TEST(any_allocation_may_fail)
         ck_assert_int_eq(sdb_sql_open(db, NULL, &sql), SDB_OK);
         countdown = ++failing;
         status = sdb_module_register(sql, &module);
+        if (status == SDB_OK) status = register_lister();
+        if (status == SDB_OK) status = sdb_sql_exec(sql, LIST_QUERY, NULL, NULL);
         if (status == SDB_OK)
             status = sdb_sql_exec(sql, "CREATE VIRTUAL TABLE t USING counter(a, b);"
                                   "UPDATE t SET n = 1 WHERE word > 'a'; DROP TABLE t", NULL, NULL);
@@ -234,6 +285,7 @@ int main(void)
     tcase_add_test(cases, bad_answers_of_a_module_are_errors);
     tcase_add_test(cases, a_running_scan_keeps_its_module);
     tcase_add_test(cases, an_endless_scan_can_be_cancelled);
+    tcase_add_test(cases, a_scan_reads_the_values_of_in);
     tcase_add_test(cases, any_allocation_may_fail);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
