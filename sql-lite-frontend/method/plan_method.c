@@ -577,7 +577,7 @@ static void plan_lists(struct scan_builder *b)
 
     b->plan.lists = sdb__plan_alloc(planner, path->term_count + 1, sizeof(struct op *));
     for (unsigned t = 0; t < path->term_count && planner->p->status == SDB_OK; t++) {
-        struct expr *in = (struct expr *)(uintptr_t)b->choice->offers[t].expr;
+        struct expr *in = (struct expr *)b->choice->offers[t].expr;
         const struct source *values;
 
         if (!path->terms[t].used || !path->terms[t].is_list) continue;

@@ -148,7 +148,7 @@ void sdb__from_add_key_lists(struct from *f)
 static struct op *drop_first_column(struct from *f, struct op *child)
 {
     struct code *codes = sdb__plan_alloc(f->planner, child->width, sizeof *codes);
-    struct code **list = sdb__plan_alloc(f->planner, child->width, sizeof *list);
+    struct code **list = sdb__plan_alloc(f->planner, child->width, sizeof(struct code *));
     struct op *op;
 
     if (!codes || !list) return NULL;

@@ -255,7 +255,7 @@ static struct expr *query_of_choice(struct fts_target *t, struct expr *x, bool i
 static struct expr *query_of(struct fts_target *t, struct expr *x, bool is_negated)
 {
     if (t->p->status != SDB_OK || !has_match(t, x)) return NULL;
-    x = (struct expr *)(uintptr_t)sdb__expr_bare(x);
+    x = (struct expr *)sdb__expr_bare(x);
     if (is_match(t, x)) return is_negated ? NULL : query_of_match(t, x);
     if (x->kind == EXPR_UNARY && x->op == OP_NOT) return query_of(t, x->left, !is_negated);
     if (is_op(x, is_negated ? OP_OR : OP_AND)) return query_of_conjunction(t, x, is_negated);

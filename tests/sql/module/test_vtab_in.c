@@ -38,7 +38,7 @@ static int disconnect_table(sqlite3_vtab *table)
     return SQLITE_OK;
 }
 
-/* idxStr has a letter for each argument: 'a' for the rowid, 'b' for column 0; capital for a list. */
+/* idxStr has a letter for each argument: a for the rowid, b for column 0; capital for a list. */
 static int best_index(sqlite3_vtab *table, sqlite3_index_info *info)
 {
     char plan[8] = "";
@@ -115,9 +115,12 @@ static int filter(sqlite3_vtab_cursor *base, int number, const char *plan, int c
 
 static int open_cursor(sqlite3_vtab *table, sqlite3_vtab_cursor **out)
 {
+    struct cursor *c = calloc(1, sizeof *c);
+
     (void)table;
-    *out = calloc(1, sizeof(struct cursor));
-    return *out ? SQLITE_OK : SQLITE_NOMEM;
+    if (!c) return SQLITE_NOMEM;
+    *out = &c->base;
+    return SQLITE_OK;
 }
 
 static int close_cursor(sqlite3_vtab_cursor *cursor)
@@ -167,7 +170,8 @@ static void setup(void)
     scans = 0;
     OK(sqlite3_open(":memory:", &db));
     OK(sqlite3_create_module(db, "best", &module, NULL));
-    RUN(db, "CREATE TABLE d(g, id); INSERT INTO d VALUES (1, 9), (1, 8), (1, 7), (2, 70), (2, NULL)");
+    RUN(db, "CREATE TABLE d(g, id);"
+            "INSERT INTO d VALUES (1, 9), (1, 8), (1, 7), (2, 70), (2, NULL)");
 }
 
 static void teardown(void)
@@ -210,7 +214,8 @@ START_TEST(other_lists_are_scanned_for_each_value)
     RETURNS(db, "SELECT rowid FROM best WHERE part IN (0, 1) AND rowid IN (SELECT id FROM d)"
                 "ORDER BY rowid", "7;9;70");
     RETURNS(db, "SELECT rowid FROM best WHERE loose IN (1, 2, 3)", "1;2");
-    RETURNS(db, "SELECT rowid FROM best WHERE loose IN (1, 2) AND part IN (1, 2) ORDER BY 1", "1;2");
+    RETURNS(db, "SELECT rowid FROM best WHERE loose IN (1, 2) AND part IN (1, 2) ORDER BY 1",
+            "1;2");
 }
 END_TEST
 
@@ -232,7 +237,7 @@ START_TEST(a_scan_knows_that_its_argument_was_bound)
 {
     sqlite3_stmt *stmt = prepare(db, "SELECT is_bound FROM best WHERE name = ?");
 
-    OK(sqlite3_bind_text(stmt, 1, "n5", -1, SQLITE_TRANSIENT));
+    OK(sqlite3_bind_text(stmt, 1, "n5", -1, NULL));
     ck_assert_int_eq(sqlite3_step(stmt), SQLITE_ROW);
     ck_assert_int_eq(sqlite3_column_int(stmt, 0), 1);
     OK(sqlite3_finalize(stmt));

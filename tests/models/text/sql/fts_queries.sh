@@ -61,7 +61,8 @@ schema="CREATE VIRTUAL TABLE f USING fts4(a, b, languageid=lid)"
 same "SELECT docid, snippet(f), offsets(f) FROM f WHERE $either ORDER BY 1"
 same "SELECT snippet(f) FROM v WHERE f MATCH 'x'; SELECT c0a, langid FROM f_content"
 same "SELECT id, a FROM o LEFT JOIN f ON docid = id; SELECT a FROM f WHERE docid IN (1, 3, 99)"
-same "SELECT docid FROM f WHERE $either AND lid = 1; SELECT docid FROM f WHERE $either AND lid = 0" \
+same "SELECT docid FROM f WHERE $either AND lid = 1;
+    SELECT docid FROM f WHERE $either AND lid = 0" \
     "SELECT docid FROM f WHERE $either ORDER BY 1"
 refused "SELECT * FROM f WHERE $either AND lid > 0" "the language column lid"
 refused "SELECT * FROM f WHERE f MATCH printf('%.101c', '(')" "maximum depth 100"
