@@ -106,8 +106,7 @@ void sdb__twin_cells(struct twin *t, const struct cells *of, struct cells *cells
 /* Is it the same for as long as the statement runs? */
 static bool is_fixed(const struct code *code, const struct run *run)
 {
-    return code->constant || (uintptr_t)code->out - (uintptr_t)run->params <
-                                 run_param_slots(run) * sizeof *run->params;
+    return code->constant || run_is_parameter(run, code->out);
 }
 
 static bool is_portable(const struct code *code)

@@ -67,8 +67,10 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     with->height = sdb__nesting_end(r, before);
     with->busy = false;
     sdb__with_publish(r, with, with->select);
-    for (unsigned i = 0; r->p->status == SDB_OK && i < with->fact_count; i++)
+    for (unsigned i = 0; r->p->status == SDB_OK && i < with->fact_count; i++) {
         with->facts[i].inner_origin = with->select->columns[i].inner_origin;
+        with->facts[i].keeps_fraction = with->select->columns[i].keeps_fraction;
+    }
     sdb__collation_check_result(r, with->select);
     if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);
 }
