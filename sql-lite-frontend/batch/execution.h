@@ -13,6 +13,7 @@
 #ifndef SDB_SQL_BATCH_EXECUTION_H
 #define SDB_SQL_BATCH_EXECUTION_H
 
+#include <stdatomic.h>
 #include <sdb/sync.h>
 
 #include "engine/base/status.h"
@@ -163,6 +164,8 @@ struct worker {
     struct source_column *columns; /* by slot */
     uint64_t work;                 /* a measure of the time spent in filters */
     bool is_in_memo;               /* only the first row of each distinct input is computed */
+    bool has_rejected_value;       /* the last error is that of a built-in function or a constant */
+    const struct deferred_error *error; /* it follows the current batch; may be NULL */
     struct vector_keys keys;
     int64_t combined_keys[VECTOR_ROWS];
     /* The current pipeline. */
@@ -193,6 +196,7 @@ struct execution {
     sdb_workers *threads;           /* the pool; NULL until a pipeline is shared */
     struct table_builder *builders; /* by worker */
     struct spilled_rows *spills;    /* a list of all that were created */
+    atomic_bool *is_deferred;       /* by node: an early check of that condition has failed */
     uint64_t chunk_bytes;           /* reserved for the workers' chunks of a spilled relation */
     bool can_spill;
     bool is_shared;                 /* several threads are running a pipeline */
@@ -270,6 +274,34 @@ struct selection sdb__selection_minus(struct selection all, struct selection som
 void sdb__vector_filter_truth(const struct vector *v, bool wanted, struct selection *s,
                               uint16_t *room);
 
+/* ---- ops/deferred_errors.c ---------------------------------------------------------------- */
+
+struct deferred_error {
+    sdb_status status;
+    char message[];
+};
+
+/* Whether an expression may have failed because of a value, and not of I/O, memory or a timeout. */
+static inline bool status_rejects_value(sdb_status status)
+{
+    return status == SDB_INVALID || status == SDB_LIMIT;
+}
+
+static inline bool is_deferred(const struct execution *e, const struct node *condition)
+{
+    return atomic_load_explicit(&e->is_deferred[condition->id], memory_order_relaxed);
+}
+
+/* Copies such a failure, with the thread's current message. */
+SDB_MUST_USE sdb_status sdb__defer_error(struct arena *arena, sdb_status status,
+                                         const struct deferred_error **out);
+SDB_MUST_USE sdb_status sdb__raise_deferred(struct worker *w, const struct deferred_error *error);
+/* sdb__vector_filter for a condition, which keeps all rows if it defers an error. */
+SDB_MUST_USE sdb_status sdb__vector_filter_early(struct worker *w, const struct node *node,
+                                                 struct selection *s, uint16_t *room);
+/* Narrows a batch of the main pipeline after its last step. It may set w->error. */
+SDB_MUST_USE sdb_status sdb__vector_final_checks(struct worker *w);
+
 /* ---- vector_memo.c ------------------------------------------------------------------------ */
 
 SDB_MUST_USE sdb_status sdb__vector_memo_eval(struct worker *w, const struct node *node,
@@ -312,7 +344,7 @@ void sdb__vector_end_scan(struct worker *w);
 SDB_MUST_USE sdb_status sdb__vector_seek(struct worker *w, uint64_t morsel);
 /* Makes the morsel's next rows the current batch, filtered and perhaps empty. SDB_END. */
 SDB_MUST_USE sdb_status sdb__vector_scan_next(struct worker *w);
-/* Narrows the current batch to the rows at which a node is true. */
+/* Narrows the current batch by sdb__vector_filter_early. */
 SDB_MUST_USE sdb_status sdb__vector_narrow(struct worker *w, const struct node *node);
 
 static inline uint16_t *batch_room(struct batch *batch)
@@ -349,20 +381,14 @@ uint64_t sdb__vector_pipeline_rows(const struct pipeline *p);
 SDB_MUST_USE sdb_status sdb__vector_begin_pipeline(struct worker *w, const struct pipeline *p);
 /* Passes all batches to p->sink, on several threads if that is possible and worthwhile. */
 SDB_MUST_USE sdb_status sdb__vector_run(struct pipeline *p);
-/* Runs tasks that need no worker, on as many threads as the pipelines have used. */
-SDB_MUST_USE sdb_status sdb__vector_run_tasks(struct execution *e, size_t count,
-                                              sdb_status (*task)(void *, size_t, unsigned),
-                                              void *context);
 /* Fails if the statement is cancelled or out of time, or another worker has failed. */
 SDB_MUST_USE sdb_status sdb__vector_check(struct worker *w);
 /* Adds the pool's memory to the statement's, and sets the pool's limit from what is left. */
 void sdb__vector_count_memory(struct execution *e);
 /* Counts the memory, and returns how much of the statement's budget is left. */
 uint64_t sdb__vector_memory_left(struct execution *e);
-/* The error for a failed allocation from a pool: SDB_LIMIT if it was over the budget. */
+/* The status for a failed allocation from a pool: SDB_NOMEM or VECTOR_OVER_BUDGET. */
 sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool *pool);
-/* Records a failure of a row operator or of ordinary code, and returns it. */
-sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status);
 
 /* ---- vector_order.c ----------------------------------------------------------------------- */
 

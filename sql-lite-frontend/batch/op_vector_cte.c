@@ -167,11 +167,6 @@ static sdb_status load_cte(struct vector_cte *cte)
     cte_close(&cte->op);
     TRY(sdb__open_stream(cte->select, &input));
     status = read_cte(cte, &input);
-    /* When it is read as rows, an error in an expression is left to its standby plan. */
-    if (status == SDB_INVALID && input.source != &sdb__row_source) {
-        input = sdb__stream_of_rows(cte->select);
-        status = read_cte(cte, &input);
-    }
     op_close(cte->select);
     cte->counted = cte->pool.used_bytes;
     run->memory += cte->counted;
@@ -255,7 +250,8 @@ static sdb_status cte_use_open(struct op *op)
     struct vector_cte *cte = use->cte;
 
     sdb__stream_op_close(op);
-    if (!cte->is_loaded || cte->run_number != op->eval.run->runs) TRY(load_cte(cte));
+    if (!cte->is_loaded || cte->run_number != op->eval.run->runs)
+        TRY(sdb__stream_op_end(op, load_cte(cte)));
     use->base.stream = (struct vector_stream){
         &source, cte,
         {(cte->block_count + BLOCKS_PER_MORSEL - 1) / BLOCKS_PER_MORSEL, cte->rows, true}, true};

@@ -85,7 +85,7 @@ struct node {
     bool may_fail;     /* it calls a function that may refuse a value */
     bool has_bounds;   /* a comparison or IN that zone maps can decide */
     bool is_decimal;   /* by its static type */
-    bool is_volatile;  /* of NODE_ROW: it calls a function that is not deterministic */
+    bool is_deferrable; /* of a condition: see deferred_errors.c */
     int varying;       /* the only argument that is not a constant; -1: there is no such one */
     call_kernel kernel; /* of NODE_TAGGED; may be NULL */
     uint64_t relations;
@@ -104,6 +104,7 @@ struct node {
     bool is_int_list;
     struct periods periods;
     struct like_pattern *pattern; /* NULL: it needs the general function */
+    const struct deferred_error *error; /* of a constant that it needs for every row; may be NULL */
 };
 
 /* One side of an equality. */
@@ -118,12 +119,19 @@ static inline bool is_same_key(const struct join_key *a, const struct join_key *
            a->rule.affinity == b->rule.affinity && a->rule.collation == b->rule.collation;
 }
 
+enum check_timing {
+    CHECK_EARLY,     /* as soon as its relations are joined */
+    CHECK_PREFILTER, /* the same, but only to save work: a row filter above checks it again */
+    CHECK_LAST       /* after all joins */
+};
+
 struct condition {
     struct node *node;
     uint64_t needs;
     int owner;     /* the relation whose matches it decides; -1: it filters the result */
     int local;     /* the relation whose scan checks it; -1: none can */
     struct join_key sides[2]; /* of an equality between relations; otherwise their nodes are NULL */
+    uint8_t timing;           /* enum check_timing */
 };
 
 struct aggregation {
@@ -167,10 +175,9 @@ struct typed_query {
     bool is_distinct_unordered;      /* nor that of the rows of its DISTINCT */
     bool has_row_code;               /* it has a NODE_ROW, which only one thread may compute */
     bool is_volatile;                /* it calls a function that is not deterministic */
+    bool is_repeatable;              /* of a root: it has no side effects before its first row */
     /* Set for each run. */
     struct key_filter *parent_filters; /* from the query that has this one as a child */
-    bool has_failed;                   /* of a root: a typed operator has failed */
-    bool has_broken_cte;               /* of a root: the standby plan must not run */
 };
 
 static inline uint64_t relation_bit(unsigned relation) { return UINT64_C(1) << relation; }
@@ -225,6 +232,8 @@ static inline bool is_join_equality(const struct term *t)
     return is_op(t->expr, OP_EQ) && t->sides[0] && t->sides[1] && !(t->sides[0] & t->sides[1]);
 }
 
+/* The relation whose scan can check a term; -1: there is none. */
+int sdb__vector_local_relation(const struct typed_query *query, const struct term *t);
 /* Lists the stored columns of each relation, once all nodes exist. False: planner->p has failed. */
 bool sdb__vector_plan_storage(struct typed_query *query);
 
@@ -275,10 +284,6 @@ struct op *sdb__vector_finish_compound(struct typed_query *root, struct op *type
                                        struct op *const *sides);
 /* How many SELECTs a typed UNION ALL has; otherwise 1. */
 unsigned sdb__vector_side_count(const struct op *op);
-/* Keeps all standby plans of the statement from repeating the current run. */
-void sdb__vector_forbid_retries(const struct planner *planner);
-/* Whether an operator whose stream has failed may be opened again. */
-bool sdb__vector_may_repeat(const struct op *op);
 
 /* ---- op_vector.c -------------------------------------------------------------------------- */
 

@@ -9,6 +9,7 @@
  */
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 
 enum {
@@ -123,6 +124,16 @@ static bool calls_volatile(const struct select *core)
     return !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, true);
 }
 
+static bool is_repeatable(const struct select *core)
+{
+    struct select alone = *core;
+
+    alone.before = NULL;
+    /* Such results are computed as the rows are returned. */
+    if (!sdb__vector_feeds_operator(core)) alone.result = alone.order = (struct items){0};
+    return !sdb__expr_has_side_effects(&(struct expr){.kind = EXPR_EXISTS, .select = &alone});
+}
+
 static const char *obstacle_in_select(struct planner *planner, const struct select *core,
                                       struct cells *cells)
 {
@@ -207,6 +218,17 @@ static bool is_not_hidden(void *query, struct expr *x)
 
 /* ---- the whole query ---------------------------------------------------------------------- */
 
+/* Whether a conjunct other than `key` is checked only after some join. It might guard the key. */
+static bool has_late_term(const struct typed_query *q, const struct term *key)
+{
+    for (const struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++)
+        if (t != key && !t->done &&
+            (sdb__vector_local_relation(q, t) < 0 ||
+             (t->only < 0 && !sdb__vector_can_compile(q, t->expr))))
+            return true;
+    return false;
+}
+
 static const char *obstacle_in_terms(struct typed_query *q)
 {
     static const char hidden[] = "a hidden column";
@@ -217,6 +239,9 @@ static const char *obstacle_in_terms(struct typed_query *q)
         /* A key is computed more than once for a row. */
         if (is_join_equality(t) && !sdb__expr_is_steady(t->expr, true))
             return "a join key that is not deterministic";
+        /* The error of a key cannot be deferred, because the join needs its value. */
+        if (is_join_equality(t) && sdb__expr_may_reject(t->expr) && has_late_term(q, t))
+            return "a join key that may fail, beside other join conditions";
         /* The row planner reports this error. */
         if (t->only >= 0 && (unsigned)t->only < q->from.named &&
             t->needs >> (t->only ? t->only : 1) > 1)
@@ -288,6 +313,7 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     q->original = core;
     q->is_in_write = may_write(planner);
     q->is_volatile = calls_volatile(core);
+    q->is_repeatable = is_repeatable(core);
     q->from = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
                             .wanted = INFINITY, .resolved = &q->resolved};
     /* The copy is made of the original itself, which is the owner of its aggregate calls. */

@@ -17,8 +17,7 @@ static bool is_only_volatile(const struct typed_query *q, const struct term *t)
            !sdb__expr_is_steady(t->expr, true);
 }
 
-/* The relation whose scan can check a term; -1: there is none. */
-static int local_relation(const struct typed_query *q, const struct term *t)
+int sdb__vector_local_relation(const struct typed_query *q, const struct term *t)
 {
     const int first_inner = q->relations->role != ROLE_INNER;
     const int only = t->needs ? only_relation(t->needs) : t->only < 0 ? first_inner : t->only;
@@ -43,7 +42,7 @@ static bool plan_row_input(struct typed_query *q, unsigned i)
     source->join = JOIN_INNER;
     core->from = (struct sources){source, source, 1};
     for (struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++) {
-        if (t->done || local_relation(q, t) != (int)i) continue;
+        if (t->done || sdb__vector_local_relation(q, t) != (int)i) continue;
         if (is_typed && sdb__vector_can_compile(q, t->expr)) continue;
         core->where =
             core->where ? sdb__parse_binary(planner->p, OP_AND, core->where, t->expr) : t->expr;
@@ -73,22 +72,41 @@ static bool plan_vector_input(struct typed_query *q, struct relation *r)
 
 /* ---- conditions --------------------------------------------------------------------------- */
 
-static bool add_condition(struct typed_query *q, const struct term *t)
+/* Whether a node has a call, or a constant that is computed at run time. */
+static bool may_raise(const struct node *node)
 {
-    struct condition c = {sdb__vector_compile(q, t->expr), t->needs, t->only, local_relation(q, t),
-                          {{0}, {0}}};
+    bool may = node->may_fail || (node->kind == NODE_CONSTANT && node->code->run);
+
+    for (unsigned i = 0; !may && i < node->code_count; i++) may = node->codes[i]->run != NULL;
+    for (unsigned i = 0; !may && i < node->arg_count; i++) may = may_raise(node->args[i]);
+    return may;
+}
+
+static bool add_condition(struct typed_query *q, struct term *t)
+{
+    struct condition c = {.node = sdb__vector_compile(q, t->expr), .needs = t->needs,
+                          .owner = t->only, .local = sdb__vector_local_relation(q, t)};
 
     if (!c.node) return false;
+    c.node->is_deferrable = !is_join_equality(t) && may_raise(c.node);
+    /* An earlier conjunct that is left to the row filter may be its guard. */
+    if (q->has_row_filter && c.owner < 0 && c.node->is_deferrable && c.node->may_fail)
+        c.timing = CHECK_PREFILTER;
+    t->done = c.timing != CHECK_PREFILTER;
     if (is_join_equality(t)) {
         const struct key_rule rule = {c.node->tagged.affinity, c.node->tagged.collation};
 
         c.sides[0] = (struct join_key){c.node->args[0], rule};
         c.sides[1] = (struct join_key){c.node->args[1], rule};
     }
-    for (unsigned i = 0; c.local >= 0 && i < q->condition_count; i++)
-        if (q->conditions[i].local == c.local &&
-            sdb__vector_merge_ranges(q, q->conditions[i].node, c.node))
-            return true;
+    for (unsigned i = 0; c.local >= 0 && i < q->condition_count; i++) {
+        struct node *earlier = q->conditions[i].node;
+
+        if (q->conditions[i].local != c.local || !sdb__vector_merge_ranges(q, earlier, c.node))
+            continue;
+        earlier->is_deferrable |= c.node->is_deferrable;
+        return true;
+    }
     q->conditions[q->condition_count++] = c;
     return true;
 }
@@ -108,16 +126,17 @@ static bool is_row_key(const struct term *t)
 static bool is_checked_last(const struct typed_query *q, const struct term *t)
 {
     return t->only < 0 && !is_row_key(t) &&
-           (q->from.named == 1 || local_relation(q, t) < 0 || sdb__expr_is_steady(t->expr, true));
+           (q->from.named == 1 || sdb__vector_local_relation(q, t) < 0 ||
+            sdb__expr_is_steady(t->expr, true));
 }
 
 static bool add_row_condition(struct typed_query *q, const struct term *t)
 {
     struct condition c = {.node = sdb__vector_compile(q, t->expr), .needs = t->needs,
-                          .owner = t->only, .local = local_relation(q, t)};
+                          .owner = t->only, .local = sdb__vector_local_relation(q, t)};
 
-    if (is_checked_last(q, t) && q->from.named > 1) {
-        c.needs |= relation_bit(q->from.named) - 1;
+    if (is_checked_last(q, t) && (q->from.named > 1 || sdb__expr_is_steady(t->expr, true))) {
+        c.timing = CHECK_LAST;
         c.local = -1;
     } else if (is_row_key(t)) {
         const struct expr *left = t->expr->left, *right = t->expr->right;
@@ -144,11 +163,10 @@ static bool plan_conditions(struct typed_query *q)
         } else if (!feeds_operator && is_checked_last(q, t)) {
             if (!q->has_row_filter) sdb__vector_explain_expression(q->planner, "FILTER", t->expr);
             q->has_row_filter = true;
-            continue;
-        } else if (!add_row_condition(q, t)) {
-            return false;
+        } else {
+            if (!add_row_condition(q, t)) return false;
+            t->done = true;
         }
-        t->done = true;
     }
     return true;
 }
@@ -269,8 +287,8 @@ bool sdb__vector_plan_storage(struct typed_query *q)
     for (unsigned i = 0; i < q->from.count; i++)
         q->relations[i].stored = sdb__plan_alloc(q->planner, q->slot_count, sizeof(struct node *));
     if (q->planner->p->status != SDB_OK) return false;
-    for (unsigned i = 0; i < q->condition_count; i++)
-        if (q->conditions[i].local < 0) store_columns(q, q->conditions[i].node);
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
+        if (c->local < 0 || c->node->is_deferrable) store_columns(q, c->node);
     for (unsigned i = 0; !a && i < q->op->width; i++) store_columns(q, q->outputs[i]);
     for (unsigned i = 0; a && i < a->plan.channels->width; i++) store_columns(q, a->values[i]);
     return q->planner->p->status == SDB_OK;

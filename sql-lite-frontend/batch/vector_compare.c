@@ -70,8 +70,6 @@ static void narrow_range(struct int_range *range, const struct vector *form,
     if (node->kind == NODE_AND) {
         narrow_range(range, form, node->args[0]);
         narrow_range(range, form, node->args[1]);
-    } else if (node->value.type == VALUE_NULL) {
-        *range = (struct int_range){1, 0};
     } else {
         if (op != OP_LT && op != OP_LE) cut(range, form, node, 1, op == OP_GT);
         if (op != OP_GT && op != OP_GE) cut(range, form, node, -1, op == OP_LT);
@@ -121,6 +119,7 @@ static void select_range(struct node_state *state, const struct vector *v,
     if (!is_inside) *s = sdb__selection_minus(valid, *s, room);
 }
 
+/* A constant that has failed counts as NULL. */
 static bool compares_with_null(const struct node *node)
 {
     if (node->kind == NODE_AND)
@@ -134,7 +133,7 @@ sdb_status sdb__vector_filter_range(struct worker *w, const struct node *node, b
     struct vector v;
 
     TRY(sdb__vector_eval(w, node->args[0], *s, &v));
-    if (!compares_words(&v, &node->tagged) || (!wanted && compares_with_null(node->args[1])))
+    if (!compares_words(&v, &node->tagged) || compares_with_null(node->args[1]))
         return sdb__vector_filter(w, node->args[1], wanted, s, room);
     select_range(w->states[node->id], &v, node->args[1], wanted, s, room);
     return SDB_OK;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "sql-lite-frontend/batch/vector_calls.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 
 static bool is_constant(const struct typed_query *q, const struct expr *x)
 {
@@ -48,8 +49,12 @@ bool sdb__vector_can_compile(const struct typed_query *q, const struct expr *x)
         return false;
     /* The operand of a CASE is compiled once for each WHEN, which must not multiply. */
     if (x->kind == EXPR_CASE && !sdb__expr_walk(x->left, has_no_case_operand, NULL)) return false;
-    for (const struct item *i = x->list.first; i; i = i->next)
+    for (const struct item *i = x->list.first; i; i = i->next) {
         if (!sdb__vector_can_compile(q, i->expr)) return false;
+        /* Ordinary code stops at the first item that matches, and a node would compute them all. */
+        if (x->kind == EXPR_IN && !is_constant(q, i->expr) && sdb__expr_may_reject(i->expr))
+            return false;
+    }
     return sdb__vector_can_compile(q, x->left) && sdb__vector_can_compile(q, x->right);
 }
 
@@ -406,7 +411,6 @@ static struct node *compile_row(struct typed_query *q, const struct expr *x)
     planner->runs = runs;
     if (!node) return NULL;
     node->bindings = c.bindings;
-    node->is_volatile = !sdb__expr_is_steady(x, true);
     if (!q->has_row_code) sdb__vector_explain_expression(planner, "EXPRESSION, ON ONE THREAD", x);
     node->may_fail = q->has_row_code = true;
     return node;

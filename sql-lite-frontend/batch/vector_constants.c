@@ -1,19 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* vector_constants.c: computes a run's constants and lists, and tests them against zone maps. */
+/*
+ * vector_constants.c: computes a run's constants and lists, and tests them against zone maps.
+ *
+ * A constant may be in a branch that no row takes. So if it fails, its error is kept in the nodes
+ * that need it, and raised when one of them is computed for a row.
+ */
 #include <stdlib.h>
 
 #include "sql-lite-frontend/batch/vector_calls.h"
 
 /* ---- constants and lists ------------------------------------------------------------------ */
 
-static sdb_status compute(struct execution *e, struct code *code, struct value *out)
+static sdb_status compute(struct execution *e, struct node *node, struct code *code,
+                          struct value *out)
 {
     const struct value *value;
     sdb_status status;
 
     if (code->queries) sdb__vector_count_memory(e);
     status = sdb__code_value(code, &e->query->op->eval, &value);
-    if (status != SDB_OK) return sdb__vector_nested_failure(e, status);
+    *out = value_null();
+    /* A subquery may have left a CTE incomplete, which nothing must read afterwards. */
+    if (status_rejects_value(status) && !(code->queries && e->query->reads_cte))
+        return sdb__defer_error(&e->arena, status, &node->error);
+    TRY(status);
     *out = *value;
     return sdb__value_keep(&e->arena, out);
 }
@@ -40,7 +50,7 @@ static sdb_status bind_list(struct execution *e, struct node *node)
     for (unsigned i = 0; i < node->code_count; i++) {
         struct value *v = &node->list[node->list_count];
 
-        TRY(compute(e, node->codes[i], v));
+        TRY(compute(e, node, node->codes[i], v));
         TRY(convert_for_comparison(&e->arena, node->tagged.affinity, v));
         if (v->type == VALUE_NULL) continue;
         has_only_ints = has_only_ints && v->type == VALUE_INT;
@@ -51,15 +61,27 @@ static sdb_status bind_list(struct execution *e, struct node *node)
     return SDB_OK;
 }
 
+/* Most nodes read the values of their constant arguments without computing those nodes. */
+static void inherit_error(struct node *node)
+{
+    if (node->kind == NODE_CASE || node->kind == NODE_COALESCE || node->kind == NODE_AND ||
+        node->kind == NODE_OR)
+        return;
+    for (unsigned i = 0; i < node->arg_count && !node->error; i++)
+        if (node->args[i]->kind == NODE_CONSTANT) node->error = node->args[i]->error;
+}
+
 sdb_status sdb__vector_bind_constants(struct execution *e)
 {
     struct node *const nodes = e->query->nodes;
 
     for (struct node *node = nodes; node; node = node->next) {
-        if (node->kind == NODE_CONSTANT) TRY(compute(e, node->code, &node->value));
+        node->error = NULL;
+        if (node->kind == NODE_CONSTANT) TRY(compute(e, node, node->code, &node->value));
         if (node->kind == NODE_IN) TRY(bind_list(e, node));
     }
     for (struct node *node = nodes; node; node = node->next) {
+        inherit_error(node);
         if (node->kind == NODE_LIKE) TRY(sdb__like_prepare(e, node));
         sdb__vector_bind_periods(node);
         if (node->kind != NODE_COMPARE || node->args[1]->kind != NODE_CONSTANT) continue;
@@ -77,7 +99,7 @@ static void add_hints(const struct node *node, struct vector_hint *hints, unsign
 {
     if (node->kind == NODE_MEMO || node->kind == NODE_AND) add_hints(node->args[0], hints, count);
     if (node->kind == NODE_RANGE || node->kind == NODE_AND) add_hints(node->args[1], hints, count);
-    if (node->kind == NODE_COMPARE && node->has_bounds &&
+    if (node->kind == NODE_COMPARE && node->has_bounds && !node->error &&
         node->tagged.collation == ORDERED_BYTES && *count < HINTS_MAX)
         hints[(*count)++] = (struct vector_hint){node->args[0]->slot->source_column,
                                                  (uint8_t)sdb__vector_accepted(node), node->value};
@@ -137,6 +159,7 @@ static bool may_be_true(struct zone zone, const struct node *node)
     const enum ordered_text order = (enum ordered_text)node->tagged.collation;
     struct vector_bounds b;
 
+    if (node->error) return true;
     switch (node->kind) {
     case NODE_MEMO: return may_be_true(zone, node->args[0]);
     case NODE_RANGE: return may_be_true(zone, node->args[1]);

@@ -127,6 +127,7 @@ sdb_status sdb__vector_eval_tagged(struct worker *w, const struct node *node, st
 {
     struct node_state *state = w->states[node->id];
     struct code *code;
+    sdb_status status;
 
     if (!state->leaves) TRY(make_leaves(w, node, state));
     code = &state->leaves[node->arg_count];
@@ -137,7 +138,9 @@ sdb_status sdb__vector_eval_tagged(struct worker *w, const struct node *node, st
             if (state->leaves[i].mask)
                 TRY(sdb__vector_to_values(&state->args[i], part, &w->eval.texts,
                                           state->leaves[i].out));
-        TRY(code->loop(code, &w->eval, sdb__all_rows, part.count));
+        status = code->loop(code, &w->eval, sdb__all_rows, part.count);
+        w->has_rejected_value = status_rejects_value(status);
+        TRY(status);
         for (unsigned i = 0; i < part.count; i++) state->buffer.values[part.rows[i]] = code->out[i];
     }
     w->work += (uint64_t)s.count * TAGGED_WORK;
@@ -266,7 +269,7 @@ static sdb_status eval_into(struct worker *w, const struct node *node, struct se
     struct vector v;
 
     if (!s.count) return SDB_OK;
-    if (node->kind == NODE_CONSTANT) {
+    if (node->kind == NODE_CONSTANT && !node->error) {
         for (unsigned i = 0; i < s.count; i++) values[s.rows[i]] = node->value;
         return SDB_OK;
     }
@@ -347,6 +350,7 @@ sdb_status sdb__vector_eval(struct worker *w, const struct node *node, struct se
 {
     struct node_state *state;
 
+    if (node->error) return sdb__raise_deferred(w, node->error);
     TRY(need_state(w, node));
     state = w->states[node->id];
     switch (node->kind) {

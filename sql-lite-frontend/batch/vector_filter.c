@@ -112,6 +112,7 @@ sdb_status sdb__vector_filter(struct worker *w, const struct node *node, bool wa
     struct vector v;
 
     if (!s->count) return SDB_OK;
+    if (node->error) return sdb__raise_deferred(w, node->error);
     TRY(need_state(w, node));
     w->work += s->count;
     switch (node->kind) {

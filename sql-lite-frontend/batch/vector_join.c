@@ -104,7 +104,6 @@ sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
 {
     struct input *input = &e->inputs[relation];
     struct build_side *b = input->builds;
-    const int64_t *column;
 
     while (b && !are_same_keys(b, keys, count)) b = b->next;
     *out = b;
@@ -112,12 +111,15 @@ sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
     *out = b = execution_alloc(e, 1, sizeof *b);
     if (!b) return SDB_NOMEM;
     *b = (struct build_side){.next = input->builds, .key_count = count, .key_class = KEYS_INT};
-    input->builds = b;
     for (unsigned i = 0; i < count; i++) b->keys[i] = keys[i];
-    if (input->spilled) return SDB_OK; /* each chunk gets an index of its own */
-    column = column_as_keys(input, b);
-    if (!column) return index_computed_keys(e, relation, b);
-    return sdb__join_index_build(&b->index, &e->pool.allocator, column, input->table.rows);
+    if (!input->spilled) { /* otherwise each chunk gets an index of its own */
+        const int64_t *column = column_as_keys(input, b);
+
+        TRY(column ? sdb__join_index_build(&b->index, &e->pool.allocator, column, input->table.rows)
+                   : index_computed_keys(e, relation, b));
+    }
+    input->builds = b;
+    return SDB_OK;
 }
 
 /* ---- probing ------------------------------------------------------------------------------ */
@@ -185,7 +187,9 @@ static sdb_status check(struct worker *w, const struct join_step *step, struct s
     for (unsigned i = 0; !state->is_exact && i < step->equalities.count; i++)
         TRY(sdb__vector_filter(w, step->equalities.items[i], true, s, state->checked_rows));
     for (unsigned i = 0; i < step->residuals.count; i++)
-        TRY(sdb__vector_filter(w, step->residuals.items[i], true, s, state->checked_rows));
+        TRY(step->role == ROLE_INNER
+                ? sdb__vector_filter_early(w, step->residuals.items[i], s, state->checked_rows)
+                : sdb__vector_filter(w, step->residuals.items[i], true, s, state->checked_rows));
     return SDB_OK;
 }
 
@@ -437,7 +441,11 @@ static sdb_status next_after(struct worker *w, unsigned step_count)
 
 sdb_status sdb__vector_next(struct worker *w)
 {
-    TRY(next_after(w, w->pipeline->step_count));
+    do {
+        if (w->error) return sdb__raise_deferred(w, w->error);
+        TRY(next_after(w, w->pipeline->step_count));
+        if (w->pipeline == &w->execution->main) TRY(sdb__vector_final_checks(w));
+    } while (!w->batch->selection.count);
     sdb__arena_reset(&w->eval.texts);
     return SDB_OK;
 }

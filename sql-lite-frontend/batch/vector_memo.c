@@ -194,6 +194,7 @@ sdb_status sdb__vector_memo_filter(struct worker *w, const struct node *node, bo
         status = sdb__vector_filter(w, node->args[0], wanted, &misses, state->rows[0]);
         w->is_in_memo = false;
         for (unsigned i = 0; i < misses.count; i++) states[codes[misses.rows[i]]] |= MEMO_PASSES;
+        if (status != SDB_OK) forget_results(&state->memo);
     }
     return status;
 }
@@ -329,14 +330,18 @@ static sdb_status eval_by_codes(struct worker *w, const struct node *node, const
     do {
         const struct selection misses = take_misses(&state->memo, codes, s, room);
 
+        status = SDB_OK;
         if (!misses.count) break;
         w->is_in_memo = true;
         status = node->kind == NODE_MEMO ? sdb__vector_eval(w, node->args[0], misses, out)
                                          : sdb__vector_call(w, node, misses, out);
         w->is_in_memo = false;
         if (status == SDB_OK) status = keep_results(state, out, codes, misses);
-        if (status < SDB_OK) return status;
     } while (status == SDB_END);
+    if (status != SDB_OK) {
+        forget_results(&state->memo);
+        return status;
+    }
     return_results(state, codes, s, out);
     w->work += s.count;
     return SDB_OK;

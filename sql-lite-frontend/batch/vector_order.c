@@ -39,8 +39,9 @@ static int filter_target(const struct execution *e, const struct condition *c, u
     const struct node *own = c->sides[side].node, *other = c->sides[!side].node;
     const int target = own ? only_relation(other->relations) : -1;
 
-    if (target < 0 || own->relations != relation_bit(source) || own->may_fail || other->may_fail)
-        return -1;
+    if (target < 0 || own->relations != relation_bit(source) || other->may_fail) return -1;
+    /* A grouped subquery is worth the attempt, which saves it the groups that nothing needs. */
+    if (own->may_fail && (!e->query->relations[target].child || e->query->has_row_code)) return -1;
     if (e->inputs[target].is_loaded || e->inputs[target].spilled) return -1;
     return transfers(e->query, c, (int)source, target) ? target : -1;
 }
@@ -69,9 +70,14 @@ static sdb_status transfer_keys(struct execution *e, unsigned source)
         const int target = filter_target(e, c, i % 2, source);
         struct key_filter filter = {.key = c->sides[!(i % 2)]};
         struct build_side *b;
+        sdb_status status;
 
         if (target < 0) continue;
-        TRY(sdb__vector_build_side(e, source, &c->sides[i % 2], 1, &b));
+        e->workers[0]->has_rejected_value = false;
+        status = sdb__vector_build_side(e, source, &c->sides[i % 2], 1, &b);
+        /* The join step computes the key again, for the rows that reach it. */
+        if (e->workers[0]->has_rejected_value) continue;
+        TRY(status);
         filter.index = &b->index;
         filter.is_of_ints = b->key_class == KEYS_INT;
         TRY(add_key_filter(e, &e->inputs[target].key_filters, filter));
@@ -252,15 +258,21 @@ static sdb_status load_relations(struct execution *e, unsigned *out_driver)
 
 /* ---- join steps --------------------------------------------------------------------------- */
 
+/* Whether a condition filters the result at the first step that has its relations. */
+static bool is_join_filter(const struct condition *c)
+{
+    return c->owner < 0 && c->local < 0 && c->timing != CHECK_LAST;
+}
+
 /* Whether a condition decides which rows of `relation` match the relations that are `placed`. */
-static bool joins(const struct typed_query *q, const struct condition *c, unsigned relation,
+static bool joins(const struct execution *e, const struct condition *c, unsigned relation,
                   uint64_t placed)
 {
     const uint64_t bit = relation_bit(relation);
 
-    if (c->local >= 0) return false;
-    if (q->relations[relation].role != ROLE_INNER) return c->owner == (int)relation;
-    return c->owner < 0 && c->needs & bit && !(c->needs & ~(placed | bit));
+    if (e->query->relations[relation].role != ROLE_INNER)
+        return c->owner == (int)relation && (c->local < 0 || is_deferred(e, c->node));
+    return is_join_filter(c) && c->needs & bit && !(c->needs & ~(placed | bit));
 }
 
 /* The side of such a condition that is a key of `relation`; -1: it is not an equality of keys. */
@@ -289,7 +301,7 @@ static sdb_status consider(struct execution *e, unsigned relation, uint64_t plac
         double fan_out;
         int side;
 
-        if (!joins(q, c, relation, placed)) continue;
+        if (!joins(e, c, relation, placed)) continue;
         if (c->needs & ~(placed | relation_bit(relation))) {
             out->fan_out = INFINITY;
             break;
@@ -323,21 +335,22 @@ static bool has_key(const struct join_key *keys, unsigned count, const struct jo
 }
 
 /* Sorts the conditions of a step into its lists. Combines keys if the best one is not enough. */
-static void add_conditions(const struct typed_query *q, struct join_step *step,
+static void add_conditions(const struct execution *e, struct join_step *step,
                            const struct candidate *best, struct join_key *keys,
                            unsigned *out_count)
 {
+    const struct typed_query *q = e->query;
     const uint64_t after = step->earlier | relation_bit(step->relation);
     const bool needs_more = best->fan_out > (step->role == ROLE_INNER ? 1.25 : 8);
     unsigned count = 0;
 
     for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++) {
-        const bool is_own = joins(q, c, step->relation, step->earlier);
+        const bool is_own = joins(e, c, step->relation, step->earlier);
         const int side = is_own ? build_side_of(c, step->relation) : -1;
         struct node_list *list = &step->residuals;
 
         if (!is_own) {
-            if (c->owner >= 0 || c->local >= 0) continue;
+            if (!is_join_filter(c)) continue;
             if (c->needs & ~after || !(c->needs & ~step->earlier)) continue;
             list = &step->filters;
         } else if (side >= 0 && (needs_more || c == best->key) && count < JOIN_KEYS_MAX &&
@@ -367,7 +380,7 @@ static sdb_status add_step(struct execution *e, unsigned relation, uint64_t plac
                                .earlier = placed, .equalities.items = items,
                                .residuals.items = items + most,
                                .filters.items = items + 2 * (size_t)most};
-    add_conditions(q, step, best, keys, &count);
+    add_conditions(e, step, best, keys, &count);
     TRY(sdb__vector_build_side(e, relation, keys, count, &b));
     step->build = b;
     if (e->inputs[relation].spilled) {

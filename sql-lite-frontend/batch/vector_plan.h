@@ -41,9 +41,9 @@ struct op *sdb__vector_group(struct typed_query *query, const struct group_exprs
  * With `takes_having` it may first apply HAVING, which it then removes from the query's SELECT.
  */
 struct op *sdb__vector_groups_end(struct typed_query *query, struct op *groups, bool takes_having);
-/* In place of sdb__op_compound, which it returns unless a side is typed. */
+/* In place of sdb__op_compound, which it returns unless a side is typed. `right` is `last`. */
 struct op *sdb__vector_compound(struct planner *planner, struct op *left, struct op *right,
-                                enum compound how, const uint8_t *collations);
+                                struct select *last, const uint8_t *collations);
 
 /* In place of sdb__plan_windows. NULL: that must do it, or planner->p has failed. */
 struct op *sdb__vector_windows(struct typed_query *query, const struct gathering *calls,

@@ -6,6 +6,7 @@
  * windows are computed by a stage: a further typed query, whose only relation is that stream.
  */
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 
 /* ---- projection --------------------------------------------------------------------------- */
 
@@ -203,6 +204,15 @@ static struct op *plan_distinct(struct typed_query *q, struct op *input, const u
     return op;
 }
 
+/* Row operators compute results only for the rows that a LIMIT lets through. */
+static bool needs_lazy_results(const struct select *core)
+{
+    if (!core->limit || core->order.count) return false;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (sdb__expr_may_reject(i->expr)) return true;
+    return !core->distinct;
+}
+
 struct op *sdb__vector_results(struct typed_query *q, struct op *input, const uint8_t *collations)
 {
     const struct select *core = q->core;
@@ -210,9 +220,7 @@ struct op *sdb__vector_results(struct typed_query *q, struct op *input, const ui
     bool sorts_groups;
     struct op *op;
 
-    /* Row operators compute results only for the rows that a LIMIT lets through. */
-    if (!op_is_stream(input) || (core->limit && !core->order.count && !core->distinct))
-        return NULL;
+    if (!op_is_stream(input) || needs_lazy_results(core)) return NULL;
     if (!list_results(q, &list)) return NULL;
     sorts_groups = list.order_count && q->aggregation && !core->windowed && !core->distinct;
     if (sorts_groups && !order_by_group_keys(q, input, &list)) return NULL;

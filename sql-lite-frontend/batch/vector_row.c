@@ -12,15 +12,10 @@ static sdb_status run_row_code(struct worker *w, const struct node *node, struct
 {
     struct node_state *state = w->states[node->id];
     struct eval *eval = &w->eval;
-    sdb_status status;
 
     for (unsigned i = 0; i < node->arg_count; i++)
         TRY(sdb__vector_to_values(&state->args[i], part, &eval->texts, node->bindings[i].values));
-    status = code_run(node->code, eval, sdb__all_rows, part.count);
-    /* A function with side effects might not fail again, and then its error would be lost. */
-    if (status != SDB_OK && node->is_volatile)
-        sdb__vector_forbid_retries(w->execution->query->planner);
-    if (status != SDB_OK) return sdb__vector_nested_failure(w->execution, status);
+    TRY(code_run(node->code, eval, sdb__all_rows, part.count));
     for (unsigned i = 0; i < part.count; i++) {
         struct value *value = &state->buffer.values[part.rows[i]];
 

@@ -21,9 +21,8 @@ static sdb_status compute_args(struct execution *e, const struct relation *r,
     if (!args) return SDB_NOMEM;
     for (unsigned i = 0; i < r->arg_count; i++) {
         const struct value *value;
-        const sdb_status status = sdb__code_value(r->args[i], &e->query->op->eval, &value);
 
-        if (status != SDB_OK) return sdb__vector_nested_failure(e, status);
+        TRY(sdb__code_value(r->args[i], &e->query->op->eval, &value));
         args[i] = *value;
         TRY(sdb__value_keep(&e->arena, &args[i]));
     }
@@ -37,11 +36,8 @@ static sdb_status open_subquery(struct execution *e, struct input *input)
 {
     const struct relation *r = input->relation;
     struct vector_stream stream = sdb__stream_of_rows(r->rows);
-    const sdb_status status = r->child ? SDB_OK : sdb__open_stream(r->rows, &stream);
 
-    /* The input of a stage is a typed operator of the same SELECT, which knows what failed. */
-    if (status != SDB_OK)
-        return e->query == e->query->root ? sdb__vector_nested_failure(e, status) : status;
+    if (!r->child) TRY(sdb__open_stream(r->rows, &stream));
     input->source = stream.source;
     input->scan = stream.scan;
     input->info = stream.info;
@@ -149,9 +145,8 @@ void sdb__vector_end_scan(struct worker *w)
 /* A row operator runs outside the pool's limit, and may have changed what is left for it. */
 static sdb_status after_source(struct worker *w, const struct input *input, sdb_status status)
 {
-    if (input->source != &sdb__row_source) return status;
-    sdb__vector_count_memory(w->execution);
-    return status < SDB_OK ? sdb__vector_nested_failure(w->execution, status) : status;
+    if (input->source == &sdb__row_source) sdb__vector_count_memory(w->execution);
+    return status;
 }
 
 sdb_status sdb__vector_seek(struct worker *w, uint64_t morsel)
@@ -191,7 +186,7 @@ sdb_status sdb__vector_narrow(struct worker *w, const struct node *node)
     struct selection s = w->batch->selection;
 
     sdb__arena_reset(&w->eval.texts);
-    TRY(sdb__vector_filter(w, node, true, &s, batch_room(w->batch)));
+    TRY(sdb__vector_filter_early(w, node, &s, batch_room(w->batch)));
     w->batch->selection = s;
     return SDB_OK;
 }

@@ -2,9 +2,10 @@
 /*
  * vector_standby.c: the operator that switches from a typed plan to its standby of row operators.
  *
- * A typed plan that exceeds the memory budget does so before it returns a row, so the standby can
- * start from the beginning. It is also tried after an error in an expression, because typed
- * pipelines may compute one for rows that the row executor would have skipped.
+ * Row operators need less memory for some queries: they have smaller buffers, and can join by an
+ * index or a nested loop. So the standby plan takes over if the typed one reports
+ * VECTOR_OVER_BUDGET before it has returned a row, and has no side effects that would be repeated.
+ * An error ends the statement.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
@@ -36,11 +37,8 @@ struct retry_op {
 /* Whether the standby plan should run after this result of the typed one. If so, switches to it. */
 static bool should_retry(struct retry_op *r, sdb_status status)
 {
-    if ((status != SDB_LIMIT && status != SDB_INVALID) || r->current != r->typed ||
-        r->has_returned || r->query->has_broken_cte)
-        return false;
-    /* The failure of a row operator above the typed ones would only be repeated. */
-    if (!r->query->has_failed && !op_is_stream(r->typed)) return false;
+    if (status != VECTOR_OVER_BUDGET || r->has_returned || !r->query->is_repeatable) return false;
+    assert(r->current == r->typed);
     op_close(r->typed);
     r->current = r->standby;
     r->standby->most = r->op.most;
@@ -50,7 +48,7 @@ static bool should_retry(struct retry_op *r, sdb_status status)
 static sdb_status open_typed(struct retry_op *r)
 {
     r->current = r->typed;
-    r->has_returned = r->query->has_failed = r->query->has_broken_cte = false;
+    r->has_returned = false;
     r->typed->most = r->op.most;
     return op_open(r->typed);
 }
@@ -67,7 +65,7 @@ static sdb_status retry_open(struct op *op)
         return op_open(r->standby);
     }
     status = open_typed(r);
-    return should_retry(r, status) ? op_open(r->standby) : status;
+    return should_retry(r, status) ? op_open(r->standby) : status_without_standby(status);
 }
 
 static sdb_status retry_next(struct op *op, unsigned want)
@@ -79,7 +77,7 @@ static sdb_status retry_next(struct op *op, unsigned want)
         TRY(op_open(r->standby));
         status = op_next(r->standby, want);
     }
-    TRY(status);
+    TRY(status_without_standby(status));
     r->has_returned = true;
     sdb__op_copy(op, r->current);
     return SDB_OK;
@@ -126,21 +124,6 @@ unsigned sdb__vector_side_count(const struct op *op)
     return count;
 }
 
-void sdb__vector_forbid_retries(const struct planner *planner)
-{
-    for (const struct op *op = planner->ops; op; op = op->made)
-        if (op->kind == &retry_kind) ((const struct retry_op *)op)->query->has_broken_cte = true;
-}
-
-bool sdb__vector_may_repeat(const struct op *op)
-{
-    const struct retry_op *r = op->kind == &retry_kind ? (const struct retry_op *)op : NULL;
-
-    if (!r || r->current != r->typed || r->query->has_broken_cte) return false;
-    return !r->sides[0] ||
-           (sdb__vector_may_repeat(r->sides[0]) && sdb__vector_may_repeat(r->sides[1]));
-}
-
 bool sdb__op_has_vectors(const struct op *op)
 {
     return op_is_stream(op->kind == &retry_kind ? ((const struct retry_op *)op)->typed : op);
@@ -167,7 +150,8 @@ sdb_status sdb__open_stream(struct op *op, struct vector_stream *out)
     op->most = 0;
     status = r ? open_typed(r) : op_open(op);
     if (status == SDB_OK) *out = ((const struct stream_op *)(r ? r->typed : op))->stream;
-    if (!r || !should_retry(r, status)) return status;
+    if (!r) return status;
+    if (!should_retry(r, status)) return status_without_standby(status);
     *out = sdb__stream_of_rows(r->standby);
     return SDB_OK;
 }
@@ -184,6 +168,6 @@ sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns
                                 struct selection *out)
 {
     if (!sdb__op_gives_vectors(op)) return SDB_NOTFOUND;
-    return sdb__stream_next_vectors(op_is_stream(op) ? op : ((struct retry_op *)op)->typed,
-                                    out_columns, out);
+    if (!op_is_stream(op)) op = ((struct retry_op *)op)->typed;
+    return status_without_standby(sdb__stream_next_vectors(op, out_columns, out));
 }

@@ -81,12 +81,9 @@ void sdb__stream_op_close(struct op *op)
 
 sdb_status sdb__stream_op_end(struct op *op, sdb_status status)
 {
-    struct typed_query *root = ((struct stream_op *)op)->root;
-
     if (status == SDB_OK) return SDB_OK;
-    if (status < SDB_OK && root) root->has_failed = true;
     op_close(op);
-    return status;
+    return ((struct stream_op *)op)->root ? status : status_without_standby(status);
 }
 
 static sdb_status open_cursor(struct stream_op *s)

@@ -21,6 +21,17 @@
 
 enum { STREAM_SEATS_MAX = 64 };
 
+/*
+ * The status of a typed operator whose memory pool has reached the statement's budget. It is the
+ * only one after which a standby plan runs. If none can, it becomes SDB_LIMIT.
+ */
+#define VECTOR_OVER_BUDGET ((sdb_status)-128)
+
+static inline sdb_status status_without_standby(sdb_status status)
+{
+    return status == VECTOR_OVER_BUDGET ? SDB_LIMIT : status;
+}
+
 struct vector_stream {
     const struct vector_source *source;
     void *scan;
@@ -37,7 +48,7 @@ struct stream_op {
     struct op op;
     struct vector_stream stream;
     struct stream_cursor *cursor; /* NULL: no rows have been asked for */
-    struct typed_query *root;     /* whose standby plan may repeat a failed run; may be NULL */
+    struct typed_query *root;     /* NULL: it has no standby plan */
 };
 
 /* Converts the stream to rows. It closes the operator after the last row or a failure. */
@@ -47,7 +58,7 @@ SDB_MUST_USE sdb_status sdb__stream_next_vectors(struct op *op, const struct vec
                                                  struct selection *out);
 /* The first thing that the `close` of such an operator does. */
 void sdb__stream_op_close(struct op *op);
-/* Closes the operator unless `status` is SDB_OK, notes a failure in its root, and returns it. */
+/* Closes the operator unless `status` is SDB_OK, and returns the status for its reader. */
 sdb_status sdb__stream_op_end(struct op *op, sdb_status status);
 
 static inline bool op_is_stream(const struct op *op)

@@ -17,6 +17,7 @@
 
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 
 enum { CORRELATIONS_MAX = 8 };
 
@@ -189,6 +190,9 @@ static bool begin_unnesting(struct unnesting *u, struct typed_query *q, const st
 {
     *u = (struct unnesting){.query = q, .p = q->planner->p, .number = q->planner->next_source++};
     u->select = sdb__select_copy(u->p, select);
+    /* It would also be computed for keys that no outer row has. */
+    if (sdb__expr_may_reject(&(struct expr){.kind = EXPR_EXISTS, .select = u->select}))
+        return false;
     return u->p->status == SDB_OK && u->select->where && split_where(u, u->select->where) &&
            u->join_count;
 }

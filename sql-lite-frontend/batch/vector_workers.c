@@ -12,7 +12,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/batch/spilled_rows.h"
 
-/* What a pipeline may allocate beyond the budget if it spills, or it is too late to retry. */
+/* What a pipeline may allocate beyond the budget if it spills, or has no usable standby plan. */
 enum { STREAMING_SLACK_BYTES = 32 << 20, JOIN_BUFFER_BYTES = 2 << 20 };
 
 void sdb__vector_count_memory(struct execution *e)
@@ -29,7 +29,7 @@ void sdb__vector_count_memory(struct execution *e)
     run->memory = others + e->counted;
     /* A quarter is left for the operators above, such as a sort, which can spill. */
     e->pool.max_bytes = left / 4 * 3;
-    if ((e->is_streaming || e->can_spill) &&
+    if ((e->is_streaming || e->can_spill || !e->query->root->is_repeatable) &&
         __builtin_add_overflow(run->memory_most, STREAMING_SLACK_BYTES, &e->pool.max_bytes))
         e->pool.max_bytes = UINT64_MAX;
 }
@@ -50,15 +50,8 @@ sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool 
     was_exceeded = pool->was_exceeded;
     (void)pthread_mutex_unlock(&pool->lock);
     if (!was_exceeded) return SDB_NOMEM;
-    return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; raise "
+    return FAIL(VECTOR_OVER_BUDGET, "the statement needs more than %llu bytes of memory; raise "
                 "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)run->memory_most);
-}
-
-sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status)
-{
-    /* The standby plan shares the rows of a CTE, which the failure may have left incomplete. */
-    if (e->query->reads_cte) e->query->root->has_broken_cte = true;
-    return status;
 }
 
 sdb_status sdb__vector_check(struct worker *w)
@@ -102,7 +95,8 @@ sdb_status sdb__vector_first_worker(struct execution *e)
     if (e->query->reads_clock && !e->run->now_ms && clock_gettime(CLOCK_REALTIME, &now) == 0)
         e->run->now_ms = now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
     e->builders = execution_alloc(e, WORKERS_MAX, sizeof *e->builders);
-    return e->builders ? add_worker(e, NULL) : SDB_NOMEM;
+    e->is_deferred = execution_alloc(e, e->query->node_count, sizeof *e->is_deferred);
+    return e->builders && e->is_deferred ? add_worker(e, NULL) : SDB_NOMEM;
 }
 
 sdb_status sdb__vector_add_helper(struct execution *e)
@@ -150,6 +144,7 @@ uint64_t sdb__vector_pipeline_rows(const struct pipeline *p)
 sdb_status sdb__vector_begin_pipeline(struct worker *w, const struct pipeline *p)
 {
     w->pipeline = p;
+    w->error = NULL;
     TRY(sdb__vector_begin_scan(w));
     return sdb__vector_begin_steps(w);
 }
@@ -221,16 +216,4 @@ sdb_status sdb__vector_run(struct pipeline *p)
     }
     if (line && e->run->measures) line->measures.ns += sdb__clock_now_ns() - begun;
     return status;
-}
-
-sdb_status sdb__vector_run_tasks(struct execution *e, size_t count,
-                                 sdb_status (*task)(void *, size_t, unsigned), void *context)
-{
-    sdb_fan fan = SDB_FAN_INIT;
-
-    fan.count = count;
-    fan.part = task;
-    fan.context = context;
-    TRY(run_check(e->run));
-    return sdb_fan_run(e->threads, &fan);
 }

@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 
 struct set_op {
     struct stream_op base;
@@ -40,8 +41,6 @@ static sdb_status add_side(struct set_op *s, unsigned side, uint64_t *morsels)
         status = sdb__grouper_drain(s->grouper, &stream, side % s->plan.channel_count, *morsels);
         *morsels += stream.info.morsel_count;
     }
-    if (status != SDB_OK && !s->base.root->core && !sdb__vector_may_repeat(input))
-        s->base.root->has_broken_cte = true;
     if (sdb__op_has_vectors(input)) op_close(input);
     return status;
 }
@@ -137,9 +136,24 @@ static struct op *plan_set(struct typed_query *root, struct op *const sides[2], 
     return sdb__vector_order_by_keys(root, &s->base.op, collations, width);
 }
 
-struct op *sdb__vector_compound(struct planner *planner, struct op *left, struct op *right,
-                                enum compound how, const uint8_t *collations)
+static bool is_not_materialized(void *context, struct source *source)
 {
+    return !source->with ||
+           (!with_is_kept(source->with) &&
+            sdb__select_walk(source->with->select, is_not_materialized, NULL, context));
+}
+
+/* The standby plan opens the same sides again. A CTE with one reader may have dropped its rows. */
+static bool can_repeat_sides(struct select *last)
+{
+    return !sdb__expr_has_side_effects(&(struct expr){.kind = EXPR_EXISTS, .select = last}) &&
+           sdb__select_walk(last, is_not_materialized, NULL, NULL);
+}
+
+struct op *sdb__vector_compound(struct planner *planner, struct op *left, struct op *right,
+                                struct select *last, const uint8_t *collations)
+{
+    const enum compound how = (enum compound)last->compound;
     struct op *const sides[2] = {left, right};
     struct op *rows = sdb__op_compound(planner, left, right, how, collations), *typed;
     struct typed_query *root;
@@ -154,6 +168,7 @@ struct op *sdb__vector_compound(struct planner *planner, struct op *left, struct
     if (!root) return NULL;
     root->planner = planner;
     root->root = root;
+    root->is_repeatable = how != COMPOUND_UNION_ALL && can_repeat_sides(last);
     typed = how == COMPOUND_UNION_ALL ? sdb__vector_union_all(root, sides)
                                       : plan_set(root, sides, how, collations);
     if (!typed) return planner->p->status == SDB_OK ? rows : NULL;

@@ -97,13 +97,8 @@ static sdb_status union_open(struct op *op)
     const struct vector_stream *s = u->streams;
 
     union_close(op);
-    for (unsigned i = 0; i < 2; i++) {
-        const sdb_status status = sdb__open_stream(u->sides[i], &u->streams[i]);
-
-        if (status == SDB_OK) continue;
-        u->base.root->has_broken_cte = !sdb__vector_may_repeat(u->sides[i]);
-        return sdb__stream_op_end(op, status);
-    }
+    for (unsigned i = 0; i < 2; i++)
+        TRY(sdb__stream_op_end(op, sdb__open_stream(u->sides[i], &u->streams[i])));
     u->base.stream = (struct vector_stream){
         .source = &source, .scan = u,
         .info = {s[0].info.morsel_count + s[1].info.morsel_count, s[0].info.rows + s[1].info.rows,

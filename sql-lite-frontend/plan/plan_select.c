@@ -596,7 +596,8 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
     if (!right) return NULL;
     *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
     if (!*out_ordered)
-        return sdb__vector_compound(planner, left, right, how, collations_of(planner, last, false));
+        return sdb__vector_compound(planner, left, right, last,
+                                    collations_of(planner, last, false));
     if (!ordered)
         right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
     return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
@@ -621,7 +622,7 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    return left ? sdb__vector_compound(planner, left, right, (enum compound)last->compound,
+    return left ? sdb__vector_compound(planner, left, right, last,
                                        collations_of(planner, last, false))
                 : right;
 }

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/ops/function_accumulators.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/func/analytics/moments.h"
+#include "sql-lite-frontend/plan/expr_effects.h"
 
 struct aggregate_planner {
     struct typed_query *query;
@@ -335,6 +336,9 @@ struct op *sdb__vector_groups_end(struct typed_query *q, struct op *groups, bool
     struct op *kept;
 
     if (!layout) return groups;
+    /* A row filter reads only the first groups in key order. */
+    if (q->core->limit && !q->core->order.count && sdb__expr_may_reject(q->core->having))
+        takes_having = false;
     kept = takes_having && q->core->having ? plan_having(q, groups) : NULL;
     if (kept) q->core->having = NULL;
     if (q->planner->p->status != SDB_OK) return NULL;

@@ -101,7 +101,7 @@ START_TEST(errors_are_those_of_the_row_executor)
 #define UNUSED_GROUP "SELECT count(*) FROM f WHERE id < 4 AND d < 50 AND " \
                      "id < (SELECT sum(id) FROM f g WHERE g.d = abs(f.d))"
     GIVES(UNUSED_GROUP, "3");
-    ck_assert(plan_has("EXPLAIN ANALYZE " UNUSED_GROUP, "RETRY WITH ROW OPERATORS"));
+    ck_assert(!plan_has("EXPLAIN ANALYZE " UNUSED_GROUP, "RETRY"));
     GIVES("SELECT count(*) FROM f WHERE json_valid(name) AND json_extract(name, '$[0]') = 1", "1");
     BALKS("SELECT count(*) FROM f WHERE json_extract(name, '$[0]') = 1", "JSON");
 }
