@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
+#include "sql-lite-frontend/plan/plan_group_input.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
@@ -264,6 +265,7 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
                               struct cells *cells, struct typed_query *typed)
 {
     struct op *op = NULL;
+    struct group_exprs exprs;
     struct scope scope = {.cells = cells};
     struct groups g = {.planner = planner, .core = core, .scope = &scope,
                        .by.streams = core->streams,
@@ -278,10 +280,10 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
     rewrite(&g, regroup);
     rewrite(&g, settle);
     if (planner->p->status != SDB_OK || !compile_calls(&g)) return NULL;
-    if (typed)
-        op = sdb__vector_group(typed,
-                               &(struct group_exprs){g.keys, g.calls, g.bare, &g.by, g.number});
-    return op ? op : sdb__op_group(planner, child, &g.by, g.number);
+    exprs = (struct group_exprs){g.keys, g.calls, g.bare, &g.by, g.number};
+    if (typed) op = sdb__vector_group(typed, &exprs);
+    if (op) return op;
+    return sdb__op_group(planner, sdb__plan_group_input(planner, child, &exprs), &g.by, g.number);
 }
 
 /* ---- results ------------------------------------------------------------------------------ */
