@@ -6,7 +6,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/method.h"
-#include "sql-lite-frontend/types/type_vector.h"
+#include "sql-lite-frontend/schema/strict.h"
 
 unsigned sdb_stmt_columns(const sdb_stmt *stmt)
 {
@@ -30,7 +30,7 @@ sdb_result_type sdb_stmt_result_type(const sdb_stmt *stmt, unsigned column)
     if (column < stmt->column_count) type = stmt->columns[column].strict;
     if (strict_is_dynamic(type) || type.flags & TYPE_UNCERTAIN) return (sdb_result_type){0};
     if (type.type == STRICT_INT) type.type = STRICT_INTEGER;
-    if (strict_is_vector(type)) type.places = 0;
+    if (type.type != STRICT_DECIMAL) type.places = 0;
     return (sdb_result_type){sdb__strict_base_name(type), type.precision, type.places};
 }
 

@@ -21,7 +21,7 @@ static size_t length_of(const char *name)
 static void add_derived_type(struct sql_text *text, const struct fact *column, bool is_typed)
 {
     static const char *const by_affinity[] = {"", "", "TEXT", "NUM", "INT", "REAL"};
-    const struct strict type = column->strict;
+    const struct strict type = strict_unless_weak(column->strict);
     const char *name = by_affinity[column->affinity];
     char buffer[STRICT_NAME_MAX];
 

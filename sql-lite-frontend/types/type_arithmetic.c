@@ -9,7 +9,7 @@
 struct strict sdb__decimal_type_of(const struct expr *x)
 {
     enum { DIGITS_OF_INT32 = 10, DIGITS_OF_INT64 = 19 };
-    const struct strict type = sdb__expr_type(x);
+    const struct strict type = sdb__expr_strong_type(x);
 
     if (type.type == STRICT_DECIMAL) return type;
     if (expr_is_null_literal(x)) return strict_decimal(1, 0);
@@ -46,7 +46,7 @@ static bool is_exact_operand(const struct expr *x)
     struct strict type;
 
     if (x->kind == EXPR_PARAM || expr_is_null_literal(x) || expr_is_text_literal(x)) return true;
-    type = sdb__expr_type(x);
+    type = sdb__expr_strong_type(x);
     return type.type == STRICT_DECIMAL || strict_is_integer(type);
 }
 
@@ -101,7 +101,7 @@ static const struct temporal_rule {
 
 static struct strict operand_type(const struct expr *x)
 {
-    return x->strict.hint ? strict_of(x->strict.hint) : sdb__expr_type(x);
+    return x->strict.hint ? strict_of(x->strict.hint) : sdb__expr_strong_type(x);
 }
 
 static unsigned classes_of_text(const struct value *v)

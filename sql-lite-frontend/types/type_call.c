@@ -205,7 +205,7 @@ static void choose_strftime(struct expr *x)
 /* The bucket of a number is a number, and that of a DATE is a DATE only for an INTERVAL width. */
 static void type_time_bucket(struct parse *p, struct expr *x)
 {
-    const struct strict time = sdb__expr_type(x->list.first->next->expr);
+    const struct strict time = sdb__expr_strong_type(x->list.first->next->expr);
     const bool by_interval = x->list.first->expr->strict.type == STRICT_INTERVAL;
     struct expr *bucket;
 

@@ -15,7 +15,7 @@ static struct strict common_number_type(struct parse *p, struct expr **const *sl
 
     for (size_t i = 0; i < count; i++) {
         const struct expr *x = *slots[i];
-        const struct strict type = sdb__expr_type(x);
+        const struct strict type = sdb__expr_strong_type(x);
         struct value v;
 
         if (type.type == STRICT_BLOB) return strict_of(STRICT_NONE);

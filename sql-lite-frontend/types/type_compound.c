@@ -123,7 +123,8 @@ static struct expr *as_whole_day(struct parse *p, struct expr *x)
 static bool is_wider_text(const struct expr *x, struct strict type)
 {
     if (type.type != STRICT_DATE && type.type != STRICT_TIMESTAMP) return false;
-    return x->strict.hint ? x->strict.hint > type.type : sdb__expr_type(x).type == STRICT_TEXT;
+    if (x->strict.hint) return x->strict.hint > type.type;
+    return sdb__expr_strong_type(x).type == STRICT_TEXT;
 }
 
 void sdb__type_recursive_start(struct with *with)

@@ -1,109 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* typed_expr.c: infers SQLite's types, and builds the nodes of typed expressions. */
+/* typed_expr.c: builds the nodes of typed expressions. */
 #include "sql-lite-frontend/types/typed_expr.h"
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
-
-/* ---- inference ---------------------------------------------------------------------------- */
-
-bool sdb__expr_calls(const struct expr *x, const char *names)
-{
-    const char *name = x->kind == EXPR_CALL && x->function ? x->function->name : "";
-    const size_t size = strlen(name);
-    bool exists;
-
-    for (const char *at = names; size && (at = strstr(at + 1, name)) != NULL;)
-        if (at[-1] == ' ' && at[size] == ' ')
-            return x->function == sdb__function_find(NULL, name, expr_arg_count(x), &exists);
-    return false;
-}
-
-static struct strict type_of_affinity(unsigned affinity, uint8_t flags)
-{
-    static const uint8_t types[] = {[AFFINITY_TEXT] = STRICT_TEXT, [AFFINITY_REAL] = STRICT_REAL,
-                                    [AFFINITY_INTEGER] = STRICT_INTEGER};
-
-    return (struct strict){.type = types[affinity], .flags = types[affinity] ? flags : 0};
-}
-
-static struct strict type_of_arithmetic(const struct expr *left, const struct expr *right)
-{
-    const struct strict a = sdb__expr_type(left), b = right ? sdb__expr_type(right) : a;
-    const uint8_t flags = (a.flags | b.flags) & TYPE_UNCERTAIN;
-
-    if (a.type == STRICT_REAL || b.type == STRICT_REAL)
-        return type_of_affinity(AFFINITY_REAL, flags);
-    return type_of_affinity(
-        strict_is_integer(a) && strict_is_integer(b) ? AFFINITY_INTEGER : AFFINITY_NONE, flags);
-}
-
-static struct strict type_of_choice(const struct expr *x)
-{
-    struct plain_type all = {0};
-    unsigned position = 0;
-
-    for (const struct item *i = x->list.first; i; i = i->next)
-        if (sdb__choice_returns(x, position++)) sdb__plain_type_add(&all, i->expr);
-    if (x->right) sdb__plain_type_add(&all, x->right);
-    return all.type;
-}
-
-static struct strict type_of_plain_call(const struct expr *x)
-{
-    if (sdb__expr_calls(x, " count length instr sign unicode row_number rank dense_rank ntile "))
-        return strict_of(STRICT_INTEGER);
-    if (sdb__expr_calls(x, " sum ")) return type_of_arithmetic(x->list.first->expr, NULL);
-    if (sdb__expr_calls(x, " avg total round julianday sqrt pow power exp ln log log10 log2 median "
-                           "percentile percentile_cont percent_rank cume_dist "))
-        return strict_of(STRICT_REAL);
-    if (sdb__expr_calls(x, " lower upper trim ltrim rtrim printf format hex typeof strftime date "
-                           "time datetime group_concat string_agg concat concat_ws "))
-        return strict_of(STRICT_TEXT);
-    if (sdb__expr_calls(x, " abs ")) return type_of_arithmetic(x->list.first->expr, NULL);
-    return sdb__expr_is_choice(x) ? type_of_choice(x) : strict_of(STRICT_NONE);
-}
-
-struct strict sdb__expr_type(const struct expr *x)
-{
-    static const uint8_t by_value[] = {STRICT_NONE, STRICT_INTEGER, STRICT_REAL, STRICT_TEXT,
-                                       STRICT_BLOB};
-
-    if (x->strict.type || x->strict.flags || x->strict.hint) return x->strict;
-    switch (x->kind) {
-    case EXPR_VALUE: return strict_of(by_value[x->value.type]);
-    case EXPR_COLUMN: return type_of_affinity(x->affinity, TYPE_UNCERTAIN);
-    case EXPR_CAST: return type_of_affinity(x->affinity, 0);
-    case EXPR_CALL: return type_of_plain_call(x);
-    case EXPR_CASE: return x->op == OP_AND ? strict_of(STRICT_INTEGER) : type_of_choice(x);
-    case EXPR_IN:
-    case EXPR_EXISTS: return strict_of(STRICT_INTEGER);
-    case EXPR_UNARY:
-    case EXPR_BINARY:
-        if (expr_is_arithmetic(x)) return type_of_arithmetic(x->left, x->right);
-        return strict_of(x->op == OP_CONCAT ? STRICT_TEXT : STRICT_INTEGER);
-    default: return x->strict;
-    }
-}
-
-void sdb__plain_type_add(struct plain_type *all, const struct expr *x)
-{
-    struct strict type;
-
-    if (expr_is_null_literal(x) || (all->has_any && !all->type.type)) return;
-    type = sdb__expr_type(x);
-    if (strict_is_integer(type)) type.type = STRICT_INTEGER;
-    if (strict_is_own(type) || (all->has_any && type.type != all->type.type))
-        all->type = strict_of(STRICT_NONE);
-    else
-        all->type = (struct strict){.type = type.type,
-                                    .flags = (all->type.flags | type.flags) & TYPE_UNCERTAIN};
-    all->has_any = true;
-}
-
-/* ---- nodes -------------------------------------------------------------------------------- */
 
 struct expr *sdb__expr_clone(struct parse *p, const struct expr *x)
 {
@@ -121,7 +23,7 @@ struct expr *sdb__expr_constant(struct parse *p, struct value v)
 struct expr *sdb__expr_plain_cast(struct parse *p, struct expr *x, enum affinity affinity)
 {
     struct expr cast = {.kind = EXPR_CAST, .affinity = (uint8_t)affinity, .left = x, .at = x->at,
-                        .strict = type_of_affinity(affinity, 0)};
+                        .strict = sdb__type_of_affinity(affinity, 0)};
 
     if (!cast.strict.type) cast.strict.type = STRICT_ANY;
     return sdb__expr_clone(p, &cast);

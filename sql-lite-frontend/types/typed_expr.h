@@ -12,8 +12,26 @@
 #include "sql-lite-frontend/schema/strict.h"
 #include "sql-lite-frontend/types/typed_ops.h"
 
+/*
+ * The `places` of a weak INTEGER, REAL or TEXT. A weak type describes the values of an expression,
+ * but does not select an operator, a function or the type of a new column. Stored SQL depends on
+ * that: `price * floor(n)` is a REAL, and `day + mod(n, 7)` adds days.
+ */
+enum { PLACES_OF_WEAK_TYPE = 254 };
+
+static inline bool strict_is_weak(struct strict t) { return t.places == PLACES_OF_WEAK_TYPE; }
+
+static inline struct strict strict_unless_weak(struct strict t)
+{
+    return strict_is_weak(t) ? strict_of(STRICT_NONE) : t;
+}
+
 /* x->strict, or else the SQLite type that the expression is known or likely to have. */
 struct strict sdb__expr_type(const struct expr *x);
+/* The same without weak types. Use it where the type selects what the expression computes. */
+struct strict sdb__expr_strong_type(const struct expr *x);
+/* INTEGER, REAL or TEXT with `flags`; no type for the other affinities. */
+struct strict sdb__type_of_affinity(enum affinity affinity, uint8_t flags);
 /* Whether `x` calls a built-in function among `names`, which are each between spaces. */
 bool sdb__expr_calls(const struct expr *x, const char *names);
 

@@ -111,7 +111,7 @@ static void bind_epoch_ms(struct parse *p MAY_BE_UNUSED, struct expr *x)
 {
     static const struct function of_time = {
         PURE_SCALAR("epoch_ms", 1, 1, time_to_millis, STRICT_INTEGER)};
-    const struct strict type = sdb__expr_type(x->list.first->expr);
+    const struct strict type = sdb__expr_strong_type(x->list.first->expr);
 
     if (strict_is_temporal(type) || type.hint || type.type == STRICT_TEXT)
         call_variant(x, &of_time);

@@ -213,7 +213,7 @@ static void bind_date_add(struct parse *p, struct expr *x)
 
     if (time->strict.type == STRICT_TIMESTAMPTZ)
         call_variant(x, &with_zone);
-    else if (time->strict.type == STRICT_DATE && strict_is_integer(sdb__expr_type(step)))
+    else if (time->strict.type == STRICT_DATE && strict_is_integer(sdb__expr_strong_type(step)))
         *x = *sdb__expr_typed_op(p, TYPED_DATE_ADD, strict_of(STRICT_DATE), time, step, NULL);
 }
 
