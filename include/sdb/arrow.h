@@ -11,8 +11,10 @@
  *
  * Caveats first.
  *   - Arrow's columns have one type. It is that of the declaration: INTEGER is int64, REAL float64,
- *     TEXT utf8, BLOB binary. Of what has none it is what the first batch holds. A value that does
- *     not fit ends the reading with a sentence that names the column: CAST it.
+ *     TEXT utf8, BLOB binary. An expression has the type that its operands and functions give it,
+ *     with or without rows; a choice between integers and reals is float64. The first batch decides
+ *     only if there is no such type, or if it holds values of another. A later value that does not
+ *     fit ends the stream with an error that names the column: CAST it.
  *   - Values are never rounded. An integer fits float64, and a real fits int64 or utf8, only if it
  *     converts exactly. utf8 columns and column names must be valid UTF-8.
  *   - The schema is that of the rows, even if a table was altered after the statement was prepared.

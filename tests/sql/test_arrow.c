@@ -2,6 +2,7 @@
 /* test_arrow.c: rows as columns of Apache Arrow (sdb/arrow.h). */
 #include <sdb/arrow.h>
 
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/lib/suite.h"
@@ -243,6 +244,58 @@ START_TEST(a_reset_statement_ends_its_stream)
 }
 END_TEST
 
+static void expect_formats(const char *query, uint64_t rows, const char *formats)
+{
+    sdb_stmt *stmt;
+    struct ArrowArrayStream stream = begin(query, rows, &stmt);
+    struct ArrowSchema schema;
+    struct ArrowArray batch;
+
+    ck_assert_int_eq(stream.get_schema(&stream, &schema), 0);
+    ck_assert_int_eq(schema.n_children, (int64_t)strlen(formats));
+    for (int i = 0; formats[i]; i++)
+        ck_assert_msg(schema.children[i]->format[0] == formats[i], "%s: column %d has format %s",
+                      query, i, schema.children[i]->format);
+    schema.release(&schema);
+    for (;;) {
+        ck_assert_int_eq(stream.get_next(&stream, &batch), 0);
+        if (!batch.release) break;
+        batch.release(&batch);
+    }
+    stream.release(&stream);
+    sdb_stmt_free(stmt);
+}
+
+START_TEST(types_of_expressions_do_not_depend_on_rows)
+{
+    static const char *const options[] = {"", "STRICT", "STRICT, ENGINE = COLUMN"};
+    static const char *const filters[] = {"k = 0", "k = 1", "k = 2", "k > 0"};
+    char text[400];
+
+    (void)snprintf(text, sizeof text, "CREATE TABLE t(k INT, n INT, x REAL, s TEXT, b BLOB) %s",
+                   options[_i]);
+    DO(text);
+    DO("INSERT INTO t VALUES (1, NULL, NULL, NULL, NULL), (2, 7, 1.5, 'abc', x'01')");
+    for (size_t i = 0; i < sizeof filters / sizeof *filters; i++) {
+        (void)snprintf(text, sizeof text, "SELECT count(*), sum(n), avg(n), coalesce(sum(x), 0), "
+                       "floor(max(x)), substr(min(s), 2), jsonb(max(n)), unixepoch(max(n), "
+                       "'unixepoch') FROM t WHERE %s GROUP BY k ORDER BY k", filters[i]);
+        expect_formats(text, 1, "llggguzl");
+        (void)snprintf(text, sizeof text, "SELECT * FROM (SELECT sin(x), n + 1, lag(n) OVER (), "
+                       "iif(n, 0.5, 1) FROM t WHERE %s)", filters[i]);
+        expect_formats(text, 1, "gllg");
+    }
+}
+END_TEST
+
+START_TEST(values_that_contradict_a_likely_type_decide)
+{
+    DO("CREATE TABLE t(n INTEGER); INSERT INTO t VALUES (1), ('many')");
+    expect_formats("SELECT max(n), min(n) + 9223372036854775807, "
+                   "iif(min(n), 9007199254740993, 0.5) FROM t", 0, "ugl");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("arrow");
@@ -255,6 +308,8 @@ int main(void)
     tcase_add_loop_test(cases, columns_follow_a_schema_change_after_prepare, 0, 5);
     tcase_add_loop_test(cases, only_exact_conversions_are_made, 0, 2);
     tcase_add_loop_test(cases, a_reset_statement_ends_its_stream, 0, 2);
+    tcase_add_loop_test(cases, types_of_expressions_do_not_depend_on_rows, 0, 3);
+    tcase_add_test(cases, values_that_contradict_a_likely_type_decide);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

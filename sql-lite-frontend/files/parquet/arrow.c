@@ -196,7 +196,7 @@ static sdb_status read_batch(struct reader *r, bool settled, struct ArrowArray *
     for (unsigned i = 0; i < r->count && status == SDB_OK; i++) {
         struct arrow_column *c = &r->columns[i];
 
-        if (!c->format) c->format = 'u';
+        if (!settled) status = sdb__arrow_column_settle(c, rows);
         if (c->is_duration) status = sdb__arrow_column_to_durations(c, rows, settled);
     }
     if (status == SDB_OK && rows) {
@@ -340,6 +340,16 @@ static void take_strict(struct arrow_column *c, const struct fact *fact)
     }
 }
 
+/* The format of an expression. Its values may differ, as in a sum over a table without STRICT. */
+static char expected_format(struct strict type)
+{
+    static const char formats[] = {[STRICT_INT] = 'l', [STRICT_INTEGER] = 'l', [STRICT_REAL] = 'g',
+                                   [STRICT_TEXT] = 'u', [STRICT_BLOB] = 'z'};
+
+    if (type.type >= sizeof formats) return 0;
+    return formats[type.type];
+}
+
 static sdb_status begin(struct reader *r, bool resumes)
 {
     const sdb_status status = resumes && r->stmt->state == STMT_ROWS    ? SDB_OK
@@ -358,6 +368,8 @@ static sdb_status begin(struct reader *r, bool resumes)
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
         r->columns[i].is_declared = r->columns[i].format != 0;
+        if (!r->columns[i].is_declared)
+            r->columns[i].expected = expected_format(r->stmt->columns[i].strict);
         r->columns[i].has_nanos = r->flags & FLAG_NANOS;
         r->columns[i].is_duration =
             r->columns[i].format == 'i' && r->flags & SDB_ARROW_INTERVALS_AS_DURATIONS;

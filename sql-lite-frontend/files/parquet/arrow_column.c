@@ -23,7 +23,7 @@ void sdb__arrow_column_clear(struct arrow_column *c)
     if (c->texts.allocator) sdb__arena_done(&c->texts);
     *c = (struct arrow_column){.format = c->format, .strict = c->strict, .name = c->name,
                                .is_declared = c->is_declared, .has_nanos = c->has_nanos,
-                               .is_duration = c->is_duration};
+                               .is_duration = c->is_duration, .expected = c->expected};
 }
 
 static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' || c->format == 'z'; }
@@ -96,11 +96,16 @@ static bool fits_int64(double real)
     return real >= -0x1p63 && real < 0x1p63 && (double)(int64_t)real == real;
 }
 
+static bool fits_float64(int64_t integer)
+{
+    return fits_int64((double)integer) && (int64_t)(double)integer == integer;
+}
+
 static sdb_status put_as_real(struct arrow_column *c, uint64_t row, int64_t integer)
 {
     const double real = (double)integer;
 
-    if (!fits_int64(real) || (int64_t)real != integer) return fail_inexact(c);
+    if (!fits_float64(integer)) return fail_inexact(c);
     memcpy(&c->numbers[row], &real, sizeof real);
     return SDB_OK;
 }
@@ -110,6 +115,16 @@ static sdb_status widen_to_reals(struct arrow_column *c, uint64_t rows)
     for (uint64_t i = 0; i < rows; i++) TRY(put_as_real(c, i, c->numbers[i]));
     c->format = 'g';
     return SDB_OK;
+}
+
+sdb_status sdb__arrow_column_settle(struct arrow_column *c, uint64_t rows)
+{
+    if (!c->format) c->format = c->expected;
+    if (!c->format) c->format = 'u';
+    if (c->format != 'l' || c->expected != 'g') return SDB_OK;
+    for (uint64_t i = 0; i < rows; i++)
+        if (!fits_float64(c->numbers[i])) return SDB_OK;
+    return widen_to_reals(c, rows);
 }
 
 /* The text of a real has 15 digits, so it must read back as the same number. */

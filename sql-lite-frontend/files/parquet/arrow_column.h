@@ -20,6 +20,7 @@ struct arrow_column {
      * a value is not NULL.
      */
     char format;
+    char expected;        /* l, g, u or z: the static type of an expression, or 0 */
     struct strict strict; /* if the values have one of sdb's own types */
     bool is_declared;     /* `format` comes from the column's declaration */
     bool has_nanos;
@@ -49,6 +50,11 @@ SDB_MUST_USE sdb_status sdb__arrow_column_add_vector(struct arrow_column *c, con
                                                      struct selection s, uint64_t row,
                                                      bool is_settled);
 
+/*
+ * Fixes the type after the first batch, which has `rows` rows. It is the expected one, unless the
+ * batch has a value that this cannot hold.
+ */
+SDB_MUST_USE sdb_status sdb__arrow_column_settle(struct arrow_column *c, uint64_t rows);
 /* Whether a further value in the first batch could change the column's Arrow type. */
 bool sdb__arrow_column_is_inferred(const struct arrow_column *c);
 /*
