@@ -164,7 +164,7 @@ static void type_computed(const struct typing *t, struct expr *x, unsigned op,
     if (!param || param->bound.type == STRICT_BOOLEAN) return;
     /* The plain value of a whole decimal is an integer, whose division would drop digits. */
     if (param->bound.type != STRICT_DECIMAL || !other || op == OP_DIV ||
-        is_given_or_typed(t->p, other) || is_certain(sdb__expr_type(other)))
+        is_given_or_typed(t->p, other) || is_certain(sdb__expr_strong_type(other)))
         give_type(t, x);
 }
 
@@ -172,7 +172,7 @@ static void type_computed(const struct typing *t, struct expr *x, unsigned op,
 static void type_chosen(const struct typing *t, struct expr **at, const struct expr *other)
 {
     struct param_type *param = typed_param_of(t->p, *at);
-    const struct strict type = sdb__expr_type(other);
+    const struct strict type = sdb__expr_strong_type(other);
 
     if (!param || param->bound.type == STRICT_BOOLEAN) return;
     if (is_certain(type) && type.type != STRICT_TEXT)
