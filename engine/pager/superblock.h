@@ -35,6 +35,7 @@ enum {
     FEATURE_SQL_ENGINES = 512,   /* tables may have a table engine: COLUMN or SERIES */
     FEATURE_PREPARED = 1024,     /* transactions may be prepared; cleared when none is */
     FEATURE_SQL_TYPES = 2048,    /* indexes may hold results of semantics version 2 */
+    FEATURE_SQL_TIME_KEYS = 4096, /* keys may omit the trailing zeros of a TIMESTAMP */
     /* Fixed when the file is created, so it is not among those that a commit may ask for. */
     FEATURE_ENCRYPTED = 1 << 14,
     FEATURE_SQL_GEOGRAPHY = 1 << 15, /* indexes may hold results of semantics version 3 */
@@ -42,7 +43,7 @@ enum {
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
                           FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS |
                           FEATURE_SQL_METHODS | FEATURE_SQL_ENGINES | FEATURE_PREPARED |
-                          FEATURE_SQL_TYPES | FEATURE_SQL_GEOGRAPHY,
+                          FEATURE_SQL_TYPES | FEATURE_SQL_TIME_KEYS | FEATURE_SQL_GEOGRAPHY,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536

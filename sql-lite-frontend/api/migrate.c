@@ -15,7 +15,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/migrate_nocase.h"
+#include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -23,7 +23,7 @@
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
-    bool checks_nocase; /* this is the first pass, which may find more stale entries */
+    bool checks_keys;   /* this is the first pass, which may find more stale entries */
     bool is_batched;    /* that pass takes all tables of a database in one transaction */
     const struct statement *statement; /* the REINDEX */
     int database;     /* the table that is being migrated */
@@ -74,7 +74,7 @@ static bool is_selected(const struct migration *m, const struct index *index)
 static bool needs_migration(const struct migration *m, const struct schema *schema,
                             const struct table *table)
 {
-    if (m->checks_nocase) return sdb__nocase_is_unchecked(schema, table);
+    if (m->checks_keys) return sdb__keys_are_unchecked(schema, table);
     for (const struct index *i = table->indexes; i; i = i->next)
         if (needs_rebuild(m, i) || is_selected(m, i)) return true;
     return table->is_stale;
@@ -151,12 +151,12 @@ static sdb_status rebuild_table(const struct migration *m, const struct schema *
     return sdb__schema_mark(d->db, txn, schema, m->database, table->id, INDEX_READY);
 }
 
-static sdb_status check_nocase_from(const struct migration *m, const struct schema *schema,
-                                    const struct table *first)
+static sdb_status check_keys_from(const struct migration *m, const struct schema *schema,
+                                  const struct table *first)
 {
     for (const struct table *t = first; t; t = m->is_batched ? t->next : NULL)
-        if (t->database == m->database && sdb__nocase_is_unchecked(schema, t))
-            TRY(sdb__nocase_check(m->sql, schema, t));
+        if (t->database == m->database && sdb__keys_are_unchecked(schema, t))
+            TRY(sdb__keys_check(m->sql, schema, t, m->is_explicit));
     return SDB_OK;
 }
 
@@ -175,7 +175,7 @@ static sdb_status migrate_table(const struct migration *m)
     while (table && (table->database != m->database || table->id != m->table_id))
         table = table->next;
     if (!table || !needs_migration(m, schema, table)) return SDB_OK;
-    if (m->checks_nocase) return check_nocase_from(m, schema, table);
+    if (m->checks_keys) return check_keys_from(m, schema, table);
     schema->uses++;
     status = rebuild_table(m, schema, table);
     for (const struct index *i = table->indexes; i && status == SDB_OK; i = i->next)
@@ -252,7 +252,7 @@ static sdb_status migrate_tables(struct migration *m)
         sdb_status status;
 
         if (!needs_migration(m, schema, t) ||
-            ((!m->is_explicit || m->checks_nocase) && sql->databases[t->database].is_readonly))
+            ((!m->is_explicit || m->checks_keys) && sql->databases[t->database].is_readonly))
             continue;
         m->database = t->database;
         m->table_id = t->id;
@@ -274,7 +274,7 @@ static sdb_status migrate_all(struct migration *m)
     sdb_status status;
 
     /* Each commit syncs and reloads the schema, so tables go singly only after a failure. */
-    check.checks_nocase = check.is_batched = true;
+    check.checks_keys = check.is_batched = true;
     status = migrate_tables(&check);
     check.is_batched = false;
     if (status != SDB_OK && !ends_statement(status)) status = migrate_tables(&check);
@@ -327,6 +327,7 @@ sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
         for (const struct index *i = t->indexes; i; i = i->next)
             if (i->state == INDEX_DUPLICATES)
                 return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: index '%s' has duplicate "
-                            "keys; change or delete those rows, then run REINDEX", i->name);
+                            "keys, and PRAGMA integrity_check names the rows; change or delete "
+                            "them, then run REINDEX", i->name);
     return SDB_OK;
 }

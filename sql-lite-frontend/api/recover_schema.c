@@ -177,7 +177,8 @@ static sdb_status add_constraints(struct schema_repair *r, const struct saved_en
     for (const struct index *i = saved->table->indexes; i; i = i->next) {
         if (i->text || saved_named(r, i->name)) continue;
         (void)snprintf(keyspace, sizeof keyspace, "sql/sqlite_autoindex/%u", r->last_id + 1);
-        TRY(add_entry(r, (struct entry){0, "index", i->name, saved->entry.name, keyspace, NULL}));
+        TRY(add_entry(r, (struct entry){.kind = "index", .name = i->name,
+                                        .table = saved->entry.name, .keyspace = keyspace}));
     }
     return SDB_OK;
 }

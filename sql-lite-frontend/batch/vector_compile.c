@@ -148,7 +148,9 @@ static bool compares_as_stored(const struct expr *x, const struct code *how)
     const enum affinity own = sdb__expr_affinity(x);
 
     if (without_collate(x)->kind != EXPR_COLUMN) return false;
-    if (how->collation != ORDERED_BYTES && how->collation != ORDERED_DECIMAL) return false;
+    if (how->collation != ORDERED_BYTES && how->collation != ORDERED_DECIMAL &&
+        (how->collation != ORDERED_TIMESTAMP || without_collate(x)->collation != how->collation))
+        return false;
     return how->affinity <= AFFINITY_BLOB || how->affinity == own ||
            (how->affinity >= AFFINITY_NUMERIC && own >= AFFINITY_NUMERIC);
 }
@@ -297,11 +299,9 @@ static struct node *compile_call(struct typed_query *q, const struct expr *x, bo
 
 static struct node *compile_operation(struct typed_query *q, const struct expr *x, bool may_memoize)
 {
-    static const struct expr holds = {.kind = EXPR_VALUE, .value = {.type = VALUE_INT, .i = 1}};
     const bool is_not = x->kind == EXPR_UNARY && x->op == OP_NOT;
     struct node *node;
 
-    if (x->kind == EXPR_IN && x->only_searches) return compile(q, &holds, may_memoize);
     switch (x->kind) {
     case EXPR_BINARY: return compile_binary(q, x, may_memoize);
     case EXPR_CASE: return compile_case(q, x, may_memoize);

@@ -120,8 +120,9 @@ static bool may_compare(const struct vector_bounds *b, uint8_t op, const struct 
     const int high = max->type == VALUE_NULL ? 1 : sdb__value_compare(max, constant, order);
 
     if (!b->has_values || constant->type == VALUE_NULL) return false;
-    /* Bounds in byte order hold in another order only around a single value. */
-    if (order != ORDERED_BYTES && !has_own && sdb__value_compare(min, max, ORDERED_BYTES))
+    /* Bounds in byte order hold for timestamps, and in other orders only around a single value. */
+    if (order != ORDERED_BYTES && order != ORDERED_TIMESTAMP && !has_own &&
+        sdb__value_compare(min, max, ORDERED_BYTES))
         return true;
     switch (op) {
     case OP_LT: return low < 0;

@@ -213,8 +213,8 @@ static bool find_best_value(const struct vector_sorter *sorter, uint64_t morsel,
     *out = value_null();
     if (!bounds.has_values || (bounds.has_nulls && !term->nulls_last)) return true;
     *out = term->descending ? bounds.max : bounds.min;
-    /* Bounds are in byte order, which is the order of the term only for numbers. */
-    if (term->collation != ORDERED_BYTES)
+    /* Bounds are in byte order, which is the order of the term for numbers and timestamps. */
+    if (term->collation != ORDERED_BYTES && term->collation != ORDERED_TIMESTAMP)
         return value_is_number(&bounds.min) && value_is_number(&bounds.max);
     return out->type != VALUE_NULL;
 }

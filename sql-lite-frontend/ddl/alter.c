@@ -147,7 +147,7 @@ static sdb_status put(struct sdb_stmt *stmt, int database, uint32_t id, const ch
                       const char *name, const char *table, sdb_keyspace *keyspace, const char *text)
 {
     const struct entry entry = {id, kind, name, table,
-                                keyspace ? sdb_keyspace_name(keyspace) : NULL, text};
+                                keyspace ? sdb_keyspace_name(keyspace) : NULL, text, false};
 
     return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
 }

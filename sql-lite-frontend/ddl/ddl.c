@@ -25,6 +25,7 @@
 #include "sql-lite-frontend/method/default_option.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
 enum { NAME_MOST = 200 }; /* bytes of an object's name that its keyspace's name repeats */
 
@@ -137,10 +138,12 @@ sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
 enum { NO_ROWS = -1 };
 
 /* `engine`: where its rows, or entries, go; NO_ROWS: it has none. */
-static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind,
-                            const char *name, const char *table, const char *text, int engine)
+/* `table_text`: of the table that the entry is or indexes; NULL if that has no TIMESTAMP. */
+static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind, const char *name,
+                            const char *table, const char *text, int engine, const char *table_text)
 {
-    struct entry entry = {stmt->sql->schema->next_ids[database], kind, name, table, NULL, text};
+    struct entry entry = {stmt->sql->schema->next_ids[database], kind, name, table, NULL, text,
+                          sdb__time_keys_are_possible(table_text, strcmp(kind, "index") == 0)};
     sdb_keyspace *keyspace;
 
     TRY(sdb__database_may_write(&stmt->sql->databases[database]));
@@ -157,6 +160,7 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
 
 sdb_status sdb__ddl_put_entry(struct sdb_stmt *stmt, const struct definition *d, const char *table)
 {
+    const struct table *on = sdb__schema_table(stmt->sql->schema, d->database, table);
     const char *text;
 
     TRY(sdb__ddl_text(&stmt->parse, &text));
@@ -165,14 +169,14 @@ sdb_status sdb__ddl_put_entry(struct sdb_stmt *stmt, const struct definition *d,
         TRY(sdb__method_add_default(sdb__method_of(stmt->sql, d->method, true), d->method,
                                     stmt->parse.arena, &text));
     return put_entry(stmt, d->database, d->on ? "index" : "table", d->name, table, text,
-                     SDB_ENGINE_BTREE);
+                     SDB_ENGINE_BTREE, on ? on->text : text);
 }
 
 sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
                               const char *text)
 {
     if (sdb__schema_table(stmt->sql->schema, database, name)) return SDB_OK;
-    return put_entry(stmt, database, "table", name, name, text, SDB_ENGINE_BTREE);
+    return put_entry(stmt, database, "table", name, name, text, SDB_ENGINE_BTREE, text);
 }
 
 sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database)
@@ -354,11 +358,14 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     for (unsigned i = 0; i < table->column_count; i++)
         TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
     TRY(sdb__collate_judge_table(stmt->sql->schema, table));
-    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
+    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine, text));
+    TRY(sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, NULL));
     if (counts_key(table))
         TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
-    for (const struct index *i = table->indexes; i; i = i->next)
-        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine, text));
+        TRY(sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, i));
+    }
     if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
     if (table->spec) TRY(sdb__engine_create(stmt, d));
     if (!d->select && !has_rules(table)) return SDB_OK;
@@ -389,7 +396,7 @@ static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     TRY(sdb__ddl_judge_view(stmt->sql->schema, &stmt->parse));
     TRY(sdb__ddl_text(&stmt->parse, &text));
-    return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS);
+    return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS, NULL);
 }
 
 sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind, const char *name,
@@ -456,7 +463,7 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
     if (d->database == table->database) TRY(sdb__ddl_claim(stmt, table)); /* else it is its own */
     target = table->name;
     TRY(sdb__ddl_qualify_target(stmt, d->database, table->database, &target));
-    return put_entry(stmt, d->database, "trigger", d->name, target, text, NO_ROWS);
+    return put_entry(stmt, d->database, "trigger", d->name, target, text, NO_ROWS, NULL);
 }
 
 static sdb_status keep_name(struct sdb_stmt *stmt, const char **name)
@@ -474,7 +481,7 @@ static sdb_status unsteady(const char *name, const char *where)
                 where, name);
 }
 
-/* Will the schema be able to read it? */
+/* Will the schema be able to read it? Also sets the feature bit that its keys need. */
 static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definition *d,
                               const struct table *table)
 {
@@ -484,7 +491,9 @@ static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definiti
 
     alone.indexes = NULL;
     TRY(sdb__index_define(&own, d, &alone, &index));
-    return sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count);
+    TRY(sdb__collate_judge_key(stmt->sql->schema, index->parts, index->count));
+    TRY(sdb__database_may_write(&stmt->sql->databases[d->database]));
+    return sdb__time_keys_need_feature(stmt->sql->databases[d->database].db, table, index);
 }
 
 static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
@@ -513,7 +522,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
-    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine));
+    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine, table->text));
     TRY(sdb__ddl_reload(stmt));
     return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
 }

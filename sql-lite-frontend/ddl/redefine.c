@@ -105,7 +105,7 @@ static struct defined defined(enum statement_kind kind, uint32_t id, const char 
     static const char *const kinds[] = {"table", "index", "view", "trigger"};
 
     return (struct defined){{id, kinds[kind - STATEMENT_CREATE_TABLE], name, table->name,
-                             keyspace ? sdb_keyspace_name(keyspace) : NULL, text},
+                             keyspace ? sdb_keyspace_name(keyspace) : NULL, text, false},
                             kind, table, keyspace};
 }
 

@@ -160,7 +160,7 @@ sdb_status sdb__rename_users(struct renaming *r, struct renamed **out)
 sdb_status sdb__rename_users_write(struct renaming *r, const struct renamed *list)
 {
     for (const struct renamed *u = list; u; u = u->next) {
-        struct entry entry = {u->id, u->kind, u->name, u->table, NULL, u->text};
+        struct entry entry = {u->id, u->kind, u->name, u->table, NULL, u->text, false};
 
         TRY(sdb__ddl_qualify_target(r->stmt, u->database, u->table_database, &entry.table));
         if (u->text)

@@ -52,7 +52,7 @@ static bool is_part(const struct index *index, const struct expr *x)
 static sdb_status write_anew(struct sdb_stmt *stmt, const struct index *index, const char *name)
 {
     struct entry entry = {index->id, "index", index->name, index->table->name,
-                          sdb_keyspace_name(index->keyspace), NULL};
+                          sdb_keyspace_name(index->keyspace), NULL, false};
     struct sql_text to = {.allocator = stmt->run.allocator};
     const char *text = index->text, *end = text + strlen(text);
     int database = index->table->database;

@@ -7,13 +7,20 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/schema/time_keys.h"
+
+static bool part_has_named_collation(const struct writer *w, const struct part *part, uint8_t named)
+{
+    return sdb__part_is_time(w->table, part) ? time_collation(named) == ORDERED_TIMESTAMP
+                                             : named == sdb__collate_part(w->planner->schema, part);
+}
 
 /* Does an expression of ON CONFLICT name a part of a key? NULL: the row's number. */
 static bool is_part(const struct writer *w, const struct expr *x, const struct part *part)
 {
     if (part && part->expr) return x == part->expr;
     if (x->kind == EXPR_COLLATE) {
-        if (!part || x->collation != sdb__collate_part(w->planner->schema, part)) return false;
+        if (!part || !part_has_named_collation(w, part, x->collation)) return false;
         x = x->left;
     }
     if (x->kind != EXPR_COLUMN) return false;

@@ -4,7 +4,9 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/exec/stored_key.h"
@@ -277,13 +279,16 @@ sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t 
 static sdb_status verify_no_duplicate(struct writer *w, const struct index *index, int64_t number)
 {
     bool must_be_unique, found = false;
+    struct row_name names[2];
 
     TRY(make_key(w, index, w->row, number, &must_be_unique));
     if (must_be_unique) TRY(find_duplicate(w, index, slice(&w->key), &found));
     if (!found) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "non-unique entry in index %s: a corrected function gives rows of %s "
-                "the same key; change or delete them, then run REINDEX", index->name,
-                w->table->name);
+    TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->key), &names[0]));
+    TRY(sdb__row_name(writer_txn(w), w->table, slice(&w->other_key), &names[1]));
+    return FAIL(SDB_CORRUPT, "non-unique entry in index %s: rows %s and %s of table %s have equal "
+                "keys; change or delete such rows, then run REINDEX", index->name, names[0].text,
+                names[1].text, w->table->name);
 }
 
 sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsigned at,
@@ -345,6 +350,7 @@ sdb_status sdb__writer_verify(struct writer *w)
     int64_t number = w->table->without_rowid ? 0 : w->number.i;
     unsigned at = 0;
 
+    if (table_has_old_time_key(w->table)) TRY(sdb__old_time_key_verify(w));
     TRY(sdb__writer_key(w, w->row, number, &w->key));
     if (parts_have_labels(w->table->key, w->table->key_count))
         TRY(expect_key(w, w->table->keyspace, &w->key, w->table->name));

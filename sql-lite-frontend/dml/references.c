@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
 /* One REFERENCES, with the tables that it is between. */
 struct link {
@@ -46,8 +47,7 @@ static bool is_key(const struct link *l, const struct part *parts, unsigned coun
     for (unsigned i = 0; i < count; i++)
         for (unsigned k = 0; k < l->reference->count; k++)
             found += parts[i].column == l->parent_columns[k] && parts[i].column >= 0 &&
-                     part_has_collation(&parts[i], l->parent->columns[parts[i].column].collation,
-                                        l->parent->columns[parts[i].column].collation_text);
+                     part_compares_as_column(l->parent, &parts[i]);
     return found == count && count == l->reference->count;
 }
 
@@ -122,11 +122,15 @@ static void add_child_column(struct sql_text *t, const struct link *l, unsigned 
 {
     const struct column *own = &l->child->columns[l->reference->columns[i]];
     const struct column *by = l->is_mismatch ? own : &l->parent->columns[l->parent_columns[i]];
+    const char *collation = column_order_name(by);
 
     sdb__text_name(t, own->name);
-    if (strcmp(column_collation(by), column_collation(own)) == 0) return;
+    if (strcmp(collation, column_order_name(own)) == 0) return;
+    /* Unless the parent is plain text, a typed child converts the key and compares by value. */
+    if (strict_is_own(own->strict) && (strict_is_own(by->strict) || by->affinity > AFFINITY_TEXT))
+        return;
     sdb__text_add(t, " COLLATE ");
-    sdb__text_name(t, column_collation(by));
+    sdb__text_name(t, collation);
 }
 
 static void add_parameter(struct sql_text *t, unsigned number)
@@ -414,8 +418,7 @@ static sdb_status compare_keys(const struct references *r, const struct value *a
         const bool is_own = by->collation == COLLATION_OWN;
         const struct function *function;
 
-        *out = sdb__value_compare(&a[i], &b[i],
-                                  is_own ? ORDERED_BYTES : (enum ordered_text)by->collation);
+        *out = sdb__value_compare(&a[i], &b[i], is_own ? ORDERED_BYTES : column_order(by));
         if (!*out || !is_own || a[i].type != VALUE_TEXT || b[i].type != VALUE_TEXT) continue;
         TRY(sdb__collate_find(r->run, by->collation_text, &function));
         TRY(sdb__collate_texts(r->run, function, &a[i], &b[i], out));

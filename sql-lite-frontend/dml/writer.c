@@ -14,6 +14,7 @@
 #include "sql-lite-frontend/dml/row_hook.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
 #include "sql-lite-frontend/dml/trigger.h"
@@ -420,9 +421,10 @@ static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool
 
         if (t->index) {
             TRY(look_for_other(w, t, number, own, &found));
-        } else if (taken) {
-            TRY(sdb__writer_key(w, w->row, number, &w->key));
-            TRY(note_other(w, slice(&w->key)));
+        } else if (taken || table_has_old_time_key(w->table)) {
+            TRY(table_has_old_time_key(w->table) ? sdb__old_time_key_find(w, own, &found)
+                                                 : sdb__writer_key(w, w->row, number, &w->key));
+            if (found) TRY(note_other(w, slice(&w->key)));
         }
         if (found)
             TRY(clear_way(w, t->index, t->index ? t->index->conflict : w->table->rowid_conflict,

@@ -146,6 +146,16 @@ bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
 /* The ON CONFLICT that is for a key; NULL: none is. */
 struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index);
 
+/* ---- old TIMESTAMP primary keys (old_time_key.c) ------------------------------------------- */
+
+/*
+ * Does a row other than that with key `own` have a primary key that equals that of w->row? Then
+ * w->key is its key. Otherwise w->key is undefined.
+ */
+SDB_MUST_USE sdb_status sdb__old_time_key_find(struct writer *w, sdb_slice own, bool *out_found);
+/* SDB_CORRUPT, with a message that names both: the stored w->row equals another in its key. */
+SDB_MUST_USE sdb_status sdb__old_time_key_verify(struct writer *w);
+
 /* ---- numbers of new rows (sequences.c) ---------------------------------------------------- */
 
 /* The new row's number, and whether one is there that has it. */

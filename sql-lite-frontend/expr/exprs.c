@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/schema/strict.h"
 
 enum affinity sdb__expr_affinity(const struct expr *x)
 {
@@ -44,7 +45,7 @@ static enum ordered_text written_within(const struct expr *x, bool *out_written)
     return *out_written ? how : ORDERED_BYTES;
 }
 
-enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
+static enum ordered_text declared_collation(const struct expr *x, bool *out_written)
 {
     *out_written = false;
     switch (x->kind) {
@@ -57,6 +58,15 @@ enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
         return written_within(x, out_written);
     default: return written_within(x, out_written);
     }
+}
+
+/* A stored TIMESTAMP has its collation by its type, so a cast to another type drops it. */
+enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
+{
+    const enum ordered_text how = declared_collation(x, out_written);
+
+    if (x->strict.flags & TIME_PADDED) return time_collation(how);
+    return x->kind == EXPR_CAST && how == ORDERED_TIMESTAMP ? ORDERED_BYTES : how;
 }
 
 enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y)
@@ -80,8 +90,7 @@ bool sdb__expr_has_collation(const struct expr *x)
 {
     bool written;
 
-    (void)sdb__expr_collation(x, &written);
-    return written || is_column(x);
+    return sdb__expr_collation(x, &written) == ORDERED_TIMESTAMP || written || is_column(x);
 }
 
 enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y)
@@ -89,9 +98,10 @@ enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr
     bool x_written, y_written;
     enum ordered_text a = sdb__expr_collation(x, &x_written);
     enum ordered_text b = sdb__expr_collation(y, &y_written);
+    const enum ordered_text how = x_written || (!y_written && is_column(x)) ? a : b;
 
-    if (x_written || (!y_written && is_column(x))) return a;
-    return b;
+    if (x_written || y_written) return how;
+    return a == ORDERED_TIMESTAMP || b == ORDERED_TIMESTAMP ? time_collation(how) : how;
 }
 
 bool sdb__expr_is_literal(const struct expr *x)

@@ -232,6 +232,8 @@ static struct method_term describe_offer(struct planner *planner, const struct o
     compared = sdb__compare_affinity(x->left, x->right);
     mine = sdb__expr_affinity(offer->column);
     term.converts_column = mine < AFFINITY_NUMERIC && compared > AFFINITY_BLOB && compared != mine;
+    term.converts_column |= term.collation == ORDERED_TIMESTAMP && /* plain text, read as a time */
+                            offer->column->collation != ORDERED_TIMESTAMP;
     return term;
 }
 

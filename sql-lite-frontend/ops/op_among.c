@@ -23,8 +23,6 @@ struct among_op {
     struct cells *cells;     /* the outer values that either needs */
     unsigned count;
     uint8_t affinity, collation;
-    bool keeps_null;         /* the list stands for an IS */
-    bool lists_spellings;    /* of timestamps, with each number of trailing zeros */
     struct spillset set;
     struct rowset values;
     uint32_t *order;
@@ -32,35 +30,19 @@ struct among_op {
     struct since since;
 };
 
-static sdb_status add_distinct_value(struct among_op *a, const struct value *value)
+static sdb_status add_value(struct among_op *a, const struct value *value)
 {
     struct eval *e = &a->op.eval;
     struct value v = *value;
     const struct binding row = {.values = &v};
     bool is_new;
 
-    if (v.type == VALUE_NULL && !a->keeps_null) return SDB_OK;
+    if (v.type == VALUE_NULL) return SDB_OK;
     a->set.key.size = 0;
     TRY(sdb__value_apply(&e->texts, (enum affinity)a->affinity, &v));
     TRY(collate_key(e->run, &a->set.key, &v, a->collation));
     TRY(sdb__spillset_add(&a->set, e->run, a->values.counted, &row, 1, 0, &is_new));
     return is_new ? sdb__rowset_copy(&a->values, e->run, &v) : SDB_OK;
-}
-
-static sdb_status add_value(struct among_op *a, const struct value *value)
-{
-    enum { POINT = sizeof "2024-01-31 23:59:00" - 1 };
-    char text[] = "0000-00-00 00:00:00.000000000";
-    struct value spelling;
-
-    if (!a->lists_spellings || value->type != VALUE_TEXT || value->size < POINT ||
-        value->size >= sizeof text || (value->size > POINT && value->data[POINT] != '.'))
-        return add_distinct_value(a, value);
-    memcpy(text, value->data, value->size);
-    spelling = value_text(text, ordered_timestamp_size(value->data, value->size));
-    for (; spelling.size < sizeof text; spelling.size++)
-        if (spelling.size != POINT + 1) TRY(add_distinct_value(a, &spelling));
-    return SDB_OK;
 }
 
 static void forget_values(struct among_op *a)
@@ -162,9 +144,6 @@ struct op *sdb__op_among(struct planner *planner, const struct source *source, s
     a->cells = cells;
     a->affinity = (uint8_t)sdb__compare_affinity(x->left, &other);
     a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
-    a->keeps_null = x->op == OP_IS;
-    a->lists_spellings = x->left->kind == EXPR_COLUMN && x->left->collation == ORDERED_TIMESTAMP;
-    if (a->lists_spellings) a->collation = ORDERED_BYTES;
     a->op.bindings[0].source = source->number;
     a->op.rows = source->among_rows;
     sdb__spillset_init(&a->set, planner->run);

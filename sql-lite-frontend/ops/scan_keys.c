@@ -258,10 +258,12 @@ static void allow(struct spellings *to, const struct part *part, uint8_t low, ui
 /* How a part may begin that matches the path's pattern. */
 static void spell(struct scan_op *s, const struct part *part)
 {
-    const struct beginning b = sdb__pattern_beginning(s->path.pattern, s->op.eval.run);
+    struct beginning b = sdb__pattern_beginning(s->path.pattern, s->op.eval.run);
     bool nocase = (b.nocase && !MUTANT(pattern_in_one_case)) || part->collation == ORDERED_NOCASE;
 
     s->done = s->done || s->path.pattern->text->type == VALUE_NULL;
+    if (part->collation == ORDERED_TIMESTAMP)
+        b.size = (unsigned)ordered_timestamp_size(b.bytes, b.size);
     s->spellings.size = 0;
     if (b.size) allow(&s->spellings, part, ORDERED_TAG_TEXT, ORDERED_TAG_BYTES);
     for (unsigned i = 0; i < b.size; i++) {

@@ -98,7 +98,6 @@ struct expr {
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
     struct strict strict; /* its static type */
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
-    bool only_searches;   /* it repeats the comparison before its AND, in a form for an index */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
     uint16_t depth;     /* of the tree below it */
     union {

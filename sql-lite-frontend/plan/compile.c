@@ -271,11 +271,9 @@ static const struct expr *as_query(struct planner *planner, const struct expr *x
 sdb_status sdb__compile(struct planner *planner, const struct expr *x, const struct scope *scope,
                         struct code **out)
 {
-    static const struct expr holds = {.kind = EXPR_VALUE, .value = {.type = VALUE_INT, .i = 1}};
     unsigned count;
     struct code *code;
 
-    if (x->kind == EXPR_IN && x->only_searches) x = &holds;
     if (x->kind == EXPR_IN && x->list.count > HASHED_FROM && sdb__items_are_constant(&x->list))
         x = as_query(planner, x);
     count = x->list.count + (x->left != NULL) + (x->right != NULL);

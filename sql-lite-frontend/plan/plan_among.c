@@ -86,7 +86,6 @@ static bool begins_key(const struct table *table, int column, enum ordered_text 
     const struct part *key = table->without_rowid ? table->key : NULL;
 
     if (column < ROWID || table->spec) return false;
-    if (collation == ORDERED_TIMESTAMP) collation = ORDERED_BYTES; /* see add_time_equation() */
     if (column == ROWID || (key && key->column == column && key->collation == collation))
         return true;
     for (const struct index *index = table->indexes; index; index = index->next)
@@ -171,7 +170,7 @@ struct source *sdb__list_source(struct planner *planner, struct expr *in, double
     struct parse *p = planner->p;
     struct source *source = sdb__parse_alloc(p, sizeof *source);
     struct fact *fact = sdb__parse_alloc(p, sizeof *fact);
-    struct expr *value = sdb__parse_alloc(p, sizeof *value), *key = in->left;
+    struct expr *value = sdb__parse_alloc(p, sizeof *value);
 
     *fact = (struct fact){.name = "value", .used = true};
     if (in->select) {
@@ -182,12 +181,8 @@ struct source *sdb__list_source(struct planner *planner, struct expr *in, double
                               .number = planner->next_source++, .columns = fact, .column_count = 1};
     *value = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .at = in->at,
                            .affinity = fact->affinity, .collation = fact->collation};
-    if (key->kind == EXPR_COLUMN && key->collation == ORDERED_TIMESTAMP) {
-        key = sdb__expr_copy(p, key);
-        key->collation = ORDERED_BYTES; /* the source lists every spelling */
-    }
     if (p->status != SDB_OK) return NULL;
-    *out_equation = sdb__parse_binary(p, in->op == OP_IS ? OP_IS : OP_EQ, key, value);
+    *out_equation = sdb__parse_binary(p, OP_EQ, in->left, value);
     return p->status == SDB_OK ? source : NULL;
 }
 

@@ -14,11 +14,10 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/migrate_nocase.h"
+#include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/key_probe.h"
-#include "sql-lite-frontend/types/typing.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
 #define SEEK_COST 10.0
@@ -144,7 +143,6 @@ static bool take_list(const struct from *f, unsigned i, const struct part *part,
     if (!best) return false;
     c->equal[c->equal_count] = best->equation.expr->right;
     c->equal_by[c->equal_count] = &best->equation;
-    c->is |= (uint32_t)(best->equation.expr->op == OP_IS) << c->equal_count;
     c->lists |= (uint16_t)(1u << c->equal_count);
     return true;
 }
@@ -167,7 +165,9 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
         if (part && (x->op == OP_NOT_NULL || x->op == OP_IS_NOT) && sdb__expr_not_null(x) &&
             is_part(x->left, f->sources[i], column, own))
             c->not_null = true;
-        if (matched && !c->pattern && (collation == ORDERED_BYTES || collation == ORDERED_NOCASE) &&
+        if (matched && !c->pattern &&
+            (collation == ORDERED_BYTES || collation == ORDERED_NOCASE ||
+             collation == ORDERED_TIMESTAMP) &&
             is_part(matched, f->sources[i], column, own)) {
             c->pattern = sdb__from_pattern(f->planner, f->terms[t].expr);
             c->pattern_by = &f->terms[t];
@@ -566,7 +566,7 @@ static double count_uses(const struct from *f, unsigned i)
     if (!f->cells || f->cells->runs_once) return uses;
     for (unsigned t = 0; t < f->term_count; t++)
         if (f->terms[t].outside && f->terms[t].needs == UINT64_C(1) << i &&
-            !sdb__from_finds(f, &f->terms[t], i, &mine) && !sdb__time_is_search(f->terms[t].expr))
+            !sdb__from_finds(f, &f->terms[t], i, &mine))
             return uses;
     return uses * count_runs(f, i);
 }

@@ -20,7 +20,6 @@
 #include "sql-lite-frontend/ops/merge_join.h"
 #include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/ops/rowsource.h"
-#include "sql-lite-frontend/types/typing.h"
 
 enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
 enum { SIFTED_LEAST = 4096 }; /* rows that a scan reads, for joins to tell it which they want */
@@ -49,7 +48,6 @@ static bool waits(const struct from *f, const struct term *term, unsigned i, uin
     if (term->runs && term->only < 0 && there != UINT64_MAX >> (64 - f->count)) return true;
     if (f->waiting == WAIT_ALL && sdb__from_calls(term->expr)) return true;
     if (!term->outside || f->waiting == WAIT_NONE) return false;
-    if (sdb__time_is_search(term->expr)) return true; /* it repeats an equation */
     return f->waiting == WAIT_ALL || sdb__from_equation(f, term, i, &mine, &other);
 }
 
@@ -99,7 +97,9 @@ static bool keys_say_all(const struct choice *c, unsigned at, const struct expr 
     if (c->skipped || c->pattern || x->kind != EXPR_BINARY) return false;
     if (!c->parts) return true;
     if (c->index && at == c->index->count) return false; /* a bound on the row's key */
-    if (c->parts[at].expr || c->parts[at].collation != ORDERED_BYTES) return false;
+    if (c->parts[at].expr ||
+        (c->parts[at].collation != ORDERED_BYTES && c->parts[at].collation != ORDERED_TIMESTAMP))
+        return false;
     mine = sdb__expr_affinity(x->left == known ? x->right : x->left);
     return mine >= AFFINITY_NUMERIC || mine == sdb__compare_affinity(x->left, x->right) ||
            MUTANT(converted_bound_trusted);

@@ -72,34 +72,6 @@ static void add_in(struct from *f, unsigned t, unsigned i)
     if (list) list->is_exact = true;
 }
 
-static bool is_time_equation(const struct expr *x)
-{
-    return (is_op(x, OP_EQ) || is_op(x, OP_IS)) &&
-           sdb__compare_collation(x->left, x->right) == ORDERED_TIMESTAMP;
-}
-
-/* An equation that ignores trailing zeros searches for each spelling of the other timestamp. */
-static void add_time_equation(struct from *f, unsigned t, unsigned i)
-{
-    struct parse *p = f->planner->p;
-    const struct expr *x = f->terms[t].expr;
-    const bool is_left = sdb__from_column(x->left, f->sources[i]) >= 0;
-    struct expr *column = is_left ? x->left : x->right, *in;
-    struct item time = {.expr = is_left ? x->right : x->left};
-    struct key_list *list;
-
-    if (sdb__from_column(column, f->sources[i]) < 0 ||
-        !sdb__source_has_key_on(f->sources[i], column) || sdb__from_needs(f, time.expr) >> i & 1 ||
-        !sdb__expr_is_steady(time.expr, true))
-        return;
-    in = sdb__expr_copy(p, &(struct expr){.kind = EXPR_IN, .op = x->op, .left = column});
-    in->list = sdb__items_copy(p, &(struct items){.first = &time, .last = &time, .count = 1});
-    if (p->status != SDB_OK) return;
-    in->left->collation = ORDERED_TIMESTAMP;
-    list = add_list(f, t, i, in, 1);
-    if (list) list->is_exact = true;
-}
-
 static void add_or(struct from *f, unsigned t, unsigned i)
 {
     double cost, rows;
@@ -120,10 +92,10 @@ void sdb__from_add_key_lists(struct from *f)
 {
     for (unsigned t = 0; t < f->term_count && f->planner->p->status == SDB_OK; t++) {
         const struct term *term = &f->terms[t];
-        const bool is_or = is_op(term->expr, OP_OR), is_time = is_time_equation(term->expr);
+        const bool is_or = is_op(term->expr, OP_OR);
 
         /* While a statement writes, subquery.c decides when a subquery is evaluated again. */
-        if ((is_or ? is_joined_instead(f, term) : term->expr->kind != EXPR_IN && !is_time) ||
+        if ((is_or ? is_joined_instead(f, term) : term->expr->kind != EXPR_IN) ||
             (f->planner->live && sdb__expr_has_select(term->expr)))
             continue;
         for (unsigned i = 0; i < f->count; i++) {
@@ -134,8 +106,6 @@ void sdb__from_add_key_lists(struct from *f)
                 continue;
             if (is_or)
                 add_or(f, t, i);
-            else if (is_time)
-                add_time_equation(f, t, i);
             else
                 add_in(f, t, i);
         }

@@ -20,7 +20,7 @@
 
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/method/method.h"
-#include "sql-lite-frontend/api/migrate_nocase.h"
+#include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/method/table_method.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
@@ -55,8 +55,6 @@ static bool is_item(const struct from *f, unsigned i, const struct part *part,
     }
     if (column == ROWID) return true;
     collation = sdb__expr_collation(item->expr, &written);
-    /* In byte order, the spellings of a timestamp are adjacent, but later terms start over. */
-    if (collation == ORDERED_TIMESTAMP && !item->next) collation = ORDERED_BYTES;
     return (int)sdb__collate_part(f->planner->schema, part) == (int)collation &&
            !sdb__nocase_has_old_order(f->planner->schema, source->table, part);
 }
@@ -324,14 +322,6 @@ static bool may_stream(const struct from *f, const struct select *core)
     return true;
 }
 
-/* Whether equal rows may be apart in this order, because a time in it has several spellings. */
-static bool splits_equal_times(const struct items *order)
-{
-    for (const struct item *o = order->first; o && o->next; o = o->next)
-        if (o->expr->strict.flags & TIME_PADDED) return true;
-    return false;
-}
-
 static bool append_item(struct parse *p, struct items *list, const struct item *item)
 {
     *list = sdb__parse_add(p, *list, item->expr, (struct token){0});
@@ -361,7 +351,7 @@ static bool order_by_groups(const struct from *f, const struct select *core, str
         if (!items_have(&order, key->expr) && !append_item(p, &order, key)) return false;
     *out = *core;
     out->order = order;
-    return !splits_equal_times(&order);
+    return true;
 }
 
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c,
@@ -395,7 +385,7 @@ static bool has_parts(const struct from *f, unsigned i, const struct items *list
         const struct item *x = list->first;
 
         while (x && !is_item(f, i, parts ? &parts[k] : NULL, x)) x = x->next;
-        if (!x || x->expr->strict.flags & TIME_PADDED) return false;
+        if (!x) return false;
     }
     return true;
 }
@@ -405,7 +395,7 @@ static bool has_duplicates_adjacent(const struct from *f, const struct select *c
 {
     const struct table *table = f->sources[i]->table;
 
-    if (has_all(&core->result, &core->order) && !splits_equal_times(&core->order) &&
+    if (has_all(&core->result, &core->order) &&
         (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart)))
         return true;
     if (!is_own(f, i, core->result.first) || !is_own(f, i, core->order.first)) return false;

@@ -14,7 +14,6 @@
  */
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/plan/plan_from.h"
-#include "sql-lite-frontend/types/typing.h"
 
 enum { NODES_MAX = 64 }; /* of an expression that is copied in place of a column */
 
@@ -219,7 +218,6 @@ static void push(struct parse *p, const struct select *core, const struct source
     }
     r = references_of(core, source, x, true);
     if (r.has_sibling || !may_push(source, x)) return;
-    if (r.is_costly && sdb__time_is_search(x)) return; /* the subquery would run for each row */
     for (struct select *arm = source->select; arm; arm = arm->before) {
         struct substitution s = {.p = p, .source = source, .arm = arm};
 

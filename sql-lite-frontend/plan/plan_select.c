@@ -204,8 +204,6 @@ static bool compile_keys(struct groups *g)
         const struct expr *key = i->expr;
 
         g->by.collations[at] = (uint8_t)sdb__expr_collation(key, &written);
-        /* The resolver adds this collation to the key, but not to its uses in the result. */
-        if (key->kind == EXPR_COLLATE && key->collation == ORDERED_TIMESTAMP) key = key->left;
         g->key_places[at] = key;
         g->keys[at] = sdb__expr_copy(planner->p, key);
     }
@@ -330,9 +328,6 @@ static uint8_t *collations_of(struct planner *planner, const struct select *core
 
     for (unsigned i = 0; list && i < core->column_count; i++)
         list[i] = own ? core->columns[i].own_collation : core->columns[i].collation;
-    for (unsigned i = 0; list && i < core->column_count; i++)
-        if (list[i] == ORDERED_BYTES && core->columns[i].strict.flags & TIME_PADDED)
-            list[i] = ORDERED_TIMESTAMP;
     return list;
 }
 
@@ -563,9 +558,6 @@ static void make_total(struct planner *planner, struct firsts *firsts, const str
         while (k < firsts->count && orders[k].column != column) k++;
         if (k == firsts->count) orders[firsts->count++] = (struct order){.column = column};
         if (orders[k].collation != ORDERED_BYTES || of->columns[column].collation != ORDERED_BYTES)
-            orders = NULL;
-        /* A merge would tell the spellings of a timestamp apart. */
-        if (of->compound >= COMPOUND_EXCEPT && of->columns[column].strict.flags & TIME_PADDED)
             orders = NULL;
     }
     firsts->orders = orders;

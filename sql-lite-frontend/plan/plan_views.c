@@ -196,10 +196,6 @@ static bool replace_column(void *context, struct expr *x)
     if (r->p->status == SDB_OK && r->source->join & JOIN_LEFT)
         made = if_present(r->p, made, r->source->select->from.first);
     if (r->p->status != SDB_OK) return false;
-    if (made->kind == EXPR_COLUMN && x->collation == ORDERED_TIMESTAMP) { /* of this use alone */
-        made->collation = ORDERED_TIMESTAMP;
-        made->was_computed = false;
-    }
     if (made->kind == EXPR_COLUMN)
         *x = *made;
     else /* I1 */

@@ -291,6 +291,7 @@ static void add_part(struct listing *list, int64_t number, const struct index *i
     const char *collation = part->collation_text;
 
     if (!collation && name) collation = index->table->columns[part->column].collation_text;
+    if (!collation && part->collation == ORDERED_TIMESTAMP) collation = "BINARY"; /* as declared */
     if (!collation) collation = sdb__collation_name((enum ordered_text)part->collation);
     add(list, (const struct value[]){
                   value_int(number), value_int(part->column), text(name),

@@ -12,7 +12,6 @@
  */
 #include "sql-lite-frontend/resolve/extended_query.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
-#include "sql-lite-frontend/types/typing.h"
 
 /* Returns the position of `x` in the result, to which it is added if necessary. */
 static unsigned expose_term(struct parse *p, struct select *inner, struct expr *x)
@@ -117,7 +116,6 @@ static void keep_first_rows(struct resolver *r, struct select *core, struct sele
     rank->window = own;
     rank->owner = ranked;
     rank->function = sdb__function_find(NULL, "row_number", 0, &exists);
-    if (p->status == SDB_OK) sdb__type_call_clauses(p, rank);
     ranked->windowed = true;
     position = expose_term(p, ranked, rank);
     if (!select_from_level(r, core, ranked, width)) return;

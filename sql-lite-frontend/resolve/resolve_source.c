@@ -10,7 +10,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/migrate_nocase.h"
+#include "sql-lite-frontend/api/migrate_keys.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -100,6 +100,8 @@ static void take_table(struct resolver *r, struct source *source, struct table *
                                            .strict = sdb__resolve_column_type(table, c),
                                            .hidden = c->is_hidden, .is_argument = c->is_hidden,
                                            .collation = sdb__collate_column(r, c)};
+        if (source->columns[i].strict.flags & TIME_PADDED)
+            source->columns[i].collation = (uint8_t)time_collation(source->columns[i].collation);
     }
     source->column_count = table->column_count;
     if (table->without_rowid) return;

@@ -86,8 +86,6 @@ static unsigned find_inequalities(struct expr *x, int right, struct asof_term *o
 {
     struct asof_term term;
 
-    if (is_op(x, OP_AND) && x->right->only_searches && x->right->kind == EXPR_BINARY)
-        *x = *(x->left->left->source == right ? x->left : x->right);
     if (is_op(x, OP_AND))
         return find_inequalities(x->left, right, out) + find_inequalities(x->right, right, out);
     if (!sdb__asof_term(x, right, &term) || term.op == OP_EQ) return 0;

@@ -18,7 +18,7 @@
 enum {
     FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
     /* Integers. Most entries end before them. */
-    FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, FIELD_NOCASE,
+    FIELD_SEMANTICS, FIELD_DUPLICATES, FIELD_BUILTINS, FIELD_NOCASE, FIELD_TIME_KEYS,
     FIELDS
 };
 
@@ -70,7 +70,7 @@ static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace
     return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
 }
 
-static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct made *made)
+sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
 {
     const struct entry *entry = &made->entry;
     const enum index_state state = (enum index_state)made->data_state;
@@ -94,10 +94,12 @@ static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (state == INDEX_STALE) values[FIELD_SEMANTICS] = value_int(-1);
     values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
     values[FIELD_BUILTINS] = builtins ? value_int(builtins) : value_null();
-    values[FIELD_NOCASE] = value_int(1);
+    values[FIELD_NOCASE] = value_int(!made->is_nocase_unchecked && entry_names_nocase(entry));
+    values[FIELD_TIME_KEYS] = value_int(1);
     is_marked |= builtins != 0;
     if (!is_marked) values[FIELD_SEMANTICS] = value_null();
-    if (made->is_nocase_unchecked || !sdb__semantics_names_nocase(entry))
+    if (!entry->has_time_mark) count = FIELD_TIME_KEYS;
+    if (!entry->has_time_mark && !values[FIELD_NOCASE].i)
         count = builtins ? FIELD_NOCASE : is_marked ? FIELD_BUILTINS : FIELD_SEMANTICS;
     if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
@@ -145,7 +147,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -175,6 +177,7 @@ static bool is_same(const struct entry *entry, const struct value fields[FIELDS]
 static sdb_status keep_entry(struct arena *arena, const struct value fields[FIELDS],
                              struct entry *out)
 {
+    out->has_time_mark = sdb__value_integer(&fields[FIELD_TIME_KEYS]);
     TRY(keep_text(arena, &fields[FIELD_KIND], &out->kind));
     TRY(keep_text(arena, &fields[FIELD_NAME], &out->name));
     TRY(keep_text(arena, &fields[FIELD_TABLE], &out->table));
@@ -195,7 +198,7 @@ static uint8_t calls_program(const struct entry *e, const struct value fields[FI
 
 static bool lacks_nocase_check(const struct entry *entry, const struct value fields[FIELDS])
 {
-    return !sdb__value_integer(&fields[FIELD_NOCASE]) && sdb__semantics_names_nocase(entry);
+    return !sdb__value_integer(&fields[FIELD_NOCASE]) && entry_names_nocase(entry);
 }
 
 sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena, struct entry *out)
@@ -229,6 +232,7 @@ static sdb_status stored_state(sdb_db *db, sdb_txn *txn, struct made *made)
         made->data_state = (uint8_t)state_of(fields, needed);
         made->needs_program = calls_program(&entry, fields);
         made->is_nocase_unchecked = lacks_nocase_check(&entry, fields);
+        made->entry.has_time_mark = entry.has_time_mark;
     }
     sdb__arena_done(&arena);
     return status;
@@ -239,7 +243,7 @@ sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
     struct made made = {.entry = *entry, .data_state = INDEX_READY};
 
     TRY(stored_state(db, txn, &made));
-    return write_entry(db, txn, &made);
+    return sdb__schema_write(db, txn, &made);
 }
 
 sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
@@ -251,18 +255,7 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
     while (made->entry.id != id) made++;
     marked = *made;
     marked.data_state = (uint8_t)(state == INDEX_FILLING ? INDEX_READY : state);
-    return write_entry(db, txn, &marked);
-}
-
-sdb_status sdb__schema_mark_checked(sdb_db *db, sdb_txn *txn, const struct made *made,
-                                    bool is_stale)
-{
-    struct made marked = *made;
-
-    if (!is_stale && !made->is_nocase_unchecked) return SDB_OK;
-    if (is_stale) marked.data_state = INDEX_STALE;
-    marked.is_nocase_unchecked = false;
-    return write_entry(db, txn, &marked);
+    return sdb__schema_write(db, txn, &marked);
 }
 
 /* Says of which entry a mistake is. */
@@ -271,25 +264,6 @@ static sdb_status blame(sdb_status status, const struct entry *entry)
     if (status == SDB_OK || status == SDB_NOMEM) return status;
     return sdb__status_add(SDB_CORRUPT, "malformed database schema (%s %s)", entry->kind,
                            entry->name);
-}
-
-/* The list has the temporary database first, then the others by number. */
-static struct table *table_before(const struct schema *schema, int database)
-{
-    for (int i = database; database != DATABASE_TEMP && i >= 0; i--)
-        if (i != DATABASE_TEMP && schema->tails[i]) return schema->tails[i];
-    return schema->tails[DATABASE_TEMP];
-}
-
-static void add_table(struct schema *schema, struct table *table)
-{
-    struct table *previous = table_before(schema, table->database);
-    struct table **at = previous ? &previous->next : &schema->tables;
-
-    table->previous = previous;
-    table->next = *at;
-    if (table->next) table->next->previous = table;
-    *at = schema->tails[table->database] = table;
 }
 
 /* The table of an index or trigger. A schema that is being made whole has it in `lookup`. */
@@ -399,7 +373,7 @@ static sdb_status take_table(struct schema *schema, int database, struct parse *
     table->schema = schema->names[database];
     table->database = (uint8_t)database;
     made->table = table;
-    add_table(schema, table);
+    sdb__schema_link_table(schema, table);
     return SDB_OK;
 }
 
@@ -438,13 +412,14 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         made->index->id = entry->id;
         made->index->state = made->data_state;
         made->index->keyspace = made->keyspace;
-        return SDB_OK;
+        return sdb__time_keys_collate(p.arena, made);
     }
     if (!entry->text) return FAIL(SDB_CORRUPT, "it has no SQL text");
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
     made->table->is_stale = made->data_state == INDEX_STALE;
+    TRY(sdb__time_keys_collate(p.arena, made));
     return sdb__vector_columns_mark(&p, made);
 }
 
@@ -497,6 +472,8 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     made.needs_program = !before || before->needs_program ? calls_program(&made.entry, fields) : 0;
     made.is_nocase_unchecked =
         (!before || before->is_nocase_unchecked) && lacks_nocase_check(&made.entry, fields);
+    made.entry.has_time_mark = sdb__value_integer(&fields[FIELD_TIME_KEYS]);
+    sdb__time_keys_find_old(list, &made);
     schema->stale_entries += made_needs_migration(&made);
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
@@ -694,7 +671,7 @@ sdb_status sdb__schema_parse(const struct schema *read, const char *name)
             struct made *made = &schema->made[database].items[i];
 
             if (made->state == PARSING) made->state = status == SDB_OK ? PARSED : UNPARSED;
-            if (made->state == PARSED && made->table) add_table(schema, made->table);
+            if (made->state == PARSED && made->table) sdb__schema_link_table(schema, made->table);
         }
     return status;
 }

@@ -354,8 +354,9 @@ static inline struct table *schema_use(struct parse *p, const struct schema *sch
 struct entry {
     uint32_t id;
     const char *kind, *name, *table, *keyspace, *text; /* text: NULL: of a constraint */
+    bool has_time_mark; /* its keys are known not to be old (time_keys.h) */
 };
-/* Writes an entry. One that replaces an entry of the same number inherits its index_state. */
+/* Writes an entry. One that replaces an entry of the same number inherits its state and marks. */
 SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
 /* Records the state of the data of entry `id` of `schema`. */
 SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,

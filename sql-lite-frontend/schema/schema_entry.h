@@ -18,14 +18,16 @@ struct made {
     int semantics_needed;                /* sdb__semantics_loaded() of the entry */
     uint8_t data_state;                  /* enum index_state, also for a table */
     uint8_t needs_program;               /* NEW_NAMES that it calls, and is older than */
-    bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_nocase.c) */
+    bool is_nocase_unchecked;            /* its data may follow the old rule (migrate_keys.c) */
     uint8_t old_keys, nul_texts;         /* what a scan for that rule found (enum nocase_finding) */
+    bool is_time_unchecked;              /* its keys may be old (time_keys.h) */
+    bool follows_time_table;             /* this or an earlier table may have a TIMESTAMP column */
 };
 
 /* Whether it counts among schema->stale_entries. */
 static inline bool made_needs_migration(const struct made *made)
 {
-    return made->data_state == INDEX_STALE || made->is_nocase_unchecked;
+    return made->data_state == INDEX_STALE || made->is_nocase_unchecked || made->is_time_unchecked;
 }
 
 /* ---- schema.c ----------------------------------------------------------------------------- */
@@ -35,9 +37,13 @@ SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct sche
                                            int database, uint32_t id);
 SDB_MUST_USE sdb_status sdb__entry_decode(sdb_slice key, sdb_slice value, struct arena *arena,
                                           struct entry *out);
-/* Stores an entry without `is_nocase_unchecked`. Its state stays unless `is_stale`. */
-SDB_MUST_USE sdb_status sdb__schema_mark_checked(sdb_db *db, sdb_txn *txn, const struct made *made,
-                                                 bool is_stale);
+/* Stores an entry with the state and marks that `made` has. */
+SDB_MUST_USE sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made);
+
+/* ---- schema_update.c ---------------------------------------------------------------------- */
+
+/* Appends a table to those of its database. */
+void sdb__schema_link_table(struct schema *schema, struct table *table);
 
 /* ---- semantics.c -------------------------------------------------------------------------- */
 
@@ -49,8 +55,22 @@ int sdb__semantics_loaded(const struct made_list *list, const struct entry *entr
 enum { NEW_NAMES_ANALYTIC = 1, NEW_NAMES_VECTOR = 2, NEW_NAMES_VECTOR_TYPE = 4 };
 /* The groups whose names its stored expressions call, or its columns have as types. */
 uint8_t sdb__semantics_calls_new_name(const struct entry *entry);
-/* Whether it is a table or index whose text contains NOCASE. */
-bool sdb__semantics_names_nocase(const struct entry *entry);
+/* The text of the table that `entry` is or belongs to, or NULL. */
+const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry);
+/* Whether a text, which may be NULL, contains a lowercase word in any case. */
+bool sdb__semantics_mentions(const char *text, const char *word);
+
+static inline bool entry_names_nocase(const struct entry *entry)
+{
+    return entry->keyspace && sdb__semantics_mentions(entry->text, "nocase");
+}
+
+/* ---- time_keys.c -------------------------------------------------------------------------- */
+
+/* Sets `is_time_unchecked` and `follows_time_table` of the entry that is to follow `list`. */
+void sdb__time_keys_find_old(const struct made_list *list, struct made *made);
+/* Gives the TIMESTAMP parts of a parsed table or index the collation of its stored keys. */
+SDB_MUST_USE sdb_status sdb__time_keys_collate(struct arena *arena, const struct made *made);
 
 /* ---- vector_column.c ---------------------------------------------------------------------- */
 

@@ -73,6 +73,25 @@ struct table *sdb__schema_table_by_id(const struct schema *schema, int database,
     return made && made->state == PARSED ? made->table : NULL;
 }
 
+/* The list has the temporary database first, then the others by number. */
+static struct table *table_before(const struct schema *schema, int database)
+{
+    for (int i = database; database != DATABASE_TEMP && i >= 0; i--)
+        if (i != DATABASE_TEMP && schema->tails[i]) return schema->tails[i];
+    return schema->tails[DATABASE_TEMP];
+}
+
+void sdb__schema_link_table(struct schema *schema, struct table *table)
+{
+    struct table *previous = table_before(schema, table->database);
+    struct table **at = previous ? &previous->next : &schema->tables;
+
+    table->previous = previous;
+    table->next = *at;
+    if (table->next) table->next->previous = table;
+    *at = schema->tails[table->database] = table;
+}
+
 static void unlink_table(struct schema *schema, const struct table *table)
 {
     struct table *previous = table->previous;

@@ -124,13 +124,13 @@ int sdb__semantics_needed(const char *kind, const char *text)
     return highest_score(kind, text, version_of, NULL);
 }
 
-/* Every open runs this on each definition, so it compares only around each letter O. */
-bool sdb__semantics_names_nocase(const struct entry *entry)
+/* Every open runs this on each definition, so it compares only around the word's third letter. */
+bool sdb__semantics_mentions(const char *text, const char *word)
 {
-    for (const char *at = entry->keyspace ? entry->text : NULL;
-         at && (at = strpbrk(at, "oO")) != NULL; at++)
-        if (at > entry->text && ascii_ncasecmp(at - 1, "nocase", strlen("nocase")) == 0)
-            return true;
+    const char letters[] = {word[2], (char)ascii_to_upper(word[2]), '\0'};
+
+    for (const char *at = text; at && (at = strpbrk(at, letters)) != NULL; at++)
+        if (at - text >= 2 && ascii_ncasecmp(at - 2, word, strlen(word)) == 0) return true;
     return false;
 }
 
@@ -332,21 +332,29 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
     return status;
 }
 
-int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
+const char *sdb__semantics_table_text(const struct made_list *list, const struct entry *entry)
 {
-    const struct entry *table = strcmp(entry->kind, "table") == 0 ? entry : NULL;
-
-    if (!stores_expressions(entry->kind, entry->text))
-        return table ? 0 : sdb__semantics_needed(entry->kind, entry->text);
-    for (size_t i = list->count; !table && i--;) {
+    if (strcmp(entry->kind, "table") == 0) return entry->text;
+    for (size_t i = list->count; i--;) {
         const struct made *made = &list->items[i];
 
         if (made->state != DROPPED && strcmp(made->entry.kind, "table") == 0 &&
             sdb__name_compare(made->entry.name, entry->table) == 0)
-            table = &made->entry;
+            return made->entry.text;
     }
-    if (table && table->text && may_measure_geography(entry->kind, entry->text, table->text))
+    return NULL;
+}
+
+int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
+{
+    const char *table_text;
+
+    if (!stores_expressions(entry->kind, entry->text))
+        return strcmp(entry->kind, "table") == 0 ? 0
+                                                 : sdb__semantics_needed(entry->kind, entry->text);
+    table_text = sdb__semantics_table_text(list, entry);
+    if (table_text && may_measure_geography(entry->kind, entry->text, table_text))
         return SEMANTICS_GEOGRAPHY;
-    return table && table->text && uses_typed_column(entry->kind, entry->text, table->text)
+    return table_text && uses_typed_column(entry->kind, entry->text, table_text)
                ? SEMANTICS_TYPES : sdb__semantics_needed(entry->kind, entry->text);
 }

@@ -11,11 +11,8 @@
  *                                                  any other literal but a time or ''
  *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
  *
- * A stored TIMESTAMP keeps the trailing zeros of its fraction, so one time has up to 10 spellings,
- * which are adjacent in byte order. A bound becomes the first or the last of them, and an equality
- * with a constant becomes IN with all of them. Columns of one row, and the keys of groups, compare
- * with ORDERED_TIMESTAMP instead. So does a column with a subquery or in "IS ?"; op_among.c then
- * lists the spellings for an index.
+ * A stored TIMESTAMP keeps the trailing zeros of its fraction (TIME_PADDED). It has the collation
+ * ORDERED_TIMESTAMP, which ignores them, and so do its keys (schema/time_keys.h).
  *
  * A refusal happens when the operand is evaluated, so a view that has one can still be listed.
  */
@@ -29,9 +26,7 @@
 enum { DAY_TEXT_SIZE = 10, SECOND_TEXT_SIZE = 19, OPERAND_SHOWN_MAX = 40 };
 
 enum time_form {
-    FORM_SHORTEST, /* this and the next 9: a timestamp with at least so many fraction digits */
-    FORM_LONGEST = 9,
-    FORM_TIMESTAMP, /* with the fraction as given */
+    FORM_SHORTEST, /* a timestamp without trailing zeros in its fraction */
     FORM_SERIES, FORM_ZONED,
     FORM_DATE, /* a date at midnight, and otherwise a timestamp, which sorts between two dates */
     FORM_AS_GIVEN, FORM_COUNT
@@ -67,7 +62,6 @@ static sdb_status normalize_fraction(struct arena *arena, enum time_form form, s
 
     while (digits && v->data[start + digits - 1] == '0') digits--;
     if (form == FORM_SERIES) digits = (digits + 2) / 3 * 3;
-    if (form <= FORM_LONGEST && digits < form) digits = form;
     size = digits ? start + digits : SECOND_TEXT_SIZE;
     if (size <= v->size) {
         v->size = (uint32_t)size;
@@ -116,7 +110,7 @@ static sdb_status convert_time(const struct time_conversion *how, struct arena *
     TRY(status);
     if (how->form == FORM_ZONED)
         TRY(sdb__strict_take(strict_of(STRICT_TIMESTAMPTZ), arena, &text));
-    else if (how->form != FORM_TIMESTAMP)
+    else
         TRY(normalize_fraction(arena, how->form, &text));
     if (how->form == FORM_DATE && text.size == SECOND_TEXT_SIZE && !sdb__strict_seconds(text.data))
         text.size = DAY_TEXT_SIZE;
@@ -149,9 +143,7 @@ static sdb_status call_conversion(const struct call *call, const struct value *c
               CONVERSION(form, REFUSES_ALL)}
 
 static const struct time_conversion conversions[FORM_COUNT][REFUSAL_COUNT] = {
-    CONVERSIONS(0), CONVERSIONS(1), CONVERSIONS(2), CONVERSIONS(3), CONVERSIONS(4),
-    CONVERSIONS(5), CONVERSIONS(6), CONVERSIONS(7), CONVERSIONS(8), CONVERSIONS(9),
-    CONVERSIONS(FORM_TIMESTAMP), CONVERSIONS(FORM_SERIES), CONVERSIONS(FORM_ZONED),
+    CONVERSIONS(FORM_SHORTEST), CONVERSIONS(FORM_SERIES), CONVERSIONS(FORM_ZONED),
     CONVERSIONS(FORM_DATE), CONVERSIONS(FORM_AS_GIVEN)};
 
 /* ---- expressions -------------------------------------------------------------------------- */
@@ -192,12 +184,6 @@ int sdb__time_conversion_form(const struct function *f)
     return form == FORM_ZONED ? TIMESTAMP_ZONED : -1;
 }
 
-bool sdb__time_is_search(const struct expr *x)
-{
-    return x->kind == EXPR_IN && x->list.count == FORM_LONGEST + 1 &&
-           x->list.last->expr->function == &conversions[FORM_LONGEST][REFUSES_NOTHING].function;
-}
-
 static bool is_row_independent(void *context, struct expr *x)
 {
     (void)context;
@@ -211,9 +197,12 @@ static bool is_fixed_time(struct expr *x)
 
 static bool is_range_operator(unsigned op) { return op >= OP_LT && op <= OP_GE; }
 
-static bool have_same_form(struct strict a, struct strict b)
+/* Whether a value of type `other` compares with a time of type `time` without a conversion. */
+static bool compares_as_is(struct strict time, struct strict other)
 {
-    return a.type == b.type && a.flags == b.flags && !(a.flags & TIME_OF_FILE);
+    if (time.type != other.type) return false;
+    if ((time.flags | other.flags) & TIME_PADDED) return !(time.flags & TIME_OF_SERIES);
+    return time.flags == other.flags && !(time.flags & TIME_OF_FILE);
 }
 
 static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
@@ -224,55 +213,32 @@ static enum time_refusal refusal_of(const struct typing *t, unsigned op, const s
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }
 
-static enum time_form form_beside(struct strict type, unsigned op)
+static enum time_form form_beside(struct strict type)
 {
-    if (type.type != STRICT_TIMESTAMP) return type.type == STRICT_DATE ? FORM_DATE : FORM_ZONED;
-    if (!(type.flags & TIME_PADDED) || op == OP_LT || op == OP_GE) return FORM_SHORTEST;
-    return is_range_operator(op) ? FORM_LONGEST : FORM_TIMESTAMP;
+    if (type.type == STRICT_TIMESTAMP) return FORM_SHORTEST;
+    return type.type == STRICT_DATE ? FORM_DATE : FORM_ZONED;
 }
 
-/* Converts the right side of "time `op` *at", where the time has `type`. */
+/* Converts *at, which `op` compares with a time of `type`. */
 static void convert_operand(const struct typing *t, struct strict type, unsigned op,
                             struct expr **at)
 {
     const struct expr *x = *at;
     const enum time_refusal refuses = refusal_of(t, op, x);
+    /* An IN list takes its collation only from the left side. */
+    const bool loses_collation = x->strict.flags & ~type.flags & TIME_PADDED;
 
-    if (have_same_form(type, x->strict) || expr_is_null_literal(x)) return;
+    if ((compares_as_is(type, x->strict) && !loses_collation) || expr_is_null_literal(x)) return;
+    /* A COLLATE for plain text would take the place of the timestamp's own. */
+    while (type.flags & TIME_PADDED && (*at)->kind == EXPR_COLLATE &&
+           time_collation((*at)->collation) == ORDERED_TIMESTAMP)
+        *at = (*at)->left;
     if (type.flags & TIME_OF_SERIES)
         apply_conversion(t->p, FORM_SERIES, REFUSES_ALL, at);
     else if (strict_is_datetime(type))
-        apply_conversion(t->p, form_beside(type, op), refuses, at);
+        apply_conversion(t->p, form_beside(type), refuses, at);
     else if (type.flags & TIME_UNCHECKED && refuses == REFUSES_UNSORTABLE)
         apply_conversion(t->p, FORM_AS_GIVEN, refuses, at);
-}
-
-/* Makes a stored timestamp comparable by equality. Its indexes then do not apply. */
-static void drop_padding(struct parse *p, struct expr **at)
-{
-    if (!((*at)->strict.flags & TIME_PADDED)) return;
-    apply_conversion(p, FORM_SHORTEST, REFUSES_NOTHING, at);
-    (*at)->strict = strict_of(STRICT_TIMESTAMP);
-}
-
-/* Makes one use of a stored column ignore trailing zeros. */
-static void collate_time_column(struct parse *p, struct expr **at)
-{
-    *at = sdb__expr_clone(p, *at);
-    (*at)->collation = ORDERED_TIMESTAMP;
-    (*at)->was_computed = false;
-}
-
-static void add_spellings(const struct typing *t, const struct expr *time, struct items *list)
-{
-    for (unsigned form = FORM_SHORTEST; form <= FORM_LONGEST && t->p->status == SDB_OK; form++) {
-        struct expr *spelling = sdb__expr_copy(t->p, time);
-
-        if (t->p->status != SDB_OK) return;
-        apply_conversion(t->p, (enum time_form)form, refusal_of(t, OP_EQ, time), &spelling);
-        if (!list->last || !sdb__expr_same(list->last->expr, spelling))
-            *list = sdb__parse_add(t->p, *list, spelling, (struct token){0});
-    }
 }
 
 /* Whether it is a literal time that is not written in the stored form. */
@@ -301,7 +267,7 @@ static int form_rank(struct expr *x)
     return is_fixed_time(x) ? 2 : may_have_index(x) ? 4 : 3;
 }
 
-/* A join with a text column, or with an unchecked column of the same type, keeps its indexes. */
+/* A text column, or an unchecked column of the same type, is not converted. */
 static bool is_compared_as_text(struct expr *time, const struct expr *other)
 {
     const struct strict type = time->strict;
@@ -314,118 +280,30 @@ static bool is_compared_as_text(struct expr *time, const struct expr *other)
                               : time->kind == EXPR_COLUMN || time->kind == EXPR_SELECT;
 }
 
-/* Rewrites = or IS between a stored timestamp and a fixed time, which for IS is not NULL. */
-static void match_spellings(const struct typing *t, struct expr *x, struct expr *time,
-                            const struct expr *fixed)
+/* Stored results and constraints compare a text column with all bytes of a stored timestamp. */
+static void collate_as_bytes(struct parse *p, struct expr **at)
 {
-    struct expr in = {.kind = EXPR_IN, .left = time, .at = x->at, .depth = x->depth};
-    const struct expr present = {.kind = EXPR_UNARY, .op = OP_NOT_NULL, .left = time, .at = x->at};
-
-    add_spellings(t, fixed, &in.list);
-    if (t->p->status != SDB_OK) return;
-    if (x->op == OP_EQ) {
-        *x = in;
-        return;
-    }
-    x->op = OP_AND;
-    x->left = sdb__expr_clone(t->p, &in);
-    x->right = sdb__expr_copy(t->p, &present);
-}
-
-/* Nested comparisons would multiply the copies, and the row itself cannot be a search key. */
-static bool is_search_key_node(void *time, struct expr *x)
-{
-    if (x->kind == EXPR_COLUMN) return x->source != ((const struct expr *)time)->source;
-    return x->kind != EXPR_IN && is_row_independent(NULL, x);
-}
-
-/* Adds "AND time IN (spellings of key)" to their equation, which only a hash join could use. */
-static void add_index_search(const struct typing *t, struct expr *x, struct expr *time,
-                             struct expr *key)
-{
-    struct expr in = {.kind = EXPR_IN, .at = x->at, .strict = strict_of(STRICT_BOOLEAN)};
-
-    if (t->p->status != SDB_OK || !may_have_index(time) ||
-        !sdb__expr_walk(key, is_search_key_node, time) || !sdb__expr_is_steady(key, false))
-        return;
-    in.only_searches = true;
-    in.left = sdb__expr_clone(t->p, time);
-    add_spellings(t, key, &in.list);
-    x->left = sdb__expr_clone(t->p, x);
-    x->right = sdb__expr_clone(t->p, &in);
-    x->op = OP_AND;
-}
-
-static bool are_of_one_row(const struct expr *a, const struct expr *b)
-{
-    return a->kind == EXPR_COLUMN && b->kind == EXPR_COLUMN && a->source == b->source;
-}
-
-static bool may_differ_in_padding(const struct expr *x)
-{
-    return x->left->strict.flags & x->right->strict.flags & TIME_PADDED;
-}
-
-/* Turns an inequality of two columns into "a op bound(b) AND b `mirrored` bound(a)". */
-static void mirror_inequality(const struct typing *t, struct expr *x, unsigned mirrored)
-{
-    struct expr one = *x, two = *x;
-
-    two.only_searches = true;
-    two.op = (uint8_t)mirrored;
-    two.left = sdb__expr_clone(t->p, x->right);
-    two.right = sdb__expr_clone(t->p, x->left);
-    one.strict = two.strict = strict_of(STRICT_BOOLEAN);
-    apply_conversion(t->p, form_beside(x->left->strict, one.op), REFUSES_NOTHING, &one.right);
-    apply_conversion(t->p, form_beside(x->right->strict, two.op), REFUSES_NOTHING, &two.right);
-    x->op = OP_AND;
-    x->left = sdb__expr_clone(t->p, &one);
-    x->right = sdb__expr_clone(t->p, &two);
+    *at = sdb__expr_clone(p, &(struct expr){.kind = EXPR_COLLATE, .name = "BINARY", .left = *at,
+                                            .at = (*at)->at, .strict = strict_of(STRICT_ANY)});
 }
 
 static void convert_comparison(const struct typing *t, struct expr *x)
 {
-    static const uint8_t mirrored[] = {[OP_LT] = OP_GT, [OP_LE] = OP_GE, [OP_GT] = OP_LT,
-                                       [OP_GE] = OP_LE};
     const bool is_mirrored = form_rank(x->right) > form_rank(x->left);
     struct expr **time = is_mirrored ? &x->right : &x->left;
     struct expr **other = is_mirrored ? &x->left : &x->right;
-    const unsigned op = is_mirrored && is_range_operator(x->op) ? mirrored[x->op] : x->op;
     const struct strict type = (*time)->strict;
-    const bool is_literal = (*other)->kind == EXPR_VALUE;
-    const bool can_list =
-        op == OP_EQ || (op == OP_IS && is_literal && (*time)->kind == EXPR_COLUMN);
 
-    if ((have_same_form(type, (*other)->strict) && !may_differ_in_padding(x)) ||
-        expr_is_null_literal(*other) || is_compared_as_text(*time, *other))
-        return;
-    if (may_differ_in_padding(x) && are_of_one_row(*time, *other)) {
-        collate_time_column(t->p, &x->left);
-    } else if (type.flags & TIME_PADDED && may_have_index(*time) && !is_range_operator(op) &&
-               ((*other)->select || (op == OP_IS && !is_literal && is_fixed_time(*other)))) {
-        convert_operand(t, type, op, other);
-        collate_time_column(t->p, time);
-    } else if (may_differ_in_padding(x) && is_range_operator(op)) {
-        if (may_have_index(*other))
-            mirror_inequality(t, x, mirrored[x->op]);
-        else
-            apply_conversion(t->p, form_beside(type, op), REFUSES_NOTHING, other);
+    if (compares_as_is(type, (*other)->strict)) return;
+    if (is_compared_as_text(*time, *other)) {
+        if (t->origin == TYPING_DEFINITION && type.flags & TIME_PADDED)
+            collate_as_bytes(t->p, other);
     } else if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
         /* The column may hold times in the literal's form too, so both sides are converted. */
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, other);
-    } else if (type.flags & TIME_PADDED && can_list && is_fixed_time(*other)) {
-        match_spellings(t, x, *time, *other);
     } else {
-        struct expr *stored = *time, *key = *other;
-
-        if (op == OP_NE ||
-            (!is_range_operator(op) && (is_fixed_time(key) || strict_is_own(key->strict))))
-            drop_padding(t->p, time);
-        convert_operand(t, (*time)->strict, op, other);
-        if (op != OP_EQ || *time == stored) return;
-        add_index_search(t, x, stored, key);
-        if (key->strict.flags & TIME_PADDED) add_index_search(t, x, key, stored);
+        convert_operand(t, type, x->op, other);
     }
 }
 
@@ -439,17 +317,12 @@ static void convert_subquery(const struct typing *t, struct expr **left, struct 
 
     if (column >= select->column_count) return;
     other = select->columns[column].strict;
-    if (own.flags & other.flags & TIME_PADDED && may_have_index(*left)) {
-        collate_time_column(t->p, left);
-        return;
-    }
-    if (have_same_form(own, other) && !(own.flags & TIME_PADDED)) return;
+    if (compares_as_is(own, other)) return;
     if (!strict_is_datetime(own)) {
         if ((*left)->kind != EXPR_COLUMN || other.flags & TIME_OF_SERIES)
             convert_operand(t, other, OP_EQ, left);
         return;
     }
-    if (strict_is_own(other)) drop_padding(t->p, left);
     slots = sdb__column_slots(t->p, select, column, &count);
     for (size_t i = 0; i < count; i++) convert_operand(t, (*left)->strict, OP_EQ, slots[i]);
 }
@@ -459,24 +332,18 @@ static void convert_listed(const struct typing *t, struct expr *x)
 {
     const bool has_results = x->kind == EXPR_CASE && x->op != OP_AND;
     const struct strict type = x->left->strict;
-    bool converts_both = false, is_fixed = x->kind == EXPR_IN;
-    struct items spellings = {0};
+    bool converts_both = false;
 
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
         converts_both |= type.flags & TIME_UNCHECKED && is_irregular_time(t->p, i->expr);
         converts_both |= !strict_is_own(type) && strict_is_datetime(i->expr->strict);
-        is_fixed = is_fixed && is_fixed_time(i->expr);
     }
     if (converts_both) apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &x->left);
-    if (!is_fixed) drop_padding(t->p, &x->left);
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next)
         if (converts_both)
             apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, &i->expr);
-        else if (is_fixed && type.flags & TIME_PADDED)
-            add_spellings(t, i->expr, &spellings);
         else
             convert_operand(t, x->left->strict, x->op == OP_AND ? OP_GE : OP_EQ, &i->expr);
-    if (spellings.count && t->p->status == SDB_OK) x->list = spellings;
 }
 
 void sdb__time_resolve(const struct typing *t, struct expr *x)

@@ -279,7 +279,7 @@ void sdb__type_call(const struct typing *t, struct expr *x)
 
     if (!x->function) return;
     if (x->window) type_range_frame(t->p, x->window);
-    sdb__type_call_clauses(t->p, x);
+    sdb__type_condition(t->p, &x->filter);
     if (t->p->status != SDB_OK) return;
     while (typed && !expr_is_typed(typed->expr)) typed = typed->next;
     if (typed && x->list.count == 2 && sdb__expr_calls(x, " strftime ")) choose_strftime(x);

@@ -56,6 +56,8 @@ struct expr ***sdb__column_slots(struct parse *p, struct select *last, unsigned 
 static void set_fact_type(struct fact *fact, struct strict type)
 {
     const struct strict old = fact->strict;
+    const enum ordered_text collation =
+        type.flags & TIME_PADDED ? time_collation(fact->collation) : sdb__strict_collation(type);
 
     fact->strict = type;
     if (!strict_is_own(type) && !strict_is_own(old)) return;
@@ -63,8 +65,8 @@ static void set_fact_type(struct fact *fact, struct strict type)
         fact->type = NULL;
     if (!type.type) return;
     fact->affinity = fact->own_affinity = (uint8_t)sdb__strict_affinity(type);
-    if (sdb__strict_collation(type) == ORDERED_BYTES) return;
-    fact->collation = fact->own_collation = (uint8_t)sdb__strict_collation(type);
+    if (collation == ORDERED_BYTES) return;
+    fact->collation = fact->own_collation = (uint8_t)collation;
     fact->has_collation = true;
 }
 

@@ -101,9 +101,7 @@ void sdb__type_call(const struct typing *t, struct expr *x);
 
 /* ---- type_clauses.c ----------------------------------------------------------------------- */
 
-/* FILTER, DISTINCT and OVER. */
-void sdb__type_call_clauses(struct parse *p, struct expr *x);
-/* ON, WHERE, GROUP BY and HAVING. */
+/* ON, WHERE and HAVING. */
 void sdb__type_select_clauses(struct parse *p, struct select *core);
 /* Applies sdb__type_condition() to the operands that `x` uses as truth values. */
 void sdb__type_condition_operands(struct parse *p, struct expr *x);
@@ -120,8 +118,6 @@ void sdb__time_resolve(const struct typing *t, struct expr *x);
 bool sdb__time_is_respelling(const struct expr *x);
 /* The form of VECTOR_TIMESTAMP in which a function writes every time; -1: it is no such one. */
 int sdb__time_conversion_form(const struct function *f);
-/* Whether it is an IN that lists the spellings of a time, so that an index can find it. */
-bool sdb__time_is_search(const struct expr *x);
 
 /* ---- type_compound.c ---------------------------------------------------------------------- */
 

@@ -147,6 +147,101 @@ START_TEST(nocase_keys_without_a_nul_are_checked_once_and_need_no_feature)
 }
 END_TEST
 
+#define TEN "'2024-05-01 10:00:00"
+
+static bool has_time_keys(void)
+{
+    return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_TIME_KEYS;
+}
+
+static void expect_times_are_found(void)
+{
+    GIVES("SELECT * FROM meter WHERE at = " TEN "'", "2024-05-01 10:00:00.000|1");
+    GIVES("SELECT kwh FROM meter WHERE at > " TEN ".0'", "2");
+    GIVES("SELECT n FROM twice WHERE at = " TEN ".0' ORDER BY at, n DESC", "2;1");
+    GIVES("SELECT v FROM w WHERE at = " TEN "' ORDER BY at DESC, id", "a;b;c");
+    GIVES("SELECT at FROM w WHERE v = 'a'", "2024-05-01 10:00:00.00");
+    GIVES("SELECT id FROM clash WHERE id IN (1, 2) AND at = " TEN "'", "1;2;2");
+    GIVES("SELECT count(*) FROM (SELECT DISTINCT id, at FROM clash ORDER BY id, at)", "2");
+    GIVES("SELECT count(*) FROM child INDEXED BY latest WHERE coalesce(done, at) = " TEN "'", "1");
+    DO("PRAGMA foreign_key_check");
+}
+
+START_TEST(old_timestamp_keys_give_right_results_without_a_migration)
+{
+    if (_i) options.flags |= SDB_OPEN_READONLY;
+    open_golden("times1.sdb");
+    if (!_i) DO("PRAGMA query_only = 1");
+    expect_times_are_found();
+    ck_assert(!has_time_keys());
+}
+END_TEST
+
+START_TEST(old_timestamp_keys_are_migrated)
+{
+    open_golden("times1.sdb");
+    if (_i) { /* the migration joins a transaction, and is rolled back with it */
+        DO("PRAGMA query_only = 1; BEGIN; PRAGMA query_only = 0");
+        DO("DELETE FROM w WHERE at = " TEN "'; ALTER TABLE meter RENAME TO m; ROLLBACK");
+    }
+    for (int round = 0; round < 2; round++) {
+        expect_times_are_found();
+        BALKS("INSERT INTO meter VALUES (" TEN "', 3)", "UNIQUE constraint failed: meter.at");
+        BALKS("INSERT INTO w VALUES (" TEN "', 1, 'd')", "UNIQUE constraint failed: w.at");
+        BALKS("INSERT INTO child VALUES (NULL, " TEN "')", "UNIQUE constraint failed");
+        GIVES("PRAGMA integrity_check(meter); PRAGMA integrity_check(w)", "ok;ok");
+        ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN FROM w WHERE at = ?"), "SEARCH"));
+        ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN FROM meter WHERE at = ?"), "SEARCH"));
+        DO("ALTER TABLE w RENAME TO x; ALTER TABLE x RENAME TO w; VACUUM");
+        lose_power();
+    }
+    ck_assert(has_time_keys());
+}
+END_TEST
+
+START_TEST(timestamp_keys_that_became_equal_keep_their_rows_and_are_named)
+{
+    open_golden("times1.sdb");
+    ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check"),
+                     "rows (rowid 1) and (rowid 2) of table twice have equal keys"));
+    ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check"),
+                     "clash has equal primary keys (2, " TEN ".0') and (2, " TEN ".00')"));
+    BALKS("REINDEX", "'clash' has equal primary keys (2, " TEN ".0') and (2, " TEN ".00')");
+    BALKS("INSERT INTO twice VALUES (" TEN ".0', 3)", "UNIQUE constraint failed: twice.at");
+    BALKS("INSERT INTO clash VALUES (1, " TEN "', NULL)", "UNIQUE constraint failed: clash.id");
+    BALKS("INSERT INTO clash VALUES (3, " TEN "', '2024-06-01')", "failed: clash.seen");
+    DO("INSERT INTO clash VALUES (3, " TEN ".00', NULL); UPDATE clash SET seen = NULL");
+    BALKS("UPDATE clash SET id = 1 WHERE id = 3", "UNIQUE constraint failed: clash.id");
+    DO("UPDATE clash SET at = " TEN ".000' WHERE id = 3");
+    DO("INSERT INTO clash VALUES (1, " TEN "', NULL) ON CONFLICT DO UPDATE SET id = 4");
+    GIVES("SELECT id, substr(at, 20) FROM clash", "2|.0;2|.00;3|.000;4|.0");
+    BALKS("DELETE FROM clash WHERE CAST(at AS TEXT) = " TEN ".00'; REINDEX", "has duplicate keys");
+    GIVES("DELETE FROM twice WHERE rowid = 1; REINDEX; PRAGMA integrity_check", "ok");
+    GIVES("SELECT id FROM clash WHERE at = " TEN "'; SELECT n FROM twice", "2;3;4;2");
+}
+END_TEST
+
+START_TEST(only_timestamp_keys_need_their_feature)
+{
+    static const char *const keys[] = {
+        "CREATE INDEX by_time ON note(at)", "CREATE TABLE t(at TIMESTAMP UNIQUE) STRICT",
+        "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) TYPED, WITHOUT ROWID"};
+    char *version;
+
+    open_golden("times0.sdb");
+    DO("CREATE INDEX by_day ON note(at::DATE); CREATE TABLE plain(at TIMESTAMP PRIMARY KEY)");
+    version = strdup(sql_rows(sql, "PRAGMA schema_version"));
+    lose_power();
+    DO("DELETE FROM note");
+    GIVES("PRAGMA schema_version", version);
+    free(version);
+    ck_assert(!has_time_keys());
+    DO(keys[_i]);
+    lose_power();
+    ck_assert(has_time_keys());
+}
+END_TEST
+
 /* Each entry of the keyspace in the open transaction of `made` is in the golden file. */
 static void expect_golden_entries(sdb_db *other, sdb_sql *made, const char *name, unsigned count)
 {
@@ -203,6 +298,10 @@ int main(void)
     tcase_add_loop_test(cases, old_nocase_keys_give_right_results_without_a_migration, 0, 2);
     tcase_add_test(cases, nocase_keys_that_became_equal_keep_their_rows);
     tcase_add_test(cases, nocase_keys_without_a_nul_are_checked_once_and_need_no_feature);
+    tcase_add_loop_test(cases, old_timestamp_keys_give_right_results_without_a_migration, 0, 2);
+    tcase_add_loop_test(cases, old_timestamp_keys_are_migrated, 0, 2);
+    tcase_add_test(cases, timestamp_keys_that_became_equal_keep_their_rows_and_are_named);
+    tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 3);
     tcase_add_test(cases, collated_keys_and_large_rows_keep_their_encoding);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -142,6 +142,7 @@ static bool excludes(const struct method_term *term, const struct vector_bounds 
     if (term->collation == ORDERED_DECIMAL &&
         !sdb__value_compare(&bounds->min, &bounds->max, order))
         order = ORDERED_DECIMAL; /* a single value, as of a partition, is a bound in any order */
+    if (term->collation == ORDERED_TIMESTAMP && order == ORDERED_BYTES) order = ORDERED_TIMESTAMP;
     if (value->type == VALUE_TEXT && term->collation != order) return false;
     to_min = sdb__value_compare(value, &bounds->min, order);
     to_max = sdb__value_compare(value, &bounds->max, order);

@@ -83,7 +83,8 @@ static bool can_push(const struct method_term *term)
 {
     if (!term->usable) return false;
     if (term->op == TERM_IS_NULL || term->op == TERM_NOT_NULL) return true;
-    return term->op <= TERM_GE && term->collation == ORDERED_BYTES && !term->converts_column;
+    return term->op <= TERM_GE && !term->converts_column &&
+           (term->collation == ORDERED_BYTES || term->collation == ORDERED_TIMESTAMP);
 }
 
 sdb_status sdb__column_plan(struct instance *instance, struct method_path *path)

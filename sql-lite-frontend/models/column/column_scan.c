@@ -20,6 +20,7 @@ struct predicate {
     int column;
     unsigned accepts;
     struct value operand;
+    enum ordered_text collation; /* one in which the bounds of the column hold */
 };
 
 struct scan_column {
@@ -54,12 +55,13 @@ static struct predicate predicate_of(const struct method_term *term)
     const struct value operand = term->arg_count ? *term->args[0] : value_null();
     const bool is_never = term->arg_count && operand.type == VALUE_NULL;
 
-    return (struct predicate){term->column, is_never ? 0 : accepts[term->op], operand};
+    return (struct predicate){term->column, is_never ? 0 : accepts[term->op], operand,
+                              (enum ordered_text)term->collation};
 }
 
-static unsigned outcome(const struct value *v, const struct value *operand)
+static unsigned outcome(const struct value *v, const struct predicate *p)
 {
-    const int order = sdb__value_compare(v, operand, ORDERED_BYTES);
+    const int order = sdb__value_compare(v, &p->operand, p->collation);
 
     if (v->type == VALUE_NULL) return IS_NULL;
     return order < 0 ? IS_LESS : order > 0 ? IS_GREATER : IS_EQUAL;
@@ -67,8 +69,8 @@ static unsigned outcome(const struct value *v, const struct value *operand)
 
 static bool may_match(const struct predicate *p, const struct vector_bounds *bounds)
 {
-    const unsigned low = bounds->min.type ? outcome(&bounds->min, &p->operand) : IS_LESS;
-    const unsigned high = bounds->max.type ? outcome(&bounds->max, &p->operand) : IS_GREATER;
+    const unsigned low = bounds->min.type ? outcome(&bounds->min, p) : IS_LESS;
+    const unsigned high = bounds->max.type ? outcome(&bounds->max, p) : IS_GREATER;
     const unsigned between = MUTANT(column_zone_map_too_narrow) ? low | high : 2 * high - low;
 
     return p->accepts & ((bounds->has_values ? between : 0) | (bounds->has_nulls ? IS_NULL : 0));
@@ -78,7 +80,7 @@ static bool has_int_operand(const struct predicate *p, const struct vector *v, i
 {
     *out = p->operand.i;
     if (v->type == VECTOR_INT) return p->operand.type == VALUE_INT;
-    return vector_orders_as_ints(v, ORDERED_BYTES) && p->operand.type == VALUE_TEXT &&
+    return vector_orders_as_ints(v, p->collation) && p->operand.type == VALUE_TEXT &&
            sdb__vector_parse(v->type, v->scale, p->operand.data, p->operand.size, out);
 }
 
@@ -112,7 +114,7 @@ static unsigned filter(const struct predicate *p, const struct vector *v, struct
         } else {
             const struct value value = sdb__vector_get(v, row, date);
 
-            found = outcome(&value, &p->operand);
+            found = outcome(&value, p);
         }
         out[count] = row;
         count += (found & p->accepts) != 0;

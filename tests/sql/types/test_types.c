@@ -247,7 +247,8 @@ START_TEST(is_with_a_parameter_ignores_trailing_zeros)
     static const char time[] = "2024-01-31 10:00:00.50";
     sdb_stmt *stmt;
 
-    DO("CREATE TABLE t(ts TIMESTAMP UNIQUE) STRICT; INSERT INTO t VALUES (NULL), ('2024-01-31'), "
+    DO("CREATE TABLE t(ts TIMESTAMP) STRICT; CREATE INDEX i ON t(ts);"
+       "INSERT INTO t VALUES (NULL), ('2024-01-31'), "
        "('2024-01-31 10:00:00.5'), ('2024-01-31 10:00:00.500')");
     GIVES("SELECT sum(ts IS ?), count(ts IS ?), sum(ts IS NOT ?) FROM t", "1|4|3");
     GIVES("INSERT INTO t VALUES (NULL); SELECT count(*) FROM t WHERE ts IS ?", "2");

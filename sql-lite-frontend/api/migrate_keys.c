@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * migrate_nocase.c: finds the data that releases up to 0.2.0 stored under their NOCASE rule.
+ * migrate_keys.c: finds the data that earlier releases stored under other rules for equal keys.
  *
- * They compared the bytes after a NUL, where SQLite compares only the lengths. Few tables have
- * such texts, so each one that uses NOCASE is read once, and only what is affected is rebuilt.
- * Until then, exec/stored_key.c finds the old keys, and the planner does not rely on their order.
+ * Releases up to 0.2.0 compared the bytes after a NUL in NOCASE, where SQLite compares only the
+ * lengths. Releases up to 0.3.0 kept the trailing zeros of a TIMESTAMP in keys. Most keys are the
+ * same under both rules, so each is read once, and only what is affected is rebuilt. Until then,
+ * exec/stored_key.c finds old NOCASE keys, and the planner does not rely on their order.
+ * schema/time_keys.h describes old TIMESTAMP keys.
  */
-#include "sql-lite-frontend/api/migrate_nocase.h"
+#include "sql-lite-frontend/api/migrate_keys.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -16,31 +18,39 @@
 #include "engine/value/record.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/row_name.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
+#include "sql-lite-frontend/schema/time_keys.h"
 
-struct nocase_check {
+struct key_check {
     const sdb_allocator *allocator;
     sdb_db *db;
     sdb_txn *txn;
     const struct table *table;
     const struct part *parts; /* of the keys that are being read */
     unsigned part_count;
+    uint8_t collation;        /* whose rule they are checked for: NOCASE or TIMESTAMP */
     bool is_found;
     struct value *nulls;      /* one for each column */
     struct buffer key, scratch;
 };
 
 /* Sets c->is_found if the entry is affected. SDB_END ends the scan. */
-typedef sdb_status (*nocase_visit_fn)(struct nocase_check *c, sdb_slice key, sdb_slice value);
+typedef sdb_status (*key_visit_fn)(struct key_check *c, sdb_slice key, sdb_slice value);
 
 static bool is_nocase_part(const struct part *part)
 {
     return part->collation == ORDERED_NOCASE && !part->own_collation;
 }
 
+static bool is_checked_part(const struct key_check *c, const struct part *part)
+{
+    return c->collation == ORDERED_NOCASE ? is_nocase_part(part) : part_is_old_time(c->table, part);
+}
+
 /* Builds the current encoding of a key in c->key. */
-static sdb_status encode_key_again(struct nocase_check *c, sdb_slice key, bool *out_differs)
+static sdb_status encode_key_again(struct key_check *c, sdb_slice key, bool *out_differs)
 {
     const uint8_t *at = key.data, *end = at + key.size;
 
@@ -52,11 +62,12 @@ static sdb_status encode_key_again(struct nocase_check *c, sdb_slice key, bool *
 
         if (size > (size_t)(end - at))
             return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt key", c->table->name);
-        if (is_nocase_part(part) &&
+        if (is_checked_part(c, part) &&
             sdb__ordered_read(at, size, part->descending, c->scratch.data, &read) == ORDERED_TEXT) {
             const struct value text = value_text(c->scratch.data, read.size);
+            const struct part current = {.collation = c->collation, .descending = part->descending};
 
-            TRY(key_add(c->allocator, &c->key, part, &text));
+            TRY(key_add(c->allocator, &c->key, &current, &text));
         } else {
             TRY(sdb__buffer_append(c->allocator, &c->key, at, size));
         }
@@ -67,14 +78,30 @@ static sdb_status encode_key_again(struct nocase_check *c, sdb_slice key, bool *
     return SDB_OK;
 }
 
-static sdb_status find_old_key(struct nocase_check *c, sdb_slice key, sdb_slice value)
+static sdb_status find_old_key(struct key_check *c, sdb_slice key, sdb_slice value)
 {
     (void)value;
     TRY(encode_key_again(c, key, &c->is_found));
     return c->is_found ? SDB_END : SDB_OK;
 }
 
-static sdb_status move_row_of_old_key(struct nocase_check *c, sdb_slice key, sdb_slice row)
+/* The row under `old_key` cannot move to `new_key`, which another row has. */
+static sdb_status fail_equal_keys(const struct key_check *c, sdb_slice old_key, sdb_slice new_key)
+{
+    struct row_name names[2];
+
+    if (c->collation == ORDERED_NOCASE)
+        return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: table '%s' has NOCASE primary keys "
+                    "that differ only after a NUL; delete such rows and run REINDEX, or copy the "
+                    "table into one with a BINARY key", c->table->name);
+    TRY(sdb__row_name(c->txn, c->table, new_key, &names[0]));
+    TRY(sdb__row_name(c->txn, c->table, old_key, &names[1]));
+    return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: table '%s' has equal primary keys %s "
+                "and %s; change or delete such rows, then run REINDEX", c->table->name,
+                names[0].text, names[1].text);
+}
+
+static sdb_status move_row_of_old_key(struct key_check *c, sdb_slice key, sdb_slice row)
 {
     sdb_keyspace *rows = c->table->keyspace;
     sdb_slice new_key, other;
@@ -83,21 +110,23 @@ static sdb_status move_row_of_old_key(struct nocase_check *c, sdb_slice key, sdb
 
     TRY(encode_key_again(c, key, &differs));
     if (!differs) return SDB_OK;
+    if (parts_have_labels(c->parts, c->table->key_count)) /* they depend on the earlier parts */
+        return FAIL(SDB_CONSTRAINT, "the primary key of table '%s' has a TIMESTAMP and a "
+                    "user-defined collation, and cannot be migrated; copy its rows into a new "
+                    "table", c->table->name);
     c->is_found = true;
     new_key = (sdb_slice){c->key.data, c->key.size};
     TRY(sdb__buffer_append(c->allocator, &c->scratch, key.data, key.size));
     TRY(sdb__buffer_append(c->allocator, &c->scratch, row.data, row.size));
     status = sdb_get(c->txn, rows, new_key, &other);
     if (status == SDB_OK)
-        return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: table '%s' has NOCASE primary keys "
-                    "that differ only after a NUL; delete such rows and run REINDEX, or copy the "
-                    "table into one with a BINARY key", c->table->name);
+        return fail_equal_keys(c, (sdb_slice){c->scratch.data, key.size}, new_key);
     if (status != SDB_NOTFOUND) return status;
     TRY(sdb_del(c->txn, rows, (sdb_slice){c->scratch.data, key.size}));
     return sdb_put(c->txn, rows, new_key, (sdb_slice){c->scratch.data + key.size, row.size});
 }
 
-static sdb_status find_text_with_nul(struct nocase_check *c, sdb_slice key, sdb_slice row)
+static sdb_status find_text_with_nul(struct key_check *c, sdb_slice key, sdb_slice row)
 {
     struct value value, *const out = &value;
 
@@ -110,8 +139,8 @@ static sdb_status find_text_with_nul(struct nocase_check *c, sdb_slice key, sdb_
     return c->is_found ? SDB_END : SDB_OK;
 }
 
-static sdb_status visit_keyspace(struct nocase_check *c, sdb_keyspace *keyspace,
-                                 nocase_visit_fn visit, bool *out_found)
+static sdb_status visit_keyspace(struct key_check *c, sdb_keyspace *keyspace,
+                                 key_visit_fn visit, bool *out_found)
 {
     sdb_cursor *cursor;
     sdb_slice key, value;
@@ -126,13 +155,17 @@ static sdb_status visit_keyspace(struct nocase_check *c, sdb_keyspace *keyspace,
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* Makes these the parts to read. False: an earlier release stored no NOCASE text in them. */
-static bool select_nocase_parts(struct nocase_check *c, const struct part *parts, unsigned count)
+/* Selects an index, or the primary key if it is NULL. False: `collation` has no old keys there. */
+static bool select_old_parts(struct key_check *c, const struct index *index,
+                             enum ordered_text collation)
 {
-    c->parts = parts;
-    c->part_count = count;
-    while (c->part_count && !is_nocase_part(&parts[c->part_count - 1])) c->part_count--;
-    return c->part_count && !parts_have_labels(parts, count);
+    const unsigned count = index ? index->count : c->table->key_count;
+
+    c->parts = index ? index->parts : c->table->key;
+    c->part_count = (index ? index->spec : c->table->spec) ? 0 : count;
+    c->collation = (uint8_t)collation;
+    while (c->part_count && !is_checked_part(c, &c->parts[c->part_count - 1])) c->part_count--;
+    return c->part_count && (collation != ORDERED_NOCASE || !parts_have_labels(c->parts, count));
 }
 
 static bool stores_generated_values(const struct table *table)
@@ -167,42 +200,90 @@ static struct made *entry_to_check(const struct schema *schema, const struct tab
     return bsearch(&id, list->items, list->count, sizeof *list->items, compare_id_with_entry);
 }
 
-static bool is_unchecked_entry(const struct made *made)
+static bool is_unchecked_entry(const struct made *made, enum ordered_text collation)
 {
-    return made && made->is_nocase_unchecked;
+    return made &&
+           (collation == ORDERED_NOCASE ? made->is_nocase_unchecked : made->is_time_unchecked);
 }
 
-bool sdb__nocase_is_unchecked(const struct schema *schema, const struct table *table)
+static bool is_unchecked_table(const struct schema *schema, const struct table *table,
+                               enum ordered_text collation)
 {
     for (const struct index *i = table->indexes; i; i = i->next)
-        if (is_unchecked_entry(entry_to_check(schema, table, i))) return true;
-    return is_unchecked_entry(entry_to_check(schema, table, NULL));
+        if (is_unchecked_entry(entry_to_check(schema, table, i), collation)) return true;
+    return is_unchecked_entry(entry_to_check(schema, table, NULL), collation);
 }
 
-static sdb_status check_nocase_table(struct nocase_check *c, const struct schema *schema)
+bool sdb__keys_are_unchecked(const struct schema *schema, const struct table *table)
+{
+    return is_unchecked_table(schema, table, ORDERED_NOCASE) ||
+           is_unchecked_table(schema, table, ORDERED_TIMESTAMP);
+}
+
+/* Stores the result for an index, or for the table if that is NULL. */
+static sdb_status record_check(const struct key_check *c, const struct schema *schema,
+                               const struct index *index, bool is_stale, bool keeps_old_times)
+{
+    struct made made = *entry_to_check(schema, c->table, index);
+    const bool marks_times = made.is_time_unchecked && !keeps_old_times;
+
+    if (!is_stale && !made.is_nocase_unchecked && !marks_times) return SDB_OK;
+    if (marks_times) TRY(sdb__time_keys_need_feature(c->db, c->table, index));
+    if (is_stale) made.data_state = INDEX_STALE;
+    made.is_nocase_unchecked = false;
+    made.entry.has_time_mark |= marks_times;
+    return sdb__schema_write(c->db, c->txn, &made);
+}
+
+/* Rewrites all old TIMESTAMP primary keys, or none if it returns SDB_CONSTRAINT. */
+static sdb_status move_rows_of_old_times(struct key_check *c, bool *out_moved)
+{
+    uint64_t savepoint;
+    sdb_status status;
+
+    *out_moved = false;
+    if (!select_old_parts(c, NULL, ORDERED_TIMESTAMP)) return SDB_OK;
+    TRY(sdb_savepoint_set(c->txn, &savepoint));
+    status = visit_keyspace(c, c->table->keyspace, move_row_of_old_key, out_moved);
+    if (status == SDB_CONSTRAINT) {
+        *out_moved = false;
+        TRY(sdb_savepoint_rollback(c->txn, savepoint));
+    }
+    sdb__savepoint_release(c->txn, savepoint);
+    return status;
+}
+
+static sdb_status check_table_keys(struct key_check *c, const struct schema *schema,
+                                   bool is_explicit)
 {
     const struct table *table = c->table;
-    bool has_moved_rows = false, has_nul = false;
+    const bool checks_nocase = is_unchecked_table(schema, table, ORDERED_NOCASE);
+    bool has_moved_texts = false, has_moved_times = false, has_nul = false;
+    sdb_status times;
 
-    if (!table->spec && table->without_rowid &&
-        select_nocase_parts(c, table->key, table->key_count))
-        TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_rows));
-    if (!table->spec && may_store_comparisons(table))
+    if (checks_nocase && select_old_parts(c, NULL, ORDERED_NOCASE))
+        TRY(visit_keyspace(c, table->keyspace, move_row_of_old_key, &has_moved_texts));
+    if (checks_nocase && !table->spec && may_store_comparisons(table))
         TRY(visit_keyspace(c, table->keyspace, find_text_with_nul, &has_nul));
-    if (has_moved_rows || has_nul) TRY(sdb__db_need_feature(c->db, FEATURE_SQL_TYPES));
+    if (has_moved_texts || has_nul) TRY(sdb__db_need_feature(c->db, FEATURE_SQL_TYPES));
+    times = move_rows_of_old_times(c, &has_moved_times);
+    if (times != SDB_CONSTRAINT || is_explicit) TRY(times);
     for (const struct index *i = table->indexes; i; i = i->next) {
-        bool is_stale = has_moved_rows || (has_nul && (i->has_expressions || i->where));
+        bool is_stale =
+            has_moved_texts || has_moved_times || (has_nul && (i->has_expressions || i->where));
 
-        if (!is_stale && !i->spec && select_nocase_parts(c, i->parts, i->count))
+        if (!is_stale && checks_nocase && select_old_parts(c, i, ORDERED_NOCASE))
             TRY(visit_keyspace(c, i->keyspace, find_old_key, &is_stale));
-        TRY(sdb__schema_mark_checked(c->db, c->txn, entry_to_check(schema, table, i), is_stale));
+        if (!is_stale && select_old_parts(c, i, ORDERED_TIMESTAMP))
+            TRY(visit_keyspace(c, i->keyspace, find_old_key, &is_stale));
+        TRY(record_check(c, schema, i, is_stale, false));
     }
-    return sdb__schema_mark_checked(c->db, c->txn, entry_to_check(schema, table, NULL),
-                                    has_nul && stores_generated_values(table));
+    return record_check(c, schema, NULL, has_nul && stores_generated_values(table),
+                        times != SDB_OK);
 }
 
 /* Needs c->table. */
-static sdb_status init_nocase_check(struct nocase_check *c, const struct sdb_sql *sql)
+static sdb_status init_key_check(struct key_check *c, const struct sdb_sql *sql)
 {
     c->allocator = sql->allocator;
     c->db = sql->databases[c->table->database].db;
@@ -210,24 +291,24 @@ static sdb_status init_nocase_check(struct nocase_check *c, const struct sdb_sql
     return c->nulls ? SDB_OK : SDB_NOMEM;
 }
 
-static void end_nocase_check(struct nocase_check *c)
+static void end_key_check(struct key_check *c)
 {
     sdb__mem_free(c->allocator, c->nulls);
     sdb__buffer_done(c->allocator, &c->key);
     sdb__buffer_done(c->allocator, &c->scratch);
 }
 
-sdb_status sdb__nocase_check(struct sdb_sql *sql, const struct schema *schema,
-                             const struct table *table)
+sdb_status sdb__keys_check(struct sdb_sql *sql, const struct schema *schema,
+                           const struct table *table, bool is_explicit)
 {
-    struct nocase_check c = {.txn = sql->txns[table->database], .table = table};
+    struct key_check c = {.txn = sql->txns[table->database], .table = table};
     sdb_status status;
 
     TRY(sdb__database_may_write(&sql->databases[table->database]));
     TRY(sdb__txn_claim(c.txn, table->keyspace));
-    TRY(init_nocase_check(&c, sql));
-    status = check_nocase_table(&c, schema);
-    end_nocase_check(&c);
+    TRY(init_key_check(&c, sql));
+    status = check_table_keys(&c, schema, is_explicit);
+    end_key_check(&c);
     return status;
 }
 
@@ -236,15 +317,15 @@ sdb_status sdb__nocase_check(struct sdb_sql *sql, const struct schema *schema,
 enum nocase_finding { NOCASE_UNREAD, NOCASE_ABSENT, NOCASE_POSSIBLE };
 
 /* Scans the last commit, which says nothing about a schema of another version. */
-static bool may_find_in_keyspace(struct nocase_check *c, const struct schema *schema,
-                                 sdb_keyspace *keyspace, nocase_visit_fn visit)
+static bool may_find_in_keyspace(struct key_check *c, const struct schema *schema,
+                                 sdb_keyspace *keyspace, key_visit_fn visit)
 {
     const bool aside = sdb__status_aside(true);
     const int database = c->table->database;
     bool is_found = true;
     uint64_t version;
 
-    if (init_nocase_check(c, schema->sql) == SDB_OK &&
+    if (init_key_check(c, schema->sql) == SDB_OK &&
         sdb_txn_begin(c->db, SDB_TXN_READ, &c->txn) == SDB_OK) {
         if (sdb__schema_version(c->db, c->txn, &version) == SDB_OK &&
             version == schema->versions[database] &&
@@ -252,7 +333,7 @@ static bool may_find_in_keyspace(struct nocase_check *c, const struct schema *sc
             is_found = true;
         sdb_txn_abort(c->txn);
     }
-    end_nocase_check(c);
+    end_key_check(c);
     (void)sdb__status_aside(aside);
     return is_found;
 }
@@ -260,7 +341,7 @@ static bool may_find_in_keyspace(struct nocase_check *c, const struct schema *sc
 static bool awaits_nocase_check(const struct schema *schema, const struct table *table)
 {
     return schema->stale_entries && schema->sql && table->keyspace &&
-           sdb__nocase_is_unchecked(schema, table);
+           is_unchecked_table(schema, table, ORDERED_NOCASE);
 }
 
 /* The index that has a part, or NULL for the primary key. */
@@ -275,17 +356,14 @@ static const struct index *index_with_part(const struct table *table, const stru
 bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *table,
                                const struct part *part)
 {
-    struct nocase_check c = {.table = table};
+    struct key_check c = {.table = table};
     const struct index *index;
     struct made *made;
 
     if (!is_nocase_part(part) || !awaits_nocase_check(schema, table)) return false;
     index = index_with_part(table, part);
     made = entry_to_check(schema, table, index);
-    if (!made || (index ? index->spec : table->spec) ||
-        !select_nocase_parts(&c, index ? index->parts : table->key,
-                             index ? index->count : table->key_count))
-        return false;
+    if (!made || !select_old_parts(&c, index, ORDERED_NOCASE)) return false;
     if (made->old_keys == NOCASE_UNREAD)
         made->old_keys = may_find_in_keyspace(&c, schema, made->keyspace, find_old_key)
                              ? NOCASE_POSSIBLE : NOCASE_ABSENT;
@@ -295,7 +373,7 @@ bool sdb__nocase_has_old_order(const struct schema *schema, const struct table *
 bool sdb__nocase_has_old_results(const struct schema *schema, const struct index *index)
 {
     const struct table *table = index->table;
-    struct nocase_check c = {.table = table};
+    struct key_check c = {.table = table};
     struct made *made;
 
     if ((!index->has_expressions && !index->where) || index->spec || table->spec ||
