@@ -7,7 +7,7 @@
  *
  *   compared with           converted              refused
  *   the time of a series    every operand          all that is not a time
- *   DATE, TIMESTAMP(TZ)     all but text columns   a range bound that does not sort like a time;
+ *   DATE, TIMESTAMP(TZ)     every operand          a range bound that does not sort like a time;
  *                                                  any other literal but a time or a placeholder
  *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
  *
@@ -101,12 +101,15 @@ static sdb_status convert_time(const struct time_conversion *how, struct arena *
 
     if (value_is_number(v) && how->refuses && how->form != FORM_AS_GIVEN)
         TRY(sdb__value_to_text(arena, v, &text));
+    if (text.type == VALUE_BLOB && how->refuses && how->form != FORM_AS_GIVEN) return SDB_END;
     if (text.type != VALUE_TEXT) return SDB_OK;
     if (how->form == FORM_AS_GIVEN) return is_unsortable_date(v) ? SDB_END : SDB_OK;
     status = sdb__time_literal_parse(arena, how->form == FORM_SERIES, &text);
     if (status == SDB_END && how->refuses != REFUSES_ALL &&
-        (!how->refuses || sorts_like_a_time(text.data, text.size)))
+        (!how->refuses || sorts_like_a_time(text.data, text.size))) {
+        *v = text; /* a year as a number would sort before all text */
         return SDB_OK;
+    }
     TRY(status);
     if (how->form == FORM_ZONED)
         TRY(sdb__strict_take(strict_of(STRICT_TIMESTAMPTZ), arena, &text));
@@ -127,6 +130,7 @@ static sdb_status call_conversion(const struct call *call, const struct value *c
     *out = *args[0];
     status = convert_time((const struct time_conversion *)call->function, call->arena, out);
     if (status != SDB_END) return status;
+    if (out->type == VALUE_BLOB) return FAIL(SDB_INVALID, "a time cannot be compared with a blob");
     if (value_is_number(out))
         return FAIL(SDB_INVALID, "a time cannot be compared with a number; use "
                     "datetime(seconds, 'unixepoch')");
@@ -267,17 +271,16 @@ static int form_rank(struct expr *x)
     return is_fixed_time(x) ? 2 : may_have_index(x) ? 4 : 3;
 }
 
-/* A text column, or an unchecked column of the same type, is not converted. */
-static bool is_compared_as_text(struct expr *time, const struct expr *other)
+/* An unchecked DATE column is not converted, and neither is a text column in a definition. */
+static bool is_compared_as_text(const struct typing *t, struct expr *time, const struct expr *other)
 {
     const struct strict type = time->strict;
 
     if (other->kind != EXPR_COLUMN || strict_is_own(other->strict) || type.flags & TIME_OF_SERIES)
         return false;
-    /* A computed timestamp, as from generate_series(), is often joined with dates in text. */
-    if (type.type != STRICT_DATE && !(type.flags & TIME_PADDED)) return false;
-    return other->strict.hint ? other->strict.hint == STRICT_DATE && type.type == STRICT_DATE
-                              : time->kind == EXPR_COLUMN || time->kind == EXPR_SELECT;
+    if (other->strict.hint) return other->strict.hint == STRICT_DATE && type.type == STRICT_DATE;
+    return t->origin == TYPING_DEFINITION && time->kind == EXPR_COLUMN &&
+           (type.type == STRICT_DATE || type.flags & TIME_PADDED);
 }
 
 /* Stored results and constraints compare a text column with all bytes of a stored timestamp. */
@@ -295,9 +298,8 @@ static void convert_comparison(const struct typing *t, struct expr *x)
     const struct strict type = (*time)->strict;
 
     if (compares_as_is(type, (*other)->strict)) return;
-    if (is_compared_as_text(*time, *other)) {
-        if (t->origin == TYPING_DEFINITION && type.flags & TIME_PADDED)
-            collate_as_bytes(t->p, other);
+    if (is_compared_as_text(t, *time, *other)) {
+        if (type.flags & TIME_PADDED) collate_as_bytes(t->p, other);
     } else if (type.flags & TIME_UNCHECKED && is_irregular_time(t->p, *other)) {
         /* The column may hold times in the literal's form too, so both sides are converted. */
         apply_conversion(t->p, FORM_SERIES, REFUSES_NOTHING, time);
@@ -319,7 +321,7 @@ static void convert_subquery(const struct typing *t, struct expr **left, struct 
     other = select->columns[column].strict;
     if (compares_as_is(own, other)) return;
     if (!strict_is_datetime(own)) {
-        if ((*left)->kind != EXPR_COLUMN || other.flags & TIME_OF_SERIES)
+        if (!own.hint || (*left)->kind != EXPR_COLUMN || other.flags & TIME_OF_SERIES)
             convert_operand(t, other, OP_EQ, left);
         return;
     }

@@ -68,6 +68,9 @@ static const char *const answers[][2] = {
      "SELECT sum(x) / 2 FROM c", "3.5"},
     {"SELECT CAST((SELECT count(*) FROM t) AS DECIMAL(9, 2)) / 2", "1.5"},
     {"SELECT CAST(3 AS DECIMAL(9, 2)) / 2", "1"},
+    {"SELECT max(d) > 2030, max(d) >= 2024 FROM t", "0|1"},
+    {"SELECT n FROM t, (SELECT '2024-03-01T10:00:00.5' s UNION SELECT '2024-2-1') WHERE ts = s "
+     "AND s IN (SELECT ts FROM t) AND nullif(ts, s) IS NULL ORDER BY n", "1;2"},
     {WHERE("json_array(p * 1)::JSON -> 0 > 19.5"), "2;3"},
     {WHERE("d < 'never' || n AND d > '2024-02' || ''"), "2;3"},
     {"SELECT month(CAST(s AS DATE)), count(*) FROM (SELECT d || '' s FROM t) "
