@@ -283,7 +283,7 @@ sdb_status sdb__vector_is_listed(struct worker *w, const struct node *node, stru
 }
 
 /* The element of a vector that equals an item of a list. False: there is none. */
-static bool element_of(const struct vector *v, struct value item, int64_t *out)
+static bool element_of(const struct vector *v, struct value item, uint8_t collation, int64_t *out)
 {
     char text[DECIMAL_TEXT];
     struct decimal d;
@@ -296,6 +296,9 @@ static bool element_of(const struct vector *v, struct value item, int64_t *out)
             return false;
         item = value_text(text, sdb__decimal_write(&d, text));
     }
+    if (collation == ORDERED_TIMESTAMP)
+        return sdb__vector_parse(v->type, TIMESTAMP_TRIMMED, item.data,
+                                 ordered_timestamp_size(item.data, item.size), out);
     return sdb__vector_parse(v->type, v->scale, item.data, item.size, out);
 }
 
@@ -303,10 +306,13 @@ static bool element_of(const struct vector *v, struct value item, int64_t *out)
 static sdb_status bind_elements(struct worker *w, const struct node *node, const struct vector *v)
 {
     struct node_state *state = w->states[node->id];
+    const uint8_t collation = node->tagged.collation;
+    const bool is_by_value = v->type == VECTOR_DECIMAL ||
+                             (collation == ORDERED_TIMESTAMP && v->scale < TIMESTAMP_ZONED);
 
     if (v->type == VECTOR_INT ? !node->is_int_list
                               : !vector_is_coded_text(v) || !compares_words(v, &node->tagged) ||
-                                    (v->type != VECTOR_DECIMAL && node->tagged.collation))
+                                    (collation && !is_by_value))
         return SDB_END;
     if (vector_same_form(&state->bound, v)) return SDB_OK;
     if (!state->list)
@@ -315,7 +321,8 @@ static sdb_status bind_elements(struct worker *w, const struct node *node, const
     state->bound = *v;
     state->list_count = 0;
     for (unsigned i = 0; i < node->list_count; i++)
-        state->list_count += element_of(v, node->list[i], &state->list[state->list_count]);
+        state->list_count +=
+            element_of(v, node->list[i], collation, &state->list[state->list_count]);
     return SDB_OK;
 }
 

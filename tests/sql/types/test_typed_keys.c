@@ -89,6 +89,7 @@ START_TEST(equal_timestamps_tie_and_keep_their_text)
     GIVES("SELECT n FROM t WHERE ts <= " TEN "' ORDER BY n", "1;2;3");
     GIVES("SELECT n FROM t WHERE ts > " TEN ".00'", "0");
     GIVES("SELECT n FROM t WHERE ts = " TEN ".0100' COLLATE NOCASE", "0");
+    GIVES("SELECT sum(n) FROM t WHERE ts IN (" TEN ".00', " TEN "', " TEN ".5')", "6");
     GIVES("SELECT n FROM t WHERE ts LIKE " TEN ".00%'", "1");
     GIVES("SELECT n FROM t WHERE CAST(ts AS TEXT) = " TEN ".0'", "2");
     GIVES("SELECT count(DISTINCT ts), count(DISTINCT CAST(ts AS TEXT)) FROM t", "2|4");
