@@ -5,7 +5,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/schema/strict.h"
 
 enum affinity sdb__expr_affinity(const struct expr *x)
 {

@@ -18,6 +18,13 @@ bool sdb__expr_has_collation(const struct expr *x);
 enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
 enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
 
+/* The collation of a stored TIMESTAMP. Those for plain text do not tell its values apart. */
+static inline enum ordered_text time_collation(unsigned declared)
+{
+    return declared <= ORDERED_RTRIM ? ORDERED_TIMESTAMP : (enum ordered_text)declared;
+}
+
+
 bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
 /* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
 bool sdb__expr_is_steady(const struct expr *x, bool deep);

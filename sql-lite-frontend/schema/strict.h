@@ -38,13 +38,6 @@ const char *sdb__strict_base_name(struct strict type);
 const char *sdb__strict_name(struct strict type, char buffer[STRICT_NAME_MAX]);
 enum affinity sdb__strict_affinity(struct strict type);
 enum ordered_text sdb__strict_collation(struct strict type);
-
-/* The collation of a stored TIMESTAMP. Those for plain text do not tell its values apart. */
-static inline enum ordered_text time_collation(unsigned declared)
-{
-    return declared <= ORDERED_RTRIM ? ORDERED_TIMESTAMP : (enum ordered_text)declared;
-}
-
 /*
  * Has a value, which has met the type's affinity, be as the type stores it. END: it is none of that
  * type. SDB_NOMEM.

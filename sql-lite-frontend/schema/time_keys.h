@@ -10,6 +10,7 @@
 #ifndef SDB_SQL_SCHEMA_TIME_KEYS_H
 #define SDB_SQL_SCHEMA_TIME_KEYS_H
 
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/schema/schema.h"
 
 /* Whether a part holds a stored TIMESTAMP. The key must not belong to an access method. */
