@@ -14,11 +14,13 @@
 static sdb_status compute(struct execution *e, struct node *node, struct code *code,
                           struct value *out)
 {
+    const bool of_step = e->run->of_step;
     const struct value *value;
     sdb_status status;
 
     if (code->queries) sdb__vector_count_memory(e);
     status = sdb__code_value(code, &e->query->op->eval, &value);
+    e->run->of_step |= of_step; /* a subquery that fails does not restore it */
     *out = value_null();
     /* A subquery may have left a CTE incomplete, which nothing must read afterwards. */
     if (status_rejects_value(status) && !(code->queries && e->query->reads_cte))
