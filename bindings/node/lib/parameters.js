@@ -2,8 +2,9 @@
 // Matches the arguments of a call to the parameters of a statement.
 'use strict';
 
+const { types } = require('node:util');
 const { isPlainObject } = require('./check');
-const { checkValue } = require('./wire');
+const { VECTOR_ARRAYS, checkParameter, elementOf } = require('./wire');
 
 /** @param {unknown} value */
 const isScalar = value => typeof value !== 'object' || value === null || ArrayBuffer.isView(value);
@@ -31,7 +32,7 @@ class Parameters {
         if (named) throw new TypeError('named parameters must be given in a single object');
         named = arg;
       } else {
-        checkValue(arg);
+        checkParameter(arg);
         anonymous.push(arg);
       }
     }
@@ -58,9 +59,13 @@ class Parameters {
 /** Checks values that are used later, and copies those that can change. */
 function retain(/** @type {unknown[]} */ values) {
   return values.map(value => {
-    checkValue(value);
+    checkParameter(value);
+    if (types.isDate(value)) return new Date(value);
     if (!ArrayBuffer.isView(value)) return value;
-    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+    const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
+    const element = elementOf(value);
+    if (element < 0) return bytes;
+    return new (Reflect.get(globalThis, VECTOR_ARRAYS[element]))(bytes.buffer);
   });
 }
 

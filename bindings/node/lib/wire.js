@@ -5,11 +5,13 @@
 // message is written or read: collect the values first, and convert them afterwards.
 'use strict';
 
+const { types } = require('node:util');
 const { native } = require('./native');
 
 /** @typedef {null | number | bigint | string | Buffer} Value */
 
 const NULL = 0, INT32 = 1, INT64 = 2, REAL = 3, TEXT = 4, BLOB = 5, POOLED = 6, END = 7;
+const TYPED = 8, VECTOR = 9;
 const KIND_AT = 4, TRANSACTION_AT = 5, HEADER_BYTES = 6;
 const FIXED_BYTES = 9; // the most that a value takes beside its text or bytes
 const SHORT = 48; // up to this length, a loop is faster than a call into Node.js
@@ -33,6 +35,30 @@ function checkValue(value) {
     throw new TypeError(
       `an SQL value must be a number, string, bigint, Buffer or null, got ${typeof value}`);
   }
+}
+
+/**
+ * Throws unless the value can be the parameter of a statement.
+ * @param {unknown} value
+ */
+function checkParameter(value) {
+  if (typeof value !== 'boolean' && !types.isDate(value)) checkValue(value);
+}
+
+/** The arrays that are bound as vectors, in the order of `elements` in src/node_statement.c. */
+const VECTOR_ARRAYS = ['Float32Array', 'Float64Array', 'Float16Array', 'Int8Array'];
+const DIMENSIONS_MAX = 16000;
+const typedArrayPrototype = Object.getPrototypeOf(Uint8Array.prototype);
+
+/** Returns the built-in class of a typed array, also if it is a subclass. @param {object} view */
+const arrayClassOf = view => Reflect.get(typedArrayPrototype, Symbol.toStringTag, view);
+
+/** Returns a value's position in VECTOR_ARRAYS, or -1 if it is not a vector. */
+function elementOf(/** @type {unknown} */ value) {
+  const element = ArrayBuffer.isView(value) ? VECTOR_ARRAYS.indexOf(arrayClassOf(value)) : -1;
+  if (element < 0) return -1;
+  const length = Reflect.get(typedArrayPrototype, 'length', value);
+  return length > 0 && length <= DIMENSIONS_MAX ? element : -1;
 }
 
 class Writer {
@@ -139,6 +165,34 @@ class Writer {
     for (let i = 0; i < values.length; i++) this.value(values[i]);
     return this;
   }
+
+  /** @param {number} tag @param {string | number} type @param {unknown} value */
+  #withType(tag, type, value) {
+    this.#grow(1);
+    this.bytes[this.at++] = tag;
+    this.value(type);
+    this.value(value);
+  }
+
+  /** @param {unknown} value */
+  #parameter(value) {
+    const element = elementOf(value);
+    if (element >= 0) {
+      this.#withType(VECTOR, element, value);
+    } else if (typeof value === 'boolean') {
+      this.#withType(TYPED, 'BOOLEAN', value ? '1' : '0');
+    } else if (typeof value === 'object' && types.isDate(value)) {
+      this.#withType(TYPED, 'TIMESTAMPTZ', Date.prototype.toISOString.call(value));
+    } else {
+      this.value(value);
+    }
+  }
+
+  /** Writes the parameters of a statement, with their types. @param {readonly unknown[]} values */
+  parameters(values) {
+    for (let i = 0; i < values.length; i++) this.#parameter(values[i]);
+    return this;
+  }
 }
 
 class Reader {
@@ -232,4 +286,7 @@ class Reader {
   }
 }
 
-module.exports = { Kind, checkValue, writer: new Writer(), reader: new Reader() };
+module.exports = {
+  Kind, VECTOR_ARRAYS, checkParameter, checkValue, elementOf,
+  writer: new Writer(), reader: new Reader(),
+};

@@ -94,6 +94,37 @@ static sdb_status bind_value(sdb_stmt *stmt, unsigned number, struct wire_value 
     }
 }
 
+static sdb_status bind_typed(sdb_stmt *stmt, unsigned number, struct wire_reader *in)
+{
+    const char *type = take_string(in);
+    const sdb_slice text = take_bytes(in);
+
+    return sdb_stmt_bind_typed(stmt, number, type, text.data, text.size);
+}
+
+static sdb_status bind_vector(sdb_stmt *stmt, unsigned number, struct wire_reader *in)
+{
+    static const struct {
+        sdb_element type;
+        size_t bytes;
+    } elements[] = {{SDB_ELEMENT_FLOAT32, 4}, {SDB_ELEMENT_FLOAT64, 8}, {SDB_ELEMENT_FLOAT16, 2},
+                    {SDB_ELEMENT_INT8, 1}}; /* as VECTOR_ARRAYS in lib/wire.js */
+    const uint64_t index = take_count(in);
+    const sdb_slice data = take_bytes(in);
+
+    if (index >= sizeof elements / sizeof *elements)
+        return sdb_call_fail(NULL, SDB_INVALID, "unknown type of vector");
+    return sdb_stmt_bind_vector(stmt, number, elements[index].type, data.data,
+                                data.size / elements[index].bytes);
+}
+
+static sdb_status bind_parameter(sdb_stmt *stmt, unsigned number, struct wire_reader *in)
+{
+    if (take_tag(in, TAG_TYPED)) return bind_typed(stmt, number, in);
+    if (take_tag(in, TAG_VECTOR)) return bind_vector(stmt, number, in);
+    return bind_value(stmt, number, take_value(in));
+}
+
 static sdb_status log_statement(struct session *s, sqlite3_stmt *stmt)
 {
     if (!s->is_verbose) return SDB_OK;
@@ -106,7 +137,7 @@ static sdb_status start(struct session *s, struct statement *statement, struct w
     sdb_stmt *stmt = bridge_stmt(statement->stmt);
 
     statement->has_large_parameters = in->end - in->at > KEPT_PARAMETER_BYTES;
-    for (unsigned i = 1; in->at < in->end; i++) PROPAGATE(bind_value(stmt, i, take_value(in)));
+    for (unsigned i = 1; in->at < in->end; i++) PROPAGATE(bind_parameter(stmt, i, in));
     return log_statement(s, statement->stmt);
 }
 

@@ -30,7 +30,9 @@ enum wire_tag {
     TAG_TEXT,   /* a 32-bit size and UTF-8; from JavaScript, a NUL follows */
     TAG_BLOB,   /* a 32-bit size and bytes */
     TAG_POOLED, /* an 8-bit size: that many further characters of the pool */
-    TAG_END     /* ends a list */
+    TAG_END,    /* ends a list */
+    TAG_TYPED,  /* of a parameter; two values follow: the name of its SQL type, and its text */
+    TAG_VECTOR  /* of a parameter; two values follow: the type of its elements, and their bytes */
 };
 
 struct wire_value {
@@ -87,6 +89,15 @@ struct wire_value take_value(struct wire_reader *in);
 uint64_t take_count(struct wire_reader *in);
 /* NULL unless the value is text. */
 const char *take_string(struct wire_reader *in);
+
+/* Passes the next tag if it is this one. */
+static inline bool take_tag(struct wire_reader *in, enum wire_tag tag)
+{
+    const bool is_next = in->at < in->end && *in->at == tag;
+
+    in->at += is_next;
+    return is_next;
+}
 
 static inline sdb_slice take_bytes(struct wire_reader *in)
 {

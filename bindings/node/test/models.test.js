@@ -24,6 +24,23 @@ function counts(db) {
   ];
 }
 
+test('a vector keeps the type of its elements', async t => {
+  const db = open(t).exec('CREATE TABLE t(v VECTOR(2)) STRICT; CREATE TABLE plain(b BLOB)');
+  db.prepare('INSERT INTO t VALUES (?)').run(Float64Array.of(5, 1));
+  const distance = db.prepare('SELECT l2_distance(v, ?) FROM t').pluck();
+  for (const Kind of [Float32Array, Float64Array, Int8Array]) {
+    const vector = Kind.of(0, 2, 1).subarray(1);
+    equal(distance.get(vector), 3);
+    equal(await distance.getAsync(vector), 3);
+    deepEqual([...distance.iterate(vector)], [3]);
+  }
+  for (const length of [0, 2, 16001]) {
+    const data = new Float64Array(length).fill(NaN);
+    deepEqual(db.prepare('INSERT INTO plain VALUES (?) RETURNING b').pluck().get(data),
+      Buffer.from(data.buffer));
+  }
+});
+
 test('typed arrays are vectors', t => {
   const db = open(t).exec('CREATE TABLE t(v VECTOR(2)) STRICT');
   db.exec('CREATE INDEX i ON t USING vector(v)');

@@ -21,9 +21,29 @@ test('values of every type and size survive a round trip', t => {
     equal(scalar(db, 'SELECT ?', big), Number(big));
   }
   throws(() => echo.get(2n ** 63n, 1), RangeError);
-  for (const bad of [true, new Date(), Symbol(), () => 1]) {
+  for (const bad of [new Map(), Symbol(), () => 1]) {
     throws(() => echo.get(bad, 1), TypeError);
   }
+});
+
+test('booleans and dates keep their types', async t => {
+  const db = open(t).exec(`CREATE TABLE visit(at TIMESTAMP, paid BOOLEAN) STRICT;
+    CREATE TABLE plain(at, paid)`);
+  const old = new Date('2019-05-05T08:00:00Z'), now = new Date('2024-02-29T10:00:00.5+02:00');
+  db.prepare('INSERT INTO visit VALUES (?, ?), (?, ?)').run(old, false, [now, true]);
+  deepEqual(db.prepare('SELECT * FROM visit WHERE at = @now AND paid = @paid').raw()
+    .all({ now, paid: true }), [['2024-02-29 08:00:00.500', 1]]);
+  const recent = db.prepare('SELECT count(*) FROM visit WHERE at > ? - INTERVAL 7 DAY').pluck();
+  equal(recent.get(now), 1);
+  throws(() => scalar(db, 'SELECT count(*) FROM visit WHERE at > ? - 7', now), /not defined/);
+  const pending = recent.getAsync(old);
+  old.setFullYear(2030);
+  equal(await pending, 2);
+  db.prepare('INSERT INTO plain VALUES (?, ?)').run(now, true);
+  deepEqual(db.prepare('SELECT * FROM plain WHERE at = ?').raw().get(now), [now.toISOString(), 1]);
+  throws(() => recent.get(new Date(NaN)), RangeError);
+  throws(() => recent.get(new Date('+012000-01-01')), /TIMESTAMPTZ/);
+  throws(() => db.keyspace('k').put('a', true), TypeError);
 });
 
 test('parameters are positional, named or bound', t => {
