@@ -149,11 +149,24 @@ static bool compares_by_type(const struct parse *p, struct param_type *param,
            (other->strict.hint || is_certain(sdb__expr_type(other)));
 }
 
-static void type_compared(const struct typing *t, struct expr *x, const struct expr *other)
+/* The text of an interval has no useful order, but finds what it stored in a plain column. */
+static bool finds_stored_interval(const struct expr *test, const struct param_type *param,
+                                  const struct expr *other)
+{
+    const bool orders = test->kind == EXPR_BINARY ? test->op >= OP_LT && test->op <= OP_GE
+                                                  : test->op == OP_AND;
+
+    return param->bound.type == STRICT_INTERVAL && !orders && other->kind == EXPR_COLUMN &&
+           !is_certain(sdb__expr_type(other));
+}
+
+static void type_compared(const struct typing *t, const struct expr *test, struct expr *x,
+                          const struct expr *other)
 {
     struct param_type *param = typed_param_of(t->p, x);
 
-    if (param && compares_by_type(t->p, param, other)) give_type(t, x);
+    if (param && !finds_stored_interval(test, param, other) && compares_by_type(t->p, param, other))
+        give_type(t, x);
 }
 
 static void type_computed(const struct typing *t, struct expr *x, unsigned op,
@@ -204,14 +217,14 @@ static void type_listed(const struct typing *t, struct expr *x)
     const bool has_results = sdb__expr_is_choice(x);
 
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
-        type_compared(t, x->left, i->expr);
-        type_compared(t, i->expr, x->left);
+        type_compared(t, x, x->left, i->expr);
+        type_compared(t, x, i->expr, x->left);
     }
     if (x->select && x->select->column_count == 1) {
         const struct fact *fact = x->select->columns;
 
-        type_compared(t, x->left, &(struct expr){.kind = EXPR_COLUMN, .strict = fact->strict,
-                                                 .affinity = fact->own_affinity});
+        type_compared(t, x, x->left, &(struct expr){.kind = EXPR_COLUMN, .strict = fact->strict,
+                                                    .affinity = fact->own_affinity});
     }
 }
 
@@ -219,8 +232,8 @@ void sdb__type_param_operands(const struct typing *t, struct expr *x)
 {
     if (!t->p->param_types) return;
     if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT) {
-        type_compared(t, x->left, x->right);
-        type_compared(t, x->right, x->left);
+        type_compared(t, x, x->left, x->right);
+        type_compared(t, x, x->right, x->left);
     } else if (expr_is_arithmetic(x)) {
         type_computed(t, x->left, x->op, x->right);
         type_computed(t, x->right, x->op, x->left);
@@ -234,9 +247,18 @@ void sdb__type_param_operands(const struct typing *t, struct expr *x)
     if (sdb__expr_is_choice(x)) type_branches(t, x);
 }
 
+/* Any subquery or CTE of such a statement may supply the values that it stores. */
+static bool stores_in_plain_table(const struct statement *s)
+{
+    const struct table *table = s && s->change ? s->change->table->table : NULL;
+
+    return table && s->kind != STATEMENT_DELETE && !table->strict && !table->is_typed;
+}
+
 void sdb__type_param_results(const struct typing *t, struct select *core)
 {
-    if (!t->p->param_types || core->has_plain_params) return;
+    if (!t->p->param_types || core->has_plain_params || stores_in_plain_table(t->p->statement))
+        return;
     for (struct item *i = core->result.first; i; i = i->next) give_type(t, i->expr);
     for (struct rows *row = core->values; row; row = row->next)
         for (struct item *i = row->items.first; i; i = i->next) give_type(t, i->expr);
