@@ -7,7 +7,7 @@ import re
 import sys
 import time as clock
 from collections.abc import Callable
-from datetime import date, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
@@ -23,6 +23,12 @@ Duration: TypeAlias = float | timedelta
 Bytes: TypeAlias = bytes | bytearray | memoryview | str
 _Converter: TypeAlias = tuple[Callable[[Any], Any], bool]  # and whether it takes bytes
 _MISSING = object()
+_MINUTE = timedelta(minutes=1)
+_LAST_INSTANT = datetime.max.replace(tzinfo=UTC)
+# By the format of a buffer: the type of a vector's elements.
+_ELEMENTS = {"f": "float32", "d": "float64", "e": "float16", "b": "int8"}
+_MAX_DIMENSIONS = 16000
+_MAX_DIGITS = 1000
 
 
 class PrepareProtocol:
@@ -61,11 +67,27 @@ def check_range(name: str, value: int, low: int = 0, high: int = 2**63 - 1) -> i
 # ---- parameters ----
 
 
+class TypedText(str):
+    """Text that is bound with an SQL type. Logs and event handlers see an ordinary string."""
+
+    kind: str
+
+    @classmethod
+    def of(cls, kind: str, text: str) -> "TypedText":
+        typed = cls(text)
+        typed.kind = kind
+        return typed
+
+
+def _decimal_text(value: Decimal) -> str:
+    if not value.is_finite() or abs(value.adjusted()) > _MAX_DIGITS:
+        raise DataError(f"a DECIMAL cannot hold {value}")
+    return format(value, "f")
+
+
 def _adapt_decimal(value: Decimal) -> int | float | str:
     """Prefer a number with the same digits, because SQL sorts any text after all numbers."""
-    if not value.is_finite() or abs(value.adjusted()) > 1000:
-        raise DataError(f"a DECIMAL cannot hold {value}")
-    text = format(value, "f")
+    text = _decimal_text(value)
     if "." not in text and -(2**63) <= value < 2**63:
         return int(value)
     return float(value) if Decimal(f"{float(value):.15g}") == value else text
@@ -109,13 +131,19 @@ def adapt(value: Any, protocol: Any = PrepareProtocol, default: Any = _MISSING, 
     return default
 
 
-def adapt_parameter(value: Any, number: int) -> Any:
-    """Return a value of one of SQL's five types. Number 0 is the result of a function."""
-    value = adapt(value, PrepareProtocol, value)
+def _normalize(value: Any) -> Any:
+    """Apply an adapter of the application, and replace a NumPy scalar with Python's."""
+    builtin = _BUILTIN_ADAPTERS.get(type(value))
+    if not builtin or adapters.get((type(value), PrepareProtocol)) is not builtin:
+        value = adapt(value, PrepareProtocol, value)
     numpy = sys.modules.get("numpy")
     if numpy and isinstance(value, numpy.generic):  # its buffer would be stored as a blob
         kind = value.dtype.kind
         value = (value.astype(kind + "8[us]") if kind in "mM" else value).item()
+    return value
+
+
+def _plain_value(value: Any, number: int) -> Any:
     if value is None or isinstance(value, (str, int, float, bytes)):
         return value
     for base, adapter in _BUILTIN_ADAPTERS.items():
@@ -126,6 +154,49 @@ def adapt_parameter(value: Any, number: int) -> Any:
     except TypeError:
         prefix = f"Error binding parameter {number}: " if number else ""
         raise ProgrammingError(f"{prefix}type '{type(value).__name__}' is not supported") from None
+
+
+def _type_of_datetime(value: datetime) -> str | None:
+    offset = value.utcoffset()
+    if offset is None:
+        return "TIMESTAMP"
+    is_in_range = value.year < datetime.max.year or value <= _LAST_INSTANT
+    return "TIMESTAMPTZ" if is_in_range and not offset % _MINUTE else None
+
+
+def _type_of(value: Any) -> str | None:
+    """Return the SQL type of a value that is adapted to text, or None if none can hold it."""
+    if isinstance(value, date):
+        return _type_of_datetime(value) if isinstance(value, datetime) else "DATE"
+    if isinstance(value, time):
+        return "TIME" if value.utcoffset() is None else None
+    if isinstance(value, (timedelta, Interval)):
+        return "INTERVAL"
+    return "UUID" if isinstance(value, UUID) else None
+
+
+def adapt_result(value: Any) -> Any:
+    """Return the result of a function as a value of one of SQLite's five types."""
+    return _plain_value(_normalize(value), 0)
+
+
+def adapt_parameter(value: Any, number: int) -> Any:
+    """Return a value of one of SQLite's five types, or a pair: (type, text) or (element, bytes)."""
+    value = _normalize(value)
+    if isinstance(value, TypedText):
+        return value.kind, value
+    if isinstance(value, Decimal):
+        text = _decimal_text(value)
+        if len(text.lstrip("-0").replace(".", "")) > _MAX_DIGITS:
+            raise DataError(f"a DECIMAL has at most {_MAX_DIGITS} digits; round it, or bind a str")
+        return "DECIMAL", text
+    plain = _plain_value(value, number)
+    if isinstance(plain, memoryview):
+        element = _ELEMENTS.get(plain.format.lstrip("@=<"))
+        is_vector = element and 0 < plain.nbytes <= _MAX_DIMENSIONS * plain.itemsize
+        return (element, plain.tobytes()) if is_vector else plain
+    kind = None if plain is None else _type_of(value)
+    return (kind, plain) if kind else plain
 
 
 # ---- results ----

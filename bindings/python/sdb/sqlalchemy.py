@@ -10,13 +10,14 @@ from typing import Any
 
 from sqlalchemy import Index, Table, pool, types
 from sqlalchemy.dialects import registry
-from sqlalchemy.dialects.sqlite.base import SQLiteDDLCompiler
+from sqlalchemy.dialects.sqlite.base import DATETIME, TIME, SQLiteDDLCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import sdb
 
 from . import _ddl, _values
 
+_SQLITE_TYPES = SQLiteDialect_pysqlite.colspecs
 _HAS_SQLITE_STRICT = "strict" in dict(SQLiteDialect_pysqlite.construct_arguments)[Table]
 
 
@@ -35,6 +36,35 @@ class _Numeric(types.Numeric):
             return Decimal(value if isinstance(value, str) else f"{Decimal(value):.{scale}f}")
 
         return convert
+
+
+class _TypedTime(types.TypeEngine):
+    """Binds the text that SQLite's dialect writes for a date or a time, with its SQL type."""
+
+    sql_type: str
+
+    def bind_processor(self, dialect: Any) -> Any:
+        write = super().bind_processor(dialect)
+        if not write or self._storage_format != type(self)._storage_format:
+            return write  # the driver adapts the value, or SQL may be unable to read the format
+        kind = self.sql_type
+        return lambda value: None if value is None else _values.TypedText.of(kind, write(value))
+
+
+class _Date(_TypedTime, _SQLITE_TYPES[types.Date]):  # type: ignore[misc,valid-type]
+    sql_type = "DATE"
+
+
+class _DateTime(_TypedTime, _SQLITE_TYPES[types.DateTime]):  # type: ignore[misc,valid-type]
+    sql_type = "TIMESTAMP"
+
+
+class _Timestamp(_TypedTime, _SQLITE_TYPES[types.TIMESTAMP]):  # type: ignore[misc,valid-type]
+    sql_type = "TIMESTAMP"
+
+
+class _Time(_TypedTime, _SQLITE_TYPES[types.Time]):  # type: ignore[misc,valid-type]
+    sql_type = "TIME"
 
 
 class _NativeType(types.UserDefinedType):
@@ -102,7 +132,9 @@ class Dialect(SQLiteDialect_pysqlite):
     driver = "sdb"
     supports_statement_cache = True
     colspecs = {
-        **SQLiteDialect_pysqlite.colspecs, types.Numeric: _Numeric, types.Float: types.Float
+        **_SQLITE_TYPES, types.Numeric: _Numeric, types.Float: types.Float, types.Date: _Date,
+        types.DateTime: _DateTime, types.TIMESTAMP: _Timestamp, types.Time: _Time,
+        DATETIME: DATETIME, TIME: TIME,  # an application may have overridden their methods
     }
     ischema_names = {
         **SQLiteDialect_pysqlite.ischema_names, "INTERVAL": INTERVAL, "UUID": UUID,

@@ -43,7 +43,7 @@
 extern struct module_state {
     PyTypeObject *connection_type, *cursor_type, *handle_type, *keyspace_type, *row_type;
     PyObject *programming_error, *operational_error, *make_error; /* of sdb._errors */
-    PyObject *adapt_parameter, *describe, *expiry_after;          /* of sdb._values */
+    PyObject *adapt_parameter, *adapt_result, *describe, *expiry_after; /* of sdb._values */
     bool adapts_base_types, prints_callback_errors;
     unsigned forks;
 } module;

@@ -59,7 +59,7 @@ static void give_result(sqlite3_context *context, PyObject *result)
     struct byte_view view;
 
     if (result && !is_base_type(result))
-        result = PyObject_CallFunction(module.adapt_parameter, "Ni", result, 0);
+        result = PyObject_CallFunction(module.adapt_result, "(N)", result);
     if (!result) return;
     if (result == Py_None) {
         sqlite3_result_null(context);

@@ -93,6 +93,7 @@ static bool fill_module(PyObject *self)
            import_name("sdb._errors", "OperationalError", &module.operational_error) &&
            import_name("sdb._errors", "make_error", &module.make_error) &&
            import_name("sdb._values", "adapt_parameter", &module.adapt_parameter) &&
+           import_name("sdb._values", "adapt_result", &module.adapt_result) &&
            import_name("sdb._values", "describe", &module.describe) &&
            import_name("sdb._values", "expiry_after", &module.expiry_after) &&
            add_type(self, &connection_spec, &module.connection_type) &&

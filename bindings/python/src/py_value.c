@@ -89,6 +89,31 @@ static bool bind_bytes(Connection *c, sqlite3_stmt *stmt, int number, PyObject *
     return connection_check(c, code);
 }
 
+static bool check_bound(Connection *c, sdb_status status)
+{
+    return status == SDB_OK || connection_check(c, bridge_note(c->db, status));
+}
+
+/* `pair` is an SQL type and text, or the type of a vector's elements and their bytes. */
+static bool bind_pair(Connection *c, sdb_stmt *stmt, unsigned number, PyObject *pair)
+{
+    static const struct {
+        const char *name;
+        sdb_element element;
+        size_t bytes;
+    } vectors[] = {{"float32", SDB_ELEMENT_FLOAT32, 4}, {"float64", SDB_ELEMENT_FLOAT64, 8},
+                   {"float16", SDB_ELEMENT_FLOAT16, 2}, {"int8", SDB_ELEMENT_INT8, 1}};
+    const char *type, *data;
+    Py_ssize_t size;
+
+    if (!PyArg_ParseTuple(pair, "ss#", &type, &data, &size)) return false;
+    for (size_t i = 0; i < sizeof vectors / sizeof *vectors; i++)
+        if (strcmp(type, vectors[i].name) == 0)
+            return check_bound(c, sdb_stmt_bind_vector(stmt, number, vectors[i].element, data,
+                                                       (size_t)size / vectors[i].bytes));
+    return check_bound(c, sdb_stmt_bind_typed(stmt, number, type, data, (size_t)size));
+}
+
 static bool bind_adapted(Connection *c, sqlite3_stmt *stmt, int number, PyObject *value)
 {
     int code;
@@ -96,6 +121,9 @@ static bool bind_adapted(Connection *c, sqlite3_stmt *stmt, int number, PyObject
     if (PyUnicode_CheckExact(value)) return bind_bytes(c, stmt, number, value);
     if (value == Py_None) {
         code = sqlite3_bind_null(stmt, number);
+    } else if (PyBool_Check(value)) {
+        return check_bound(c, sdb_stmt_bind_typed(bridge_stmt(stmt), (unsigned)number, "BOOLEAN",
+                                                  value == Py_True ? "1" : "0", 1));
     } else if (PyLong_CheckExact(value) || PyLong_Check(value)) {
         int overflow;
         const long long integer = PyLong_AsLongLongAndOverflow(value, &overflow);
@@ -108,6 +136,8 @@ static bool bind_adapted(Connection *c, sqlite3_stmt *stmt, int number, PyObject
         code = sqlite3_bind_int64(stmt, number, integer);
     } else if (PyFloat_Check(value)) {
         code = sqlite3_bind_double(stmt, number, PyFloat_AsDouble(value));
+    } else if (PyTuple_Check(value)) {
+        return bind_pair(c, bridge_stmt(stmt), (unsigned)number, value);
     } else {
         return bind_bytes(c, stmt, number, value);
     }

@@ -44,6 +44,16 @@ class CapsuleTest(DatabaseTest):
                             "FROM t").fetchone(),
             (140001, sum(range(140001)) + 0.5, "x70000,x140000", "2026-01-02 03:04:05.000000006"))
 
+    def test_types_do_not_depend_on_rows(self):
+        self.db.executescript("""CREATE TABLE sale(day INTEGER, units INTEGER, price REAL);
+                                 INSERT INTO sale VALUES (1, 2, 1.5), (2, NULL, NULL)""")
+        for day in 1, 2, 3:
+            self.db.insert_arrow(f"t{day}", self.db.execute("""
+                SELECT sum(units) AS n, coalesce(sum(price), 0) AS total, ? AS since
+                FROM sale WHERE day = ? GROUP BY day""", [date(2026, 1, 2), day]))
+            types = self.value("SELECT group_concat(type) FROM pragma_table_info(?)", f"t{day}")
+            self.assertEqual(types, "INTEGER,REAL,DATE")
+
     def test_intervals_keep_their_values(self):
         for table, last in ("plain", timedelta(0)), ("calendar", sdb.Interval(14, timedelta(1))):
             spans = [timedelta(-2, 3, 4), None, timedelta(400_000), last]
@@ -134,3 +144,7 @@ class FrameTest(DatabaseTest):
             pandas.testing.assert_frame_equal(pandas.read_sql("SELECT * FROM t", self.db), frame)
         self.assertEqual(self.value("SELECT s FROM t WHERE n = ?", frame.n.max()), "b")
         self.assertIsNone(self.value("SELECT ?", pandas.NaT))
+        moment = pandas.Timestamp("2026-01-02 03:00")
+        for at in moment, moment.to_datetime64():
+            self.assertEqual(self.value("SELECT ? - ?", at, pandas.Timedelta(hours=3)),
+                             datetime(2026, 1, 2))

@@ -29,8 +29,19 @@ class VectorTest(DatabaseTest):
         self.assertEqual(self.text_of(sdb.vector(array.array("b", [1, -2]))), "[1,-2]")
         self.assertEqual(self.text_of(sdb.vector(array.array("i", [1, 300, 3]))), "[1,300,3]")
         self.assertRaisesRegex(sdb.IntegrityError, "2 dimensions, got 4", self.db.execute,
-                               "INSERT INTO t VALUES (?)", [array.array("d", [1, 2])])
+                               "INSERT INTO t VALUES (?)", [array.array("d", [1, 2, 3, 4])])
         self.assertRaises(TypeError, sdb.vector, b"1234")
+
+    def test_arrays_keep_the_type_of_their_elements(self):
+        self.db.executescript("CREATE TABLE t(v VECTOR(2)) STRICT; CREATE TABLE plain(b BLOB)")
+        self.db.executemany("INSERT INTO t VALUES (?)", [[array.array(k, [5, 1])] for k in "fdb"])
+        for kind in "fdb":
+            rows = self.db.execute("SELECT l2_distance(v, ?) FROM t", [array.array(kind, [2, 1])])
+            self.assertEqual(rows.fetchall(), [(3,)] * 3)
+        for length in 0, 2, 16001:
+            data = array.array("d", [math.nan] * length)
+            self.assertEqual(self.value("INSERT INTO plain VALUES (?) RETURNING b", data),
+                             data.tobytes())
 
     def test_documents(self):
         notes = self.db.collection("notes")
@@ -43,6 +54,9 @@ class VectorTest(DatabaseTest):
         import numpy
 
         self.assertEqual(self.text_of(numpy.array([1.5, 2], "float32")), "[1.5,2]")
+        for kind in "float16", "float64", "int8":
+            self.assertEqual(self.text_of(numpy.array([1, 9, -2], kind)[::2]), "[1,-2]")
+            self.assertEqual(self.text_of(numpy.array([[1, -2]], kind)), "[1,-2]")
         for kind in "float16", "float32", "float64", ">f4", "int8", "int64":
             self.assertEqual(self.text_of(sdb.vector(numpy.array([1, 9, -2], kind)[::2])), "[1,-2]")
         self.assertEqual(self.text_of(sdb.vector(numpy.arange(9) % 8 == 0)), f"[1,{'-1,' * 7}1]")

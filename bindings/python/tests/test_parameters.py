@@ -56,6 +56,17 @@ class ParameterTest(DatabaseTest):
                 found = self.value("SELECT v FROM plain WHERE v = ?", value)
                 self.assertEqual(repr(found), repr(stored))
 
+    def test_a_subquery_stores_the_adapted_value(self) -> None:
+        for sql in ("INSERT INTO plain SELECT x FROM (SELECT ? AS x)",
+                    "WITH c(x) AS (VALUES (?)) UPDATE plain SET v = x FROM c"):
+            for value, stored in TYPED:
+                with self.subTest(value, sql=sql):
+                    self.assertEqual(repr(self.value(sql + " RETURNING v", value)), repr(stored))
+
+    def test_a_plain_column_is_ordered_against_an_interval_by_length(self) -> None:
+        self.db.executemany("INSERT INTO plain VALUES (?)", [[timedelta(n)] for n in (2, 10)])
+        self.assertEqual(self.value("SELECT count(*) FROM plain WHERE v < ?", timedelta(3)), 1)
+
     def test_the_value_selects_the_operator(self) -> None:
         self.assertEqual(self.value("SELECT count(*) FROM visit WHERE day > ? - 7",
                                     date(2024, 2, 29)), 1)
@@ -67,6 +78,10 @@ class ParameterTest(DatabaseTest):
     def test_a_long_decimal_is_a_number(self) -> None:
         cursor = self.db.executemany("DELETE FROM visit WHERE units * 2 < ?", [[1], [THIRD]])
         self.assertEqual((cursor.rowcount, self.value("SELECT units FROM visit")), (1, 50))
+        longest = "0." + "3" * 1000
+        self.assertEqual(self.value("SELECT ?", Decimal(longest)), Decimal(longest))
+        with self.assertRaisesRegex(sdb.DataError, "at most 1000 digits"):
+            self.value("SELECT ?", Decimal(longest + "3"))
 
     def test_a_registered_adapter_decides(self) -> None:
         with mock.patch.dict(sdb.adapters):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import random
 import unittest
-from datetime import date, datetime, timedelta, timezone
+from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from uuid import UUID
 
@@ -12,6 +12,7 @@ if not has("sqlalchemy"):
 
 import sqlalchemy as sa
 from sqlalchemy import orm
+from sqlalchemy.dialects import sqlite
 
 from sdb import _ddl
 
@@ -91,6 +92,41 @@ class DialectTest(DatabaseTest):
             self.assertEqual(connection.execute(table.select()).one(), row)
         keys = sa.inspect(self.engine).get_foreign_keys("post")
         self.assertEqual([key["referred_table"] for key in keys], ["author"])
+
+    def test_parameters_keep_their_types(self):
+        self.db.executescript("""
+            CREATE TABLE t(day DATE, at TIMESTAMP, units INTEGER) STRICT;
+            INSERT INTO t VALUES ('2019-05-05', '2019-05-05', 50),
+                                 ('2024-02-27', '2024-02-27', 10)""")
+        t = sa.Table("t", sa.MetaData(), autoload_with=self.engine).c
+        week = sa.literal_column("INTERVAL 7 DAY")
+        with self.engine.begin() as connection:
+            for condition in (t.day > sa.literal(date(2024, 2, 29)) - 7,
+                              t.at > sa.literal(datetime(2024, 2, 29)).op("-")(week),
+                              t.units * 2 < Decimal(100) / 3):
+                query = sa.select(t.units).where(condition)
+                self.assertEqual(connection.scalars(query).all(), [10])
+
+    def test_plain_tables_store_the_text_of_sqlites_dialect(self):
+        class Shouted(sqlite.TIME):
+            def bind_processor(self, dialect):
+                return lambda value: value and f"{value.hour}!"
+
+        at = datetime(2026, 1, 2, 3, 4)
+        kinds = [(sa.Date, at.date()), (sa.DateTime, at), (sa.TIMESTAMP, at), (sa.Time, time(3)),
+                 (sa.Interval, timedelta(1)), (Shouted, time(3)),
+                 (sqlite.DATE(storage_format="%(day)d.%(month)d."), at.date())]
+        columns = [sa.Column(f"c{i}", kind) for i, (kind, _) in enumerate(kinds)]
+        table = sa.Table("t", sa.MetaData(), *columns)
+        row = {column.name: value for column, (_, value) in zip(columns, kinds)}
+        with self.engine.begin() as connection:
+            table.create(connection)
+            connection.execute(table.insert(), [row, dict.fromkeys(row)])
+            count = sa.select(sa.func.count()).select_from(table).filter_by(**row)
+            self.assertEqual(connection.scalar(count), 1)
+        self.assertEqual(self.db.execute("SELECT * FROM t").fetchone(), (
+            "2026-01-02", "2026-01-02 03:04:00.000000", "2026-01-02 03:04:00.000000",
+            "03:00:00.000000", "1970-01-02 00:00:00.000000", "3!", "2.1."))
 
     def test_reflection_has_the_types_that_sqlite_lacks(self):
         self.db.execute("CREATE TABLE t(at TIMESTAMP WITH TIME ZONE, id UUID, gap INTERVAL) STRICT")
