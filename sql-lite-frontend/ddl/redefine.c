@@ -105,7 +105,7 @@ static struct defined defined(enum statement_kind kind, uint32_t id, const char 
     static const char *const kinds[] = {"table", "index", "view", "trigger"};
 
     return (struct defined){{id, kinds[kind - STATEMENT_CREATE_TABLE], name, table->name,
-                             keyspace ? sdb_keyspace_name(keyspace) : NULL, text},
+                             keyspace ? sdb_keyspace_name(keyspace) : NULL, text, false},
                             kind, table, keyspace};
 }
 
@@ -229,6 +229,8 @@ static sdb_status judge_shape(struct sdb_sql *sql, const struct shape *old, cons
         return FAIL(SDB_INVALID, "the stored rows have %u columns, not %u; use ALTER TABLE to add "
                     "or drop columns", a->column_count, b->column_count);
     if (a->is_typed != b->is_typed) return FAIL(SDB_INVALID, "TYPED cannot be changed; " COPY_IT);
+    if (a->columns->is_unchecked != b->columns->is_unchecked)
+        return FAIL(SDB_INVALID, "UNCHECKED cannot be changed; " COPY_IT);
     if (a->without_rowid != b->without_rowid || a->strict != b->strict || a->engine != b->engine)
         return FAIL(SDB_INVALID, "WITHOUT ROWID, STRICT and ENGINE cannot be changed; "
                     COPY_IT);

@@ -98,7 +98,6 @@ struct expr {
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
     struct strict strict; /* its static type */
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
-    bool only_searches;   /* it repeats the comparison before its AND, in a form for an index */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
     bool keeps_fraction;  /* a division with it is not one of integers (types/type_division.c) */
     uint16_t depth;     /* of the tree below it */
@@ -441,6 +440,7 @@ struct method_spec {
 struct table_options {
     bool without_rowid, strict, is_typed, has_engine;
     uint8_t engine;             /* sdb_engine */
+    bool is_unchecked;
     struct method_spec *method; /* of a table engine */
 };
 
@@ -456,6 +456,7 @@ struct definition {
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict, is_typed;
     uint8_t engine;                 /* sdb_engine */
+    bool is_unchecked;
     struct method_spec *method;     /* NULL: there is no USING, and no table engine */
     struct column_definition *columns;
     struct constraints constraints;

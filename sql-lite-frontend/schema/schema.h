@@ -38,6 +38,7 @@ struct column {
     struct strict strict;  /* its type in a STRICT table */
     bool not_null, is_key; /* is_key: of the primary key */
     bool is_hidden;        /* of a virtual table: `*` leaves it out */
+    bool is_unchecked;     /* of an UNCHECKED table: it keeps what does not fit `strict` */
     struct expr *generated; /* what it is computed of; NULL: it has values of its own */
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */
@@ -354,8 +355,9 @@ static inline struct table *schema_use(struct parse *p, const struct schema *sch
 struct entry {
     uint32_t id;
     const char *kind, *name, *table, *keyspace, *text; /* text: NULL: of a constraint */
+    bool has_time_mark; /* its keys are known not to be old (time_keys.h) */
 };
-/* Writes an entry. One that replaces an entry of the same number inherits its index_state. */
+/* Writes an entry. One that replaces an entry of the same number inherits its state and marks. */
 SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
 /* Records the state of the data of entry `id` of `schema`. */
 SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,
