@@ -77,6 +77,12 @@ struct run {
 /* Each parameter has a plain value and a typed one (types/type_param.h). */
 static inline unsigned run_param_slots(const struct run *run) { return 2 * run->param_count; }
 
+/* Whether `value` is that of a parameter itself, not a copy or a result. */
+static inline bool run_is_parameter(const struct run *run, const struct value *value)
+{
+    return (uintptr_t)value - (uintptr_t)run->params < run_param_slots(run) * sizeof *run->params;
+}
+
 static inline void run_free_caches(struct run *run)
 {
     if (run->geo_cache) run->geo_cache->free(run->geo_cache);

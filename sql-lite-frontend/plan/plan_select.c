@@ -15,6 +15,7 @@
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
+#include "sql-lite-frontend/plan/plan_group_input.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
@@ -204,8 +205,6 @@ static bool compile_keys(struct groups *g)
         const struct expr *key = i->expr;
 
         g->by.collations[at] = (uint8_t)sdb__expr_collation(key, &written);
-        /* The resolver adds this collation to the key, but not to its uses in the result. */
-        if (key->kind == EXPR_COLLATE && key->collation == ORDERED_TIMESTAMP) key = key->left;
         g->key_places[at] = key;
         g->keys[at] = sdb__expr_copy(planner->p, key);
     }
@@ -264,6 +263,7 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
                               struct cells *cells, struct typed_query *typed)
 {
     struct op *op = NULL;
+    struct group_exprs exprs;
     struct scope scope = {.cells = cells};
     struct groups g = {.planner = planner, .core = core, .scope = &scope,
                        .by.streams = core->streams,
@@ -278,10 +278,10 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
     rewrite(&g, regroup);
     rewrite(&g, settle);
     if (planner->p->status != SDB_OK || !compile_calls(&g)) return NULL;
-    if (typed)
-        op = sdb__vector_group(typed,
-                               &(struct group_exprs){g.keys, g.calls, g.bare, &g.by, g.number});
-    return op ? op : sdb__op_group(planner, child, &g.by, g.number);
+    exprs = (struct group_exprs){g.keys, g.calls, g.bare, &g.by, g.number};
+    if (typed) op = sdb__vector_group(typed, &exprs);
+    if (op) return op;
+    return sdb__op_group(planner, sdb__plan_group_input(planner, child, &exprs), &g.by, g.number);
 }
 
 /* ---- results ------------------------------------------------------------------------------ */
@@ -330,9 +330,6 @@ static uint8_t *collations_of(struct planner *planner, const struct select *core
 
     for (unsigned i = 0; list && i < core->column_count; i++)
         list[i] = own ? core->columns[i].own_collation : core->columns[i].collation;
-    for (unsigned i = 0; list && i < core->column_count; i++)
-        if (list[i] == ORDERED_BYTES && core->columns[i].strict.flags & TIME_PADDED)
-            list[i] = ORDERED_TIMESTAMP;
     return list;
 }
 
@@ -564,9 +561,6 @@ static void make_total(struct planner *planner, struct firsts *firsts, const str
         if (k == firsts->count) orders[firsts->count++] = (struct order){.column = column};
         if (orders[k].collation != ORDERED_BYTES || of->columns[column].collation != ORDERED_BYTES)
             orders = NULL;
-        /* A merge would tell the spellings of a timestamp apart. */
-        if (of->compound >= COMPOUND_EXCEPT && of->columns[column].strict.flags & TIME_PADDED)
-            orders = NULL;
     }
     firsts->orders = orders;
 }
@@ -596,7 +590,8 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
     if (!right) return NULL;
     *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
     if (!*out_ordered)
-        return sdb__vector_compound(planner, left, right, how, collations_of(planner, last, false));
+        return sdb__vector_compound(planner, left, right, last,
+                                    collations_of(planner, last, false));
     if (!ordered)
         right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
     return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
@@ -621,7 +616,7 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    return left ? sdb__vector_compound(planner, left, right, (enum compound)last->compound,
+    return left ? sdb__vector_compound(planner, left, right, last,
                                        collations_of(planner, last, false))
                 : right;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* type_compound.c: the column types of VALUES, compound selects and recursive CTEs (typing.h). */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/types/decimal_math.h"
 #include "sql-lite-frontend/types/typed_value.h"
 #include "sql-lite-frontend/types/typing.h"
@@ -56,6 +57,8 @@ struct expr ***sdb__column_slots(struct parse *p, struct select *last, unsigned 
 static void set_fact_type(struct fact *fact, struct strict type)
 {
     const struct strict old = fact->strict;
+    const enum ordered_text collation =
+        type.flags & TIME_PADDED ? time_collation(fact->collation) : sdb__strict_collation(type);
 
     fact->strict = type;
     if (!strict_is_own(type) && !strict_is_own(old)) return;
@@ -63,8 +66,8 @@ static void set_fact_type(struct fact *fact, struct strict type)
         fact->type = NULL;
     if (!type.type) return;
     fact->affinity = fact->own_affinity = (uint8_t)sdb__strict_affinity(type);
-    if (sdb__strict_collation(type) == ORDERED_BYTES) return;
-    fact->collation = fact->own_collation = (uint8_t)sdb__strict_collation(type);
+    if (collation == ORDERED_BYTES) return;
+    fact->collation = fact->own_collation = (uint8_t)collation;
     fact->has_collation = true;
 }
 
@@ -123,7 +126,8 @@ static struct expr *as_whole_day(struct parse *p, struct expr *x)
 static bool is_wider_text(const struct expr *x, struct strict type)
 {
     if (type.type != STRICT_DATE && type.type != STRICT_TIMESTAMP) return false;
-    return x->strict.hint ? x->strict.hint > type.type : sdb__expr_type(x).type == STRICT_TEXT;
+    if (x->strict.hint) return x->strict.hint > type.type;
+    return sdb__expr_strong_type(x).type == STRICT_TEXT;
 }
 
 void sdb__type_recursive_start(struct with *with)

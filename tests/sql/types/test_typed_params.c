@@ -178,9 +178,11 @@ END_TEST
 
 START_TEST(nested_statements_and_copies_keep_the_type)
 {
-    sdb_stmt *create, *from = prepared("SELECT ?"), *to = prepared("SELECT ? + 1");
+    sdb_stmt *create, *from, *to;
 
     DO(TABLES);
+    from = prepared("SELECT ?");
+    to = prepared("SELECT ? + 1");
     create = prepared("CREATE TABLE r AS SELECT n FROM t WHERE d > ? - 7");
     OK(sdb_stmt_bind_typed(from, 1, "DATE", "2024-02-29", SDB_SQL_WHOLE));
     OK(sdb_stmt_copy_bindings(from, to));
