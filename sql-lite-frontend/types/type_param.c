@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/types/type_param.h"
 
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/schema.h"
 
 /* NULL: `x` is not a parameter that reads its plain value. */
 static struct param_type *find_param(const struct parse *p, const struct expr *x)
