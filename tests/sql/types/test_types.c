@@ -130,7 +130,7 @@ static const char *const refusals[][2] = {
     {WHERE("p < 'x' || n"), "DECIMAL cannot be compared with 'x1'"},
     {WHERE("b < 'x' || n"), "BOOLEAN cannot be compared with 'x1'"},
     {WHERE("d < x'00'"), "DATE cannot be compared with BLOB"},
-    {FIRST("max(d, n)"), "DATE cannot be compared with INTEGER"},
+    {FIRST("max(d, n)"), "DATE cannot be compared with INT"},
     {WHERE("b = 'on'"), "cannot convert"},
     {WHERE("p < 'n/a'"), "cannot convert"},
     {WHERE("u IN ('0189ab00')"), "cannot convert"},
