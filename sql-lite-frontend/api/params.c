@@ -42,7 +42,7 @@ void sdb__params_clear(struct sdb_stmt *stmt)
 {
     for (unsigned i = 0; i < stmt->run.param_count; i++) {
         stmt->run.params[i] = value_null();
-        stmt->param_types[i].bound = (struct bound_type){STRICT_NONE, VALUE_NULL};
+        stmt->param_types[i].bound = (struct bound_type){.storage = VALUE_NULL};
     }
 }
 
@@ -104,13 +104,14 @@ static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct val
                     "parameter index %u is out of range; the statement has %u parameters", number,
                     stmt->run.param_count);
     TRY(fill_slot(stmt, number - 1, value));
-    stmt->param_types[number - 1].bound = (struct bound_type){STRICT_NONE, value.type};
+    stmt->param_types[number - 1].bound = (struct bound_type){.storage = value.type};
     return SDB_OK;
 }
 
 sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct value plain,
-                                struct value typed, enum strict_type type)
+                                struct value typed, unsigned type)
 {
+    enum { DATE_TEXT_SIZE = 10 };
     struct bound_type *bound;
     sdb_status status;
 
@@ -124,6 +125,8 @@ sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number, struct v
         return status;
     }
     bound->type = (uint8_t)type;
+    bound->has_letter_t = strict_is_datetime(strict_of(type)) && plain.size > DATE_TEXT_SIZE &&
+                          plain.data[DATE_TEXT_SIZE] == 'T';
     if (type == STRICT_DECIMAL && plain.type == VALUE_INT) bound->storage = VALUE_REAL;
     return SDB_OK;
 }
@@ -134,7 +137,7 @@ sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *
 
     assert(number >= 1 && number <= from->run.param_count);
     return sdb__stmt_bind_typed(to, number, *plain, plain[from->run.param_count],
-                                (enum strict_type)from->param_types[number - 1].bound.type);
+                                from->param_types[number - 1].bound.type);
 }
 
 sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)

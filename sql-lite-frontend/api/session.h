@@ -239,10 +239,10 @@ SDB_MUST_USE sdb_status sdb__params_begin(struct sdb_stmt *stmt);
 void sdb__params_done(struct sdb_stmt *stmt);
 /* Sets a parameter to any value; it is copied. */
 SDB_MUST_USE sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value);
-/* The same with a type. `typed` is ignored if `type` is STRICT_NONE. */
+/* The same with a type as in struct bound_type. `typed` is ignored if that is STRICT_NONE. */
 SDB_MUST_USE sdb_status sdb__stmt_bind_typed(struct sdb_stmt *stmt, unsigned number,
                                              struct value plain, struct value typed,
-                                             enum strict_type type);
+                                             unsigned type);
 /* Gives a parameter of `to` the value and the type that it has in `from`. */
 SDB_MUST_USE sdb_status sdb__stmt_copy_binding(const struct sdb_stmt *from, struct sdb_stmt *to,
                                                unsigned number);
@@ -252,8 +252,6 @@ void sdb__params_clear(struct sdb_stmt *stmt);
 bool sdb__params_change_plan(const struct sdb_stmt *stmt);
 /* Has the next plan record which types of parameters it depends on. */
 void sdb__params_begin_plan(struct sdb_stmt *stmt);
-/* Plans a statement that is not running for the types that are bound, if they changed (stmt.c). */
-SDB_MUST_USE sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt);
 /* Reads the rest of a SELECT's rows, and keeps them: its transaction ends. */
 SDB_MUST_USE sdb_status sdb__stmt_keep(struct sdb_stmt *stmt);
 /* Runs a statement that has begun to its end, and replaces its rows with the measured plan. */

@@ -5,7 +5,7 @@
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/schema/strict.h"
 

@@ -41,6 +41,8 @@ static inline bool is_attachment(const struct sdb_stmt *s)
 SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
 /* Parses and plans it again (stmt.c). */
 SDB_MUST_USE sdb_status sdb__stmt_replan(struct sdb_stmt *s);
+/* Plans it again if it is not running and the types of its parameters have changed (stmt.c). */
+SDB_MUST_USE sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt);
 /* Frees the plan and the syntax tree. */
 void sdb__stmt_unplan(struct sdb_stmt *s);
 

@@ -12,7 +12,6 @@
 /* A number if that has the same digits, because SQLite sorts any text after all numbers. */
 static struct value plain_decimal(struct value text)
 {
-    enum { REAL_EXACT_DIGITS = 15 };
     size_t first = 0, end = text.size;
     struct value number;
 
@@ -77,7 +76,8 @@ sdb_status sdb_stmt_bind_vector(sdb_stmt *stmt, unsigned number, sdb_element ele
     TRY(run_judge_size(&stmt->run, bytes.size));
     vector.format = (enum embedding_format)elements[element].format;
     status = sdb__embedding_tag(&vector, &arena, &tagged);
-    if (status == SDB_OK) status = sdb__stmt_bind_typed(stmt, number, bytes, tagged, STRICT_BLOB);
+    if (status == SDB_OK)
+        status = sdb__stmt_bind_typed(stmt, number, bytes, tagged, PARAM_VECTOR + vector.format);
     sdb__arena_done(&arena);
     return status;
 }

@@ -344,7 +344,6 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__parse_statement(&stmt->arena, stmt->text, stmt->size, &first, &size));
         r.p = &first;
         first.param_types = stmt->param_types;
-        select_keep_params_plain(first.statement->definition->select);
         r.at.queries = 1; /* its columns are called as those of a query in FROM */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);

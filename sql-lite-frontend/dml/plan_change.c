@@ -59,6 +59,7 @@ static void type_assignments(struct parse *p, const struct table *table, const i
         if (column && may_promote) sdb__type_promote_assigned(p, i->expr, column->strict);
         if (column && (column_is_vector(column, &vector) || column_checks_vectors(column)))
             sdb__type_vector_param(p, i->expr);
+        if (column && column->affinity == AFFINITY_INTEGER) sdb__type_assigned_integer(p, &i->expr);
         if (column) sdb__type_assigned_literal(p, i->expr, column->strict);
         if (column) sdb__type_assigned_arithmetic(p, &i->expr, column->strict);
         if (column && !strict_is_own(column->strict)) sdb__type_as_plain_time(p, &i->expr);
@@ -224,7 +225,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     for (const struct item *i = change->columns.first; i; i = i->next) /* names are no aliases */
         core->result = sdb__parse_add(r->p, core->result, i->expr, (struct token){0});
     if (r->p->status != SDB_OK) return NULL;
-    core->is_part = core->has_plain_params = true;
+    core->is_part = core->is_stored = true;
     sdb__resolve_select(r, core, c->outer, names);
     if ((core->aggregates || core->windowed) && !from.count)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
@@ -432,7 +433,7 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         return c->rows;
     }
     if (change->is_new) r->unseen = source->table;
-    select_keep_params_plain(select);
+    select_mark_stored(select);
     sdb__resolve_select(r, select, c->outer, names);
     if (r->p->status != SDB_OK) return false;
     width = select->column_count;

@@ -100,6 +100,8 @@ struct expr {
     uint8_t promoted;   /* the passes of sdb__type_promote() that have seen it */
     bool is_written_cast; /* the result of :: or TRY_CAST, even if that was folded */
     bool keeps_fraction;  /* a division with it is not one of integers (types/type_division.c) */
+    bool has_only_params; /* it chooses among parameters and literals, or computes with them */
+    uint8_t param_type;   /* of the parameters that a subquery passes on (types/type_param.c) */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -199,6 +201,7 @@ struct fact {
      */
     const struct fact *origin, *inner_origin;
     bool keeps_fraction; /* as of an expression */
+    uint8_t param_type;  /* likewise */
     bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */
@@ -295,7 +298,7 @@ struct select {
     /* found out by resolve.c */
     bool grouped;           /* a join in parentheses, without a name: all columns are its own */
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
-    bool has_plain_params;  /* its results are stored or searched, which decides their types */
+    bool is_stored;         /* its results go to the columns of a table */
     bool reads_typed_table; /* one that SQLite cannot have, also through a subquery */
     bool is_asof;           /* it finds the right row of an ASOF join (op_asof.c) */
     bool aggregates, windowed;
@@ -313,9 +316,9 @@ struct select {
     unsigned column_count;
 };
 
-static inline void select_keep_params_plain(struct select *last)
+static inline void select_mark_stored(struct select *last)
 {
-    for (struct select *arm = last; arm; arm = arm->before) arm->has_plain_params = true;
+    for (struct select *arm = last; arm; arm = arm->before) arm->is_stored = true;
 }
 
 /* Several sources in parentheses, without a name of their own? */

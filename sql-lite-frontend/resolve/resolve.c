@@ -62,6 +62,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     x->collation = fact->collation;
     x->strict = fact->strict;
     x->keeps_fraction = fact->keeps_fraction;
+    x->param_type = fact->param_type;
     x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
 }
 
@@ -505,7 +506,7 @@ void sdb__resolve_arm(struct resolver *r, struct select *core)
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     sdb__resolve_items(r, &core->result, core);
-    sdb__resolve_result_params(r, core);
+    if (sdb__select_is_returned(r->p, core)) sdb__resolve_result_params(r, core);
     core->may_aggregate = core->may_window = core->resolving_result = false;
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->match < JOIN_SEMI) sdb__resolve_source_terms(r, s, core);
@@ -668,6 +669,7 @@ struct select *sdb__resolve_table(struct resolver *r, struct source *source,
     over->names = names;
     sdb__resolve_source(r, source, over);
     sdb__use_check_source(r, source);
+    sdb__type_note_sources(over);
     return over;
 }
 

@@ -193,6 +193,7 @@ void sdb__resolve_strict(struct resolver *r, struct expr *x);
 void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core);
 /* The same for the columns of VALUES and of a compound; and the type of a table's column. */
 void sdb__resolve_values_types(struct resolver *r, struct select *values);
+bool sdb__select_is_returned(const struct parse *p, const struct select *core);
 void sdb__resolve_result_params(struct resolver *r, struct select *core);
 void sdb__resolve_compound_types(struct resolver *r, struct select *last);
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column);

@@ -41,6 +41,15 @@ static struct typing typing_of(const struct resolver *r)
     return (struct typing){r->p, resolver_is_stored(r) ? TYPING_STORED : TYPING_STATEMENT, false};
 }
 
+bool sdb__select_is_returned(const struct parse *p, const struct select *core)
+{
+    const struct statement *s = p->param_types ? p->statement : NULL;
+    const struct select *arm = s && s->kind == STATEMENT_SELECT ? s->select : NULL;
+
+    while (arm && arm != core) arm = arm->before;
+    return arm != NULL;
+}
+
 void sdb__resolve_result_params(struct resolver *r, struct select *core)
 {
     const struct typing t = typing_of(r);
@@ -60,6 +69,7 @@ void sdb__resolve_compound_types(struct resolver *r, struct select *last)
     const struct typing t = typing_of(r);
 
     if (r->p->status == SDB_OK) sdb__type_compound(&t, last);
+    if (r->p->status == SDB_OK) sdb__type_param_columns(r->p, last);
 }
 
 static bool has_typed_operand(const struct expr *x)

@@ -35,7 +35,6 @@ void sdb__resolve_subquery(struct resolver *r, struct expr *x, struct select *co
     if (x->kind == EXPR_IN && x->column && count > 1)
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "a row value allows only = ANY and <> ALL");
     if (x->among) count = x->among;
-    if (x->kind == EXPR_IN) select_keep_params_plain(x->select);
     /* several may be of one SELECT: they are copies of its expression */
     if (!x->select->names)
         sdb__resolve_select(r, x->select, core, core ? core->names : NULL);

@@ -7,6 +7,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 #include "sql-lite-frontend/types/type_vector.h"
+#include "sql-lite-frontend/types/type_param.h"
 
 static const char *result_name(struct resolver *r, const struct item *item)
 {
@@ -117,6 +118,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
     }
     if (core->values) sdb__resolve_values_types(r, core);
     if (core->values && r->p->status == SDB_OK) sdb__affinity_of_values(core);
+    if (!core->before && r->p->status == SDB_OK) sdb__type_param_columns(r->p, core);
     count_lists(r->p, core);
 }
 

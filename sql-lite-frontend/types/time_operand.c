@@ -223,6 +223,11 @@ static enum time_form form_beside(struct strict type)
     return type.type == STRICT_DATE ? FORM_DATE : FORM_ZONED;
 }
 
+void sdb__time_convert(struct parse *p, struct expr **at, struct strict type)
+{
+    apply_conversion(p, form_beside(type), REFUSES_NOTHING, at);
+}
+
 /* Converts *at, which `op` compares with a time of `type`. */
 static void convert_operand(const struct typing *t, struct strict type, unsigned op,
                             struct expr **at)

@@ -230,7 +230,8 @@ static void type_sqlite_call(const struct typing *t, struct expr *x)
 
     if (sdb__expr_is_choice(x))
         sdb__type_choice(t, x);
-    else if (sdb__expr_calls(x, " first last locf "))
+    else if (sdb__expr_calls(x, " first last locf ") ||
+             (t->origin != TYPING_DEFINITION && sdb__expr_calls(x, " likely unlikely likelihood ")))
         sdb__expr_set_type(t->p, x, first);
     else if (is_time && sdb__expr_calls(x, " date datetime "))
         x->strict.hint = sdb__expr_calls(x, " date ") ? STRICT_DATE : STRICT_TIMESTAMP;

@@ -8,8 +8,6 @@
 #include "sql-lite-frontend/types/type_param.h"
 #include "sql-lite-frontend/types/typed_value.h"
 
-enum { REAL_EXACT_DIGITS = 15 };
-
 void sdb__type_refuse(const struct typing *t, struct expr *x, const char *format, ...)
 {
     enum { MESSAGE_SIZE = 200 };
@@ -153,9 +151,10 @@ void sdb__type_promote(const struct typing *t, struct expr *x, struct strict con
     /* Each node is visited once for each kind of context, so the cost stays linear. */
     if (t->p->status != SDB_OK || x->strict.type || x->promoted & pass) return;
     x->promoted |= pass;
+    x->has_only_params = false;
     if (x->kind == EXPR_VALUE) {
         if (context.type == STRICT_DECIMAL) promote_literal(t->p, x);
-    } else if (x->kind == EXPR_PARAM) {
+    } else if (x->kind == EXPR_PARAM || x->param_type) {
         sdb__type_param(t->p, x);
     } else if (x->kind == EXPR_CAST) {
         if (sdb__cast_target(x, &to) && strict_is_own(to)) make_typed_cast(t, x, to);

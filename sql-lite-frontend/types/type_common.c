@@ -85,12 +85,31 @@ static struct strict leading_type(struct expr **const *slots, size_t count)
     return lead;
 }
 
+/* Gives equal values the same text, although the values of some slots may not convert. */
+static void convert_for_equality(struct parse *p, struct strict type, struct expr **const *slots,
+                                 size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct expr *x = *slots[i];
+        const enum type_relation relation = sdb__type_relate(type, sdb__expr_type(x), NULL);
+
+        if (relation == TYPES_COMMON && strict_is_datetime(type))
+            sdb__expr_coerce(p, slots[i], type);
+        else if (relation != TYPES_BY_VALUE || x->kind == EXPR_VALUE)
+            continue;
+        else if (strict_is_datetime(type))
+            sdb__time_convert(p, slots[i], type);
+        else if (type.type == STRICT_UUID)
+            sdb__operand_convert(p, slots[i], type, false);
+    }
+}
+
 struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots, size_t count,
                               bool compares)
 {
     struct parse *p = t->p;
     struct strict type = leading_type(slots, count);
-    bool has_own = false;
+    bool has_own = false, converts;
 
     if (!type.type) return type;
     for (size_t i = 0; i < count; i++) has_own |= strict_is_own((*slots[i])->strict);
@@ -99,13 +118,19 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
         sdb__type_plain_param(p, slots[i], type);
     }
     if (p->status != SDB_OK) return strict_of(STRICT_NONE);
-    if (type.type == STRICT_DECIMAL)
+    converts = compares && has_own && t->origin != TYPING_DEFINITION;
+    if (type.type == STRICT_DECIMAL) {
         type = common_number_type(p, slots, count);
-    else if (strict_is_datetime(type))
+    } else if (strict_is_datetime(type)) {
         type = common_datetime_type(p, slots, count, compares);
-    else
-        for (size_t i = 0; i < count; i++)
-            if (!can_join_type(p, *slots[i], type)) return strict_of(STRICT_NONE);
+        if (converts && type.hint) convert_for_equality(p, strict_of(type.hint), slots, count);
+    } else {
+        for (size_t i = 0; i < count; i++) {
+            if (can_join_type(p, *slots[i], type)) continue;
+            if (converts) convert_for_equality(p, type, slots, count);
+            return strict_of(STRICT_NONE);
+        }
+    }
     for (size_t i = 0; i < count && type.type != STRICT_JSON; i++) {
         if (!(type.flags & TYPE_UNCERTAIN)) {
             sdb__expr_coerce(p, slots[i], type);

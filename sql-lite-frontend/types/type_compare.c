@@ -87,9 +87,27 @@ static void meet_number(const struct comparison *c, struct expr **at, const stru
 {
     const struct strict type = sdb__expr_type(other);
 
-    if (c->orders && (*at)->strict.hint && (*at)->kind != EXPR_COLUMN && strict_is_number(type) &&
-        !(type.flags & TYPE_UNCERTAIN))
+    if (!c->orders || !(*at)->strict.hint) return;
+    /* 0 stands for a missing time, and sorts before all others. */
+    if (other->kind == EXPR_VALUE && other->value.type == VALUE_INT && !other->value.i) return;
+    if (strict_is_number(type) || sdb__param_is_number(c->t->p, other) ||
+        (expr_is_arithmetic(other) && !expr_is_typed(other)))
         sdb__operand_convert(c->t->p, at, strict_of(STRICT_REAL), true);
+}
+
+static bool is_not_column(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_COLUMN;
+}
+
+/* An integer column stays bare for its indexes, and its affinity would round a long decimal. */
+static void meet_integer(const struct comparison *c, struct expr **at, const struct expr *other)
+{
+    if (c->t->origin != TYPING_DEFINITION && (*at)->strict.type == STRICT_DECIMAL &&
+        strict_is_integer(other->strict) && !(other->strict.flags & TYPE_UNCERTAIN) &&
+        sdb__expr_affinity(other) >= AFFINITY_NUMERIC && sdb__expr_walk(*at, is_not_column, NULL))
+        sdb__operand_for_integer(c->t->p, at, true);
 }
 
 /* JSON is compared as text with text, and as the scalar that it holds with any other type. */
@@ -102,6 +120,8 @@ static void meet_json(const struct comparison *c, struct expr **at, struct expr 
     sdb__type_param(p, *other);
     if (c->orders) sdb__type_plain_param(p, other, strict_of(STRICT_DECIMAL));
     type = sdb__expr_type(*other);
+    if ((*other)->kind == EXPR_VALUE && (*other)->name && type.type == STRICT_INTEGER)
+        (*other)->strict = type = strict_of(STRICT_BOOLEAN); /* TRUE, FALSE */
     if (type.type == STRICT_JSON || (!strict_is_own(type) && !strict_is_number(type))) return;
     sdb__operand_read_json(p, at);
     if (!strict_is_own(type)) sdb__operand_convert(p, at, type, c->orders);
@@ -146,6 +166,8 @@ static void meet_pair(const struct comparison *c, struct expr **left, struct exp
 {
     meet_json(c, left, right);
     meet_json(c, right, left);
+    meet_integer(c, left, *right);
+    meet_integer(c, right, *left);
     meet_type(c, (*left)->strict, right);
     meet_type(c, (*right)->strict, left);
     meet_number(c, left, *right);
@@ -191,6 +213,7 @@ static void meet_listed(const struct comparison *c, struct expr *x)
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
         meet_json(c, &x->left, &i->expr);
         meet_json(c, &i->expr, &x->left);
+        meet_integer(c, &i->expr, x->left);
         meet_number(c, &x->left, i->expr);
     }
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
@@ -218,7 +241,7 @@ static void restore_subtraction(struct parse *p, struct expr **at, const struct 
                                             .strict = strict_of(STRICT_ANY)});
 }
 
-static bool is_ordering(const struct expr *x)
+bool sdb__comparison_orders(const struct expr *x)
 {
     const unsigned op = x->kind == EXPR_IN ? (unsigned)x->column : x->op; /* of ANY and ALL */
 
@@ -227,7 +250,7 @@ static bool is_ordering(const struct expr *x)
 
 void sdb__type_comparison(const struct typing *t, struct expr *x)
 {
-    const struct comparison c = {t, is_ordering(x) && t->origin != TYPING_DEFINITION};
+    const struct comparison c = {t, sdb__comparison_orders(x) && t->origin != TYPING_DEFINITION};
     unsigned column = 0;
 
     if (x->kind == EXPR_BINARY && t->origin == TYPING_DEFINITION) {

@@ -28,14 +28,19 @@ void sdb__type_note_sources(struct select *core)
     }
 }
 
-static bool is_decimal_cast(const struct expr *x, const struct select *core)
+static bool reads_only_plain_tables(void *context, struct expr *x)
+{
+    (void)context;
+    return !any_arm_reads_typed_table(x->select);
+}
+
+static bool is_decimal_cast(struct expr *x, const struct select *core)
 {
     struct strict to;
 
-    if (x->op || !x->name || !sdb__strict_find_alias(x->name, &to) || to.type != STRICT_DECIMAL)
-        return false;
+    if (x->op || !sdb__cast_target(x, &to) || to.type != STRICT_DECIMAL) return false;
     while (core && !core->reads_typed_table) core = core->outer;
-    return core != NULL;
+    return core || !sdb__expr_walk(x->left, reads_only_plain_tables, NULL);
 }
 
 static bool has_marked_operand(const struct expr *x)
@@ -48,11 +53,10 @@ static bool has_marked_operand(const struct expr *x)
     return false;
 }
 
-void sdb__type_division(const struct typing *t, struct expr *x, struct select *core)
+void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core)
 {
     if (t->p->status != SDB_OK || t->origin == TYPING_DEFINITION) return;
     if (x->kind == EXPR_SELECT) {
-        if (core) core->reads_typed_table |= any_arm_reads_typed_table(x->select);
         x->keeps_fraction = (unsigned)x->column < x->select->column_count &&
                             x->select->columns[x->column].keeps_fraction;
     } else if (x->kind == EXPR_CAST) {

@@ -250,6 +250,7 @@ struct strict sdb__expr_type(const struct expr *x)
     if (x->strict.type || x->strict.flags || x->strict.hint) return x->strict;
     switch (x->kind) {
     case EXPR_VALUE: return strict_of(by_value[x->value.type]);
+    case EXPR_PARAM: return weak_type(by_value[x->value.type], 0); /* see type_param.c */
     case EXPR_COLUMN: return sdb__type_of_affinity(x->affinity, TYPE_UNCERTAIN);
     case EXPR_CAST:
         return x->affinity == AFFINITY_BLOB ? strict_of(STRICT_BLOB)

@@ -25,7 +25,8 @@ static bool is_ordered_like_a_time(const struct value *v)
 
     while (digits < v->size && ascii_is_digit(v->data[digits])) digits++;
     if (digits == YEAR_DIGITS && (v->size == digits || v->data[digits] == '-')) return true;
-    return !digits || sdb__time_literal_read(v, &ignored);
+    if (ascii_is_alpha(v->data[0])) return sdb__value_is_placeholder(v);
+    return sdb__time_literal_read(v, &ignored);
 }
 
 static sdb_status read_number(struct value *v)
@@ -133,7 +134,8 @@ static sdb_status nullif_converted(const struct call *call, const struct value *
         sdb_status status;
 
         sides[i] = args[3]->i >> i & 1 ? json_scalar(args[i]) : *args[i];
-        status = try_cast(call->arena, type, &sides[i]);
+        status = type == STRICT_BOOLEAN ? convert_operand_value(call->arena, type, &sides[i])
+                                        : try_cast(call->arena, type, &sides[i]);
         if (status < SDB_OK) return status;
     }
     if (sides[1].type != VALUE_NULL &&
@@ -163,6 +165,56 @@ void sdb__operand_read_json(struct parse *p, struct expr **at)
     static const struct function f = {.name = "json_scalar", 1, 1, PURE, read_json_scalar};
 
     *at = sdb__expr_internal_call(p, &f, *at, strict_of(STRICT_ANY));
+}
+
+/* Sets *out to the whole part of a decimal, and returns whether that is all of it. */
+static bool read_whole_part(const struct value *v, struct value *out)
+{
+    char text[DECIMAL_TEXT];
+    struct decimal d;
+    size_t size, point;
+
+    *out = value_null();
+    if (v->type != VALUE_TEXT || !sdb__decimal_read(v->data, v->size, &d)) return false;
+    size = sdb__decimal_write(&d, text);
+    for (point = 0; point < size && text[point] != '.';) point++;
+    (void)sdb__numeral_read(text, point, out);
+    while (size > point + 1 && text[size - 1] == '0') size--;
+    return size <= point + 1;
+}
+
+static sdb_status decimal_as_integer(const struct call *call, const struct value *const *args,
+                                     unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    if (!read_whole_part(args[0], out) || out->type != VALUE_INT) *out = *args[0];
+    return SDB_OK;
+}
+
+static sdb_status decimal_among_integers(const struct call *call, const struct value *const *args,
+                                         unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    if (read_whole_part(args[0], out)) return SDB_OK;
+    if (out->type == VALUE_NULL)
+        *out = *args[0];
+    else
+        *out = value_real(sdb__value_double(out) + (args[0]->data[0] == '-' ? -0.5 : 0.5));
+    return SDB_OK;
+}
+
+void sdb__operand_for_integer(struct parse *p, struct expr **at, bool compares)
+{
+    static const struct function functions[] = {
+        {.name = "integer", 1, 1, PURE, decimal_as_integer},
+        {.name = "among_integers", 1, 1, PURE, decimal_among_integers}};
+    const struct strict type = (*at)->strict;
+
+    if (p->status == SDB_OK && type.type == STRICT_DECIMAL &&
+        (!type.precision || type.precision > REAL_EXACT_DIGITS))
+        *at = sdb__expr_internal_call(p, &functions[compares], *at, strict_of(STRICT_ANY));
 }
 
 #define OPERAND_CONVERSION(text, type, orders)                                                     \

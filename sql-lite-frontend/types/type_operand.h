@@ -17,6 +17,11 @@
 void sdb__operand_convert(struct parse *p, struct expr **at, struct strict type, bool orders);
 /* Makes a call of nullif() compare its operands as values of `type`, where both convert. */
 void sdb__operand_nullif(struct parse *p, struct expr *call, struct strict type);
+/*
+ * Lets the DECIMAL at *at meet an integer exactly, if it can have more digits than a real. A whole
+ * one becomes an integer. With `compares`, any other becomes a real between the same two integers.
+ */
+void sdb__operand_for_integer(struct parse *p, struct expr **at, bool compares);
 /* Makes JSON at *at an untyped value: its number, its word, or its string without the quotes. */
 void sdb__operand_read_json(struct parse *p, struct expr **at);
 

@@ -2,13 +2,19 @@
 /*
  * type_param.c: where a parameter takes its type (type_param.h).
  *
- * It does so beside a typed value, in a result column, and wherever SQLite's meaning of its plain
- * value would be wrong. Beside the values of plain tables it stays plain, so that a program finds
- * what it stored there, and by the same indexes.
+ * It does so beside a typed value, in the statement's results, and wherever SQLite's meaning of its
+ * plain value would be wrong. Beside the values of plain tables it stays plain, so that a program
+ * finds what it stored there, and by the same indexes.
+ *
+ * A subquery passes parameters on as plain values, because they may be stored in the end. Its
+ * column records their type in `param_type`, and is cast to it wherever a parameter would take it.
  */
 #include "sql-lite-frontend/types/type_param.h"
 
+#include "engine/base/status.h"
+#include "engine/text/embedding.h"
 #include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/types/type_operand.h"
 #include "sql-lite-frontend/schema/schema.h"
 
 /* NULL: `x` is not a parameter that reads its plain value. */
@@ -18,12 +24,23 @@ static struct param_type *find_param(const struct parse *p, const struct expr *x
     return &p->param_types[x->column - 1];
 }
 
-static enum strict_type use_bound_type(struct param_type *param)
+static unsigned use_bound_type(struct param_type *param)
 {
     param->plan_needs_type = true;
     param->planned.type = param->bound.type;
-    return (enum strict_type)param->bound.type;
+    param->planned.has_letter_t = param->bound.has_letter_t;
+    return param->bound.type;
 }
+
+/* The type of a parameter, or of those that a subquery passes on as `x`. */
+static unsigned given_type(const struct parse *p, const struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    return param ? use_bound_type(param) : x->param_type;
+}
+
+static bool is_scalar_type(unsigned type) { return type && type < PARAM_VECTOR; }
 
 static enum value_type use_bound_storage(struct param_type *param)
 {
@@ -34,21 +51,67 @@ static enum value_type use_bound_storage(struct param_type *param)
 
 void sdb__type_param(struct parse *p, struct expr *x)
 {
-    struct param_type *param = find_param(p, x);
-    struct strict type = strict_of(param ? use_bound_type(param) : STRICT_NONE);
+    const struct param_type *param = find_param(p, x);
+    struct strict type = strict_of(given_type(p, x));
+    struct expr *cast;
 
-    if (!strict_is_own(type)) return;
+    if (!is_scalar_type(type.type) || strict_is_own(x->strict)) return;
     if (type.type == STRICT_DECIMAL) type.flags = DECIMAL_COMPUTED;
-    x->column += p->params;
-    sdb__expr_set_type(p, x, type);
+    if (param) {
+        x->column += p->params;
+        sdb__expr_set_type(p, x, type);
+        return;
+    }
+    cast = sdb__expr_clone(p, x);
+    cast->param_type = STRICT_NONE;
+    sdb__expr_coerce(p, &cast, type);
+    if (p->status == SDB_OK) *x = *cast;
+}
+
+bool sdb__param_is_number(struct parse *p, const struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    return param && (use_bound_storage(param) == VALUE_INT || param->bound.storage == VALUE_REAL);
+}
+
+/* args[1] is the format of the elements in args[0]. */
+static sdb_status tag_elements(const struct call *call, const struct value *const *args,
+                               unsigned count, struct value *out)
+{
+    struct embedding vector;
+
+    (void)count;
+    *out = *args[0];
+    if (out->type != VALUE_BLOB) return SDB_OK;
+    TRY(sdb__embedding_read_raw((sdb_slice){out->data, out->size},
+                                (enum embedding_format)args[1]->i, &vector));
+    return sdb__embedding_tag(&vector, call->arena, out);
+}
+
+static void tag_column(struct parse *p, struct expr *x)
+{
+    static const struct function f = {.name = "vector", 2, 2, PURE, tag_elements};
+    struct expr *format = sdb__expr_constant(p, value_int(x->param_type - PARAM_VECTOR));
+    struct expr *call;
+
+    x->param_type = STRICT_NONE;
+    call = sdb__expr_internal_call(p, &f, sdb__expr_clone(p, x), strict_of(STRICT_ANY));
+    if (p->status != SDB_OK) return;
+    call->list = sdb__parse_add(p, call->list, format, (struct token){0});
+    *x = *call;
 }
 
 void sdb__type_vector_param(struct parse *p, struct expr *x)
 {
-    struct param_type *param = find_param(p, x);
     unsigned position = 0;
 
-    if (param && use_bound_type(param) == STRICT_BLOB) x->column += p->params;
+    if (given_type(p, x) >= PARAM_VECTOR) {
+        if (x->kind == EXPR_PARAM)
+            x->column += p->params;
+        else
+            tag_column(p, x);
+    }
     if (!p->param_types || !sdb__expr_is_choice(x)) return;
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) sdb__type_vector_param(p, i->expr);
@@ -71,54 +134,122 @@ void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type
     }
 }
 
-/* ---- operands that are parameters ----------------------------------------------------------- */
+/* ---- expressions that are made of parameters ------------------------------------------------ */
 
-/*
- * Whether `x` is a parameter or a literal, or chooses among those. If so, and one of them has a
- * type, *out is the first such parameter.
- */
-static bool is_given(const struct parse *p, const struct expr *x, struct param_type **out)
+/* The parameters in an expression that has only parameters and literals as its values. */
+struct given {
+    struct strict type;       /* common to those that have one */
+    struct param_type *param; /* the one that has it; NULL if there are several, or a subquery's */
+    bool is_mixed;            /* some value does not have that type */
+};
+
+static void add_given_type(struct given *all, unsigned type, struct param_type *param)
 {
-    struct param_type *param = find_param(p, x);
-    unsigned position = 0;
+    struct strict common = strict_of(type);
 
-    if (param && strict_is_own(strict_of(use_bound_type(param))) && !*out) *out = param;
-    if (param || sdb__expr_is_literal(x)) return true;
-    if (x->strict.type || !x->list.first || !sdb__expr_is_choice(x)) return false;
-    for (const struct item *i = x->list.first; i; i = i->next)
-        if (sdb__choice_returns(x, position++) && !is_given(p, i->expr, out)) return false;
-    return !x->right || is_given(p, x->right, out);
+    all->param = all->type.type ? NULL : param;
+    if (all->type.type && !sdb__type_common(all->type, common, &common))
+        all->is_mixed = true;
+    else
+        all->type = strict_of(common.type);
 }
 
-static struct param_type *typed_param_of(const struct parse *p, const struct expr *x)
+/* A plain value fits a type if it is NULL, or a number beside a DECIMAL. */
+static void add_plain_value(struct given *all, enum value_type storage)
 {
-    struct param_type *param = NULL;
+    if (storage != VALUE_NULL && (storage > VALUE_REAL || all->type.type != STRICT_DECIMAL))
+        all->is_mixed = true;
+}
 
-    return x && is_given(p, x, &param) ? param : NULL;
+/* Returns false if `x` has other values. `checks` is for a second pass, which sets `is_mixed`. */
+static bool add_given(const struct parse *p, const struct expr *x, bool checks, struct given *all)
+{
+    struct param_type *param = find_param(p, x);
+    const unsigned type = given_type(p, x);
+    unsigned position = 0;
+
+    if (strict_is_own(x->strict)) return false;
+    if (is_scalar_type(type)) {
+        add_given_type(all, type, param);
+        return true;
+    }
+    if (param || sdb__expr_is_literal(x)) {
+        if (checks)
+            add_plain_value(all, param ? use_bound_storage(param) : sdb__expr_literal(x).type);
+        return true;
+    }
+    if (x->strict.type || !x->has_only_params) return false;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (sdb__choice_returns(x, position++)) (void)add_given(p, i->expr, checks, all);
+    if (x->kind != EXPR_CASE && x->left) (void)add_given(p, x->left, checks, all);
+    if (x->right) (void)add_given(p, x->right, checks, all);
+    return true;
+}
+
+static bool is_given(const struct parse *p, const struct expr *x)
+{
+    return !strict_is_own(x->strict) &&
+           (find_param(p, x) || is_scalar_type(x->param_type) || x->has_only_params ||
+            sdb__expr_is_literal(x));
+}
+
+/* Its type is STRICT_NONE unless `x` is given, and has a parameter with a type. */
+static struct given given_of(const struct parse *p, const struct expr *x)
+{
+    struct given all = {0};
+
+    return x && add_given(p, x, false, &all) ? all : (struct given){0};
 }
 
 static void give_type(const struct typing *t, struct expr *x)
 {
-    const struct param_type *param = typed_param_of(t->p, x);
     unsigned position = 0;
 
-    if (!param) return;
-    if (x->kind == EXPR_PARAM) {
+    if (!x || !is_given(t->p, x)) return;
+    if (!x->has_only_params) {
         sdb__type_param(t->p, x);
         return;
     }
     for (struct item *i = x->list.first; i; i = i->next)
         if (sdb__choice_returns(x, position++)) give_type(t, i->expr);
-    if (x->right) give_type(t, x->right);
-    sdb__type_choice(t, x);
+    if (x->kind != EXPR_CASE) give_type(t, x->left);
+    give_type(t, x->right);
+    x->has_only_params = false;
+    if (!expr_is_arithmetic(x))
+        sdb__type_choice(t, x);
+    else if (expr_is_typed(x->left) || expr_is_typed(x->right))
+        sdb__type_arithmetic(t, x);
 }
 
-static bool is_given_or_typed(const struct parse *p, const struct expr *x)
+/* Whether a DECIMAL may have more digits than a real, so that its plain value is text. */
+static bool may_be_long(struct given given)
 {
-    struct param_type *ignored = NULL;
-
-    return strict_is_own(x->strict) || is_given(p, x, &ignored);
+    return given.type.type == STRICT_DECIMAL &&
+           (!given.param || use_bound_storage(given.param) == VALUE_TEXT);
 }
+
+/* Makes numbers of the long decimals among the branches of `x`, which also has other values. */
+static void shorten_branches(struct parse *p, struct expr **at)
+{
+    struct expr *x = *at;
+    unsigned position = 0;
+
+    if (is_given(p, x)) {
+        if (may_be_long(given_of(p, x))) *at = sdb__expr_plain_cast(p, x, AFFINITY_NUMERIC);
+    } else if (!x->strict.type && sdb__expr_is_choice(x)) {
+        for (struct item *i = x->list.first; i; i = i->next)
+            if (sdb__choice_returns(x, position++)) shorten_branches(p, &i->expr);
+        if (x->right) shorten_branches(p, &x->right);
+    }
+}
+
+void sdb__type_assigned_integer(struct parse *p, struct expr **at)
+{
+    if (!(*at)->has_only_params && may_be_long(given_of(p, *at))) sdb__type_param(p, *at);
+    sdb__operand_for_integer(p, at, false);
+}
+
+/* ---- operators ------------------------------------------------------------------------------ */
 
 static bool is_certain(struct strict type)
 {
@@ -135,132 +266,201 @@ static struct strict declared_type(const struct expr *x)
 }
 
 /* Whether SQLite's comparison of the plain value with `other` could be wrong. */
-static bool compares_by_type(const struct parse *p, struct param_type *param,
-                             const struct expr *other)
+static bool compares_by_type(const struct parse *p, struct given given, const struct expr *other,
+                             bool orders)
 {
-    const struct strict type = strict_of(param->bound.type), declared = declared_type(other);
+    const struct strict declared = declared_type(other);
+    const bool is_sure = is_certain(sdb__expr_type(other));
 
-    if (is_given_or_typed(p, other) || type.type == STRICT_INTERVAL ||
-        sdb__type_relate(type, declared, NULL) == TYPES_UNRELATED)
-        return true;
-    if (type.type == STRICT_DECIMAL)
-        return sdb__expr_affinity(other) < AFFINITY_NUMERIC &&
-               (declared.type == STRICT_TEXT || use_bound_storage(param) == VALUE_TEXT);
-    return strict_is_datetime(type) && other->kind != EXPR_COLUMN &&
-           (other->strict.hint || is_certain(sdb__expr_type(other)));
+    if (strict_is_own(other->strict) || given_of(p, other).type.type) return true;
+    if (given.type.type == STRICT_DECIMAL && sdb__expr_affinity(other) >= AFFINITY_NUMERIC)
+        return is_sure && strict_is_integer(declared) && may_be_long(given);
+    if (given.type.type == STRICT_DECIMAL)
+        return declared.type == STRICT_TEXT || declared.type == STRICT_BLOB || may_be_long(given);
+    if (given.param && given.param->bound.has_letter_t) return true;
+    if (is_given(p, other)) return orders; /* ?1 = '' OR ... tests for an absent filter */
+    if (orders || is_sure) {
+        if (given.type.type == STRICT_INTERVAL ||
+            sdb__type_relate(given.type, declared, NULL) == TYPES_UNRELATED)
+            return true;
+    }
+    return strict_is_datetime(given.type) && other->kind != EXPR_COLUMN &&
+           (other->strict.hint || is_sure);
 }
 
-/* The text of an interval has no useful order, but finds what it stored in a plain column. */
-static bool finds_stored_interval(const struct expr *test, const struct param_type *param,
-                                  const struct expr *other)
+static void type_compared(const struct typing *t, struct expr **at, const struct expr *other,
+                          bool orders)
 {
-    const bool orders = test->kind == EXPR_BINARY ? test->op >= OP_LT && test->op <= OP_GE
-                                                  : test->op == OP_AND;
+    const struct given given = given_of(t->p, *at);
 
-    return param->bound.type == STRICT_INTERVAL && !orders && other->kind == EXPR_COLUMN &&
-           !is_certain(sdb__expr_type(other));
-}
-
-static void type_compared(const struct typing *t, const struct expr *test, struct expr *x,
-                          const struct expr *other)
-{
-    struct param_type *param = typed_param_of(t->p, x);
-
-    if (param && !finds_stored_interval(test, param, other) && compares_by_type(t->p, param, other))
-        give_type(t, x);
+    if (given.type.type && compares_by_type(t->p, given, other, orders))
+        give_type(t, *at);
+    else if (!is_given(t->p, *at) && declared_type(other).type != STRICT_TEXT)
+        shorten_branches(t->p, at);
 }
 
 static void type_computed(const struct typing *t, struct expr *x, unsigned op,
                           const struct expr *other)
 {
-    const struct param_type *param = typed_param_of(t->p, x);
+    const unsigned type = given_of(t->p, x).type.type;
 
-    if (!param || param->bound.type == STRICT_BOOLEAN) return;
+    if (!type || type == STRICT_BOOLEAN) return;
     /* The plain value of a whole decimal is an integer, whose division would drop digits. */
-    if (param->bound.type != STRICT_DECIMAL || !other || op == OP_DIV ||
-        is_given_or_typed(t->p, other) || is_certain(sdb__expr_strong_type(other)))
+    if (type != STRICT_DECIMAL || op == OP_DIV ||
+        (other && !is_given(t->p, other) && is_certain(sdb__expr_strong_type(other))))
         give_type(t, x);
 }
 
 /* A branch of a CASE or coalesce(), beside one that is neither a parameter nor a literal. */
-static void type_chosen(const struct typing *t, struct expr **at, const struct expr *other)
+static void type_chosen(const struct typing *t, struct expr **at, const struct expr *other,
+                        bool orders)
 {
-    struct param_type *param = typed_param_of(t->p, *at);
     const struct strict type = sdb__expr_strong_type(other);
+    const unsigned own = given_of(t->p, *at).type.type;
 
-    if (!param || param->bound.type == STRICT_BOOLEAN) return;
+    if (!own || own == STRICT_BOOLEAN) return;
     if (is_certain(type) && type.type != STRICT_TEXT)
         give_type(t, *at);
-    else if (param->bound.type == STRICT_DECIMAL && use_bound_storage(param) == VALUE_TEXT &&
-             (strict_is_number(declared_type(other)) ||
-              sdb__expr_affinity(other) >= AFFINITY_NUMERIC))
-        *at = sdb__expr_plain_cast(t->p, *at, AFFINITY_NUMERIC);
+    else if (strict_is_number(declared_type(other)) ||
+             sdb__expr_affinity(other) >= AFFINITY_NUMERIC || (orders && type.type != STRICT_TEXT))
+        shorten_branches(t->p, at);
 }
 
 static void type_branches(const struct typing *t, struct expr *x)
 {
-    struct param_type *ignored = NULL;
-    const struct expr *other = x->right && !is_given(t->p, x->right, &ignored) ? x->right : NULL;
+    const struct expr *other = x->right && !is_given(t->p, x->right) ? x->right : NULL;
+    const bool orders = sdb__expr_calls(x, " min max least greatest ");
     unsigned position = 0;
 
     for (const struct item *i = x->list.first; i && !other; i = i->next)
-        if (sdb__choice_returns(x, position++) && !is_given(t->p, i->expr, &ignored))
-            other = i->expr;
+        if (sdb__choice_returns(x, position++) && !is_given(t->p, i->expr)) other = i->expr;
     position = 0;
-    for (struct item *i = x->list.first; i && other; i = i->next)
-        if (sdb__choice_returns(x, position++)) type_chosen(t, &i->expr, other);
-    if (x->right && other) type_chosen(t, &x->right, other);
+    for (struct item *i = x->list.first; i; i = i->next) {
+        if (!sdb__choice_returns(x, position++)) continue;
+        if (other)
+            type_chosen(t, &i->expr, other, orders);
+        else if (orders)
+            give_type(t, i->expr);
+    }
+    if (x->right && other) type_chosen(t, &x->right, other, orders);
+    x->has_only_params = !other && !orders;
 }
 
-/* The list of IN, the bounds of BETWEEN, or the tests of a CASE with an operand. */
+/* One column of the subquery of an IN, ANY or ALL. */
+static void type_searched(const struct typing *t, struct expr **left, struct select *select,
+                          unsigned column, bool orders)
+{
+    const struct fact *fact = &select->columns[column];
+    const struct expr result = {.kind = EXPR_COLUMN, .strict = fact->strict,
+                                .affinity = fact->own_affinity, .param_type = fact->param_type};
+    struct expr ***slots;
+    size_t count;
+
+    type_compared(t, left, &result, orders);
+    if (!is_scalar_type(result.param_type) ||
+        !compares_by_type(t->p, given_of(t->p, &result), *left, orders))
+        return;
+    slots = sdb__column_slots(t->p, select, column, &count);
+    for (size_t i = 0; i < count; i++) give_type(t, *slots[i]);
+    if (count) sdb__column_set_type(select, column, sdb__type_unify(t, slots, count, true));
+}
+
+/* IN, ANY, BETWEEN, or the tests of a CASE with an operand. */
 static void type_listed(const struct typing *t, struct expr *x)
 {
-    const bool has_results = sdb__expr_is_choice(x);
+    const bool has_results = sdb__expr_is_choice(x), orders = sdb__comparison_orders(x);
+    unsigned column = 0;
 
     for (struct item *i = x->list.first; i; i = has_results ? i->next->next : i->next) {
-        type_compared(t, x, x->left, i->expr);
-        type_compared(t, x, i->expr, x->left);
+        type_compared(t, &x->left, i->expr, orders);
+        type_compared(t, &i->expr, x->left, orders);
     }
-    if (x->select && x->select->column_count == 1) {
-        const struct fact *fact = x->select->columns;
-
-        type_compared(t, x, x->left, &(struct expr){.kind = EXPR_COLUMN, .strict = fact->strict,
-                                                    .affinity = fact->own_affinity});
-    }
+    if (!x->select) return;
+    if (x->left->kind != EXPR_ROW && x->select->column_count)
+        type_searched(t, &x->left, x->select, 0, orders);
+    for (struct item *i = x->left->kind == EXPR_ROW ? x->left->list.first : NULL;
+         i && column < x->select->column_count; i = i->next)
+        type_searched(t, &i->expr, x->select, column++, orders);
 }
 
 void sdb__type_param_operands(const struct typing *t, struct expr *x)
 {
+    struct strict to;
+
     if (!t->p->param_types) return;
     if (x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT) {
-        type_compared(t, x, x->left, x->right);
-        type_compared(t, x, x->right, x->left);
+        type_compared(t, &x->left, x->right, sdb__comparison_orders(x));
+        type_compared(t, &x->right, x->left, sdb__comparison_orders(x));
     } else if (expr_is_arithmetic(x)) {
         type_computed(t, x->left, x->op, x->right);
         type_computed(t, x->right, x->op, x->left);
+        x->has_only_params = is_given(t->p, x->left) && (!x->right || is_given(t->p, x->right)) &&
+                             (given_of(t->p, x->left).type.type == STRICT_DECIMAL ||
+                              given_of(t->p, x->right).type.type == STRICT_DECIMAL);
     } else if (x->kind == EXPR_CAST) {
-        struct strict to;
-
         if (sdb__cast_target(x, &to) && strict_is_own(to)) give_type(t, x->left);
+    } else if (x->kind == EXPR_SELECT) {
+        if ((unsigned)x->column < x->select->column_count)
+            x->param_type = x->select->columns[x->column].param_type;
     } else if (x->left && (x->kind == EXPR_IN || x->kind == EXPR_CASE)) {
         type_listed(t, x);
+    } else if (sdb__expr_calls(x, " likely unlikely likelihood ")) {
+        give_type(t, x->list.first->expr);
     }
     if (sdb__expr_is_choice(x)) type_branches(t, x);
 }
 
-/* Any subquery or CTE of such a statement may supply the values that it stores. */
-static bool stores_in_plain_table(const struct statement *s)
-{
-    const struct table *table = s && s->change ? s->change->table->table : NULL;
+/* ---- results -------------------------------------------------------------------------------- */
 
-    return table && s->kind != STATEMENT_DELETE && !table->strict && !table->is_typed;
+/* Lets inference see what a plain parameter holds, so that `units * ?` has a type without rows. */
+static bool note_storage(void *p, struct expr *x)
+{
+    struct param_type *param = find_param(p, x);
+
+    if (param) x->value.type = (uint8_t)use_bound_storage(param);
+    return true;
 }
 
 void sdb__type_param_results(const struct typing *t, struct select *core)
 {
-    if (!t->p->param_types || core->has_plain_params || stores_in_plain_table(t->p->statement))
-        return;
-    for (struct item *i = core->result.first; i; i = i->next) give_type(t, i->expr);
+    if (!t->p->param_types) return;
+    for (struct item *i = core->result.first; i; i = i->next) {
+        /* The cast must not change the name of the result. */
+        if (i->expr->kind == EXPR_COLUMN && is_scalar_type(i->expr->param_type) && !i->name)
+            i->name = i->expr->name;
+        give_type(t, i->expr);
+        if (!i->expr->strict.type) (void)sdb__expr_walk(i->expr, note_storage, t->p);
+    }
     for (struct rows *row = core->values; row; row = row->next)
         for (struct item *i = row->items.first; i; i = i->next) give_type(t, i->expr);
+}
+
+static uint8_t param_type_of_slots(const struct parse *p, struct expr **const *slots, size_t count)
+{
+    const unsigned first = count ? given_type(p, *slots[0]) : STRICT_NONE;
+    struct given all = {0};
+    size_t same = 0;
+
+    while (first >= PARAM_VECTOR && same < count && given_type(p, *slots[same]) == first) same++;
+    if (same && same == count) return (uint8_t)first;
+    for (size_t i = 0; i < count; i++)
+        if (!add_given(p, *slots[i], false, &all)) return STRICT_NONE;
+    for (size_t i = 0; i < count && all.type.type; i++) (void)add_given(p, *slots[i], true, &all);
+    return all.is_mixed ? (uint8_t)STRICT_NONE : all.type.type;
+}
+
+void sdb__type_param_columns(struct parse *p, struct select *last)
+{
+    const struct item *item = last->values ? last->values->items.first : last->result.first;
+
+    if (!p->param_types || last->is_stored) return;
+    for (unsigned column = 0; item && p->status == SDB_OK; column++, item = item->next) {
+        size_t count = 0;
+        const bool may_have_type = is_given(p, item->expr) || item->expr->param_type;
+        struct expr ***slots = may_have_type ? sdb__column_slots(p, last, column, &count) : NULL;
+        const uint8_t type = param_type_of_slots(p, slots, count);
+
+        for (struct select *arm = last; arm; arm = arm->before)
+            arm->columns[column].param_type = type;
+    }
 }

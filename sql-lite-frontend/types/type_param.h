@@ -14,9 +14,12 @@
 
 #include "sql-lite-frontend/types/typing.h"
 
+enum { PARAM_VECTOR = 64 }; /* plus its enum embedding_format, as the type of a parameter */
+
 struct bound_type {
-    uint8_t type;    /* enum strict_type, where BLOB is a vector; STRICT_NONE for a plain value */
+    uint8_t type;    /* enum strict_type, or a vector; STRICT_NONE for a plain value */
     uint8_t storage; /* enum value_type of the plain value; VALUE_REAL for any DECIMAL but text */
+    bool has_letter_t; /* a timestamp as in ISO 8601, which does not sort among SQLite's */
 };
 
 struct param_type {
@@ -26,11 +29,12 @@ struct param_type {
 
 static inline bool param_type_has_changed(const struct param_type *param)
 {
-    return (param->plan_needs_type && param->bound.type != param->planned.type) ||
+    return (param->plan_needs_type && (param->bound.type != param->planned.type ||
+                                       param->bound.has_letter_t != param->planned.has_letter_t)) ||
            (param->plan_needs_storage && param->bound.storage != param->planned.storage);
 }
 
-/* Gives `x` its type if it is a parameter that has one, other than a vector. */
+/* Gives `x` its type if it is a parameter that has one, other than a vector, or passes one on. */
 void sdb__type_param(struct parse *p, struct expr *x);
 /* The same for a vector, which also may be a branch of a CASE or coalesce(). */
 void sdb__type_vector_param(struct parse *p, struct expr *x);
@@ -38,7 +42,13 @@ void sdb__type_vector_param(struct parse *p, struct expr *x);
 void sdb__type_plain_param(struct parse *p, struct expr **at, struct strict type);
 /* Gives their types to the parameters among the operands of `x`, where that matters. */
 void sdb__type_param_operands(const struct typing *t, struct expr *x);
-/* The same for the result columns of a select. */
+/* The same for the results that a statement returns. */
 void sdb__type_param_results(const struct typing *t, struct select *core);
+/* Sets `param_type` in the columns of any other select, and of the arms before it. */
+void sdb__type_param_columns(struct parse *p, struct select *last);
+/* Lets an integer column take all digits of a whole DECIMAL, also of a parameter. */
+void sdb__type_assigned_integer(struct parse *p, struct expr **at);
+/* Whether `x` is a parameter that is bound to a number. */
+bool sdb__param_is_number(struct parse *p, const struct expr *x);
 
 #endif

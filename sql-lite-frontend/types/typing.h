@@ -9,6 +9,8 @@
 #include "sql-lite-frontend/types/type_relation.h"
 #include "sql-lite-frontend/types/typed_expr.h"
 
+enum { REAL_EXACT_DIGITS = 15 }; /* a real keeps any decimal number with so many digits */
+
 /* Where the SQL comes from decides what a type error does. */
 enum typing_origin {
     TYPING_STATEMENT, /* it fails the statement */
@@ -80,7 +82,7 @@ struct strict sdb__decimal_type_of(const struct expr *x);
 /* Records whether a select reads a table that SQLite cannot have. Its FROM is resolved. */
 void sdb__type_note_sources(struct select *core);
 /* Marks `x` if it is a number cast to DECIMAL in such a select, and lets / keep the fraction. */
-void sdb__type_division(const struct typing *t, struct expr *x, struct select *core);
+void sdb__type_division(const struct typing *t, struct expr *x, const struct select *core);
 
 /* ---- type_common.c ------------------------------------------------------------------------ */
 
@@ -118,6 +120,10 @@ void sdb__type_condition_operands(struct parse *p, struct expr *x);
 
 /* Reads the text of a file as a BOOLEAN where it spells one. *at may be NULL. */
 void sdb__type_condition(struct parse *p, struct expr **at);
+/* Whether a comparison is not a test for equality. */
+bool sdb__comparison_orders(const struct expr *x);
+/* Gives the text of a time at *at the form of `type`. Other values stay as they are. */
+void sdb__time_convert(struct parse *p, struct expr **at, struct strict type);
 /* Reports that *at cannot be compared with a value of `type`. */
 void sdb__type_refuse_comparison(const struct typing *t, struct strict type, struct expr **at);
 /* A comparison, IN, or the tests of a CASE with an operand. */

@@ -45,9 +45,12 @@ HOLDERS = {
 FROM = 'FROM t AS l, t AS r'
 IDS = f'SELECT l.id, r.id {FROM} WHERE %s ORDER BY 1, 2'
 LEFT = 'SELECT l.id FROM t AS l WHERE %s ORDER BY 1'
-# DuckDB compares rows as structs, in which NULL is a value, so it gets the standard's expansion.
+# DuckDB compares rows as structs, in which NULL is a value, and lacks ANY for intervals. It gets
+# the standard's expansion of both.
+ANY_LESS = '{a} > ANY (SELECT {b} FROM t AS r WHERE r.id < 5)'
 ROW_EQUAL, ROW_GREATER = '({a}, 1) = ({b}, 1)', '({a}, l.id) > ({b}, r.id)'
-EXPANSIONS = {ROW_EQUAL: '{a} = {b}', ROW_GREATER: '({a} > {b} OR {a} = {b} AND l.id > r.id)'}
+EXPANSIONS = {ROW_EQUAL: '{a} = {b}', ROW_GREATER: '({a} > {b} OR {a} = {b} AND l.id > r.id)',
+              ANY_LESS: '{a} > (SELECT min({b}) FROM t AS r)'}
 # {a} is a column of l, {b} one of r, and {B} is a literal of the same type.
 EQUALITIES = [
     IDS % '{a} = {b}', IDS % '{a} <> {b}', IDS % '{a} IS DISTINCT FROM {b}',
@@ -65,8 +68,7 @@ ORDERINGS = [
     IDS % ROW_GREATER, LEFT % '{a} > {B}', LEFT % '{a} <= {B}',
     LEFT % 'coalesce({a}, {a}) BETWEEN {B} AND {B}',
     LEFT % '{a} > (SELECT {b} FROM t AS r WHERE r.id = 2)',
-    LEFT % '{a} > ANY (SELECT {b} FROM t AS r WHERE r.id < 5)',
-    IDS % 'greatest({a}, {b}) > least({a}, {b})']
+    LEFT % ANY_LESS, IDS % 'greatest({a}, {b}) > least({a}, {b})']
 COUNT = 'SELECT count(*) FROM (SELECT {a} FROM t AS l %s SELECT {b} FROM t AS r) AS c'
 RANKS = 'SELECT rank() OVER (ORDER BY k NULLS FIRST) FROM (%s) AS c ORDER BY 1'
 COMBINATIONS = [
@@ -216,11 +218,12 @@ def check_keys_and_files(sdb, duckdb, folder):
     def query(a, b, construct, is_duckdb):
         if construct == 'key':
             kind = TYPES[a][0].replace('REAL', 'DOUBLE') if is_duckdb else TYPES[a][0]
-            return (f"DROP TABLE IF EXISTS k; CREATE TABLE k(v {kind} PRIMARY KEY)"
-                    f"{'' if is_duckdb else ' STRICT'}" + ''.join(
-                        f'; INSERT OR IGNORE INTO k SELECT {c}{cast} FROM t WHERE id = {n}'
-                        for c, cast in ((a, ''), (b, '' if a == b else f'::{kind}'))
-                        for n in range(1, 5)) + '; SELECT count(*) FROM k')
+            values = ' UNION ALL '.join(f'SELECT {c} AS v FROM t WHERE id < 5'
+                                        for c in (a, b if a == b else f'{b}::{kind}'))
+            if is_duckdb:  # which has no keys on intervals
+                return f'SELECT count(DISTINCT v) FROM ({values})'
+            return (f'DROP TABLE IF EXISTS k; CREATE TABLE k(v {kind} PRIMARY KEY) STRICT; '
+                    f'INSERT OR IGNORE INTO k {values}; SELECT count(*) FROM k')
         name = f"{folder}/{'duck' if is_duckdb else 'sdb'}_{a}_{b}_"
         files = f"read_parquet('{name}*.parquet', union_by_name = true)" if is_duckdb \
             else f"'{name}*.parquet'"

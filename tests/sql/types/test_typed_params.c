@@ -56,6 +56,24 @@ static const struct {
     {"SELECT sum(n) FROM t WHERE n * 2 BETWEEN 0 AND ?", "DECIMAL", THIRD, "INTEGER 10"},
     {"SELECT sum(n) FROM t WHERE n * 2 < coalesce(?, 0)", "DECIMAL", THIRD, "INTEGER 10"},
     {"SELECT n FROM t GROUP BY n HAVING sum(n) > ?", "DECIMAL", THIRD, "INTEGER 50"},
+    {"DELETE FROM t WHERE n * 2 < ANY (SELECT ?) RETURNING n", "DECIMAL", THIRD, "INTEGER 10"},
+    {"SELECT sum(n) FROM t WHERE n * 2 < likely(?)", "DECIMAL", THIRD, "INTEGER 10"},
+    {"SELECT count(*) FROM plain WHERE n * 20 < coalesce(?, any)", "DECIMAL", THIRD, "INTEGER 0"},
+    {"SELECT max(?, any) < 50 FROM plain", "DECIMAL", THIRD, "INTEGER 1"},
+    {"UPDATE plain SET any = n * 20 < (SELECT ?) RETURNING any", "DECIMAL", THIRD, "- 0"},
+    {"WITH x(a) AS (VALUES (?), (NULL)) UPDATE plain SET any = a - 7 FROM x WHERE a NOTNULL "
+     "RETURNING any", "DATE", "2024-03-01", "- 2024-02-23"},
+    {"WITH RECURSIVE c(x) AS (SELECT ?1 UNION ALL SELECT x + 1 FROM c WHERE x < ?1 + 2) "
+     "SELECT max(x) FROM c", "DATE", "2024-02-28", "DATE 2024-03-01"},
+    {"SELECT x FROM (SELECT ? AS x UNION ALL SELECT 'none') ORDER BY x DESC", "DATE", "2024-02-28",
+     "- none"},
+    {"SELECT count(*) FROM t WHERE n <= ?", "DECIMAL", "9.99999999999999999999", "INTEGER 0"},
+    {"UPDATE t SET n = ? RETURNING n", "DECIMAL", "9007199254740993.00",
+     "INTEGER 9007199254740993"},
+    {"SELECT count(*) FROM plain WHERE at < ?", "TIMESTAMPTZ", "2024-01-01T09:00:00.000Z",
+     "INTEGER 0"},
+    {"SELECT n * ? FROM t WHERE n = 0", "REAL", "1.5", "REAL "},
+    {"SELECT ?1 = 0 OR ?1 = ''", "TIME", "10:00", "INTEGER 0"},
     {"SELECT s FROM t WHERE s > ?", "DECIMAL", "9.5", "TEXT 10.5"},
     {"SELECT n FROM t WHERE p = ?", "DECIMAL", "9.500", "INTEGER 10"},
     {"SELECT n FROM t WHERE d IN (?, '2000-01-01')", "TIMESTAMP", "2024-02-27", "INTEGER 10"},
@@ -78,6 +96,12 @@ static const struct {
      "2024-01-01 10:00:00+02:00", " '2024-01-01 10:00:00+02:00'"},
     {"UPDATE plain SET any = CASE n WHEN 3 THEN ? END RETURNING quote(any)", "TIMESTAMP",
      "2024-01-01 10:00:00.100000", " '2024-01-01 10:00:00.100000'"},
+    {"UPDATE t SET s = (SELECT ?) RETURNING s", "TIMESTAMPTZ", "2024-01-01 10:00:00+02:00",
+     "TEXT 2024-01-01 10:00:00+02:00"},
+    {"WITH x(a) AS (VALUES (?)) INSERT INTO t(s) SELECT json_array(a) FROM x RETURNING s",
+     "DECIMAL", "1.5", "TEXT [1.5]"},
+    {"UPDATE plain SET any = ? + 1 RETURNING any", "DECIMAL", "4611686018427387905",
+     "- 4611686018427387906"},
     {"UPDATE plain SET any = ? RETURNING quote(any)", "DECIMAL", "1.50", " 1.5"},
     {"UPDATE plain SET any = ? RETURNING quote(any)", "DECIMAL", THIRD, " '" THIRD "'"}};
 
@@ -107,7 +131,7 @@ START_TEST(the_plan_follows_the_type)
         OK(sdb_stmt_bind_typed(stmt, 1, "DATE", "2024-03-01", SDB_SQL_WHOLE));
         ck_assert_str_eq(first_value(stmt), "DATE 2024-02-23");
         OK(sdb_stmt_bind_int(stmt, 1, 10));
-        ck_assert_str_eq(first_value(stmt), "- 3");
+        ck_assert_str_eq(first_value(stmt), "INTEGER 3");
         OK(sdb_stmt_bind_typed(stmt, 1, "DECIMAL", "7.10", SDB_SQL_WHOLE));
         ck_assert_str_eq(first_value(stmt), "DECIMAL 0.10");
     }
@@ -116,7 +140,7 @@ START_TEST(the_plan_follows_the_type)
     ck_assert_ptr_nonnull(strstr(first_value(stmt), "operator - is not defined for TIME"));
     ck_assert_str_eq(name, "earlier");
     OK(sdb_stmt_bind_int(stmt, 1, 10));
-    ck_assert_str_eq(first_value(stmt), "- 3");
+    ck_assert_str_eq(first_value(stmt), "INTEGER 3");
     sdb_stmt_free(stmt);
 }
 END_TEST
@@ -200,6 +224,7 @@ START_TEST(a_vector_has_its_elements)
 {
     static const char *const uses[][2] = {
         {"SELECT l2_distance(e, ?) FROM v", " 5.0"}, {"SELECT vector_dims(?)", " 2"},
+        {"WITH q(x) AS (SELECT ?) SELECT l2_distance(e, x) FROM v, q", " 5.0"},
         {"SELECT length(?)", " 16"}, {"UPDATE v SET raw = ? RETURNING length(raw)", " 16"},
         {"UPDATE v SET e = coalesce(?, e) RETURNING vector_extract(e)", " [3,4]"},
         {"SELECT count(*) FROM v WHERE e = ? AND raw = ?1", " 1"},

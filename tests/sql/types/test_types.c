@@ -72,8 +72,10 @@ static const char *const answers[][2] = {
     {"SELECT max(d) > 2030, max(d) >= 2024 FROM t", "0|1"},
     {"SELECT n FROM t, (SELECT '2024-03-01T10:00:00.5' s UNION SELECT '2024-2-1') WHERE ts = s "
      "AND s IN (SELECT ts FROM t) AND nullif(ts, s) IS NULL ORDER BY n", "1;2"},
+    {WHERE("n <= '1.99999999999999999999'::DECIMAL AND ifnull(d, 0) > 0"), "1"},
+    {"SELECT ts FROM t INTERSECT SELECT '2024-03-16T08:' || 30", "2024-03-16 08:30:00"},
     {WHERE("json_array(p * 1)::JSON -> 0 > 19.5"), "2;3"},
-    {WHERE("d < 'never' || n AND d > '2024-02' || ''"), "2;3"},
+    {WHERE("d < 'never' || '' AND d > '2024-02' || ''"), "2;3"},
     {"SELECT month(CAST(s AS DATE)), count(*) FROM (SELECT d || '' s FROM t) "
      "GROUP BY CAST(s AS DATE) ORDER BY 1", "1|1;2|1;3|1"},
     {"SELECT n * 1.5, sum(n * 1.5 * p) FROM t WHERE n = 1 GROUP BY ROLLUP (n * 1.5) ORDER BY ALL",
@@ -127,6 +129,10 @@ static const char *const refusals[][2] = {
     {WHERE("ts > strftime('%s', 'now')"), "cannot be compared with '"},
     {WHERE("d > ANY (SELECT n || '' FROM t)"), "cannot be compared with '1'"},
     {WHERE("coalesce(tz, 0) > 1700000000 + n"), "a number cannot be compared with '"},
+    {"SELECT n FROM (SELECT n, coalesce(ts, 0) AS x FROM t) WHERE x > unixepoch()",
+     "a number cannot be compared"},
+    {WHERE("likely(ts) > unixepoch()"), "cannot be compared with"},
+    {WHERE("d < 'Jan ' || n"), "cannot be compared with 'Jan 1'"},
     {WHERE("p < 'x' || n"), "DECIMAL cannot be compared with 'x1'"},
     {WHERE("b < 'x' || n"), "BOOLEAN cannot be compared with 'x1'"},
     {WHERE("d < x'00'"), "DATE cannot be compared with BLOB"},
