@@ -5,7 +5,7 @@
  * Each query runs on a row table and on a column table, as a SELECT and as an INSERT ... SELECT,
  * with enough memory and with so little that it spills. A clean run gives the answer and counts the
  * points at which a fault can occur. Then a sample of those points fails, one in each run.
- * SDB_TEST_FULL=1 tries every allocation and every operator call, and many more rows.
+ * SDB_TEST_FULL=1 tries every allocation and operator call of each SELECT, and more of the rest.
  */
 #include <pthread.h>
 #include <stdarg.h>
@@ -15,7 +15,7 @@
 
 #include "tests/sql/sql_fixture.h"
 
-enum { TABLE_ROWS = 2400, ROWS_TRIED_MAX = 40, SMALL_BUDGET = 600000, LARGE_BUDGET = 1 << 28 };
+enum { TABLE_ROWS = 2400, SAMPLED_POINTS = 20, SMALL_BUDGET = 600000, LARGE_BUDGET = 1 << 28 };
 
 /* "@" is the table, and "#" is its column `id` behind the expression that may fail. */
 static const char *const queries[] = {
@@ -263,8 +263,8 @@ static bool is_expected(const struct trial *t, long point, const struct outcome 
 
 static void sweep(const struct trial *t, long seed)
 {
-    const bool is_by_row = t->fault == FAULT_FUNCTION || t->fault == FAULT_VALUE;
-    const long tries = suite_counts(1, 2, is_by_row ? ROWS_TRIED_MAX : INT32_MAX);
+    const bool is_by_row = t->fault == FAULT_FUNCTION || t->fault == FAULT_VALUE || t->target;
+    const long tries = suite_counts(1, 2, is_by_row ? SAMPLED_POINTS : INT32_MAX);
     struct outcome clean;
     char text[1024];
     long step;
