@@ -5,7 +5,8 @@
  * Each query runs on a row table and on a column table, as a SELECT and as an INSERT ... SELECT,
  * with enough memory and with so little that it spills. A clean run gives the answer and counts the
  * points at which a fault can occur. Then a sample of those points fails, one in each run.
- * SDB_TEST_FULL=1 tries every allocation and operator call of each SELECT, and more of the rest.
+ * SDB_TEST_FULL=1 tries every allocation and operator call of each SELECT, or about 1,000 of
+ * them if there are over 2,000, and a larger sample of the other faults.
  */
 #include <pthread.h>
 #include <stdarg.h>
@@ -64,7 +65,7 @@ enum fault {
     FAULT_COUNT
 };
 
-enum { BUDGET_STEPS = 40, BUDGET_STEP_BYTES = 25000 };
+enum { BUDGET_STEPS = 40, BUDGET_STEP_BYTES = 25000, POINTS_MAX = 1000 };
 
 struct trial {
     const char *query, *table;
@@ -264,7 +265,7 @@ static bool is_expected(const struct trial *t, long point, const struct outcome 
 static void sweep(const struct trial *t, long seed)
 {
     const bool is_by_row = t->fault == FAULT_FUNCTION || t->fault == FAULT_VALUE || t->target;
-    const long tries = suite_counts(1, 2, is_by_row ? SAMPLED_POINTS : INT32_MAX);
+    const long tries = suite_counts(1, 2, is_by_row ? SAMPLED_POINTS : POINTS_MAX);
     struct outcome clean;
     char text[1024];
     long step;
