@@ -137,8 +137,10 @@ sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
 
 enum { NO_ROWS = -1 };
 
-/* `engine`: where its rows, or entries, go; NO_ROWS: it has none. */
-/* `table_text`: of the table that the entry is or indexes; NULL if that has no TIMESTAMP. */
+/*
+ * `engine`: where its rows, or entries, go; NO_ROWS: it has none.
+ * `table_text`: the text of the table that the entry is or indexes; NULL for a view or trigger.
+ */
 static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind, const char *name,
                             const char *table, const char *text, int engine, const char *table_text)
 {
