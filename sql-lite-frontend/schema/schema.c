@@ -105,6 +105,8 @@ sdb_status sdb__schema_write(sdb_db *db, sdb_txn *txn, const struct made *made)
     if (is_marked && needed == SEMANTICS_TYPES) TRY(sdb__db_need_feature(db, FEATURE_SQL_TYPES));
     if (is_marked && needed == SEMANTICS_GEOGRAPHY)
         TRY(sdb__db_need_feature(db, FEATURE_SQL_GEOGRAPHY));
+    if (is_marked && needed == SEMANTICS_COMPARISONS)
+        TRY(sdb__db_need_feature(db, FEATURE_SQL_TIME_KEYS));
     TRY(open_keyspace(db, 0, &keyspace));
     status = sdb__record_put(&sdb__mem_default, &record, values, count);
     if (status == SDB_OK)

@@ -242,15 +242,26 @@ static bool is_own_type_word(struct token word)
     static const char *const starts[] = {"bool", "date", "time", "decimal", "uuid", "json",
                                          "interval"};
 
-    if (word.size > 2 && strchr("\"'`[", *word.text))
-        word = (struct token){word.text + 1, word.size - 2};
     for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
         if (starts_with(word, starts[i])) return true;
     return false;
 }
 
-/* Whether the stored expressions name a column that has one of sdb's own types. */
-static bool uses_typed_column(const char *kind, const char *text, const char *table_text)
+/* The types that SEMANTICS_COMPARISONS affects. */
+static bool is_compared_type_word(struct token word)
+{
+    return is_word(word, "timestamp") || is_word(word, "boolean") || is_word(word, "decimal");
+}
+
+static struct token without_quotes(struct token word)
+{
+    if (word.size <= 2 || !strchr("\"'`[", *word.text)) return word;
+    return (struct token){word.text + 1, word.size - 2};
+}
+
+/* Whether the stored expressions name a typed column whose type begins with such a word. */
+static bool uses_typed_column(const char *kind, const char *text, const char *table_text,
+                              bool (*is_type_word)(struct token word))
 {
     const char *end = table_text + strlen(table_text);
     bool is_typed[NAME_SLOTS] = {false}, keeps_types = false, begins_column = false;
@@ -258,7 +269,7 @@ static bool uses_typed_column(const char *kind, const char *text, const char *ta
 
     for (struct token token = next_word(&table_text, end), next; token.size; token = next) {
         next = next_word(&table_text, end);
-        if (begins_column && is_own_type_word(next)) is_typed[name_slot(token)] = true;
+        if (begins_column && is_type_word(without_quotes(next))) is_typed[name_slot(token)] = true;
         depth += is_word(token, "(") - is_word(token, ")");
         begins_column = depth == 1 && (is_word(token, "(") || is_word(token, ","));
         keeps_types |= !depth && (is_word(token, "strict") || is_word(token, "typed") ||
@@ -282,6 +293,35 @@ static bool may_measure_geography(const char *kind, const char *text, const char
     do token = next_word(&table_text, end);
     while (token.size && !is_word(token, "geography"));
     return token.size && highest_score(kind, text, is_geo_call, NULL);
+}
+
+/* Whether a token may compare values or choose among them. IS [NOT] NULL does neither. */
+static int is_comparison_token(const void *context, struct token token, struct token next)
+{
+    static const char *const calls[] = {"coalesce", "greatest", "if",  "ifnull", "iif",
+                                        "least",    "max",      "min", "nullif"};
+
+    (void)context;
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
+        if (is_call_of(calls[i], token, next)) return true;
+    if (is_word(token, "is") || is_word(token, "not"))
+        return !is_word(next, "not") && !is_word(next, "null");
+    return strchr("=<>!", *token.text) || is_word(token, "in") || is_word(token, "between") ||
+           is_word(token, "case");
+}
+
+/* The last version that changed a stored result, given the text of the table, which may be NULL. */
+static int version_in_table(const struct entry *entry, const char *table_text)
+{
+    const char *kind = entry->kind, *text = entry->text;
+
+    if (!table_text) return sdb__semantics_needed(kind, text);
+    if (uses_typed_column(kind, text, table_text, is_compared_type_word) &&
+        highest_score(kind, text, is_comparison_token, NULL))
+        return SEMANTICS_COMPARISONS;
+    if (may_measure_geography(kind, text, table_text)) return SEMANTICS_GEOGRAPHY;
+    if (uses_typed_column(kind, text, table_text, is_own_type_word)) return SEMANTICS_TYPES;
+    return sdb__semantics_needed(kind, text);
 }
 
 /* ---- schema entries ----------------------------------------------------------------------- */
@@ -324,10 +364,7 @@ sdb_status sdb__semantics_stored(sdb_db *db, sdb_txn *txn, const struct entry *e
         status = find_table_text(cursor, entry->id, entry->table, &arena, &table_text);
         sdb_cursor_close(cursor);
     }
-    if (table_text && uses_typed_column(entry->kind, entry->text, table_text))
-        *out = SEMANTICS_TYPES;
-    if (table_text && may_measure_geography(entry->kind, entry->text, table_text))
-        *out = SEMANTICS_GEOGRAPHY;
+    *out = version_in_table(entry, table_text);
     sdb__arena_done(&arena);
     return status;
 }
@@ -347,14 +384,8 @@ const char *sdb__semantics_table_text(const struct made_list *list, const struct
 
 int sdb__semantics_loaded(const struct made_list *list, const struct entry *entry)
 {
-    const char *table_text;
-
     if (!stores_expressions(entry->kind, entry->text))
         return strcmp(entry->kind, "table") == 0 ? 0
                                                  : sdb__semantics_needed(entry->kind, entry->text);
-    table_text = sdb__semantics_table_text(list, entry);
-    if (table_text && may_measure_geography(entry->kind, entry->text, table_text))
-        return SEMANTICS_GEOGRAPHY;
-    return table_text && uses_typed_column(entry->kind, entry->text, table_text)
-               ? SEMANTICS_TYPES : sdb__semantics_needed(entry->kind, entry->text);
+    return version_in_table(entry, sdb__semantics_table_text(list, entry));
 }

@@ -17,7 +17,7 @@
 
 struct schema;
 
-enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES = 2, SEMANTICS_GEOGRAPHY = 3 };
+enum { SEMANTICS_FUNCTIONS = 1, SEMANTICS_TYPES, SEMANTICS_GEOGRAPHY, SEMANTICS_COMPARISONS };
 
 /*
  * Returns the last version that changed a function which a definition stores, or 0. `kind` and

@@ -32,7 +32,8 @@ static bool calls_one_of(const struct expr *x, const char *const *names)
 /* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth of an expression */
 static bool returns_stored_time(const struct table *table, const struct expr *x)
 {
-    static const char *const choices[] = {"coalesce", "ifnull", "max", "min", "nullif", NULL};
+    static const char *const choices[] = {"coalesce", "greatest", "ifnull", "least",
+                                          "max",      "min",      "nullif", NULL};
     static const char *const branches[] = {"if", "iif", NULL};
     const bool has_tests = (x->kind == EXPR_CASE && x->op != OP_AND) || calls_one_of(x, branches);
     bool has_time = false;

@@ -126,7 +126,7 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
     if (strict_is_datetime(type) && (*at)->kind == EXPR_VALUE && !(*at)->strict.type &&
         (*at)->value.type != VALUE_BLOB)
         return; /* time_operand.c decides, and takes 2024 for a year */
-    if (relation == TYPES_UNRELATED) {
+    if (relation == TYPES_UNRELATED && !(is_unknown && t->origin == TYPING_DEFINITION)) {
         sdb__type_refuse_comparison(t, type, at);
     } else if (type.type == STRICT_DECIMAL) {
         meet_decimal(c, type, is_unknown, at);

@@ -221,15 +221,71 @@ START_TEST(timestamp_keys_that_became_equal_keep_their_rows_and_are_named)
 }
 END_TEST
 
+static void expect_current_comparisons(void)
+{
+    GIVES("SELECT id FROM t INDEXED BY changed WHERE nullif(a, b) IS NULL", "1");
+    GIVES("SELECT id FROM t INDEXED BY later WHERE greatest(a, b) = " TEN "'", "1");
+    GIVES("SELECT id FROM t INDEXED BY same WHERE nullif(a, b) IS NULL", "1");
+    GIVES("SELECT id FROM t INDEXED BY as_text WHERE b = trim(s)", "1");
+    GIVES("SELECT s FROM other INDEXED BY listed WHERE trim(s) IN (flag, NULL)", "1.0");
+    GIVES("SELECT s FROM other INDEXED BY chosen WHERE coalesce(zeroblob(1), p) = x'00'", "1.0");
+}
+
+START_TEST(old_comparisons_are_ignored_without_a_migration)
+{
+    if (_i) options.flags |= SDB_OPEN_READONLY;
+    open_golden("times2.sdb");
+    if (!_i) DO("PRAGMA query_only = 1");
+    expect_current_comparisons();
+    ck_assert(!has_time_keys());
+}
+END_TEST
+
+START_TEST(old_comparisons_are_migrated)
+{
+    open_golden("times2.sdb");
+    for (int round = 0; round < 2; round++) {
+        expect_current_comparisons();
+        GIVES("SELECT rowid FROM g INDEXED BY by_same WHERE is_same = 1", "1");
+        GIVES("PRAGMA integrity_check", "CHECK constraint failed in g");
+        ck_assert(strstr(sql_rows(sql, "EXPLAIN QUERY PLAN FROM t WHERE nullif(a, b) IS NULL"),
+                         "INDEX"));
+        lose_power();
+        ck_assert(has_time_keys());
+    }
+    GIVES("DELETE FROM t WHERE id = 1; DELETE FROM g WHERE is_same; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(a_definition_compares_a_decimal_with_a_blob_as_before)
+{
+    open_golden("times2.sdb");
+    GIVES("INSERT INTO d VALUES (9.5, x'00'); SELECT is_greater FROM d", "1;1");
+}
+END_TEST
+
+START_TEST(greatest_and_least_give_one_key_for_one_instant)
+{
+    open_golden("times0.sdb");
+    DO(_i ? "CREATE UNIQUE INDEX i ON note(least(at, at))"
+          : "CREATE UNIQUE INDEX i ON note(greatest(at, at))");
+    DO("INSERT INTO note VALUES (2, 'b', " TEN ".5')");
+    BALKS("INSERT INTO note VALUES (3, 'c', " TEN ".50')", "UNIQUE constraint failed");
+}
+END_TEST
+
 START_TEST(only_timestamp_keys_need_their_feature)
 {
     static const char *const keys[] = {
         "CREATE INDEX by_time ON note(at)", "CREATE TABLE t(at TIMESTAMP UNIQUE) STRICT",
-        "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) TYPED, WITHOUT ROWID"};
+        "CREATE TABLE t(at TIMESTAMP PRIMARY KEY) TYPED, WITHOUT ROWID",
+        "CREATE INDEX recent ON note(id) WHERE at > '2024-01-01'",
+        "CREATE TABLE t(a TIMESTAMP, b TIMESTAMP, later ANY AS (max(a, b))) STRICT"};
     char *version;
 
     open_golden("times0.sdb");
     DO("CREATE INDEX by_day ON note(at::DATE); CREATE TABLE plain(at TIMESTAMP PRIMARY KEY)");
+    DO("CREATE INDEX dated ON note(id) WHERE at IS NOT NULL");
     version = strdup(sql_rows(sql, "PRAGMA schema_version"));
     lose_power();
     DO("DELETE FROM note");
@@ -301,7 +357,11 @@ int main(void)
     tcase_add_loop_test(cases, old_timestamp_keys_give_right_results_without_a_migration, 0, 2);
     tcase_add_loop_test(cases, old_timestamp_keys_are_migrated, 0, 2);
     tcase_add_test(cases, timestamp_keys_that_became_equal_keep_their_rows_and_are_named);
-    tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 3);
+    tcase_add_loop_test(cases, old_comparisons_are_ignored_without_a_migration, 0, 2);
+    tcase_add_test(cases, old_comparisons_are_migrated);
+    tcase_add_test(cases, a_definition_compares_a_decimal_with_a_blob_as_before);
+    tcase_add_loop_test(cases, greatest_and_least_give_one_key_for_one_instant, 0, 2);
+    tcase_add_loop_test(cases, only_timestamp_keys_need_their_feature, 0, 5);
     tcase_add_test(cases, collated_keys_and_large_rows_keep_their_encoding);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
