@@ -416,6 +416,7 @@ START_TEST(a_copy_skips_a_commit_whose_versions_are_half_pruned)
     scene.old = NULL;
     ck_assert(scene.is_held);
     ck_assert_int_eq(pthread_join(scene.thread, NULL), 0);
+    ck_assert_uint_eq(value, 2); /* before the end of the copy, which would read it again */
     OK(sdb__copy_end(&late_copy, scene.status, &size));
     ck_assert_uint_eq(value, 2);
     close_scene();

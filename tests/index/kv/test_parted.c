@@ -59,12 +59,23 @@ static void expect_restored_from(const char *backup, uint64_t n)
     OK(sdb__io_remove(io, "r.sdb"));
 }
 
-/* All commits have the same sizes, so the LSNs of both are the same as well. */
+/*
+ * All commits have the same sizes. A backup skips LSNs when it is opened, but the histories that
+ * begin with a copy of the closed file have the same ones, and so that copy cannot be restored.
+ */
 START_TEST(a_backup_is_rolled_forward_in_its_own_history)
 {
+    const bool is_copy = _i;
+
     archive_begin(13);
     commit_many(40);
-    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    if (is_copy) {
+        OK(sdb_close(db));
+        copy_file(KV_PATH, "b.sdb");
+        open_database();
+    } else {
+        OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    }
     parted = last;
     write_history();
     for (flavour = 1000000; flavour < 3000000; flavour += 1000000) {
@@ -86,7 +97,7 @@ START_TEST(a_backup_is_rolled_forward_in_its_own_history)
     ck_assert_uint_eq(last, parted + 180);
     for (uint64_t n = 0; n <= last; n += n ? 23 : parted + 10) {
         flavour = 0;
-        expect_restored_from("b.sdb", n);
+        if (!is_copy) expect_restored_from("b.sdb", n);
         flavour = 1000000;
         expect_restored_from("b1", n);
         flavour = 2000000;
@@ -268,7 +279,7 @@ int main(void)
     TCase *tcase = tcase_create("histories");
 
     tcase_set_timeout(tcase, 120);
-    tcase_add_test(tcase, a_backup_is_rolled_forward_in_its_own_history);
+    tcase_add_loop_test(tcase, a_backup_is_rolled_forward_in_its_own_history, 0, 2);
     tcase_add_test(tcase, two_histories_of_one_moment_are_not_mixed);
     tcase_add_test(tcase, torn_first_commit_of_a_log_makes_no_history);
     tcase_add_test(tcase, backup_of_a_snapshot_is_not_rolled_forward_by_guess);
