@@ -3,7 +3,8 @@
  * parquet_common_type.c: the type of a column that is read from several Parquet files.
  *
  * It is the common type (type_relation.h) of the files that have values in the column. A writer
- * that saw only NULLs had to guess a type, so such a file does not count.
+ * that saw only NULLs had to guess a type, so such a file does not count. Integers beside reals
+ * stay as they are: the two compare exactly, and a real cannot hold every integer.
  *
  * Without a common type, the column is ANY and each value keeps its own, as in a UNION ALL. But a
  * decimal or a date would then be compared as text, so such a column is refused when it is read.
@@ -40,19 +41,43 @@ static void drop_unshared_zones(struct file_set *set, unsigned number)
     }
 }
 
+static int whole_digits(struct strict number)
+{
+    const struct strict type = sdb__decimal_type_for(number);
+
+    return type.precision - type.places;
+}
+
+static struct strict merge_types(struct strict a, struct strict b, bool keeps_values)
+{
+    struct strict common;
+
+    if ((keeps_values && a.type != b.type) || !sdb__type_common(a, b, &common))
+        return strict_of(STRICT_ANY);
+    if (common.type != STRICT_DECIMAL) return common;
+    /* The common precision stops at 38 digits. A decimal of varying scale holds any value. */
+    if (whole_digits(common) < whole_digits(a) || whole_digits(common) < whole_digits(b) ||
+        (keeps_values && a.places != b.places))
+        return strict_of(STRICT_DECIMAL);
+    return common;
+}
+
 /* STRICT_NONE if no file has values. */
-static struct strict type_of_values(const struct file_set *set, unsigned number)
+static struct strict type_of_values(const struct file_set *set, unsigned number, bool keeps_values)
 {
     struct strict all = {0};
+    bool has_integers = false, has_decimals = false;
 
     for (const struct set_file *f = set->files; f < set->files + set->file_count; f++) {
+        const struct strict type = file_column_at(f, number).type;
+
         if (!has_values(f, number)) continue;
-        if (!all.type)
-            all = f->columns[number].type;
-        else if (!sdb__type_common(all, f->columns[number].type, &all))
-            return strict_of(STRICT_ANY);
+        all = all.type ? merge_types(all, type, keeps_values) : type;
+        if (all.type == STRICT_ANY) return all;
+        has_integers |= strict_is_integer(type);
+        has_decimals |= type.type == STRICT_DECIMAL;
     }
-    return all;
+    return all.type == STRICT_REAL && has_integers && !has_decimals ? strict_of(STRICT_ANY) : all;
 }
 
 /* Finds a file with one of sdb's own types, and another whose type has none in common with it. */
@@ -79,7 +104,7 @@ sdb_status sdb__file_set_type_column(struct file_set *set, unsigned number, bool
     struct set_column *column = &set->columns[number];
 
     drop_unshared_zones(set, number);
-    column->type = type_of_values(set, number);
+    column->type = type_of_values(set, number, allows_mixed_types);
     if (column->type.type == STRICT_ANY && !allows_mixed_types) find_conflict(set, number);
     for (struct set_file *f = set->files; f < set->files + set->file_count; f++) {
         const struct file_column where = file_column_at(f, number);

@@ -74,7 +74,8 @@ static inline struct file_column file_column_at(const struct set_file *file, uns
 static inline bool file_column_needs_cast(struct file_column where, const struct set_column *column)
 {
     return column->type.type != STRICT_ANY &&
-           (where.type.type != column->type.type || where.type.places != column->type.places);
+           (where.type.type != column->type.type ||
+            (column->type.precision && where.type.places != column->type.places));
 }
 
 /* Prefixes the current error message with a path. Returns the status to report. */

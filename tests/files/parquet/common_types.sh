@@ -28,10 +28,30 @@ merges() { # two values, their common type, the two as that type
 merges "9::DECIMAL(9, 2)" 100 "DECIMAL(21,2)" 9.00 100.00
 merges "9.5::DECIMAL(2, 1)" "10.125::DECIMAL(9, 3)" "DECIMAL(9,3)" 9.500 10.125
 merges "9::DECIMAL(9, 2)" 1e2 REAL 9.0 100.0
-merges 9 1.05e1 REAL 9.0 10.5
+wide=12345678901234567890123456789012345678
+merges "9.5::DECIMAL(9, 4)" "'$wide'::DECIMAL(38, 0)" DECIMAL 9.5000 $wide
+merges "0.5::DECIMAL(38, 30)" 9007199254740993 DECIMAL 0.500000000000000000000000000000 \
+    9007199254740993
 merges "1::BOOLEAN" 7 INT 1 7
 merges "DATE '2024-01-31'" "TIMESTAMP '2024-01-31 10:00'" TIMESTAMP "2024-01-31 00:00:00" \
     "2024-01-31 10:00:00"
+
+write ma 9007199254740993
+write mb 1.05e1
+gives "SELECT x FROM 'm*.parquet' ORDER BY x;
+    SELECT count(*) FROM 'm*.parquet' WHERE x > 9007199254740992" \
+    "$(printf '10.5\n9007199254740993\n1')" "integers beside reals stay exact"
+
+keeps() { # two values, the two as they are read
+    write ma "$1"
+    write mb "$2"
+    gives "SELECT x FROM read_parquet('m*.parquet', mixed_types=true)" \
+        "$(printf '%s\n' "$3" "$4")" "mixed_types converts neither $1 nor $2"
+}
+keeps "9::DECIMAL(9, 2)" 100 9.00 100
+keeps "9::DECIMAL(9, 2)" "1::DECIMAL(9, 4)" 9.00 1.0000
+keeps "9::DECIMAL(9, 2)" 1e2 9.00 100.0
+keeps "DATE '2024-01-31'" "TIMESTAMP '2024-01-31 10:00'" 2024-01-31 "2024-01-31 10:00:00"
 
 write ma "9::DECIMAL(9, 2)"
 for null in NULL NULL::TEXT NULL::DATE NULL::REAL; do
