@@ -208,29 +208,60 @@ static bool is_occurrence(const struct cron *cron, const struct time_zone *zone,
            sdb__cron_next(cron, zone, time_s - 1) == time_s;
 }
 
-sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t last_ms, uint64_t next_ms,
-                                   enum cron_day_rule *out_rule)
+bool sdb__job_depends_on_day_rule(const sdb_job *spec)
+{
+    struct cron cron;
+    sdb_status status = SDB_END;
+
+    if (*spec->cron) ASIDE(status = sdb__cron_parse(spec->cron, CRON_LONE_STAR, &cron));
+    if (status != SDB_OK || !cron.matches_either_day) return false;
+    ASIDE(status = sdb__cron_parse(spec->cron, CRON_LEADING_STAR, &cron));
+    return status != SDB_OK || !cron.matches_either_day;
+}
+
+/*
+ * Follows the runs back from next_ms to an occurrence that only `lone` has. The search ends where
+ * a run does not fit `lone`, because that run and all before it may be of another definition.
+ */
+static bool shows_lone_star(const struct cron *lone, const struct cron *leading,
+                            const struct time_zone *zone, uint64_t next_ms,
+                            const struct job_runs *runs)
+{
+    uint64_t later_ms = next_ms;
+
+    if (!is_occurrence(lone, zone, later_ms)) return false;
+    for (size_t i = 0; i < runs->count && is_occurrence(leading, zone, later_ms); i++) {
+        const uint64_t scheduled_ms = runs->all[i].scheduled_ms;
+        const uint64_t started_ms = runs->all[i].started_ms;
+        /* A late run may have passed over the occurrences before its start. */
+        const uint64_t after_ms = started_ms > scheduled_ms ? started_ms : scheduled_ms;
+
+        /* Another attempt at the same occurrence, or a run on request. */
+        if (scheduled_ms >= later_ms || scheduled_ms % 1000) continue;
+        if (!is_occurrence(lone, zone, scheduled_ms)) return false;
+        if (after_ms < later_ms &&
+            sdb__cron_next(lone, zone, (int64_t)(after_ms / 1000)) != (int64_t)(later_ms / 1000))
+            return false;
+        later_ms = scheduled_ms;
+    }
+    return !is_occurrence(leading, zone, later_ms);
+}
+
+sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t next_ms,
+                                   const struct job_runs *runs, enum cron_day_rule *out_rule)
 {
     struct cron lone, leading;
     struct time_zone *zone;
-    sdb_status status = SDB_END;
-    uint64_t probe_ms = next_ms;
+    sdb_status status;
 
-    *out_rule = CRON_LEADING_STAR;
-    if (*spec->cron) ASIDE(status = sdb__cron_parse(spec->cron, CRON_LONE_STAR, &lone));
-    if (status != SDB_OK || !lone.matches_either_day) return SDB_OK;
+    TRY(sdb__cron_parse(spec->cron, CRON_LONE_STAR, &lone));
     ASIDE(status = sdb__cron_parse(spec->cron, CRON_LEADING_STAR, &leading));
-    if (status != SDB_OK) *out_rule = CRON_LONE_STAR; /* no day matches both fields */
-    if (status != SDB_OK || leading.matches_either_day) return SDB_OK;
+    *out_rule = status == SDB_OK ? CRON_LEADING_STAR : CRON_LONE_STAR;
+    if (status != SDB_OK) return SDB_OK; /* no day matches both fields */
     /* The runner reports a missing zone, and leaves the occurrences as they are. */
     ASIDE(status = sdb__time_zone_load(&sdb__mem_default, spec->time_zone, &zone));
     if (status != SDB_OK) return status == SDB_INVALID ? SDB_OK : status;
-    /* The last occurrence may be of an earlier definition, unless the next one follows it. */
-    if (is_occurrence(&leading, zone, next_ms) && is_occurrence(&lone, zone, last_ms) &&
-        sdb__cron_next(&lone, zone, (int64_t)(last_ms / 1000)) == (int64_t)(next_ms / 1000))
-        probe_ms = last_ms;
-    if (is_occurrence(&lone, zone, probe_ms) && !is_occurrence(&leading, zone, probe_ms))
-        *out_rule = CRON_LONE_STAR;
+    if (shows_lone_star(&lone, &leading, zone, next_ms, runs)) *out_rule = CRON_LONE_STAR;
     sdb__time_zone_free(zone);
     return SDB_OK;
 }

@@ -43,11 +43,22 @@ sdb_status sdb__job_first(const sdb_job *spec, uint64_t now_ms, uint64_t *out_ms
 /* Moves the occurrence *next_ms on until it is after after_ms. It becomes 0 if none is left. */
 sdb_status sdb__job_advance(const sdb_job *spec, enum cron_day_rule rule, uint64_t after_ms,
                             uint64_t *next_ms);
+
+/* The latest attempts of a job, newest first: the current or last one, and then its history. */
+struct job_runs {
+    size_t count;
+    struct {
+        uint64_t scheduled_ms, started_ms;
+    } all[1 + SDB_JOB_HISTORY_MAX];
+};
+
+/* Whether the two day rules read the job's cron expression differently. */
+bool sdb__job_depends_on_day_rule(const sdb_job *spec);
 /*
- * The rule by which a stored job was scheduled, judged by its last and its next occurrence. It is
+ * The rule by which such a job was scheduled, judged by its next occurrence and its runs. It is
  * CRON_LONE_STAR if only that rule can have produced them.
  */
-sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t last_ms, uint64_t next_ms,
-                                   enum cron_day_rule *out_rule);
+sdb_status sdb__job_infer_day_rule(const sdb_job *spec, uint64_t next_ms,
+                                   const struct job_runs *runs, enum cron_day_rule *out_rule);
 
 #endif

@@ -11,8 +11,9 @@
 #include "services/messaging/scheduler/store/job_spec.h"
 
 /*
- * A job has a later version only if it needs one, so that 0.2.0 can read all others. The third has
- * the members of the first, and marks a job with CRON_LONE_STAR. Such a job is older than headers.
+ * A job has a later version only if it needs one, so that 0.2.0 can read all others. The second
+ * also says that a job has CRON_LEADING_STAR. The third has the members of the first, and marks a
+ * job with CRON_LONE_STAR. Such a job is older than headers.
  */
 enum { FORMAT_VERSION = 1, HEADERS_VERSION = 2, LONE_STAR_VERSION = 3 };
 
@@ -150,7 +151,6 @@ static sdb_slice encode_member(const struct member *member, const void *object,
     const void *at = (const char *)object + member->offset;
     const char *const *text = at;
 
-    if (member->type == LATER_TEXT && !**text) return (sdb_slice){"", 0};
     if (member->type >= TEXT) return (sdb_slice){*text, strlen(*text) + 1};
     if (member->type == ENUM)
         return (sdb_slice){varint, sdb__varint_put(varint, *(const unsigned *)at)};
@@ -194,6 +194,7 @@ static sdb_status put_record(struct job_store *store, sdb_slice key, const struc
     for (; status == SDB_OK && member->type != END; member++) {
         const sdb_slice bytes = encode_member(member, object, scratch);
 
+        if (member->type == LATER_TEXT && version != HEADERS_VERSION) continue;
         status = sdb__buffer_append(store->arena.allocator, &record, bytes.data, bytes.size);
     }
     if (status == SDB_OK)
@@ -248,8 +249,29 @@ sdb_status sdb__job_decode(const char *name, sdb_slice record, struct stored_job
     if (!decode(job_members, record, out_job) || sdb__job_check_spec(&out_job->spec) != SDB_OK)
         return fail_damaged(name);
     if (*(const uint8_t *)record.data == LONE_STAR_VERSION) out_job->day_rule = CRON_LONE_STAR;
+    out_job->stores_day_rule = *(const uint8_t *)record.data != FORMAT_VERSION;
     make_index_key(out_job);
     return SDB_OK;
+}
+
+static sdb_status add_run(void *context, const sdb_job_attempt *attempt)
+{
+    struct job_runs *runs = context;
+
+    assert(runs->count < sizeof runs->all / sizeof *runs->all);
+    runs->all[runs->count].scheduled_ms = attempt->scheduled_ms;
+    runs->all[runs->count++].started_ms = attempt->started_ms;
+    return SDB_OK;
+}
+
+/* 0.2.0 and 0.3.0 both wrote the first version, each with a rule of its own. */
+static sdb_status infer_day_rule(struct job_store *store, struct stored_job *job)
+{
+    struct job_runs runs = {1, {{job->scheduled_ms, job->started_ms}}};
+
+    if (job->stores_day_rule || !sdb__job_depends_on_day_rule(&job->spec)) return SDB_OK;
+    TRY(sdb__job_read_history(store, job, add_run, &runs));
+    return sdb__job_infer_day_rule(&job->spec, job->next_ms, &runs, &job->day_rule);
 }
 
 sdb_status sdb__job_load(struct job_store *store, const char *name, struct stored_job *out_job)
@@ -263,16 +285,13 @@ sdb_status sdb__job_load(struct job_store *store, const char *name, struct store
     if (status == SDB_NOTFOUND) return FAIL(status, "no such job: %s", name);
     TRY(status);
     TRY(sdb__job_decode(name, record, out_job));
-    /* 0.2.0 and 0.3.0 both wrote the first version, each with a rule of its own. */
-    if (*(const uint8_t *)record.data != FORMAT_VERSION) return SDB_OK;
-    return sdb__job_infer_day_rule(&out_job->spec, out_job->scheduled_ms, out_job->next_ms,
-                                   &out_job->day_rule);
+    return infer_day_rule(store, out_job);
 }
 
 static uint8_t version_of_job(const struct stored_job *job)
 {
     if (job->day_rule == CRON_LEADING_STAR)
-        return *job->spec.headers ? HEADERS_VERSION : FORMAT_VERSION;
+        return *job->spec.headers || job->stores_day_rule ? HEADERS_VERSION : FORMAT_VERSION;
     assert(!*job->spec.headers);
     return LONE_STAR_VERSION;
 }

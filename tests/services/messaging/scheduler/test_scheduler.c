@@ -4,6 +4,7 @@
 #include <sdb/function.h>
 #include <sdb/message_queue.h>
 
+#include "services/messaging/scheduler/store/job_spec.h"
 #include "services/messaging/scheduler/store/job_store.h"
 #include "tests/index/kv/kv_fixture.h"
 #include "tests/services/messaging/scheduler/cron_cases.h"
@@ -405,6 +406,58 @@ START_TEST(stored_cron_job_keeps_the_days_of_its_release)
 }
 END_TEST
 
+/* Stores the job as 0.2.0 or 0.3.0 would, which do not record their rule. */
+static sdb_status run_as_release(struct job_store *store, void *context)
+{
+    const enum cron_day_rule rule = *(const enum cron_day_rule *)context;
+    struct stored_job job;
+
+    OK(sdb__job_load(store, "j", &job));
+    job.stores_day_rule = false;
+    job.next_ms = 1;
+    OK(sdb__job_advance(&job.spec, rule, job.spec.at_ms - 1, &job.next_ms));
+    while (job.next_ms <= store->now_ms) {
+        job.scheduled_ms = job.started_ms = job.next_ms;
+        OK(sdb__job_add_history(store, &job, ""));
+        OK(sdb__job_advance(&job.spec, rule, job.scheduled_ms, &job.next_ms));
+    }
+    return sdb__job_save(store, &job);
+}
+
+#define MIDNIGHT_OF_OCTOBER(day) (UINT64_C(3999974400000) + ((day) - 2) * JOB_DAY_MS)
+#define LOG_DAY "INSERT INTO log VALUES(strftime('%d', :scheduled_ms / 1000, 'unixepoch'))"
+
+static void run_until(uint64_t time_ms)
+{
+    run_at((time_ms - START_MS) / 1000);
+}
+
+/* On Monday the 15th, the last and the next occurrence fit both rules. */
+START_TEST(history_shows_the_days_of_a_job_that_runs_often)
+{
+    enum cron_day_rule rule = _i ? CRON_LEADING_STAR : CRON_LONE_STAR;
+
+    SCHEDULE(SDB_JOB_SQL, .target = LOG_DAY, .cron = "0 * */2 * 1",
+             .at_ms = MIDNIGHT_OF_OCTOBER(8), .misfire = SDB_JOB_MISFIRE_ALL);
+    kv_clock_ms = MIDNIGHT_OF_OCTOBER(15) + JOB_DAY_MS / 2;
+    OK(sdb__job_transact(db, NULL, SDB_TXN_WRITE, run_as_release, &rule));
+    run_until(MIDNIGHT_OF_OCTOBER(30));
+    EXPECT("SELECT DISTINCT * FROM log", _i ? "15 29" : "15 17 19 21 22 23 25 27 29");
+}
+END_TEST
+
+START_TEST(history_of_an_earlier_definition_does_not_change_the_days)
+{
+    SCHEDULE(SDB_JOB_SQL, .target = "SELECT 1", .cron = "0 */6 1-31/2 * 1",
+             .misfire = SDB_JOB_MISFIRE_ALL);
+    run_until(MIDNIGHT_OF_OCTOBER(15));
+    SCHEDULE(SDB_JOB_SQL, .target = LOG_DAY, .cron = "0 */6 */2 * 1",
+             .misfire = SDB_JOB_MISFIRE_ALL);
+    run_until(MIDNIGHT_OF_OCTOBER(30));
+    EXPECT("SELECT DISTINCT * FROM log", "15 29");
+}
+END_TEST
+
 /* ---- exactly once ------------------------------------------------------------------------- */
 
 static sdb_status send_and_complete(sdb_txn *txn, void *call)
@@ -551,6 +604,8 @@ int main(void)
     tcase_add_test(jobs, bad_definition_changes_nothing);
     tcase_add_test(jobs, reads_version_1_and_passes_over_unusable_jobs);
     tcase_add_loop_test(jobs, stored_cron_job_keeps_the_days_of_its_release, 0, 4);
+    tcase_add_loop_test(jobs, history_shows_the_days_of_a_job_that_runs_often, 0, 2);
+    tcase_add_test(jobs, history_of_an_earlier_definition_does_not_change_the_days);
     tcase_add_test(jobs, jobs_locked_by_a_prepared_transaction_do_not_block_others);
     tcase_add_test(jobs, each_job_runs_once_after_a_power_cut_at_any_step);
     tcase_add_test(jobs, each_job_runs_once_after_any_allocation_fails);
