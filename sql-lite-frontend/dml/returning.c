@@ -44,17 +44,33 @@ static bool is_search_column(const struct extraction *e, const struct expr *x)
            !(e->changer->writer->assigned && e->changer->writer->assigned[x->column]);
 }
 
-static bool reads_only_target(void *extraction, struct expr *x)
+static bool is_other_source(void *column, struct source *source)
+{
+    return source->number != ((const struct expr *)column)->source;
+}
+
+static bool reads_only_subquery(void *select, struct expr *x)
+{
+    return x->kind != EXPR_COLUMN || !sdb__select_walk(select, is_other_source, NULL, x);
+}
+
+/* True for the columns of the target, and for subqueries that are not correlated. */
+static bool is_known_to_search(void *extraction, struct expr *x)
 {
     const struct extraction *e = extraction;
 
-    return !x->select && (x->kind != EXPR_COLUMN || x->source == e->target->number);
+    if (!x->select) return x->kind != EXPR_COLUMN || x->source == e->target->number;
+    return sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = x->select},
+                               reads_only_subquery, x->select);
 }
 
-static bool needs_deleted_row(struct extraction *e, struct expr *x)
+/* The last argument of a method's function is the rowid of the row that it reads. */
+static bool needs_deleted_row(const struct extraction *e, const struct expr *x)
 {
     return e->changer->kind == STATEMENT_DELETE && x->kind == EXPR_CALL &&
-           sdb__function_is_method(x->function) && sdb__expr_walk(x, reads_only_target, e);
+           sdb__function_is_method(x->function) && x->list.count &&
+           x->list.last->expr->kind == EXPR_COLUMN &&
+           x->list.last->expr->source == e->target->number;
 }
 
 /* Makes a column of the target the same column of the search. */
@@ -86,6 +102,11 @@ static bool extract(void *extraction, struct expr *x)
     struct expr *moved;
 
     if (!is_search_column(e, x) && !needs_deleted_row(e, x)) return true;
+    if (!sdb__expr_walk(x, is_known_to_search, e)) {
+        sdb__parse_fail(p, SDB_INVALID, x->at, "in DELETE ... RETURNING, the arguments of %s() "
+                        "cannot have a correlated subquery or a column of another table", x->name);
+        return false;
+    }
     moved = sdb__expr_copy(p, x);
     if (p->status != SDB_OK || !sdb__expr_walk(moved, move_column, e)) return false;
     e->search->result = sdb__parse_add(p, e->search->result, moved, (struct token){0});

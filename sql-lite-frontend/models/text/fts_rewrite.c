@@ -32,11 +32,6 @@ struct source_rewrite {
     struct items uses;
 };
 
-static void append(struct parse *p, struct items *list, struct expr *x)
-{
-    *list = sdb__parse_add(p, *list, x, (struct token){0});
-}
-
 static bool walk_core(const struct select *core, expr_fn fn, void *context)
 {
     struct select alone = *core;
@@ -163,7 +158,7 @@ static bool read_terms(struct source_rewrite *w, struct fts_target *t)
         t->gets_list |= has_scan && is_query_list(t, x) && !t->ref.index && term->only < 0 &&
                         sdb__method_may_use(&w->from, term, w->place);
         if (!operand || items_have(&t->required, x)) continue;
-        append(w->p, &t->required, x);
+        fts_append(w->p, &t->required, x);
         gets_all = gets_all && scan_gets_term(w, t, term, operand);
     }
     return t->gets_list || (gets_all && t->required.count);
@@ -234,11 +229,11 @@ static bool complete_match(void *context, struct expr *x)
             return true;
         x->function = sdb__method_function(w->p, t->ref, match->name, match,
                                            fts_matched_column(t, x));
-        append(w->p, &x->list, sdb__fts_rowid(t));
+        fts_append(w->p, &x->list, sdb__fts_rowid(t));
     }
     if (t->language && x->list.count == 3 && w->p->status == SDB_OK) {
         x->list.last->expr = sdb__fts_copy(t, t->language);
-        append(w->p, &x->list, sdb__fts_rowid(t));
+        fts_append(w->p, &x->list, sdb__fts_rowid(t));
     }
     return w->p->status == SDB_OK;
 }
@@ -274,7 +269,7 @@ static bool find_use(void *context, struct expr *x)
     const struct fts_target *t = w->targets;
 
     while (t && !is_rank_column(t, x) && !is_auxiliary_call(t, x)) t = t->next;
-    if (t) append(w->p, &w->uses, x);
+    if (t) fts_append(w->p, &w->uses, x);
     return w->p->status == SDB_OK;
 }
 
@@ -339,7 +334,7 @@ static void rewrite_uses(struct source_rewrite *w)
     (void)walk_core(w->core, find_use, w);
     for (const struct item *i = w->core->result.first; i; i = i->next)
         for (const struct fts_target *t = w->targets; t; t = t->next)
-            if (is_query_column(t, i->expr)) append(w->p, &w->uses, i->expr);
+            if (is_query_column(t, i->expr)) fts_append(w->p, &w->uses, i->expr);
     /* A node that is listed twice is no use any more at its second turn. */
     for (const struct item *i = w->uses.first; i && w->p->status == SDB_OK; i = i->next)
         rewrite_use(w, i->expr);

@@ -50,6 +50,11 @@ static inline int fts_matched_column(const struct fts_target *t, const struct ex
 
 /* These build expressions. After a failure, which t->p holds, the result must not be used. */
 
+static inline void fts_append(struct parse *p, struct items *list, struct expr *x)
+{
+    *list = sdb__parse_add(p, *list, x, (struct token){0});
+}
+
 /* Also copies subqueries. The copy of a null pointer is the SQL value NULL. */
 struct expr *sdb__fts_copy(const struct fts_target *t, struct expr *x);
 /* The source's rowid, which is the last argument of a method's function. */

@@ -20,11 +20,6 @@
 
 /* ---- building expressions ----------------------------------------------------------------- */
 
-static void append(struct parse *p, struct items *list, struct expr *x)
-{
-    *list = sdb__parse_add(p, *list, x, (struct token){0});
-}
-
 static struct expr *new_expr(struct parse *p, struct expr model)
 {
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
@@ -55,9 +50,9 @@ struct expr *sdb__fts_call_expr(const struct fts_target *t, enum fts_function fu
     struct expr call = {.kind = EXPR_CALL, .name = definition->name, .at = first->at};
 
     call.function = sdb__method_function(t->p, t->ref, definition->name, definition, column);
-    append(t->p, &call.list, first);
-    append(t->p, &call.list, second);
-    append(t->p, &call.list, sdb__fts_rowid(t));
+    fts_append(t->p, &call.list, first);
+    fts_append(t->p, &call.list, second);
+    fts_append(t->p, &call.list, sdb__fts_rowid(t));
     return new_expr(t->p, call);
 }
 
@@ -76,8 +71,8 @@ struct expr *sdb__fts_either(struct parse *p, struct expr *first, struct expr *s
 {
     struct items list = {0};
 
-    if (first) append(p, &list, first);
-    if (second) append(p, &list, second);
+    if (first) fts_append(p, &list, first);
+    if (second) fts_append(p, &list, second);
     return first_not_null(p, list);
 }
 
@@ -160,7 +155,7 @@ static bool add_match(void *context, struct expr *x)
     struct match_list *list = context;
     struct expr *query = is_match(list->target, x) ? query_of_match(list->target, x) : NULL;
 
-    if (query) append(list->target->p, &list->queries, query);
+    if (query) fts_append(list->target->p, &list->queries, query);
     return list->target->p->status == SDB_OK;
 }
 
@@ -220,8 +215,8 @@ static struct expr *query_of_conjunction(struct fts_target *t, struct expr *x, b
     add_conjunct(t, x, is_negated, &c);
     query = c.direct ? c.direct : c.nested;
     if (!query || !c.condition) return query;
-    append(t->p, &choice.list, c.condition);
-    append(t->p, &choice.list, query);
+    fts_append(t->p, &choice.list, c.condition);
+    fts_append(t->p, &choice.list, query);
     return new_expr(t->p, choice);
 }
 
@@ -244,8 +239,8 @@ static struct expr *query_of_choice(struct fts_target *t, struct expr *x, bool i
         struct expr *chosen_by = query_of(t, i->expr, false);
         struct expr *query = combined(t, chosen_by, query_of(t, i->next->expr, is_negated));
 
-        append(t->p, &choice.list, sdb__fts_copy(t, i->expr));
-        append(t->p, &choice.list, query ? query : sdb__fts_copy(t, NULL));
+        fts_append(t->p, &choice.list, sdb__fts_copy(t, i->expr));
+        fts_append(t->p, &choice.list, query ? query : sdb__fts_copy(t, NULL));
     }
     choice.right = query_of(t, i ? i->expr : x->right, is_negated);
     return new_expr(t->p, choice);

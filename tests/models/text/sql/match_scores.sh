@@ -115,6 +115,13 @@ check_writes()
     same "DELETE FROM n WHERE $tea RETURNING rowid, $scores" "$plain"
     same "DELETE FROM n WHERE ($tea) = 1 RETURNING rowid, $scores, n MATCH 'milk'" \
         "SELECT rowid, $scores, n MATCH 'milk' FROM n WHERE $tea"
+    same "DELETE FROM n WHERE $tea RETURNING highlight(n, 1, (SELECT '['),
+        (SELECT max(word) FROM a WHERE id IN (SELECT id FROM c)))" \
+        "SELECT highlight(n, 1, '[', 'tea') FROM n WHERE $tea"
+    refused "DELETE FROM n WHERE $tea RETURNING highlight(n, 1, (SELECT title), ']')" \
+        "highlight() cannot have a correlated subquery"
+    refused "DELETE FROM n WHERE $tea RETURNING (SELECT highlight(n, 1, word, ']') FROM a)" \
+        "or a column of another table"
     same "UPDATE n SET owner = 0 WHERE $tea RETURNING rowid, $scores" "$plain"
     same "UPDATE n AS m SET owner = 0 FROM a WHERE a.id = 1 AND (body MATCH word OR owner = 0)
         RETURNING rowid, $scores" "$plain"
