@@ -16,6 +16,7 @@
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 

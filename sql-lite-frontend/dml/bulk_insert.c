@@ -18,7 +18,7 @@
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/stored_value.h"
 
 struct bulk_run {
     const struct bulk_insert *insert;

@@ -12,7 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/writer.h"
 #include "sql-lite-frontend/types/typed_expr.h"
-#include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/stored_value.h"
 
 struct needing {
     const struct writer *w;

@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/dml/trigger.h"
 #include "sql-lite-frontend/exec/stored_key.h"
 #include "sql-lite-frontend/schema/large_row.h"
+#include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- making one --------------------------------------------------------------------------- */
 

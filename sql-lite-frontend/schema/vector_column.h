@@ -47,19 +47,4 @@ static inline bool column_is_vector(const struct column *column, struct embeddin
            sdb__embedding_find_type(column->type, out_type);
 }
 
-/* sdb__strict_take for any column. For a vector, SDB_END comes with a message. */
-SDB_MUST_USE static inline sdb_status column_take(const struct column *column, struct arena *arena,
-                                                  struct value *value)
-{
-    struct embedding type;
-    sdb_status status;
-
-    if (!column_is_vector(column, &type)) {
-        status = sdb__strict_take(column->strict, arena, value);
-        return status == SDB_END && column->is_unchecked ? SDB_OK : status;
-    }
-    status = sdb__embedding_cast(&type, arena, value);
-    return status == SDB_INVALID ? SDB_END : status;
-}
-
 #endif

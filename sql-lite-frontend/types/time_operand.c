@@ -6,7 +6,7 @@
  * the same form. It is converted before planning, and so scans, indexes, joins and filters agree.
  *
  *   compared with           converted              refused
- *   the time of a series    every operand          all that is not a time
+ *   the time of a series    every operand          all but a time or a placeholder
  *   DATE, TIMESTAMP(TZ)     every operand          a range bound that does not sort like a time;
  *                                                  any other literal but a time or a placeholder
  *   TIME_UNCHECKED          literal times          a bound like 1.2.2024 or 2024-2-1
@@ -209,11 +209,15 @@ static bool compares_as_is(struct strict time, struct strict other)
     return time.flags == other.flags && !(time.flags & TIME_OF_FILE);
 }
 
+static bool tests_for_placeholder(unsigned op, const struct expr *x)
+{
+    return !is_range_operator(op) && x->kind == EXPR_VALUE && sdb__value_is_placeholder(&x->value);
+}
+
 static enum time_refusal refusal_of(const struct typing *t, unsigned op, const struct expr *x)
 {
     if (t->origin == TYPING_DEFINITION || !sdb__expr_is_constant(x)) return REFUSES_NOTHING;
     if (is_range_operator(op)) return REFUSES_UNSORTABLE;
-    if (x->kind == EXPR_VALUE && sdb__value_is_placeholder(&x->value)) return REFUSES_NOTHING;
     return x->kind == EXPR_VALUE && t->origin == TYPING_STATEMENT ? REFUSES_ALL : REFUSES_NOTHING;
 }
 
@@ -233,6 +237,7 @@ static void convert_operand(const struct typing *t, struct strict type, unsigned
     const bool loses_collation = x->strict.flags & ~type.flags & TIME_PADDED;
 
     if ((compares_as_is(type, x->strict) && !loses_collation) || expr_is_null_literal(x)) return;
+    if (tests_for_placeholder(op, x)) return;
     /* A COLLATE for plain text would take the place of the timestamp's own. */
     while (type.flags & TIME_PADDED && (*at)->kind == EXPR_COLLATE &&
            time_collation((*at)->collation) == ORDERED_TIMESTAMP)

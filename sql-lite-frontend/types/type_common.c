@@ -85,6 +85,19 @@ static struct strict leading_type(struct expr **const *slots, size_t count)
     return lead;
 }
 
+/*
+ * Gives a decimal more places by adding a zero that has them. A cast would round a value with more
+ * places than its type, which an UNCHECKED table can hold.
+ */
+static void widen_decimal(struct parse *p, struct expr **at, struct strict type)
+{
+    struct expr *zero = sdb__expr_constant(p, value_int(0)), *sum;
+
+    sdb__expr_coerce(p, &zero, type);
+    sum = sdb__expr_typed_op(p, TYPED_DECIMAL_ADD, type, *at, zero, NULL);
+    if (p->status == SDB_OK) *at = sum;
+}
+
 struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots, size_t count,
                               bool compares)
 {
@@ -107,7 +120,11 @@ struct strict sdb__type_unify(const struct typing *t, struct expr **const *slots
         for (size_t i = 0; i < count; i++)
             if (!can_join_type(p, *slots[i], type)) return strict_of(STRICT_NONE);
     for (size_t i = 0; i < count && type.type != STRICT_JSON; i++) {
-        if (!(type.flags & TYPE_UNCERTAIN)) {
+        const struct strict own = (*slots[i])->strict;
+
+        if (type.precision && own.precision && own.places < type.places) {
+            widen_decimal(p, slots[i], type);
+        } else if (!(type.flags & TYPE_UNCERTAIN)) {
             sdb__expr_coerce(p, slots[i], type);
         } else if ((*slots[i])->strict.type != STRICT_DECIMAL) {
             *slots[i] = sdb__expr_clone(p, *slots[i]);
@@ -170,10 +187,13 @@ static void unify_ordered(const struct typing *t, struct expr **const *slots, si
 /* Whether it is a nullif() that compares a typed value with text or an untyped value, as *out. */
 static bool is_nullif_by_value(const struct typing *t, const struct expr *x, struct strict *out)
 {
-    const struct expr *first = x->list.first->expr, *second = x->list.last->expr;
+    const struct expr *first, *second;
 
-    if (t->origin == TYPING_DEFINITION || !sdb__expr_calls(x, " nullif ") ||
-        (!strict_is_own(first->strict) && !strict_is_own(second->strict)) ||
+    if (t->origin == TYPING_DEFINITION || !x->list.first || !sdb__expr_calls(x, " nullif "))
+        return false;
+    first = x->list.first->expr;
+    second = x->list.last->expr;
+    if ((!strict_is_own(first->strict) && !strict_is_own(second->strict)) ||
         first->kind == EXPR_VALUE || second->kind == EXPR_VALUE)
         return false;
     return sdb__type_relate(sdb__expr_type(first), sdb__expr_type(second), out) == TYPES_BY_VALUE &&

@@ -4,8 +4,8 @@
  *
  * type_relation.h says whether two types compare. The typed side then stays as it is, so that its
  * indexes and zone maps apply, and the other side is converted. A literal that does not convert is
- * refused, except '' and, in a test for equality, other placeholders. type_operand.h handles all
- * values that are not known yet.
+ * refused, except '' and, in a test for equality with a time or a UUID, other placeholders.
+ * type_operand.h handles all values that are not known yet.
  */
 #include <math.h>
 
@@ -38,6 +38,9 @@ static void meet_literal(const struct comparison *c, struct strict type, struct 
 {
     const struct typing *t = c->t;
     const struct strict plain = strict_of(type.type);
+    /* Beside a BOOLEAN or a DECIMAL, a typo such as 'flase' or '0,00' would pass for one. */
+    const bool is_placeholder =
+        !c->orders && !strict_is_number(type) && sdb__value_is_placeholder(&(*at)->value);
     struct value v;
 
     if (!value_is_bytes(&(*at)->value) || !(*at)->value.size) return;
@@ -45,7 +48,7 @@ static void meet_literal(const struct comparison *c, struct strict type, struct 
         *at = sdb__expr_constant(t->p, v);
         (*at)->strict = strict_of(STRICT_ANY);
     } else if (t->origin == TYPING_STATEMENT && !(type.flags & TYPE_UNCERTAIN) &&
-               t->p->status == SDB_OK && (c->orders || !sdb__value_is_placeholder(&(*at)->value))) {
+               t->p->status == SDB_OK && !is_placeholder) {
         t->p->status = sdb__typed_cast(t->p->arena, strict_of(STRICT_NONE), plain, &v);
     }
 }

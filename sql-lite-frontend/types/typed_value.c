@@ -106,7 +106,7 @@ sdb_status sdb__decimal_to_value(struct arena *arena, const struct decimal *d, s
 bool sdb__value_is_placeholder(const struct value *v)
 {
     static const char *const words[] = {"now", "today", "tomorrow", "yesterday", "epoch",
-                                        "infinity", "-infinity", "on", "off"};
+                                        "infinity", "-infinity"};
 
     if (v->type != VALUE_TEXT) return false;
     for (uint32_t i = 0; i < v->size; i++)

@@ -42,6 +42,12 @@ done
 for t in m dates stamps; do
     sums 7 "$t WHERE time >= '2024' AND time < '2025'"
     refused "DELETE FROM $t WHERE time < 'yesterday'"
+    sums 7 "$t WHERE time <> 'unknown' AND time NOT IN ('', '0000-00-00')"
+    sums '' "$t WHERE time = 'unknown'"
+    sums '' "$t WHERE time = '0000'"
+    sums 2 "$t WHERE time IN ('n/a', '2024-06-05')"
+    refused "DELETE FROM $t WHERE time < 'unknown'"
+    refused "DELETE FROM $t WHERE time <> '2024-02-30'"
     bound 2024-2-1 $t
     is "$out$err" 1 "$t parses bound text"
     refused "DELETE FROM $t WHERE time > 1700000000 OR v = 0"
@@ -71,7 +77,7 @@ done
 mixed="(SELECT 'total' AS time, 16 AS v UNION ALL SELECT * FROM m)"
 sums 16 "$mixed WHERE time = 'total'"
 sums 1 "$mixed WHERE time < '2024-2-1'"
-for text in 2024-02-30 2024-13 '' '2024-01-01 25:00' '2024-01-01 1:00 PM'; do
+for text in 2024-02-30 2024-13 today '2024-01-01 25:00' '2024-01-01 1:00 PM'; do
     refused "UPDATE m SET v = 0 WHERE time <> '$text'"
 done
 "$sdb" t.sdb "DELETE FROM m WHERE time < '2024-2-1'; UPDATE m SET v = 8 WHERE time > '2024-7-1'"

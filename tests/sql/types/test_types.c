@@ -28,7 +28,7 @@ static const char *const answers[][2] = {
     {FIRST("CAST(d AS INTEGER), CAST(ts AS BIGINT), CAST(tz AS NUMERIC), CAST(tm AS REAL)"),
      "2024|2024|2024|23.0"},
     {WHERE("d <> 'unknown' AND ts <> 'never' AND d NOT IN ('n/a', '2024-02-01')"), "1;3"},
-    {WHERE("p <> 'n/a' AND b <> 'maybe' AND u NOT IN ('none')"), "1"},
+    {WHERE("p <> '' AND b <> '' AND u NOT IN ('none')"), "1"},
     {WHERE("d = '0000-00-00' OR tz IS '-' OR CASE d WHEN 'none' THEN 1 ELSE n = 2 END"), "2"},
     {FIRST("d + 30, 1 + d, d - '2023-12-31', d + i, d + tm"),
      "2024-03-01|2024-02-01|31|2024-02-29 00:00:00|2024-01-31 23:00:00"},
@@ -132,6 +132,9 @@ static const char *const refusals[][2] = {
     {WHERE("d < x'00'"), "DATE cannot be compared with BLOB"},
     {FIRST("max(d, n)"), "DATE cannot be compared with INT"},
     {WHERE("b = 'on'"), "cannot convert"},
+    {WHERE("b <> 'flase'"), "cannot convert 'flase'"},
+    {WHERE("p <> '0,00'"), "cannot convert '0,00'"},
+    {WHERE("p NOT IN ('n/a')"), "cannot convert 'n/a'"},
     {WHERE("p < 'n/a'"), "cannot convert"},
     {WHERE("u IN ('0189ab00')"), "cannot convert"},
     {WHERE("p > '1,5'"), "cannot convert"},
@@ -317,10 +320,22 @@ START_TEST(a_copy_keeps_values_that_do_not_fit_its_types)
           "4|2024-04-01|2024-04-01 09:30:00|0.50|0;5|total|1704067200|43.1666666666667|2");
     GIVES("SELECT n FROM c ORDER BY p", "4;1;3;5;2");
     GIVES("SELECT sum(p), count(TRY_CAST(d AS DATE)) FROM c", "173.1666666666667|4");
+    GIVES("SELECT p FROM c WHERE n > 3 UNION SELECT 1::DECIMAL(9, 4) ORDER BY 1",
+          "0.5000;1.0000;43.1666666666667");
+    GIVES("SELECT coalesce(p, 1::DECIMAL(9, 4)) FROM c WHERE n > 3 ORDER BY n",
+          "0.5000;43.1666666666667");
     GIVES("SELECT max(d + 1) FROM c WHERE d <> 'total'", "2024-04-02");
     BALKS("SELECT max(d + 1) FROM c", "cannot convert 'total'");
     GIVES("UPDATE c SET d = substr(d, 1, 7), p = p / 8 WHERE n = 1 RETURNING d, p",
           "2024-01|1.1875");
+    GIVES("UPDATE c SET d = '2020/1/31', ts = '2020-1-31 9:30', b = 'true' WHERE n = 1 "
+          "RETURNING d, ts, b", "2020-01-31|2020-01-31 09:30:00|1");
+    GIVES("UPDATE c SET d = '2020-01-31T09:30' WHERE n = 1 RETURNING d", "2020-01-31 09:30:00");
+    BALKS("INSERT INTO c(d) VALUES ('31.01.2020')", "cannot store '31.01.2020' in DATE");
+    BALKS("INSERT INTO c(d) SELECT 20200130 + n FROM t", "cannot store '20200131' in DATE");
+    BALKS("UPDATE c SET d = '2024-02-30'", "cannot store '2024-02-30' in DATE");
+    BALKS("UPDATE c SET ts = 'Jan 31, 2020'", "cannot store 'Jan 31, 2020' in TIMESTAMP");
+    BALKS("UPDATE c SET p = '1,5'", "cannot store '1,5' in DECIMAL");
     GIVES("PRAGMA integrity_check", "ok");
 }
 END_TEST

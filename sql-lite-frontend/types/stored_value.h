@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stored_value.h: the values that a typed column accepts, and the form in which it stores them. */
+#ifndef SDB_SQL_TYPES_STORED_VALUE_H
+#define SDB_SQL_TYPES_STORED_VALUE_H
+
+#include "sql-lite-frontend/schema/vector_column.h"
+
+/* For a value that does not fit a column of an UNCHECKED table. SDB_END: it is refused too. */
+SDB_MUST_USE sdb_status sdb__unchecked_take(struct strict type, struct arena *arena,
+                                            struct value *value);
+
+/* sdb__strict_take for any column. For a vector, SDB_END comes with a message. */
+SDB_MUST_USE static inline sdb_status column_take(const struct column *column, struct arena *arena,
+                                                  struct value *value)
+{
+    struct embedding type;
+    sdb_status status;
+
+    if (!column_is_vector(column, &type)) {
+        status = sdb__strict_take(column->strict, arena, value);
+        if (status != SDB_END || !column->is_unchecked) return status;
+        return sdb__unchecked_take(column->strict, arena, value);
+    }
+    status = sdb__embedding_cast(&type, arena, value);
+    return status == SDB_INVALID ? SDB_END : status;
+}
+
+#endif
