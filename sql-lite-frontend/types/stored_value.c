@@ -8,11 +8,14 @@
  */
 #include "sql-lite-frontend/types/stored_value.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/types/typed_value.h"
+
+#define UNIX_SECONDS_MAX INT64_C(253402300799) /* the end of the year 9999 */
 
 /* '2024' and '2024-03' sort directly before the times within them. */
 static bool is_year_or_month(const struct value *v)
@@ -37,9 +40,20 @@ static bool is_numeric(const struct value *v)
 static bool is_kept_as_given(struct strict type, const struct value *v)
 {
     if (strict_is_number(type)) return is_numeric(v);
-    if (!strict_is_datetime(type)) return false;
-    /* Programs for a series table write times as numbers. */
-    return is_year_or_month(v) || (type.type != STRICT_DATE && is_numeric(v));
+    return strict_is_datetime(type) && is_year_or_month(v);
+}
+
+/* Programs for older series tables write Unix times, whose digits would not sort among times. */
+static sdb_status take_unix_time(struct strict type, struct arena *arena, struct value *v)
+{
+    const double seconds = sdb__value_double(v), whole = floor(seconds);
+    struct datetime t;
+
+    if (fabs(seconds) > (double)UNIX_SECONDS_MAX) return SDB_END;
+    t = (struct datetime){(int64_t)whole, (int32_t)fmin(round((seconds - whole) * 1e6), 999999)};
+    t.nanos *= 1000;
+    if (!datetime_in_range(t)) return SDB_END;
+    return sdb__datetime_to_value(arena, (enum strict_type)type.type, t, v);
 }
 
 /* The type that holds all of the value: a decimal of any scale, or a date with its time of day. */
@@ -59,6 +73,9 @@ sdb_status sdb__unchecked_take(struct strict type, struct arena *arena, struct v
 
     assert(value->type != VALUE_NULL);
     if (type.type == STRICT_JSON || is_kept_as_given(type, value)) return SDB_OK;
+    if (strict_is_datetime(type) && type.type != STRICT_DATE && is_numeric(value) &&
+        !sdb__value_is_placeholder(value))
+        return take_unix_time(type, arena, value);
     ASIDE(status = sdb__typed_cast(arena, strict_of(STRICT_NONE), lossless_type(type, value),
                                    value));
     if (status != SDB_INVALID) return status;

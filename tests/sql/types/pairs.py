@@ -45,12 +45,13 @@ HOLDERS = {
 FROM = 'FROM t AS l, t AS r'
 IDS = f'SELECT l.id, r.id {FROM} WHERE %s ORDER BY 1, 2'
 LEFT = 'SELECT l.id FROM t AS l WHERE %s ORDER BY 1'
-# DuckDB compares rows as structs, in which NULL is a value, and lacks ANY for intervals. It gets
-# the standard's expansion of both.
+# DuckDB compares rows as structs, in which NULL is a value. For intervals it lacks ANY, and its
+# greatest() disagrees with its own >. So it gets the expansion of these.
+SPREAD = 'greatest({a}, {b}) > least({a}, {b})'
 ANY_LESS = '{a} > ANY (SELECT {b} FROM t AS r WHERE r.id < 5)'
 ROW_EQUAL, ROW_GREATER = '({a}, 1) = ({b}, 1)', '({a}, l.id) > ({b}, r.id)'
 EXPANSIONS = {ROW_EQUAL: '{a} = {b}', ROW_GREATER: '({a} > {b} OR {a} = {b} AND l.id > r.id)',
-              ANY_LESS: '{a} > (SELECT min({b}) FROM t AS r)'}
+              ANY_LESS: '{a} > (SELECT min({b}) FROM t AS r)', SPREAD: '{a} <> {b}'}
 # {a} is a column of l, {b} one of r, and {B} is a literal of the same type.
 EQUALITIES = [
     IDS % '{a} = {b}', IDS % '{a} <> {b}', IDS % '{a} IS DISTINCT FROM {b}',
@@ -68,7 +69,7 @@ ORDERINGS = [
     IDS % ROW_GREATER, LEFT % '{a} > {B}', LEFT % '{a} <= {B}',
     LEFT % 'coalesce({a}, {a}) BETWEEN {B} AND {B}',
     LEFT % '{a} > (SELECT {b} FROM t AS r WHERE r.id = 2)',
-    LEFT % ANY_LESS, IDS % 'greatest({a}, {b}) > least({a}, {b})']
+    LEFT % ANY_LESS, IDS % SPREAD]
 COUNT = 'SELECT count(*) FROM (SELECT {a} FROM t AS l %s SELECT {b} FROM t AS r) AS c'
 RANKS = 'SELECT rank() OVER (ORDER BY k NULLS FIRST) FROM (%s) AS c ORDER BY 1'
 COMBINATIONS = [
