@@ -324,8 +324,7 @@ static void unmark_schema_entry(enum name_kind kind, const char *name, uint8_t g
     made = sdb__lookup_find(sql->schema, DATABASE_MAIN, kind, name);
     ck_assert_int_eq(made->needs_program, 0);
     made->needs_program = group;
-    made->is_nocase_unchecked = true; /* so that the entry is written */
-    OK(sdb__schema_mark_checked(db, sql->txns[DATABASE_MAIN], made, false));
+    OK(sdb__schema_write(db, sql->txns[DATABASE_MAIN], made));
     DO("COMMIT");
 }
 
