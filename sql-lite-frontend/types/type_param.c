@@ -188,7 +188,7 @@ static bool add_given(const struct parse *p, const struct expr *x, bool checks, 
 
 static bool is_given(const struct parse *p, const struct expr *x)
 {
-    return !strict_is_own(x->strict) &&
+    return x && !strict_is_own(x->strict) &&
            (find_param(p, x) || is_scalar_type(x->param_type) || x->has_only_params ||
             sdb__expr_is_literal(x));
 }
@@ -205,7 +205,7 @@ static void give_type(const struct typing *t, struct expr *x)
 {
     unsigned position = 0;
 
-    if (!x || !is_given(t->p, x)) return;
+    if (!is_given(t->p, x)) return;
     if (!x->has_only_params) {
         sdb__type_param(t->p, x);
         return;
@@ -293,6 +293,7 @@ static void type_compared(const struct typing *t, struct expr **at, const struct
 {
     const struct given given = given_of(t->p, *at);
 
+    assert(*at && other);
     if (given.type.type && compares_by_type(t->p, given, other, orders))
         give_type(t, *at);
     else if (!is_given(t->p, *at) && declared_type(other).type != STRICT_TEXT)
