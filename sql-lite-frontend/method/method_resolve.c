@@ -228,7 +228,7 @@ void sdb__resolve_table_args(struct resolver *r, struct source *source)
             return;
         }
         if (source->columns[column].type &&
-            sdb__name_compare(source->columns[column].type, "VECTOR") == 0)
+            sdb__name_compare(source->columns[column].type, "VECTOR_BLOB") == 0)
             sdb__type_vector_param(r->p, value);
         if (sdb__expr_affinity(value) != AFFINITY_NONE)
             value = sdb__parse_unary(r->p, OP_PLUS, (struct token){r->p->text + value->at, 0},

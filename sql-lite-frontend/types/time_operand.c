@@ -101,7 +101,9 @@ static sdb_status convert_time(const struct time_conversion *how, struct arena *
 
     if (value_is_number(v) && how->refuses && how->form != FORM_AS_GIVEN)
         TRY(sdb__value_to_text(arena, v, &text));
-    if (text.type == VALUE_BLOB && how->refuses && how->form != FORM_AS_GIVEN) return SDB_END;
+    if (text.type == VALUE_BLOB && how->refuses == REFUSES_UNSORTABLE &&
+        how->form != FORM_AS_GIVEN)
+        return SDB_END;
     if (text.type != VALUE_TEXT) return SDB_OK;
     if (how->form == FORM_AS_GIVEN) return is_unsortable_date(v) ? SDB_END : SDB_OK;
     status = sdb__time_literal_parse(arena, how->form == FORM_SERIES, &text);

@@ -93,6 +93,8 @@ static void meet_number(const struct comparison *c, struct expr **at, const stru
     if (!c->orders || !(*at)->strict.hint) return;
     /* 0 stands for a missing time, and sorts before all others. */
     if (other->kind == EXPR_VALUE && other->value.type == VALUE_INT && !other->value.i) return;
+    /* A column of a table may hold numbers, and its zone maps serve a constant bound. */
+    if (sdb__expr_affinity(*at) >= AFFINITY_NUMERIC && sdb__expr_is_constant(other)) return;
     if (strict_is_number(type) || sdb__param_is_number(c->t->p, other) ||
         (expr_is_arithmetic(other) && !expr_is_typed(other)))
         sdb__operand_convert(c->t->p, at, strict_of(STRICT_REAL), true);
@@ -149,7 +151,7 @@ static void meet_type(const struct comparison *c, struct strict type, struct exp
     if (strict_is_datetime(type) && (*at)->kind == EXPR_VALUE && !(*at)->strict.type &&
         (*at)->value.type != VALUE_BLOB)
         return; /* time_operand.c decides, and takes 2024 for a year */
-    if (relation == TYPES_UNRELATED && !(is_unknown && t->origin == TYPING_DEFINITION)) {
+    if (relation == TYPES_UNRELATED && (!is_unknown || c->orders)) { /* a blob equals nothing */
         sdb__type_refuse_comparison(t, type, at);
     } else if (type.type == STRICT_DECIMAL) {
         meet_decimal(c, type, is_unknown, at);

@@ -21,7 +21,7 @@ void sdb__type_note_sources(struct select *core)
 {
     for (const struct source *s = core->from.first; s; s = s->next) {
         core->reads_typed_table |= any_arm_reads_typed_table(s->with ? s->with->select : s->select);
-        if (!s->table || s->select) continue;
+        if (!s->table || s->select || !s->columns) continue;
         core->reads_typed_table |= table_has_engine(s->table);
         for (unsigned i = 0; i < s->column_count; i++)
             core->reads_typed_table |= strict_is_own(s->columns[i].strict);

@@ -109,7 +109,7 @@ static sdb_status open_top_k(struct instance *instance, bool is_new)
 {
     (void)is_new;
     return sdb__method_declare(instance, "CREATE TABLE x(id INTEGER, idx HIDDEN, "
-                                         "vector VECTOR HIDDEN, k HIDDEN, effort HIDDEN, "
+                                         "vector VECTOR_BLOB HIDDEN, k HIDDEN, effort HIDDEN, "
                                          "distance REAL HIDDEN)");
 }
 

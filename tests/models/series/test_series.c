@@ -109,7 +109,8 @@ START_TEST(times_keep_nanoseconds_and_compare_as_text)
                  "2199-12-31 23:59:59.999999999");
         ROWS_ARE("SELECT usage FROM cpu WHERE time >= '2024-03' AND time < '2025'", "1.0");
         ROWS_ARE("SELECT count(*) FROM cpu WHERE time > '0001-01-01' AND time < '9999-01-01'", "4");
-        ROWS_ARE("SELECT count(*) FROM cpu WHERE time = NULL OR time > x'00'", "0");
+        ROWS_ARE("SELECT count(*) FROM cpu WHERE time = NULL OR time = x'00'", "0");
+        FAILS("SELECT count(*) FROM cpu WHERE time > x'00'", "cannot be compared with BLOB");
         ROWS_ARE("SELECT series_compact(); PRAGMA integrity_check", "NULL;ok");
     }
     RUN("CREATE VIRTUAL TABLE weeks USING series_rollup(cpu, '1w')");

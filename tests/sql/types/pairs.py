@@ -3,7 +3,8 @@
 
 Two types of one family must give DuckDB's answer. So must text, JSON or an untyped column that
 holds values of a type, where DuckDB's column has that type. All other pairs must be refused by
-every construct that compares them. Arithmetic gives DuckDB's answer, or is refused.
+every construct that compares them, except that a blob may be tested for equality. Arithmetic gives
+DuckDB's answer, or is refused.
 """
 import itertools
 import re
@@ -125,7 +126,8 @@ def expectations(a, b):
         return  # SQLite's rules
     if not holders:
         yield from ((c, 'same' if is_related else 'refused') for c in EQUALITIES + ORDERINGS
-                    if is_related or ('nullif' not in c and {a, b} != {'u', 'x'}))
+                    if is_related or ('nullif' not in c and {a, b} != {'u', 'x'}
+                                      and ('x' not in (a, b) or c in ORDERINGS)))
         yield from ((c, 'same') for c in COMBINATIONS if is_related)
         yield from ((c, 'same or refused') for c in ARITHMETIC)
     elif is_related and (first == second or 'b' not in (first, second)):

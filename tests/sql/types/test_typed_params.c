@@ -141,7 +141,8 @@ START_TEST(the_plan_follows_the_type)
     ck_assert_ptr_nonnull(strstr(first_value(stmt), "operator - is not defined for TIME"));
     ck_assert_str_eq(name, "earlier");
     OK(sdb_stmt_bind_int(stmt, 1, 10));
-    ck_assert_str_eq(first_value(stmt), "INTEGER 3");
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 3);
     sdb_stmt_free(stmt);
 }
 END_TEST

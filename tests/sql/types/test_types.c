@@ -186,6 +186,9 @@ END_TEST
 
 START_TEST(series_and_unchecked_columns_compute_or_refuse)
 {
+    BALKS("CREATE TABLE login(expires TIMESTAMP) ENGINE = COLUMN;"
+          "INSERT INTO login VALUES ('2001-01-01 00:00:00');"
+          "SELECT * FROM login WHERE expires > unixepoch()", "a number cannot be compared");
     DO("CREATE TABLE m(time TIMESTAMP, v INT) ENGINE = SERIES;"
        "CREATE TABLE c(d DATE, ts TIMESTAMP, unix TIMESTAMP) ENGINE = COLUMN;"
        "INSERT INTO m VALUES ('2024-01-31 10:00:00.5', 1);"
