@@ -111,7 +111,7 @@ EXTRA_LTLIBRARIES =
 dist_man_MANS =
 CLEANFILES = dist.list libsdb.exports libsdb-test.so libsdb-server-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
-  fuzz-smoke.dir mutants.dir
+  fuzz-smoke.dir mutants.dir sim.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
   $(UTF8PROC_LIBS) $(STEMMER_LIBS) $(ZLIB_LIBS) $(PCRE2_LIBS) $(DL_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
@@ -200,6 +200,7 @@ pkgconfig_DATA += sdb-server.pc
 endif
 
 # ---- floors, bottom first (LAYERS), then what stands on them -----------------------------------
+include engine/platform/local.am
 include engine/base/local.am
 include engine/guard/local.am
 include engine/sync/local.am
@@ -355,6 +356,7 @@ include tests/infra/package/local.am
 include tests/histories/local.am
 include tests/mutants/local.am
 include tests/fuzz/local.am
+include tests/sim/local.am
 include build-aux/unity.am
 
 # ---- targets -----------------------------------------------------------------------------------
@@ -396,6 +398,8 @@ VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
   --enable-sanitizers=address,undefined
 VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
+VARIANT_sim = --disable-shared --disable-tests --enable-unity-build --enable-simulator \
+  CORE_CFLAGS=-O1
 VARIANT_clang = --disable-static --enable-tests --enable-werror
 # The ThreadSanitizer of clang 14 runs the tests in two thirds of the time that gcc 12's takes.
 VARIANT_CC_tsan = clang
@@ -409,6 +413,7 @@ inline_checks = --param=asan-instrumentation-with-call-threshold=$(1)
 VARIANT_CFLAGS_tsan = -O0 -g1
 VARIANT_CFLAGS_mutants = -O1
 VARIANT_CFLAGS_coverage = -g
+VARIANT_CFLAGS_sim = -O0 -g1
 VARIANT_CFLAGS_clang = -O0
 VARIANT_NAME = $(patsubst check-%,%,$(@:%-smoke=%))
 VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \

@@ -61,6 +61,10 @@ AC_ARG_ENABLE([coverage],
 AC_ARG_ENABLE([fuzzers],
   [AS_HELP_STRING([--enable-fuzzers], [build the fuzz targets; needs clang with libFuzzer])],
   [], [enable_fuzzers=no])
+AC_ARG_ENABLE([simulator],
+  [AS_HELP_STRING([--enable-simulator], [build the libraries for the simulator only (see make sim);
+    needs gcc and glibc])], [], [enable_simulator=no])
+AM_CONDITIONAL([WITH_SIMULATOR], [test "$enable_simulator" = yes])
 AC_ARG_ENABLE([unity-build],
   [AS_HELP_STRING([--enable-unity-build], [compile several sources as one and without warnings,
     which is faster; needs perl and GNU make 4.2])], [], [enable_unity_build=no])
@@ -300,6 +304,18 @@ AS_IF([test "$enable_fuzzers" = yes], [
 ])
 CFLAGS=$sdb_saved_CFLAGS LIBS=$sdb_saved_LIBS
 AM_CONDITIONAL([WITH_FUZZERS], [test "$enable_fuzzers" = yes])
+
+# The simulator switches threads at atomic operations, which must therefore be calls. It also
+# provides thread-local variables, and walks stacks.
+AS_IF([test "$enable_simulator" = yes], [
+  SIMULATOR_CFLAGS=
+  SDB_FLAG([-fno-inline-atomics], [SIMULATOR_CFLAGS])
+  AS_IF([test -z "$SIMULATOR_CFLAGS"], [AC_MSG_ERROR([the simulator needs gcc])])
+  SDB_FLAG([-mtls-dialect=gnu], [SIMULATOR_CFLAGS])
+  SDB_FLAG([-mtls-dialect=trad], [SIMULATOR_CFLAGS])
+  MODE_CFLAGS="$MODE_CFLAGS$SIMULATOR_CFLAGS -DSDB_SIMULATED -U_FORTIFY_SOURCE"
+  MODE_CFLAGS="$MODE_CFLAGS -fno-omit-frame-pointer -fno-optimize-sibling-calls"
+])
 
 # A shared library that lacks a symbol must not link. Sanitizers leave theirs to the program.
 DEFS_LDFLAGS=

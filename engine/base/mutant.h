@@ -14,7 +14,13 @@
 
 #include <stdbool.h>
 
-#ifdef SDB_MUTANTS
+#if defined(SDB_SIMULATED)
+#include <string.h>
+
+extern const char *sim_mutant; /* or NULL */
+
+#define MUTANT(name) (sim_mutant && strcmp(sim_mutant, #name) == 0)
+#elif defined(SDB_MUTANTS)
 #include <stdlib.h>
 #include <string.h>
 

@@ -42,7 +42,7 @@ bool sdb__cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, uint64_t
 /* A number, not 0, that no other thread has while this one lives. */
 static inline uintptr_t thread_self(void)
 {
-#if defined(__x86_64__) && defined(__linux__)
+#if defined(__x86_64__) && defined(__linux__) && !defined(SDB_SIMULATED)
     uintptr_t self;
 
     __asm__("mov %%fs:0, %0" : "=r"(self)); /* without a call */
@@ -63,7 +63,9 @@ static inline uintptr_t thread_self(void)
 /* Tells the processor that we wait in place; where it has no such hint, nothing. */
 static inline void pause_briefly(void)
 {
-#if defined(__x86_64__) || defined(__i386__)
+#if defined(SDB_SIMULATED)
+    /* The atomic load beside it lets the simulator run another thread. */
+#elif defined(__x86_64__) || defined(__i386__)
     __builtin_ia32_pause();
 #elif defined(__aarch64__)
     __asm__ volatile("yield");

@@ -29,7 +29,7 @@
 static enum commit_outcome screen_commit(const struct commit_thread *thread, sdb_txn *txn)
 {
     const struct change_count changes = sdb__txn_count_changes(txn);
-    const bool is_large = changes.all >= LONG_COMMIT_CHANGES;
+    const bool is_large = changes.all >= LARGE_COMMIT_OPS;
 
     if (!is_large && !changes.ranges) return COMMIT_DONE;
     if (!(thread->flags & COMMIT_IS_ALONE) && sdb__txn_has_long_ranges(txn))

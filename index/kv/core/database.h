@@ -42,6 +42,7 @@
 #include "engine/base/mem.h"
 #include "engine/io/io.h"
 #include "engine/pager/pager.h"
+#include "engine/platform/tunable.h"
 #include "index/btree/btree.h"
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/versions.h"
@@ -57,11 +58,11 @@ enum {
     CATALOG_TREE = 0,
     CATALOG_VALUE = 24, /* bytes of a "k" entry's value */
     CUT_MOST = 13,      /* of a "c" entry's: 4, 5 or so many */
-    /* operations that a commit may apply without leaving versions: new snapshots wait meanwhile */
-    QUIET_MOST = 1024,
     RESERVE_PAGES = 8,  /* frames a single operation may need */
     RESERVE_RANGE = 64  /* the same, if it deletes a range */
 };
+/* operations that a commit may apply without leaving versions: new snapshots wait meanwhile */
+#define QUIET_MOST TUNABLE("quiet_commit_ops", 1024, 8)
 
 struct lsm;
 struct host;    /* these three: sharing.h */

@@ -44,6 +44,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/versions_run.h"
 
@@ -52,8 +53,9 @@ enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which 
 enum { SNAPSHOTS_PER_VERSION = 8 };
 enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8, VERSIONS_FREED_AT_ONCE = 4096 };
 /* Small commits that pass a large one wait for each of its spills, so those are kept short. */
-enum { PASSED_SPILL_BYTES = 15 << 20, PASSED_MERGE_FAN = 32 };
-enum { VERSION_SWEEP_MIN_BYTES = 4 << 20, VERSION_TRIM_MIN_BYTES = 16 << 20 };
+#define PASSED_SPILL_BYTES TUNABLE("passed_spill_bytes", 15 << 20, 8192)
+#define VERSION_SWEEP_MIN_BYTES TUNABLE("version_sweep_min_bytes", 4 << 20, 2048)
+enum { PASSED_MERGE_FAN = 32, VERSION_TRIM_MIN_BYTES = 16 << 20 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
 {

@@ -9,8 +9,10 @@
 #include "index/kv/core/versions_run.h"
 
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 
-enum { RUN_BLOCK_BYTES = 16 * 1024, RUN_BYTES_PER_FENCE_BYTE = 64 };
+#define RUN_BLOCK_BYTES TUNABLE("version_block_bytes", 16 * 1024, 256)
+enum { RUN_BYTES_PER_FENCE_BYTE = 64 };
 
 struct run_block {
     struct extent extent; /* with RUN_IN_MEMORY, only its size */

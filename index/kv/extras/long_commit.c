@@ -12,8 +12,6 @@
 #include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/loop_commit.h"
 
-static_assert((int)LONG_COMMIT_CHANGES == (int)LARGE_COMMIT_OPS, "both name the same threshold");
-
 struct change_count sdb__txn_count_changes(const sdb_txn *txn)
 {
     return (struct change_count){txn->writes.count, txn->writes.range_ops};

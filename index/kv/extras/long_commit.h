@@ -6,7 +6,7 @@
 #include <sdb/kv.h>
 #include <stdbool.h>
 
-enum { LONG_COMMIT_CHANGES = 16384 };
+#include "index/kv/txn/commit_limits.h"
 
 struct change_count {
     size_t all, ranges;
@@ -34,7 +34,7 @@ bool sdb__txn_is_slow_to_encode(const sdb_txn *txn);
 bool sdb__txn_should_end_batch(const sdb_txn *txn);
 
 /*
- * True if the transaction's range deletions cover at least LONG_COMMIT_CHANGES keys. It reads that
+ * True if the transaction's range deletions cover at least LARGE_COMMIT_OPS keys. It reads that
  * many at most, perhaps from the disk. False after a spill, if the commit is blocked
  * (loop_commit.h), and in a guest during any large commit.
  */

@@ -7,6 +7,7 @@
  * the request with its commit, and the owner does the rest.
  */
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/replicating.h"
@@ -16,7 +17,9 @@
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/txn.h"
 
-enum { CHUNK_BYTES = 256 * 1024, CHUNK_SUFFIX = 5, SINGLE_DELETES_MAX = 4096 };
+#define CHUNK_BYTES TUNABLE("prepared_chunk_bytes", 256 * 1024, 256)
+#define SINGLE_DELETES_MAX TUNABLE("prepared_single_deletes", 4096, 2)
+enum { CHUNK_SUFFIX = 5 };
 
 struct record_key {
     uint8_t bytes[1 + SDB_PREPARED_ID_MAX + CHUNK_SUFFIX];

@@ -22,6 +22,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/range_lock.h"
@@ -32,7 +33,8 @@
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
 
-enum { NO_LOG_WAIT_MS = 10, PART_BYTES = 1024 * 1024 };
+#define PART_BYTES TUNABLE("change_part_bytes", 1024 * 1024, 1024)
+enum { NO_LOG_WAIT_MS = 10 };
 enum { PUBLISH_EVERY_BYTES = 64 * 1024 };
 enum { OWNER_WAIT_MAX_MS = 250 }; /* nothing wakes a stream when its owner is deposed */
 

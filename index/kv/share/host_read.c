@@ -8,12 +8,13 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/read.h"
 #include "index/kv/share/share_host.h"
 
-enum { SCAN_REPLY_BYTES = 96 * 1024 };
+#define SCAN_REPLY_BYTES TUNABLE("scan_reply_bytes", 96 * 1024, 128)
 
 sdb_status sdb__host_flush_log(sdb_db *db)
 {

@@ -21,12 +21,13 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/pager_context.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
 #include "index/kv/writeset/spill_move.h"
 
 /* The next owner replays the log while the guests wait. */
-enum { TAKEOVER_LOG_BYTES = 32 * 1024 * 1024 };
+#define TAKEOVER_LOG_BYTES TUNABLE("takeover_log_bytes", 32 * 1024 * 1024, 32 * 1024)
 
 /* ---- noticing ----------------------------------------------------------------------------- */
 

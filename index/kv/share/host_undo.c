@@ -4,13 +4,15 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 #include "index/kv/share/undo_file.h"
 
-enum { UNDO_CHUNK_BYTES = 256 * 1024 };
-enum { UNDO_SLACK_BYTES = 1024 * 1024 }; /* by which a file may grow beyond twice its first size */
+#define UNDO_CHUNK_BYTES TUNABLE("undo_chunk_bytes", 256 * 1024, 256)
+/* by which a file may grow beyond twice its first size */
+#define UNDO_SLACK_BYTES TUNABLE("undo_slack_bytes", 1024 * 1024, 256)
 
 struct undo_writer {
     struct undo_file file;

@@ -13,6 +13,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
+#include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
@@ -99,12 +100,13 @@ enum {
     RECEIPTS_MAX = 64,         /* commits that one guest can have in flight */
     TXNS_MAX = 65536,          /* open transactions of one guest */
     SCAN_ENTRIES_MAX = 4096,   /* in one reply */
-    PIECE_BYTES = 1024 * 1024, /* of a write set in one request, unless an operation is larger */
     BOUND_MAX = SDB_KEY_MAX + 1, /* a longer bound selects the same keys when it is cut to this */
     ADMIN_NAME_MAX = 1024,
     READER_REQUEST_MAX = 4 * SDB_KEY_MAX
 };
 /* The largest value, with room for a key, a piece of a write set and the read sets. */
+/* of a write set in one request, unless an operation is larger */
+#define PIECE_BYTES TUNABLE("guest_piece_bytes", 1024 * 1024, 512)
 #define MESSAGE_MAX ((size_t)SDB_VALUE_MAX + 16 * (size_t)PIECE_BYTES)
 
 /* A message that is being written. After a failure, writes do nothing. */

@@ -26,7 +26,7 @@
 
 /* About what a version takes beside its bytes: itself, its key's entry, what the allocator adds. */
 enum { VERSION_COST = 192 };
-enum { LARGE_COMMIT_COST = LARGE_COMMIT_OPS * VERSION_COST };
+#define LARGE_COMMIT_COST ((uint64_t)LARGE_COMMIT_OPS * VERSION_COST)
 
 /* ---- applying ----------------------------------------------------------------------------- */
 

@@ -25,6 +25,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
@@ -36,8 +37,9 @@
 #include "wal/wal_reserve.h"
 #include "wal/wal_stage.h"
 
-enum { PAUSE_OPS = 1024, LOAN_POLL_NS = 2000000, NS_PER_SECOND = 1000000000 };
-enum { NARROWING_OPS = 128 };
+#define PAUSE_OPS TUNABLE("pause_ops", 1024, 2)
+#define NARROWING_OPS TUNABLE("narrowing_ops", 128, 2)
+enum { LOAN_POLL_NS = 2000000, NS_PER_SECOND = 1000000000 };
 
 /* The results of merges are applied last, so a span that has one ends with the commit. */
 #define UNTIL_THE_END (UINT64_C(1) << 62)

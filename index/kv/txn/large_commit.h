@@ -5,8 +5,9 @@
 
 #include "engine/base/thread.h"
 #include "index/kv/core/database.h"
+#include "index/kv/txn/commit_limits.h"
 
-enum { LARGE_COMMIT_OPS = 16384, LARGE_COMMIT_KEYSPACES = 16384 };
+enum { LARGE_COMMIT_KEYSPACES = 16384 };
 
 struct large_commit {
     sdb_db *db;

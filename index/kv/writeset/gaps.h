@@ -15,9 +15,10 @@
 #define SDB_INDEX_KV_WRITESET_GAPS_H
 
 #include "engine/base/mem.h"
+#include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
-enum { GAPS_BYTES_MAX = 4 * 1024 * 1024 };
+#define GAPS_BYTES_MAX TUNABLE("gaps_bytes_max", 4 * 1024 * 1024, 512)
 
 struct gaps;
 

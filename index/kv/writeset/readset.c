@@ -42,7 +42,7 @@ struct recent_range {
 
 enum { RECENT_KEPT_BYTES = 64 * 1024, RANGE_BYTES = 160 /* of a sorted range, roughly */ };
 /* Replaces the default limit if one range for each keyspace exceeds it, as in a wide import. */
-enum { MANY_KEYSPACES_BYTES = 8 * READS_BYTES_MOST };
+#define MANY_KEYSPACES_BYTES (8 * READS_BYTES_MOST)
 
 static struct read_range *range_of(struct skip_node *node)
 {

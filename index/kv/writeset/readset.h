@@ -24,9 +24,10 @@
 
 #include "engine/base/mem.h"
 #include "engine/base/skiplist.h"
+#include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
-enum { READS_BYTES_MOST = 1024 * 1024 };
+#define READS_BYTES_MOST TUNABLE("read_set_bytes", 1024 * 1024, 4096)
 
 struct read_range;
 struct seen_keys;

@@ -499,7 +499,7 @@ static bool weigh_write(struct server_write *write, struct change_count before, 
     const struct change_count after = sdb__txn_count_changes(txn);
 
     write->has_ranges = after.ranges != before.ranges;
-    if (after.all < before.all + LONG_COMMIT_CHANGES) return false;
+    if (after.all < before.all + LARGE_COMMIT_OPS) return false;
     isolate_write(write);
     return true;
 }

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* activities.h: the activities that a seed chooses from. sim_client.c lists them. */
+#ifndef SDB_TESTS_SIM_WORKLOAD_ACTIVITIES_H
+#define SDB_TESTS_SIM_WORKLOAD_ACTIVITIES_H
+
+#include "tests/sim/workload/world.h"
+
+extern const struct activity range_writers, snapshot_readers, point_readers, change_streams;
+extern const struct activity list_appenders, quota_keepers, keyspace_replacers, administrators;
+
+#endif
