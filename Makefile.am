@@ -132,7 +132,7 @@ libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
   -Wl,--version-script=libsdb.exports -Wl,-Bsymbolic-functions -Wl,-z,nodelete
 EXTRA_libsdb_la_DEPENDENCIES = libsdb.exports
 libsdb_internal_la_SOURCES =
-libsdb_internal_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
+libsdb_internal_la_LIBADD = $(FLOORS) engine/io/libsimdisk.la $(SYSTEM_LIBS)
 libsdb_sqlite3_la_CFLAGS = $(AM_CFLAGS) -fvisibility=hidden
 
 archives_of = $(join $(dir $(1)),$(patsubst %.la,.libs/%.a,$(notdir $(1))))
@@ -142,13 +142,13 @@ libsdb.exports: $(FLOORS) $(SERVER_FLOORS) $(sdb_OBJECTS) $(srcdir)/build-aux/li
 	$(AM_V_GEN)NM='$(NM)' sh $(srcdir)/build-aux/list-exports.sh $(VERSION) '$(FLOOR_ARCHIVES)' \
 	  '$(SERVER_ARCHIVES) $(sdb_OBJECTS)' >$@
 
-# The same objects with every symbol exported. libtool does not link it, so that it is shared in
-# every configuration; its soname is its path, so that tests need no wrapper script. The dependency
-# is order-only: a change in the library relinks no test.
-libsdb-test.so: $(FLOORS)
+# The same objects and the simulated disk, with every symbol exported. libtool does not link it, so
+# that it is shared in every configuration; its soname is its path, so that tests need no wrapper
+# script. The dependency is order-only: a change in the library relinks no test.
+libsdb-test.so: $(FLOORS) engine/io/libsimdisk.la
 	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
 	  -Wl,-soname,'$(abs_builddir)/$@' \
-	  -Wl,--whole-archive $(FLOOR_ARCHIVES) -Wl,--no-whole-archive $(SYSTEM_LIBS) $(CXX_RUNTIME)
+	  -Wl,--whole-archive $(call archives_of,$^) -Wl,--no-whole-archive $(SYSTEM_LIBS) $(CXX_RUNTIME)
 # GEOS and librados throw exceptions, which AddressSanitizer supports only if this is preloaded.
 CXX_RUNTIME = $(if $(findstring address,$(MODE_LDFLAGS)),$(LINK_LIBSTDCXX))
 LINK_LIBSTDCXX = -Wl,--no-as-needed -lstdc++
@@ -161,14 +161,15 @@ $(eval $(filter tests/%,$(TEST_LIBRARY_USERS)): private LDFLAGS += $$(TEST_LDFLA
 SERVER_LIBS = $(LZ4_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(LUA_LIBS) \
   $(PTHREAD_LIBS) -lm
 SERVER_LDADD = -L. -lsdb-server-test $(LDADD) $(SERVER_LIBS)
-SERVER_STATIC_LDADD = services/libservices.la engine/net/libnet.la libsdb-internal.la $(SERVER_LIBS)
+SERVER_STATIC_LDADD = services/libservices.la engine/net/libsimnet.la engine/net/libnet.la \
+  libsdb-internal.la $(SERVER_LIBS)
 libsdb_server_la_SOURCES =
 libsdb_server_la_LIBADD = $(SERVER_FLOORS) libsdb.la $(SERVER_LIBS)
 libsdb_server_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
   -Wl,--version-script=$(srcdir)/services/exports.map
-libsdb-server-test.so: $(SERVER_FLOORS) | libsdb-test.so
+libsdb-server-test.so: $(SERVER_FLOORS) engine/net/libsimnet.la | libsdb-test.so
 	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
-	  -Wl,-soname,'$(abs_builddir)/$@' -Wl,--whole-archive $(SERVER_ARCHIVES) \
+	  -Wl,-soname,'$(abs_builddir)/$@' -Wl,--whole-archive $(call archives_of,$^) \
 	  -Wl,--no-whole-archive -L. -lsdb-test $(SERVER_LIBS)
 SERVER_TEST_FOLDERS = $(if $(SERVER_FLOORS),tests/engine/net/% tests/services/% bench/services/%)
 $(filter $(SERVER_TEST_FOLDERS),$(TEST_LIBRARY_USERS)): | libsdb-server-test.so
