@@ -21,6 +21,10 @@ STATIC_LDADD = libsdb-internal.la $(TEST_LIBS)
 # Each source is compiled once: the static libraries hold the position-independent objects too.
 $(eval %.lo: AM_LIBTOOLFLAGS = --tag=disable-static)
 $(eval tests/%.o: CFLAGS += $$(TEST_CFLAGS))
+# In the libraries, `assert` follows a run-time switch (engine/base/invariant.h).
+LIBRARY_OBJECTS = $(addsuffix /%.lo,engine wal index sql-lite-frontend services)
+$(eval $(LIBRARY_OBJECTS): AM_CPPFLAGS += -I$$(top_srcdir)/build-aux/override)
+$(eval $(FLOORS): AM_CPPFLAGS += -DSDB_IN_LIBSDB)
 if am__fastdepCC
 # These replace Automake's rules, which start four more processes for each object. Leaving out the
 # system headers also shortens the start of make.
@@ -121,7 +125,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
-  tests/areas
+  build-aux/override/assert.h tests/areas
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la

@@ -253,7 +253,7 @@ SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
 AC_SUBST([CALL_CFLAGS])
 # make does not notice new flags, but every object depends on config.h.
-AC_DEFINE([SDB_FLAGS_REVISION], [1], [Increased when old objects must be recompiled.])
+AC_DEFINE([SDB_FLAGS_REVISION], [2], [Increased when old objects must be recompiled.])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [

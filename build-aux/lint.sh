@@ -7,7 +7,8 @@
 #   sources   layers, banned calls, lengths, names (lint-source.pl)
 #   analysis  clang-tidy, -Wconversion and shellcheck on files that are not exempt (lint-strict.sh)
 #   headers   each header compiles alone: public ones as C11 and C++17, internal ones as C11
-#   links     each floor links alone against only the floors below it
+#   links     each floor links alone against only the floors below it; no installed library
+#             can abort, or contains a simulator
 #   symbols   libsdb exports what include/sdb declares; the rest begins with sdb__
 set -u
 LC_ALL=C
@@ -104,6 +105,16 @@ for library in $libraries; do
     fi
     linked=$((linked + 1))
     below="$archive $below"
+done
+for installed in "$build"/.libs/libsdb*.so; do
+    test -e "$installed" || continue # reported below
+    for symbol in $($nm -D -u "$installed" | sed 's/.* //;s/@.*//' |
+        grep -xE 'abort|__assert(_perror)?_fail'); do
+        finding "$installed: links: it imports $symbol (see engine/base/invariant.h)"
+    done
+    if $nm "$installed" | grep -qE ' sdb__(net)?sim_'; then
+        finding "$installed: links: it contains the simulated disk or network"
+    fi
 done
 
 # ---- symbols ----------------------------------------------------------------------------------

@@ -60,6 +60,7 @@ uint8_t *sdb__series_put_strings(uint8_t *to, const struct buffer *texts,
     uint16_t distinct = 0;
 
     assert(count && count <= CHUNK_ROWS);
+    codes[0] = 0; /* gcc cannot see that the loop sets it */
     for (size_t i = 0; i < count; i++) {
         const sdb_slice text = cell_string(texts, values[i]);
         size_t slot = sdb__digest(text.data, text.size, 0) % SLOTS;
