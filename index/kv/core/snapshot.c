@@ -23,6 +23,7 @@
  * Costs: one short lock to open, one to close; a commit locks nothing here unless there are
  * snapshots or versions. Not here: the versions (versions.c).
  */
+#include <assert.h>
 #include <sched.h>
 
 #include "engine/base/bytes.h"
@@ -35,6 +36,7 @@ enum { SPINS = 64, YIELDS = 4096, PAUSE_NS = 50000 };
 
 void sdb__snapshot_open_locked(sdb_db *db, struct snapshot *snapshot)
 {
+    assert(!db->oldest == !db->newest);
     atomic_fetch_add(&db->snapshot_count, 1); /* I3 */
     while (atomic_load(&db->quiet)) (void)pthread_cond_wait(&db->snapshot_cond, &db->snapshot_lock);
     *snapshot = (struct snapshot){.before = db->newest, .commit = sdb__snapshot_visible(db)};
@@ -55,6 +57,7 @@ void sdb__snapshot_copy(sdb_db *db, struct snapshot *from, struct snapshot *to)
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
     limit = sdb__snapshot_close_locked(db, to);
+    assert((from->before ? from->before->after : db->oldest) == from);
     atomic_fetch_add(&db->snapshot_count, 1); /* no commit is quiet while `from` is open */
     *to = *from;
     to->before = from;
@@ -102,6 +105,9 @@ static uint64_t prune_limit(const sdb_db *db)
 
 uint64_t sdb__snapshot_close_locked(sdb_db *db, const struct snapshot *snapshot)
 {
+    assert((snapshot->before ? snapshot->before->after : db->oldest) == snapshot); /* it is open */
+    assert((snapshot->after ? snapshot->after->before : db->newest) == snapshot);
+    assert(db->snapshot_count > 0);
     if (snapshot->before)
         snapshot->before->after = snapshot->after;
     else
@@ -158,6 +164,7 @@ static void end_quiet(sdb_db *db)
 
 bool sdb__snapshot_apply(sdb_db *db, uint64_t count, uint64_t keys)
 {
+    assert(!db->quiet); /* the previous commit has been published, even if it failed */
     /* Whoever sees a leaf that the commit has changed sees these: its latch was let go after. */
     atomic_store_explicit(&db->applying_keys, keys, memory_order_release);
     atomic_store_explicit(&db->applying, db->last_commit + 1, memory_order_release);
@@ -170,6 +177,7 @@ bool sdb__snapshot_apply(sdb_db *db, uint64_t count, uint64_t keys)
 
 void sdb__snapshot_publish(sdb_db *db, uint64_t commit)
 {
+    assert(commit == db->last_commit && commit >= db->visible); /* I1 */
     atomic_store_explicit(&db->visible, commit, memory_order_release);
     if (atomic_load_explicit(&db->quiet, memory_order_relaxed)) end_quiet(db);
     if (atomic_load_explicit(&db->versions.count, memory_order_acquire))

@@ -2,7 +2,9 @@
 /* unapplied.c: readers that wait for a span of a large commit. */
 #include "index/kv/core/unapplied.h"
 
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
+#include "engine/base/thread.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/range.h"
@@ -53,4 +55,10 @@ sdb_status sdb__unapplied_wait(sdb_db *db, uint32_t keyspace, const struct bytes
         (void)pthread_cond_wait(&u->changed, &u->lock);
     (void)pthread_mutex_unlock(&u->lock);
     return must_wait ? sdb__no_wait_refuse(no_wait) : sdb__db_alive(db);
+}
+
+bool sdb__commit_lock_is_held(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->unapplied.borrower, memory_order_relaxed) == thread_self() ||
+           sdb__mutex_may_be_held(&db->commit_lock);
 }

@@ -33,6 +33,7 @@ struct unapplied {
     _Atomic unsigned borrowers; /* small commits that wait for the loan */
     unsigned loans_left;        /* in this pause of the large commit */
     bool is_lent;
+    _Atomic uintptr_t borrower; /* the thread that has the loan, or 0; for assertions */
     uint64_t rounds; /* large commits that have ended */
 
     struct large_commit *paced;    /* for sdb__apply_run; under commit_lock */
@@ -51,6 +52,9 @@ bool sdb__spans_overlap(const struct key_span *spans, size_t count, const struct
 
 /* Under the lock. Whether a span that is not applied yet contains the key; NULL means any key. */
 bool sdb__unapplied_has(const struct unapplied *u, uint32_t keyspace, const struct bytes *key);
+
+/* For assertions: whether the calling thread holds commit_lock, or has borrowed it. */
+__attribute__((cold)) bool sdb__commit_lock_is_held(const sdb_db *db);
 
 /* Fails only if the handle has died, or with SDB_BUSY in a thread that must not wait. */
 SDB_MUST_USE sdb_status sdb__unapplied_wait(sdb_db *db, uint32_t keyspace, const struct bytes *key);

@@ -68,6 +68,7 @@ void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, stru
 void sdb__versions_done(struct versions *v)
 {
     sdb__versions_prune(v, UINT64_MAX);
+    assert(!v->oldest && !v->root); /* I2 */
     (void)pthread_rwlock_destroy(&v->lock);
     (void)pthread_mutex_destroy(&v->run_lock);
 }
@@ -140,6 +141,8 @@ static struct version_key *get_key(struct versions *v, uint32_t keyspace, struct
 
 static void drop_key(struct versions *v, struct version_key *key)
 {
+    assert(!key->oldest && !key->count);
+    assert(v->tallies[key->tally] > 0); /* I3 */
     atomic_fetch_sub_explicit(&v->bytes, sizeof *key + key->key_size, memory_order_relaxed);
     tally_locked(v, key, -1);
     sdb__version_tree_unlink(&v->root, key);
@@ -206,6 +209,8 @@ static void link_version(struct versions *v, struct version_key *key, struct ver
 /* Frees a version that is no longer in its key's chain. `heir`, if not NULL, keeps its extent. */
 static void free_version(struct versions *v, struct version *version, struct version_run *heir)
 {
+    assert((version->previous ? version->previous->next : v->oldest) == version);
+    assert(v->count > 0 && v->bytes >= sizeof *version + version->size);
     if (version->previous)
         version->previous->next = version->next;
     else
@@ -253,6 +258,7 @@ static void sweep(sdb_db *db, struct versions *v, struct version_key *key)
     }
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     if (!*link) key->newest = last;
+    assert(key->count > 0 && !key->newest->newer); /* I2, I4 */
     key->kept = key->count;
     for (struct version *next; unused; unused = next) {
         next = unused->newer;

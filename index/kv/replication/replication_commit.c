@@ -184,6 +184,7 @@ static sdb_status apply(struct local_commit *c, const struct set_list *list,
     sdb_status status = SDB_OK;
     bool announces = false;
 
+    assert(c->record.local_commit == commit);
     atomic_store(&db->unapplied.repeating, commit); /* any entry may change a key twice */
     for (size_t i = 0; i < list->count && status == SDB_OK; i++)
         if (!large || !list->extents[i])
@@ -309,6 +310,8 @@ sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c)
     struct write_room room;
     sdb_status status;
 
+    assert(sdb__commit_lock_is_held(db));
+    assert(!db->unapplied.paced);
     c->r = r;
     c->record.local_commit = db->last_commit + 1;
     sdb__writes_init(&record, db->allocator, false);

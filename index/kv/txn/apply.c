@@ -8,6 +8,7 @@
  *   is given to the version store if an open snapshot may want it, and given back otherwise.
  * Costs: one tree descent an operation. Not here: validation, durability, the log (recover.c).
  */
+#include <assert.h>
 #include <inttypes.h>
 
 #include "engine/base/bytes.h"
@@ -361,8 +362,10 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
     unsigned jumps = 0; /* consecutive operations that changed the leaf */
     struct kv_op op;
 
-    if (db->unapplied.paced)
+    if (db->unapplied.paced) {
+        assert(db->unapplied.paced->commit == commit);
         return sdb__large_commit_apply(db->unapplied.paced, ops, size, prepared, run);
+    }
     db->changed = true;
     while (at < end) {
         size_t step = sdb__op_read(at, end, &op);

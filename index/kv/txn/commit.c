@@ -23,6 +23,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
@@ -191,6 +192,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
     const struct read_range *range = NULL;
     struct read_view v;
 
+    assert(sdb__commit_lock_is_held(db));
     if (db->last_user_commit <= snapshot) return SDB_OK;
     if (reads->everything) {
         atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
@@ -251,6 +253,7 @@ static inline sdb_status check_versions(sdb_db *db, const struct write_set *w)
     if (atomic_load_explicit(&db->versions.bytes, memory_order_relaxed) <=
             db->options.version_bytes || sdb__prepared_is_finishing(db, w))
         return SDB_OK;
+    assert(sdb__commit_lock_is_held(db));
     status = sdb__versions_spill(db);
     if (status == SDB_OK) return SDB_OK;
     return sdb__status_add(SDB_LIMIT, "old versions cannot be spilled, and exceed version_bytes: "
@@ -364,6 +367,7 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
     sdb_status status;
 
+    ASSERT_NOT_HELD(&db->commit_lock);
     if (!wal) return SDB_OK;
     if (durability == SDB_DURABILITY_DEFAULT) durability = db->options.durability;
     if (durability == SDB_DURABILITY_GROUP) atomic_store(&db->group_waiting, true);
@@ -396,6 +400,7 @@ static bool pause_maintenance(sdb_db *db, const struct write_set *w)
 static void take_turn(sdb_db *db)
 {
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return;
+    ASSERT_NOT_HELD(&db->commit_lock);
     atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
     (void)pthread_mutex_lock(&db->commit_lock);
     atomic_fetch_sub_explicit(&db->commits_waiting, 1, memory_order_relaxed);
@@ -443,6 +448,7 @@ static inline bool take_or_borrow_turn(sdb_db *db, const struct write_set *w,
     bool is_lent = false;
 
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return false;
+    ASSERT_NOT_HELD(&db->commit_lock);
     atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
     if (is_plain && writes_may_pass(w) && thread_may_borrow(db))
         is_lent = sdb__commit_lock_or_borrow(db, w, reads);
@@ -458,6 +464,8 @@ static inline sdb_status log_and_change(sdb_db *db, struct committing *c, sdb_du
 {
     sdb_status status;
 
+    assert(sdb__commit_lock_is_held(db));
+    assert(!db->unapplied.paced); /* or its operations would count as those of a large commit */
     c->is_ready = !c->large && needs_ready(db, c->w);
     if (c->is_ready) {
         c->large = c->spare;
@@ -618,6 +626,7 @@ sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w,
 {
     uint64_t keys;
 
+    assert(sdb__commit_lock_is_held(db));
     TRY(db_may_commit(db));
     return validate(db, w, reads, snapshot, large, &keys);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "index/kv/core/log_folder.h"
@@ -26,6 +27,8 @@ static sdb_status begin_log_locked(sdb_db *db)
     struct wal *wal;
     sdb_status status;
 
+    ASSERT_HELD(&db->checkpoint_lock);
+    ASSERT_HELD(&db->commit_lock);
     if (atomic_load_explicit(&db->wal, memory_order_relaxed)) return SDB_OK;
     TRY(db_may_commit(db));
     /* A new log clears its folder, which may have the commits of a successor that crashed. */
@@ -113,6 +116,7 @@ static sdb_status append_spilled(sdb_db *db, struct wal *wal, const struct write
     struct spilled_body body = {.walk = {.w = w}, .left = BODY_HEAD};
     sdb_status status;
 
+    assert(commit == db->last_commit + 1);
     put_u64(body.head, commit);
     put_u64(body.head + 8, db->commit_ms);
     body.at = body.head;
@@ -166,6 +170,7 @@ __attribute__((cold)) sdb_status sdb__large_commit_append(const struct large_com
     sdb_status status = SDB_END;
     uint8_t head[BODY_HEAD];
 
+    ASSERT_HELD(&db->commit_lock); /* a borrower is never large */
     put_u64(head, commit);
     put_u64(head + 8, db->commit_ms);
     if (large->stage)

@@ -23,6 +23,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/latest_commit.h"
@@ -164,6 +165,7 @@ __attribute__((cold)) bool sdb__large_commit_is_undisturbed(const struct large_c
 {
     sdb_db *db = large->db;
 
+    assert(sdb__commit_lock_is_held(db));
     for (size_t i = 0; i < large->span_count; i++) {
         const struct key_span *span = &large->spans[i];
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, span->keyspace);
@@ -188,6 +190,7 @@ static void publish_early(struct large_commit *large)
 {
     sdb_db *db = large->db;
 
+    assert(!large->is_published && db->unapplied.spans == large->spans);
     assert(!large->delaying_spans && db->last_commit + 1 == large->commit);
     for (size_t i = 0; i < large->span_count; i++)
         sdb__keyspace_by_id(db, large->spans[i].keyspace)->last_user_commit = large->commit;
@@ -206,6 +209,8 @@ static void publish_early(struct large_commit *large)
 /* Commits that arrive meanwhile may take a turn, but do not add one: the pause has an end. */
 static void lend_lock(struct unapplied *u)
 {
+    assert(u->commit); /* I2 */
+    assert(!u->paced);
     (void)pthread_mutex_lock(&u->lock);
     u->loans_left = u->borrowers;
     (void)pthread_cond_broadcast(&u->changed);
@@ -223,6 +228,7 @@ static void pause_large_commit(struct large_commit *large)
     const struct publication_hook *hook = sdb__publication_hook;
     const bool has_borrowers = atomic_load(&db->unapplied.borrowers) != 0;
 
+    ASSERT_HELD(&db->commit_lock);
     large->ops_until_pause = PAUSE_OPS;
     if (large->delaying_spans) return;
     if (hook && (hook->guest_request ? *hook->guest_request : hook->is_requested))
@@ -245,6 +251,8 @@ __attribute__((cold)) void sdb__large_commit_begin(struct large_commit *large, u
 {
     struct unapplied *u = &large->db->unapplied;
 
+    assert(commit == large->db->last_commit + 1);
+    assert(!u->spans && !u->borrower); /* large commits do not nest */
     large->commit = commit;
     large->keep = keep;
     large->announces = announces;
@@ -270,6 +278,8 @@ static void finish_span(struct large_commit *large, struct key_span *span)
 {
     struct unapplied *u = &large->db->unapplied;
 
+    assert(!span->is_applied && !span->ops_left);
+    assert(!span->delays_publication || (large->delaying_spans && !large->is_published)); /* I4 */
     large->delaying_spans -= span->delays_publication;
     (void)pthread_mutex_lock(&u->lock);
     span->is_applied = true;
@@ -358,6 +368,7 @@ sdb_status sdb__large_commit_apply(struct large_commit *large, const uint8_t *op
     sdb_db *db = large->db;
     const uint8_t *end = ops + size;
 
+    ASSERT_HELD(&db->commit_lock);
     db->unapplied.paced = NULL; /* for the slices, and for the borrowers */
     while (ops < end) {
         struct key_span *finished = NULL;
@@ -384,6 +395,7 @@ __attribute__((cold)) void sdb__large_commit_end(struct large_commit *large)
 {
     struct unapplied *u = &large->db->unapplied;
 
+    ASSERT_HELD(&large->db->commit_lock);
     u->paced = NULL;
     sdb__maintenance_note_large(&large->db->maintenance, false);
     sdb__host_note_large(large->db->host, 0);
@@ -446,6 +458,8 @@ static bool await_loan(struct unapplied *u, const struct timespec *deadline)
     const uint64_t round = u->rounds;
     int error = 0;
 
+    ASSERT_HELD(&u->lock);
+    assert(u->borrower != thread_self());
     u->borrowers++;
     while (u->rounds == round && (!u->loans_left || u->is_lent) && !error)
         error = deadline ? pthread_cond_timedwait(&u->changed, &u->lock, deadline)
@@ -468,6 +482,7 @@ static bool borrow_lock(sdb_db *db, const struct write_set *w, const struct read
     may_pass = sdb__commit_may_borrow(db, u, w, reads);
     has_loan = (may_pass || (u->spans && sdb__span_refusal.writes == w)) && await_loan(u, deadline);
     if (has_loan) sdb__span_refusal.is_refused = !may_pass;
+    if (has_loan) atomic_store_explicit(&u->borrower, thread_self(), memory_order_relaxed);
     (void)pthread_mutex_unlock(&u->lock);
     return has_loan;
 }
@@ -487,6 +502,7 @@ static struct timespec deadline_after(long wait_ns)
 bool sdb__commit_lock_or_borrow_with(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
                                      const struct read_set *reads)
 {
+    ASSERT_NOT_HELD(mutex);
     while (!borrow_lock(db, w, reads, NULL)) {
         const struct timespec deadline = deadline_after(LOAN_POLL_NS);
 
@@ -516,6 +532,8 @@ void sdb__commit_return_loan(sdb_db *db)
 
     (void)pthread_mutex_lock(&u->lock);
     assert(u->is_lent && u->loans_left);
+    assert(u->borrower == thread_self());
+    atomic_store_explicit(&u->borrower, 0, memory_order_relaxed);
     u->is_lent = false;
     u->loans_left--;
     (void)pthread_cond_broadcast(&u->changed);
