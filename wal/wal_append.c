@@ -21,6 +21,7 @@
 
 #include <assert.h>
 #include <string.h>
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/prefetch.h"
@@ -59,6 +60,7 @@ static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
     struct wal_segment *tail = wal->tail, *segment;
     sdb_status status;
 
+    ASSERT_HELD(&wal->mutex);
     while (wal->making) pthread_cond_wait(&wal->changed, &wal->mutex);
     TRY(sdb__wal_group_alive_locked(wal));
     if (wal->tail != tail) return SDB_OK;
@@ -69,6 +71,7 @@ static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
     wal->making = false;
     pthread_cond_broadcast(&wal->changed);
     if (status == SDB_OK) {
+        assert(wal->tail == tail && !tail->next);
         tail->next = segment;
         wal->tail = segment;
         wal->stats.segments++;
@@ -274,6 +277,10 @@ static sdb_status put_locked(struct wal *wal, size_t payload, size_t raw, unsign
     bytes = sdb__wal_format_seal(buffer->data + buffer->used, payload, raw, kind,
                                  back < WAL_DURABLE_UNKNOWN ? (uint32_t)back : WAL_DURABLE_UNKNOWN,
                                  wal->identity.log_id, wal->position);
+    ASSERT_HELD(&wal->mutex);
+    assert(!wal->dead && segment->file);
+    assert(wal->durable <= wal->written && wal->written <= wal->position);
+    assert(buffer->used + bytes <= buffer->capacity);
     assert(offset + bytes <= segment->file_bytes);
     wal->stats.records++;
     wal->stats.body_bytes += raw ? raw : payload;
@@ -323,6 +330,8 @@ static sdb_status next_segment_locked(struct wal *wal)
     struct wal_segment *next = wal->current->next;
 
     assert(next);
+    assert(next->file && next->number == wal->current->number + 1);
+    assert(next->first_lsn == wal_segment_end(wal->current));
     TRY(close_segment_locked(wal));
     wal->current = next;
     wal->position = next->first_lsn;
@@ -450,6 +459,8 @@ __attribute__((cold)) sdb_status sdb__wal_begin_staged_locked(struct wal *wal,
 {
     struct remains r = {.piece = &head, .left = head.size};
 
+    ASSERT_HELD(&wal->mutex);
+    assert(wal->making && wal->is_staging);
     for (enum wal_kind kind = WAL_KIND_FIRST; r.left; kind = WAL_KIND_MIDDLE) {
         size_t payload;
 

@@ -26,6 +26,7 @@
 #include <sched.h>
 #include <string.h>
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -45,6 +46,7 @@ void sdb__wal_group_reason(char out_reason[512])
 
 void sdb__wal_group_die_locked(struct wal *wal)
 {
+    ASSERT_HELD(&wal->mutex);
     if (!wal->dead) {
         sdb__wal_group_reason(wal->reason);
         wal->reason_errno = sdb_errno();
@@ -100,6 +102,7 @@ static void send_ahead(struct wal *wal, const struct wal_buffer *buffer)
 /* Notes which segments have something that a sync has to make durable. */
 static void mark_locked(struct wal *wal, bool sync)
 {
+    ASSERT_HELD(&wal->mutex);
     for (struct wal_segment *s = wal->settled; s; s = s == wal->current ? NULL : s->next) {
         s->dirty = s->dirty || s->fresh;
         s->fresh = false;
@@ -132,6 +135,8 @@ static sdb_status sync_marked(struct wal *wal, struct sync *sync)
 /* Moves `settled` over segments that need the leader no more. */
 static void settle_locked(struct wal *wal)
 {
+    assert(wal->durable <= wal->written && wal->written <= wal->position);
+    assert(wal->end <= wal->position);
     while (!wal->syncing && wal->settled != wal->current && wal->settled != wal->preparing &&
            !wal->settled->dirty && !wal->settled->fresh &&
            wal_segment_end(wal->settled) <= wal->durable) {
@@ -162,6 +167,7 @@ static void count_sync_locked(struct wal *wal)
 static struct sync begin_sync_locked(struct wal *wal)
 {
     assert(!wal->syncing);
+    assert(!wal->dead); /* I4 */
     count_sync_locked(wal);
     wal->syncing = true;
     wal->crowd = wal->waiting;
@@ -173,6 +179,9 @@ static struct sync begin_sync_locked(struct wal *wal)
 
 static void end_sync_locked(struct wal *wal, const struct sync *sync, sdb_status status)
 {
+    ASSERT_HELD(&wal->mutex);
+    assert(wal->syncing);
+    assert(wal->durable <= sync->end && sync->end <= wal->position);
     wal->stats.syncs += sync->count;
     wal->sync_ns = sdb__clock_now_ns() - sync->begun;
     wal->syncing = false;
@@ -190,6 +199,8 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool syncs)
 
     assert(!wal->leading);
     assert(!wal->dead);
+    assert(!wal->buffers[wal->active ^ 1].used && !wal->buffers[wal->active ^ 1].run_count);
+    assert(buffer->used <= end - wal->written); /* I2 */
     wal->leading = true;
     if (syncs) sync = begin_sync_locked(wal);
     wal->active ^= 1; /* the other one is empty: I2 of wal_internal.h */
@@ -216,6 +227,7 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool syncs)
     } else {
         sdb__wal_group_die_locked(wal);
     }
+    assert(wal->leading && buffer != &wal->buffers[wal->active]); /* I1 */
     buffer->used = 0;
     buffer->run_count = 0;
     wal->leading = false;
@@ -229,6 +241,7 @@ static void sync_written_locked(struct wal *wal)
     sdb_status status;
 
     assert(!wal->leading);
+    assert(wal->written == wal->position);
     mark_locked(wal, true);
     pthread_mutex_unlock(&wal->mutex);
     status = sync_marked(wal, &sync);
@@ -380,6 +393,7 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
     uint64_t limit = lsn < wal->written || MUTANT(unwritten_segment_trimmed) ? lsn : wal->written;
     struct wal_segment *gone = NULL;
 
+    ASSERT_HELD(&wal->mutex);
     while (wal->head != wal->current && wal_segment_end(wal->head) <= limit) {
         struct wal_segment *segment = wal->head;
 
@@ -388,6 +402,7 @@ static struct wal_segment *detach_locked(struct wal *wal, uint64_t lsn)
             if (wal->leading || wal->syncing || wal->preparing == segment) break;
             wal->settled = segment->next;
         }
+        assert(segment->next->first_lsn == wal_segment_end(segment));
         wal->head = segment->next;
         wal->stats.segments--;
         sdb__wal_segment_close(segment);

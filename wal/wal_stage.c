@@ -205,6 +205,8 @@ static void link_staged_segments_locked(struct wal_stage *stage)
     struct wal *wal = stage->wal;
 
     assert(!wal->leading && !wal->syncing && wal->position == stage->first->first_lsn);
+    assert(wal->durable == wal->position); /* I1 */
+    assert(stage->first->number == wal->tail->number + 1);
     wal->stats.segments += stage->last->number - wal->tail->number;
     wal->stats.written_bytes += stage->end - wal->position;
     wal->tail->next = stage->first;
