@@ -23,6 +23,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -30,6 +31,7 @@
 
 void sdb__pager_checkpoint_cut(struct pager *p)
 {
+    assert(!p->leaving_count); /* the previous checkpoint has written all of its copies */
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__map_cut(&p->map);
     sdb__change_buffer_cut_locked(p);
@@ -110,6 +112,7 @@ static sdb_status write_pages(struct pager *p, const uint64_t *ids, size_t count
     struct copies copies = {.room = NULL};
     sdb_status status = SDB_OK, written;
 
+    assert(p->cutting);
     for (size_t i = 0; i < count && status == SDB_OK; i++) {
         status = copy_page(p, ids[i], &copies);
         if (status == SDB_OK && copies.count == POOL_BATCH)
@@ -244,6 +247,8 @@ static sdb_status write_slots(struct pager *p, struct io_queue *queue, unsigned 
 {
     sdb_status status;
 
+    ASSERT_NOT_HELD(&p->map_lock);
+    assert(slot != p->slot && next->sequence == p->superblock.sequence + 1); /* I3 */
     status = sdb__superblock_write(queue, p->options.file, slot, next);
     if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
     status = sdb__io_sync(queue, p->options.file);
@@ -304,6 +309,8 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     struct io_queue *queue;
     sdb_status status = sdb__pool_queue_get(p, &queue);
 
+    assert(p->cutting && !p->spoiled); /* I1 */
+    assert(!p->leaving_count);         /* I2 */
     if (status != SDB_OK) {
         sdb__pool_give_up(p);
         return status;

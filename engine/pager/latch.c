@@ -22,6 +22,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/prefetch.h"
@@ -183,6 +184,7 @@ void sdb__pool_release_shared(struct pager *p, uint64_t id)
                                               memory_order_release);
 
     assert(word & WORD_SHARED_MASK);
+    assert(!(word & WORD_EXCLUSIVE));
     (void)word;
 }
 
@@ -197,6 +199,7 @@ void sdb__pager_unlatch_exclusive(struct pager *p, const struct page *page)
     uint64_t word = atomic_load_explicit(at, memory_order_relaxed);
 
     assert(word & WORD_EXCLUSIVE);
+    assert(!(word & WORD_SHARED_MASK));
     atomic_store_explicit(at, (word & ~WORD_EXCLUSIVE) + WORD_VERSION_ONE, memory_order_release);
 }
 
@@ -220,6 +223,8 @@ sdb_status sdb__pager_dirty(struct pager *p, const struct page *page)
     uint64_t epoch = atomic_load_explicit(&p->epoch, memory_order_acquire);
 
     assert(!p->options.readonly);
+    assert(atomic_load(word_at(p, page->id)) & WORD_EXCLUSIVE);
+    assert(f->id == page->id && page->data == frame_data(p, frame));
     if (atomic_load_explicit(&f->dirty, memory_order_relaxed)) {
         if (atomic_load_explicit(&f->epoch, memory_order_relaxed) == epoch) return SDB_OK;
         if (atomic_load_explicit(&p->cutting, memory_order_acquire) &&
@@ -258,6 +263,7 @@ sdb_status sdb__pool_take_id(struct pager *p, uint64_t *out_id)
 
 void sdb__pool_give_id_locked(struct pager *p, uint64_t id)
 {
+    ASSERT_HELD(&p->map_lock);
     if (sdb__mem_reserve(p->allocator, &p->free_ids, &p->free_id_capacity, p->free_id_count + 1,
                          sizeof *p->free_ids) == SDB_OK)
         p->free_ids[p->free_id_count++] = (uint32_t)id;
@@ -321,6 +327,7 @@ sdb_status sdb__pager_page_free(struct pager *p, const struct page *page)
     sdb_status status;
 
     assert(atomic_load(&f->dirty) && atomic_load(&f->epoch) == atomic_load(&p->epoch));
+    assert((word & WORD_EXCLUSIVE) && f->id == page->id);
     (void)pthread_mutex_lock(&p->map_lock);
     status = sdb__map_set(&p->map, page->id, (struct map_entry){0, 0}, p->map.epoch, false);
     if (status == SDB_OK) sdb__change_buffer_reset_locked(p, page->id, 0);

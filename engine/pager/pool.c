@@ -19,6 +19,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/invariant.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -206,6 +207,8 @@ static size_t enter_writes(struct pager *p, const uint32_t *frames, size_t count
         const uint64_t epoch =
             dirty ? atomic_load_explicit(&frame->epoch, memory_order_relaxed) : p->map.epoch;
 
+        assert(atomic_load(word_at(p, id)) & (WORD_EXCLUSIVE | WORD_SHARED_MASK));
+        assert((atomic_load(word_at(p, id)) & WORD_FRAME_MASK) == (uint64_t)frames[i] + 1);
         if (!dirty && !sdb__change_buffer_has_locked(p, id)) {
             sdb__space_give(&p->map.space, place_first(pages[i].entry.place),
                             place_blocks(pages[i].entry.place));
@@ -236,6 +239,8 @@ sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count
     sdb_status status;
 
     assert(count <= POOL_BATCH);
+    ASSERT_NOT_HELD(&p->pool_lock);
+    ASSERT_NOT_HELD(&p->map_lock);
     if (count == 0) return SDB_OK;
     TRY(sdb__pool_queue_get(p, &queue));
     /* Writing neighbors together needs a copy, which pays where each write waits for the disk. */
@@ -269,6 +274,9 @@ static void note_fullness(struct pager *p)
 /* Under pool_lock. */
 static void put_free(struct pager *p, uint32_t frame)
 {
+    ASSERT_HELD(&p->pool_lock);
+    assert(frame < p->frames_used && p->free_count < p->frames_used);
+    assert(!frame_at(p, frame)->is_retired);
     if (frame < p->frame_limit)
         p->free_frames[p->free_count++] = frame;
     else
@@ -315,6 +323,7 @@ static size_t find_victims(struct pager *p, uint32_t *victims, size_t most)
 {
     size_t count = 0;
 
+    ASSERT_HELD(&p->pool_lock);
     if (p->unfolded >= p->frames_used / FOLDS_A_ROUND) {
         sdb__policy_fold(p->policy);
         p->unfolded = 0;
@@ -339,6 +348,8 @@ static void let_go(struct pager *p, uint32_t frame, bool gone)
     uint64_t id = atomic_load_explicit(&f->id, memory_order_relaxed);
     uint64_t word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
 
+    assert((word & WORD_EXCLUSIVE) && (word & WORD_FRAME_MASK) == (uint64_t)frame + 1); /* I1 */
+    assert(!gone || (!f->dirty && !f->leaving)); /* I2 */
     word &= ~WORD_EXCLUSIVE;
     if (gone) {
         sdb__policy_gone(p->policy, frame);
@@ -373,6 +384,7 @@ static bool take_free(struct pager *p, uint64_t id, uint32_t *out_frame)
 {
     if (!p->free_count) return false;
     *out_frame = p->free_frames[--p->free_count];
+    assert(!frame_at(p, *out_frame)->id && !frame_at(p, *out_frame)->dirty); /* I1 */
     sdb__policy_insert(p->policy, *out_frame, id);
     note_fullness(p);
     return true;
@@ -440,6 +452,7 @@ void sdb__pool_vacate_locked(struct pager *p, uint32_t from)
     uint32_t victims[POOL_BATCH];
     size_t count;
 
+    ASSERT_HELD(&p->pool_lock);
     do {
         for (count = 0; from < p->frames_used && count < POOL_BATCH; from++) {
             if (!try_victim(p, from)) continue;
