@@ -9,6 +9,7 @@
  * When the host reports that the leader is down, its followers drop that protection and start
  * pre-votes early, in the order of their ids. Only timing changes: the votes follow the rules.
  */
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/cluster/raft/raft_core.h"
 
@@ -31,6 +32,7 @@ static void cancel_early_election(sdb_raft *raft)
 
 static void change_role(sdb_raft *raft, sdb_raft_role role, uint64_t term, uint64_t leader)
 {
+    assert(term >= raft->term);
     if (term != raft->term) {
         raft->term = term;
         raft->vote = 0;
@@ -121,6 +123,7 @@ static void request_votes(sdb_raft *raft, sdb_raft_message_type type, uint64_t t
 
 static void start_election(sdb_raft *raft, uint64_t context)
 {
+    assert(raft->role != SDB_RAFT_LEADER && raft_is_voter(raft, raft->id));
     change_role(raft, SDB_RAFT_CANDIDATE, raft->term + 1, 0);
     cancel_early_election(raft);
     raft->vote = raft->id;
@@ -216,6 +219,7 @@ void sdb__raft_on_vote(sdb_raft *raft, const sdb_raft_message *message)
     bool grant = vote_is_free && order >= 0;
 
     if (grant && !pre_vote) {
+        assert(message->term == raft->term && (!raft->vote || raft->vote == message->from));
         raft->vote = message->from;
         raft->election_start_ms = raft->now_ms;
         cancel_early_election(raft);

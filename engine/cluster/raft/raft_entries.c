@@ -7,6 +7,7 @@
  * durable; older ones are read through the host's callback. Memory therefore does not grow with
  * the length of the log.
  */
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
 
@@ -204,6 +205,8 @@ static void truncate_after(sdb_raft *raft, uint64_t index)
 {
     struct raft_log *log = &raft->log;
 
+    assert(raft->role != SDB_RAFT_LEADER); /* a leader only appends */
+    assert(log->commit <= index && index <= log->last);
     for (; log->last > index && cached_count(log); log->last--)
         retire(raft, &log->cache[--log->cache_end]);
     log->last = index;
@@ -223,6 +226,8 @@ sdb_status sdb__raft_entries_put(sdb_raft *raft, const sdb_raft_entry *entry)
     sdb_raft_entry copy = {entry->index, entry->term, entry->type, {NULL, entry->data.size}};
     bool is_config = entry->type == SDB_RAFT_ENTRY_CONFIG;
 
+    assert(log->commit < entry->index && entry->index <= log->last + 1);
+    assert(entry->term <= raft->term);
     TRY(reserve_run(raft));
     TRY(sdb__mem_reserve(&raft->allocator, &log->cache, &log->cache_capacity, log->cache_end + 1,
                          sizeof *log->cache));
@@ -249,6 +254,7 @@ void sdb__raft_entries_reset(sdb_raft *raft, uint64_t index, uint64_t term)
 {
     struct raft_log *log = &raft->log;
 
+    assert(index > log->commit);
     truncate_after(raft, log->commit);
     clear_cache(raft);
     log->runs[0] = (struct raft_term_run){index, term};

@@ -5,6 +5,7 @@
  *
  * A configuration takes effect when it is applied, and only one at a time may be unapplied.
  */
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
 
@@ -19,6 +20,8 @@ static sdb_status append(sdb_raft *raft, sdb_raft_entry_type type, sdb_slice dat
 
 sdb_status sdb__raft_become_leader(sdb_raft *raft)
 {
+    assert(raft->role == SDB_RAFT_CANDIDATE && raft->vote == raft->id);
+    assert(raft->durable_term == raft->term);
     raft->pending_bytes = 0;
     TRY(append(raft, SDB_RAFT_ENTRY_NOOP, (sdb_slice){0}));
     raft->role = SDB_RAFT_LEADER;

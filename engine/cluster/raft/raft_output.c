@@ -7,6 +7,7 @@
  */
 #include <stdio.h>
 
+#include "engine/base/invariant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
 
@@ -79,8 +80,10 @@ static void release_held(sdb_raft *raft)
 {
     size_t count = 0;
 
-    while (count < raft->held_count && raft->held[count].write_id <= raft->durable_write_id)
+    while (count < raft->held_count && raft->held[count].write_id <= raft->durable_write_id) {
+        assert(raft->held[count].message.term <= raft->durable_term);
         sdb__raft_send(raft, raft->held[count++].message);
+    }
     if (!count) return;
     raft->held_count -= count;
     memmove(raft->held, raft->held + count, raft->held_count * sizeof *raft->held);
@@ -181,12 +184,27 @@ static bool report_state(sdb_raft *raft, sdb_raft_output *out)
     return out->role_changed || reads_ready;
 }
 
+/* What holds between any two calls of the host. */
+static void assert_consistent(const sdb_raft *raft)
+{
+    assert(raft->log.applied <= raft->log.applying && raft->log.applying <= raft->log.commit);
+    assert(raft->log.compacted <= raft->log.commit && raft->log.commit <= raft->log.last);
+    assert(raft->log.durable <= raft->log.writing && raft->log.writing <= raft->log.last);
+    assert(raft->durable_term <= raft->written_term && raft->written_term <= raft->term);
+    assert(raft->write_id - raft->durable_write_id == raft->log.write_count);
+    assert(raft->role != SDB_RAFT_CANDIDATE || (raft->vote == raft->id && !raft->leader));
+    assert(raft->role != SDB_RAFT_LEADER ||
+           (raft->leader == raft->id && sdb_raft_term_at(raft, raft->log.last) == raft->term));
+    (void)raft;
+}
+
 sdb_status sdb__raft_collect(sdb_raft *raft, sdb_raft_output *out)
 {
     struct raft_slice committed;
     struct raft_batch spare;
     bool changed;
 
+    assert_consistent(raft);
     *out = (sdb_raft_output){.size = sizeof *out};
     TRY(prepare_write(raft, out));
     TRY(prepare_committed(raft, &committed));

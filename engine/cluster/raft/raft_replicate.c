@@ -9,6 +9,7 @@
  * Nothing is retransmitted on a timer. Once for each heartbeat, a follower that is behind gets an
  * append for the leader's next index, and rejects it if an earlier one was lost.
  */
+#include "engine/base/invariant.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
@@ -93,6 +94,8 @@ static bool send_append(sdb_raft *raft, struct raft_peer *peer, enum if_empty if
     struct raft_slice slice;
     sdb_status status;
 
+    assert(raft->role == SDB_RAFT_LEADER);
+    assert(peer->match < peer->next && peer->next <= raft->log.last + 1);
     if (peer->paused || peer->flow == SDB_RAFT_SNAPSHOTTING) return false;
     if (peer->next <= raft->log.compacted) {
         send_snapshot(raft, peer);
@@ -171,6 +174,7 @@ bool sdb__raft_advance_commit(sdb_raft *raft)
     index = sdb__raft_quorum_value(&raft->config, match);
     if (index <= raft->log.commit || index > raft->log.last) return false;
     if (index < raft->term_start && !MUTANT(raft_commit_old_term)) return false;
+    assert(raft->role == SDB_RAFT_LEADER && sdb_raft_term_at(raft, index) == raft->term);
     raft->log.commit = index;
     sdb__raft_broadcast(raft);
     return true;
