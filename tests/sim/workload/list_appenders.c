@@ -130,7 +130,8 @@ static void judge_history(void *context, struct client *client)
     struct list_model *model = context;
     const struct level level = {model->is_serializable ? SERIALIZABLE : SNAPSHOT_ISOLATION,
                                 STRENGTH_REALTIME};
-    struct txn_history history = {.arena.allocator = &sdb__mem_default};
+    struct txn_history history = {.arena.allocator = &sdb__mem_default,
+                                  .pairs.arena.allocator = &sdb__mem_default};
     struct findings findings = {0};
 
     read_all_lists(model, client);

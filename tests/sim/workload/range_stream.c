@@ -63,6 +63,8 @@ static void compare_with_model(const struct follower *f)
     struct entry *entries = memcpy(sim_allocate(bytes), version->parent->entries, bytes);
 
     for (const struct streamed_change *c = f->changes; c < f->changes + f->count; c++) {
+        /* A merge follows an expiring value only if that has expired. */
+        if (entries[c->first].expiry_ms && c->first < c->end) entries[c->first].size = 0;
         if (c->kind == SDB_CHANGE_PUT)
             entries[c->first] = (struct entry){c->size < 4 ? 0 : c->id, c->size, 0};
         else if (c->kind == SDB_CHANGE_MERGE)

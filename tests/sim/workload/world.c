@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/invariant.h"
+
 enum { KIB = 1024 };
 
 struct world *world;
@@ -16,6 +18,7 @@ void world_enter(struct world *shared)
     static const char key[SDB_RAW_KEY_BYTES + 1] = "only an example key of 32 bytes.";
 
     world = shared;
+    sdb__invariant_set_handler(sim_fail_invariant);
     if (world->is_encrypted)
         REQUIRE(sdb_encryption_key_from_bytes(key, SDB_RAW_KEY_BYTES, &secret));
 }
