@@ -115,6 +115,13 @@ void sim_machine_remove(unsigned machine, const char *path);
 /* True if any file of the machine, with or without a name, contains the text. */
 bool sim_machine_has_text(unsigned machine, const char *text);
 
+/* ---- the network, in which machine N has the address 127.0.0.N ---- */
+
+/* Holds back what one machine sends to another, for so long from now. 0 ends that. */
+void sim_network_cut(unsigned from, unsigned to, uint64_t ns);
+/* Resets about half of the machine's connections. Some peers notice only when they next send. */
+void sim_network_reset(unsigned machine);
+
 /* The workload's entry point, which runs in the first process. Its return ends the run. */
 void *sim_workload_main(void *unused);
 

@@ -27,6 +27,7 @@ struct file_ops {
                   socklen_t *size);
     int (*shutdown)(struct open_file *file, int how);
     int (*get_option)(struct open_file *file, int level, int name, void *out, socklen_t *size);
+    int (*get_name)(struct open_file *file, struct sockaddr *out_address, socklen_t *size);
 };
 
 /* An open file description. Its memory stays after the last reference, since threads get killed. */
@@ -37,6 +38,7 @@ struct open_file {
     struct inode *inode; /* or NULL */
     uint64_t position;
     uint64_t receive_timeout_ns; /* 0: none */
+    bool resets_on_close;        /* SO_LINGER with a time of 0 */
     void *state;
 };
 
@@ -57,6 +59,7 @@ ssize_t file_send(struct open_file *file, const struct msghdr *message, int flag
 
 /* Return NULL with errno for a type that they do not support. */
 struct open_file *unix_socket_new(int type);
+struct open_file *tcp_socket_new(int type);
 
 /* Turns a negative errno value into -1 and errno. */
 static inline ssize_t system_result(ssize_t result)

@@ -153,6 +153,13 @@ long futex_call(uint32_t *word, int operation, uint32_t value, const struct time
 uint64_t clock_deadline(clockid_t clock, const struct timespec *time);
 uint64_t timespec_ns(const struct timespec *time);
 
+/* ---- sim_network.c ---- */
+
+/* Delivers the segments that are due, and returns the time of the next one. */
+uint64_t network_advance(void);
+/* Call it before the machine's processes end, so that their connections go silent. */
+void network_lose_power(unsigned machine);
+
 /* ---- sim_report.c ---- */
 
 enum { FRAMES_MAX = 24 };

@@ -144,6 +144,7 @@ void sim_machine_lose_power(unsigned number)
     uint64_t count = 0;
 
     if (!machine->tracks_syncs) sim_fail("machine %u does not track syncs", number);
+    network_lose_power(number);
     processes_kill_on(number);
     for (const struct name_change *c = machine->changes; c; c = c->older) count++;
     for (uint64_t undone = sim_one_in(3) ? count : sim_below(count + 1); machine->changes;) {

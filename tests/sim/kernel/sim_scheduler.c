@@ -73,7 +73,7 @@ static struct sim_thread *choose_thread(void)
 {
     for (;;) {
         static struct sim_thread *ready[THREADS_MAX];
-        uint64_t next_ns = SIM_FOREVER;
+        uint64_t next_ns = network_advance();
         unsigned count = 0;
 
         for (struct sim_thread *thread = threads; thread < threads + thread_limit; thread++) {

@@ -23,10 +23,12 @@ int sys_socket(int family, int type, int protocol)
     struct open_file *file;
 
     (void)protocol;
-    if (family != AF_UNIX) sim_fail("the simulator does not implement socket family %d", family);
+    if (family != AF_UNIX && family != AF_INET)
+        sim_fail("the simulator does not implement socket family %d", family);
     if (is_fault_due(current->process->faults.allocation, "failed allocations"))
         return fail_with(ENOMEM);
-    file = unix_socket_new(type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC));
+    file = (family == AF_UNIX ? unix_socket_new
+                              : tcp_socket_new)(type & ~(SOCK_NONBLOCK | SOCK_CLOEXEC));
     return file ? add_socket(file, type) : -1;
 }
 
@@ -56,13 +58,14 @@ int sys_connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t size)
 
 int sys_accept4(int fd, __SOCKADDR_ARG out_address, socklen_t *size, int flags)
 {
+    struct sockaddr *const peer = out_address.__sockaddr__;
     struct open_file *file, *accepted = NULL;
     int result;
 
     SWITCH_POINT();
     file = socket_of(fd);
     if (!file) return -1;
-    while ((result = file->ops->accept(file, &accepted, out_address.__sockaddr__, size)) == -EAGAIN &&
+    while ((result = file->ops->accept(file, &accepted, peer, size)) == -EAGAIN &&
            !(file->flags & O_NONBLOCK))
         (void)file_await(file, POLLIN, SIM_FOREVER);
     return result < 0 ? fail_with(-result) : add_socket(accepted, flags);
@@ -84,17 +87,36 @@ int sys_getsockopt(int fd, int level, int name, void *out, socklen_t *size)
     return file ? (int)system_result(file->ops->get_option(file, level, name, out, size)) : -1;
 }
 
+int sys_getsockname(int fd, __SOCKADDR_ARG out_address, socklen_t *size)
+{
+    struct open_file *file = socket_of(fd);
+
+    if (!file) return -1;
+    if (!file->ops->get_name) sim_fail("the simulator does not implement getsockname here");
+    return (int)system_result(file->ops->get_name(file, out_address.__sockaddr__, size));
+}
+
+int sys_gethostname(char *out_name, size_t size)
+{
+    const int length = snprintf(out_name, size, "machine%u", current->process->machine);
+
+    return (size_t)length < size ? 0 : fail_with(ENAMETOOLONG);
+}
+
 /* The other options tune buffers and timers that are not simulated. */
 int sys_setsockopt(int fd, int level, int name, const void *value, socklen_t size)
 {
     struct open_file *file = socket_of(fd);
     const struct timeval *timeout = value;
+    const struct linger *linger = value;
 
     (void)size;
     if (!file) return -1;
     if (level == SOL_SOCKET && name == SO_RCVTIMEO)
         file->receive_timeout_ns =
             (uint64_t)timeout->tv_sec * SIM_SECOND + (uint64_t)timeout->tv_usec * SIM_US;
+    if (level == SOL_SOCKET && name == SO_LINGER)
+        file->resets_on_close = linger->l_onoff && !linger->l_linger;
     return 0;
 }
 

@@ -213,7 +213,7 @@ struct open_file *unix_socket_new(int type)
 {
     static const struct file_ops ops = {poll_unix,    receive_unix, send_unix,     release_unix,
                                         bind_unix,    listen_unix,  connect_unix,  accept_unix,
-                                        shutdown_unix, get_unix_option};
+                                        shutdown_unix, .get_option = get_unix_option};
     struct unix_socket *socket;
 
     if (type != SOCK_SEQPACKET) {
