@@ -10,6 +10,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/latest_commit.h"
 #include "index/kv/core/sharing.h"
@@ -17,7 +18,9 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, DEFAULT_ENTRY_BYTES = 256 * 1024 };
+enum { DEFAULT_TIMEOUT_MS = 5000 };
+
+#define DEFAULT_ENTRY_BYTES ((uint32_t)TUNABLE("entry_bytes", 256 * 1024, ENTRY_BYTES_MIN))
 
 static sdb_status fill_options(const sdb_replication_options *given, sdb_replication_options *out)
 {

@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_fetch.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/core/above.h"
 #include "index/kv/replication/replication_background.h"
@@ -22,6 +23,8 @@
 #define LABEL_RECOVERING UINT64_MAX /* a forced recovery has begun, and the old cluster is lost */
 
 enum { MIB = 1024 * 1024, MIN_CHUNK_BYTES = 1024, MAX_TIMER_MS = 3600 * 1000 };
+
+#define DEFAULT_CHUNK_BYTES ((uint32_t)TUNABLE("raft_chunk_bytes", MIB, MIN_CHUNK_BYTES))
 
 static uint64_t random_id(const struct raft_node *node)
 {
@@ -369,7 +372,7 @@ static void fill_defaults(struct node_options *options)
     if (!options->segment_bytes)
         options->segment_bytes = options->retained_log_bytes < (uint64_t)64 * MIB
                                      ? (uint32_t)(options->retained_log_bytes / 4 + 2) : 16 * MIB;
-    if (!options->chunk_bytes) options->chunk_bytes = MIB;
+    if (!options->chunk_bytes) options->chunk_bytes = DEFAULT_CHUNK_BYTES;
     if (!options->max_pending_bytes) options->max_pending_bytes = (uint64_t)256 * MIB;
 }
 

@@ -8,9 +8,10 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/platform/tunable.h"
 #include "services/replication/replica/replica_state.h"
 
-enum { CHUNK_BYTES = 1024 * 1024 };
+#define CHUNK_BYTES ((size_t)TUNABLE("replica_chunk_bytes", 1024 * 1024, 4096))
 
 struct chunk_read {
     struct replica_job work;

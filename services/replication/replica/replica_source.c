@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "services/core/log.h"
 #include "services/core/loop_reads.h"
@@ -18,7 +19,7 @@
 #define SILENCE_NS (3 * NET_SECOND)
 #define SNAPSHOT_IDLE_NS (30 * NET_SECOND)
 
-enum { BATCH_BYTES = 1024 * 1024 };
+#define BATCH_BYTES ((size_t)TUNABLE("replica_batch_bytes", 1024 * 1024, 1024))
 
 static void observe(void *service, const sdb_applied_entry *applied);
 static void pump(void *service);
