@@ -47,7 +47,8 @@ static unsigned parse_address(const struct sockaddr *address, socklen_t size, ui
     struct sockaddr_in in = {0};
 
     if (size >= sizeof in) memcpy(&in, address, sizeof in);
-    const uint32_t machine = ntohl(in.sin_addr.s_addr) - LOOPBACK_NETWORK;
+    const uint32_t host = ntohl(in.sin_addr.s_addr);
+    const uint32_t machine = host == INADDR_ANY ? sim_machine_self() : host - LOOPBACK_NETWORK;
 
     if (in.sin_family != AF_INET || machine >= SIM_MACHINES_MAX)
         sim_fail("no simulated machine has the address %s", inet_ntoa(in.sin_addr));

@@ -7,5 +7,6 @@
 
 extern const struct activity range_writers, snapshot_readers, point_readers, change_streams;
 extern const struct activity list_appenders, quota_keepers, keyspace_replacers, administrators;
+extern const struct activity http_clients;
 
 #endif

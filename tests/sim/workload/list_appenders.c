@@ -76,7 +76,9 @@ static void commit_record(struct client *client, sdb_txn *txn, struct record *re
     if (status == SDB_OK && !writes && world->loses_power) status = CALL(client, sdb_sync(client->db));
     if (is_in_doubt(status)) return;
     record->txn.outcome = status == SDB_OK ? OUTCOME_OK : OUTCOME_FAIL;
-    record->txn.ret = next_moment();
+    /* A transaction that only reads is local, so it has no place in real time. */
+    if (reads_may_lag && !writes) record->txn.call = 0;
+    else record->txn.ret = next_moment();
 }
 
 static void run_transaction(struct worker *worker)

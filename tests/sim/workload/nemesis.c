@@ -44,7 +44,9 @@ static void stop_process(struct participant *victim)
 static void lose_power(struct participant *victim)
 {
     sim_machine_lose_power(victim->machine);
-    models_lose_power();
+    if (!world->member_count ||
+        (world->topology == TOPOLOGY_REPLICAS && victim->machine == DATABASE_MACHINE))
+        models_lose_power();
 }
 
 static void fill_disk(struct participant *victim)
@@ -79,6 +81,33 @@ static void fail_allocations(struct participant *victim)
     set_faults(victim, (struct sim_fault_rates){.allocation = (unsigned)sim_scale(5, 300)});
 }
 
+/* Each direction of each of the victim's links is cut with a chance of one in `one_in`. */
+static void cut_links(const struct participant *victim, unsigned one_in)
+{
+    const uint64_t ns = sim_scale(50 * SIM_MS, 8 * SIM_SECOND);
+
+    for (unsigned other = 0; other < SIM_MACHINES_MAX; other++) {
+        if (other == victim->machine) continue;
+        if (sim_one_in(one_in)) sim_network_cut(victim->machine, other, ns);
+        if (sim_one_in(one_in)) sim_network_cut(other, victim->machine, ns);
+    }
+}
+
+static void isolate(struct participant *victim)
+{
+    cut_links(victim, 1);
+}
+
+static void cut_some_links(struct participant *victim)
+{
+    cut_links(victim, 2);
+}
+
+static void reset_connections(struct participant *victim)
+{
+    sim_network_reset(victim->machine);
+}
+
 static const struct event events[] = {
     {"idle_times", 70, 0, idle},
     {"closes", 50, FAULT_PROCESS, leave},
@@ -90,6 +119,9 @@ static const struct event events[] = {
     {"write_faults", 20, FAULT_DISK, fail_writes},
     {"sync_faults", 20, FAULT_DISK, fail_syncs},
     {"allocation_faults", 20, FAULT_MEMORY, fail_allocations},
+    {"partitions", 60, FAULT_NETWORK, isolate},
+    {"partial_partitions", 50, FAULT_NETWORK, cut_some_links},
+    {"resets", 40, FAULT_NETWORK, reset_connections},
 };
 
 /* ---- the schedule ---- */
@@ -106,7 +138,7 @@ static void end_faults(struct participant *p, uint64_t time_ns)
     }
 }
 
-static void tend_participants(struct nemesis *nemesis)
+void nemesis_tend(struct nemesis *nemesis)
 {
     for (unsigned i = 0; i < nemesis->count; i++) {
         struct participant *p = &nemesis->participants[i];
@@ -127,7 +159,7 @@ static void await_steps(struct nemesis *nemesis, uint64_t count)
     const uint64_t end = world->steps + count, end_ns = sim_now_ns() + EVENT_GAP_MAX_NS;
 
     do {
-        tend_participants(nemesis);
+        nemesis_tend(nemesis);
         (void)sim_await(&world->steps, POLL_NS);
     } while (world->steps < end && sim_now_ns() < end_ns);
 }
@@ -139,7 +171,7 @@ static struct participant *choose_victim(struct nemesis *nemesis)
 
     for (unsigned i = 0; paused && i < nemesis->count; i++)
         if (nemesis->participants[i].process == paused) victim = &nemesis->participants[i];
-    return sim_process_is_alive(victim->process) ? victim : NULL;
+    return sim_process_is_alive(victim->process) && !victim->is_starting ? victim : NULL;
 }
 
 static void inject_one(struct nemesis *nemesis)
@@ -149,7 +181,9 @@ static void inject_one(struct nemesis *nemesis)
     uint64_t count = 0;
 
     for (const struct event *e = events; e < events + sizeof events / sizeof *events; e++)
-        if (sim_flag(e->name, e->percent) && sim_one_in(++count)) chosen = e;
+        if ((e->fault != FAULT_NETWORK || world->member_count) && sim_flag(e->name, e->percent) &&
+            sim_one_in(++count))
+            chosen = e;
     victim = chosen ? choose_victim(nemesis) : NULL;
     if (!victim) return;
     sim_trace("event: %s, for %s", chosen->name, victim->name);
@@ -190,6 +224,7 @@ void nemesis_calm_down(struct nemesis *nemesis)
         struct participant *p = &nemesis->participants[i];
 
         end_faults(p, SIM_FOREVER);
+        for (unsigned to = 0; to < SIM_MACHINES_MAX; to++) sim_network_cut(p->machine, to, 0);
         if (p->process) sim_process_stop(p->process, 0);
     }
     for (unsigned i = 0; i < nemesis->count; i++)

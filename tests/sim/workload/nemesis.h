@@ -11,6 +11,7 @@ struct participant {
     unsigned machine;
     struct sim_process *process; /* NULL while it waits for its restart */
     struct client client;
+    bool is_starting; /* it is not ready for faults yet */
     bool is_idle; /* it has done its work and its probe */
     uint64_t restart_ns, faults_end_ns, full_disk_end_ns;
 };
@@ -21,6 +22,8 @@ struct nemesis {
     void (*start)(struct participant *participant, unsigned number); /* sets `process` */
 };
 
+/* Restarts the clients that have ended, and ends the faults whose time is up. */
+void nemesis_tend(struct nemesis *nemesis);
 /* Returns when the clients have done their steps. They are still working. */
 void nemesis_run(struct nemesis *nemesis);
 /* Kills all clients, by power loss if the run has that. */

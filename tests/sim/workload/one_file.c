@@ -55,24 +55,6 @@ static void probe(struct client *client)
     }
 }
 
-static void close_client(struct client *client)
-{
-    const sdb_status status = CALL(client, sdb_close(client->db));
-
-    if (status == SDB_BUSY) sim_fail("%s: sdb_close returned BUSY: %s", client->name, sdb_errmsg());
-}
-
-/* Idle threads of the engine may still be on their way out. */
-static void check_for_leaks(void)
-{
-    world_leave();
-    for (unsigned i = 0; i < 100 && sim_process_heap_bytes(sim_process_self()); i++)
-        sim_sleep(50 * SIM_MS);
-    if (sim_process_heap_bytes(sim_process_self()))
-        sim_fail("%zu bytes are still allocated after sdb_close",
-                 sim_process_heap_bytes(sim_process_self()));
-}
-
 static void *run_client(void *context)
 {
     const struct launch *launch = context;

@@ -128,8 +128,39 @@ uint32_t range_floor(const struct range *range, uint64_t moment)
     return number;
 }
 
+uint64_t version_seen_here(const struct version *version)
+{
+    const struct sighting *sighting = &version->sightings[sim_machine_self()];
+
+    if (!reads_may_lag) return version->seen_moment;
+    return sighting->process == sim_process_self() ? sighting->moment : 0;
+}
+
+uint32_t range_read_floor(const struct range *range, uint64_t moment)
+{
+    const uint32_t floor = range_floor(range, current_moment(moment));
+
+    for (uint32_t number = range->count - 1; number > floor; number--) {
+        const uint64_t seen = version_seen_here(range->chain[number]);
+
+        if (seen && seen < moment) return number;
+    }
+    return floor;
+}
+
+/* A primary ships only what is durable. */
+static void mark_seen_with_lag(struct range *range, uint32_t number)
+{
+    for (; number && !version_seen_here(range->chain[number]); number--) {
+        range->chain[number]->sightings[sim_machine_self()] =
+            (struct sighting){sim_process_self(), next_moment()};
+        range->chain[number]->is_durable = true;
+    }
+}
+
 void range_mark_seen(struct range *range, uint32_t number)
 {
+    if (reads_may_lag) mark_seen_with_lag(range, number);
     for (; number && !range->chain[number]->seen_moment; number--)
         range->chain[number]->seen_moment = next_moment();
 }

@@ -26,12 +26,19 @@ struct entry {
     uint64_t expiry_ms;
 };
 
+/* When a process whose reads may lag first saw a version. Its successor starts afresh. */
+struct sighting {
+    const struct sim_process *process;
+    uint64_t moment;
+};
+
 struct version {
     uint32_t id, range, number;
     const struct version *parent;
     struct entry *entries;
     uint64_t counted;            /* commits up to it that also added 1 to the shared counter */
     uint64_t seen_moment;        /* when it was first acknowledged or read; or 0 */
+    struct sighting sightings[SIM_MACHINES_MAX];
     uint16_t after[RANGES_MAX];  /* the versions of other ranges that were seen before its commit */
     uint16_t hot_keys[4];        /* some that it changes */
     bool is_offered;             /* its commit has begun */
@@ -90,6 +97,10 @@ struct version *version_of_head(struct range_model *model, const struct client *
                                 unsigned range, const sdb_slice *value);
 /* The number of the newest version that was seen before `moment`. */
 uint32_t range_floor(const struct range *range, uint64_t moment);
+/* The oldest version that a read may show, if it has begun in this process at `moment`. */
+uint32_t range_read_floor(const struct range *range, uint64_t moment);
+/* When this process could first rely on seeing the version; or 0. */
+uint64_t version_seen_here(const struct version *version);
 void range_mark_seen(struct range *range, uint32_t number);
 void ranges_lose_power(void *model);
 

@@ -34,9 +34,9 @@ static bool read_head(struct snapshot_view *s, unsigned number, struct range_vie
                   sdb_get(s->txn, keyspace, range_key(s->model, number, HEAD_KEY, &room), &value));
     if (status < 0) return false;
     version = version_of_head(s->model, s->client, number, status == SDB_OK ? &value : NULL);
-    if (version->number < range_floor(range, s->moment))
+    if (version->number < range_read_floor(range, s->moment))
         sim_fail("%s: a snapshot has version %u of range %u, but %u was seen before it began",
-                 s->client->name, version->number, number, range_floor(range, s->moment));
+                 s->client->name, version->number, number, range_read_floor(range, s->moment));
     if (s->versions[number] && s->versions[number] != version)
         sim_fail("%s: a snapshot had version %u of range %u, and now has %u", s->client->name,
                  s->versions[number]->number, number, version->number);
@@ -169,7 +169,7 @@ static void judge_point_read(struct worker *worker, const struct point_read *rea
 {
     struct range *range = &((struct range_model *)worker->model)->ranges[read->range];
     const sdb_slice value = slice_of(read->value, status == SDB_OK ? size : 0);
-    const uint32_t floor = range_floor(range, read->moment);
+    const uint32_t floor = range_read_floor(range, read->moment);
 
     if (judge(worker->client, "a read without a transaction", status) < 0) return;
     for (uint32_t number = floor; number < range->count; number++) {
@@ -205,7 +205,8 @@ static void read_through_queue(struct worker *worker, const struct version *vers
 static void read_points(struct worker *worker)
 {
     const struct range_model *model = worker->model;
-    const uint64_t gap_ns = sim_scale(1, 100 * SIM_US);
+    const uint64_t gap_ns =
+        reads_may_lag ? sim_scale(20 * SIM_US, SIM_MS) : sim_scale(1, 100 * SIM_US);
     const struct version *version;
     sdb_keyspace *keyspace;
     struct point_read read;
@@ -215,7 +216,7 @@ static void read_points(struct worker *worker)
     keyspace = version ? find_keyspace(worker->client, range_space_name(model, version->range)) : NULL;
     if (!keyspace) return;
     if (sim_one_in(10)) read_through_queue(worker, version, keyspace);
-    for (unsigned i = 0; i < BURST_READS && (i < 2 || !version->seen_moment); i++) {
+    for (unsigned i = 0; i < BURST_READS && (i < 2 || !version_seen_here(version)); i++) {
         size_t size = 0;
         const sdb_status status = sdb_get_copy(keyspace, begin_point_read(model, version, &read),
                                                read.value, sizeof read.value, &size);

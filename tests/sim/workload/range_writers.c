@@ -113,7 +113,7 @@ static bool finish_prepared(struct writer *w, struct version *version, bool comm
 static bool resolve_doubts(struct writer *w)
 {
     struct version *last = w->range->chain[w->range->count - 1], *found = NULL;
-    const uint32_t floor = range_floor(w->range, next_moment());
+    const uint32_t floor = range_read_floor(w->range, next_moment());
     struct key room;
     const sdb_slice head = range_key(w->model, w->number, HEAD_KEY, &room);
     sdb_status status;
@@ -277,6 +277,13 @@ static void leave_range(struct worker *worker)
     if (worker->state) release_range(worker->state);
 }
 
+/* A writer that does not lead hands its range over to the leader's writers. */
+static void write_or_hand_over(struct worker *worker)
+{
+    write_step(worker);
+    if (!client_leads(worker->client)) leave_range(worker);
+}
+
 static void *create_ranges(struct client *client)
 {
     struct range_model *model = sim_allocate(sizeof *model);
@@ -293,4 +300,5 @@ static void *create_ranges(struct client *client)
 
 const struct activity range_writers = {
     "writers", 1, 3, .writes = true, .needs_writable = true, .create = create_ranges,
-    .step = write_step, .leave = leave_range, .verify = verify_ranges, .lose_power = ranges_lose_power};
+    .step = write_or_hand_over, .leave = leave_range, .verify = verify_ranges,
+    .lose_power = ranges_lose_power};

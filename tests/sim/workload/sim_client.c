@@ -4,11 +4,16 @@
 
 enum { WORKERS_MAX = 32 };
 
+/* A follower seldom tries to write, or its refused steps would use up the run. */
+enum { FOLLOWER_POLLS = 40 };
+
+#define FOLLOWER_POLL_NS (20 * SIM_MS)
 #define SLEEP_SLICE_NS (200 * SIM_MS)
 
 const struct activity *const activities[] = {
     &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
+    &http_clients,
     NULL};
 
 struct worker_thread {
@@ -19,6 +24,7 @@ struct worker_thread {
 
 static int thread_count(const struct activity *activity)
 {
+    if (!suits_topology(activity)) return 0;
     return (int)sim_knob(activity->name, activity->min_threads, activity->max_threads);
 }
 
@@ -52,6 +58,10 @@ static void *run_worker(void *context)
     const uint64_t think_ns = (uint64_t)sim_knob_scale("think_us", 10, 100000) * SIM_US;
 
     for (sim_progress(); client_goes_on(client); sim_progress()) {
+        if (self->activity->writes && !client_leads(client) && !sim_one_in(FOLLOWER_POLLS)) {
+            client_sleep(client, FOLLOWER_POLL_NS);
+            continue;
+        }
         self->activity->step(&self->worker);
         if (self->activity->writes) {
             world->steps++;
@@ -81,6 +91,24 @@ void client_work(struct client *client)
     while (count) sim_thread_join(workers[--count].thread);
 }
 
+void close_client(struct client *client)
+{
+    const sdb_status status = CALL(client, sdb_close(client->db));
+
+    if (status == SDB_BUSY) sim_fail("%s: sdb_close returned BUSY: %s", client->name, sdb_errmsg());
+}
+
+/* Idle threads of the engine may still be on their way out. */
+void check_for_leaks(void)
+{
+    world_leave();
+    for (unsigned i = 0; i < 100 && sim_process_heap_bytes(sim_process_self()); i++)
+        sim_sleep(50 * SIM_MS);
+    if (sim_process_heap_bytes(sim_process_self()))
+        sim_fail("%zu bytes are still allocated after sdb_close",
+                 sim_process_heap_bytes(sim_process_self()));
+}
+
 /* ---- models ---- */
 
 void create_models(struct client *client)
@@ -107,7 +135,7 @@ void conclude_models(struct client *client)
 bool verify_models(struct client *client, uint64_t moment)
 {
     for (size_t i = 0; activities[i]; i++)
-        if (world->models[i] && activities[i]->verify &&
+        if (world->models[i] && activities[i]->verify && suits_topology(activities[i]) &&
             !activities[i]->verify(world->models[i], client, moment))
             return false;
     return true;

@@ -35,8 +35,11 @@ void *sim_workload_main(void *unused)
 
     shared->is_encrypted = sim_flag("encryption", 15);
     shared->loses_power = sim_flag("power_loss", 35);
+    shared->topology = sim_flag("cluster", 12)      ? TOPOLOGY_CLUSTER
+                       : sim_flag("replicated", 14) ? TOPOLOGY_REPLICAS : TOPOLOGY_ONE_FILE;
     world_enter(shared);
-    run_on_one_file();
+    if (world->topology == TOPOLOGY_ONE_FILE) run_on_one_file();
+    else run_replicated();
     return unused;
 }
 
@@ -85,6 +88,9 @@ static bool is_plausible(sdb_status status)
     switch (status) {
     case SDB_CONFLICT:
     case SDB_BUSY: return true;
+    case SDB_READONLY: /* leaders also change without faults, after a long pause */
+    case SDB_IN_DOUBT:
+    case SDB_TIMEOUT: return world->topology == TOPOLOGY_CLUSTER;
     case SDB_IO: return world->faults != 0;
     case SDB_FULL: return world->faults & FAULT_SPACE;
     case SDB_NOMEM: return world->faults & FAULT_MEMORY;

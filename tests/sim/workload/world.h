@@ -10,6 +10,7 @@
 #define SDB_TESTS_SIM_WORKLOAD_WORLD_H
 
 #include <sdb/sdb.h>
+#include <sdb/server.h>
 
 #include "tests/sim/sim.h"
 
@@ -20,7 +21,9 @@
 enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 16 };
 
 /* Faults that have been injected so far. They decide which errors are plausible. */
-enum { FAULT_PROCESS = 1, FAULT_DISK = 2, FAULT_SPACE = 4, FAULT_MEMORY = 8 };
+enum { FAULT_PROCESS = 1, FAULT_DISK = 2, FAULT_SPACE = 4, FAULT_MEMORY = 8, FAULT_NETWORK = 16 };
+
+enum topology { TOPOLOGY_ONE_FILE, TOPOLOGY_REPLICAS, TOPOLOGY_CLUSTER };
 
 enum phase {
     PHASE_WORK,
@@ -29,6 +32,9 @@ enum phase {
 };
 
 struct world {
+    enum topology topology;
+    unsigned member_count;     /* servers, on the machines from DATABASE_MACHINE on */
+    bool is_forming;           /* they wait for each other before they work */
     enum phase phase;
     unsigned faults;
     uint64_t steps;            /* of activities that write */
@@ -44,6 +50,7 @@ struct world {
 /* A handle, of the live database or of a copy. */
 struct client {
     sdb_db *db;
+    const sdb_server *cluster_server; /* NULL unless it is a member of a cluster */
     const char *name;
     bool is_readonly, is_unusable, is_leaving;
     bool is_live;
@@ -118,6 +125,19 @@ static inline sdb_slice slice_of(const void *data, size_t size)
     return (sdb_slice){data, size};
 }
 
+/* ---- lag.c: the reads of a replica or of a cluster's member are local, and may be stale ---- */
+
+extern bool reads_may_lag; /* in this process */
+
+/* Records that this process now has all that was seen anywhere before `moment`. */
+void note_caught_up(uint64_t moment);
+/* A read that begins here at `moment` must show all that was seen anywhere before the result. */
+uint64_t current_moment(uint64_t moment);
+/* False for a member of a cluster that is not the leader now. */
+bool client_leads(const struct client *client);
+/* Whether the topology lets this process run the activity. */
+bool suits_topology(const struct activity *activity);
+
 /* ---- sim_client.c ---- */
 
 /* Runs the threads of all activities until the work ends, or the client must leave. */
@@ -135,9 +155,13 @@ bool verify_and_close(struct client *client, uint64_t moment);
 /* Opens a file as the client `name`, and does the same. */
 bool verify_file(const char *name, const char *path, unsigned flags, uint64_t moment);
 void check_structure(struct client *client);
+void close_client(struct client *client);
+/* The last call of a client's process. */
+void check_for_leaks(void);
 
 /* ---- topologies: each creates the database, runs the clients and the faults, and verifies ---- */
 
 void run_on_one_file(void);
+void run_replicated(void);
 
 #endif
