@@ -37,8 +37,9 @@ struct sdb_stmt {
     struct rowlist returned;
     const struct fact *columns;
     unsigned column_count;
-    /* After it was planned again for speed: its first `arena`, which has `columns`. */
+    /* After it was planned again for speed: its first `arena`, and the columns in that. */
     struct arena first_arena;
+    struct fact *first_columns;
     bool has_first_arena;
     bool counts;               /* it gives a row with the number of those that were changed */
     bool is_planned;           /* false also after that has failed */
@@ -69,9 +70,14 @@ struct sdb_stmt {
 };
 
 /* Is its plan one for the schema that was read last, and for the connection's settings? */
+static inline bool stmt_has_current_schema(const struct sdb_stmt *s)
+{
+    return s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
+}
+
 static inline bool stmt_is_current(const struct sdb_stmt *s)
 {
-    return s->is_planned && s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
+    return s->is_planned && stmt_has_current_schema(s);
 }
 
 /* A statement that a function runs leaves a pending interrupt for the statement that called it. */

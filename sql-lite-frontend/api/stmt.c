@@ -186,16 +186,16 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 /* Plans again for the same schema. Column names that the caller has obtained stay valid. */
 static sdb_status reoptimize(struct sdb_stmt *s)
 {
-    struct fact *columns = (struct fact *)s->columns;
-
     if (!s->has_first_arena) {
         s->first_arena = s->arena;
+        s->first_columns = (struct fact *)s->columns;
         s->arena = (struct arena){.allocator = s->sql->allocator};
         s->has_first_arena = true;
     }
     TRY(plan_anew(s));
-    for (unsigned i = 0; i < s->column_count; i++) columns[i].strict = s->columns[i].strict;
-    s->columns = columns;
+    for (unsigned i = 0; i < s->column_count; i++)
+        s->first_columns[i].strict = s->columns[i].strict;
+    s->columns = s->first_columns;
     return SDB_OK;
 }
 
@@ -221,6 +221,8 @@ static sdb_status refresh(struct sdb_stmt *s)
 {
     if (s->language) return sdb__language_refresh(s, plan_anew);
     TRY(sdb__session_schema(s->sql, s->run.txns));
+    if (s->parse.status != SDB_OK && s->has_first_arena && stmt_has_current_schema(s))
+        return reoptimize(s); /* the last parameters had a type that it could not plan for */
     if (!stmt_is_current(s) || s->parse.status != SDB_OK) return sdb__stmt_replan(s);
     return !sdb__params_change_plan(s) && !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
