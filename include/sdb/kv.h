@@ -16,8 +16,8 @@
  *   - A transaction and its cursors are used by one thread at a time; different transactions by
  *     any threads at once.
  *   - What a commit changed is seen by transactions that begin from then on, perhaps a moment
- *     before it is durable; what depends on it cannot become durable before it. Whoever must not
- *     act on what a power failure could still take back calls sdb_sync first.
+ *     before it is durable; what depends on it cannot become durable before it. Call sdb_sync
+ *     before you act on what a power failure, or a crash inside that commit, could still undo.
  *   - A value may have an expiry, given with it or by its keyspace (see below). From then on it is
  *     not there, for whatever call.
  *   - An open transaction keeps old versions alive: end readers that you no longer need.
@@ -416,6 +416,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace,
  * within seconds to minutes by the number of entries (sdb_expire: at once); sdb_count_approx counts
  * it until then.
  *   - A transaction has one time, at which it began. What it sees does not expire while it looks.
+ *     If the database has no expiring values yet, that time is when it first puts one.
  *   - An open transaction keeps in the file what expires after it began.
  *   - A put is all there is to a key: its expiry is the new value's, the old one's is forgotten.
  *     sdb_put and sdb_insert give the keyspace's time to live, counted from the call, or none.

@@ -252,7 +252,7 @@ ssize_t sys_write(int fd, const void *data, size_t size)
     return file ? file_send(file, &message, 0) : -1;
 }
 
-/* ---- inotify, which serves only processes in other network namespaces ---- */
+/* ---- inotify is absent, so the engine polls ---- */
 
 int sys_inotify_init1(int flags)
 {

@@ -399,3 +399,11 @@ int sys_fchmod(int fd, mode_t mode)
     if (inode) inode->mode = (inode->mode & S_IFMT) | mode;
     return inode ? 0 : -1;
 }
+
+int sys_chmod(const char *path, mode_t mode)
+{
+    struct inode *inode = path_find(AT_FDCWD, path);
+
+    if (inode) inode->mode = (inode->mode & S_IFMT) | mode;
+    return inode ? 0 : -1;
+}

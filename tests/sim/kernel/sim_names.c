@@ -181,8 +181,17 @@ static int walk(struct inode *directory, const char *path, struct place *out)
 
 static int resolve(int directory_fd, const char *path, struct place *out)
 {
+    static const char own_descriptors[] = "/proc/self/fd/";
+    const size_t prefix = sizeof own_descriptors - 1;
     const struct open_file *file;
+    char *rest;
 
+    if (strncmp(path, own_descriptors, prefix) == 0) {
+        file = descriptor_get((int)strtol(path + prefix, &rest, 10));
+        if (!file || !file->inode) return fail_with(ENOENT);
+        *out = (struct place){.directory = file->inode}; /* an empty name stands for itself */
+        return *rest ? walk(file->inode, rest, out) : 0;
+    }
     if (*path == '/' || directory_fd == AT_FDCWD)
         return walk(machine_get(current->process->machine)->root, path, out);
     file = descriptor_get(directory_fd);
@@ -202,15 +211,8 @@ static struct inode *find_at(int directory_fd, const char *path, struct place *o
 
 struct inode *path_find(int directory_fd, const char *path)
 {
-    static const char own_descriptors[] = "/proc/self/fd/";
-    const size_t prefix = sizeof own_descriptors - 1;
     struct place place;
 
-    if (strncmp(path, own_descriptors, prefix) == 0) {
-        const struct open_file *file = descriptor_get((int)strtol(path + prefix, NULL, 10));
-
-        return file ? file->inode : NULL;
-    }
     return find_at(directory_fd, path, &place);
 }
 

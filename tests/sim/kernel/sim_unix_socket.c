@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sim_unix_socket.c: SOCK_SEQPACKET sockets with abstract names, which can pass one descriptor. */
+/* sim_unix_socket.c: SOCK_SEQPACKET sockets, abstract or files, which can pass one descriptor. */
 #include <sys/un.h>
 
 #include "tests/sim/kernel/calls.h"
-#include "tests/sim/kernel/descriptors.h"
+#include "tests/sim/kernel/inode.h"
 
 struct packet {
     struct packet *next;
@@ -17,7 +17,8 @@ struct unix_socket {
     struct packet *first, **last;
     struct sockaddr_un name;
     socklen_t name_size;
-    unsigned machine;
+    const struct inode *inode; /* of a socket file */
+    unsigned network;          /* the namespace of an abstract name */
     pid_t pid, peer_pid;
     bool listens, has_input_ended, has_output_ended, is_reset;
 };
@@ -47,23 +48,39 @@ static struct packet *dequeue(struct unix_socket *socket)
     return packet;
 }
 
+/* As in containers, some processes of a machine may share only its files. */
+static unsigned own_network(void)
+{
+    const bool is_apart = sim_flag("network_namespaces", 15) && current->process->pid % 2;
+
+    return 2 * current->process->machine + is_apart;
+}
+
 static struct unix_socket **find_bound(const struct sockaddr *address, socklen_t size)
 {
+    const char *path = ((const struct sockaddr_un *)address)->sun_path;
+    const struct inode *inode = *path ? path_find(AT_FDCWD, path) : NULL;
     struct unix_socket **link = &bound;
 
-    if (((const struct sockaddr_un *)address)->sun_path[0])
-        sim_fail("the simulator does not implement socket files");
-    while (*link && ((*link)->machine != current->process->machine || (*link)->name_size != size ||
-                     memcmp(&(*link)->name, address, size) != 0))
-        link = &(*link)->next_bound;
+    for (; *link; link = &(*link)->next_bound) {
+        const struct unix_socket *socket = *link;
+
+        if (*path ? inode && socket->inode == inode
+                  : socket->network == own_network() && socket->name_size == size &&
+                        memcmp(&socket->name, address, size) == 0)
+            break;
+    }
     return link;
 }
 
 static int bind_unix(struct open_file *file, const struct sockaddr *address, socklen_t size)
 {
     struct unix_socket *socket = file->state, **link = find_bound(address, size);
+    const char *path = ((const struct sockaddr_un *)address)->sun_path;
 
     if (*link) return -EADDRINUSE;
+    if (*path) socket->inode = path_create(AT_FDCWD, path, S_IFSOCK | 0755);
+    if (*path && !socket->inode) return -errno;
     memcpy(&socket->name, address, size);
     socket->name_size = size;
     *link = socket;
@@ -221,7 +238,7 @@ struct open_file *unix_socket_new(int type)
         return NULL;
     }
     socket = sim_allocate(sizeof *socket);
-    *socket = (struct unix_socket){.last = &socket->first, .machine = current->process->machine,
+    *socket = (struct unix_socket){.last = &socket->first, .network = own_network(),
                                    .pid = current->process->pid};
     return file_new(&ops, O_RDWR, socket);
 }

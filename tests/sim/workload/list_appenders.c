@@ -3,7 +3,7 @@
  * list_appenders.c: transactions of all clients append to a few lists and read them.
  *
  * The checker of tests/histories judges the recorded history, as strictly serializable or as strong
- * snapshot isolation. With power loss, only what is durable counts as committed or read.
+ * snapshot isolation. A read counts only once it is durable, since a crash could undo it until then.
  */
 #include <string.h>
 
@@ -73,10 +73,12 @@ static void commit_record(struct client *client, sdb_txn *txn, struct record *re
     if (world->loses_power) sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
     if (writes) record->txn.outcome = OUTCOME_INFO;
     status = CALL(client, sdb_txn_commit(txn));
-    if (status == SDB_OK && !writes && world->loses_power) status = CALL(client, sdb_sync(client->db));
+    const uint64_t ended = next_moment();
+
+    if (status == SDB_OK && !writes) status = CALL(client, sdb_sync(client->db));
     if (is_in_doubt(status)) return;
     record->txn.outcome = status == SDB_OK ? OUTCOME_OK : OUTCOME_FAIL;
-    record->txn.ret = next_moment();
+    record->txn.ret = ended;
 }
 
 static void run_transaction(struct worker *worker)

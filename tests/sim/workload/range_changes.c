@@ -9,6 +9,7 @@ struct change_context {
     const struct range_view *view;
     struct version *version;
     unsigned index;
+    bool has_expiry, is_time_uncertain;
     sdb_slice key;
     struct key key_room;
     uint8_t value_room[VALUE_BYTES_MAX];
@@ -54,6 +55,10 @@ static sdb_status put(struct change_context *c, struct entry *entry)
                  : sdb_put(c->view->txn, c->view->keyspace, c->key, value);
     expect_answer(c, status, SDB_OK);
     if (status == SDB_OK) *entry = next;
+    /* In a database without expiring values, the first one sets the time of the transaction. */
+    if (next.expiry_ms && !c->has_expiry)
+        c->is_time_uncertain = sim_unix_ms() / TICK_MS != c->view->time_ms / TICK_MS;
+    c->has_expiry |= next.expiry_ms && status == SDB_OK;
     return status;
 }
 
@@ -100,7 +105,7 @@ static sdb_status set_expiry(struct change_context *c, struct entry *entry)
     const uint64_t expiry_ms = sim_one_in(3) ? 0 : new_expiry();
     sdb_status status;
 
-    if (c->version->is_blind || !c->model->has_expiry) return put(c, entry);
+    if (c->version->is_blind || !c->has_expiry) return put(c, entry);
     status = sdb_expiry_set(c->view->txn, c->view->keyspace, c->key, expiry_ms);
     expect_answer(c, status, entry_is_live(*entry, c->view->time_ms) ? SDB_OK : SDB_NOTFOUND);
     if (status == SDB_OK) entry->expiry_ms = expiry_ms;
@@ -133,6 +138,7 @@ static bool change_key(struct change_context *c, unsigned index, change_fn chang
     c->index = index;
     c->key = range_key(c->model, c->view->range, index, &c->key_room);
     status = judge(c->view->client, "a change", change(c, &c->version->entries[index]));
+    if (c->is_time_uncertain) return false;
     return status >= 0 || ((status == SDB_NOMEM || status == SDB_FULL) && !sim_one_in(4));
 }
 

@@ -119,19 +119,47 @@ struct version *version_of_head(struct range_model *model, const struct client *
     return version;
 }
 
+static bool is_binding(const struct version *version, uint64_t moment)
+{
+    if (version->confirmed_moment && version->confirmed_moment < moment) return true;
+    return version->seen_moment && version->seen_moment < moment &&
+           sim_process_is_alive(version->witness) && !(world->faults & ~(unsigned)FAULT_PROCESS);
+}
+
 uint32_t range_floor(const struct range *range, uint64_t moment)
 {
     uint32_t number = range->count - 1;
 
-    while (number && !(range->chain[number]->seen_moment && range->chain[number]->seen_moment < moment))
-        number--;
+    while (number && !is_binding(range->chain[number], moment)) number--;
     return number;
+}
+
+uint32_t range_last_confirmed(const struct range *range)
+{
+    uint32_t number = range->count - 1;
+
+    while (number && !range->chain[number]->confirmed_moment) number--;
+    return number;
+}
+
+void range_confirm(struct range *range, uint32_t number)
+{
+    if (number && !range->chain[number]->confirmed_moment)
+        sim_trace("version %u of range %u is confirmed", number, range->chain[number]->range);
+    for (; number && !range->chain[number]->confirmed_moment; number--)
+        range->chain[number]->confirmed_moment = next_moment();
 }
 
 void range_mark_seen(struct range *range, uint32_t number)
 {
-    for (; number && !range->chain[number]->seen_moment; number--)
-        range->chain[number]->seen_moment = next_moment();
+    struct version *version = range->chain[number];
+
+    if (version->confirmed_moment) return;
+    if (version->witness && version->witness != sim_process_self()) range_confirm(range, number);
+    if (version->witness || !number) return;
+    sim_trace("version %u of range %u is seen", number, version->range);
+    version->seen_moment = next_moment();
+    version->witness = sim_process_self();
 }
 
 void ranges_lose_power(void *context)
@@ -143,8 +171,9 @@ void ranges_lose_power(void *context)
         for (uint32_t number = r->count - 1; number && !r->chain[number]->is_durable; number--) {
             struct version *version = r->chain[number];
 
-            if (version->seen_moment && version->seen_moment < world->durable_moment) break;
-            version->seen_moment = 0;
+            if (version->confirmed_moment && version->confirmed_moment < world->durable_moment) break;
+            version->seen_moment = version->confirmed_moment = 0;
+            version->witness = NULL;
         }
     }
 }

@@ -31,8 +31,11 @@ struct version {
     const struct version *parent;
     struct entry *entries;
     uint64_t counted;            /* commits up to it that also added 1 to the shared counter */
-    uint64_t seen_moment;        /* when it was first acknowledged or read; or 0 */
-    uint16_t after[RANGES_MAX];  /* the versions of other ranges that were seen before its commit */
+    /* An owner's own threads can read a commit before the system has it, so a crash can undo it. */
+    uint64_t seen_moment;        /* when it was first read; or 0 */
+    const struct sim_process *witness; /* that has read it */
+    uint64_t confirmed_moment;   /* when it was acknowledged, or read by a second process; or 0 */
+    uint16_t after[RANGES_MAX];  /* the versions of other ranges that were confirmed before it */
     uint16_t hot_keys[4];        /* some that it changes */
     bool is_offered;             /* its commit has begun */
     bool is_settled;             /* power loss has ended its commit, one way or the other */
@@ -88,9 +91,11 @@ uint32_t value_id(sdb_slice value);
 /* The version that a head key's value names; NULL stands for no value. Fails if it is not valid. */
 struct version *version_of_head(struct range_model *model, const struct client *client,
                                 unsigned range, const sdb_slice *value);
-/* The number of the newest version that was seen before `moment`. */
+/* The number of the oldest version that a read which began at `moment` may show. */
 uint32_t range_floor(const struct range *range, uint64_t moment);
+uint32_t range_last_confirmed(const struct range *range);
 void range_mark_seen(struct range *range, uint32_t number);
+void range_confirm(struct range *range, uint32_t number);
 void ranges_lose_power(void *model);
 
 /* ---- range_checks.c. These return false after an error of sdb, and fail at a wrong answer. ---- */

@@ -215,7 +215,7 @@ static void read_points(struct worker *worker)
     keyspace = version ? find_keyspace(worker->client, range_space_name(model, version->range)) : NULL;
     if (!keyspace) return;
     if (sim_one_in(10)) read_through_queue(worker, version, keyspace);
-    for (unsigned i = 0; i < BURST_READS && (i < 2 || !version->seen_moment); i++) {
+    for (unsigned i = 0; i < BURST_READS && (i < 2 || !version->confirmed_moment); i++) {
         size_t size = 0;
         const sdb_status status = sdb_get_copy(keyspace, begin_point_read(model, version, &read),
                                                read.value, sizeof read.value, &size);

@@ -102,6 +102,7 @@ static void end_commit(struct follower *f, uint64_t commit)
     if (f->count && !version->is_load) compare_with_model(f);
     f->last[version->range] = version;
     version->is_durable = true;
+    range_confirm(&f->model->ranges[version->range], version->number);
     sim_count("streamed commits");
 }
 

@@ -51,7 +51,7 @@ static void take_range(struct writer *w)
         const struct version *last = range->chain[range->count - 1];
 
         if (range->is_retired || sim_process_is_alive(range->writer)) continue;
-        range->is_retired = last->is_blind && !last->seen_moment && !last->is_settled;
+        range->is_retired = last->is_blind && !last->confirmed_moment && !last->is_settled;
         if (!range->is_retired) break;
     }
     if (w->number == RANGES_MAX) sim_fail("the model has too many ranges");
@@ -71,10 +71,8 @@ static void release_range(struct writer *w)
 
 static void offer(struct range_model *model, struct version *version)
 {
-    const uint64_t moment = next_moment();
-
     for (unsigned i = 0; !version->is_offered && i < model->range_count; i++)
-        version->after[i] = (uint16_t)range_floor(&model->ranges[i], moment);
+        version->after[i] = (uint16_t)range_last_confirmed(&model->ranges[i]);
     version->is_offered = true;
     model->newest = version;
     sim_trace("commit version %u (id %u) of range %u", version->number, version->id, version->range);
@@ -83,8 +81,7 @@ static void offer(struct range_model *model, struct version *version)
 
 static void acknowledge(struct writer *w, struct version *version, bool is_durable, uint64_t began)
 {
-    sim_trace("version %u of range %u is committed", version->number, version->range);
-    range_mark_seen(w->range, version->number);
+    range_confirm(w->range, version->number);
     version->is_durable |= is_durable;
     if (is_durable) note_durable(began);
     sim_count("commits");
@@ -139,7 +136,7 @@ static bool resolve_doubts(struct writer *w)
         sim_fail("%s: a transaction has overwritten a later commit of range %u without a conflict",
                  w->client->name, w->number);
     w->range->count = found->number + 1;
-    range_mark_seen(w->range, found->number);
+    range_confirm(w->range, found->number);
     found->is_durable = true;
     return true;
 }
@@ -155,7 +152,7 @@ static void conclude_commit(struct writer *w, struct version *version, sdb_statu
         if (version->is_blind) release_range(w);
         return;
     }
-    if (version->seen_moment)
+    if (range_floor(w->range, next_moment()) == version->number)
         sim_fail("%s: a commit returned %s, but was visible", w->client->name, sdb_status_name(status));
     w->range->count--;
 }
@@ -188,7 +185,7 @@ static void commit_in_two_phases(struct writer *w, sdb_txn *txn, struct version 
     sim_count("prepared transactions");
     client_sleep(w->client, sim_scale(SIM_US, SIM_SECOND));
     (void)finish_prepared(w, version, !sim_one_in(4));
-    w->is_current = version->seen_moment != 0;
+    w->is_current = version->confirmed_moment != 0;
 }
 
 static bool add_head(struct writer *w, sdb_txn *txn, struct version *version)
