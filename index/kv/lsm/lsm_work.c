@@ -174,7 +174,7 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
                     : sdb__lsm_merge_all(keyspace->lsm, progress, context);
     atomic_fetch_sub(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_unlock(&db->merge_lock);
-    return status;
+    return status < 0 && sdb__share_is_deposed(db) ? sdb__share_fail_deposed(db) : status;
 }
 
 /*
