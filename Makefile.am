@@ -115,7 +115,7 @@ EXTRA_LTLIBRARIES =
 dist_man_MANS =
 CLEANFILES = dist.list libsdb.exports libsdb-test.so libsdb-server-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
-  fuzz-smoke.dir mutants.dir sim.dir
+  fuzz-smoke.dir mutants.dir sim.dir sim-coverage.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
   $(UTF8PROC_LIBS) $(STEMMER_LIBS) $(ZLIB_LIBS) $(PCRE2_LIBS) $(DL_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
@@ -125,7 +125,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
-  build-aux/override/assert.h tests/areas
+  build-aux/override/assert.h build-aux/pure-functions tests/areas
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
@@ -403,13 +403,17 @@ VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
   --enable-sanitizers=address,undefined
 VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
-VARIANT_sim = --disable-shared --disable-tests --enable-unity-build --enable-simulator \
-  CORE_CFLAGS=-O1
+SIMULATOR_OPTIONS = --disable-shared --disable-tests --enable-unity-build --enable-simulator
+VARIANT_sim = $(SIMULATOR_OPTIONS) CORE_CFLAGS=-O1
+VARIANT_sim_coverage = $(SIMULATOR_OPTIONS) CORE_CFLAGS=--coverage \
+  TEST_CFLAGS=-DSDB_COVERAGE TEST_LDFLAGS=--coverage
 VARIANT_clang = --disable-static --enable-tests --enable-werror
 # The ThreadSanitizer of clang 14 runs the tests in two thirds of the time that gcc 12's takes.
 VARIANT_CC_tsan = clang
 VARIANT_CC_fuzz = clang
 VARIANT_CC_clang = clang
+VARIANT_CC_sim = gcc
+VARIANT_CC_sim_coverage = gcc
 VARIANT_CFLAGS_fuzz = -O1 -g1
 # UBSan's messages need 15 MB of data, which each process relocates and LeakSanitizer scans.
 VARIANT_CFLAGS_asan = -O0 -g1 -fsanitize-undefined-trap-on-error $(call inline_checks,0)
@@ -419,8 +423,9 @@ VARIANT_CFLAGS_tsan = -O0 -g1
 VARIANT_CFLAGS_mutants = -O1
 VARIANT_CFLAGS_coverage = -g
 VARIANT_CFLAGS_sim = -O0 -g1
+VARIANT_CFLAGS_sim_coverage = $(VARIANT_CFLAGS_sim)
 VARIANT_CFLAGS_clang = -O0
-VARIANT_NAME = $(patsubst check-%,%,$(@:%-smoke=%))
+VARIANT_NAME = $(subst -,_,$(patsubst check-%,%,$(@:%-smoke=%)))
 VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \
   $(abs_top_srcdir)/configure -q CC='$(or $(VARIANT_CC_$(VARIANT_NAME)),$(CC))' \
   CFLAGS='$(VARIANT_CFLAGS_$(VARIANT_NAME))' $(VARIANT_$(VARIANT_NAME)); } && \

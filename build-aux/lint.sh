@@ -8,7 +8,7 @@
 #   analysis  clang-tidy, -Wconversion and shellcheck on files that are not exempt (lint-strict.sh)
 #   headers   each header compiles alone: public ones as C11 and C++17, internal ones as C11
 #   links     each floor links alone against only the floors below it; no installed library
-#             can abort, or contains a simulator
+#             can abort, contains a simulator, or bypasses the platform interface
 #   symbols   libsdb exports what include/sdb declares; the rest begins with sdb__
 set -u
 LC_ALL=C
@@ -106,11 +106,19 @@ for library in $libraries; do
     linked=$((linked + 1))
     below="$archive $below"
 done
+{
+    grep -v '^#' "$src/build-aux/pure-functions"
+    grep -o 'X([A-Za-z0-9_]*)' "$src/engine/platform/platform.h" | sed 's/X(\(.*\))/\1/'
+} >"$temp/allowed"
 for installed in "$build"/.libs/libsdb*.so; do
     test -e "$installed" || continue # reported below
     for symbol in $($nm -D -u "$installed" | sed 's/.* //;s/@.*//' |
         grep -xE 'abort|__assert(_perror)?_fail'); do
         finding "$installed: links: it imports $symbol (see engine/base/invariant.h)"
+    done
+    for symbol in $($nm -D -u "$installed" | sed -n 's/.* \(.*\)@GLIBC.*/\1/p' |
+        grep -vxEf "$temp/allowed"); do
+        finding "$installed: links: it imports $symbol (see engine/platform/platform.h)"
     done
     if $nm "$installed" | grep -qE ' sdb__(net)?sim_'; then
         finding "$installed: links: it contains the simulated disk or network"

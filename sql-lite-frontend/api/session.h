@@ -69,12 +69,12 @@ struct sdb_stmt {
     bool owns_options;
 };
 
-/* Is its plan one for the schema that was read last, and for the connection's settings? */
 static inline bool stmt_has_current_schema(const struct sdb_stmt *s)
 {
     return s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
 }
 
+/* Is its plan one for the schema that was read last, and for the connection's settings? */
 static inline bool stmt_is_current(const struct sdb_stmt *s)
 {
     return s->is_planned && stmt_has_current_schema(s);

@@ -167,13 +167,16 @@ void ranges_lose_power(void *context)
     struct range_model *model = context;
 
     for (struct range *r = model->ranges; r < model->ranges + model->range_count; r++) {
-        r->chain[r->count - 1]->is_settled = true;
-        for (uint32_t number = r->count - 1; number && !r->chain[number]->is_durable; number--) {
+        uint32_t number = r->count - 1;
+
+        r->chain[number]->is_settled = true;
+        for (; number && !r->chain[number]->is_durable; number--) {
             struct version *version = r->chain[number];
 
             if (version->confirmed_moment && version->confirmed_moment < world->durable_moment) break;
             version->seen_moment = version->confirmed_moment = 0;
             version->witness = NULL;
         }
+        range_confirm(r, number);
     }
 }

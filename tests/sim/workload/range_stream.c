@@ -3,7 +3,7 @@
  * range_stream.c: follows the change stream.
  *
  * It has no gap, and the changes of each commit turn a version of the model into the next one.
- * What it reports is durable.
+ * What it reports is durable, but may not be visible yet.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -102,7 +102,6 @@ static void end_commit(struct follower *f, uint64_t commit)
     if (f->count && !version->is_load) compare_with_model(f);
     f->last[version->range] = version;
     version->is_durable = true;
-    range_confirm(&f->model->ranges[version->range], version->number);
     sim_count("streamed commits");
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/invariant.h"
+#include "tests/sim/workload/planted_faults.h"
 
 enum { KIB = 1024 };
 
@@ -33,6 +34,7 @@ void *sim_workload_main(void *unused)
 {
     struct world *shared = sim_allocate(sizeof *shared);
 
+    if (run_planted_fault()) return unused;
     shared->is_encrypted = sim_flag("encryption", 15);
     shared->loses_power = sim_flag("power_loss", 35);
     world_enter(shared);
