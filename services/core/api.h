@@ -136,7 +136,10 @@ struct api_request {
 
 /* Each of these finishes the request. */
 
-/* Sends the JSON, or a 503 if the writer has failed, and frees the writer. */
+/*
+ * Sends the JSON, and frees the writer. If the writer has failed, it sends a 503 instead, or a 504
+ * with an unknown outcome if the request may have committed.
+ */
 void sdb__api_reply(struct api_request *request, int http_status, struct text_writer *json);
 /*
  * Sends {"error":MESSAGE,"code":CODE}. The code is the lower-case name of `status`. A 5xx reply

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "services/core/server_parts.h"
@@ -50,6 +51,19 @@ void sdb__api_write_outcome(struct text_writer *out, int http_status, sdb_status
                                                     : ",\"outcome\":\"not_committed\"");
 }
 
+/* A 503 tells the client that nothing has changed, which need not be true of a write. */
+static void reply_without_memory(struct api_request *request, int http_status)
+{
+    static const char unknown[] = "{\"error\":\"out of memory for the reply\","
+                                  "\"code\":\"in_doubt\",\"outcome\":\"unknown\"}\n";
+
+    if (request->route->method[0] == 'G' || http_status / 100 == 4 || http_status == 503 ||
+        MUTANT(lost_reply_says_not_committed))
+        sdb__http_reply_error(request->http, 503, "out of memory");
+    else
+        sdb__http_reply(request->http, 504, CONTENT_JSON, unknown, sizeof unknown - 1);
+}
+
 void sdb__api_reply(struct api_request *request, int http_status, struct text_writer *json)
 {
     if ((http_status >= 400 || request->route->method[0] == 'G') &&
@@ -60,7 +74,7 @@ void sdb__api_reply(struct api_request *request, int http_status, struct text_wr
     write_text(json, "\n");
     if (http_status == 503) (void)sdb__http_add_header(request->http, "Retry-After", "1");
     if (json->failed)
-        sdb__http_reply_error(request->http, 503, "out of memory");
+        reply_without_memory(request, http_status);
     else
         sdb__http_reply(request->http, http_status, CONTENT_JSON, json->buffer.data,
                         json->buffer.size);

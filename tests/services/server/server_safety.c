@@ -459,6 +459,46 @@ START_TEST(slow_queries_get_threads_of_their_own_up_to_a_limit)
 }
 END_TEST
 
+static atomic_int allocations_until_failure;
+
+static void *resize_or_fail_once(void *context, void *memory, size_t size)
+{
+    if (size && allocations_until_failure-- == 1) return NULL;
+    return sdb__mem_default.resize(context, memory, size);
+}
+
+/* No replica confirms the puts, so each is committed with an unknown outcome. */
+START_TEST(a_committed_write_never_gets_a_503_for_lack_of_memory)
+{
+    static const sdb_allocator failing = {resize_or_fail_once, NULL};
+    bool has_lost_a_reply = false;
+
+    served.allocator = &failing;
+    server_start(NULL, "replication.mode = sync\nreplication.timeout = 1ms");
+    sdb_keyspace *keyspace = kv_keyspace(served.db, "a");
+
+    for (int n = 1, left = 0; left <= 0; n++) {
+        char target[40], value[8];
+        size_t size;
+
+        (void)snprintf(target, sizeof target, "PUT /v1/kv/a/%04d", n);
+        allocations_until_failure = n;
+        const struct reply reply = client_call(WRITER, target, "v");
+        const sdb_slice key = {target + strlen(target) - 4, 4};
+
+        left = atomic_exchange(&allocations_until_failure, 0);
+        if (reply.status == 503)
+            IS(sdb_get_copy(keyspace, key, value, sizeof value, &size), SDB_NOTFOUND);
+        if (reply.status != 504 || !strstr(reply.body, "out of memory")) continue;
+        EXPECT(reply, 504, "\"outcome\":\"unknown\"");
+        has_lost_a_reply = true;
+    }
+    ck_assert(has_lost_a_reply);
+    server_finish();
+    served.allocator = NULL;
+}
+END_TEST
+
 void add_safety_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("safety");
@@ -476,6 +516,7 @@ void add_safety_tests(Suite *suite)
     tcase_add_test(tcase, creating_a_secret_keeps_an_existing_one);
     tcase_add_test(tcase, text_from_clients_stays_text);
     tcase_add_test(tcase, limits_are_refused_by_name);
+    tcase_add_test(tcase, a_committed_write_never_gets_a_503_for_lack_of_memory);
     tcase_add_test(tcase, only_its_token_and_admins_see_and_cancel_a_statement);
     tcase_add_loop_test(tcase, slow_queries_get_threads_of_their_own_up_to_a_limit, 0, 2);
     suite_add_tcase(suite, tcase);
