@@ -274,6 +274,7 @@ struct sdb_db {
     sdb_keyspace **keyspaces; /* in the order of their numbers */
     size_t keyspace_count, keyspace_capacity;
     sdb_trie *names; /* of those that have not been dropped */
+    bool names_are_changing; /* by a commit with several changes, whose end lookups wait for */
     uint64_t last_drop; /* the commit that did that last */
     _Atomic uint64_t catalog_version; /* counts the changes that guests must learn of */
     uint32_t next_keyspace;

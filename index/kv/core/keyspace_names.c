@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
@@ -51,11 +52,24 @@ static sdb_status check_name(const char *name)
     return SDB_OK;
 }
 
+/* Takes keyspace_lock when the names are those of a whole commit. */
+static void lock_names(sdb_db *db)
+{
+    enum { POLL_NS = 50000 };
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    while (db->names_are_changing && !MUTANT(names_of_half_a_commit)) {
+        (void)pthread_mutex_unlock(&db->keyspace_lock);
+        sdb__clock_sleep_ns(POLL_NS);
+        (void)pthread_mutex_lock(&db->keyspace_lock);
+    }
+}
+
 static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
 {
     sdb_keyspace *found;
 
-    (void)pthread_mutex_lock(&db->keyspace_lock);
+    lock_names(db);
     found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
@@ -336,7 +350,7 @@ sdb_status sdb_keyspace_next(sdb_db *db, const char *after,
     if (!db || !out_name) return FAIL(SDB_INVALID, "sdb_keyspace_next: an argument is NULL");
     TRY(sdb__db_alive(db));
     TRY(sdb__guest_refresh(db));
-    (void)pthread_mutex_lock(&db->keyspace_lock);
+    lock_names(db);
     found = sdb_trie_seek(db->names, from, after != NULL, &name, NULL);
     if (found) {
         memcpy(out_name, name.data, name.size);

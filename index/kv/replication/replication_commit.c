@@ -165,6 +165,24 @@ static sdb_status apply_set(sdb_db *db, const struct write_set *w, struct prepar
     return status == SDB_END ? SDB_OK : status;
 }
 
+static void set_names_changing(sdb_db *db, bool are_changing)
+{
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    db->names_are_changing = are_changing;
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+}
+
+/* Names have no versions, and an install creates and drops many keyspaces in one commit. */
+static sdb_status apply_catalog(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
+{
+    sdb_status status;
+
+    set_names_changing(db, w->count > 1);
+    status = apply_set(db, w, NULL, commit, keep);
+    set_names_changing(db, false);
+    return status;
+}
+
 static void become_visible(void *context)
 {
     struct local_commit *c = context;
@@ -187,7 +205,9 @@ static sdb_status apply(struct local_commit *c, const struct set_list *list,
     assert(c->record.local_commit == commit);
     atomic_store(&db->unapplied.repeating, commit); /* any entry may change a key twice */
     for (size_t i = 0; i < list->count && status == SDB_OK; i++)
-        if (!large || !list->extents[i])
+        if (list->sets[i] == c->catalog)
+            status = apply_catalog(db, c->catalog, commit, keep);
+        else if (!large || !list->extents[i])
             status = apply_set(db, list->sets[i], list->extents[i], commit, keep);
     if (status != SDB_OK) large = NULL;
     if (large) {

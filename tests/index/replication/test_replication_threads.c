@@ -213,6 +213,43 @@ START_TEST(snapshots_of_an_in_memory_database_are_private)
 }
 END_TEST
 
+static void *await_first_then_open_last(void *db)
+{
+    sdb_keyspace *keyspace;
+
+    while (sdb_keyspace_open(db, "k000", SDB_KEYSPACE_MUST_EXIST, &keyspace) != SDB_OK) continue;
+    MUST(sdb_keyspace_open(db, "k999", SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    return NULL;
+}
+
+START_TEST(the_keyspaces_of_a_snapshot_appear_together)
+{
+    const sdb_replication_options as_primary = {.size = sizeof as_primary, .is_primary = 1};
+    sdb_replication *primary, *follower;
+    sdb_db *source, *copy;
+    pthread_t reader;
+
+    OK(sdb_open(":memory:", NULL, &source));
+    for (unsigned i = 0; i < 1000; i++) {
+        char name[8];
+
+        (void)snprintf(name, sizeof name, "k%03u", i);
+        (void)kv_keyspace(source, name);
+    }
+    OK(sdb_replication_open(source, &as_primary, &primary));
+    OK(sdb_backup(source, kv_in(&folder, "snapshot"), NULL, NULL));
+    OK(sdb_open(":memory:", NULL, &copy));
+    OK(sdb_replication_open(copy, NULL, &follower));
+    ck_assert_int_eq(pthread_create(&reader, NULL, await_first_then_open_last, copy), 0);
+    OK(sdb_replication_install(follower, kv_in(&folder, "snapshot"), 0));
+    ck_assert_int_eq(pthread_join(reader, NULL), 0);
+    sdb_replication_close(follower);
+    sdb_replication_close(primary);
+    OK(sdb_close(copy));
+    OK(sdb_close(source));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replication threads");
@@ -223,6 +260,7 @@ int main(void)
     tcase_add_test(cases, concurrent_writers_lose_no_update);
     tcase_add_test(cases, guests_write_through_the_leader_only);
     tcase_add_test(cases, snapshots_of_an_in_memory_database_are_private);
+    tcase_add_test(cases, the_keyspaces_of_a_snapshot_appear_together);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
