@@ -405,7 +405,7 @@ VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
 VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
 SIMULATOR_OPTIONS = --disable-shared --disable-tests --enable-unity-build --enable-simulator
 VARIANT_sim = $(SIMULATOR_OPTIONS) CORE_CFLAGS=-O1
-VARIANT_sim_coverage = $(SIMULATOR_OPTIONS) CORE_CFLAGS=--coverage \
+VARIANT_sim_coverage = $(SIMULATOR_OPTIONS) CORE_CFLAGS='--coverage -fprofile-update=single' \
   TEST_CFLAGS=-DSDB_COVERAGE TEST_LDFLAGS=--coverage
 VARIANT_clang = --disable-static --enable-tests --enable-werror
 # The ThreadSanitizer of clang 14 runs the tests in two thirds of the time that gcc 12's takes.

@@ -51,7 +51,8 @@
 enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which was slower */
 /* A sweep reads the list of snapshots, so it waits for one new version for so many of them. */
 enum { SNAPSHOTS_PER_VERSION = 8 };
-enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8, VERSIONS_FREED_AT_ONCE = 4096 };
+enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8 };
+#define VERSIONS_FREED_AT_ONCE TUNABLE("versions_freed_at_once", 4096, 1)
 /* Small commits that pass a large one wait for each of its spills, so those are kept short. */
 #define PASSED_SPILL_BYTES TUNABLE("passed_spill_bytes", 15 << 20, 8192)
 #define VERSION_SWEEP_MIN_BYTES TUNABLE("version_sweep_min_bytes", 4 << 20, 2048)

@@ -10,6 +10,7 @@
 #define SDB_TESTS_SIM_KERNEL_KERNEL_H
 
 #include <errno.h>
+#include <locale.h>
 #include <setjmp.h>
 #include <sys/types.h>
 
@@ -81,6 +82,7 @@ struct sim_thread {
     char *stack, *tls;
     void *frame; /* where it last left the processor */
     int saved_errno;
+    locale_t saved_locale;
     unsigned held_count, held[HELD_LOCKS_MAX];
     jmp_buf context;
 };

@@ -10,8 +10,9 @@
 
 #include "tests/sim/kernel/calls.h"
 #include "tests/sim/kernel/descriptors.h"
+#include "tests/sim/kernel/site_table.h"
 
-enum { FIRST_PID = 100, FAULT_FRAMES = 7, FAULT_SITES = 1 << 16 };
+enum { FIRST_PID = 100, FAULT_FRAMES = 7 };
 
 static struct program programs[SIM_PROCESSES_MAX];
 static struct sim_process *processes[SIM_PROCESSES_MAX];
@@ -197,16 +198,16 @@ void sim_process_set_faults(struct sim_process *process, struct sim_fault_rates 
 /* A call stack fails less often the more it is visited, so that rare ones get their share. */
 bool is_fault_due(unsigned rate, const char *counter)
 {
-    static uint32_t visits[FAULT_SITES];
+    static struct site_table stacks;
     struct call_stack stack;
-    uint64_t hash = 0;
+    uint64_t hash = 1;
 
     if (!rate) return false;
     call_stack_capture(current, FAULT_FRAMES, &stack);
     for (unsigned i = 0; i < stack.count; i++)
         hash = (hash + (uintptr_t)stack.addresses[i] - current->process->program->base) *
                UINT64_C(0x9e3779b97f4a7c15);
-    if (!sim_one_in((uint64_t)rate * (1 + visits[(hash >> 32) % FAULT_SITES]++ / 2))) return false;
+    if (!sim_one_in((uint64_t)rate * (1 + site_find(&stacks, hash)->visits++ / 2))) return false;
     sim_count(counter);
     sim_trace("fault: %s", counter);
     return true;

@@ -14,32 +14,27 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "engine/base/clock.h"
 #include "tests/sim/kernel/kernel.h"
+#include "tests/sim/kernel/site_table.h"
 
-enum { STEP_NS = 25, SITE_BITS = 16, FOCUS_SPACING = 24 };
+enum { STEP_NS = 25, FOCUS_SPACING = 24 };
 
 #define STALL_NS (300 * SIM_SECOND)
 #define STALL_STEPS UINT64_C(400000000)
-
-struct site {
-    int32_t until_choice;
-    uint32_t visits;
-};
 
 struct sim_thread *current;
 struct sim_thread threads[THREADS_MAX];
 unsigned thread_limit;
 uint64_t now_ns = SIM_SECOND;
 
-static struct site sites[1 << SITE_BITS];
+static struct site_table sites;
 static int64_t quantum;
 static uint64_t steps_since_progress;
 static struct sim_thread *pause_watcher;
 static struct sim_process *paused_process;
 
 static struct {
-    uint64_t quantum_max, pause_max_ns, pause_percent, focus_share, focus_salt;
+    uint64_t quantum_max, pause_max_ns, pause_percent, focus_share;
 } policy;
 
 uint64_t sim_now_ns(void)
@@ -111,8 +106,10 @@ static void switch_to(struct sim_thread *next)
     }
     if (next == current) return;
     current->saved_errno = errno;
+    current->saved_locale = uselocale(LC_GLOBAL_LOCALE);
     current->frame = __builtin_frame_address(0);
     if (_setjmp(current->context) == 0) resume(next);
+    (void)uselocale(current->saved_locale);
     errno = current->saved_errno;
 }
 
@@ -132,7 +129,6 @@ void scheduler_run(void)
     policy.pause_max_ns = (uint64_t)sim_knob_scale("pause_us", 20, 20000) * SIM_US;
     policy.pause_percent = (uint64_t)sim_knob_scale("pause_percent", 1, 40);
     policy.focus_share = (uint64_t)sim_knob_scale("focus_one_in", 30, 1000);
-    policy.focus_salt = sim_below(UINT64_MAX);
     quantum = 1;
     resume(choose_thread());
 }
@@ -158,26 +154,24 @@ static void pause_thread(void)
 
 static __attribute__((noinline)) void consider_pause(struct site *site)
 {
-    uint64_t state = policy.focus_salt + (uint64_t)(site - sites);
-    const bool is_focus = random_next(&state) % policy.focus_share == 0;
-    const uint32_t spacing = 2 + (is_focus ? site->visits / FOCUS_SPACING : site->visits);
+    if (!site->visits) site->is_focus = sim_one_in(policy.focus_share);
+    const uint32_t spacing = 2 + (site->is_focus ? site->visits / FOCUS_SPACING : site->visits);
 
     site->until_choice = (int32_t)sim_below(spacing);
     site->visits += (uint32_t)site->until_choice + 1;
-    if (is_focus || sim_below(100) < policy.pause_percent) pause_thread();
+    if (site->is_focus || sim_below(100) < policy.pause_percent) pause_thread();
 }
 
 void switch_point(const void *site)
 {
     if (!current) return; /* a constructor */
-    const uint64_t offset = (uintptr_t)site - current->process->program->base;
-    struct site *const entry = &sites[offset * UINT64_C(0x9e3779b97f4a7c15) >> (64 - SITE_BITS)];
+    const struct program *program = current->process->program;
+    const uint64_t offset = (uintptr_t)site - program->base;
+    const bool is_in_kernel = offset >= program->end - program->base;
+    struct site *const entry = site_find(&sites, is_in_kernel ? (uintptr_t)site : offset);
 
     now_ns += STEP_NS;
-    /* The kernel's own addresses differ from run to run. */
-    if (offset < current->process->program->end - current->process->program->base &&
-        --entry->until_choice < 0)
-        consider_pause(entry);
+    if (--entry->until_choice < 0) consider_pause(entry);
     if (--quantum <= 0) schedule();
 }
 

@@ -76,6 +76,8 @@ static void commit_record(struct client *client, sdb_txn *txn, struct record *re
     const uint64_t ended = next_moment();
 
     if (status == SDB_OK && !writes) status = CALL(client, sdb_sync(client->db));
+    sim_trace("T%d, which %s: %s", (int)record->txn.process, writes ? "writes" : "only reads",
+              sdb_status_name(status));
     if (is_in_doubt(status)) return;
     record->txn.outcome = status == SDB_OK ? OUTCOME_OK : OUTCOME_FAIL;
     record->txn.ret = ended;
