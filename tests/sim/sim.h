@@ -108,6 +108,8 @@ unsigned sim_machine_self(void);
 void sim_machine_track_syncs(unsigned machine);
 /* Kills its processes, and discards a random part of what was not synced. */
 void sim_machine_lose_power(unsigned machine);
+/* Kills its processes, and leaves /data empty. */
+void sim_machine_replace_disk(unsigned machine);
 /* Leaves so many bytes free on /data; SIM_FOREVER lifts the limit. */
 void sim_machine_limit_space(unsigned machine, uint64_t free_bytes);
 /* Removes a file or a whole directory, durably. It need not exist. */

@@ -261,6 +261,17 @@ void sim_machine_remove(unsigned machine, const char *path)
     directory_sync(place.directory);
 }
 
+void sim_machine_replace_disk(unsigned number)
+{
+    struct machine *machine = machine_get(number);
+
+    network_lose_power(number);
+    processes_kill_on(number);
+    while (machine->changes) drop_change(&machine->changes);
+    sim_machine_remove(number, "/data");
+    (void)add_directory(machine->root, "data", true);
+}
+
 /* ---- calls ---- */
 
 int sys_mkdirat(int directory_fd, const char *path, mode_t mode)

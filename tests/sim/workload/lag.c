@@ -26,12 +26,12 @@ bool client_leads(const struct client *client)
     return !client->cluster_server || sdb_server_is_leader(client->cluster_server);
 }
 
-/* The others expect each read to be current, or each commit to be one transaction. */
+/* The others expect each read to be current. */
 static bool tolerates_lag(const struct activity *activity)
 {
     static const struct activity *const tolerant[] = {
         &range_writers, &snapshot_readers,   &point_readers,  &list_appenders,
-        &quota_keepers, &keyspace_replacers, &administrators, NULL};
+        &quota_keepers, &keyspace_replacers, &administrators, &change_streams, NULL};
 
     for (const struct activity *const *a = tolerant; *a; a++)
         if (*a == activity) return true;

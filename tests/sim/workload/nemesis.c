@@ -108,6 +108,16 @@ static void reset_connections(struct participant *victim)
     sim_network_reset(victim->machine);
 }
 
+/* A cluster must survive the loss of one disk, and a replica that of its own. */
+static void lose_disk(struct participant *victim)
+{
+    if (world->topology == TOPOLOGY_CLUSTER ? !world->has_formed || world->has_lost_disk
+                                            : victim->machine == DATABASE_MACHINE)
+        return;
+    world->has_lost_disk = true;
+    sim_machine_replace_disk(victim->machine);
+}
+
 static const struct event events[] = {
     {"idle_times", 70, 0, idle},
     {"closes", 50, FAULT_PROCESS, leave},
@@ -122,6 +132,7 @@ static const struct event events[] = {
     {"partitions", 60, FAULT_NETWORK, isolate},
     {"partial_partitions", 50, FAULT_NETWORK, cut_some_links},
     {"resets", 40, FAULT_NETWORK, reset_connections},
+    {"lost_disks", 25, FAULT_NETWORK, lose_disk},
 };
 
 /* ---- the schedule ---- */

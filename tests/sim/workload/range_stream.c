@@ -26,6 +26,7 @@ struct follower {
     uint64_t last_commit;
     const struct version *last[RANGES_MAX];
     struct version *version; /* that the current commit names, or NULL */
+    uint64_t ranges;         /* a bit for each that it changes */
     struct streamed_change *changes;
     size_t count, capacity;
 };
@@ -41,6 +42,7 @@ static void record_change(struct follower *f, const sdb_change *change)
         change->kind == SDB_CHANGE_KEYSPACE_LOAD || change->kind == SDB_CHANGE_KEYSPACE_MAKE)
         return;
     range_key_parse(f->model, change->key, &range, &c.first);
+    f->ranges |= UINT64_C(1) << range;
     if (c.first == HEAD_KEY) {
         f->version = version_of_head(f->model, f->client, range, &change->value);
         return;
@@ -84,6 +86,16 @@ static void compare_with_model(const struct follower *f)
     }
 }
 
+/* A follower may install a snapshot, which skips versions of any ranges in one commit. */
+static bool may_be_install(const struct follower *f)
+{
+    const struct version *version = f->version, *last = version ? f->last[version->range] : NULL;
+
+    if (!reads_may_lag || !f->ranges) return false;
+    return !last || f->ranges != UINT64_C(1) << version->range ||
+           last->number + 1 < version->number;
+}
+
 static void end_commit(struct follower *f, uint64_t commit)
 {
     struct version *version = f->version;
@@ -92,6 +104,11 @@ static void end_commit(struct follower *f, uint64_t commit)
         sim_fail("%s: commit %" PRIu64 " follows %" PRIu64 " in the change stream", f->client->name,
                  commit, f->last_commit);
     f->last_commit = commit;
+    if (may_be_install(f)) {
+        for (unsigned i = 0; i < RANGES_MAX; i++)
+            if (f->ranges >> i & 1) f->last[i] = version && version->range == i ? version : NULL;
+        return;
+    }
     if (!version) return;
     const struct version *last = f->last[version->range];
 
@@ -120,7 +137,7 @@ static void follow_stream(struct worker *worker)
         status = sdb_changes_next_part(changes, WAIT_MS, &part);
         if (status == SDB_TIMEOUT || judge(f.client, "sdb_changes_next_part", status) != SDB_OK)
             continue;
-        if (part.first) f.count = 0;
+        if (part.first) f.count = f.ranges = 0;
         if (part.first) f.version = NULL;
         for (size_t i = 0; i < part.count; i++) record_change(&f, &part.changes[i]);
         if (part.last) end_commit(&f, part.commit);

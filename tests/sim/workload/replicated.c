@@ -24,7 +24,7 @@ static void await_members(struct nemesis *nemesis, bool until_converged)
     const uint64_t end_ns = sim_now_ns() + CONVERGENCE_NS;
 
     for (unsigned i = 0; i < nemesis->count; i++) {
-        while (!(until_converged ? members[i].has_converged : members[i].has_data)) {
+        while (!(until_converged ? members[i].has_converged : members[i].has_joined)) {
             if (sim_now_ns() > end_ns)
                 sim_fail("%s does not %s although there are no faults",
                          nemesis->participants[i].name, until_converged ? "converge" : "join");
@@ -103,6 +103,7 @@ void run_replicated(void)
     await_process(sim_process_start("creator", DATABASE_MACHINE, create_database, world));
     world->is_forming = !sim_flag("faults_while_joining", 25);
     if (world->is_forming) await_members(nemesis, false);
+    world->has_formed = world->is_forming;
     world->is_forming = false;
     nemesis_run(nemesis);
     for (unsigned i = 0; world->is_encrypted && i < nemesis->count; i++)

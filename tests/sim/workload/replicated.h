@@ -21,7 +21,7 @@ struct member {
     struct participant *participant;
     /* Set when the work has ended. All that was seen before it must reach this member. */
     uint64_t goal_moment;
-    bool has_data, has_converged;
+    bool has_joined, has_converged;
 };
 
 static inline char *format_address(const char *scheme, unsigned machine, unsigned port,

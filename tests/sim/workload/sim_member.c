@@ -6,6 +6,7 @@
  * must also have all that was seen anywhere before.
  */
 #include <inttypes.h>
+#include <sdb/client.h>
 #include <sdb/replica.h>
 #include <string.h>
 
@@ -37,15 +38,19 @@ static void set_number(sdb_server_config *config, const char *name, int64_t valu
 static void configure_cluster(sdb_server_config *config)
 {
     const int64_t election_ms = sim_knob_scale("election_ms", 100, 1000);
-    char address[ADDRESS_BYTES];
+    const unsigned number = sim_machine_self() - DATABASE_MACHINE;
+    char addresses[MEMBERS_MAX][ADDRESS_BYTES], others[sizeof addresses];
 
-    REQUIRE(sdb_server_config_set(config, "cluster.listen",
-                                  format_address("", sim_machine_self(), CLUSTER_PORT, address)));
-    if (sim_machine_self() == DATABASE_MACHINE)
+    for (unsigned i = 0; i < MEMBERS_MAX; i++)
+        format_address("", DATABASE_MACHINE + (number + i) % MEMBERS_MAX, CLUSTER_PORT,
+                       addresses[i]);
+    (void)snprintf(others, sizeof others, "%s,%s", addresses[1], addresses[2]);
+    REQUIRE(sdb_server_config_set(config, "cluster.listen", addresses[0]));
+    /* Without its disk, and cut off from the others, it would bootstrap a second cluster. */
+    if (number == 0 && !world->has_lost_disk)
         REQUIRE(sdb_server_config_set(config, "cluster.bootstrap", "on"));
     else
-        REQUIRE(sdb_server_config_set(config, "cluster.join",
-                                      format_address("", DATABASE_MACHINE, CLUSTER_PORT, address)));
+        REQUIRE(sdb_server_config_set(config, "cluster.join", others));
     set_number(config, "cluster.election_timeout", election_ms, "ms");
     set_number(config, "cluster.heartbeat", election_ms / sim_knob("heartbeats", 4, 10), "ms");
     set_number(config, "cluster.retained_log", sim_knob_scale("retained_log_kib", 64, 1024), "KiB");
@@ -83,6 +88,7 @@ static sdb_server_config *new_config(void)
     REQUIRE(sdb_server_config_set(config, "listen",
                                   format_address("", sim_machine_self(), HTTP_PORT, address)));
     set_number(config, "workers", sim_knob("server_workers", 1, 4), "");
+    set_number(config, "ready.min_free", 0, "");
     set_number(config, "log.slow_callback", 0, "");
     if (world->topology == TOPOLOGY_CLUSTER) configure_cluster(config);
     else configure_replication(config);
@@ -161,6 +167,21 @@ static bool has_data(struct client *client)
                                           &keyspace)) == SDB_OK;
 }
 
+/* A member of a cluster is ready once it votes. */
+static bool is_ready(void)
+{
+    char url[ADDRESS_BYTES];
+    sdb_client *http;
+    sdb_status status;
+
+    if (world->topology != TOPOLOGY_CLUSTER) return true;
+    REQUIRE(sdb_client_open(format_address("http://", sim_machine_self(), HTTP_PORT, url), NULL,
+                            &http));
+    status = sdb_client_call(http, "GET", "/ready", slice_of("", 0), NULL);
+    sdb_client_close(http);
+    return status == SDB_OK;
+}
+
 static void *run_activities(void *client)
 {
     client_work(client);
@@ -225,8 +246,9 @@ static void serve(struct running_member *m)
     struct member *member = m->member;
 
     for (; client_goes_on(m->client); wait_a_little()) {
-        member->has_data = has_data(m->client);
-        if (member->has_data && !world->is_forming) work(m);
+        if (!has_data(m->client)) continue;
+        if (!world->is_forming) work(m);
+        else if (!member->has_joined) member->has_joined = is_ready();
     }
     member->participant->is_idle = true;
     for (; stays(m->client); wait_a_little())
@@ -248,7 +270,7 @@ void *run_member(void *context)
     *client = (struct client){.name = member->participant->name, .is_live = true,
                               .is_readonly = world->topology == TOPOLOGY_REPLICAS && !is_first};
     reads_may_lag = world->topology == TOPOLOGY_CLUSTER || !is_first;
-    const sdb_options options = world_options(is_first ? SDB_OPEN_MUST_EXIST : 0);
+    const sdb_options options = world_options(0);
     sdb_server_config *config = new_config();
 
     member->participant->is_starting = false;

@@ -35,6 +35,8 @@ struct world {
     enum topology topology;
     unsigned member_count;     /* servers, on the machines from DATABASE_MACHINE on */
     bool is_forming;           /* they wait for each other before they work */
+    bool has_formed;           /* each member has had the data, and each of a cluster a vote */
+    bool has_lost_disk;
     enum phase phase;
     unsigned faults;
     uint64_t steps;            /* of activities that write */
