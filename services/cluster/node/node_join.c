@@ -14,10 +14,11 @@
  */
 #include <stdio.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "services/cluster/node/node_state.h"
 
-enum { DUPLICATE_ELECTIONS = 2 };
+enum { DUPLICATE_ELECTIONS = 2, FINAL_REFUSALS = 3 };
 
 static void send_record(struct raft_node *node, const struct peer_node *to,
                         struct node_message message, const struct member_record *record)
@@ -70,10 +71,13 @@ static void retry_join(struct raft_node *node)
                  &(struct peer_node){.address = join->seeds[join->next_seed++ % join->seed_count]});
 }
 
+/* A member that stops in a handshake closes the connection just like one that refuses it. */
 void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const char *reason)
 {
     note_problem(node, reason);
-    if (loss == PEER_REJECTED && node->join.seed_count == 1)
+    node->join.refusals = loss == PEER_REJECTED ? node->join.refusals + 1 : 0;
+    if (node->join.refusals >= (MUTANT(join_ends_at_one_close) ? 1 : FINAL_REFUSALS) &&
+        node->join.seed_count == 1)
         sdb__node_end(node, NODE_FAILED, FAIL(SDB_DENIED, "cannot join the cluster: %s", reason));
 }
 

@@ -186,6 +186,7 @@ struct node_join {
     uint64_t label; /* the cluster of the database, or 0 */
     uint64_t deadline_ns, announce_ns;
     bool is_redirected; /* since the last tick */
+    unsigned refusals;  /* in a row */
     struct node_job job; /* creates the log after an acceptance, from the next two fields */
     uint64_t cluster_id;
     struct member_table table;

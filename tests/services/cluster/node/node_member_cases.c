@@ -113,6 +113,42 @@ START_TEST(a_failed_join_leaves_an_ordinary_file)
 }
 END_TEST
 
+static size_t close_without_answer(void *stream, uint8_t *data, size_t size)
+{
+    (void)data;
+    sdb__stream_close(stream);
+    return size;
+}
+
+static void accept_and_count(void *count, struct net_stream *stream)
+{
+    static const struct net_stream_handler handler = {.data = close_without_answer};
+
+    ++*(unsigned *)count;
+    sdb__stream_set_handler(stream, &handler, stream);
+}
+
+START_TEST(a_join_ends_only_if_the_seed_keeps_closing_without_an_answer)
+{
+    const bool keeps_closing = _i;
+    unsigned count = 0;
+    const struct net_listen_options options = {hosts[0].address, .accepted = accept_and_count,
+                                               .context = &count};
+    struct net_listener *listener;
+    struct net_loop *loop;
+
+    OK(sdb__netsim_add_host(network, NULL, &hosts[0].address, &loop));
+    OK(sdb__listener_open(loop, &options, &listener));
+    host_join(&hosts[1], &hosts[0]);
+    RUN_UNTIL(count == 2);
+    if (keeps_closing) expect_failure(&hosts[1], NODE_FAILED, "without an answer");
+    sdb__loop_free(loop);
+    if (keeps_closing) return;
+    cluster_form(1);
+    RUN_UNTIL(status_of(&hosts[1])->state == NODE_RUNNING);
+}
+END_TEST
+
 START_TEST(a_log_without_its_database_is_refused)
 {
     cluster_form(1);
@@ -366,6 +402,7 @@ void add_member_cases(TCase *cases)
     tcase_add_test(cases, a_restart_needs_no_options_and_keeps_the_ids);
     tcase_add_test(cases, a_file_with_other_data_is_refused_and_unchanged);
     tcase_add_test(cases, a_failed_join_leaves_an_ordinary_file);
+    tcase_add_loop_test(cases, a_join_ends_only_if_the_seed_keeps_closing_without_an_answer, 0, 2);
     tcase_add_test(cases, a_log_without_its_database_is_refused);
     tcase_add_test(cases, a_permanent_learner_reads_and_never_votes);
     tcase_add_test(cases, all_members_may_move_at_once);
