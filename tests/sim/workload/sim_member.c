@@ -49,6 +49,8 @@ static void configure_cluster(sdb_server_config *config)
     /* Without its disk, and cut off from the others, it would bootstrap a second cluster. */
     if (number == 0 && !world->has_lost_disk)
         REQUIRE(sdb_server_config_set(config, "cluster.bootstrap", "on"));
+    else if (!world->has_lost_disk && sim_flag("single_seed", 50))
+        REQUIRE(sdb_server_config_set(config, "cluster.join", addresses[MEMBERS_MAX - number]));
     else
         REQUIRE(sdb_server_config_set(config, "cluster.join", others));
     set_number(config, "cluster.election_timeout", election_ms, "ms");
