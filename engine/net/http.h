@@ -238,6 +238,7 @@ struct http_response {
     uint64_t content_length; /* or HTTP_UNKNOWN_LENGTH */
     const char *body;        /* only from sdb__http_fetch; followed by a NUL byte */
     size_t body_size;
+    bool is_repeated; /* it answers a retry, and the first request may have taken effect too */
 };
 
 /* Every callback but `done` may be NULL. */

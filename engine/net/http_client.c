@@ -54,6 +54,7 @@ struct http_call {
     struct net_blob *body;
     uint64_t body_size, body_written;
     bool streams_body, expects_continue, is_head, may_retry, forbids_reuse;
+    bool is_repeated;
     size_t failed_addresses;
 
     bool has_input;
@@ -232,6 +233,7 @@ static bool keep_response(struct http_call *call, const struct http_head *head, 
         .status = head->status,
         .headers = headers,
         .header_count = head->field_count,
+        .is_repeated = call->is_repeated,
         .content_length = head->has_length ? head->content_length : HTTP_UNKNOWN_LENGTH};
     call->response_body = sdb__http_response_body(head, call->is_head);
     call->forbids_reuse |= head->wants_close || call->response_body.state == BODY_UNTIL_EOF;
@@ -338,6 +340,7 @@ static void retry_or_fail(struct http_call *call, sdb_status status)
 {
     if (call->may_retry && call->connection->was_used && !call->has_input) {
         call->may_retry = false;
+        call->is_repeated = true;
         retry_call(call);
     } else {
         fail_call(call, status);

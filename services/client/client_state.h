@@ -23,6 +23,7 @@ struct sdb_client {
 
     struct http_call *call; /* NULL once it has ended */
     int http_status;        /* 0 until the head has arrived */
+    bool is_repeated;       /* as in struct http_response */
     uint64_t reply_bytes;   /* 0 if unknown */
     sdb_status call_status;
     char call_error[256];

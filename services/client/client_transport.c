@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
@@ -113,6 +114,7 @@ static void on_response(void *context, const struct http_response *response)
     sdb_client *client = context;
 
     client->http_status = response->status;
+    client->is_repeated = response->is_repeated;
     client->reply_bytes =
         response->content_length == HTTP_UNKNOWN_LENGTH ? 0 : response->content_length;
 }
@@ -236,6 +238,20 @@ void sdb_client_error_position(const sdb_client *client, size_t *out_statement, 
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
+/* The refusal of a retry says nothing about the first request, whose reply was lost. */
+static sdb_status fail_request(sdb_client *client, const char *method)
+{
+    const sdb_status status = fail_with_reply(client);
+    char refusal[400];
+
+    if (!client->is_repeated || strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0 ||
+        MUTANT(client_trusts_refused_retry))
+        return status;
+    (void)snprintf(refusal, sizeof refusal, "%s", sdb_errmsg());
+    return FAIL(SDB_IO, "the outcome is unknown: the connection was lost after the request had "
+                        "been sent, and a retry was refused: %s", refusal);
+}
+
 static sdb_status start_call(sdb_client *client, const struct http_call_options *options)
 {
     static const struct http_call_handler handler = {
@@ -245,7 +261,7 @@ static sdb_status start_call(sdb_client *client, const struct http_call_options 
     TRY(sdb__loop_turn(client->loop, 0));
     TRY(sdb__http_call_start(client->http, options, &handler, client, &client->call));
     while (!client->http_status) TRY(advance(client));
-    return client->http_status / 100 == 2 ? SDB_OK : fail_with_reply(client);
+    return client->http_status / 100 == 2 ? SDB_OK : fail_request(client, options->method);
 }
 
 sdb_status sdb__client_start(sdb_client *client, const char *method, const char *target,

@@ -2,6 +2,7 @@
 /* server_queries.c: /v1/sql and /v1/cypher, and the client of sdb/client.h. */
 #include <inttypes.h>
 #include <math.h>
+#include <netinet/in.h>
 #include <sdb/client.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -278,6 +279,56 @@ START_TEST(the_client_round_trips_random_values)
 }
 END_TEST
 
+static void read_request_head(int fd)
+{
+    char last[4] = "";
+
+    while (memcmp(last, "\r\n\r\n", sizeof last) != 0) {
+        memmove(last, last + 1, sizeof last - 1);
+        if (read(fd, &last[sizeof last - 1], 1) != 1) ck_abort_msg("the request is incomplete");
+    }
+}
+
+/* Answers one request, loses the connection after the second, and refuses the third. */
+static void *serve_three_requests(void *listener)
+{
+    int fd = accept(*(int *)listener, NULL, NULL);
+
+    read_request_head(fd);
+    ck_assert_int_gt(dprintf(fd, "HTTP/1.1 204 No Content\r\n\r\n"), 0);
+    read_request_head(fd);
+    (void)close(fd);
+    fd = accept(*(int *)listener, NULL, NULL);
+    read_request_head(fd);
+    ck_assert_int_gt(dprintf(fd, "HTTP/1.1 503 Busy\r\nContent-Length: 16\r\n\r\n"
+                                 "{\"error\":\"busy\"}"), 0);
+    (void)close(fd);
+    return NULL;
+}
+
+START_TEST(the_refused_retry_of_a_write_has_an_unknown_outcome)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    socklen_t size = sizeof address;
+    const sdb_slice empty = {"", 0};
+    sdb_client *client;
+    pthread_t thread;
+    char url[40];
+
+    ck_assert(bind(listener, (struct sockaddr *)&address, size) == 0 && listen(listener, 1) == 0 &&
+              getsockname(listener, (struct sockaddr *)&address, &size) == 0);
+    ck_assert_int_eq(pthread_create(&thread, NULL, serve_three_requests, &listener), 0);
+    (void)snprintf(url, sizeof url, "http://127.0.0.1:%d", ntohs(address.sin_port));
+    OK(sdb_client_open(url, NULL, &client));
+    OK(sdb_client_call(client, "GET", "/", empty, NULL));
+    IS(sdb_client_call(client, _i ? "PUT" : "GET", "/", empty, NULL), _i ? SDB_IO : SDB_BUSY);
+    sdb_client_close(client);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    (void)close(listener);
+}
+END_TEST
+
 void add_query_tests(Suite *suite)
 {
     TCase *tcase = tcase_create("queries");
@@ -293,5 +344,6 @@ void add_query_tests(Suite *suite)
     tcase_add_test(tcase, a_deadline_or_a_disconnect_ends_a_query);
     tcase_add_test(tcase, cypher_takes_and_returns_json);
     tcase_add_test(tcase, the_client_round_trips_random_values);
+    tcase_add_loop_test(tcase, the_refused_retry_of_a_write_has_an_unknown_outcome, 0, 2);
     suite_add_tcase(suite, tcase);
 }
