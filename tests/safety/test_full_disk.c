@@ -111,6 +111,32 @@ START_TEST(full_database_is_read_and_checked_and_written_once_there_is_room)
 }
 END_TEST
 
+/* 0: a writable handle on a full disk; 1: a read-only handle. */
+START_TEST(sync_covers_commits_that_were_recovered_in_memory)
+{
+    struct io *io = kv_disk(1);
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_db *db;
+
+    options.durability = SDB_DURABILITY_NONE;
+    db = create(io, &options);
+    for (unsigned row = 0; row < ROWS; row++) MUST(put_row(db, row));
+    sdb__db_free(db);
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
+    options.flags = _i ? SDB_OPEN_READONLY : 0;
+    db = kv_open(io, &options);
+    expect_rows(db);
+    OK(sdb_sync(db));
+    sdb__db_free(db);
+    OK(sdb__sim_restart(io, 0));
+    make_room(io);
+    db = kv_open(io, &options);
+    expect_rows(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
 START_TEST(power_may_fail_while_a_deferred_recovery_is_stored)
 {
     sdb_options options = kv_options(4096);
@@ -317,6 +343,7 @@ int main(void)
 
     tcase_set_timeout(tests, 60);
     tcase_add_test(tests, full_database_is_read_and_checked_and_written_once_there_is_room);
+    tcase_add_loop_test(tests, sync_covers_commits_that_were_recovered_in_memory, 0, 2);
     tcase_add_test(tests, power_may_fail_while_a_deferred_recovery_is_stored);
     tcase_add_loop_test(tests, write_through_log_refuses_a_commit_and_carries_on, 0, 2);
     tcase_add_test(tests, checkpoint_survives_a_full_disk_at_every_write);

@@ -8,6 +8,7 @@
  */
 #include <sdb/async.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
@@ -23,6 +24,10 @@ static sdb_status fulfil(const struct wish *wish)
 {
     TRY(sdb__db_alive(wish->db));
     if (db_is_guest(wish->db)) return GUEST_ADMIN(wish->db, ADMIN_SYNC);
+    /* The commits that were recovered in memory are only in the log of an earlier handle. */
+    if (wish->db->recovers_in_memory && (wish->db->readonly || db_is_deferred(wish->db)) &&
+        wish->db->old_log.folder && !MUTANT(replayed_log_not_synced))
+        return sdb__wal_sync_folder(wish->db->io, wish->db->old_log.folder);
     if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
         return db_is_guest(wish->db) ? fulfil(wish) : sdb__db_kill(wish->db, SDB_IO);
     return SDB_OK;
