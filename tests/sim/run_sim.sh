@@ -3,7 +3,7 @@
 # run_sim.sh SRCDIR TARGET: runs the simulator for a make target, in its build directory. It prints
 # TAP. README.md describes the targets, and the variables that it takes from the environment.
 set -u
-src=$1
+src=$(cd "$1" && pwd) || exit 1
 simulator=./tests/sim/simulator
 jobs=$(nproc)
 core='index/kv wal engine/pager'

@@ -139,9 +139,10 @@ START_TEST(skipping_row_groups_loses_no_rows)
         else
             (void)snprintf(condition, sizeof condition, "%s IS %s NULL", operands[i / 8][0],
                            i % 2 ? "NOT" : "");
-        /* INSERT reads through the cursor, and SELECT may read through a typed pipeline. */
+        /* DELETE reads through the cursor, and SELECT through a typed pipeline. */
         (void)snprintf(query, sizeof query,
-                       "CREATE TEMP TABLE r AS SELECT id FROM 't.parquet' WHERE %s; "
+                       "CREATE TEMP TABLE r AS SELECT id FROM t; "
+                       "DELETE FROM r WHERE id NOT IN (SELECT id FROM 't.parquet' WHERE %s); "
                        "SELECT count(*), total(id) FROM r; DROP TABLE r; "
                        "SELECT count(*), total(id) FROM 't.parquet' WHERE %s",
                        condition, condition);
