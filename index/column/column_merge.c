@@ -15,7 +15,8 @@
 #include "index/column/column_store.h"
 #include "index/kv/core/above.h"
 
-enum { DELTA_SHARE = 64, DELTAS_MIN = 64 }; /* a group is rewritten for 1/64 of its rows */
+enum { DELTA_SHARE = 64 }; /* a group is rewritten for 1/64 of its rows */
+#define DELTAS_MIN TUNABLE("column_deltas_min", 64, 1)
 
 /* ---- barriers ----------------------------------------------------------------------------- */
 

@@ -91,7 +91,8 @@ struct column_state {
 };
 
 /* The backlog at which a merge is worth a look, and at which committing threads help. */
-enum { BACKLOG_DUE = 1024, BACKLOG_OVERDUE = 16384 };
+#define BACKLOG_DUE TUNABLE("column_backlog_due", 1024, 2)
+#define BACKLOG_OVERDUE (16 * BACKLOG_DUE)
 
 static inline struct column_state *lock_state(struct model *model)
 {

@@ -17,8 +17,10 @@ enum {
     COLUMN_ID_MAX = 32767,              /* columns over a table's life, dropped ones included */
     GROUP_ROWS_MAX = SEGMENT_ROWS_MAX,
     GROUP_BYTES_MAX = 32 * 1024 * 1024, /* uncompressed; the row that reaches it ends the group */
-    GROUP_ROWS_MIN = 512                /* a flush of fewer rows writes deltas */
 };
+
+/* A flush of fewer rows writes deltas. */
+#define GROUP_ROWS_MIN TUNABLE("column_group_rows_min", 512, 2)
 
 /* ---- definition (column_store.c) ---------------------------------------------------------- */
 

@@ -15,9 +15,10 @@
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
+#include "engine/platform/tunable.h"
 
 /* A maintenance step should write about this much, and take a few milliseconds. */
-enum { MODEL_STEP_BYTES = 256 * 1024 };
+#define MODEL_STEP_BYTES TUNABLE("model_step_bytes", 256 * 1024, 256)
 
 /* How much maintenance is waiting. */
 enum model_backlog {

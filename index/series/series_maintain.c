@@ -16,7 +16,8 @@
 #include "index/kv/core/above.h"
 #include "index/series/series_fold.h"
 
-enum { FLUSH_WEIGHT = 1024, OVERDUE_WEIGHT = 32 * SERIES_DUE_WEIGHT, KEY_WORK = 64 };
+enum { FLUSH_WEIGHT = 1024, KEY_WORK = 64 };
+#define OVERDUE_WEIGHT (32 * SERIES_DUE_WEIGHT)
 
 struct series_state {
     _Atomic uint64_t weight; /* of the markers, as an estimate */

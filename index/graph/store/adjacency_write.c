@@ -13,8 +13,9 @@
 #include "index/graph/store/adjacency.h"
 #include "index/kv/core/above.h"
 
+#define FOLD_DELTAS_MIN TUNABLE("graph_fold_deltas_min", 2048, 4)
+
 enum {
-    FOLD_DELTAS_MIN = 2048,
     FOLD_DELTAS_PER_BLOCK = 8, /* a pass starts at this average, if that is more */
     FOLD_DELTAS_MAX = 4096,    /* in one fold */
     SURVEY_RATIO = 32,         /* reading so many deltas costs about as much as one search */
