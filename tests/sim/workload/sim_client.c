@@ -9,6 +9,8 @@ enum { WORKERS_MAX = 32 };
 const struct activity *const activities[] = {
     &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
+    &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
+    &attached_writers,
     NULL};
 
 struct worker_thread {
@@ -19,6 +21,7 @@ struct worker_thread {
 
 static int thread_count(const struct activity *activity)
 {
+    if (activity->is_chosen && !activity->is_chosen()) return 0;
     return (int)sim_knob(activity->name, activity->min_threads, activity->max_threads);
 }
 

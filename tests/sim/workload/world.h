@@ -63,6 +63,9 @@ struct activity {
     bool writes;         /* its steps count toward the end of the run */
     bool needs_writable; /* it does not run in a read-only client */
 
+    /* Optional. If it returns false, the seed leaves the activity out. */
+    bool (*is_chosen)(void);
+
     /* The rest are optional, except `step`. `create` runs once, without faults; it returns the model. */
     void *(*create)(struct client *client);
     /* Another activity whose model this one uses. */
