@@ -33,22 +33,37 @@ int64_t row_digest(int64_t id, int64_t stamp)
     return (id * id + 1) * (stamp * 31 + 7) % 1000003 + (INT64_C(1) << 32);
 }
 
+static bool is_binding(const struct table_version *version, uint64_t moment)
+{
+    if (version->confirmed_moment && version->confirmed_moment < moment) return true;
+    return version->seen_moment && version->seen_moment < moment &&
+           sim_process_is_alive(version->witness) && !(world->faults & ~(unsigned)FAULT_PROCESS);
+}
+
 uint32_t partition_floor(const struct partition *partition, uint64_t moment)
 {
     uint32_t number = partition->count - 1;
 
-    for (; number; number--) {
-        const uint64_t seen_moment = partition->chain[number]->seen_moment;
-
-        if (seen_moment && seen_moment < moment) break;
-    }
+    while (number && !is_binding(partition->chain[number], moment)) number--;
     return number;
 }
 
-void partition_mark_seen(struct partition *partition, uint32_t number)
+void partition_confirm(struct partition *partition, uint32_t number)
 {
-    for (; number && !partition->chain[number]->seen_moment; number--)
-        partition->chain[number]->seen_moment = next_moment();
+    for (; number && !partition->chain[number]->confirmed_moment; number--)
+        partition->chain[number]->confirmed_moment = next_moment();
+}
+
+static void mark_seen(struct partition *partition, uint32_t number)
+{
+    struct table_version *version = partition->chain[number];
+
+    if (!version->witness) {
+        version->seen_moment = next_moment();
+        version->witness = sim_process_self();
+    } else if (version->witness != sim_process_self()) {
+        partition_confirm(partition, number);
+    }
 }
 
 void partitions_lose_power(void *context)
@@ -62,8 +77,10 @@ void partitions_lose_power(void *context)
         for (uint32_t number = p->count - 1; number && !p->chain[number]->is_durable; number--) {
             struct table_version *version = p->chain[number];
 
-            if (version->seen_moment && version->seen_moment < world->durable_moment) break;
-            version->seen_moment = 0;
+            if (version->confirmed_moment && version->confirmed_moment < world->durable_moment)
+                break;
+            version->seen_moment = version->confirmed_moment = 0;
+            version->witness = NULL;
         }
     }
 }
@@ -123,7 +140,7 @@ static void match_version(struct sql_snapshot *s, unsigned number, const char *q
         if (matches_all(s, number, partition->chain[version]->stamps)) break;
     if (version == partition->count) fail_reading(s, number, query);
     s->versions[number] = version;
-    if (s->connection->client->is_live) partition_mark_seen(partition, version);
+    if (s->connection->client->is_live) mark_seen(partition, version);
 }
 
 void add_reading(struct sql_snapshot *s, const struct reading *reading, const char *query)

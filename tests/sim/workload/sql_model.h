@@ -73,10 +73,13 @@ struct access_path {
 };
 
 struct table_version {
-    uint32_t *stamps;     /* by table and row; 0: there is no such row */
-    uint64_t seen_moment; /* when it was first acknowledged or read; or 0 */
+    uint32_t *stamps; /* by table and row; 0: there is no such row */
+    /* As in range_model.h, a crash can undo a commit that only one process has read. */
+    uint64_t seen_moment; /* when it was first read; or 0 */
+    const struct sim_process *witness;
+    uint64_t confirmed_moment; /* when it was acknowledged, or read by a second process; or 0 */
     bool is_durable, has_fence;
-    bool is_settled;      /* power loss has ended its commit, one way or the other */
+    bool is_settled; /* power loss has ended its commit, one way or the other */
 };
 
 struct partition {
@@ -145,9 +148,9 @@ size_t stamps_bytes(const struct sql_model *model);
 size_t stamps_offset(const struct sql_model *model, enum table_number table);
 bool filter_selects(enum filter filter, int64_t k, int64_t id, uint32_t stamp);
 int64_t row_digest(int64_t id, int64_t stamp);
-/* The number of the newest version that was seen before `moment`. */
+/* The number of the oldest version that a read which began at `moment` may show. */
 uint32_t partition_floor(const struct partition *partition, uint64_t moment);
-void partition_mark_seen(struct partition *partition, uint32_t number);
+void partition_confirm(struct partition *partition, uint32_t number);
 /* Fails the run unless the snapshot's readings, with this one, match a version. */
 void add_reading(struct sql_snapshot *snapshot, const struct reading *reading, const char *query);
 void partitions_lose_power(void *model);

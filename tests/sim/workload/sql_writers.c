@@ -153,7 +153,7 @@ static void take_partition(struct sql_writer *w)
         const struct table_version *last = p->chain[p->count - 1];
 
         if (p->is_retired || sim_process_is_alive(p->writer)) continue;
-        p->is_retired = !last->has_fence && !last->seen_moment && !last->is_settled;
+        p->is_retired = !last->has_fence && !last->confirmed_moment && !last->is_settled;
         if (!p->is_retired) break;
     }
     if (w->number == PARTITIONS_MAX) sim_fail("the model has too many partitions");
@@ -180,7 +180,7 @@ static sdb_status commit_version(struct sql_writer *w, const struct statement *s
     const sdb_status status = run_statement(&w->connection, statement);
 
     if (status == SDB_OK) {
-        partition_mark_seen(w->partition, w->partition->count - 1);
+        partition_confirm(w->partition, w->partition->count - 1);
         /* A statement that changes nothing has nothing to sync. */
         version->is_durable =
             w->is_durable && (version->has_fence || sdb_sql_changes(w->connection.sql));
@@ -190,7 +190,7 @@ static sdb_status commit_version(struct sql_writer *w, const struct statement *s
         sim_count("SQL commits in doubt");
         w->is_current = false;
         if (!version->has_fence) release_partition(w);
-    } else if (version->seen_moment) {
+    } else if (partition_floor(w->partition, next_moment()) == w->partition->count - 1) {
         sim_fail("%s: a commit returned %s, but was visible: %s", w->connection.client->name,
                  sdb_status_name(status), statement->text);
     } else {
@@ -227,6 +227,7 @@ static bool resolve_doubts(struct sql_writer *w)
         sim_fail("%s: a transaction has overwritten a later commit of partition %u without a "
                  "conflict", w->connection.client->name, w->number);
     w->partition->count = found + 1;
+    partition_confirm(w->partition, found);
     w->partition->chain[found]->is_durable = w->partition->chain[found]->has_fence = true;
     return true;
 }
