@@ -14,6 +14,8 @@ const struct activity *const activities[] = {
     &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
     &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
     &http_clients,
+    &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
+    &attached_writers,
     NULL};
 
 struct worker_thread {
@@ -25,6 +27,7 @@ struct worker_thread {
 static int thread_count(const struct activity *activity)
 {
     if (!suits_topology(activity)) return 0;
+    if (activity->is_chosen && !activity->is_chosen()) return 0;
     return (int)sim_knob(activity->name, activity->min_threads, activity->max_threads);
 }
 
