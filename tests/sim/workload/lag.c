@@ -9,6 +9,21 @@ static struct {
     uint64_t moment, noted;
 } caught_up;
 
+uint64_t sighting_moment(const struct sightings *sightings)
+{
+    const unsigned machine = sim_machine_self();
+
+    return sightings->processes[machine] == sim_process_self() ? sightings->moments[machine] : 0;
+}
+
+bool add_sighting(struct sightings *sightings)
+{
+    if (sighting_moment(sightings)) return false;
+    sightings->processes[sim_machine_self()] = sim_process_self();
+    sightings->moments[sim_machine_self()] = next_moment();
+    return true;
+}
+
 void note_caught_up(uint64_t moment)
 {
     caught_up.moment = moment;
@@ -26,20 +41,9 @@ bool client_leads(const struct client *client)
     return !client->cluster_server || sdb_server_is_leader(client->cluster_server);
 }
 
-/* The others expect each read to be current. */
-static bool tolerates_lag(const struct activity *activity)
-{
-    static const struct activity *const tolerant[] = {
-        &range_writers, &snapshot_readers,   &point_readers,  &list_appenders,
-        &quota_keepers, &keyspace_replacers, &administrators, &change_streams, NULL};
-
-    for (const struct activity *const *a = tolerant; *a; a++)
-        if (*a == activity) return true;
-    return false;
-}
-
+/* A crash can separate the commit of a replicated database from those of attached ones. */
 bool suits_topology(const struct activity *activity)
 {
-    if (activity == &http_clients) return world->topology != TOPOLOGY_ONE_FILE;
-    return (world->topology != TOPOLOGY_CLUSTER && !reads_may_lag) || tolerates_lag(activity);
+    if (world->topology == TOPOLOGY_ONE_FILE) return activity != &http_clients;
+    return activity != &attached_writers;
 }

@@ -136,10 +136,7 @@ uint32_t range_floor(const struct range *range, uint64_t moment)
 
 uint64_t version_seen_here(const struct version *version)
 {
-    const struct sighting *sighting = &version->sightings[sim_machine_self()];
-
-    if (!reads_may_lag) return version->confirmed_moment;
-    return sighting->process == sim_process_self() ? sighting->moment : 0;
+    return reads_may_lag ? sighting_moment(&version->sightings) : version->confirmed_moment;
 }
 
 uint32_t range_read_floor(const struct range *range, uint64_t moment)
@@ -157,11 +154,8 @@ uint32_t range_read_floor(const struct range *range, uint64_t moment)
 /* What a replica or a member of a cluster shows is durable. */
 static void mark_seen_with_lag(struct range *range, uint32_t number)
 {
-    for (; number && !version_seen_here(range->chain[number]); number--) {
-        range->chain[number]->sightings[sim_machine_self()] =
-            (struct sighting){sim_process_self(), next_moment()};
+    for (; number && add_sighting(&range->chain[number]->sightings); number--)
         range->chain[number]->is_durable = true;
-    }
 }
 
 uint32_t range_last_confirmed(const struct range *range)

@@ -26,12 +26,6 @@ struct entry {
     uint64_t expiry_ms;
 };
 
-/* When a process whose reads may lag first saw a version. Its successor starts afresh. */
-struct sighting {
-    const struct sim_process *process;
-    uint64_t moment;
-};
-
 struct version {
     uint32_t id, range, number;
     const struct version *parent;
@@ -41,7 +35,7 @@ struct version {
     uint64_t seen_moment;        /* when it was first read; or 0 */
     const struct sim_process *witness; /* that has read it */
     uint64_t confirmed_moment;   /* when it was acknowledged, or read by a second process; or 0 */
-    struct sighting sightings[SIM_MACHINES_MAX];
+    struct sightings sightings;
     uint16_t after[RANGES_MAX];  /* the versions of other ranges that were confirmed before it */
     uint16_t hot_keys[4];        /* some that it changes */
     bool is_offered;             /* its commit has begun */

@@ -21,7 +21,8 @@ struct snapshot_view {
 /* Beside a stopped owner, a read-only handle reads the log, and so may be ahead of all others. */
 static void note_sighting(const struct client *client, struct range *range, uint32_t number)
 {
-    if (!client->is_readonly || !(world->faults & FAULT_PROCESS)) range_mark_seen(range, number);
+    if (reads_may_lag || !client->is_readonly || !(world->faults & FAULT_PROCESS))
+        range_mark_seen(range, number);
 }
 
 /* ---- snapshots ---- */

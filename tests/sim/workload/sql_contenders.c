@@ -36,6 +36,7 @@ static bool check_invariants(const struct contention *model, struct connection *
 {
     int64_t total, violations, floor = 0;
 
+    moment = current_moment(moment);
     while (floor < model->increment_count && model->increment_moments[floor] < moment) floor++;
     if (!query_integer(c, &total, "SELECT n FROM tally")) return false;
     if (total < floor || total > model->increments_offered)

@@ -48,8 +48,26 @@ uint32_t partition_floor(const struct partition *partition, uint64_t moment)
     return number;
 }
 
+/* The same for a read in this process, which may lag. */
+static uint32_t partition_read_floor(const struct partition *partition, uint64_t moment)
+{
+    const uint32_t floor = partition_floor(partition, current_moment(moment));
+
+    for (uint32_t number = partition->count - 1; number > floor; number--) {
+        const uint64_t seen = sighting_moment(&partition->chain[number]->sightings);
+
+        if (seen && seen < moment) return number;
+    }
+    return floor;
+}
+
 void partition_confirm(struct partition *partition, uint32_t number)
 {
+    /* What a replica or a member of a cluster shows is durable. */
+    for (uint32_t i = number; reads_may_lag && i; i--) {
+        if (!add_sighting(&partition->chain[i]->sightings)) break;
+        partition->chain[i]->is_durable = true;
+    }
     for (; number && !partition->chain[number]->confirmed_moment; number--)
         partition->chain[number]->confirmed_moment = next_moment();
 }
@@ -58,7 +76,7 @@ static void mark_seen(struct partition *partition, uint32_t number)
 {
     struct table_version *version = partition->chain[number];
 
-    if (!version->witness) {
+    if (!version->witness && !reads_may_lag) {
         version->seen_moment = next_moment();
         version->witness = sim_process_self();
     } else if (version->witness != sim_process_self()) {
@@ -132,7 +150,7 @@ static _Noreturn void fail_reading(const struct sql_snapshot *s, unsigned number
 static void match_version(struct sql_snapshot *s, unsigned number, const char *query)
 {
     struct partition *partition = &s->model->partitions[number];
-    const uint32_t floor = partition_floor(partition, s->moment);
+    const uint32_t floor = partition_read_floor(partition, s->moment);
     uint32_t version;
 
     if (s->versions[number] < floor) s->versions[number] = floor;

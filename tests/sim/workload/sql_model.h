@@ -78,6 +78,7 @@ struct table_version {
     uint64_t seen_moment; /* when it was first read; or 0 */
     const struct sim_process *witness;
     uint64_t confirmed_moment; /* when it was acknowledged, or read by a second process; or 0 */
+    struct sightings sightings;
     bool is_durable, has_fence;
     bool is_settled; /* power loss has ended its commit, one way or the other */
 };

@@ -221,9 +221,14 @@ static bool resolve_doubts(struct sql_writer *w)
     if (!set_durability(w, SDB_DURABILITY_FULL) || run_sql(&w->connection, "BEGIN") != SDB_OK ||
         !read_all_tables(&s) || !write_fence(w) || run_sql(&w->connection, "COMMIT") != SDB_OK)
         return false;
-    const uint32_t found = s.versions[w->number];
+    const uint32_t floor = partition_floor(w->partition, next_moment());
+    uint32_t found = s.versions[w->number];
 
-    if (partition_floor(w->partition, next_moment()) > found)
+    /* A read that may lag matches the oldest of equal versions. */
+    if (floor > found && memcmp(w->partition->chain[floor]->stamps,
+                                w->partition->chain[found]->stamps, stamps_bytes(w->model)) == 0)
+        found = floor;
+    if (floor > found)
         sim_fail("%s: a transaction has overwritten a later commit of partition %u without a "
                  "conflict", w->connection.client->name, w->number);
     w->partition->count = found + 1;
@@ -323,6 +328,7 @@ static void write_tables(struct worker *worker)
     if (!w->partition) take_partition(w);
     write_version(w);
     roll_back(&w->connection);
+    if (!client_leads(worker->client)) release_partition(w);
 }
 
 static void leave_partition(struct worker *worker)

@@ -134,6 +134,16 @@ static inline sdb_slice slice_of(const void *data, size_t size)
 
 extern bool reads_may_lag; /* in this process */
 
+/* When each process whose reads may lag first saw a version. Its successor starts afresh. */
+struct sightings {
+    const struct sim_process *processes[SIM_MACHINES_MAX];
+    uint64_t moments[SIM_MACHINES_MAX];
+};
+
+/* Returns false if this process has seen it before. */
+bool add_sighting(struct sightings *sightings);
+/* When this process first saw it; or 0. */
+uint64_t sighting_moment(const struct sightings *sightings);
 /* Records that this process now has all that was seen anywhere before `moment`. */
 void note_caught_up(uint64_t moment);
 /* A read that begins here at `moment` must show all that was seen anywhere before the result. */
