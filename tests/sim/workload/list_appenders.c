@@ -5,12 +5,15 @@
  * The checker of tests/histories judges the recorded history, as strictly serializable or as strong
  * snapshot isolation. A read counts only once it is durable, since a crash could undo it until then.
  */
+#include <sdb/prepared.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "tests/histories/txn_history.h"
 #include "tests/sim/workload/activities.h"
 
 enum { HOT_LISTS = 4, TXNS_PER_GENERATION = 60, STEPS_MAX = 4, TXNS_MAX = 16384 };
+enum { FILLER_LANES = 8 };
 
 struct record {
     struct txn txn;
@@ -55,6 +58,20 @@ static bool append_element(struct worker *worker, sdb_txn *txn, sdb_keyspace *li
                     sdb_put(txn, lists, key, slice_of(old.read, old.count * sizeof *old.read)));
 }
 
+/* Writes keys between the lists, so that the commit is large and others meet it halfway. */
+static bool add_filler(struct client *client, sdb_txn *txn, sdb_keyspace *lists, uint32_t first_key)
+{
+    const uint32_t lane = (uint32_t)sim_below(FILLER_LANES);
+
+    for (uint32_t left = (uint32_t)sim_scale(16, 400); left; left--) {
+        const uint32_t key[] = {first_key + left % HOT_LISTS, lane, left};
+
+        if (!SUCCEEDS(client, sdb_put(txn, lists, slice_of(key, sizeof key), slice_of("", 0))))
+            return false;
+    }
+    return true;
+}
+
 static struct record *new_record(struct list_model *model)
 {
     struct record *record = sim_allocate(sizeof *record);
@@ -66,13 +83,27 @@ static struct record *new_record(struct list_model *model)
     return record;
 }
 
+/* A transaction that stays prepared locks its lists until the next generation replaces them. */
+static sdb_status prepare_and_commit(struct client *client, sdb_txn *txn, const struct record *record)
+{
+    sdb_status status;
+    char name[24];
+
+    (void)snprintf(name, sizeof name, "T%d", (int)record->txn.process);
+    status = CALL(client, sdb_txn_prepare(txn, name));
+    if (status != SDB_OK) return status;
+    client_sleep(client, sim_scale(SIM_US, 100 * SIM_MS));
+    return CALL(client, sdb_prepared_commit(client->db, name)) == SDB_OK ? SDB_OK : SDB_IN_DOUBT;
+}
+
 static void commit_record(struct client *client, sdb_txn *txn, struct record *record, bool writes)
 {
     sdb_status status;
 
     if (world->loses_power) sdb_txn_set_durability(txn, SDB_DURABILITY_FULL);
     if (writes) record->txn.outcome = OUTCOME_INFO;
-    status = CALL(client, sdb_txn_commit(txn));
+    status = writes && sim_flag("prepared", 35) && sim_one_in(8)
+                 ? prepare_and_commit(client, txn, record) : CALL(client, sdb_txn_commit(txn));
     const uint64_t ended = next_moment();
 
     if (status == SDB_OK && !writes) status = CALL(client, sdb_sync(client->db));
@@ -107,6 +138,8 @@ static void run_transaction(struct worker *worker)
         writes |= appends;
         if (sim_one_in(4)) client_sleep(client, sim_scale(SIM_US, sim_one_in(10) ? SIM_SECOND : SIM_MS));
     }
+    if (is_ok && writes && sim_flag("large_list_commits", 50) && sim_one_in(4))
+        is_ok = add_filler(client, txn, lists, first_key);
     if (is_ok) commit_record(client, txn, record, writes);
     else sdb_txn_abort(txn);
 }

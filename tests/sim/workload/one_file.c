@@ -132,6 +132,12 @@ static void note_finding(void *context, const sdb_finding *finding)
         sim_fail("sdb_recover finds damage in a sound file: %s", finding->message);
 }
 
+static void note_damage(void *context, const char *problem)
+{
+    (void)context;
+    sim_fail("sdb_check_file finds damage in a sound file: %s", problem);
+}
+
 static void require_verified(bool is_verified)
 {
     if (!is_verified) sim_fail("without any fault, a database cannot be read: %s", sdb_errmsg());
@@ -148,6 +154,8 @@ static void *verify_database(void *shared)
     const sdb_restore_options restore = {sizeof restore, ARCHIVE_PATH, .cache_bytes = 1 << 20,
                                          .encryption_key = options.encryption_key};
 
+    if (sim_flag("final_check_file", 30))
+        REQUIRE(sdb_check_file(DATABASE_PATH, &options, note_damage, NULL, NULL, NULL));
     if (sim_flag("final_read_only", 40))
         require_verified(verify_file("a read-only handle", DATABASE_PATH, SDB_OPEN_READONLY,
                                      next_moment()));
@@ -194,4 +202,5 @@ void run_on_one_file(void)
     world->phase = PHASE_END;
     for (unsigned i = 0; i < nemesis->count; i++) await_process(nemesis->participants[i].process);
     run_to_end("verifier", verify_database);
+    if (sim_flag("rekey", 15)) run_key_change();
 }

@@ -44,7 +44,7 @@ bool check_get(const struct range_view *view, unsigned index)
     const sdb_slice key = range_key(view->model, view->range, index, &room);
     sdb_slice value;
     uint64_t expiry_ms;
-    const sdb_status status = CALL(view->client, sdb_get(view->txn, view->keyspace, key, &value));
+    const sdb_status status = READ(view->client, sdb_get(view->txn, view->keyspace, key, &value));
 
     if (status < 0) return false;
     compare(view, "sdb_get", index, status == SDB_OK ? &value : NULL);
@@ -83,7 +83,7 @@ static bool check_move(const struct range_view *view, const struct bounds *bound
 {
     unsigned range = view->range, index = 0;
 
-    if (judge(view->client, "a cursor's move", status) < 0) return false;
+    if (judge_read(view->client, "a cursor's move", status) < 0) return false;
     while (*at >= bounds->first && *at < bounds->end && !is_live(view, *at)) *at += direction;
     if (*at < bounds->first || *at >= bounds->end) *at = -1;
     if (status == SDB_OK) range_key_parse(view->model, entry[0], &range, &index);

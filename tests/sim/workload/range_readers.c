@@ -36,7 +36,7 @@ static bool read_head(struct snapshot_view *s, unsigned number, struct range_vie
     sdb_status status;
 
     if (!keyspace) return false;
-    status = CALL(s->client,
+    status = READ(s->client,
                   sdb_get(s->txn, keyspace, range_key(s->model, number, HEAD_KEY, &room), &value));
     if (status < 0) return false;
     version = version_of_head(s->model, s->client, number, status == SDB_OK ? &value : NULL);
@@ -177,7 +177,7 @@ static void judge_point_read(struct worker *worker, const struct point_read *rea
     const sdb_slice value = slice_of(read->value, status == SDB_OK ? size : 0);
     const uint32_t floor = range_read_floor(range, read->moment);
 
-    if (judge(worker->client, "a read without a transaction", status) < 0) return;
+    if (judge_read(worker->client, "a read without a transaction", status) < 0) return;
     for (uint32_t number = floor; number < range->count; number++) {
         if (!could_give(range->chain[number], read, status == SDB_OK ? &value : NULL)) continue;
         note_sighting(worker->client, range, number);

@@ -123,6 +123,17 @@ bool succeeds(struct client *client, const char *call, sdb_status status)
     return status == SDB_OK;
 }
 
+sdb_status judge_read(struct client *client, const char *call, sdb_status status)
+{
+    const bool keeps_snapshots =
+        world->topology == TOPOLOGY_ONE_FILE && !(world->faults & ~(unsigned)FAULT_PROCESS);
+
+    if (status == SDB_FULL || (status == SDB_CONFLICT && keeps_snapshots))
+        sim_fail("%s: a read, %.*s, returned %s: %s", client->name, (int)strcspn(call, "("), call,
+                 sdb_status_name(status), sdb_errmsg());
+    return judge(client, call, status);
+}
+
 void require_ok(const char *call, sdb_status status)
 {
     if (status != SDB_OK)

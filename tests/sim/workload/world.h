@@ -111,6 +111,9 @@ sdb_status judge(struct client *client, const char *call, sdb_status status);
 /* The same for a call that can only succeed or fail. Returns true if it has succeeded. */
 bool succeeds(struct client *client, const char *call, sdb_status status);
 #define SUCCEEDS(client, call) succeeds(client, #call, call)
+/* The same as judge for a read, which a full disk or a change of owner must not disturb. */
+sdb_status judge_read(struct client *client, const char *call, sdb_status status);
+#define READ(client, call) judge_read(client, #call, call)
 /* For calls while there are no faults. */
 void require_ok(const char *call, sdb_status status);
 #define REQUIRE(call) require_ok(#call, call)
@@ -167,6 +170,8 @@ void check_for_leaks(void);
 /* ---- topologies: each creates the database, runs the clients and the faults, and verifies ---- */
 
 void run_on_one_file(void);
+/* The last step of that (key_change.c). */
+void run_key_change(void);
 void run_replicated(void);
 
 #endif
