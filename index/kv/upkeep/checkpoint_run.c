@@ -138,6 +138,8 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
 
     TRY(judge(db, kind, name));
     TRY(sdb__db_alive(db));
+    /* A deposed engine stays readable, but its last checkpoint may have been left half done. */
+    if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
     TRY(drain_change_buffer(db));
     (void)pthread_mutex_lock(&db->commit_lock);
     sdb__change_buffer_resume(db->pager);
