@@ -15,7 +15,7 @@
 #define POLL_NS (50 * SIM_MS)
 #define LAST_KEY slice_of("last", 4)
 
-enum { KIB = 1024, CATCH_UP_MS = 1000 };
+enum { CATCH_UP_MS = 1000 };
 
 struct running_member {
     struct member *member;
@@ -77,7 +77,7 @@ static void configure_replication(sdb_server_config *config)
     REQUIRE(sdb_server_config_set(config, "replication.mode",
                                   modes[sim_knob("replication_mode", 0, 2)]));
     set_number(config, "io_threads", sim_knob("io_threads", 1, 2), "");
-    set_number(config, "replication.backlog", sim_knob_scale("backlog_kib", 16, 16 * KIB), "KiB");
+    set_number(config, "replication.backlog", sim_knob_scale("backlog_kib", 16, 16384), "KiB");
 }
 
 static sdb_server_config *new_config(void)
