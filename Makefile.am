@@ -537,7 +537,7 @@ sql-soak: tests/sql/random_queries$(EXEEXT)
 	@srcdir='$(srcdir)' builddir=. QUERIES=$(or $(QUERIES),100000) NEEDS_SQLITE=1 \
 	  sh $(srcdir)/tests/sql/random_queries.sh
 
-soak: sql-soak crash-soak wake-soak
+soak: sql-soak sim-soak crash-soak wake-soak
 
 check-suites check-suites-sample: valid-area all-am tests/lib/sdb bench/cache_sim $(SUITE_TOOLS)
 	@SDB_TEST_FULL=$(if $(filter %-sample,$@),0,1) \
