@@ -91,6 +91,11 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     if (like || !sdb__guest_begin_unserved(txn, &snapshot))
         TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
     (void)pthread_mutex_lock(&db->snapshot_lock);
+    /* A deposed owner prunes up to the first snapshot in the list, so this one must move behind. */
+    if (db->host) {
+        (void)sdb__snapshot_close_locked(db, &txn->snapshot);
+        sdb__snapshot_open_locked(db, &txn->snapshot);
+    }
     txn->snapshot.is_remote = true;
     txn->snapshot.commit = snapshot.commit;
     txn->snapshot.now_ms = snapshot.now_ms;
