@@ -66,13 +66,16 @@ sdb_status sdb__verify_step(struct verify_run *run, uint64_t pages)
 sdb_status sdb__verify_look(struct io *io, struct io_file *file, struct verify_slots *out_slots)
 {
     struct io_queue *queue;
+    sdb_status status = SDB_OK;
 
     TRY(sdb__io_queue_new(io, 1, &queue));
-    for (unsigned i = 0; i < SUPERBLOCK_SLOTS; i++)
-        out_slots->is_read[i] = sdb__io_read(queue, file, out_slots->bytes[i], SUPERBLOCK_SIZE,
-                                             (uint64_t)i * SUPERBLOCK_SIZE) == SDB_OK;
+    for (unsigned i = 0; i < SUPERBLOCK_SLOTS && status != SDB_NOMEM; i++) {
+        status = sdb__io_read(queue, file, out_slots->bytes[i], SUPERBLOCK_SIZE,
+                              (uint64_t)i * SUPERBLOCK_SIZE);
+        out_slots->is_read[i] = status == SDB_OK;
+    }
     sdb__io_queue_free(queue);
-    return SDB_OK;
+    return status == SDB_NOMEM ? status : SDB_OK;
 }
 
 /* Judges two good slots together. */
