@@ -187,6 +187,22 @@ bool sdb__model_is_dropped(const struct model *model)
     return atomic_load(&model->keyspace->dropped) != 0;
 }
 
+/*
+ * A counter that could not be seeded may give out ids that are in use, so they must not be
+ * committed. The transactions of a follower never are. Only a guest can fail just the open ones.
+ */
+static void prevent_commits(const struct model *model, sdb_status cause)
+{
+    sdb_db *db = model->db;
+
+    if (db->guest)
+        sdb__guest_fail_all(db);
+    else if (!db_is_follower(db))
+        ASIDE(sdb__db_kill(db, FAIL(cause, "cannot read the last id of %s \"%s\": %s",
+                                    model->type->name, model->keyspace->name,
+                                    sdb_status_text(cause))));
+}
+
 /* Returns the counter's value before, from an epoch in which it is above all stored ids. */
 static uint64_t count_ids(const struct model *model, enum counter_op op, uint64_t argument)
 {
@@ -204,7 +220,7 @@ static uint64_t count_ids(const struct model *model, enum counter_op op, uint64_
         } else if (sdb__model_check_counters(model) != SDB_OK) {
             return before;
         } else if (epoch == sdb__share_epoch(model->db)) {
-            sdb__guest_fail_all(model->db);
+            prevent_commits(model, status);
             return before;
         } else {
             epoch = 0;

@@ -6,8 +6,11 @@
  * part of the log, crashes, gets a snapshot or becomes the leader.
  */
 #include <sdb/load.h>
+#include <sdb/text.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "tests/index/replication/replication_fixture.h"
 
 enum { KEYSPACES = 4, KEYS = 300, VALUE_MAX = 6000 };
@@ -247,6 +250,26 @@ static void compare_queries(sdb_sql *plain, const struct workload *w)
     ck_assert_str_eq(sql_rows(g.follower->sql, w->query), wanted);
 }
 
+/* The pending document needs the id counter, which the change of role has made stale. */
+START_TEST(a_failure_to_seed_ids_after_a_change_of_role_is_an_error)
+{
+    struct member *former = g.leader;
+    uint64_t savepoint;
+    sdb_text *text;
+    sdb_txn *txn;
+
+    OK(sdb_text_create(former->db, "text", NULL, &text));
+    OK(sdb_txn_begin(former->db, SDB_TXN_WRITE, &txn));
+    OK(sdb_text_add(txn, text, 1, &(sdb_slice){"word", 4}, 1));
+    sdb_replication_follow(former->replication, NULL);
+    IS(sdb__db_kill(former->db, FAIL(SDB_IO, "a write has failed")), SDB_IO);
+    ck_assert_int_lt(sdb_savepoint_set(txn, &savepoint), SDB_OK);
+    sdb_txn_abort(txn);
+    sdb_text_close(text);
+    member_crash(former, 1);
+}
+END_TEST
+
 START_TEST(sql_and_models_replicate)
 {
     const unsigned steps = suite_counts(100, 300, 6000);
@@ -289,5 +312,6 @@ TCase *random_cases(void)
     tcase_set_timeout(cases, suite_count(60, 600));
     tcase_add_test(cases, keys_replicate);
     tcase_add_test(cases, sql_and_models_replicate);
+    tcase_add_test(cases, a_failure_to_seed_ids_after_a_change_of_role_is_an_error);
     return cases;
 }
