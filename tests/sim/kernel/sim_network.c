@@ -11,7 +11,10 @@
 
 #define RETRANSMISSION_MAX_NS (400 * SIM_MS)
 
-enum { SLOW_FACTOR = 50, SLOW_ONE_IN = 100 };
+/* Longer delays come from partitions, which end. Here they would cause elections for ever. */
+#define SLOW_DELAY_NS (20 * SIM_MS)
+
+enum { SLOW_ONE_IN = 100 };
 
 static struct flow *busy_flows;
 static uint64_t next_due_ns = SIM_FOREVER;
@@ -46,7 +49,7 @@ static uint64_t choose_delay(void)
 {
     const uint64_t usual_ns = (uint64_t)sim_knob_scale("latency_us", 10, 5000) * SIM_US;
 
-    return sim_scale(usual_ns / 8, sim_one_in(SLOW_ONE_IN) ? SLOW_FACTOR * usual_ns : usual_ns);
+    return sim_scale(usual_ns / 8, sim_one_in(SLOW_ONE_IN) ? SLOW_DELAY_NS : usual_ns);
 }
 
 struct segment *flow_send(struct flow *flow, enum segment_kind kind, size_t size)

@@ -8,7 +8,8 @@
 #include "tests/sim/workload/replicated.h"
 
 #define POLL_NS (20 * SIM_MS)
-#define CONVERGENCE_NS (120 * SIM_SECOND)
+/* A snapshot has one chunk in flight, which takes minutes with tiny chunks on a slow network. */
+#define CONVERGENCE_NS (1200 * SIM_SECOND)
 
 static struct member *members; /* only in the supervisor */
 

@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 #include <sdb/client.h>
+#include <sdb/prepared.h>
 #include <sdb/replica.h>
 #include <string.h>
 
@@ -226,6 +227,16 @@ static void work(struct running_member *m)
 
 /* ---- converging ---- */
 
+/* One that a killed client has left may lock every keyspace. */
+static void abort_prepared(struct client *client)
+{
+    sdb_prepared_info info = {.size = sizeof info};
+
+    while (CALL(client, sdb_prepared_next(client->db, NULL, &info)) == SDB_OK &&
+           CALL(client, sdb_prepared_abort(client->db, info.id)) == SDB_OK)
+        continue;
+}
+
 static bool has_converged(struct client *client, uint64_t moment)
 {
     sdb_keyspace *keyspace = has_data(client) ? find_keyspace(client, PROBE_KEYSPACE) : NULL;
@@ -236,8 +247,10 @@ static bool has_converged(struct client *client, uint64_t moment)
     const sdb_status status =
         CALL(client, sdb_get_copy(keyspace, LAST_KEY, value, sizeof value, &size));
 
-    if (status == SDB_NOTFOUND && !client->is_readonly && client_leads(client))
+    if (status == SDB_NOTFOUND && !client->is_readonly && client_leads(client)) {
+        abort_prepared(client);
         (void)SUCCEEDS(client, sdb_put(NULL, keyspace, LAST_KEY, LAST_KEY));
+    }
     if (status != SDB_OK) return false;
     note_caught_up(moment);
     return verify_models(client, next_moment());
