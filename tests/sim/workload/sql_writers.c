@@ -221,14 +221,14 @@ static bool resolve_doubts(struct sql_writer *w)
     if (!set_durability(w, SDB_DURABILITY_FULL) || run_sql(&w->connection, "BEGIN") != SDB_OK ||
         !read_all_tables(&s) || !write_fence(w) || run_sql(&w->connection, "COMMIT") != SDB_OK)
         return false;
-    const uint32_t floor = partition_floor(w->partition, next_moment());
-    uint32_t found = s.versions[w->number];
+    const uint32_t *stamps = w->partition->chain[s.versions[w->number]]->stamps;
+    uint32_t found = partition_floor(w->partition, next_moment());
 
-    /* A read that may lag matches the oldest of equal versions. */
-    if (floor > found && memcmp(w->partition->chain[floor]->stamps,
-                                w->partition->chain[found]->stamps, stamps_bytes(w->model)) == 0)
-        found = floor;
-    if (floor > found)
+    /* A read that may lag matches the oldest of equal versions, which may be below the floor. */
+    while (found < w->partition->count &&
+           memcmp(w->partition->chain[found]->stamps, stamps, stamps_bytes(w->model)) != 0)
+        found++;
+    if (found == w->partition->count)
         sim_fail("%s: a transaction has overwritten a later commit of partition %u without a "
                  "conflict", w->connection.client->name, w->number);
     w->partition->count = found + 1;
