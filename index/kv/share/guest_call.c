@@ -285,8 +285,6 @@ sdb_status sdb__call_attempt(struct call *call)
     if (call->is_late) return SDB_BUSY;
     /* After a reply that was not read, the guest cannot know what the session holds. */
     sdb__guest_disconnect(guest, call->epoch);
-    sdb__channel_close(&lane->channel); /* the owner admits no new session while this one is open */
-    lane->epoch = 0;
     if (result == CHANNEL_TIMEOUT && sdb__guest_has_given_up(guest, &lane->link.address))
         result = CHANNEL_CLOSED;
     if (result == CHANNEL_TIMEOUT) return sdb__guest_fail_timeout(guest, lane->link.pid);
@@ -343,6 +341,9 @@ sdb_status sdb__call_run_directly(struct call *call)
             call->ticket = NULL;
         }
         if (!call->is_lost) return status;
+        /* The owner admits no new session while a channel of the old one is open. */
+        sdb__channel_close(&call->lane->channel);
+        call->lane->epoch = 0;
         if (!is_bound) continue;
         if (call->is_posted) return SDB_OK;
         if (!txn || call->is_commit || call->is_final) return sdb__guest_fail_lost(guest);

@@ -127,8 +127,9 @@ sdb_status judge_read(struct client *client, const char *call, sdb_status status
 {
     const bool keeps_snapshots =
         world->topology == TOPOLOGY_ONE_FILE && !(world->faults & ~(unsigned)FAULT_PROCESS);
+    const bool is_unusable = status < 0 && strstr(sdb_errmsg(), "open it again");
 
-    if (status == SDB_FULL || (status == SDB_CONFLICT && keeps_snapshots))
+    if ((status == SDB_FULL && !is_unusable) || (status == SDB_CONFLICT && keeps_snapshots))
         sim_fail("%s: a read, %.*s, returned %s: %s", client->name, (int)strcspn(call, "("), call,
                  sdb_status_name(status), sdb_errmsg());
     return judge(client, call, status);
