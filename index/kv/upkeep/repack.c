@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
 #include "index/btree/btree_repack.h"
+#include "index/kv/core/sharing.h"
 
 enum {
     CHECKPOINT_MIN_BYTES = 256 * 1024,
@@ -163,6 +164,8 @@ sdb_status sdb__db_repack(sdb_db *db, struct passed_over *damage, sdb_progress_f
     plan_checkpoint(&p);
     TRY(repack_tree(&p, NULL));
     while (p.steps < p.steps_max && (keyspace = next_keyspace(db, &index, after)) != NULL) {
+        /* A deposed handle also lists the next owner's keyspaces, which have no tree here. */
+        if (sdb__share_is_deposed(db)) return sdb__share_fail_deposed(db);
         TRY(keyspace->lsm ? compact(&p, keyspace) : repack_tree(&p, keyspace));
         after = keyspace->tree.id;
     }

@@ -8,6 +8,7 @@
  */
 #include <sdb/recover.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "tests/sim/workload/nemesis.h"
 
@@ -40,7 +41,9 @@ static bool can_use(struct client *client)
 
     if (!keyspace) return false;
     if (client->is_readonly) return verify_models(client, next_moment());
-    return SUCCEEDS(client, sdb_put(NULL, keyspace, slice_of("k", 1), slice_of("v", 1)));
+    /* A transaction that ran out of memory and stayed prepared may lock every key. */
+    return SUCCEEDS(client, sdb_put(NULL, keyspace, slice_of("k", 1), slice_of("v", 1))) ||
+           strstr(sdb_errmsg(), "the prepared transaction");
 }
 
 static void probe(struct client *client)
