@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # run_sim.sh SRCDIR TARGET: runs the simulator for a make target, in its build directory. It prints
 # TAP. README.md describes the targets, and the variables that it takes from the environment.
+# shellcheck disable=SC2317 # `check` calls the functions
 set -u
 src=$(cd "$1" && pwd) || exit 1
 simulator=./tests/sim/simulator

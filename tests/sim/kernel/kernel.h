@@ -81,8 +81,8 @@ struct sim_thread {
     void *argument, *result;
     char *stack, *tls;
     void *frame; /* where it last left the processor */
-    int saved_errno;
     locale_t saved_locale;
+    int saved_errno;
     unsigned held_count, held[HELD_LOCKS_MAX];
     jmp_buf context;
 };
