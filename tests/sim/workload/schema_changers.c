@@ -37,11 +37,11 @@ static bool toggle_model_index(struct connection *c, const struct access_path *p
 
 static bool change_index(struct sql_model *model, struct connection *c)
 {
-    const struct access_path *path = choose_path(model);
+    const struct access_path *path = choose_path(model, true);
     const bool is_in_txn = sim_one_in(3);
 
     if (path && path->create) return toggle_model_index(c, path);
-    if (!path || !path->definition || (is_in_txn && run_sql(c, "BEGIN") != SDB_OK)) return false;
+    if (!path || (is_in_txn && run_sql(c, "BEGIN") != SDB_OK)) return false;
     if (!sim_one_in(3) && run_sql(c, "DROP INDEX IF EXISTS %s", path->name) != SDB_OK) return false;
     if (!is_in_txn) pause_briefly(c);
     return create_index(c, path) && (!is_in_txn || end_transaction(c));
@@ -77,12 +77,13 @@ static bool is_rebuilt(const struct table *table)
 /* A rebuild would remove the column, so a table gets only one of the two. */
 static bool alter_columns(struct sql_model *model, struct connection *c)
 {
-    const struct table *t = &sql_tables[choose_table(model)];
+    const enum table_number number = choose_table(model, CAN_ALTER);
+    const struct table *t = sql_tables + number;
     char name[NAME_BYTES], renamed[NAME_BYTES];
 
     new_name(name);
     new_name(renamed);
-    return (t->abilities & CAN_ALTER) && !is_rebuilt(t) &&
+    return number != TABLE_COUNT && !is_rebuilt(t) &&
            run_sql(c, "ALTER TABLE %s ADD COLUMN %s INTEGER %s", t->name, name,
                    t->abilities & LACKS_DEFAULTS ? "" : "DEFAULT 7") == SDB_OK &&
            check_new_column(c, t, name) &&
@@ -94,11 +95,12 @@ static bool alter_columns(struct sql_model *model, struct connection *c)
 /* Replaces a table with a copy. A write that commits in between must make one of the two fail. */
 static bool rebuild_table(struct sql_model *model, struct connection *c)
 {
-    const struct table *t = &sql_tables[choose_table(model)];
+    const enum table_number number = choose_table(model, CAN_REBUILD);
+    const struct table *t = sql_tables + number;
     char name[NAME_BYTES], columns[100];
 
     new_name(name);
-    if (!is_rebuilt(t)) return false;
+    if (number == TABLE_COUNT) return false;
     (void)snprintf(columns, sizeof columns, "%s%s%s", t->key_columns ? t->key_columns : "",
                    t->key_columns ? ", " : "", t->columns);
     return run_sql(c, "BEGIN") == SDB_OK && create_table(c, t, name) &&
@@ -111,7 +113,7 @@ static bool rebuild_table(struct sql_model *model, struct connection *c)
 static bool copy_table(struct sql_model *model, struct connection *c)
 {
     static const char *const engines[] = {"", "ENGINE = LSM", "ENGINE = COLUMN"};
-    const enum table_number number = choose_table(model);
+    const enum table_number number = choose_table(model, 0);
     const struct table *t = &sql_tables[number];
     struct sql_snapshot s = {model, c, next_moment()};
     char name[NAME_BYTES];
@@ -173,7 +175,7 @@ static void change_schema(struct worker *worker)
     struct connection *connection;
     uint64_t count = 0;
 
-    for (uint64_t left = sim_scale(1, 30); left && client_goes_on(worker->client); left--)
+    for (uint64_t left = sim_scale(1, 10); left && client_goes_on(worker->client); left--)
         if (!sim_await(worker->model, SIM_SECOND)) break;
     for (const struct schema_task *t = tasks; t < tasks + sizeof tasks / sizeof *tasks; t++)
         if (sim_flag(t->name, t->percent) && sim_one_in(++count)) chosen = t;

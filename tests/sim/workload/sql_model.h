@@ -131,9 +131,9 @@ struct placeholders placeholders_of(const struct table *table);
 bool create_table(struct connection *connection, const struct table *table, const char *name);
 bool create_index(struct connection *connection, const struct access_path *path);
 bool path_is_chosen(const struct sql_model *model, const struct access_path *path);
-/* These choose among what the seed has. choose_path may return NULL. */
-enum table_number choose_table(const struct sql_model *model);
-const struct access_path *choose_path(const struct sql_model *model);
+/* These choose among what the seed has. They return TABLE_COUNT or NULL if nothing qualifies. */
+enum table_number choose_table(const struct sql_model *model, unsigned abilities);
+const struct access_path *choose_path(const struct sql_model *model, bool must_be_index);
 void *create_sql_model(struct client *client);
 
 /* ---- sql_model.c ---- */

@@ -100,8 +100,8 @@ bool read_all_tables(struct sql_snapshot *s)
 
 bool run_some_query(struct sql_snapshot *s)
 {
-    const struct access_path *path = sim_one_in(3) ? NULL : choose_path(s->model);
-    const enum table_number table = choose_table(s->model);
+    const struct access_path *path = sim_one_in(3) ? NULL : choose_path(s->model, false);
+    const enum table_number table = choose_table(s->model, 0);
 
     return path ? read_through(s, path) : read_table(s, table, sql_tables[table].name);
 }

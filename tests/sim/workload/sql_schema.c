@@ -191,29 +191,36 @@ static bool has_flag(const char *prefix, const char *name, unsigned percent)
     return sim_flag(knob, percent);
 }
 
+static bool is_index(const struct access_path *path)
+{
+    return path->definition || path->create;
+}
+
 bool path_is_chosen(const struct sql_model *model, const struct access_path *path)
 {
     if (!model->has_table[path->table]) return false;
-    return (!path->definition && !path->create) || has_flag("index", path->name, 40);
+    return !is_index(path) || has_flag("index", path->name, 40);
 }
 
-enum table_number choose_table(const struct sql_model *model)
+enum table_number choose_table(const struct sql_model *model, unsigned abilities)
 {
-    enum table_number chosen = TABLE_ITEMS;
+    enum table_number chosen = TABLE_COUNT;
     uint64_t count = 0;
 
     for (enum table_number t = 0; t < TABLE_COUNT; t++)
-        if (model->has_table[t] && sim_one_in(++count)) chosen = t;
+        if (model->has_table[t] && !(abilities & ~sql_tables[t].abilities) && sim_one_in(++count))
+            chosen = t;
     return chosen;
 }
 
-const struct access_path *choose_path(const struct sql_model *model)
+const struct access_path *choose_path(const struct sql_model *model, bool must_be_index)
 {
     const struct access_path *chosen = NULL;
     uint64_t count = 0;
 
     for (const struct access_path *p = access_paths; p->name; p++)
-        if (path_is_chosen(model, p) && sim_one_in(++count)) chosen = p;
+        if (path_is_chosen(model, p) && (!must_be_index || is_index(p)) && sim_one_in(++count))
+            chosen = p;
     return chosen;
 }
 

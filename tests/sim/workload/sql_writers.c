@@ -35,8 +35,8 @@ struct change {
 static struct change choose_change(struct sql_writer *w)
 {
     const unsigned rows = w->model->row_count;
-    struct change c = {(enum change_kind)sim_below(CHANGE_DELETE + 1), choose_table(w->model),
-                       .stamp = ++w->model->last_stamp};
+    struct change c = {(enum change_kind)sim_below(CHANGE_DELETE + 1),
+                       choose_table(w->model, 0), .stamp = ++w->model->last_stamp};
     const unsigned size = sim_one_in(3) ? 1 : (unsigned)sim_scale(1, rows);
 
     if (c.table == TABLE_NOTES) c.table = TABLE_ITEMS;
