@@ -111,9 +111,13 @@ sdb_status sdb__ann_schedule(struct ann *ann, sdb_txn *txn, uint64_t changes)
     const struct ann_key prefix = ann_tag_key(ANN_PENDING);
     uint64_t pending = 0;
 
-    if (changes < ANN_MERGE_OVERDUE)
-        TRY(sdb_count_approx(ann->store.keyspace, &(sdb_range){.prefix = ann_key_slice(&prefix)},
-                             &pending));
+    /* An index that was dropped meanwhile needs no merge, and the commit reports the conflict. */
+    if (changes < ANN_MERGE_OVERDUE) {
+        const sdb_status status = sdb_count_approx(
+            ann->store.keyspace, &(sdb_range){.prefix = ann_key_slice(&prefix)}, &pending);
+
+        if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    }
     pending += changes;
     return sdb__model_schedule(ann->store.model, txn,
                                pending >= ANN_MERGE_OVERDUE ? MODEL_OVERDUE

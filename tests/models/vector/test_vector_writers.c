@@ -195,6 +195,20 @@ START_TEST(threads_write_without_conflicts)
 }
 END_TEST
 
+START_TEST(a_writer_of_a_dropped_index_gets_a_conflict)
+{
+    static struct vector_model model;
+    sdb_sql *writer;
+
+    OK(sdb_sql_open(db, NULL, &writer));
+    run(writer, "BEGIN");
+    OK(model_write(writer, &model, 1, 1));
+    DO("DROP INDEX near");
+    ck_assert_int_eq(sdb_sql_exec(writer, "COMMIT", NULL, NULL), SDB_CONFLICT);
+    sdb_sql_close(writer);
+}
+END_TEST
+
 static TCase *writer_cases(const char *name, void (*fixture)(void))
 {
     TCase *cases = tcase_create(name);
@@ -207,6 +221,7 @@ static TCase *writer_cases(const char *name, void (*fixture)(void))
     }
     tcase_add_test(cases, a_merge_does_not_conflict_with_a_change_of_the_same_row);
     tcase_add_test(cases, a_serializable_search_conflicts_with_a_new_row);
+    tcase_add_test(cases, a_writer_of_a_dropped_index_gets_a_conflict);
     tcase_add_test(cases, threads_write_without_conflicts);
     return cases;
 }
