@@ -72,7 +72,8 @@ static sdb_status try_as_step(struct model *model, model_work_fn work, void *con
     TRY(sdb__maintenance_begin_step(m, is_optional));
     status = step_locked(model, work, context);
     sdb__maintenance_end_step(m);
-    return status;
+    /* A drop can commit during the step, and leaves nothing to maintain. */
+    return status == SDB_NOTFOUND && sdb__model_is_dropped(model) ? SDB_OK : status;
 }
 
 sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work, void *context)

@@ -428,6 +428,34 @@ static sdb_status step_until_awaited(struct model *model, sdb_txn *txn,
     return SDB_OK;
 }
 
+static pthread_t dropper;
+
+static void *drop_keyspace(void *keyspace)
+{
+    MUST(sdb_keyspace_drop(keyspace));
+    return NULL;
+}
+
+static sdb_status step_into_a_drop(struct model *model, sdb_txn *txn,
+                                   enum model_backlog *out_backlog)
+{
+    *out_backlog = MODEL_DUE;
+    ck_assert_int_eq(pthread_create(&dropper, NULL, drop_keyspace, model->keyspace), 0);
+    while (!sdb__model_is_dropped(model)) sdb__clock_sleep_ns(100000);
+    return sdb_put(txn, model->keyspace, (sdb_slice){"k", 1}, (sdb_slice){"v", 1});
+}
+
+START_TEST(maintenance_ends_without_an_error_if_the_model_is_dropped)
+{
+    static const struct model_type type = {.name = "test model", .step = step_into_a_drop};
+    struct model *model;
+
+    OK(sdb__model_open(kv_keyspace(db, "dropped"), &type, &model));
+    OK(sdb__model_maintain(model->keyspace, 0));
+    ck_assert_int_eq(pthread_join(dropper, NULL), 0);
+}
+END_TEST
+
 static void begin_long_step(void)
 {
     static const struct model_type type = {.name = "test model", .step = step_until_awaited};
@@ -495,6 +523,7 @@ int main(void)
     tcase_add_loop_test(alone, a_keyspace_lock_stops_writers_and_steps_but_ignores_earlier_steps,
                         0, 2);
     tcase_add_test(alone, an_older_transaction_reads_a_dropped_index);
+    tcase_add_test(alone, maintenance_ends_without_an_error_if_the_model_is_dropped);
     tcase_add_test(alone, steps_go_on_beside_an_old_reader);
     tcase_add_test(alone, commits_bound_the_backlog_without_the_thread);
     tcase_add_test(alone, a_transaction_merges_its_own_deltas);
