@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/use_guard.h"
 
 /* ---- methods ------------------------------------------------------------------------------ */
@@ -279,8 +280,7 @@ static sdb_status open_keyspaces(struct instance *instance, sdb_keyspace *first)
         sdb_status status;
 
         sdb__method_keyspace_name(first, i, name);
-        status = sdb_keyspace_open(instance->db, name, SDB_KEYSPACE_MUST_EXIST,
-                                   &instance->keyspaces[i]);
+        status = sdb__keyspace_companion(first, name, &instance->keyspaces[i]);
         if (status == SDB_NOTFOUND)
             return FAIL(SDB_INVALID, "cannot open %s: its keyspace %s was dropped", instance->name,
                         name);
@@ -294,8 +294,7 @@ static sdb_keyspace *ref_keyspace(const struct method_ref *ref)
     return ref->index ? ref->index->keyspace : ref->table->keyspace;
 }
 
-bool sdb__method_predates(const struct sdb_sql *sql, const struct method *method,
-                          const struct table *table)
+bool sdb__method_predates(const struct method *method, const struct table *table)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_keyspace *extra;
@@ -303,8 +302,7 @@ bool sdb__method_predates(const struct sdb_sql *sql, const struct method *method
 
     if (!method->upgrade_advice) return false;
     sdb__method_keyspace_name(table->keyspace, 1, name);
-    ASIDE(status = sdb_keyspace_open(sql->databases[table->database].db, name,
-                                     SDB_KEYSPACE_MUST_EXIST, &extra));
+    ASIDE(status = sdb__keyspace_companion(table->keyspace, name, &extra));
     return status == SDB_NOTFOUND;
 }
 
@@ -371,7 +369,7 @@ static sdb_status open_instance(struct sdb_sql *sql, const struct method_ref *re
     if (!method)
         return FAIL(SDB_INVALID, "no such %s: %s%s", ref->index ? "index method" : "module", name,
                     sdb__feature_hint(name));
-    if (sdb__method_predates(sql, method, ref->table))
+    if (sdb__method_predates(method, ref->table))
         return FAIL(SDB_INVALID, "table %s was stored without the module %s; %s", ref->table->name,
                     name, method->upgrade_advice);
     o = sdb__mem_zalloc(sql->allocator, 1, sizeof *o);

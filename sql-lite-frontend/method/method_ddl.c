@@ -206,7 +206,7 @@ static sdb_status check_one(struct run *run, struct method_ref ref)
     sdb_status status;
 
     if (method ? !method->check : !ref.index) return SDB_OK;
-    if (method && sdb__method_predates(run->sql, method, ref.table)) return SDB_OK;
+    if (method && sdb__method_predates(method, ref.table)) return SDB_OK;
     status = sdb__instance_get(run->sql, &ref, false, &o);
     if (status == SDB_OK) {
         status = o->instance.method->check ? run_check_of(run, o) : SDB_OK;

@@ -73,6 +73,13 @@ SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint
                                       unsigned count, take_fn take, void *context);
 
 /*
+ * Opens the keyspace `name` that was created to go with `first`. It may have been dropped since,
+ * and both names may have been used again. SDB_NOTFOUND: there is none.
+ */
+SDB_MUST_USE sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name,
+                                                sdb_keyspace **out);
+
+/*
  * The keyspace that had a name for a transaction's snapshot, though it may have been dropped since;
  * else the one that has it now. SDB_NOTFOUND.
  */

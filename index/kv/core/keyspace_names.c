@@ -295,6 +295,27 @@ sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace
     return SDB_OK;
 }
 
+sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, sdb_keyspace **out)
+{
+    sdb_db *db = first->db;
+    sdb_status status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out);
+
+    if (status < SDB_OK || (status == SDB_OK && !atomic_load(&first->dropped))) return status;
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t i = 0; i < db->keyspace_count; i++) {
+        sdb_keyspace *later = db->keyspaces[i]; /* they are in the order of their creation */
+
+        if (later->tree.id <= first->tree.id) continue;
+        if (strcmp(later->name, first->name) == 0) break;
+        if (strcmp(later->name, name) != 0) continue;
+        *out = later;
+        status = SDB_OK;
+        break;
+    }
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return status;
+}
+
 uint32_t sdb__keyspaces_mark(sdb_db *db)
 {
     uint32_t mark;

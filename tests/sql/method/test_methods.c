@@ -243,6 +243,23 @@ START_TEST(clean_up_drops_only_the_keyspaces_of_dropped_objects)
 }
 END_TEST
 
+/* `_i`: whether another table then takes the names of its keyspaces. */
+START_TEST(an_older_transaction_reads_all_keyspaces_of_a_dropped_table)
+{
+    sdb_sql *dropper = sql;
+
+    DO("CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('old')");
+    connect_with_toys();
+    GIVES("BEGIN; SELECT count(*) FROM t", "3");
+    OK(sdb_sql_exec(dropper, "DROP TABLE f", NULL, NULL));
+    if (_i)
+        OK(sdb_sql_exec(dropper, "CREATE VIRTUAL TABLE f USING fts5(a);"
+                                 "INSERT INTO f VALUES ('new')", NULL, NULL));
+    GIVES("SELECT a FROM f; SELECT a FROM f('old'); COMMIT", "old;old");
+    sdb_sql_close(dropper);
+}
+END_TEST
+
 START_TEST(a_missing_method_blocks_only_its_own_objects)
 {
     sdb_sql_close(sql);
@@ -364,6 +381,7 @@ int main(void)
     tcase_add_test(cases, single_row_statements_share_one_flush);
     tcase_add_test(cases, rollbacks_keep_exactly_the_earlier_buffered_rows);
     tcase_add_test(cases, clean_up_drops_only_the_keyspaces_of_dropped_objects);
+    tcase_add_loop_test(cases, an_older_transaction_reads_all_keyspaces_of_a_dropped_table, 0, 2);
     tcase_add_test(cases, a_missing_method_blocks_only_its_own_objects);
     tcase_add_test(cases, a_running_query_outlives_the_drop_of_its_table);
     tcase_add_test(cases, unsupported_statements_are_refused);
