@@ -26,6 +26,12 @@ struct entry {
     uint64_t expiry_ms;
 };
 
+/* When a process whose reads may lag first saw a version. Its successor starts afresh. */
+struct sighting {
+    const struct sim_process *process;
+    uint64_t moment;
+};
+
 struct version {
     uint32_t id, range, number;
     const struct version *parent;
@@ -35,6 +41,7 @@ struct version {
     uint64_t seen_moment;        /* when it was first read; or 0 */
     const struct sim_process *witness; /* that has read it */
     uint64_t confirmed_moment;   /* when it was acknowledged, or read by a second process; or 0 */
+    struct sighting sightings[SIM_MACHINES_MAX];
     uint16_t after[RANGES_MAX];  /* the versions of other ranges that were confirmed before it */
     uint16_t hot_keys[4];        /* some that it changes */
     bool is_offered;             /* its commit has begun */
@@ -93,6 +100,10 @@ struct version *version_of_head(struct range_model *model, const struct client *
                                 unsigned range, const sdb_slice *value);
 /* The number of the oldest version that a read which began at `moment` may show. */
 uint32_t range_floor(const struct range *range, uint64_t moment);
+/* The same for a read in this process, which may lag. */
+uint32_t range_read_floor(const struct range *range, uint64_t moment);
+/* When this process could first rely on seeing the version; or 0. */
+uint64_t version_seen_here(const struct version *version);
 uint32_t range_last_confirmed(const struct range *range);
 void range_mark_seen(struct range *range, uint32_t number);
 void range_confirm(struct range *range, uint32_t number);
