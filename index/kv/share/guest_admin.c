@@ -52,6 +52,7 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
 {
     const uint64_t version = sdb__wire_get(in, UINT64_MAX);
     const bool is_full = sdb__wire_get(in, 1);
+    const uint64_t floor = sdb__wire_get(in, UINT64_MAX);
     const uint64_t listing = atomic_fetch_add(&db->catalog_version, 1) + 1;
 
     while (wire_has_more(in)) {
@@ -69,10 +70,12 @@ static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
         if (dropped) mark_dropped(keyspace, dropped);
     }
     TRY(sdb__wire_finish(in));
-    /* One that is missing was dropped before the owner's snapshots, but after an old engine's. */
+    /*
+     * One that is missing was dropped by commit `floor`, and no snapshot that began under this
+     * owner is older than that. A later number would make such a snapshot find it by its name.
+     */
     for (size_t i = 0; is_full && i < db->keyspace_count; i++)
-        if (db->keyspaces[i]->version != listing)
-            mark_dropped(db->keyspaces[i], sdb__snapshot_visible(db));
+        if (db->keyspaces[i]->version != listing) mark_dropped(db->keyspaces[i], floor);
     atomic_store(&db->guest->catalog_version, version);
     return SDB_OK;
 }

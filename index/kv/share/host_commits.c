@@ -157,6 +157,7 @@ void sdb__share_recovered(sdb_db *db)
     struct board *board = db->host ? db->host->board : NULL;
     const uint64_t commit = db->last_commit;
 
+    if (db->host) db->host->recovered_commit = commit;
     if (!board) return;
     if (board->logged < commit) { /* a handle that does not use this board has committed */
         board->last_write = commit;

@@ -47,6 +47,7 @@ sdb_status sdb__serve_catalog(struct request *r)
     const uint64_t base = r->session->host->catalog_base;
     const uint64_t known = sdb__wire_get(&r->in, UINT64_MAX) - base;
     const uint64_t oldest = sdb__snapshot_oldest(r->db);
+    const uint64_t recovered = r->session->host->recovered_commit;
     sdb_db *db = r->db;
     bool is_full;
 
@@ -55,6 +56,7 @@ sdb_status sdb__serve_catalog(struct request *r)
     is_full = known > atomic_load(&db->catalog_version);
     sdb__wire_put(r->out, base + atomic_load(&db->catalog_version));
     sdb__wire_put(r->out, is_full);
+    sdb__wire_put(r->out, oldest > recovered ? oldest : recovered);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *keyspace = db->keyspaces[i];
         const uint64_t dropped = atomic_load(&keyspace->dropped);

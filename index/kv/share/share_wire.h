@@ -17,12 +17,12 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 10 };
+enum { PROTOCOL_VERSION = 11 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
     REQUEST_PING,
-    REQUEST_CATALOG, /* known version -> version, is_full, {id, dropped, ttl, name}... */
+    REQUEST_CATALOG, /* known version -> version, is_full, floor, {id, dropped, ttl, name}... */
     REQUEST_BEGIN,   /* flags, RESUME_ flags, commit, time, [board] -> id, commit, time */
     REQUEST_END,     /* commits */
     REQUEST_GET,     /* keyspace, key, wants value -> expiry, value */
