@@ -319,14 +319,17 @@ static bool is_layer(const struct scan *scan, unsigned slot)
 
 /*
  * True when a slot's value has expired for the snapshot. One that knows of no expiries costs a
- * branch.
+ * branch. A dropped LSM keyspace that a new owner has restored is one tree, with tombstones in it.
  */
 static bool slot_is_gone(struct scan *scan, unsigned slot)
 {
     struct bytes payload;
     enum node_kind kind;
 
-    if (scan->snapshot->now_ms == 0 || scan->kind != SCAN_WHOLE) return false;
+    if (!(scan->snapshot->now_ms |
+          atomic_load_explicit(&scan->keyspace->dropped, memory_order_relaxed)) ||
+        scan->kind != SCAN_WHOLE)
+        return false;
     payload = node_payload(scan->leaf.node, slot, &kind);
     return has_expired(scan, node_take_expiry(&kind, &payload));
 }

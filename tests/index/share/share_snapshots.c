@@ -102,6 +102,25 @@ START_TEST(snapshots_agree_with_a_model)
 }
 END_TEST
 
+START_TEST(dropped_lsm_keyspace_shows_no_deleted_key_under_the_next_owner)
+{
+    sdb_db *owner = share_open(0), *guest = share_open(0);
+    struct contents c = {.keyspace = kv_make(guest, "k", SDB_ENGINE_LSM), .seeds = {8, 0, 8}};
+
+    for (uint64_t key = 0; key < 3; key++)
+        OK(sdb_put(NULL, c.keyspace, ROWID(key), (sdb_slice){"", 0}));
+    OK(sdb_compact(c.keyspace, 0, NULL, NULL));
+    OK(sdb_del(NULL, c.keyspace, ROWID(1)));
+    c.txn = kv_begin(guest, SDB_TXN_READ);
+    OK(sdb_keyspace_drop(c.keyspace));
+    OK(sdb_checkpoint(guest));
+    OK(sdb_close(owner));
+    expect_scan(&c);
+    sdb_txn_abort(c.txn);
+    OK(sdb_close(guest));
+}
+END_TEST
+
 /* Every request needs the host's mutex, so a read that sent one would never return. */
 START_TEST(cached_read_needs_no_request)
 {
@@ -195,6 +214,7 @@ TCase *share_snapshot_case(void)
 #ifndef __SANITIZE_THREAD__ /* like the other takeover tests */
     tcase_add_loop_test(tcase, snapshots_agree_with_a_model, 0, 2);
 #endif
+    tcase_add_test(tcase, dropped_lsm_keyspace_shows_no_deleted_key_under_the_next_owner);
     tcase_add_test(tcase, cached_read_needs_no_request);
     tcase_add_test(tcase, overwritten_record_is_a_miss);
     tcase_add_loop_test(tcase, reads_beside_commits_are_whole_and_fresh, 0, 2);
