@@ -131,16 +131,12 @@ static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct b
     return status;
 }
 
-/* SDB_EXISTS if another thread or process was first. */
-static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,
-                       sdb_durability durability)
+static sdb_status make_as_owner(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,
+                                sdb_durability durability)
 {
     uint8_t options[PACKING_SIZE];
     uint32_t id;
 
-    if (db_is_guest(db))
-        return GUEST_ADMIN(db, ADMIN_MAKE, .name = name, .a = packing, .b = ttl_ms,
-                           .durability = durability);
     put_u32(options, packing);
     (void)pthread_mutex_lock(&db->keyspace_lock);
     id = db->next_keyspace; /* the loser of a race for the name wastes a number */
@@ -151,6 +147,39 @@ static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t 
                     db->path);
     return commit_op(db, OP_MAKE, id, text(name),
                      (struct bytes){options, packing ? sizeof options : 0}, ttl_ms, durability);
+}
+
+/*
+ * SDB_EXISTS if another thread or process was first. The owner must stay the owner from choosing
+ * the id to the commit, because a guest's commit cannot create or drop a keyspace.
+ */
+static sdb_status make(sdb_db *db, const char *name, uint32_t packing, uint64_t ttl_ms,
+                       sdb_durability durability)
+{
+    sdb_status status;
+
+    if (!sdb__share_hold(db))
+        return db->guest ? GUEST_ADMIN(db, ADMIN_MAKE, .name = name, .a = packing, .b = ttl_ms,
+                                       .durability = durability)
+                         : sdb__share_fail_deposed(db);
+    status = make_as_owner(db, name, packing, ttl_ms, durability);
+    sdb__share_release(db);
+    return status;
+}
+
+static sdb_status drop(sdb_keyspace *keyspace, sdb_durability durability)
+{
+    const struct bytes none = {NULL, 0};
+    sdb_db *db = keyspace->db;
+    sdb_status status;
+
+    if (!sdb__share_hold(db))
+        return db->guest
+                   ? GUEST_ADMIN(db, ADMIN_DROP, .keyspace = keyspace, .durability = durability)
+                   : sdb__share_fail_deposed(db);
+    status = commit_op(db, OP_DROP, keyspace->tree.id, none, none, 0, durability);
+    sdb__share_release(db);
+    return status;
 }
 
 sdb_keyspace *sdb__keyspace_unlisted(const sdb_db *db, struct bytes name)
@@ -257,11 +286,7 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     leaked = atomic_load(&keyspace->db->leaked);
-    if (db_is_guest(keyspace->db))
-        TRY(GUEST_ADMIN(keyspace->db, ADMIN_DROP, .keyspace = keyspace, .durability = durability));
-    else
-        TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
-                      (struct bytes){NULL, 0}, 0, durability));
+    TRY(drop(keyspace, durability));
     attachment = atomic_load(&keyspace->attachment);
     if (attachment) {
         sdb__maintenance_lock(&keyspace->db->maintenance);
