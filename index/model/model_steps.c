@@ -18,6 +18,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/model/model_private.h"
 
@@ -72,8 +73,10 @@ static sdb_status try_as_step(struct model *model, model_work_fn work, void *con
     TRY(sdb__maintenance_begin_step(m, is_optional));
     status = step_locked(model, work, context);
     sdb__maintenance_end_step(m);
-    /* A drop can commit during the step, and leaves nothing to maintain. */
-    return status == SDB_NOTFOUND && sdb__model_is_dropped(model) ? SDB_OK : status;
+    if (status != SDB_NOTFOUND) return status;
+    /* A drop can commit during the step, also in another process, and leaves nothing to do. */
+    TRY(sdb__guest_refresh(model->db));
+    return sdb__model_is_dropped(model) ? SDB_OK : status;
 }
 
 sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work, void *context)
