@@ -29,7 +29,8 @@ static sdb_status create_keyspaces(struct sdb_stmt *stmt, int database, const sd
         /* A crash during clean-up can leave one whose owner had the same name. */
         if (sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace) == SDB_OK)
             TRY(sdb_keyspace_drop(keyspace));
-        TRY(sdb_keyspace_make(db, name, NULL, &keyspace));
+        /* Unlike sdb_keyspace_make, this also succeeds if a change of owner repeats the call. */
+        TRY(sdb_keyspace_open(db, name, 0, &keyspace));
         TRY(sdb__session_loosen(stmt->sql, database, keyspace));
     }
     return SDB_OK;
