@@ -31,7 +31,9 @@ static sdb_status find_indexed_column(struct indexed_column *c, const sdb_keyspa
 
         if (made->keyspace != index) continue;
         TRY(sdb__schema_parse(c->schema, made->entry.table));
-        if (!made->index || made->index->parts[0].column < 0) break;
+        if (!made->index || made->index->parts[0].column < 0)
+            return FAIL(SDB_CORRUPT, "the schema has no column for the vector index in %s",
+                        sdb_keyspace_name(index));
         c->table = made->index->table;
         c->column = (uint16_t)made->index->parts[0].column;
         c->defaults = sdb__mem_zalloc(c->texts.allocator, c->column + 1u, sizeof *c->defaults);
@@ -39,7 +41,8 @@ static sdb_status find_indexed_column(struct indexed_column *c, const sdb_keyspa
         c->defaults[c->column] = c->table->columns[c->column].missing;
         return SDB_OK;
     }
-    return FAIL(SDB_CORRUPT, "the schema has no column for the vector index in %s",
+    /* A step can begin between the commit of DROP INDEX and the drop of the keyspace. */
+    return FAIL(SDB_CONFLICT, "another transaction has dropped the vector index in %s: retry",
                 sdb_keyspace_name(index));
 }
 
