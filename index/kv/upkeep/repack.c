@@ -91,8 +91,6 @@ static sdb_status take_step(struct repacking *p, sdb_keyspace *keyspace, struct 
     TRY(read_wanted(db, r));
     (void)pthread_mutex_lock(&db->commit_lock);
     status = keyspace && atomic_load(&keyspace->dropped) ? SDB_END : sdb__db_alive(db);
-    /* The handles that a guest adds to the catalog have no trees. */
-    if (status == SDB_OK && db->guest) status = sdb__share_fail_deposed(db);
     if (status == SDB_OK) status = sdb__pager_reserve(db->pager, REPACK_WINDOW + RESERVE_PAGES);
     if (status == SDB_OK)
         status = sdb__btree_repack_step(keyspace ? &keyspace->tree : &db->catalog, r);
