@@ -256,9 +256,10 @@ static void conclude_ledgers(void *model, struct client *client)
     connection_close(&c);
 }
 
+/* A crash can separate a replicated database from the files that it commits with. */
 static bool attaching_is_chosen(void)
 {
-    return sim_flag("attached_files", 25);
+    return world->topology == TOPOLOGY_ONE_FILE && sim_flag("attached_files", 33);
 }
 
 const struct activity attached_writers = {
