@@ -116,7 +116,8 @@ sim-coverage)
     for folder in $core; do
         awk -v folder="$folder" '$1 == "file" && index($2, folder "/") == 1 {
             lines += $5; hit += $5 * $3 / 100 }
-            END { printf "# %s: %.1f %% of %d lines\n", folder, 100 * hit / lines, lines }' coverage.txt
+            END { printf "# %s: %.1f %% of %d lines\n", folder, 100 * hit / lines, lines }' \
+            coverage.txt
     done
     echo "# each file: $PWD/coverage.txt"
     ;;

@@ -62,7 +62,7 @@ void inode_punch(struct inode *inode, uint64_t offset, uint64_t size);
 void inode_resize(struct inode *inode, uint64_t size);
 /* Counts the writable mappings of a range, through which it can change without a call. */
 void inode_count_mapping(struct inode *inode, uint64_t offset, uint64_t size, int change);
-/* After a failure, as on Linux, pages that were not written stay in the cache but count as clean. */
+/* After a failure, as on Linux, pages that were not written stay cached but count as clean. */
 void inode_sync(struct inode *inode, bool fails);
 void inode_lose_power(struct inode *inode);
 

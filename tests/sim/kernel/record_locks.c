@@ -66,8 +66,9 @@ static const struct record_lock *find_conflict(const struct inode *inode,
     uint64_t count = 0;
 
     for (const struct record_lock *lock = inode->locks; lock; lock = lock->next)
-        if (lock->owner != wanted->owner && lock->start < wanted->end && wanted->start < lock->end &&
-            (lock->type == F_WRLCK || wanted->type == F_WRLCK) && sim_one_in(++count))
+        if (lock->owner != wanted->owner && lock->start < wanted->end &&
+            wanted->start < lock->end && (lock->type == F_WRLCK || wanted->type == F_WRLCK) &&
+            sim_one_in(++count))
             chosen = lock;
     return chosen;
 }

@@ -24,7 +24,8 @@ static uint64_t stream;
 struct setting *settings_find(const struct settings *settings, const char *name)
 {
     for (unsigned i = 0; i < settings->count; i++)
-        if (strcmp(settings->items[i].name, name) == 0) return (struct setting *)&settings->items[i];
+        if (strcmp(settings->items[i].name, name) == 0)
+            return (struct setting *)&settings->items[i];
     return NULL;
 }
 

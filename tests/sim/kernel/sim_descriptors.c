@@ -145,7 +145,9 @@ static int count_ready(const struct poll_call *call)
     for (struct pollfd *entry = call->entries; entry < call->entries + call->count; entry++) {
         const struct open_file *file = file_of(call->process, entry->fd);
 
-        entry->revents = (short)(file ? events_of(file, entry->events) : entry->fd < 0 ? 0 : POLLNVAL);
+        entry->revents = (short)(file            ? events_of(file, entry->events)
+                                 : entry->fd < 0 ? 0
+                                                 : POLLNVAL);
         ready += entry->revents != 0;
     }
     return ready;
@@ -216,8 +218,8 @@ ssize_t file_receive(struct open_file *file, struct msghdr *message, int flags)
     ssize_t result;
 
     if (!file->ops->receive) return fail_with(EINVAL);
-    while ((result = file->ops->receive(file, message, flags)) == -EAGAIN && may_wait(file, flags) &&
-           file_await(file, POLLIN, deadline_ns))
+    while ((result = file->ops->receive(file, message, flags)) == -EAGAIN &&
+           may_wait(file, flags) && file_await(file, POLLIN, deadline_ns))
         continue;
     return system_result(result);
 }

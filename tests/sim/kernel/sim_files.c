@@ -18,7 +18,8 @@ static void wait_for_disk(bool is_certain)
 
     if (!max_ns) max_ns = (uint64_t)sim_knob_scale("disk_us", 10, 20000) * SIM_US;
     if (is_certain || sim_one_in(SLOW_ONE_IN))
-        (void)thread_wait((struct wait){"the disk", .deadline_ns = now_ns + sim_scale(SIM_US, max_ns)});
+        (void)thread_wait(
+            (struct wait){"the disk", .deadline_ns = now_ns + sim_scale(SIM_US, max_ns)});
 }
 
 static int check_transfer(const struct open_file *file, int forbidden_mode, const void *memory,
@@ -80,7 +81,8 @@ static ssize_t receive_from_file(struct open_file *file, struct msghdr *message,
 static ssize_t send_to_file(struct open_file *file, const struct msghdr *message, int flags)
 {
     const uint64_t offset = file->flags & O_APPEND ? file->inode->size : file->position;
-    const ssize_t done = write_at(file, message->msg_iov->iov_base, message->msg_iov->iov_len, offset);
+    const ssize_t done =
+        write_at(file, message->msg_iov->iov_base, message->msg_iov->iov_len, offset);
 
     (void)flags;
     if (done > 0) file->position = offset + (uint64_t)done;
@@ -144,7 +146,8 @@ off_t sys_lseek(int fd, off_t offset, int whence)
 
     if (!file) return -1;
     if (whence > SEEK_END) return fail_with(EINVAL);
-    if (whence != SEEK_SET) offset += (off_t)(whence == SEEK_CUR ? file->position : file->inode->size);
+    if (whence != SEEK_SET)
+        offset += (off_t)(whence == SEEK_CUR ? file->position : file->inode->size);
     file->position = (uint64_t)offset;
     return offset;
 }
@@ -162,7 +165,8 @@ int inode_open(struct inode *inode, int flags)
 {
     static const struct file_ops ops = {.receive = receive_from_file, .send = send_to_file,
                                         .release = release_file};
-    struct open_file *file = file_new(&ops, flags & ~(O_CREAT | O_EXCL | O_TRUNC | O_CLOEXEC), NULL);
+    struct open_file *file =
+        file_new(&ops, flags & ~(O_CREAT | O_EXCL | O_TRUNC | O_CLOEXEC), NULL);
 
     file->inode = inode;
     inode->opens++;
@@ -387,8 +391,9 @@ int sys_fstatfs(int fd, struct statfs *out)
     if (!inode) return -1;
     if (inode->is_metered && machine_free_pages(inode->machine) < free_pages)
         free_pages = machine_free_pages(inode->machine);
-    *out = (struct statfs){.f_type = EXT4_SUPER_MAGIC, .f_bsize = PAGE_BYTES, .f_frsize = PAGE_BYTES,
-                           .f_blocks = DISK_PAGES, .f_bfree = free_pages, .f_bavail = free_pages};
+    *out = (struct statfs){.f_type = EXT4_SUPER_MAGIC, .f_bsize = PAGE_BYTES,
+                           .f_frsize = PAGE_BYTES, .f_blocks = DISK_PAGES, .f_bfree = free_pages,
+                           .f_bavail = free_pages};
     return 0;
 }
 

@@ -11,7 +11,8 @@
 enum { FILL_BYTES = 2048, JUNK = 0xa5, POISON = 0xdd, CANARY_BYTES = 8, SMALL_BYTES = 128 };
 enum { LIVE = 0x11fe11fe, FREED = 0x7eed7eed };
 
-static const char canary[CANARY_BYTES] = {'\xc1', '\xc2', '\xc3', '\xc4', '\xc5', '\xc6', '\xc7', 1};
+static const char canary[CANARY_BYTES] = {'\xc1', '\xc2', '\xc3', '\xc4',
+                                          '\xc5', '\xc6', '\xc7', 1};
 
 struct heap_block {
     struct heap_block *next_free;

@@ -154,7 +154,8 @@ static void set_size(struct inode *inode, uint64_t size)
 
 size_t inode_read(const struct inode *inode, void *buffer, size_t size, uint64_t offset)
 {
-    const ssize_t done = offset < inode->size ? pread(inode->memory, buffer, size, (off_t)offset) : 0;
+    const ssize_t done =
+        offset < inode->size ? pread(inode->memory, buffer, size, (off_t)offset) : 0;
 
     require(done >= 0);
     return (size_t)done;

@@ -12,7 +12,7 @@
 
 enum { DESTROYED = -1, SPURIOUS_ONE_IN = 200 };
 
-/* ---- mutexes: __lock says that there may be waiters, and __nusers is the id for lock_order.c ---- */
+/* ---- mutexes: __lock says that there may be waiters; __nusers is the lock's id ---- */
 
 int sys_pthread_mutex_init(pthread_mutex_t *mutex, const pthread_mutexattr_t *attributes)
 {

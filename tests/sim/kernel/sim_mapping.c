@@ -96,7 +96,8 @@ void *sys_mmap(void *address, size_t size, int protection, int flags, int fd, of
         mmap(address, size, protection, (flags & ~MAP_FIXED) | MAP_FIXED_NOREPLACE,
              file ? file->inode->memory : -1, offset) != address)
         sim_fail("the real system has refused a mapping of %zu bytes", size);
-    *mapping = (struct mapping){process->mappings, address, size, file, (uint64_t)offset, is_writable};
+    *mapping =
+        (struct mapping){process->mappings, address, size, file, (uint64_t)offset, is_writable};
     process->mappings = mapping;
     if (file) file->references++;
     if (file && is_writable) inode_count_mapping(file->inode, mapping->offset, size, 1);

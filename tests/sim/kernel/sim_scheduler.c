@@ -249,7 +249,8 @@ void sim_sleep(uint64_t ns)
 
 bool sim_await(const void *key, uint64_t timeout_ns)
 {
-    return thread_wait((struct wait){"the workload", key, .deadline_ns = deadline_after(timeout_ns)});
+    return thread_wait(
+        (struct wait){"the workload", key, .deadline_ns = deadline_after(timeout_ns)});
 }
 
 void sim_signal(const void *key)

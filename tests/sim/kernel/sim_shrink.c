@@ -52,7 +52,8 @@ static bool shrink_each_knob(struct shrinker *s, bool halves)
         const int64_t distance = knob->value - knob->simplest;
 
         if (halves && distance < HALVING_MIN) continue;
-        has_shrunk |= try_value(s, knobs.items[i].name, knob->simplest + (halves ? distance / 2 : 0));
+        has_shrunk |=
+            try_value(s, knobs.items[i].name, knob->simplest + (halves ? distance / 2 : 0));
     }
     return has_shrunk;
 }

@@ -19,8 +19,9 @@ static struct sim_thread *find_free_thread(void)
         thread++;
     if (thread < threads + thread_limit) return thread;
     if (thread_limit == THREADS_MAX) sim_fail("there are more than %d threads", THREADS_MAX);
-    thread->stack = map_fixed(STACKS_BASE + thread_limit++ * (GUARD_BYTES + STACK_BYTES + TLS_BYTES),
-                              STACK_BYTES + TLS_BYTES);
+    thread->stack =
+        map_fixed(STACKS_BASE + thread_limit++ * (GUARD_BYTES + STACK_BYTES + TLS_BYTES),
+                  STACK_BYTES + TLS_BYTES);
     return thread;
 }
 

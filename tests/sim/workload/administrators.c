@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* administrators.c: maintenance beside the other activities. Each copy that it makes is verified. */
+/* administrators.c: maintenance beside the other activities. Each copy is verified. */
 #include <inttypes.h>
 #include <sdb/prepared.h>
 #include <stdio.h>
@@ -73,11 +73,12 @@ static bool tend_keyspace(struct worker *worker)
 
     if (!keyspace || !SUCCEEDS(client, sdb_keyspace_stat(keyspace, &stats))) return false;
     if (stats.compression == SDB_COMPRESSION_ZSTD && stats.dictionaries < 4 && sim_one_in(2))
-        return CALL(client, sdb_keyspace_train(keyspace, 1024, sim_one_in(2) ? SDB_TRAIN_REWRITE : 0,
-                                               NULL, NULL, NULL)) >= 0;
+        return CALL(client,
+                    sdb_keyspace_train(keyspace, 1024, sim_one_in(2) ? SDB_TRAIN_REWRITE : 0, NULL,
+                                       NULL, NULL)) >= 0;
     if (stats.engine != SDB_ENGINE_BTREE && sim_one_in(3))
-        return SUCCEEDS(client, sdb_keyspace_set_engine(keyspace,
-                                                        (sdb_engine)(SDB_ENGINE_LSM + sim_below(3))));
+        return SUCCEEDS(
+            client, sdb_keyspace_set_engine(keyspace, (sdb_engine)(SDB_ENGINE_LSM + sim_below(3))));
     return SUCCEEDS(client, sdb_compact(keyspace, sim_one_in(2) ? SDB_COMPACT_DUE : 0, NULL, NULL));
 }
 

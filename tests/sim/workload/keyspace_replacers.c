@@ -35,17 +35,19 @@ static bool check_snapshot(struct client *client, uint64_t hold_ns)
     sdb_txn *txn;
 
     if (!SUCCEEDS(client, sdb_txn_begin(client->db, SDB_TXN_READ, &txn))) return false;
-    status = !read_pointer(client, txn, name) ? SDB_IO
-             : !name[0] ? SDB_END
-             : CALL(client, sdb_keyspace_open(client->db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    status =
+        !read_pointer(client, txn, name) ? SDB_IO
+        : !name[0]
+            ? SDB_END
+            : CALL(client, sdb_keyspace_open(client->db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     if (status == SDB_NOTFOUND && !client->is_live)
         sim_fail("%s: the keyspace %s is missing", client->name, name);
     if (status == SDB_OK) {
         client_sleep(client, hold_ns);
         status = CALL(client, sdb_count(txn, keyspace, NULL, &count));
         if (status > 0 || (status == SDB_OK && count != KEYS))
-            sim_fail("%s: a snapshot counts %" PRIu64 " keys in %s, not %d: %s", client->name, count,
-                     name, KEYS, sdb_status_name(status));
+            sim_fail("%s: a snapshot counts %" PRIu64 " keys in %s, not %d: %s", client->name,
+                     count, name, KEYS, sdb_status_name(status));
     }
     sdb_txn_abort(txn);
     return status >= 0;
@@ -59,7 +61,8 @@ static bool fill_and_point(struct client *client, sdb_keyspace *keyspace, char o
     bool is_ok = true;
     sdb_txn *txn;
 
-    if (!pointers || !SUCCEEDS(client, sdb_txn_begin(client->db, SDB_TXN_WRITE, &txn))) return false;
+    if (!pointers || !SUCCEEDS(client, sdb_txn_begin(client->db, SDB_TXN_WRITE, &txn)))
+        return false;
     for (uint8_t key = 0; is_ok && key < KEYS; key++)
         is_ok = SUCCEEDS(client, sdb_put(txn, keyspace, slice_of(&key, 1),
                                          slice_of(padding, sim_scale(0, PADDING_BYTES))));
@@ -81,7 +84,8 @@ static void replace_keyspace(struct client *client)
     if (CALL(client, sdb_keyspace_make(client->db, name, &options, &keyspace)) != SDB_OK) return;
     if (!fill_and_point(client, keyspace, name) || !name[0]) return;
     keyspace = find_keyspace(client, name);
-    if (keyspace && CALL(client, sdb_keyspace_drop(keyspace)) == SDB_OK) sim_count("dropped keyspaces");
+    if (keyspace && CALL(client, sdb_keyspace_drop(keyspace)) == SDB_OK)
+        sim_count("dropped keyspaces");
 }
 
 static void replace_or_check(struct worker *worker)

@@ -3,7 +3,7 @@
  * list_appenders.c: transactions of all clients append to a few lists and read them.
  *
  * The checker of tests/histories judges the recorded history, as strictly serializable or as strong
- * snapshot isolation. A read counts only once it is durable, since a crash could undo it until then.
+ * snapshot isolation. A read counts only once it is durable, since a crash can still undo it.
  */
 #include <sdb/prepared.h>
 #include <stdio.h>
@@ -27,7 +27,8 @@ struct list_model {
 };
 
 /* The elements are copied, with room for one more. */
-static bool read_list(struct client *client, sdb_txn *txn, sdb_keyspace *lists, struct txn_step *step)
+static bool read_list(struct client *client, sdb_txn *txn, sdb_keyspace *lists,
+                      struct txn_step *step)
 {
     sdb_slice value;
     const sdb_status status =
@@ -84,7 +85,8 @@ static struct record *new_record(struct list_model *model)
 }
 
 /* A transaction that stays prepared locks its lists until the next generation replaces them. */
-static sdb_status prepare_and_commit(struct client *client, sdb_txn *txn, const struct record *record)
+static sdb_status prepare_and_commit(struct client *client, sdb_txn *txn,
+                                     const struct record *record)
 {
     sdb_status status;
     char name[24];
@@ -134,9 +136,11 @@ static void run_transaction(struct worker *worker)
         const bool appends = flags != SDB_TXN_READ && sim_one_in(2);
 
         step->key = first_key + (uint32_t)sim_below(HOT_LISTS);
-        is_ok = appends ? append_element(worker, txn, lists, step) : read_list(client, txn, lists, step);
+        is_ok = appends ? append_element(worker, txn, lists, step)
+                        : read_list(client, txn, lists, step);
         writes |= appends;
-        if (sim_one_in(4)) client_sleep(client, sim_scale(SIM_US, sim_one_in(10) ? SIM_SECOND : SIM_MS));
+        if (sim_one_in(4))
+            client_sleep(client, sim_scale(SIM_US, sim_one_in(10) ? SIM_SECOND : SIM_MS));
     }
     if (is_ok && writes && sim_flag("large_list_commits", 50) && sim_one_in(4))
         is_ok = add_filler(client, txn, lists, first_key);

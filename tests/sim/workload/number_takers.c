@@ -34,7 +34,8 @@ static sdb_status add_number(sdb_txn *txn, void *context)
         status = sdb_merge(txn, a->keyspace, SDB_MERGE_MAX, slice_of("max", 3),
                            slice_of(a->member.number, sizeof a->member.number));
     if (status != SDB_OK) return status;
-    return sdb_merge(txn, a->keyspace, SDB_MERGE_ADD, slice_of("sum", 3), slice_of(&one, sizeof one));
+    return sdb_merge(txn, a->keyspace, SDB_MERGE_ADD, slice_of("sum", 3),
+                     slice_of(&one, sizeof one));
 }
 
 static void take_numbers(struct worker *worker)
@@ -70,7 +71,8 @@ static bool read_tail(struct client *client, sdb_txn *txn, const char *key, size
 
     *out_tail = *out_size = status == SDB_OK ? value.size : 0;
     if (*out_size >= sizeof *out_tail)
-        memcpy(out_tail, (const char *)value.data + value.size - sizeof *out_tail, sizeof *out_tail);
+        memcpy(out_tail, (const char *)value.data + value.size - sizeof *out_tail,
+               sizeof *out_tail);
     return status >= 0;
 }
 

@@ -67,7 +67,8 @@ static void *run_client(void *context)
 
     world_enter(launch->world);
     sim_progress();
-    *client = (struct client){.name = self->name, .is_readonly = launch->is_readonly, .is_live = true};
+    *client =
+        (struct client){.name = self->name, .is_readonly = launch->is_readonly, .is_live = true};
     if (world->is_shared && !client->is_readonly && sim_flag("become_owner", 15) && sim_one_in(2)) {
         flags |= SDB_OPEN_BECOME_OWNER;
         world->faults |= FAULT_PROCESS;
@@ -77,7 +78,8 @@ static void *run_client(void *context)
         if (world->phase == PHASE_PROBE) probe(client);
         self->is_idle = true;
         if (client->is_unusable) sim_count("unusable handles");
-        if (world->phase == PHASE_PROBE || (client->is_unusable && world->is_shared && sim_one_in(3)))
+        if (world->phase == PHASE_PROBE ||
+            (client->is_unusable && world->is_shared && sim_one_in(3)))
             for (; world->phase != PHASE_END; sim_progress()) sim_sleep(100 * SIM_MS);
         close_client(client);
     }
@@ -90,7 +92,8 @@ static void start_client(struct participant *participant, unsigned number)
     struct launch *launch = sim_allocate(sizeof *launch);
 
     *launch = (struct launch){world, participant, number == 2 && sim_flag("read_only_client", 40)};
-    participant->process = sim_process_start(participant->name, DATABASE_MACHINE, run_client, launch);
+    participant->process =
+        sim_process_start(participant->name, DATABASE_MACHINE, run_client, launch);
 }
 
 /* ---- the steps before and after, each in a process without faults ---- */
@@ -191,7 +194,8 @@ void run_on_one_file(void)
     world->is_shared = nemesis->count > 1 || sim_flag("shared", 20);
     world->has_archive = sim_flag("archive", 12);
     for (unsigned i = 0; i < nemesis->count; i++) {
-        (void)snprintf(nemesis->participants[i].name, sizeof nemesis->participants->name, "client%u", i);
+        (void)snprintf(nemesis->participants[i].name, sizeof nemesis->participants->name,
+                       "client%u", i);
         nemesis->participants[i].machine = DATABASE_MACHINE;
     }
     if (world->loses_power) sim_machine_track_syncs(DATABASE_MACHINE);

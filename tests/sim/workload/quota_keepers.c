@@ -17,7 +17,8 @@ static bool count_bucket(struct client *client, sdb_txn *txn, sdb_keyspace *quot
 
     if (!SUCCEEDS(client, sdb_count(txn, quotas, &range, out_count))) return false;
     if (*out_count > QUOTA)
-        sim_fail("%s: serializable transactions have put %" PRIu64 " keys into a range with room for %d",
+        sim_fail("%s: serializable transactions have put %" PRIu64
+                 " keys into a range with room for %d",
                  client->name, *out_count, QUOTA);
     return true;
 }

@@ -203,7 +203,8 @@ bool make_changes(struct range_model *model, const struct range_view *view, stru
 
         if (is_repeated) index = version->hot_keys[sim_below(hot_count)];
         else if (hot_count < 4) version->hot_keys[hot_count++] = (uint16_t)index;
-        if (deletes_ranges && sim_one_in(count) && !change_key(&c, index, delete_range)) return false;
+        if (deletes_ranges && sim_one_in(count) && !change_key(&c, index, delete_range))
+            return false;
         if (!change_key(&c, index, choose_change(merges))) return false;
         if (reads && sim_below(count) < 3 && !read_own_changes(&c)) return false;
         if (rolls_back && sim_one_in(count) && !change_and_roll_back(&c)) return false;
@@ -225,9 +226,9 @@ bool make_load(struct range_model *model, struct client *client, sdb_load *load,
         *entry = new_entry(model);
         entry->size %= 512; /* a load may refuse many long values */
         if (model->has_expiry && sim_one_in(3)) entry->expiry_ms = new_expiry();
-        if (!SUCCEEDS(client,
-                      sdb_load_put_expiring(load, range_key(model, version->range, (unsigned)i, &room),
-                                            entry_value(*entry, value_room), entry->expiry_ms)))
+        if (!SUCCEEDS(client, sdb_load_put_expiring(
+                                  load, range_key(model, version->range, (unsigned)i, &room),
+                                  entry_value(*entry, value_room), entry->expiry_ms)))
             return false;
         version->hot_keys[sim_below(4)] = (uint16_t)i;
     }

@@ -32,10 +32,11 @@ static void compare(const struct range_view *view, const char *how, unsigned ind
     const struct entry entry = view->entries[index];
 
     if (is_live(view, index) ? value && entry_matches(entry, *value) : !value) return;
-    sim_fail("%s: %s of key %u in range %u: expected value %u of %u bytes%s, got %s %u of %zu bytes",
-             view->client->name, how, index, view->range, entry.id, entry.size,
-             entry.id && !is_live(view, index) ? " (expired)" : "", value ? "value" : "no value",
-             value ? value_id(*value) : 0, value ? value->size : 0);
+    sim_fail(
+        "%s: %s of key %u in range %u: expected value %u of %u bytes%s, got %s %u of %zu bytes",
+        view->client->name, how, index, view->range, entry.id, entry.size,
+        entry.id && !is_live(view, index) ? " (expired)" : "", value ? "value" : "no value",
+        value ? value_id(*value) : 0, value ? value->size : 0);
 }
 
 bool check_get(const struct range_view *view, unsigned index)
@@ -52,7 +53,8 @@ bool check_get(const struct range_view *view, unsigned index)
     if (!SUCCEEDS(view->client, sdb_expiry_get(view->txn, view->keyspace, key, &expiry_ms)))
         return false;
     if (expiry_ms != view->entries[index].expiry_ms)
-        sim_fail("%s: key %u in range %u has another expiry", view->client->name, index, view->range);
+        sim_fail("%s: key %u in range %u has another expiry", view->client->name, index,
+                 view->range);
     return true;
 }
 
@@ -78,8 +80,8 @@ static void set_bounds(const struct range_view *view, bool is_whole, struct boun
 }
 
 /* Checks that a move has arrived at the first live key from `*at` on. -1 stands for the end. */
-static bool check_move(const struct range_view *view, const struct bounds *bounds, sdb_status status,
-                       const sdb_slice entry[2], long *at, int direction)
+static bool check_move(const struct range_view *view, const struct bounds *bounds,
+                       sdb_status status, const sdb_slice entry[2], long *at, int direction)
 {
     unsigned range = view->range, index = 0;
 
@@ -123,7 +125,8 @@ bool check_walk(const struct range_view *view)
                    : at + direction;
         if (seeks)
             status = (direction > 0 ? sdb_cursor_seek : sdb_cursor_seek_back)(
-                cursor, range_key(view->model, view->range, (unsigned)at, &room), &entry[0], &entry[1]);
+                cursor, range_key(view->model, view->range, (unsigned)at, &room), &entry[0],
+                &entry[1]);
         else
             status = step(cursor, direction, entry);
         is_ok = check_move(view, &bounds, status, entry, &at, direction);
@@ -164,7 +167,7 @@ bool check_count(const struct range_view *view)
     if (!SUCCEEDS(view->client, sdb_count(view->txn, view->keyspace, &bounds.range, &count)))
         return false;
     if (count != expected)
-        sim_fail("%s: sdb_count in range %u: expected %" PRIu64 ", got %" PRIu64, view->client->name,
-                 view->range, expected, count);
+        sim_fail("%s: sdb_count in range %u: expected %" PRIu64 ", got %" PRIu64,
+                 view->client->name, view->range, expected, count);
     return true;
 }

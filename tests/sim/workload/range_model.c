@@ -29,7 +29,8 @@ static size_t common_bytes(const struct range_model *model, unsigned range)
     return model->has_long_keys ? sizes[range % 6] : 0;
 }
 
-sdb_slice range_key(const struct range_model *model, unsigned range, unsigned index, struct key *room)
+sdb_slice range_key(const struct range_model *model, unsigned range, unsigned index,
+                    struct key *room)
 {
     const uint64_t hash = scramble((uint64_t)range << 16 | index);
     const size_t common = common_bytes(model, range);
@@ -112,7 +113,8 @@ struct version *version_of_head(struct range_model *model, const struct client *
     struct version *version = id < model->version_count ? model->versions[id] : NULL;
 
     if (!version || version->range != range || (value && value->size != sizeof id))
-        sim_fail("%s: the head of range %u has a value that was never written", client->name, range);
+        sim_fail("%s: the head of range %u has a value that was never written", client->name,
+                 range);
     if (!version->is_offered || version->number >= r->count || r->chain[version->number] != version)
         sim_fail("%s: range %u shows version %u (id %u), which was refused, aborted or lost",
                  client->name, range, version->number, id);
@@ -199,7 +201,8 @@ void ranges_lose_power(void *context)
         for (; number && !r->chain[number]->is_durable; number--) {
             struct version *version = r->chain[number];
 
-            if (version->confirmed_moment && version->confirmed_moment < world->durable_moment) break;
+            if (version->confirmed_moment && version->confirmed_moment < world->durable_moment)
+                break;
             version->seen_moment = version->confirmed_moment = 0;
             version->witness = NULL;
         }

@@ -79,7 +79,8 @@ struct range_view {
 
 const char *range_space_name(const struct range_model *model, unsigned range);
 /* `index` may be key_count, for a bound, or HEAD_KEY. */
-sdb_slice range_key(const struct range_model *model, unsigned range, unsigned index, struct key *room);
+sdb_slice range_key(const struct range_model *model, unsigned range, unsigned index,
+                    struct key *room);
 /* Fails the run unless it is a key of the model. */
 void range_key_parse(const struct range_model *model, sdb_slice key, unsigned *out_range,
                      unsigned *out_index);
@@ -103,7 +104,7 @@ void range_mark_seen(struct range *range, uint32_t number);
 void range_confirm(struct range *range, uint32_t number);
 void ranges_lose_power(void *model);
 
-/* ---- range_checks.c. These return false after an error of sdb, and fail at a wrong answer. ---- */
+/* ---- range_checks.c. These return false after an error, and fail at a wrong answer. ---- */
 
 /* Begins a transaction whose time is certain enough to tell what has expired. */
 bool begin_at_known_time(const struct range_model *model, struct client *client, unsigned flags,
@@ -121,7 +122,8 @@ bool verify_ranges(void *model, struct client *client, uint64_t moment);
 /* ---- range_changes.c ---- */
 
 /* Makes random changes to the transaction and to `version`. */
-bool make_changes(struct range_model *model, const struct range_view *view, struct version *version);
+bool make_changes(struct range_model *model, const struct range_view *view,
+                  struct version *version);
 bool make_load(struct range_model *model, struct client *client, sdb_load *load,
                struct version *version);
 

@@ -70,14 +70,16 @@ static bool check_consistency(struct snapshot_view *s)
         expected += s->versions[i]->counted;
         for (unsigned j = 0; j < s->range_count; j++)
             if (s->versions[j]->number < s->versions[i]->after[j])
-                sim_fail("%s: a snapshot has version %u of range %u, but not the earlier %u of range %u",
-                         s->client->name, s->versions[i]->number, i, s->versions[i]->after[j], j);
+                sim_fail(
+                    "%s: a snapshot has version %u of range %u, but not the earlier %u of range %u",
+                    s->client->name, s->versions[i]->number, i, s->versions[i]->after[j], j);
     }
     if (!counters) return false;
     status = CALL(s->client, sdb_get(s->txn, counters, slice_of("n", 1), &value));
     if (status == SDB_OK && value.size == sizeof found) memcpy(&found, value.data, sizeof found);
     if (status >= 0 && found != expected)
-        sim_fail("%s: the shared counter is %" PRIu64 ", not %" PRIu64, s->client->name, found, expected);
+        sim_fail("%s: the shared counter is %" PRIu64 ", not %" PRIu64, s->client->name, found,
+                 expected);
     return status >= 0;
 }
 
@@ -171,8 +173,8 @@ static bool could_give(const struct version *version, const struct point_read *r
 }
 
 /* The answer must be that of a version that was current at some time during the read. */
-static void judge_point_read(struct worker *worker, const struct point_read *read, sdb_status status,
-                             size_t size)
+static void judge_point_read(struct worker *worker, const struct point_read *read,
+                             sdb_status status, size_t size)
 {
     struct range *range = &((struct range_model *)worker->model)->ranges[read->range];
     const sdb_slice value = slice_of(read->value, status == SDB_OK ? size : 0);
@@ -184,9 +186,11 @@ static void judge_point_read(struct worker *worker, const struct point_read *rea
         note_sighting(worker->client, range, number);
         return;
     }
-    sim_fail("%s: a read of key %u in range %u got %s %u of %zu bytes, which no version from %u to %u has",
-             worker->client->name, read->index, read->range, status == SDB_OK ? "value" : "no value",
-             value_id(value), value.size, floor, range->count - 1);
+    sim_fail(
+        "%s: a read of key %u in range %u got %s %u of %zu bytes, "
+        "which no version from %u to %u has",
+        worker->client->name, read->index, read->range, status == SDB_OK ? "value" : "no value",
+        value_id(value), value.size, floor, range->count - 1);
 }
 
 static void read_through_queue(struct worker *worker, const struct version *version,
@@ -197,12 +201,14 @@ static void read_through_queue(struct worker *worker, const struct version *vers
     sdb_get_queue *queue;
     unsigned count = 0;
 
-    if (!SUCCEEDS(worker->client, sdb_get_queue_open(worker->client->db, QUEUE_DEPTH, &queue))) return;
+    if (!SUCCEEDS(worker->client, sdb_get_queue_open(worker->client->db, QUEUE_DEPTH, &queue)))
+        return;
     for (struct point_read *r = reads; r < reads + QUEUE_DEPTH; r++)
         (void)SUCCEEDS(worker->client,
                        sdb_get_async(queue, keyspace, begin_point_read(worker->model, version, r),
                                      r->value, sizeof r->value, r));
-    if (SUCCEEDS(worker->client, sdb_get_queue_wait(queue, results, QUEUE_DEPTH, QUEUE_DEPTH, &count)))
+    if (SUCCEEDS(worker->client,
+                 sdb_get_queue_wait(queue, results, QUEUE_DEPTH, QUEUE_DEPTH, &count)))
         for (unsigned i = 0; i < count; i++)
             judge_point_read(worker, results[i].tag, results[i].status, results[i].size);
     sdb_get_queue_close(queue);
@@ -220,7 +226,8 @@ static void read_points(struct worker *worker)
 
     (void)sim_await(&world->commit_signal, SIM_SECOND);
     version = model->newest;
-    keyspace = version ? find_keyspace(worker->client, range_space_name(model, version->range)) : NULL;
+    keyspace =
+        version ? find_keyspace(worker->client, range_space_name(model, version->range)) : NULL;
     if (!keyspace) return;
     if (sim_one_in(10)) read_through_queue(worker, version, keyspace);
     for (unsigned i = 0; i < BURST_READS && (i < 2 || !version_seen_here(version)); i++) {

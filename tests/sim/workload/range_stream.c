@@ -48,7 +48,8 @@ static void record_change(struct follower *f, const sdb_change *change)
         return;
     }
     c.end = c.first + 1;
-    if (change->kind == SDB_CHANGE_DEL_RANGE) range_key_parse(f->model, change->value, &range, &c.end);
+    if (change->kind == SDB_CHANGE_DEL_RANGE)
+        range_key_parse(f->model, change->value, &range, &c.end);
     if (f->count == f->capacity) {
         f->capacity = 2 * f->capacity + 64;
         f->changes = memcpy(sim_allocate(f->capacity * sizeof c), f->changes ? f->changes : &c,
@@ -81,8 +82,9 @@ static void compare_with_model(const struct follower *f)
             (got.expiry_ms && got.expiry_ms <= sim_unix_ms() && !expected.id) ||
             (expected.expiry_ms && expected.expiry_ms <= sim_unix_ms()))
             continue;
-        sim_fail("%s: the change stream gives key %u in range %u value %u of %u bytes, not %u of %u",
-                 f->client->name, i, version->range, got.id, got.size, expected.id, expected.size);
+        sim_fail(
+            "%s: the change stream gives key %u in range %u value %u of %u bytes, not %u of %u",
+            f->client->name, i, version->range, got.id, got.size, expected.id, expected.size);
     }
 }
 
@@ -129,11 +131,13 @@ static void follow_stream(struct worker *worker)
     sdb_changes *changes;
     sdb_committed part;
 
-    if (!SUCCEEDS(f.client, sdb_changes_open(f.client->db, 0, sim_scale(64 << 10, 64 << 20), &changes))) {
+    if (!SUCCEEDS(f.client,
+                  sdb_changes_open(f.client->db, 0, sim_scale(64 << 10, 64 << 20), &changes))) {
         client_sleep(f.client, 100 * SIM_MS);
         return;
     }
-    for (; client_goes_on(f.client) && (status == SDB_OK || status == SDB_TIMEOUT); sim_progress()) {
+    for (; client_goes_on(f.client) && (status == SDB_OK || status == SDB_TIMEOUT);
+         sim_progress()) {
         status = sdb_changes_next_part(changes, WAIT_MS, &part);
         if (status == SDB_TIMEOUT || judge(f.client, "sdb_changes_next_part", status) != SDB_OK)
             continue;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* range_writers.c: commits new versions of a range, as transactions, batches, loads or in two phases. */
+/* range_writers.c: commits versions of a range in transactions, batches, loads or two phases. */
 #include <sdb/prepared.h>
 #include <stdio.h>
 #include <string.h>
@@ -75,7 +75,8 @@ static void offer(struct range_model *model, struct version *version)
         version->after[i] = (uint16_t)range_last_confirmed(&model->ranges[i]);
     version->is_offered = true;
     model->newest = version;
-    sim_trace("commit version %u (id %u) of range %u", version->number, version->id, version->range);
+    sim_trace("commit version %u (id %u) of range %u", version->number, version->id,
+              version->range);
     sim_signal(&world->commit_signal);
 }
 
@@ -153,7 +154,8 @@ static void conclude_commit(struct writer *w, struct version *version, sdb_statu
         return;
     }
     if (range_floor(w->range, next_moment()) == version->number)
-        sim_fail("%s: a commit returned %s, but was visible", w->client->name, sdb_status_name(status));
+        sim_fail("%s: a commit returned %s, but was visible", w->client->name,
+                 sdb_status_name(status));
     w->range->count--;
 }
 
@@ -194,8 +196,9 @@ static bool add_head(struct writer *w, sdb_txn *txn, struct version *version)
     struct key room;
     sdb_keyspace *counters;
 
-    if (!SUCCEEDS(w->client, sdb_put(txn, w->keyspace, range_key(w->model, w->number, HEAD_KEY, &room),
-                                     slice_of(&version->id, sizeof version->id))))
+    if (!SUCCEEDS(w->client,
+                  sdb_put(txn, w->keyspace, range_key(w->model, w->number, HEAD_KEY, &room),
+                          slice_of(&version->id, sizeof version->id))))
         return false;
     if (!sim_flag("shared_counter", 60) || sim_one_in(2)) return true;
     version->counted++;
@@ -212,7 +215,8 @@ static void write_transaction(struct writer *w, struct version *version)
                               .entries = version->entries};
 
     if (!begin_at_known_time(w->model, w->client, flags, &view.txn, &view.time_ms)) return;
-    if (!make_changes(w->model, &view, version) || !add_head(w, view.txn, version) || sim_one_in(30)) {
+    if (!make_changes(w->model, &view, version) || !add_head(w, view.txn, version) ||
+        sim_one_in(30)) {
         sdb_txn_abort(view.txn);
         return;
     }

@@ -87,7 +87,8 @@ void client_work(struct client *client)
         if ((*a)->needs_writable && client->is_readonly) continue;
         for (int i = thread_count(*a); i > 0; i--, count++) {
             if (count == WORKERS_MAX) sim_fail("a client has more than %d threads", WORKERS_MAX);
-            workers[count] = (struct worker_thread){{client, .model = model_of(*a)}, .activity = *a};
+            workers[count] =
+                (struct worker_thread){{client, .model = model_of(*a)}, .activity = *a};
             workers[count].thread = sim_thread_start((*a)->name, run_worker, &workers[count]);
         }
     }

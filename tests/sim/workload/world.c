@@ -138,7 +138,8 @@ sdb_status judge_read(struct client *client, const char *call, sdb_status status
 void require_ok(const char *call, sdb_status status)
 {
     if (status != SDB_OK)
-        sim_fail("without any fault, %s returned %s: %s", call, sdb_status_name(status), sdb_errmsg());
+        sim_fail("without any fault, %s returned %s: %s", call, sdb_status_name(status),
+                 sdb_errmsg());
 }
 
 /* ---- options ---- */
@@ -154,7 +155,8 @@ sdb_options world_options(unsigned flags)
 
     options.flags = flags | (sim_flag("no_threads", 12) ? SDB_OPEN_NO_THREADS : 0);
     options.page_size = 4096u << (sim_knob_scale("page_size", 1, 5) - 1);
-    options.cache_bytes = kib_knob("cache_kib", 1024, 2047) * (sim_flag("large_cache", 15) ? 16 : 1);
+    options.cache_bytes =
+        kib_knob("cache_kib", 1024, 2047) * (sim_flag("large_cache", 15) ? 16 : 1);
     options.checkpoint_bytes = kib_knob("checkpoint_kib", 8, 4096);
     options.version_bytes = kib_knob("version_kib", 32, 8192);
     options.txn_memory_bytes = kib_knob("txn_kib", 4, 4096);

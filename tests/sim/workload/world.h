@@ -75,14 +75,14 @@ struct activity {
     /* Optional. If it returns false, the seed leaves the activity out. */
     bool (*is_chosen)(void);
 
-    /* The rest are optional, except `step`. `create` runs once, without faults; it returns the model. */
+    /* Only `step` is required. `create` runs once, without faults, and returns the model. */
     void *(*create)(struct client *client);
     /* Another activity whose model this one uses. */
     const struct activity *shares_with;
     void (*step)(struct worker *worker);
     /* Called before the thread ends, unless its process is killed. */
     void (*leave)(struct worker *worker);
-    /* Checks a whole database, which must have all that was seen before `moment`. False: an error. */
+    /* Checks a database, which must have all that was seen before `moment`. False: an error. */
     bool (*verify)(void *model, struct client *client, uint64_t moment);
     /* What was first seen after world->durable_moment may be gone. */
     void (*lose_power)(void *model);
