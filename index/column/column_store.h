@@ -92,7 +92,7 @@ struct column_state {
 
 /* The backlog at which a merge is worth a look, and at which committing threads help. */
 #define BACKLOG_DUE TUNABLE("column_backlog_due", 1024, 2)
-#define BACKLOG_OVERDUE (16 * BACKLOG_DUE)
+#define BACKLOG_OVERDUE (UINT64_C(16) * BACKLOG_DUE)
 
 static inline struct column_state *lock_state(struct model *model)
 {

@@ -18,7 +18,7 @@
 #include "engine/platform/tunable.h"
 
 /* A maintenance step should write about this much, and take a few milliseconds. */
-#define MODEL_STEP_BYTES TUNABLE("model_step_bytes", 256 * 1024, 256)
+#define MODEL_STEP_BYTES TUNABLE("model_step_bytes", 256 << 10, 256)
 
 /* How much maintenance is waiting. */
 enum model_backlog {

@@ -17,7 +17,7 @@
 #include "index/series/series_fold.h"
 
 enum { FLUSH_WEIGHT = 1024, KEY_WORK = 64 };
-#define OVERDUE_WEIGHT (32 * SERIES_DUE_WEIGHT)
+#define OVERDUE_WEIGHT (UINT64_C(32) * SERIES_DUE_WEIGHT)
 
 struct series_state {
     _Atomic uint64_t weight; /* of the markers, as an estimate */

@@ -244,7 +244,7 @@ SDB_MUST_USE sdb_status sdb__series_load(const struct series_view *view, sdb_sli
 extern const struct model_type sdb__series_type;
 
 /* Compaction starts when the weights of all flushes reach this. */
-#define SERIES_DUE_WEIGHT TUNABLE("series_due_weight", 256 * 1024, 1024)
+#define SERIES_DUE_WEIGHT TUNABLE("series_due_weight", 256 << 10, 1024)
 
 /* Records that the transaction has written `weight` bytes of pending chunks, after writing them. */
 SDB_MUST_USE sdb_status sdb__series_note_flush(const struct series_view *view, uint64_t weight);
