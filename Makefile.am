@@ -157,7 +157,7 @@ libsdb-test.so: $(FLOORS) engine/io/libsimdisk.la
 CXX_RUNTIME = $(if $(findstring address,$(MODE_LDFLAGS)),$(LINK_LIBSTDCXX))
 LINK_LIBSTDCXX = -Wl,--no-as-needed -lstdc++
 TEST_LIBRARY_USERS = $(sort $(UNIT_TESTS) $(check_PROGRAMS) \
-  $(filter-out $(FUZZERS) tests/sim/%,$(EXTRA_PROGRAMS)))
+  $(filter-out $(FUZZERS) tests/engine/sim/%,$(EXTRA_PROGRAMS)))
 $(TEST_LIBRARY_USERS): | libsdb-test.so
 $(eval $(filter tests/%,$(TEST_LIBRARY_USERS)): private LDFLAGS += $$(TEST_LDFLAGS))
 
@@ -361,7 +361,7 @@ include tests/infra/package/local.am
 include tests/histories/local.am
 include tests/mutants/local.am
 include tests/fuzz/local.am
-include tests/sim/local.am
+include tests/engine/sim/local.am
 include build-aux/unity.am
 
 # ---- targets -----------------------------------------------------------------------------------

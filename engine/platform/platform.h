@@ -3,9 +3,9 @@
  * platform.h: the platform interface, which is every call by which the libraries reach the system.
  *
  * The calls keep their usual names and prototypes, so a normal build binds them to the C library at
- * no cost. The simulator (tests/sim) renames them in the compiled objects, and implements them.
- * `make lint` fails if a library imports a function of the C library that is neither listed here
- * nor in build-aux/pure-functions.
+ * no cost. The simulator (tests/engine/sim) renames them in the compiled objects, and implements
+ * them. `make lint` fails if a library imports a function of the C library that is neither listed
+ * here nor in build-aux/pure-functions.
  *
  * To add a call, list it here. A simulated run fails if it reaches a call that the simulator lacks.
  */

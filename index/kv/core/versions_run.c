@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/platform/tunable.h"
 
-#define RUN_BLOCK_BYTES TUNABLE("version_block_bytes", 16 * 1024, 256)
+#define RUN_BLOCK_BYTES TUNABLE("version_block_bytes", 16 << 10, 256)
 enum { RUN_BYTES_PER_FENCE_BYTE = 64 };
 
 struct run_block {

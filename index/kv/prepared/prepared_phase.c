@@ -17,7 +17,7 @@
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/txn.h"
 
-#define CHUNK_BYTES TUNABLE("prepared_chunk_bytes", 256 * 1024, 256)
+#define CHUNK_BYTES TUNABLE("prepared_chunk_bytes", 256 << 10, 256)
 #define SINGLE_DELETES_MAX TUNABLE("prepared_single_deletes", 4096, 2)
 enum { CHUNK_SUFFIX = 5 };
 

@@ -33,7 +33,7 @@
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
 
-#define PART_BYTES TUNABLE("change_part_bytes", 1024 * 1024, 1024)
+#define PART_BYTES TUNABLE("change_part_bytes", 1 << 20, 1024)
 enum { NO_LOG_WAIT_MS = 10 };
 enum { PUBLISH_EVERY_BYTES = 64 * 1024 };
 enum { OWNER_WAIT_MAX_MS = 250 }; /* nothing wakes a stream when its owner is deposed */

@@ -20,7 +20,7 @@
 
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
-#define DEFAULT_ENTRY_BYTES ((uint32_t)TUNABLE("entry_bytes", 256 * 1024, ENTRY_BYTES_MIN))
+#define DEFAULT_ENTRY_BYTES ((uint32_t)TUNABLE("entry_bytes", 256 << 10, ENTRY_BYTES_MIN))
 
 static sdb_status fill_options(const sdb_replication_options *given, sdb_replication_options *out)
 {

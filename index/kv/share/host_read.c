@@ -14,7 +14,7 @@
 #include "index/kv/read/read.h"
 #include "index/kv/share/share_host.h"
 
-#define SCAN_REPLY_BYTES TUNABLE("scan_reply_bytes", 96 * 1024, 128)
+#define SCAN_REPLY_BYTES TUNABLE("scan_reply_bytes", 96 << 10, 128)
 
 sdb_status sdb__host_flush_log(sdb_db *db)
 {

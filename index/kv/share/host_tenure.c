@@ -27,7 +27,7 @@
 #include "index/kv/writeset/spill_move.h"
 
 /* The next owner replays the log while the guests wait. */
-#define TAKEOVER_LOG_BYTES TUNABLE("takeover_log_bytes", 32 * 1024 * 1024, 32 * 1024)
+#define TAKEOVER_LOG_BYTES TUNABLE("takeover_log_bytes", 32 << 20, 32 << 10)
 
 /* ---- noticing ----------------------------------------------------------------------------- */
 

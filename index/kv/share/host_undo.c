@@ -10,9 +10,9 @@
 #include "index/kv/read/read.h"
 #include "index/kv/share/undo_file.h"
 
-#define UNDO_CHUNK_BYTES TUNABLE("undo_chunk_bytes", 256 * 1024, 256)
+#define UNDO_CHUNK_BYTES TUNABLE("undo_chunk_bytes", 256 << 10, 256)
 /* by which a file may grow beyond twice its first size */
-#define UNDO_SLACK_BYTES TUNABLE("undo_slack_bytes", 1024 * 1024, 256)
+#define UNDO_SLACK_BYTES TUNABLE("undo_slack_bytes", 1 << 20, 256)
 
 struct undo_writer {
     struct undo_file file;

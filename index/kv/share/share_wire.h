@@ -105,7 +105,7 @@ enum {
     READER_REQUEST_MAX = 4 * SDB_KEY_MAX
 };
 /* of a write set in one request, unless an operation is larger */
-#define PIECE_BYTES TUNABLE("guest_piece_bytes", 1024 * 1024, 512)
+#define PIECE_BYTES TUNABLE("guest_piece_bytes", 1 << 20, 512)
 /* The largest value, with room for a key, a piece of a write set and the read sets. */
 #define MESSAGE_MAX ((size_t)SDB_VALUE_MAX + 16 * (size_t)PIECE_BYTES)
 

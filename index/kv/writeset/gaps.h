@@ -18,7 +18,7 @@
 #include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
-#define GAPS_BYTES_MAX TUNABLE("gaps_bytes_max", 4 * 1024 * 1024, 512)
+#define GAPS_BYTES_MAX TUNABLE("gaps_bytes_max", 4 << 20, 512)
 
 struct gaps;
 

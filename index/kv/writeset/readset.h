@@ -27,7 +27,7 @@
 #include "engine/platform/tunable.h"
 #include "index/btree/node.h"
 
-#define READS_BYTES_MOST TUNABLE("read_set_bytes", 1024 * 1024, 4096)
+#define READS_BYTES_MOST TUNABLE("read_set_bytes", 1 << 20, 4096)
 
 struct read_range;
 struct seen_keys;

@@ -11,7 +11,7 @@
 #include "engine/platform/tunable.h"
 #include "services/replication/replica/replica_state.h"
 
-#define CHUNK_BYTES ((size_t)TUNABLE("replica_chunk_bytes", 1024 * 1024, 4096))
+#define CHUNK_BYTES ((size_t)TUNABLE("replica_chunk_bytes", 1 << 20, 4096))
 
 struct chunk_read {
     struct replica_job work;

@@ -19,7 +19,7 @@
 #define SILENCE_NS (3 * NET_SECOND)
 #define SNAPSHOT_IDLE_NS (30 * NET_SECOND)
 
-#define BATCH_BYTES ((size_t)TUNABLE("replica_batch_bytes", 1024 * 1024, 1024))
+#define BATCH_BYTES ((size_t)TUNABLE("replica_batch_bytes", 1 << 20, 1024))
 
 static void observe(void *service, const sdb_applied_entry *applied);
 static void pump(void *service);

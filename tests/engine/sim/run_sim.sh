@@ -1,0 +1,125 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# run_sim.sh SRCDIR TARGET: runs the simulator for a make target, in its build directory. It prints
+# TAP. README.md describes the targets, and the variables that it takes from the environment.
+# shellcheck disable=SC2317 # `check` calls the functions
+set -u
+src=$(cd "$1" && pwd) || exit 1
+simulator=./tests/engine/sim/simulator
+jobs=$(nproc)
+core='index/kv wal engine/pager'
+temp=$(mktemp -d "${TMPDIR:-/tmp}/sdb-sim.XXXXXX") || exit 1
+trap 'rm -rf "$temp"' EXIT
+trap 'exit 130' INT TERM
+failed=0
+
+# simulate OPTION...
+simulate()
+{
+    # shellcheck disable=SC2086 # MIX is a list
+    "$simulator" "$@" ${MUTANT:+--mutant "$MUTANT"} ${MIX:-}
+}
+
+# simulate_in_parallel FIRST_SEED OPTION...: the processors take the seeds in turn.
+simulate_in_parallel()
+{
+    first=$1
+    shift
+    children=
+    for job in $(seq "$jobs"); do
+        simulate --seed $((first + job - 1)) --step "$jobs" "$@" >"$temp/job$job" &
+        children="$children $!"
+    done
+    for child in $children; do wait "$child" || failed=1; done
+    cat "$temp"/job*
+}
+
+# check NAME COMMAND...
+check()
+{
+    name=$1
+    shift
+    if "$@"; then echo "ok - $name"; else echo "not ok - $name"; failed=1; fi
+}
+
+# The program is loaded at other addresses each time, and the environment differs too.
+repeats()
+{
+    "$simulator" --trace --count 40 | grep -v ' seeds in ' >"$temp/first"
+    PADDING=$(seq 999) "$simulator" --trace --count 40 | grep -v ' seeds in ' >"$temp/second"
+    [ "$(wc -l <"$temp/first")" -gt 10000 ] && cmp "$temp/first" "$temp/second"
+}
+
+schedule_matters()
+{
+    [ "$("$simulator" | grep '^ok')" != "$("$simulator" schedule=1 | grep '^ok')" ]
+}
+
+# reports NUMBER PATTERN: planted_faults.c
+reports()
+{
+    ! "$simulator" "planted_fault=$1" >"$temp/report" && grep -q "$2" "$temp/report"
+}
+
+# The printed command must repeat the failure, with a simpler mix.
+shrinks()
+{
+    "$simulator" --mutant version_forgotten --count 50 --shrink 5 >"$temp/shrunk"
+    replay=$(grep '^# replay' "$temp/shrunk" | sed -n 2p)
+    failure=$(sed -n 's/^# shrunk from [0-9]* to [0-9]* thread switches: //p' "$temp/shrunk")
+    seed=${replay#*SEED=} mix=${replay#*MIX=\'}
+    # shellcheck disable=SC2086 # a list
+    [ -n "$failure" ] && [ "$mix" != "$replay" ] &&
+        "$simulator" --mutant version_forgotten --seed "${seed%% *}" ${mix%\'} |
+        grep '^not ok' | grep -qF "$failure"
+}
+
+# Prints how many seeds each mutant of the core survives.
+try_mutants()
+{
+    # shellcheck disable=SC2016,SC2086 # the inner shell expands these; a list
+    (cd "$src" && grep -rhoE --include='*.[ch]' 'MUTANT\([a-z0-9_]+\)' $core) |
+        sed 's/.*(\(.*\))/\1/' | sort -u |
+        xargs -P "$jobs" -n 1 sh -c '
+            failure=$("$0" --mutant "$2" --count "$1" | grep -m 1 "^not ok" | cut -c 10-160)
+            echo "# $2: ${failure:-survives}"' "$simulator" "${SEEDS:-300}" | tee "$temp/mutants"
+    echo "# $(grep -vc ': survives$' "$temp/mutants") of $(wc -l <"$temp/mutants") caught"
+}
+
+case $2 in
+sim)
+    simulate --seed "${SEED:-1}" --count "${SEEDS:-1}" --shrink "${SHRINK_SECONDS:-60}" \
+        ${TRACE:+--trace} || failed=1
+    ;;
+check-sim)
+    check 'a seed repeats its trace exactly' repeats
+    check 'another schedule gives another trace' schedule_matters
+    check 'a deadlock is reported with who waits for whom' \
+        reports 1 'second.* waits for a mutex, which depends on thread main'
+    check 'two orders of locks are reported' reports 2 '^not ok.*lock order'
+    check 'a stall is reported' reports 3 '^not ok.*stall: thread main'
+    check 'a write after a free is reported' reports 4 '^not ok.*after it was freed'
+    check 'a failing run is shrunk' shrinks
+    simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs))
+    ;;
+sim-soak)
+    simulate_in_parallel "${SEED:-$(date +%s)000}" --seconds "${SOAK_SECONDS:-3600}" \
+        --shrink "${SHRINK_SECONDS:-60}" >"$temp/soak"
+    grep -v '^ok' "$temp/soak"
+    ;;
+sim-mutants) try_mutants ;;
+sim-coverage)
+    find . -name '*.gcda' -delete
+    simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs)) >"$temp/seeds"
+    grep -v '^ok' "$temp/seeds"
+    sh "$src/build-aux/coverage.sh" "$src" >coverage.txt || exit 1
+    for folder in $core; do
+        awk -v folder="$folder" '$1 == "file" && index($2, folder "/") == 1 {
+            lines += $5; hit += $5 * $3 / 100 }
+            END { printf "# %s: %.1f %% of %d lines\n", folder, 100 * hit / lines, lines }' \
+            coverage.txt
+    done
+    echo "# each file: $PWD/coverage.txt"
+    ;;
+esac
+exit $failed

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* activities.h: the activities that a seed chooses from. sim_client.c lists them. */
+#ifndef SDB_TESTS_ENGINE_SIM_WORKLOAD_ACTIVITIES_H
+#define SDB_TESTS_ENGINE_SIM_WORKLOAD_ACTIVITIES_H
+
+#include "tests/engine/sim/workload/world.h"
+
+extern const struct activity range_writers, snapshot_readers, point_readers, change_streams;
+extern const struct activity list_appenders, quota_keepers, keyspace_replacers, administrators;
+extern const struct activity http_clients, number_takers;
+extern const struct activity sql_writers, sql_readers, schema_changers, sql_contenders;
+extern const struct activity attached_writers;
+
+#endif

@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * nemesis.c: the schedule of faults.
+ *
+ * Faults come after a random number of steps, not of seconds, so their share does not depend on the
+ * speed of the mix. Most hit a process while one of its threads is paused at a rare place. They
+ * often come in quick succession, to meet the recovery from the one before.
+ */
+#include "tests/engine/sim/workload/nemesis.h"
+
+#define POLL_NS (20 * SIM_MS)
+#define EVENT_GAP_MAX_NS (3 * SIM_SECOND)
+#define RUN_MAX_NS (60 * SIM_SECOND)
+
+struct event {
+    const char *name; /* of its knob and its counter */
+    unsigned percent, fault;
+    void (*inject)(struct participant *victim);
+};
+
+/* ---- events ---- */
+
+static void idle(struct participant *victim)
+{
+    (void)victim;
+    world->idle_until_ns = sim_now_ns() + sim_scale(10 * SIM_MS, 3 * SIM_SECOND);
+}
+
+static void leave(struct participant *victim)
+{
+    victim->client.is_leaving = true;
+}
+
+static void kill_process(struct participant *victim)
+{
+    sim_process_kill(victim->process);
+}
+
+static void stop_process(struct participant *victim)
+{
+    sim_process_stop(victim->process, sim_scale(100 * SIM_MS, 8 * SIM_SECOND));
+}
+
+static void lose_power(struct participant *victim)
+{
+    sim_machine_lose_power(victim->machine);
+    if (!world->member_count ||
+        (world->topology == TOPOLOGY_REPLICAS && victim->machine == DATABASE_MACHINE))
+        models_lose_power();
+}
+
+static void fill_disk(struct participant *victim)
+{
+    sim_machine_limit_space(victim->machine, sim_one_in(2) ? 0 : sim_scale(4096, 1 << 20));
+    victim->full_disk_end_ns = sim_now_ns() + sim_scale(20 * SIM_MS, 5 * SIM_SECOND);
+}
+
+static void set_faults(struct participant *victim, struct sim_fault_rates rates)
+{
+    sim_process_set_faults(victim->process, rates);
+    victim->faults_end_ns = sim_now_ns() + sim_scale(10 * SIM_MS, 3 * SIM_SECOND);
+}
+
+static void fail_reads(struct participant *victim)
+{
+    set_faults(victim, (struct sim_fault_rates){.read = (unsigned)sim_scale(2, 50)});
+}
+
+static void fail_writes(struct participant *victim)
+{
+    set_faults(victim, (struct sim_fault_rates){.write = (unsigned)sim_scale(2, 50)});
+}
+
+static void fail_syncs(struct participant *victim)
+{
+    set_faults(victim, (struct sim_fault_rates){.sync = (unsigned)sim_scale(1, 10)});
+}
+
+static void fail_allocations(struct participant *victim)
+{
+    set_faults(victim, (struct sim_fault_rates){.allocation = (unsigned)sim_scale(5, 300)});
+}
+
+/* Each direction of each of the victim's links is cut with a chance of one in `one_in`. */
+static void cut_links(const struct participant *victim, unsigned one_in)
+{
+    const uint64_t ns = sim_scale(50 * SIM_MS, 8 * SIM_SECOND);
+
+    for (unsigned other = 0; other < SIM_MACHINES_MAX; other++) {
+        if (other == victim->machine) continue;
+        if (sim_one_in(one_in)) sim_network_cut(victim->machine, other, ns);
+        if (sim_one_in(one_in)) sim_network_cut(other, victim->machine, ns);
+    }
+}
+
+static void isolate(struct participant *victim)
+{
+    cut_links(victim, 1);
+}
+
+static void cut_some_links(struct participant *victim)
+{
+    cut_links(victim, 2);
+}
+
+static void reset_connections(struct participant *victim)
+{
+    sim_network_reset(victim->machine);
+}
+
+/* A cluster must survive the loss of one disk, and a replica that of its own. */
+static void lose_disk(struct participant *victim)
+{
+    if (world->topology == TOPOLOGY_CLUSTER ? !world->has_formed || world->has_lost_disk
+                                            : victim->machine == DATABASE_MACHINE)
+        return;
+    world->has_lost_disk = true;
+    sim_machine_replace_disk(victim->machine);
+}
+
+static const struct event events[] = {
+    {"idle_times", 70, 0, idle},
+    {"closes", 50, FAULT_PROCESS, leave},
+    {"kills", 55, FAULT_PROCESS, kill_process},
+    {"stops", 35, FAULT_PROCESS, stop_process},
+    {"power_loss", 35, FAULT_PROCESS, lose_power},
+    {"full_disks", 30, FAULT_SPACE, fill_disk},
+    {"read_faults", 20, FAULT_DISK, fail_reads},
+    {"write_faults", 20, FAULT_DISK, fail_writes},
+    {"sync_faults", 20, FAULT_DISK, fail_syncs},
+    {"allocation_faults", 20, FAULT_MEMORY, fail_allocations},
+    {"partitions", 60, FAULT_NETWORK, isolate},
+    {"partial_partitions", 50, FAULT_NETWORK, cut_some_links},
+    {"resets", 40, FAULT_NETWORK, reset_connections},
+    {"lost_disks", 25, FAULT_NETWORK, lose_disk},
+};
+
+/* ---- the schedule ---- */
+
+static void end_faults(struct participant *p, uint64_t time_ns)
+{
+    if (p->faults_end_ns && p->faults_end_ns <= time_ns) {
+        if (p->process) sim_process_set_faults(p->process, (struct sim_fault_rates){0});
+        p->faults_end_ns = 0;
+    }
+    if (p->full_disk_end_ns && p->full_disk_end_ns <= time_ns) {
+        sim_machine_limit_space(p->machine, SIM_FOREVER);
+        p->full_disk_end_ns = 0;
+    }
+}
+
+void nemesis_tend(struct nemesis *nemesis)
+{
+    for (unsigned i = 0; i < nemesis->count; i++) {
+        struct participant *p = &nemesis->participants[i];
+
+        end_faults(p, sim_now_ns());
+        if (p->process && !sim_process_is_alive(p->process)) {
+            p->process = NULL;
+            p->restart_ns = sim_now_ns() + sim_scale(SIM_MS, SIM_SECOND);
+        }
+        if (p->process || p->restart_ns > sim_now_ns()) continue;
+        p->is_idle = false;
+        nemesis->start(p, i);
+    }
+}
+
+static void await_steps(struct nemesis *nemesis, uint64_t count)
+{
+    const uint64_t end = world->steps + count, end_ns = sim_now_ns() + EVENT_GAP_MAX_NS;
+
+    do {
+        nemesis_tend(nemesis);
+        (void)sim_await(&world->steps, POLL_NS);
+    } while (world->steps < end && sim_now_ns() < end_ns);
+}
+
+static struct participant *choose_victim(struct nemesis *nemesis)
+{
+    const struct sim_process *paused = sim_one_in(4) ? NULL : sim_await_pause(POLL_NS);
+    struct participant *victim = &nemesis->participants[sim_below(nemesis->count)];
+
+    for (unsigned i = 0; paused && i < nemesis->count; i++)
+        if (nemesis->participants[i].process == paused) victim = &nemesis->participants[i];
+    return sim_process_is_alive(victim->process) && !victim->is_starting ? victim : NULL;
+}
+
+static void inject_one(struct nemesis *nemesis)
+{
+    const struct event *chosen = NULL;
+    struct participant *victim;
+    uint64_t count = 0;
+
+    for (const struct event *e = events; e < events + sizeof events / sizeof *events; e++)
+        if ((e->fault != FAULT_NETWORK || world->member_count) && sim_flag(e->name, e->percent) &&
+            sim_one_in(++count))
+            chosen = e;
+    victim = chosen ? choose_victim(nemesis) : NULL;
+    if (!victim) return;
+    sim_trace("event: %s, for %s", chosen->name, victim->name);
+    sim_count(chosen->name);
+    world->faults |= chosen->fault;
+    chosen->inject(victim);
+}
+
+void nemesis_run(struct nemesis *nemesis)
+{
+    const uint64_t steps = (uint64_t)sim_knob("steps", 10, 500);
+    const uint64_t gap = 2 * steps / (uint64_t)sim_knob("events", 1, 30) + 1;
+    const bool has_faults = sim_flag("faults", 85);
+
+    while (world->steps < steps && sim_now_ns() < RUN_MAX_NS) {
+        await_steps(nemesis, sim_one_in(3) ? 0 : sim_below(gap));
+        if (has_faults) inject_one(nemesis);
+    }
+}
+
+void nemesis_crash_all(struct nemesis *nemesis)
+{
+    world->faults |= FAULT_PROCESS;
+    for (unsigned i = 0; i < nemesis->count; i++) {
+        struct participant *p = &nemesis->participants[i];
+
+        if (!sim_process_is_alive(p->process)) continue;
+        if (world->loses_power) lose_power(p);
+        else kill_process(p);
+    }
+}
+
+void nemesis_calm_down(struct nemesis *nemesis)
+{
+    sim_trace("the faults end");
+    world->phase = PHASE_PROBE;
+    for (unsigned i = 0; i < nemesis->count; i++) {
+        struct participant *p = &nemesis->participants[i];
+
+        end_faults(p, SIM_FOREVER);
+        for (unsigned to = 0; to < SIM_MACHINES_MAX; to++) sim_network_cut(p->machine, to, 0);
+        if (p->process) sim_process_stop(p->process, 0);
+    }
+    for (unsigned i = 0; i < nemesis->count; i++)
+        while (sim_process_is_alive(nemesis->participants[i].process) &&
+               !nemesis->participants[i].is_idle)
+            sim_sleep(POLL_NS);
+}
+
+void await_process(struct sim_process *process)
+{
+    while (sim_process_is_alive(process)) (void)sim_await(process, SIM_FOREVER);
+}

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * one_file.c: the topology in which one or more processes have the same file open.
+ *
+ * Clients come and go while faults are injected. A client whose handle has become unusable may keep
+ * it open for good. When the faults end, every other client and a new one must be able to commit.
+ * Last, the file and all that can be recovered or restored from it are verified.
+ */
+#include <sdb/recover.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/engine/sim/workload/nemesis.h"
+
+#define BASE_BACKUP_PATH "/backup/base"
+#define PROBE_NS (60 * SIM_SECOND)
+
+struct launch {
+    struct world *world;
+    struct participant *participant;
+    bool is_readonly;
+};
+
+static sdb_status open_client(struct client *client, unsigned flags)
+{
+    sdb_options options;
+
+    if (world->is_shared) flags |= SDB_OPEN_SHARED;
+    if (client->is_readonly) flags |= SDB_OPEN_READONLY;
+    else if (world->is_shared && sim_flag("take_turns", 25)) flags |= SDB_OPEN_TAKE_TURNS;
+    options = world_options(flags);
+    options.archive_folder = world->has_archive && !client->is_readonly ? ARCHIVE_PATH : NULL;
+    return CALL(client, sdb_open(DATABASE_PATH, &options, &client->db));
+}
+
+/* ---- clients ---- */
+
+static bool can_use(struct client *client)
+{
+    sdb_keyspace *keyspace = find_keyspace(client, "probe");
+
+    if (!keyspace) return false;
+    if (client->is_readonly) return verify_models(client, next_moment());
+    /* A transaction that ran out of memory and stayed prepared may lock every key. */
+    return SUCCEEDS(client, sdb_put(NULL, keyspace, slice_of("k", 1), slice_of("v", 1))) ||
+           strstr(sdb_errmsg(), "the prepared transaction");
+}
+
+static void probe(struct client *client)
+{
+    const uint64_t end_ns = sim_now_ns() + PROBE_NS;
+
+    while (!client->is_unusable && !can_use(client)) {
+        if (sim_now_ns() > end_ns)
+            sim_fail("%s cannot use the database although the faults have ended: %s", client->name,
+                     sdb_errmsg());
+        sim_sleep(SIM_SECOND);
+    }
+}
+
+static void *run_client(void *context)
+{
+    const struct launch *launch = context;
+    struct participant *self = launch->participant;
+    struct client *client = &self->client;
+    unsigned flags = SDB_OPEN_MUST_EXIST;
+
+    world_enter(launch->world);
+    sim_progress();
+    *client =
+        (struct client){.name = self->name, .is_readonly = launch->is_readonly, .is_live = true};
+    if (world->is_shared && !client->is_readonly && sim_flag("become_owner", 15) && sim_one_in(2)) {
+        flags |= SDB_OPEN_BECOME_OWNER;
+        world->faults |= FAULT_PROCESS;
+    }
+    if (open_client(client, flags) == SDB_OK) {
+        client_work(client);
+        if (world->phase == PHASE_PROBE) probe(client);
+        self->is_idle = true;
+        if (client->is_unusable) sim_count("unusable handles");
+        if (world->phase == PHASE_PROBE ||
+            (client->is_unusable && world->is_shared && sim_one_in(3)))
+            for (; world->phase != PHASE_END; sim_progress()) sim_sleep(100 * SIM_MS);
+        close_client(client);
+    }
+    check_for_leaks();
+    return NULL;
+}
+
+static void start_client(struct participant *participant, unsigned number)
+{
+    struct launch *launch = sim_allocate(sizeof *launch);
+
+    *launch = (struct launch){world, participant, number == 2 && sim_flag("read_only_client", 40)};
+    participant->process =
+        sim_process_start(participant->name, DATABASE_MACHINE, run_client, launch);
+}
+
+/* ---- the steps before and after, each in a process without faults ---- */
+
+static void *create_database(void *shared)
+{
+    struct client client = {.name = "the creator", .is_live = true};
+
+    world_enter(shared);
+    REQUIRE(open_client(&client, 0));
+    create_keyspace(&client, "probe");
+    create_models(&client);
+    if (world->has_archive) REQUIRE(sdb_backup(client.db, BASE_BACKUP_PATH, NULL, NULL));
+    REQUIRE(sdb_close(client.db));
+    note_durable(next_moment());
+    return NULL;
+}
+
+static void *run_newcomer(void *shared)
+{
+    struct client client = {.name = "a new process", .is_live = true};
+    const uint64_t end_ns = sim_now_ns() + PROBE_NS;
+
+    world_enter(shared);
+    sim_progress();
+    while (open_client(&client, SDB_OPEN_MUST_EXIST) != SDB_OK) {
+        if (sim_now_ns() > end_ns)
+            sim_fail("a new process cannot open the database although the faults have ended: %s",
+                     sdb_errmsg());
+        sim_sleep(SIM_SECOND);
+    }
+    probe(&client);
+    if (client.is_unusable) sim_fail("a new process has lost its handle: %s", sdb_errmsg());
+    close_client(&client);
+    return NULL;
+}
+
+static void note_finding(void *context, const sdb_finding *finding)
+{
+    (void)context;
+    if (finding->type == SDB_FINDING_LOST || finding->type == SDB_FINDING_UNCERTAIN)
+        sim_fail("sdb_recover finds damage in a sound file: %s", finding->message);
+}
+
+static void note_damage(void *context, const char *problem)
+{
+    (void)context;
+    sim_fail("sdb_check_file finds damage in a sound file: %s", problem);
+}
+
+static void require_verified(bool is_verified)
+{
+    if (!is_verified) sim_fail("without any fault, a database cannot be read: %s", sdb_errmsg());
+}
+
+static void *verify_database(void *shared)
+{
+    struct client client = {.name = "the final database", .is_live = true};
+
+    world_enter(shared);
+    sim_progress();
+    world->faults = 0;
+    const sdb_options options = world_options(0);
+    const sdb_restore_options restore = {sizeof restore, ARCHIVE_PATH, .cache_bytes = 1 << 20,
+                                         .encryption_key = options.encryption_key};
+
+    if (sim_flag("final_check_file", 30))
+        REQUIRE(sdb_check_file(DATABASE_PATH, &options, note_damage, NULL, NULL, NULL));
+    if (sim_flag("final_read_only", 40))
+        require_verified(verify_file("a read-only handle", DATABASE_PATH, SDB_OPEN_READONLY,
+                                     next_moment()));
+    if (sim_flag("final_recover", 25)) {
+        REQUIRE(sdb_recover(DATABASE_PATH, "/backup/recovered", &options, note_finding, NULL, NULL,
+                            NULL));
+        require_verified(verify_file("sdb_recover's copy", "/backup/recovered", 0, next_moment()));
+    }
+    REQUIRE(open_client(&client, SDB_OPEN_MUST_EXIST));
+    conclude_models(&client);
+    require_verified(verify_and_close(&client, next_moment()));
+    if (world->has_archive) {
+        REQUIRE(sdb_restore(BASE_BACKUP_PATH, "/backup/restored", &restore, NULL));
+        require_verified(verify_file("sdb_restore's copy", "/backup/restored", 0, next_moment()));
+    }
+    return NULL;
+}
+
+static void run_to_end(const char *name, void *(*body)(void *))
+{
+    await_process(sim_process_start(name, DATABASE_MACHINE, body, world));
+}
+
+void run_on_one_file(void)
+{
+    struct nemesis *nemesis = sim_allocate(sizeof *nemesis);
+
+    nemesis->count = (unsigned)sim_knob("processes", 1, 4);
+    nemesis->start = start_client;
+    world->is_shared = nemesis->count > 1 || sim_flag("shared", 20);
+    world->has_archive = sim_flag("archive", 12);
+    for (unsigned i = 0; i < nemesis->count; i++) {
+        (void)snprintf(nemesis->participants[i].name, sizeof nemesis->participants->name,
+                       "client%u", i);
+        nemesis->participants[i].machine = DATABASE_MACHINE;
+    }
+    if (world->loses_power) sim_machine_track_syncs(DATABASE_MACHINE);
+    run_to_end("creator", create_database);
+    nemesis_run(nemesis);
+    if (world->is_encrypted && sim_machine_has_text(DATABASE_MACHINE, SECRET_TEXT))
+        sim_fail("a file has plain text of an encrypted database");
+    if (sim_flag("final_crash", 30)) nemesis_crash_all(nemesis);
+    nemesis_calm_down(nemesis);
+    if (world->is_shared && sim_flag("newcomer", 70)) run_to_end("newcomer", run_newcomer);
+    world->phase = PHASE_END;
+    for (unsigned i = 0; i < nemesis->count; i++) await_process(nemesis->participants[i].process);
+    run_to_end("verifier", verify_database);
+    if (sim_flag("rekey", 15)) run_key_change();
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sim_client.c: runs the activities on one handle, and verifies a database against all models. */
+#include "tests/engine/sim/workload/activities.h"
+
+enum { WORKERS_MAX = 32 };
+
+/* A follower seldom tries to write, or its refused steps would use up the run. */
+enum { FOLLOWER_POLLS = 40 };
+
+#define FOLLOWER_POLL_NS (20 * SIM_MS)
+#define SLEEP_SLICE_NS (200 * SIM_MS)
+
+const struct activity *const activities[] = {
+    &range_writers,  &snapshot_readers, &point_readers,      &change_streams,
+    &list_appenders, &quota_keepers,    &keyspace_replacers, &administrators,
+    &http_clients,   &number_takers,
+    &sql_writers,    &sql_readers,      &schema_changers,    &sql_contenders,
+    &attached_writers,
+    NULL};
+
+struct worker_thread {
+    struct worker worker;
+    const struct activity *activity;
+    struct sim_thread *thread;
+};
+
+static int thread_count(const struct activity *activity)
+{
+    if (!suits_topology(activity)) return 0;
+    if (activity->is_chosen && !activity->is_chosen()) return 0;
+    return (int)sim_knob(activity->name, activity->min_threads, activity->max_threads);
+}
+
+static void *model_of(const struct activity *activity)
+{
+    size_t i = 0;
+
+    while (activities[i] != (activity->shares_with ? activity->shares_with : activity)) i++;
+    return world->models[i];
+}
+
+/* ---- working ---- */
+
+bool client_goes_on(const struct client *client)
+{
+    return world->phase == PHASE_WORK && !client->is_unusable && !client->is_leaving;
+}
+
+void client_sleep(const struct client *client, uint64_t ns)
+{
+    const uint64_t end_ns = sim_now_ns() + ns;
+
+    while (client_goes_on(client) && sim_now_ns() < end_ns)
+        sim_sleep(end_ns - sim_now_ns() < SLEEP_SLICE_NS ? end_ns - sim_now_ns() : SLEEP_SLICE_NS);
+}
+
+static void *run_worker(void *context)
+{
+    struct worker_thread *self = context;
+    struct client *client = self->worker.client;
+    const uint64_t think_ns = (uint64_t)sim_knob_scale("think_us", 10, 100000) * SIM_US;
+
+    for (sim_progress(); client_goes_on(client); sim_progress()) {
+        if (self->activity->writes && !client_leads(client) && !sim_one_in(FOLLOWER_POLLS)) {
+            client_sleep(client, FOLLOWER_POLL_NS);
+            continue;
+        }
+        self->activity->step(&self->worker);
+        if (self->activity->writes) {
+            world->steps++;
+            sim_signal(&world->steps);
+        }
+        client_sleep(client, sim_scale(SIM_US, think_ns));
+        if (world->idle_until_ns > sim_now_ns())
+            client_sleep(client, world->idle_until_ns - sim_now_ns());
+    }
+    if (self->activity->leave) self->activity->leave(&self->worker);
+    return NULL;
+}
+
+void client_work(struct client *client)
+{
+    struct worker_thread workers[WORKERS_MAX];
+    unsigned count = 0;
+
+    for (const struct activity *const *a = activities; *a; a++) {
+        if ((*a)->needs_writable && client->is_readonly) continue;
+        for (int i = thread_count(*a); i > 0; i--, count++) {
+            if (count == WORKERS_MAX) sim_fail("a client has more than %d threads", WORKERS_MAX);
+            workers[count] =
+                (struct worker_thread){{client, .model = model_of(*a)}, .activity = *a};
+            workers[count].thread = sim_thread_start((*a)->name, run_worker, &workers[count]);
+        }
+    }
+    while (count) sim_thread_join(workers[--count].thread);
+}
+
+void close_client(struct client *client)
+{
+    const sdb_status status = CALL(client, sdb_close(client->db));
+
+    if (status == SDB_BUSY) sim_fail("%s: sdb_close returned BUSY: %s", client->name, sdb_errmsg());
+}
+
+/* Idle threads of the engine may still be on their way out. */
+void check_for_leaks(void)
+{
+    world_leave();
+    for (unsigned i = 0; i < 100 && sim_process_heap_bytes(sim_process_self()); i++)
+        sim_sleep(50 * SIM_MS);
+    if (sim_process_heap_bytes(sim_process_self()))
+        sim_fail("%zu bytes are still allocated after sdb_close",
+                 sim_process_heap_bytes(sim_process_self()));
+}
+
+/* ---- models ---- */
+
+void create_models(struct client *client)
+{
+    for (size_t i = 0; activities[i]; i++)
+        if (activities[i]->create && thread_count(activities[i]))
+            world->models[i] = activities[i]->create(client);
+}
+
+void models_lose_power(void)
+{
+    for (size_t i = 0; activities[i]; i++)
+        if (world->models[i] && activities[i]->lose_power)
+            activities[i]->lose_power(world->models[i]);
+}
+
+void conclude_models(struct client *client)
+{
+    for (size_t i = 0; activities[i]; i++)
+        if (world->models[i] && activities[i]->conclude)
+            activities[i]->conclude(world->models[i], client);
+}
+
+bool verify_models(struct client *client, uint64_t moment)
+{
+    for (size_t i = 0; activities[i]; i++)
+        if (world->models[i] && activities[i]->verify && suits_topology(activities[i]) &&
+            !activities[i]->verify(world->models[i], client, moment))
+            return false;
+    return true;
+}
+
+/* sdb_check also reports a page that it could not read. */
+static void note_problem(void *context, const char *problem)
+{
+    const struct client *client = context;
+
+    if (!(world->faults & FAULT_DISK)) sim_fail("%s: sdb_check reports: %s", client->name, problem);
+}
+
+void check_structure(struct client *client)
+{
+    const sdb_status status = sdb_check(client->db, note_problem, NULL, client, NULL);
+
+    if (status != SDB_CORRUPT || !(world->faults & FAULT_DISK))
+        (void)succeeds(client, "sdb_check", status);
+}
+
+bool verify_and_close(struct client *client, uint64_t moment)
+{
+    const bool is_verified = verify_models(client, moment);
+
+    check_structure(client);
+    return SUCCEEDS(client, sdb_close(client->db)) && is_verified;
+}
+
+bool verify_file(const char *name, const char *path, unsigned flags, uint64_t moment)
+{
+    const sdb_options options = world_options(flags | SDB_OPEN_MUST_EXIST);
+    struct client copy = {.name = name, .is_readonly = flags & SDB_OPEN_READONLY};
+
+    return SUCCEEDS(&copy, sdb_open(path, &options, &copy.db)) && verify_and_close(&copy, moment);
+}
