@@ -17,7 +17,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!text) return 0;
     if (vtab_is_definition(text) && vtab_is_method_index(text)) abort();
     if (vtab_copy_init(&copy, text)) {
-        if ((copy.kind >= VTAB_RTREE) != (copy.rows.select && copy.rows.into)) abort();
+        const bool copies_rows = copy.kind >= VTAB_RTREE && !copy.cannot_copy_rows;
+
+        if (copies_rows != (copy.rows.select && copy.rows.into)) abort();
         if (vtab_shadow_of(&copy, "t") != SHADOW_NONE) abort();
         (void)vtab_shadow_of(&copy, text);
     }
