@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* wal_sync_folder.c: makes the log of another handle durable, without changing it. */
+#include <errno.h>
+
 #include "engine/base/status.h"
 #include "wal/wal_internal.h"
 
@@ -29,7 +31,7 @@ static sdb_status sync_named_segment(void *context, const char *name)
     if (status != SDB_OK) return unless_removed(status);
     status = sdb__io_sync(sync->queue, file);
     sdb__io_close(file);
-    return status;
+    return status == SDB_IO && sdb_errno() == EINVAL ? SDB_OK : status; /* read-only media */
 }
 
 sdb_status sdb__wal_sync_folder(struct io *io, const char *folder)

@@ -57,8 +57,8 @@ static void reply_without_memory(struct api_request *request, int http_status)
     static const char unknown[] = "{\"error\":\"out of memory for the reply\","
                                   "\"code\":\"in_doubt\",\"outcome\":\"unknown\"}\n";
 
-    if (request->route->method[0] == 'G' || http_status / 100 == 4 || http_status == 503 ||
-        MUTANT(lost_reply_says_not_committed))
+    if (!request->route || request->route->method[0] == 'G' || http_status / 100 == 4 ||
+        http_status == 503 || MUTANT(lost_reply_says_not_committed))
         sdb__http_reply_error(request->http, 503, "out of memory");
     else
         sdb__http_reply(request->http, 504, CONTENT_JSON, unknown, sizeof unknown - 1);

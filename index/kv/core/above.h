@@ -79,6 +79,9 @@ SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint
 SDB_MUST_USE sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name,
                                                 sdb_keyspace **out);
 
+/* Takes keyspace_lock, after waiting for a commit that changes several names. */
+void sdb__keyspace_lock_names(sdb_db *db);
+
 /*
  * The keyspace that had a name for a transaction's snapshot, though it may have been dropped since;
  * else the one that has it now. SDB_NOTFOUND.

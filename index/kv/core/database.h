@@ -174,6 +174,7 @@ struct old_log {
     char *folder;             /* where its log is, or would be */
     uint64_t id;              /* of the log that was replayed; 0: none */
     unsigned superblock_slot; /* of the newest superblock */
+    bool is_synced, has_sync_failed; /* by sdb_sync, under checkpoint_lock */
 };
 
 struct sdb_db {
@@ -274,7 +275,7 @@ struct sdb_db {
     sdb_keyspace **keyspaces; /* in the order of their numbers */
     size_t keyspace_count, keyspace_capacity;
     sdb_trie *names; /* of those that have not been dropped */
-    bool names_are_changing; /* by a commit with several changes, whose end lookups wait for */
+    bool names_are_changing; /* a commit is changing several names, and lookups wait for it */
     uint64_t last_drop; /* the commit that did that last */
     _Atomic uint64_t catalog_version; /* counts the changes that guests must learn of */
     uint32_t next_keyspace;

@@ -52,8 +52,7 @@ static sdb_status check_name(const char *name)
     return SDB_OK;
 }
 
-/* Takes keyspace_lock when the names are those of a whole commit. */
-static void lock_names(sdb_db *db)
+void sdb__keyspace_lock_names(sdb_db *db)
 {
     enum { POLL_NS = 50000 };
 
@@ -69,7 +68,7 @@ static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
 {
     sdb_keyspace *found;
 
-    lock_names(db);
+    sdb__keyspace_lock_names(db);
     found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
@@ -340,6 +339,7 @@ sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name, 
     sdb_status status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out);
 
     if (status < SDB_OK || (status == SDB_OK && !atomic_load(&first->dropped))) return status;
+    status = FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\"", name);
     (void)pthread_mutex_lock(&db->keyspace_lock);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         sdb_keyspace *later = db->keyspaces[i]; /* they are in the order of their creation */
@@ -396,7 +396,7 @@ sdb_status sdb_keyspace_next(sdb_db *db, const char *after,
     if (!db || !out_name) return FAIL(SDB_INVALID, "sdb_keyspace_next: an argument is NULL");
     TRY(sdb__db_alive(db));
     TRY(sdb__guest_refresh(db));
-    lock_names(db);
+    sdb__keyspace_lock_names(db);
     found = sdb_trie_seek(db->names, from, after != NULL, &name, NULL);
     if (found) {
         memcpy(out_name, name.data, name.size);

@@ -52,7 +52,7 @@ sdb_status sdb__serve_catalog(struct request *r)
     bool is_full;
 
     TRY(sdb__wire_finish(&r->in));
-    (void)pthread_mutex_lock(&db->keyspace_lock);
+    sdb__keyspace_lock_names(db);
     is_full = known > atomic_load(&db->catalog_version);
     sdb__wire_put(r->out, base + atomic_load(&db->catalog_version));
     sdb__wire_put(r->out, is_full);

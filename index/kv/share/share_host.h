@@ -140,7 +140,7 @@ struct host {
     unsigned running;     /* requests */
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
-    uint64_t recovered_commit; /* the newest when it became the owner */
+    uint64_t recovered_commit; /* the last commit before this handle became the owner */
     _Atomic bool has_had_guests;
     /* Of transactions, on the board if there is one. A guest's are counted under the mutex. */
     _Atomic uint64_t *commits, own_commits;

@@ -20,14 +20,33 @@ struct wish {
     uint64_t lsn;
 };
 
+/*
+ * The commits that were recovered in memory are only in the log of an earlier handle. A failed sync
+ * is final, because the system would report success for a second one.
+ */
+static sdb_status sync_old_log(sdb_db *db)
+{
+    struct old_log *log = &db->old_log;
+    sdb_status status = SDB_OK;
+
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    if (log->has_sync_failed)
+        status = FAIL(SDB_IO, "an earlier sync of the log %s has failed", log->folder);
+    else if (!log->is_synced)
+        status = sdb__wal_sync_folder(db->io, log->folder);
+    log->is_synced = status == SDB_OK;
+    log->has_sync_failed = status == SDB_IO;
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    return status;
+}
+
 static sdb_status fulfil(const struct wish *wish)
 {
     TRY(sdb__db_alive(wish->db));
     if (db_is_guest(wish->db)) return GUEST_ADMIN(wish->db, ADMIN_SYNC);
-    /* The commits that were recovered in memory are only in the log of an earlier handle. */
     if (wish->db->recovers_in_memory && (wish->db->readonly || db_is_deferred(wish->db)) &&
         wish->db->old_log.folder && !MUTANT(replayed_log_not_synced))
-        return sdb__wal_sync_folder(wish->db->io, wish->db->old_log.folder);
+        return sync_old_log(wish->db);
     if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
         return db_is_guest(wish->db) ? fulfil(wish) : sdb__db_kill(wish->db, SDB_IO);
     return SDB_OK;

@@ -312,9 +312,11 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
 {
     sdb_status status;
 
+    /* A deposed handle lists the next owner's keyspaces, and changes that list without our lock. */
+    if (!sdb__share_hold_quietly(db)) return SDB_OK;
     if (db_is_writable(db)) release_tables(db);
     status = free_all(db);
-
+    sdb__share_release(db);
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
 }
 
@@ -339,7 +341,9 @@ sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace)
 {
     sdb_status status;
 
+    if (!sdb__share_hold_quietly(keyspace->db)) return SDB_OK;
     release_tables(keyspace->db);
     status = free_cuts(keyspace->db, keyspace);
+    sdb__share_release(keyspace->db);
     return sdb__db_alive(keyspace->db) == SDB_OK ? SDB_OK : status;
 }

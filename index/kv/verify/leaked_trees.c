@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/verify/verify_run.h"
 
 enum { DROP_KEY_SIZE = 5 };
@@ -134,7 +135,8 @@ sdb_status sdb__leaked_reclaim(sdb_db *db)
     struct buffer roots = {0};
     sdb_status status;
 
-    if (!atomic_load(&db->leaked) || !db_is_writable(db)) return SDB_OK;
+    if (!atomic_load(&db->leaked) || !db_is_writable(db) || !sdb__share_hold_quietly(db))
+        return SDB_OK;
     (void)pthread_mutex_lock(&db->commit_lock);
     status = list_leaked_roots(db, &roots);
     (void)pthread_mutex_unlock(&db->commit_lock);
@@ -146,6 +148,7 @@ sdb_status sdb__leaked_reclaim(sdb_db *db)
         status = sweep_leaked(db, &run, &roots);
         (void)pthread_mutex_unlock(&db->commit_lock);
     }
+    sdb__share_release(db);
     sdb__verify_checkpoint_done(&run);
     sdb__buffer_done(db->allocator, &roots);
     return status;

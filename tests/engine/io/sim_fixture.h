@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sim_fixture.h: a simulated disk, a durable file on it, and a look at what a crash would leave. */
-#ifndef SDB_TESTS_ENGINE_SIM_FIXTURE_H
-#define SDB_TESTS_ENGINE_SIM_FIXTURE_H
+#ifndef SDB_TESTS_SIM_FIXTURE_H
+#define SDB_TESTS_SIM_FIXTURE_H
 
 #include "tests/engine/io/io_fixture.h"
 

@@ -52,7 +52,8 @@ repeats()
 
 schedule_matters()
 {
-    [ "$("$simulator" | grep '^ok')" != "$("$simulator" schedule=1 | grep '^ok')" ]
+    { "$simulator" && "$simulator" schedule=1; } >"$temp/two" &&
+        [ "$(grep '^ok' "$temp/two" | sort -u | wc -l)" -eq 2 ]
 }
 
 # reports NUMBER PATTERN: planted_faults.c
@@ -77,6 +78,7 @@ shrinks()
 # Prints how many seeds each mutant of the core survives.
 try_mutants()
 {
+    "$simulator" --count "${SEEDS:-300}" >"$temp/clean" || { grep -v '^ok' "$temp/clean"; exit 1; }
     # shellcheck disable=SC2016,SC2086 # the inner shell expands these; a list
     (cd "$src" && grep -rhoE --include='*.[ch]' 'MUTANT\([a-z0-9_]+\)' $core) |
         sed 's/.*(\(.*\))/\1/' | sort -u |
@@ -86,6 +88,10 @@ try_mutants()
     echo "# $(grep -vc ': survives$' "$temp/mutants") of $(wc -l <"$temp/mutants") caught"
 }
 
+if [ -n "${MUTANT:-}" ] && ! grep -q "^$MUTANT *|" "$src"/tests/mutants/*list; then
+    echo "tests/mutants has no mutant named $MUTANT" >&2
+    exit 2
+fi
 case $2 in
 sim)
     simulate --seed "${SEED:-1}" --count "${SEEDS:-1}" --shrink "${SHRINK_SECONDS:-60}" \

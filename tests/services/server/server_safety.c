@@ -494,6 +494,11 @@ START_TEST(a_committed_write_never_gets_a_503_for_lack_of_memory)
         has_lost_a_reply = true;
     }
     ck_assert(has_lost_a_reply);
+    for (int n = 1, left = 0; left <= 0; n++) { /* a request without a route has changed nothing */
+        allocations_until_failure = n;
+        ck_assert_int_ne(client_call(WRITER, "PUT /v1/no-such-route", "v").status, 504);
+        left = atomic_exchange(&allocations_until_failure, 0);
+    }
     server_finish();
     served.allocator = NULL;
 }

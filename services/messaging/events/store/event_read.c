@@ -226,7 +226,7 @@ static sdb_status check_for_events(void *context, uint64_t *pause_ms)
     TRY(sdb_events_head(db, NULL, subscription->query->stream, &subscription->head));
     if (subscription->head <= subscription->query->after) return SDB_END;
     /* A power failure must not take back a position that a subscriber has stored elsewhere. */
-    return sdb__db_is_readonly(db) ? SDB_OK : sdb_sync(db);
+    return sdb_sync(db);
 }
 
 sdb_status sdb_events_subscribe(sdb_db *db, sdb_event_query *query, unsigned idle_ms,

@@ -205,7 +205,7 @@ static sdb_status list_events(struct saga_store *store, void *context)
                     listing->after + 1);
     TRY(status);
     /* A power failure must not take back a position that a consumer has stored. */
-    if (!sdb__db_is_readonly(listing->db)) TRY(sdb_sync(listing->db));
+    TRY(sdb_sync(listing->db));
     return sdb__saga_scan(store, scan, list_event, context);
 }
 

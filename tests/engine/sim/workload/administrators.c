@@ -48,10 +48,12 @@ static bool make_durable(struct worker *worker)
 {
     const uint64_t moment = next_moment();
     struct client *client = worker->client;
-    const bool is_ok = sim_one_in(2) ? SUCCEEDS(client, sdb_sync(client->db))
-                                     : SUCCEEDS(client, sdb_checkpoint(client->db));
+    const bool is_ok = client->is_readonly || sim_one_in(2)
+                           ? SUCCEEDS(client, sdb_sync(client->db))
+                           : SUCCEEDS(client, sdb_checkpoint(client->db));
 
-    if (is_ok) note_durable(moment);
+    if (is_ok && (!client->is_readonly || world->topology == TOPOLOGY_ONE_FILE))
+        note_durable(moment);
     return is_ok;
 }
 
@@ -113,7 +115,7 @@ static bool survey(struct worker *worker)
 
 static const struct task tasks[] = {
     {"backups", false, back_up},         {"named_snapshots", true, keep_named_snapshot},
-    {"syncs", true, make_durable},       {"vacuums", true, vacuum},
+    {"syncs", false, make_durable},      {"vacuums", true, vacuum},
     {"compactions", true, tend_keyspace}, {"expiry_rounds", true, expire},
     {"checks", false, check},            {"surveys", false, survey},
 };

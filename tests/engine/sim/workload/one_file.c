@@ -41,7 +41,7 @@ static bool can_use(struct client *client)
 
     if (!keyspace) return false;
     if (client->is_readonly) return verify_models(client, next_moment());
-    /* A transaction that ran out of memory and stayed prepared may lock every key. */
+    /* A transaction that has stayed prepared locks every key if its read set overflowed. */
     return SUCCEEDS(client, sdb_put(NULL, keyspace, slice_of("k", 1), slice_of("v", 1))) ||
            strstr(sdb_errmsg(), "the prepared transaction");
 }

@@ -285,6 +285,20 @@ static void write_or_hand_over(struct worker *worker)
     if (!client_leads(worker->client)) leave_range(worker);
 }
 
+/* Errors are plausible one by one, but without faults they must not be the rule. */
+static void require_commits(void *context, struct client *client)
+{
+    const struct range_model *model = context;
+    uint32_t committed = 0;
+
+    for (unsigned i = 0; i < model->range_count; i++)
+        committed += range_last_confirmed(&model->ranges[i]);
+    if (!sim_flag("faults", 85) && !sim_flag("final_crash", 30) && !sim_flag("prepared", 35) &&
+        world->topology == TOPOLOGY_ONE_FILE && committed + 20 < model->version_count / 4)
+        sim_fail("%s: without any fault, only %u of %u transactions were committed", client->name,
+                 committed, model->version_count);
+}
+
 static void *create_ranges(struct client *client)
 {
     struct range_model *model = sim_allocate(sizeof *model);
@@ -302,4 +316,5 @@ static void *create_ranges(struct client *client)
 const struct activity range_writers = {
     "writers", 1, 3, .writes = true, .needs_writable = true, .create = create_ranges,
     .step = write_or_hand_over, .leave = leave_range, .verify = verify_ranges,
-    .lose_power = ranges_lose_power};
+    .lose_power = ranges_lose_power,
+    .conclude = require_commits};

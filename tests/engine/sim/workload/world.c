@@ -113,6 +113,8 @@ sdb_status judge(struct client *client, const char *call, sdb_status status)
                  sdb_errmsg());
     sim_count(status == SDB_CONFLICT ? "conflicts" : "errors");
     if (strstr(sdb_errmsg(), "open it again")) client->is_unusable = true;
+    if (client->is_unusable && !(world->faults & (FAULT_DISK | FAULT_SPACE | FAULT_MEMORY)))
+        sim_fail("%s: a handle has failed without a cause: %s", client->name, sdb_errmsg());
     return status;
 }
 
