@@ -29,6 +29,7 @@
 #include <stdatomic.h>
 #include "engine/base/thread.h"
 #include "engine/io/cipher.h"
+#include "engine/platform/tunable.h"
 #include "wal/wal_pack.h"
 
 enum {
@@ -164,7 +165,8 @@ static inline size_t wal_stored_bytes(const struct wal *wal, size_t payload)
 static inline size_t wal_cut(const struct wal *wal, uint64_t room, uint64_t left)
 {
     enum { STUB = 64 }; /* a body is not split for the sake of less room than this */
-    size_t most = left < WAL_RECORD_MAX ? (size_t)left : WAL_RECORD_MAX;
+    const size_t limit = (size_t)TUNABLE("log_record_bytes", WAL_RECORD_MAX, 256);
+    size_t most = left < limit ? (size_t)left : limit;
     const size_t seal = cipher_overhead(wal->identity.cipher);
 
     if (wal_stored_bytes(wal, most) <= room) return most;

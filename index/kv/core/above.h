@@ -79,8 +79,16 @@ SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint
 SDB_MUST_USE sdb_status sdb__keyspace_companion(const sdb_keyspace *first, const char *name,
                                                 sdb_keyspace **out);
 
-/* Takes keyspace_lock, after waiting for a commit that changes several names. */
-void sdb__keyspace_lock_names(sdb_db *db);
+/*
+ * A replicated commit can create and drop many keyspaces, and fill them. Until it is published,
+ * lookups give the names as they were before it. These two return that commit, or UINT64_MAX if
+ * there is none, and the catalog_version of those names. Under keyspace_lock.
+ */
+uint64_t sdb__keyspace_unpublished_commit(const sdb_db *db);
+uint64_t sdb__keyspace_published_version(const sdb_db *db);
+
+/* The keyspace of this name as of the last published commit, or NULL. It asks no other process. */
+sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name);
 
 /*
  * The keyspace that had a name for a transaction's snapshot, though it may have been dropped since;

@@ -110,6 +110,7 @@ struct sdb_keyspace {
     _Atomic uint64_t next_expiry;
     uint64_t rest_until_ns;   /* the reaper's; under reap_lock */
     _Atomic int64_t number;   /* the last one that was taken (numbers.c) */
+    uint64_t created;         /* names_commit when the handle was made; under keyspace_lock */
     _Atomic uint64_t dropped; /* the commit that dropped it; 0: it is there */
     struct claim claim;
     struct attachment *_Atomic attachment; /* of the data model that lives in it, or NULL */
@@ -275,8 +276,9 @@ struct sdb_db {
     sdb_keyspace **keyspaces; /* in the order of their numbers */
     size_t keyspace_count, keyspace_capacity;
     sdb_trie *names; /* of those that have not been dropped */
-    bool names_are_changing; /* a commit is changing several names, and lookups wait for it */
     uint64_t last_drop; /* the commit that did that last */
+    /* The last replicated commit that changed names, and catalog_version before it. */
+    uint64_t names_commit, version_before_names;
     _Atomic uint64_t catalog_version; /* counts the changes that guests must learn of */
     uint32_t next_keyspace;
     /* dropped keyspaces, and subtrees cut off, whose pages are still there */

@@ -154,6 +154,7 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
                     (db->keyspace_count - at) * sizeof(sdb_keyspace *));
             db->keyspaces[at] = keyspace;
             db->keyspace_count++;
+            keyspace->created = db->names_commit;
             sdb__stamps_link(keyspace);
             keyspace_note_change(keyspace);
             if (db->next_keyspace <= id && !keyspace_is_hidden(keyspace))

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/text/utf8.h"
@@ -52,24 +51,49 @@ static sdb_status check_name(const char *name)
     return SDB_OK;
 }
 
-void sdb__keyspace_lock_names(sdb_db *db)
+uint64_t sdb__keyspace_unpublished_commit(const sdb_db *db)
 {
-    enum { POLL_NS = 50000 };
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    while (db->names_are_changing && !MUTANT(names_of_half_a_commit)) {
-        (void)pthread_mutex_unlock(&db->keyspace_lock);
-        sdb__clock_sleep_ns(POLL_NS);
-        (void)pthread_mutex_lock(&db->keyspace_lock);
-    }
+    if (MUTANT(names_of_half_a_commit)) return UINT64_MAX;
+    return db->names_commit > sdb__snapshot_visible(db) ? db->names_commit : UINT64_MAX;
 }
 
-static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
+uint64_t sdb__keyspace_published_version(const sdb_db *db)
+{
+    return sdb__keyspace_unpublished_commit(db) == UINT64_MAX ? atomic_load(&db->catalog_version)
+                                                              : db->version_before_names;
+}
+
+/* The keyspace with the lowest name from `from` on, as it was before `commit`; or NULL. */
+static sdb_keyspace *seek_before(const sdb_db *db, const char *from, bool skips_equal,
+                                 uint64_t commit)
+{
+    sdb_keyspace *found = NULL;
+
+    for (size_t i = 0; i < db->keyspace_count; i++) {
+        sdb_keyspace *keyspace = db->keyspaces[i];
+        const uint64_t dropped = atomic_load(&keyspace->dropped);
+
+        if (!keyspace->name[0] || keyspace_is_internal(keyspace) || keyspace->created >= commit ||
+            (dropped && dropped < commit) || strcmp(keyspace->name, from) < (int)skips_equal)
+            continue;
+        if (!found || strcmp(keyspace->name, found->name) < 0) found = keyspace;
+    }
+    return found;
+}
+
+sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name)
 {
     sdb_keyspace *found;
+    uint64_t unpublished;
 
-    sdb__keyspace_lock_names(db);
-    found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    unpublished = sdb__keyspace_unpublished_commit(db);
+    if (unpublished == UINT64_MAX) {
+        found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
+    } else {
+        found = seek_before(db, name, false, unpublished);
+        if (found && strcmp(found->name, name) != 0) found = NULL;
+    }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     return found;
 }
@@ -80,12 +104,12 @@ static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
  */
 static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
 {
-    *out_keyspace = name ? find_by_name(db, name) : NULL;
+    *out_keyspace = name ? sdb__keyspace_by_name(db, name) : NULL;
     if (!db_is_guest(db) || !name ||
         (*out_keyspace && db->transaction_count && strncmp(name, "sql/", 4) == 0))
         return SDB_OK;
     TRY(sdb__guest_refresh(db));
-    *out_keyspace = find_by_name(db, name);
+    *out_keyspace = sdb__keyspace_by_name(db, name);
     return SDB_OK;
 }
 
@@ -105,7 +129,7 @@ static sdb_status check_not_sharded(sdb_db *db, const char *name)
     if (!db->guest && !db->readonly && !atomic_load(&db->replication) &&
         !atomic_load(&db->is_follower))
         return SDB_OK;
-    names = find_by_name(db, "sdb/shards");
+    names = sdb__keyspace_by_name(db, "sdb/shards");
     if (!names) return SDB_OK;
     (void)snprintf(row, sizeof row, "name/%s", name);
     status = sdb_get_copy(names, (sdb_slice){row, strlen(row)}, value, sizeof value, &size);
@@ -391,13 +415,22 @@ sdb_status sdb_keyspace_next(sdb_db *db, const char *after,
 {
     const sdb_slice from = {after, after ? strlen(after) : 0};
     sdb_slice name;
+    uint64_t unpublished;
     int found;
 
     if (!db || !out_name) return FAIL(SDB_INVALID, "sdb_keyspace_next: an argument is NULL");
     TRY(sdb__db_alive(db));
     TRY(sdb__guest_refresh(db));
-    sdb__keyspace_lock_names(db);
-    found = sdb_trie_seek(db->names, from, after != NULL, &name, NULL);
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    unpublished = sdb__keyspace_unpublished_commit(db);
+    if (unpublished == UINT64_MAX) {
+        found = sdb_trie_seek(db->names, from, after != NULL, &name, NULL);
+    } else {
+        const sdb_keyspace *next = seek_before(db, after ? after : "", true, unpublished);
+
+        found = next != NULL;
+        if (next) name = (sdb_slice){next->name, strlen(next->name)};
+    }
     if (found) {
         memcpy(out_name, name.data, name.size);
         out_name[name.size] = 0;

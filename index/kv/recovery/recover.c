@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "engine/base/thread.h"
+#include "engine/platform/tunable.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/writeset/body.h"
@@ -39,7 +40,8 @@
 
 static const uint64_t tell_every_ns = 100000000;
 
-enum { BATCH_LEAST = 64 * 1024, BATCH_MOST = 64 * 1024 * 1024, PART_MOST = 1024 * 1024 };
+#define BATCH_MOST ((size_t)TUNABLE("replay_batch_bytes", 64 << 20, 512))
+enum { BATCH_LEAST = 64 * 1024, PART_MOST = 1024 * 1024 };
 enum { BATCHES_COST = 4 }; /* in limit_bytes: two batches, each with its order */
 
 struct recovery {
@@ -296,8 +298,8 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
 
     what->end_lsn = what->from_lsn;
     what->failed = false;
-    r.limit_bytes = limit < BATCH_LEAST ? BATCH_LEAST : limit > BATCH_MOST ? BATCH_MOST
-                                                                           : (size_t)limit;
+    if (limit < BATCH_LEAST) limit = BATCH_LEAST;
+    r.limit_bytes = limit > BATCH_MOST ? BATCH_MOST : (size_t)limit;
     sdb__pager_lend(db->pager, BATCHES_COST * (uint64_t)r.limit_bytes);
     r.batches[0].allocator = r.batches[1].allocator = r.body.allocator = db->allocator;
     status = run(&r);

@@ -165,22 +165,14 @@ static sdb_status apply_set(sdb_db *db, const struct write_set *w, struct prepar
     return status == SDB_END ? SDB_OK : status;
 }
 
-static void set_names_changing(sdb_db *db, bool are_changing)
-{
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    db->names_are_changing = are_changing;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-}
-
-/* Names have no versions, and an install creates and drops many keyspaces in one commit. */
+/* An install creates and drops many keyspaces. Lookups see none of that until it is published. */
 static sdb_status apply_catalog(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
 {
-    sdb_status status;
-
-    set_names_changing(db, w->count > 1);
-    status = apply_set(db, w, NULL, commit, keep);
-    set_names_changing(db, false);
-    return status;
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    db->names_commit = commit;
+    db->version_before_names = atomic_load(&db->catalog_version);
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return apply_set(db, w, NULL, commit, keep);
 }
 
 static void become_visible(void *context)

@@ -49,19 +49,24 @@ sdb_status sdb__serve_catalog(struct request *r)
     const uint64_t oldest = sdb__snapshot_oldest(r->db);
     const uint64_t recovered = r->session->host->recovered_commit;
     sdb_db *db = r->db;
+    uint64_t unpublished, version;
     bool is_full;
 
     TRY(sdb__wire_finish(&r->in));
-    sdb__keyspace_lock_names(db);
-    is_full = known > atomic_load(&db->catalog_version);
-    sdb__wire_put(r->out, base + atomic_load(&db->catalog_version));
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    version = sdb__keyspace_published_version(db); /* first, so that it is not too new */
+    unpublished = sdb__keyspace_unpublished_commit(db);
+    is_full = known > version;
+    sdb__wire_put(r->out, base + version);
     sdb__wire_put(r->out, is_full);
     sdb__wire_put(r->out, oldest > recovered ? oldest : recovered);
     for (size_t i = 0; i < db->keyspace_count; i++) {
         const sdb_keyspace *keyspace = db->keyspaces[i];
-        const uint64_t dropped = atomic_load(&keyspace->dropped);
+        uint64_t dropped = atomic_load(&keyspace->dropped);
 
+        if (dropped >= unpublished) dropped = 0;
         if (!keyspace->name[0] || keyspace_is_internal(keyspace) ||
+            keyspace->created >= unpublished ||
             (is_full ? dropped && dropped <= oldest : keyspace->version <= known))
             continue;
         sdb__wire_put(r->out, keyspace->tree.id);

@@ -67,7 +67,7 @@ shrinks()
 {
     "$simulator" --mutant version_forgotten --count 50 --shrink 5 >"$temp/shrunk"
     replay=$(grep '^# replay' "$temp/shrunk" | sed -n 2p)
-    failure=$(sed -n 's/^# shrunk from [0-9]* to [0-9]* thread switches: //p' "$temp/shrunk")
+    failure=$(sed -n 's/^# shrunk from .* thread switches: //p' "$temp/shrunk")
     seed=${replay#*SEED=} mix=${replay#*MIX=\'}
     # shellcheck disable=SC2086 # a list
     [ -n "$failure" ] && [ "$mix" != "$replay" ] &&

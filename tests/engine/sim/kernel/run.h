@@ -6,12 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SETTINGS_MAX = 256, SETTING_NAME_BYTES = 40, FAILURE_BYTES = 1024 };
+enum { SETTINGS_MAX = 512, SETTING_NAME_BYTES = 40, FAILURE_BYTES = 1024 };
 
 struct setting {
     char name[SETTING_NAME_BYTES];
     int64_t value;
-    int64_t simplest; /* of a knob */
+    int64_t simplest, min, max; /* of a knob */
 };
 
 struct settings {
@@ -23,11 +23,12 @@ struct run_input {
     uint64_t seed;
     struct settings overrides;
     const char *mutant; /* or NULL */
-    bool prints_trace, is_silent;
+    bool prints_trace, is_silent, is_shrinking;
+    bool is_debugged; /* it is in the simulator's own process, and a failure aborts */
 };
 
 struct run_result {
-    bool has_passed;
+    bool has_passed, has_bad_knob;
     char failure_kind[FAILURE_BYTES], failure[FAILURE_BYTES];
     uint64_t trace_hash, simulated_ns, switches;
     struct settings knobs, counters;

@@ -5,6 +5,7 @@
  * Knobs do not use the random stream, so changing one leaves the others as they are. The knob
  * `schedule` selects another stream for the same mix.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,7 +78,8 @@ static uint64_t knob_state(const char *name)
     return XXH64(name, strlen(name), run_input->seed);
 }
 
-static int64_t record_knob(const char *name, int64_t drawn, int64_t simplest)
+static int64_t record_knob(const char *name, int64_t drawn, int64_t simplest, int64_t min,
+                           int64_t max)
 {
     static struct setting *recent[RECENT_KNOBS]; /* workloads ask in their inner loops */
     struct setting **const cached = &recent[knob_state(name) % RECENT_KNOBS];
@@ -88,6 +90,12 @@ static int64_t record_knob(const char *name, int64_t drawn, int64_t simplest)
 
     knob->value = override ? override->value : drawn;
     knob->simplest = simplest;
+    knob->min = min;
+    knob->max = max;
+    if (knob->value < min || knob->value > max) {
+        run_result->has_bad_knob = true;
+        sim_fail("the knob %s must be from %" PRId64 " to %" PRId64, name, min, max);
+    }
     return knob->value;
 }
 
@@ -95,21 +103,23 @@ int64_t sim_knob(const char *name, int64_t min, int64_t max)
 {
     uint64_t state = knob_state(name);
 
-    return record_knob(name, min + (int64_t)draw_below(&state, (uint64_t)(max - min) + 1), min);
+    return record_knob(name, min + (int64_t)draw_below(&state, (uint64_t)(max - min) + 1), min, min,
+                       max);
 }
 
 int64_t sim_knob_scale(const char *name, int64_t min, int64_t max)
 {
     uint64_t state = knob_state(name);
 
-    return record_knob(name, (int64_t)draw_scale(&state, (uint64_t)min, (uint64_t)max), min);
+    return record_knob(name, (int64_t)draw_scale(&state, (uint64_t)min, (uint64_t)max), min, min,
+                       max);
 }
 
 bool sim_flag(const char *name, unsigned percent)
 {
     uint64_t state = knob_state(name);
 
-    return record_knob(name, draw_below(&state, 100) < percent, 0) != 0;
+    return record_knob(name, draw_below(&state, 100) < percent, 0, 0, 1) != 0;
 }
 
 int sim_tunable(const char *name, int normal, int min)
@@ -119,7 +129,8 @@ int sim_tunable(const char *name, int normal, int min)
     const bool is_tiny = draw_below(&state, 100) < TINY_PERCENT;
 
     return (int)record_knob(
-        name, is_tiny ? (int64_t)draw_scale(&state, (uint64_t)min, (uint64_t)max) : normal, normal);
+        name, is_tiny ? (int64_t)draw_scale(&state, (uint64_t)min, (uint64_t)max) : normal, normal,
+        min, normal);
 }
 
 void choices_start(void)

@@ -259,6 +259,7 @@ void inode_lose_power(struct inode *inode)
 {
     static const uint64_t kept_percents[] = {0, 10, 50, 90, 98};
     const uint64_t kept_percent = kept_percents[sim_below(5)], cached_size = inode->size;
+    unsigned unsynced = 0;
 
     if (inode->memory < 0) return;
     if (sim_below(100) >= kept_percent) set_size(inode, inode->durable_size);
@@ -268,9 +269,14 @@ void inode_lose_power(struct inode *inode)
         const bool can_survive = page->is_dirty && i * PAGE_BYTES < cached_size;
 
         if (page->durable) revert_sectors(inode, i, can_survive ? kept_percent : 0);
+        unsynced += page->durable != NULL;
         forget_durable(page);
         page->is_dirty = false;
     }
+    if (unsynced || inode->size != cached_size)
+        sim_trace("power loss: inode %u keeps %zu of %zu bytes, and about %u %% of %u unsynced "
+                  "pages", (unsigned)inode->number, (size_t)inode->size, (size_t)cached_size,
+                  (unsigned)kept_percent, unsynced);
     inode->durable_size = inode->size;
 }
 

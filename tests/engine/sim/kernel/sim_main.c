@@ -18,12 +18,13 @@ static const char usage[] =
     "  --shrink N    spend up to N seconds on shrinking a failure (default 0)\n"
     "  --trace       print the events of each run\n"
     "  --mutant NAME enable a deliberate bug of tests/mutants\n"
-    "  --no-fork     run one seed in this process, for a debugger\n";
+    "  --knobs       list the knobs that the seeds have used, with their ranges\n"
+    "  --no-fork     run one seed in this process, and abort at a failure, for a debugger\n";
 
 struct command {
     struct run_input input;
     uint64_t count, step, seconds, shrink_seconds;
-    bool keeps_going, is_in_process;
+    bool keeps_going, lists_knobs;
 };
 
 const struct run_input *run_input;
@@ -53,6 +54,10 @@ void run_once(const struct run_input *input, struct run_result *out_result)
         exit(2);
     }
     *out_result = *run_result;
+    if (out_result->has_bad_knob && !input->is_shrinking) {
+        (void)fprintf(stderr, "simulator: %s\n", out_result->failure);
+        exit(2);
+    }
     if (!out_result->has_passed && !out_result->failure[0])
         (void)snprintf(out_result->failure, FAILURE_BYTES, "the run ended with status %d", status);
 }
@@ -65,14 +70,15 @@ static _Noreturn void fail_usage(const char *argument)
     exit(2);
 }
 
-static uint64_t parse_number(const char *text)
+/* `argument` is for the message. */
+static uint64_t parse_number(const char *text, uint64_t min, const char *argument)
 {
     char *end;
     uint64_t number;
 
     errno = 0;
     number = strtoull(text, &end, 10);
-    if (errno || *end || *text < '0' || *text > '9') fail_usage(text);
+    if (errno || *end || *text < '0' || *text > '9' || number < min) fail_usage(argument);
     return number;
 }
 
@@ -80,10 +86,12 @@ static void parse_knob(char *argument, struct settings *overrides)
 {
     char *const equals = strchr(argument, '=');
 
-    if (!equals || equals - argument >= SETTING_NAME_BYTES || overrides->count == SETTINGS_MAX / 2)
+    if (!equals || equals - argument >= SETTING_NAME_BYTES || overrides->count == SETTINGS_MAX - 1)
         fail_usage(argument);
+    const uint64_t value = parse_number(equals + 1, 0, argument);
+
     *equals = 0;
-    settings_add(overrides, argument)->value = (int64_t)parse_number(equals + 1);
+    settings_add(overrides, argument)->value = (int64_t)value;
 }
 
 static void parse_command(int argc, char **argv, struct command *c)
@@ -92,20 +100,21 @@ static void parse_command(int argc, char **argv, struct command *c)
         {"seed", 1, NULL, 's'},    {"count", 1, NULL, 'n'},      {"step", 1, NULL, 'd'},
         {"seconds", 1, NULL, 'w'}, {"keep-going", 0, NULL, 'k'}, {"shrink", 1, NULL, 'r'},
         {"trace", 0, NULL, 't'},   {"mutant", 1, NULL, 'm'},     {"no-fork", 0, NULL, 'f'},
-        {"help", 0, NULL, 'h'},    {0}};
+        {"knobs", 0, NULL, 'l'},   {"help", 0, NULL, 'h'},       {0}};
 
     c->input.seed = c->step = 1;
     for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
         switch (option) {
-        case 's': c->input.seed = parse_number(optarg); break;
-        case 'n': c->count = parse_number(optarg); break;
-        case 'd': c->step = parse_number(optarg); break;
-        case 'w': c->seconds = parse_number(optarg); break;
-        case 'r': c->shrink_seconds = parse_number(optarg); break;
+        case 's': c->input.seed = parse_number(optarg, 0, optarg); break;
+        case 'n': c->count = parse_number(optarg, 1, optarg); break;
+        case 'd': c->step = parse_number(optarg, 0, optarg); break;
+        case 'w': c->seconds = parse_number(optarg, 0, optarg); break;
+        case 'r': c->shrink_seconds = parse_number(optarg, 0, optarg); break;
         case 'k': c->keeps_going = c->input.is_silent = true; break;
         case 't': c->input.prints_trace = true; break;
         case 'm': c->input.mutant = optarg; break;
-        case 'f': c->is_in_process = true; break;
+        case 'l': c->lists_knobs = true; break;
+        case 'f': c->input.is_debugged = true; break;
         case 'h': exit(fputs(usage, stdout) < 0);
         default: fail_usage(argv[optind - 1]);
         }
@@ -142,30 +151,59 @@ static void print_replay(const struct run_input *input)
     (void)printf("%s\n", overrides->count ? "'" : "");
 }
 
+/* All knobs of the run, so that other seeds vary only the schedule and the random choices. */
+static void print_search(const struct run_input *input, const struct settings *knobs)
+{
+    (void)printf("# search: make sim SEEDS=200");
+    if (input->mutant) (void)printf(" MUTANT=%s", input->mutant);
+    for (unsigned i = 0; i < knobs->count; i++)
+        (void)printf("%s%s=%" PRId64, i ? " " : " MIX='", knobs->items[i].name,
+                     knobs->items[i].value);
+    (void)printf("%s\n", knobs->count ? "'" : "");
+}
+
+static unsigned count_active(const struct settings *knobs)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < knobs->count; i++)
+        count += knobs->items[i].value != knobs->items[i].simplest;
+    return count;
+}
+
 static void report_failure(const struct command *c, struct run_result *result)
 {
     static struct run_input smaller;
-    const uint64_t switches = result->switches;
+    const unsigned active = count_active(&result->knobs);
 
     (void)printf("not ok - seed %" PRIu64 ": %s\n", c->input.seed, result->failure);
     if (c->keeps_going) return;
     print_settings("mix", &result->knobs, true);
     print_replay(&c->input);
-    if (!c->shrink_seconds) return;
-    smaller = c->input;
-    shrink(&smaller, result, (unsigned)c->shrink_seconds);
-    (void)printf("# shrunk from %" PRIu64 " to %" PRIu64 " thread switches: %s\n", switches,
-                 result->switches, result->failure);
-    print_settings("mix", &result->knobs, true);
-    print_replay(&smaller);
+    if (c->shrink_seconds) {
+        smaller = c->input;
+        shrink(&smaller, result, (unsigned)c->shrink_seconds);
+        (void)printf("# shrunk from %u to %u active knobs, with %" PRIu64 " thread switches: %s\n",
+                     active, count_active(&result->knobs), result->switches, result->failure);
+        print_settings("mix", &result->knobs, true);
+        print_replay(&smaller);
+    }
+    print_search(&c->input, &result->knobs);
 }
 
-/* A knob that no run asks for is probably misspelled. */
+/* A knob that no run asks for may be misspelled. But a replay also names some that it turns off. */
 static void warn_of_unused_knobs(const struct settings *overrides, const struct settings *used)
 {
+    (void)fflush(stdout);
     for (const struct setting *s = overrides->items; s < overrides->items + overrides->count; s++)
         if (strcmp(s->name, "schedule") != 0 && !settings_find(used, s->name))
-            (void)printf("# no run has used the knob %s\n", s->name);
+            (void)fprintf(stderr, "simulator: warning: no run has used the knob %s\n", s->name);
+}
+
+static void print_knobs(const struct settings *knobs)
+{
+    for (const struct setting *s = knobs->items; s < knobs->items + knobs->count; s++)
+        (void)printf("# knob %s: %" PRId64 " to %" PRId64 "\n", s->name, s->min, s->max);
 }
 
 static int run_seeds(struct command *c)
@@ -182,7 +220,7 @@ static int run_seeds(struct command *c)
             settings_add(&totals, result.counters.items[i].name)->value +=
                 result.counters.items[i].value;
         for (unsigned i = 0; i < result.knobs.count; i++)
-            (void)settings_add(&used_knobs, result.knobs.items[i].name);
+            *settings_add(&used_knobs, result.knobs.items[i].name) = result.knobs.items[i];
         failed += !result.has_passed;
         if (!result.has_passed) report_failure(c, &result);
         else (void)printf("ok - seed %" PRIu64 ": trace %016" PRIx64 ", %" PRIu64
@@ -192,6 +230,7 @@ static int run_seeds(struct command *c)
         c->input.seed += c->step;
         done++;
     }
+    if (c->lists_knobs) print_knobs(&used_knobs);
     print_settings("events", &totals, false);
     warn_of_unused_knobs(&c->input.overrides, &used_knobs);
     (void)printf("# %" PRIu64 " seeds in %ld s, %" PRIu64 " failed\n", done,
@@ -220,6 +259,6 @@ int main(int argc, char **argv)
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)
         (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     programs_load(dirname(path));
-    if (command.is_in_process) run_here(&command.input);
+    if (command.input.is_debugged) run_here(&command.input);
     return run_seeds(&command);
 }

@@ -147,7 +147,11 @@ void sim_machine_lose_power(unsigned number)
     network_lose_power(number);
     processes_kill_on(number);
     for (const struct name_change *c = machine->changes; c; c = c->older) count++;
-    for (uint64_t undone = sim_one_in(3) ? count : sim_below(count + 1); machine->changes;) {
+    uint64_t undone = sim_one_in(3) ? count : sim_below(count + 1);
+
+    sim_trace("power loss: the last %u of %u unsynced name changes are undone", (unsigned)undone,
+              (unsigned)count);
+    while (machine->changes) {
         const struct name_change *change = machine->changes;
 
         if (undone && change->from.directory) set_name(&change->from, change->inode);

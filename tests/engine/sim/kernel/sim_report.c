@@ -112,7 +112,11 @@ void run_end(int status)
     run_result->has_passed = status == 0;
     run_result->simulated_ns = now_ns;
     programs_dump_coverage();
+    if (run_input->is_debugged)
+        (void)printf("%s - seed %" PRIu64 ": trace %016" PRIx64 "\n", status ? "not ok" : "ok",
+                     run_input->seed, run_result->trace_hash);
     (void)fflush(stdout);
+    if (status && run_input->is_debugged && signal(SIGABRT, SIG_DFL) != SIG_ERR) abort();
     _exit(status);
 }
 

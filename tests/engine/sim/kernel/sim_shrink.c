@@ -24,7 +24,7 @@ static bool try_value(struct shrinker *s, const char *name, int64_t value)
     static struct run_result result;
 
     candidate = *s->input;
-    candidate.is_silent = true;
+    candidate.is_silent = candidate.is_shrinking = true;
     candidate.prints_trace = false;
     settings_add(&candidate.overrides, name)->value = value;
     for (unsigned i = 0; i < SCHEDULES && time(NULL) < s->end; i++) {

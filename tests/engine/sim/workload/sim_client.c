@@ -18,6 +18,9 @@ const struct activity *const activities[] = {
     &attached_writers,
     NULL};
 
+_Static_assert(sizeof activities / sizeof(const struct activity *) <= ACTIVITIES_MAX,
+               "raise ACTIVITIES_MAX");
+
 struct worker_thread {
     struct worker worker;
     const struct activity *activity;

@@ -103,7 +103,7 @@ static bool is_plausible(sdb_status status)
 
 sdb_status judge(struct client *client, const char *call, sdb_status status)
 {
-    const int name_size = (int)strcspn(call, "(");
+    const int name_size = (int)(strncmp(call, "sdb_", 4) ? strlen(call) : strcspn(call, "("));
 
     if (status >= 0) return status;
     sim_trace("%s: %.*s: %s: %s", client->name, name_size, call, sdb_status_name(status),

@@ -18,7 +18,7 @@
 #define ARCHIVE_PATH "/backup/archive"
 #define SECRET_TEXT "PLAINTXT" /* in values; no file of an encrypted database may have it */
 
-enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 16 };
+enum { DATABASE_MACHINE = 1, CLIENTS_MAX = 5, ACTIVITIES_MAX = 32 };
 
 /* Faults that have been injected so far. They decide which errors are plausible. */
 enum { FAULT_PROCESS = 1, FAULT_DISK = 2, FAULT_SPACE = 4, FAULT_MEMORY = 8, FAULT_NETWORK = 16 };
