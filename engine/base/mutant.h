@@ -15,11 +15,14 @@
 #include <stdbool.h>
 
 #if defined(SDB_SIMULATED)
-#include <string.h>
+/* Each place asks once, so the simulator knows which mutants a seed reaches. */
+bool sim_reach_mutant(const char *name);
 
-extern const char *sim_mutant; /* or NULL */
-
-#define MUTANT(name) (sim_mutant && strcmp(sim_mutant, #name) == 0)
+#define MUTANT(name)                                                                               \
+    __extension__({                                                                                \
+        static int is_on_;                                                                         \
+        (is_on_ ? is_on_ : (is_on_ = sim_reach_mutant(#name) ? 1 : -1)) > 0;                       \
+    })
 #elif defined(SDB_MUTANTS)
 #include <stdlib.h>
 #include <string.h>

@@ -75,17 +75,35 @@ shrinks()
         grep '^not ok' | grep -qF "$failure"
 }
 
-# Prints how many seeds each mutant of the core survives.
+# try_mutant NAME: runs it with the first of the seeds that reach its code; the others cannot differ.
+try_mutant()
+{
+    tried=0
+    awk -v name="$1" '$4 == name { print $3 }' "$temp/reach" | sort -nu |
+        head -n "${TRIES:-100}" >"$temp/$1.seeds"
+    while read -r seed; do
+        tried=$((tried + 1))
+        failure=$(MUTANT=$1 simulate --seed "$seed" --keep-going 2>/dev/null | grep '^not ok')
+        [ -z "$failure" ] || { printf '# %s: caught at try %d, %.150s\n' "$1" $tried \
+            "${failure#not ok - }"; return; }
+    done <"$temp/$1.seeds"
+    echo "# $1: survives $tried seeds"
+}
+
 try_mutants()
 {
-    "$simulator" --count "${SEEDS:-300}" >"$temp/clean" || { grep -v '^ok' "$temp/clean"; exit 1; }
-    # shellcheck disable=SC2016,SC2086 # the inner shell expands these; a list
+    simulate_in_parallel 1 --count $((${SEEDS:-800} / jobs)) --reach >"$temp/reach"
+    [ $failed = 0 ] || { grep -v '^ok\|^# reaches' "$temp/reach"; return; }
+    # shellcheck disable=SC2086 # a list
     (cd "$src" && grep -rhoE --include='*.[ch]' 'MUTANT\([a-z0-9_]+\)' $core) |
-        sed 's/.*(\(.*\))/\1/' | sort -u |
-        xargs -P "$jobs" -n 1 sh -c '
-            failure=$("$0" --mutant "$2" --count "$1" | grep -m 1 "^not ok" | cut -c 10-160)
-            echo "# $2: ${failure:-survives}"' "$simulator" "${SEEDS:-300}" | tee "$temp/mutants"
-    echo "# $(grep -vc ': survives$' "$temp/mutants") of $(wc -l <"$temp/mutants") caught"
+        sed 's/.*(\(.*\))/\1/' | sort -u >"$temp/names"
+    for job in $(seq "$jobs"); do
+        while read -r name; do
+            if mkdir "$temp/$name.taken" 2>/dev/null; then try_mutant "$name"; fi
+        done <"$temp/names" | tee "$temp/mutants$job" &
+    done
+    wait
+    echo "# $(cat "$temp"/mutants* | grep -c ': caught ') of $(wc -l <"$temp/names") caught"
 }
 
 if [ -n "${MUTANT:-}" ] && ! grep -q "^$MUTANT *|" "$src"/tests/mutants/*list; then

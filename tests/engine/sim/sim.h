@@ -30,6 +30,8 @@ int64_t sim_knob(const char *name, int64_t min, int64_t max);
 /* Each order of magnitude is equally likely. */
 int64_t sim_knob_scale(const char *name, int64_t min, int64_t max);
 bool sim_flag(const char *name, unsigned percent);
+/* 0, unless the command line sets it. */
+int64_t sim_knob_if_set(const char *name, int64_t max);
 
 /* ---- random choices ---- */
 

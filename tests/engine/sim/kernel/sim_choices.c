@@ -12,6 +12,7 @@
 #include <xxhash.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "tests/engine/sim/kernel/kernel.h"
 #include "tests/engine/sim/kernel/run.h"
 
@@ -19,7 +20,6 @@ enum { TINY_PERCENT = 70, TINY_RANGE = 32, RECENT_KNOBS = 4096 };
 
 int sim_tunable(const char *name, int normal, int min);
 
-const char *sim_mutant;
 static uint64_t stream;
 
 struct setting *settings_find(const struct settings *settings, const char *name)
@@ -122,6 +122,18 @@ bool sim_flag(const char *name, unsigned percent)
     return record_knob(name, draw_below(&state, 100) < percent, 0, 0, 1) != 0;
 }
 
+int64_t sim_knob_if_set(const char *name, int64_t max)
+{
+    return record_knob(name, 0, 0, 0, max);
+}
+
+bool sim_reach_mutant(const char *name)
+{
+    if (run_input->prints_mutants)
+        (void)printf("# reaches %" PRIu64 " %s\n", run_input->seed, name);
+    return run_input->mutant && strcmp(run_input->mutant, name) == 0;
+}
+
 int sim_tunable(const char *name, int normal, int min)
 {
     const int max = min < normal / TINY_RANGE ? min * TINY_RANGE : normal;
@@ -138,7 +150,6 @@ void choices_start(void)
     const struct setting *schedule = settings_find(&run_input->overrides, "schedule");
 
     stream = knob_state("stream") + (schedule ? (uint64_t)schedule->value << 32 : 0);
-    sim_mutant = run_input->mutant;
 }
 
 void sim_count(const char *name)

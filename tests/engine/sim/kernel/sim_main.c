@@ -18,6 +18,7 @@ static const char usage[] =
     "  --shrink N    spend up to N seconds on shrinking a failure (default 0)\n"
     "  --trace       print the events of each run\n"
     "  --mutant NAME enable a deliberate bug of tests/mutants\n"
+    "  --reach       print the mutants whose code each run reaches\n"
     "  --knobs       list the knobs that the seeds have used, with their ranges\n"
     "  --no-fork     run one seed in this process, and abort at a failure, for a debugger\n";
 
@@ -100,7 +101,8 @@ static void parse_command(int argc, char **argv, struct command *c)
         {"seed", 1, NULL, 's'},    {"count", 1, NULL, 'n'},      {"step", 1, NULL, 'd'},
         {"seconds", 1, NULL, 'w'}, {"keep-going", 0, NULL, 'k'}, {"shrink", 1, NULL, 'r'},
         {"trace", 0, NULL, 't'},   {"mutant", 1, NULL, 'm'},     {"no-fork", 0, NULL, 'f'},
-        {"knobs", 0, NULL, 'l'},   {"help", 0, NULL, 'h'},       {0}};
+        {"knobs", 0, NULL, 'l'},   {"reach", 0, NULL, 'e'},      {"help", 0, NULL, 'h'},
+        {0}};
 
     c->input.seed = c->step = 1;
     for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;) {
@@ -113,6 +115,7 @@ static void parse_command(int argc, char **argv, struct command *c)
         case 'k': c->keeps_going = c->input.is_silent = true; break;
         case 't': c->input.prints_trace = true; break;
         case 'm': c->input.mutant = optarg; break;
+        case 'e': c->input.prints_mutants = true; break;
         case 'l': c->lists_knobs = true; break;
         case 'f': c->input.is_debugged = true; break;
         case 'h': exit(fputs(usage, stdout) < 0);

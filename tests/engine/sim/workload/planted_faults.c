@@ -44,7 +44,7 @@ static void write_after_free(void)
 
 bool run_planted_fault(void)
 {
-    switch (sim_knob("planted_fault", 0, 0)) {
+    switch (sim_knob_if_set("planted_fault", 4)) {
     case 1: join_under_lock(); return true;
     case 2: lock_in_both_orders(); return true;
     case 3: poll_forever(); return true;
