@@ -58,6 +58,27 @@ START_TEST(dead_owner_gives_up_its_blocks_when_its_last_write_ends)
 }
 END_TEST
 
+/* As if one thread had failed after another one had found the handle alive. */
+START_TEST(deferred_recovery_is_not_stored_after_a_resignation)
+{
+    struct stat before, after;
+    sdb_db *owner = create();
+
+    safety_crash(owner);
+    disk_is_full = true;
+    owner = state_open(0);
+    ck_assert(db_is_deferred(owner));
+    disk_is_full = false;
+    SYSTEM_OK(stat(STATE_PATH, &before));
+    sdb__write_lease_resign(&owner->io->lease);
+    IS(sdb__recover_store(owner), SDB_IO);
+    SYSTEM_OK(stat(STATE_PATH, &after));
+    ck_assert_int_eq(after.st_size, before.st_size);
+    IS(sdb_close(owner), SDB_IO);
+    safety_expect(STATE_PATH, "a", "1");
+}
+END_TEST
+
 START_TEST(dead_owner_refuses_calls_and_names_the_failure)
 {
     sdb_db *owner = create();
@@ -255,6 +276,7 @@ int main(void)
 
     tcase_add_test(tests, resigned_lease_is_revoked_when_its_last_section_ends);
     tcase_add_test(tests, dead_owner_gives_up_its_blocks_when_its_last_write_ends);
+    tcase_add_test(tests, deferred_recovery_is_not_stored_after_a_resignation);
     tcase_add_test(tests, dead_owner_refuses_calls_and_names_the_failure);
     tcase_add_test(tests, guest_that_has_taken_over_outlives_a_failure_of_its_engine);
     tcase_add_test(tests, open_bulk_load_does_not_delay_the_next_owner);

@@ -16,6 +16,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/backend.h"
 #include "engine/io/overlay.h"
 #include "index/kv/core/database.h"
 
@@ -45,13 +46,25 @@ static sdb_status store_locked(sdb_db *db)
     return SDB_OK;
 }
 
+/* Another thread may fail and resign the lease meanwhile. The overlay's writes do not test it. */
+static sdb_status store_in_section(sdb_db *db)
+{
+    sdb_status status;
+
+    TRY(sdb__db_alive(db));
+    TRY(sdb__write_lease_begin(&db->io->lease, db->path));
+    status = store_locked(db);
+    sdb__write_lease_leave(&db->io->lease);
+    return status;
+}
+
 sdb_status sdb__recover_store(sdb_db *db)
 {
     sdb_status status;
 
     TRY(sdb__db_alive(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
-    status = store_locked(db);
+    status = MUTANT(deferred_stored_without_lease) ? store_locked(db) : store_in_section(db);
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     return status == SDB_IO ? sdb__db_kill(db, status) : status;
 }
