@@ -433,16 +433,18 @@ static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoin
 static sdb_status set_mark(struct sdb_sql *sql, const char *name)
 {
     struct mark *mark;
+    sdb_status status;
 
     if (!session_is_open(sql)) TRY(begin(sql, false, true));
     TRY(sdb__methods_savepoint(sql));
     mark = sdb__mem_zalloc(sql->allocator, 1, sizeof *mark);
     if (!mark) return SDB_NOMEM;
     mark->name = sdb__mem_strdup(sql->allocator, name);
-    if (!mark->name || sdb__txns_mark(sql->txns, mark->savepoints) != SDB_OK) {
+    status = mark->name ? sdb__txns_mark(sql->txns, mark->savepoints) : SDB_NOMEM;
+    if (status != SDB_OK) {
         sdb__mem_free(sql->allocator, mark->name);
         sdb__mem_free(sql->allocator, mark);
-        return SDB_NOMEM;
+        return status;
     }
     mark->next = sql->marks;
     sql->marks = mark;
