@@ -12,6 +12,8 @@
 enum { CACHE = 20 * 1024 * 1024, ROW = 1000, BATCH = 500, ROWS = 70 * 1000 };
 /* What is no cache: the program, its libraries, the log's buffers, a transaction's writes. */
 enum { PROGRAM = 5 * 1024 * 1024 };
+/* The same without the pages of code, whose number depends on the build and on the kernel. */
+enum { PROGRAM_DATA = 5 * 512 * 1024 };
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 enum { MEASURED = 0 };
@@ -22,18 +24,25 @@ enum { MEASURED = 1 };
 static struct kv_folder folder;
 static sdb_options options;
 
-/* The most memory that was resident since `forget`, in bytes. */
-static uint64_t most_resident(void)
+/* A line of /proc/self/status, in bytes. */
+static uint64_t status_bytes(const char *name)
 {
     FILE *file = fopen("/proc/self/status", "r");
     unsigned long long kib = 0;
     char line[256];
 
     ck_assert_ptr_nonnull(file);
-    while (fgets(line, sizeof line, file)) (void)sscanf(line, "VmHWM: %llu kB", &kib);
+    while (fgets(line, sizeof line, file))
+        if (strncmp(line, name, strlen(name)) == 0) kib = strtoull(line + strlen(name), NULL, 10);
     (void)fclose(file);
     ck_assert_uint_gt(kib, 0);
     return kib * 1024;
+}
+
+/* The most memory that was resident since `forget`, in bytes. */
+static uint64_t most_resident(void)
+{
+    return status_bytes("VmHWM:");
 }
 
 static void forget_most_resident(void)
@@ -58,7 +67,8 @@ static void judge(sdb_db *db, const char *when)
     ck_assert_uint_le(stats.cache_limit_bytes + stats.cache_other_bytes, CACHE);
     ck_assert_uint_gt(stats.cache_limit_bytes + stats.cache_other_bytes, CACHE - CACHE / 10);
     ck_assert_uint_le(stats.cache_bytes, stats.cache_limit_bytes);
-    if (MEASURED) ck_assert_uint_le(resident, CACHE + CACHE / 10 + PROGRAM);
+    if (MEASURED)
+        ck_assert_uint_le(resident - status_bytes("RssFile:"), CACHE + CACHE / 10 + PROGRAM_DATA);
 }
 
 /* Opens the database on a cache of that size; what was resident before does not count. */
