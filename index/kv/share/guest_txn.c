@@ -93,7 +93,9 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     (void)pthread_mutex_lock(&db->snapshot_lock);
     /* A deposed owner prunes up to the first snapshot in the list, so this one must move behind. */
     if (db->host) {
-        (void)sdb__snapshot_close_locked(db, &txn->snapshot);
+        const uint64_t limit = sdb__snapshot_close_locked(db, &txn->snapshot);
+
+        (void)limit; /* the end of the transaction prunes */
         sdb__snapshot_open_locked(db, &txn->snapshot);
     }
     txn->snapshot.is_remote = true;

@@ -38,6 +38,7 @@ static void kill_process(struct participant *victim)
 
 static void stop_process(struct participant *victim)
 {
+    world->last_stop_moment = next_moment();
     sim_process_stop(victim->process, sim_scale(100 * SIM_MS, 8 * SIM_SECOND));
 }
 

@@ -121,9 +121,12 @@ struct version *version_of_head(struct range_model *model, const struct client *
     return version;
 }
 
+/* The owner's threads see a commit before it is in the file, which others read if it is stopped. */
 static bool is_binding(const struct version *version, uint64_t moment)
 {
     if (version->confirmed_moment && version->confirmed_moment < moment) return true;
+    if (version->witness != sim_process_self() && version->seen_moment < world->last_stop_moment)
+        return false;
     return version->seen_moment && version->seen_moment < moment &&
            sim_process_is_alive(version->witness) && !(world->faults & ~(unsigned)FAULT_PROCESS);
 }

@@ -43,6 +43,7 @@ struct world {
     uint64_t idle_until_ns;
     uint64_t moment;           /* a logical clock */
     uint64_t durable_moment;   /* what was seen before it survives power loss */
+    uint64_t last_stop_moment; /* when a process was last stopped */
     uint64_t last_name;
     void *models[ACTIVITIES_MAX];
     bool is_shared, is_encrypted, has_archive, loses_power;
