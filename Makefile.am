@@ -39,29 +39,6 @@ CORE_FOLDERS = engine/base engine/sync engine/value engine/text engine/io engine
   index/btree index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
-# Most of their code runs rarely or waits, so a small build optimizes them for size.
-SMALL_FOLDERS = engine/cluster engine/guard engine/io engine/remote engine/sync \
-  $(addprefix index/kv/,core db extras prepared recovery replication salvage share upkeep verify)
-$(eval $(addsuffix /%.lo,$(SMALL_FOLDERS)): CFLAGS += $$(SMALL_CFLAGS))
-SMALL_FILES = engine/pager/checkpoint engine/pager/kept wal/wal_archive wal/wal_read \
-  wal/wal_segment index/btree/btree_cut index/btree/btree_repack index/kv/lsm/lsm_catalog \
-  index/kv/lsm/lsm_due index/kv/writeset/spill index/kv/writeset/spill_run \
-  index/kv/writeset/spill_move index/kv/txn/sequence_rows index/kv/txn/claim index/kv/lsm/lsm_cut \
-  index/kv/lsm/lsm_install index/kv/lsm/lsm_work index/btree/btree_free engine/pager/kept_load \
-  engine/pager/map_load engine/pager/move engine/pager/superblock engine/pager/dictionary \
-  index/kv/txn/large_commit index/kv/txn/delrange index/btree/btree_count index/btree/btree_pages \
-  engine/pager/holes engine/pager/space engine/pager/copies wal/wal_handle wal/wal_map \
-  engine/base/status index/kv/writeset/writeset_ranges index/kv/writeset/writeset_spill \
-  index/kv/writeset/spill_merge sql-lite-frontend/method/default_option
-SMALL_FILES += wal/wal_stage wal/wal_damage wal/wal_find wal/wal_window wal/wal_cipher \
-  index/kv/writeset/spill_find index/kv/writeset/spill_heap index/btree/btree_build \
-  index/btree/btree_ahead index/kv/lsm/lsm index/kv/lsm/lsm_build index/kv/lsm/lsm_common \
-  engine/pager/bulk engine/pager/extent engine/pager/frames engine/pager/pager index/kv/txn/expiry \
-  engine/pager/change_buffer engine/pager/budget engine/pager/map engine/pager/pack \
-  engine/pager/readahead engine/base/trie engine/base/trie_find index/lsm/plan \
-  index/kv/lsm/lsm_merge index/kv/writeset/gaps index/kv/read/scan_gaps index/kv/txn/bring \
-  index/kv/txn/merge_commit index/kv/writeset/readset index/btree/btree_balance
-$(eval $(addsuffix .lo,$(SMALL_FILES)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
 IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))

@@ -90,11 +90,6 @@ dnl A library that only a missing feature uses is not looked for.
 sdb_has_feature rados || with_rados=no
 sdb_has_feature text || with_stemmer=no
 sdb_has_feature geo || with_geos=no with_proj=no
-# A build without the server is meant to be small. Debuggers use the debug information to unwind.
-SMALL_CFLAGS=
-AS_IF([test "$sdb_default_cflags" = yes && ! sdb_has_feature server],
-  [CFLAGS="$CFLAGS -fno-asynchronous-unwind-tables -fno-unwind-tables" SMALL_CFLAGS=-Os])
-AC_SUBST([SMALL_CFLAGS])
 
 # ---- libraries ---------------------------------------------------------------------------------
 # Linked with --as-needed: a library that no code calls yet is found here and not linked.

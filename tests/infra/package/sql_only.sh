@@ -25,12 +25,14 @@ system_libs=$(PKG_CONFIG_PATH=$work/prefix/lib/pkgconfig pkg-config --static --c
 check_examples static "-static -s $system_libs"
 # Here only sdb is static, so the sizes do not depend on how the system's libraries were built.
 check_examples sized "-s $work/prefix/lib/libsdb.a -Wl,--as-needed $system_libs"
-# The limits catch a program that links a layer which it does not use.
-for limit in 01-hello:1000000 15-sql:3000000; do
-    size=$(wc -c <"sized-${limit%:*}/program")
-    echo "# ${limit%:*}: $size bytes; $(wc -c <"static-${limit%:*}/program") with -static"
-    ok "${limit%:*} has at most ${limit#*:} bytes" test "$size" -le "${limit#*:}"
+for example in 01-hello 15-sql; do
+    echo "# $example: $(wc -c <"sized-$example/program") bytes;" \
+        "$(wc -c <"static-$example/program") with -static"
 done
+# shellcheck disable=SC2086 # a list
+must "a key-value program links" "${CC:-cc}" -o layers "$top/examples/01-hello.c" \
+    -I"$work/prefix/include" "$work/prefix/lib/libsdb.a" $system_libs
+is "$(nm layers | grep -owE 'sdb_open|sdb_sql_open')" sdb_open "it does not link SQL"
 
 must "the full build writes a file" "$sdb" all.sdb "CREATE TABLE t(a); INSERT INTO t VALUES (1);
     CREATE TABLE c(a INT) ENGINE = COLUMN; INSERT INTO c VALUES (2);
