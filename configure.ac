@@ -21,7 +21,7 @@ AS_CASE([$host_cpu-$host_os],
 
 # The default debug information is enough for stack traces; -g would add 45 % to the compile time.
 # Test programs get less optimization than the library. CFLAGS from the user apply to everything.
-AS_IF([test -z "${CFLAGS+set}"], [CFLAGS="-O2 -g1" TEST_CFLAGS="-O0" sdb_default_cflags=yes])
+AS_IF([test -z "${CFLAGS+set}"], [CFLAGS="-O2 -g1" TEST_CFLAGS="-O0"])
 AC_ARG_VAR([TEST_CFLAGS], [C compiler flags that are added for the test programs])
 AC_ARG_VAR([CORE_CFLAGS], [C compiler flags that are added for the storage layers and core SQL])
 AC_USE_SYSTEM_EXTENSIONS

@@ -137,7 +137,6 @@ static sdb_status open_cache(sdb_db *db, sdb_cache *_Atomic *shared, uint64_t by
     options.drop = free_cached;
     options.context = db;
     TRY(sdb_cache_new(db->allocator, &options, &created));
-    db->maintenance.free_cache = sdb_cache_free;
     if (atomic_compare_exchange_strong(shared, out_cache, created))
         *out_cache = created;
     else

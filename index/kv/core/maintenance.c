@@ -34,10 +34,8 @@ void sdb__maintenance_done(struct maintenance *m)
         attachment->free(attachment);
         attachment = next;
     }
-    if (m->free_cache) {
-        m->free_cache(atomic_load(&m->cache));
-        m->free_cache(atomic_load(&m->segment_cache));
-    }
+    sdb_cache_free(atomic_load(&m->cache));
+    sdb_cache_free(atomic_load(&m->segment_cache));
     (void)pthread_cond_destroy(&m->cond);
     (void)pthread_mutex_destroy(&m->mutex);
 }

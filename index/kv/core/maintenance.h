@@ -35,8 +35,6 @@ struct maintenance {
     struct attachment *_Atomic attachments; /* only grows until the database is freed */
     sdb_cache *_Atomic cache;               /* sdb__model_cache, or NULL */
     sdb_cache *_Atomic segment_cache;       /* sdb__model_segment_cache, or NULL */
-    /* Set with either cache, so that a static program without models does not link sdb/cache.h. */
-    void (*_Atomic free_cache)(sdb_cache *cache);
     struct worker worker;
     _Atomic int worker_state;
     _Atomic uintptr_t step_thread; /* thread_self() of the running step, or 0 */

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * changes_engine.c: what the engine does for change streams. It is apart from changes.c, so that a
- * static program that opens no stream does not link their reader.
- */
+/* changes_engine.c: what the engine does for change streams. changes.c has their reader. */
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/replicating.h"

@@ -130,8 +130,8 @@ sdb_status sdb__replication_apply_stage(sdb_replication *r, struct stage *stage,
     c->record.flags |= RECORD_PROTECTED;
     c->visible = note_visible;
     c->context = &e;
-    TRY(is_entry && r->background.run && !r->try_lock ? r->background.run(&e)
-                                                      : sdb__entry_commit_run(&e));
+    TRY(is_entry && r->background.is_enabled && !r->try_lock ? sdb__background_run(&e)
+                                                             : sdb__entry_commit_run(&e));
     if (stage && stage->has_drops) sdb__join_reset(&r->joined); /* it refers to keyspaces */
     if (e.is_news && c->is_own) sdb__replication_new_epoch(db);
     if (e.is_news && stage) tell_upper_layers(db, stage, is_step);

@@ -160,7 +160,7 @@ static sdb_status run_unless_long(struct entry_commit *e)
     return status;
 }
 
-static sdb_status run(struct entry_commit *e)
+sdb_status sdb__background_run(struct entry_commit *e)
 {
     const struct local_commit *c = &e->local;
     sdb_status status;
@@ -176,7 +176,7 @@ void sdb__replication_use_background(sdb_replication *r)
 {
     if (!r->db->has_workers) return;
     atomic_store(&r->db->shared, true);
-    r->background.run = run;
+    r->background.is_enabled = true;
 }
 
 bool sdb__replication_is_in_background(sdb_replication *r)

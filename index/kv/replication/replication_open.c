@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * replication_open.c: starts the replication of a database, or takes the database out of it.
- *
- * Only this file refers to the commit path, so a static program that never replicates omits both.
- */
+/* replication_open.c: starts the replication of a database, or takes the database out of it. */
 #include "index/kv/replication/replication_state.h"
 
 #include <inttypes.h>
@@ -98,7 +94,6 @@ static sdb_status attach(sdb_replication *r, const sdb_replication_options *opti
     r->hint[0] = '\0';
     (void)pthread_mutex_unlock(&r->lock);
     r->term = c->record.position.term;
-    r->commit = sdb__replication_propose;
     sdb__replication_set_role(r, is_primary ? SDB_ROLE_PRIMARY : SDB_ROLE_FOLLOWER);
     atomic_store(&db->replication, r);
     atomic_store(&r->is_open, true);

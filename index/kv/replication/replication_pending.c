@@ -337,7 +337,7 @@ static sdb_status index_large(const struct indexing *x, const struct large_commi
 static sdb_status index_commit(struct indexing *x, const struct write_set *writes,
                                const struct write_set *merged, const struct large_commit *large)
 {
-    if (large && x->r->background.run) return index_large(x, large);
+    if (large && x->r->background.is_enabled) return index_large(x, large);
     if (!large || !x->is_spilled) TRY(sdb__commit_each_op(writes, index_op, x));
     for (size_t i = 0; large && x->is_spilled && i < large->span_count; i++)
         TRY(add_span(x, SPAN_RANGE, &(struct kv_op){.keyspace = large->spans[i].keyspace}));

@@ -369,7 +369,7 @@ static sdb_status propose_whole(struct proposal *p)
     struct large_commit large = {.db = p->r->db};
     sdb_status status;
 
-    if (p->writes->count >= LARGE_COMMIT_OPS && p->r->background.run &&
+    if (p->writes->count >= LARGE_COMMIT_OPS && p->r->background.is_enabled &&
         !maintenance_in_step(&p->r->db->maintenance) && sdb__large_commit_add(&large, p->writes))
         p->large = &large;
     status = p->with->pending ? propose_once(p, p->with->pending) : propose_and_wait(p);
@@ -506,10 +506,10 @@ static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
 
 /* ---- any role ----------------------------------------------------------------------------- */
 
-sdb_status sdb__replication_propose(sdb_db *db, struct write_set *writes,
-                                    const struct read_set *reads, struct snapshot *snapshot,
-                                    sdb_durability durability, struct commit_with *with,
-                                    struct no_wait *no_wait)
+sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
+                                   const struct read_set *reads, struct snapshot *snapshot,
+                                   sdb_durability durability, struct commit_with *with,
+                                   struct no_wait *no_wait)
 {
     struct commit_with nobody = {0};
     struct proposal p = {.r = atomic_load(&db->replication_memory), .writes = writes,

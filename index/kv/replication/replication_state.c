@@ -203,7 +203,7 @@ void sdb_replication_close(sdb_replication *r)
     if (!r || r->db->inherited) return;
     (void)pthread_mutex_lock(&r->apply_lock);
     sdb__background_join(r);
-    r->background.run = NULL;
+    r->background.is_enabled = false;
     sdb__arrival_reset(r);
     sdb__join_reset(&r->joined);
     atomic_store(&r->piece_min_bytes, 0);
@@ -265,19 +265,6 @@ sdb_status sdb__replication_refuse(sdb_db *db)
     (void)pthread_mutex_unlock(&r->lock);
     return FAIL(SDB_READONLY, "not committed, because this member is not the leader%s%s",
                 *hint ? ": " : "", hint);
-}
-
-sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
-                                   const struct read_set *reads, struct snapshot *snapshot,
-                                   sdb_durability durability, struct commit_with *with,
-                                   struct no_wait *no_wait)
-{
-    replicated_commit_fn *commit = atomic_load(&db->replication_memory)->commit;
-
-    if (commit) return commit(db, writes, reads, snapshot, durability, with, no_wait);
-    if (snapshot) sdb__snapshot_close(db, snapshot);
-    TRY(sdb__db_alive(db));
-    return sdb__replication_refuse(db);
 }
 
 /*

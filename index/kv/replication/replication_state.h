@@ -76,21 +76,14 @@ struct entry_commit;
 
 /* The thread that finishes a large commit after its apply has returned. */
 struct background_apply {
-    /* Replaces sdb__entry_commit_run, or is NULL. Only a program that sets it has to link it. */
-    sdb_status (*_Atomic run)(struct entry_commit *e);
+    _Atomic bool is_enabled; /* sdb__replication_use_background */
     pthread_t thread; /* this and has_thread are under apply_lock */
     bool has_thread;
     _Atomic bool is_running; /* cleared under `lock` */
 };
 
-typedef sdb_status replicated_commit_fn(sdb_db *db, struct write_set *writes,
-                                        const struct read_set *reads, struct snapshot *snapshot,
-                                        sdb_durability durability, struct commit_with *with,
-                                        struct no_wait *no_wait);
-
 struct sdb_replication {
     sdb_db *db;
-    replicated_commit_fn *_Atomic commit; /* NULL until it is first opened */
     _Atomic bool is_open;
     _Atomic sdb_replication_role role; /* changed under `lock` */
     _Atomic uint32_t keyspace_mark;    /* sdb__replication_take_mark */
@@ -162,9 +155,6 @@ void sdb__replication_announce(sdb_replication *r, sdb_position position,
 /* Stores the features in the superblock, unless it has them. Under apply_lock. */
 SDB_MUST_USE sdb_status sdb__replication_need_features(sdb_replication *r, uint32_t features);
 
-/* ---- replication_propose.c ---- */
-replicated_commit_fn sdb__replication_propose;
-
 /* ---- replication_commit.c: all under apply_lock ---- */
 /* One commit of the local database. The write sets are settled, and each may be NULL. */
 struct local_commit {
@@ -228,6 +218,8 @@ struct entry_commit {
 
 /* From sdb__local_begin to sdb__local_done. Once it is visible, `stage` is no longer used. */
 SDB_MUST_USE sdb_status sdb__entry_commit_run(struct entry_commit *e);
+/* The same, but another thread finishes a large commit. */
+SDB_MUST_USE sdb_status sdb__background_run(struct entry_commit *e);
 /* The rest of sdb_replication_apply. It clears try_lock. */
 SDB_MUST_USE sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
                                                           sdb_slice entry);

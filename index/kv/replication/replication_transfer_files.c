@@ -2,8 +2,7 @@
 /*
  * replication_transfer_files.c: names, creates and removes the files of snapshots in transfer.
  *
- * They are in the folder FILE-transfer, as "out-ID" and "in-ID". Every program links this file, so
- * it must not refer to backups or installs.
+ * They are in the folder FILE-transfer, as "out-ID" and "in-ID".
  */
 #include "index/kv/replication/replication_transfer.h"
 
