@@ -152,8 +152,6 @@ void sdb__api_error(struct api_request *request, int http_status, sdb_status sta
  * SDB_READONLY from a server that no longer leads, it calls sdb__api_reroute instead.
  */
 void sdb__api_fail(struct api_request *request, sdb_status status);
-/* Replies 204 when the commits so far are durable. */
-void sdb__api_reply_committed(struct api_request *request);
 
 /*
  * Runs `fn` as a write of write_batch.h, and replies when it has committed: with the route's status

@@ -117,26 +117,6 @@ void sdb__api_refuse_credentials(struct api_request *request, const char *messag
     sdb__api_error(request, 401, SDB_DENIED, "%s", message);
 }
 
-static void reply_when_durable(void *context, sdb_status status)
-{
-    struct api_request *request = context;
-
-    if (status == SDB_OK)
-        sdb__http_reply(request->http, 204, NULL, NULL, 0);
-    else
-        sdb__api_fail(request, status);
-}
-
-void sdb__api_reply_committed(struct api_request *request)
-{
-    if (!request->server->syncs_commits) {
-        reply_when_durable(request, SDB_OK);
-        return;
-    }
-    request->wait = (struct durable_wait){.done = reply_when_durable, .context = request};
-    sdb__durable_wait(request->server, &request->wait);
-}
-
 /* ---- query parameters --------------------------------------------------------------------- */
 
 sdb_status sdb__api_query_number(const struct api_request *request, const char *name, uint64_t min,

@@ -412,7 +412,7 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     TRY(refuse_uri_key(path));
     status = find_target(sql, path, &target);
     if (status == SDB_OK)
-        status = sdb__db_remove_unused_with_key(
+        status = sdb__db_remove_unused(
             sql->allocator, target, sdb_file_is_encrypted(target) ? main_key(sql) : NULL);
     if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
     if (status == SDB_OK && sql->hooks.omission)

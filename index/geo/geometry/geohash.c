@@ -50,12 +50,6 @@ uint64_t sdb__geo_cell_join(uint32_t column, uint32_t row)
     return spread_bits(column) << 1 | spread_bits(row);
 }
 
-void sdb__geo_cell_split(uint64_t cell, uint32_t *out_column, uint32_t *out_row)
-{
-    *out_column = gather_bits(cell >> 1);
-    *out_row = gather_bits(cell);
-}
-
 /* The extent of a cell that `bits` bits select, of which X has the first. */
 static struct geo_box grid_box(uint64_t column, uint64_t row, unsigned bits)
 {

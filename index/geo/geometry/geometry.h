@@ -177,7 +177,6 @@ double sdb__geo_origin_bound(const struct geo_origin *origin, const struct geo_b
 uint32_t sdb__geo_cell_column(double x);
 uint32_t sdb__geo_cell_row(double y);
 uint64_t sdb__geo_cell_join(uint32_t column, uint32_t row);
-void sdb__geo_cell_split(uint64_t cell, uint32_t *out_column, uint32_t *out_row);
 
 static inline uint64_t geo_cell(double x, double y)
 {

@@ -110,11 +110,6 @@ void sdb__text_search_close(struct text_search *search)
     sdb__mem_free(state->options.allocator, search);
 }
 
-size_t sdb__text_search_memory(const struct text_search *search)
-{
-    return search->state.memory;
-}
-
 /* ---- rowid order -------------------------------------------------------------------------- */
 
 static bool is_descending(const struct text_search *search)
@@ -390,20 +385,5 @@ sdb_status sdb__text_search_score(struct text_search *search, const struct text_
         score = sdb__scorer_score(&scorer, matcher);
     TRY(state->status);
     *out_score = score;
-    return SDB_OK;
-}
-
-sdb_status sdb__text_search_tokens(struct text_search *search, int column, uint64_t *out_count)
-{
-    const struct inv_reader *reader = search->state.reader;
-    const struct inv_segment *segment;
-
-    TRY(need_document(search));
-    if (column >= (int)reader->index.column_count)
-        return FAIL(SDB_INVALID, "the full-text index has no column %d", column);
-    segment = &reader->segments[search->segment];
-    *out_count = column < 0
-                     ? segment->lengths[search->ordinal]
-                     : sdb__inv_segment_column_length(segment, search->ordinal, (uint32_t)column);
     return SDB_OK;
 }

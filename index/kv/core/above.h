@@ -15,8 +15,6 @@ sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose n
 const char *sdb__db_path(const sdb_db *db); /* sdb_path */
 /* Has nothing ever been committed to it? */
 bool sdb__db_is_unused(const sdb_db *db);
-/* Removes the file of such a database. SDB_EXISTS: it is used by now. SDB_BUSY: it is open. */
-SDB_MUST_USE sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path);
 /*
  * Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. Other
  * handles that may write count as one more.

@@ -26,8 +26,8 @@ static sdb_status remove_if_unused(const sdb_allocator *allocator, const char *p
     return status;
 }
 
-sdb_status sdb__db_remove_unused_with_key(const sdb_allocator *allocator, const char *path,
-                                          const sdb_encryption_key *key)
+sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path,
+                                 const sdb_encryption_key *key)
 {
     sdb_replace_lock *lock;
     sdb_status status;
@@ -36,9 +36,4 @@ sdb_status sdb__db_remove_unused_with_key(const sdb_allocator *allocator, const 
     status = remove_if_unused(allocator, path, key);
     sdb_replace_lock_free(lock);
     return status;
-}
-
-sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path)
-{
-    return sdb__db_remove_unused_with_key(allocator, path, NULL);
 }

@@ -6,7 +6,7 @@
 #include <sdb/share.h>
 #include <unistd.h>
 
-#include "index/kv/core/above.h"
+#include "index/kv/db/remove_unused.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum holder { OWNER, ORPHANED_GUEST, ORPHANED_READER, READER, DEPOSED_OWNER, UNSHARED, HOLDERS };
@@ -83,9 +83,9 @@ START_TEST(an_unused_file_is_not_removed_under_a_guest)
 {
     sdb_db *db = open_holder(ORPHANED_GUEST);
 
-    IS(sdb__db_remove_unused(NULL, path), SDB_BUSY);
+    IS(sdb__db_remove_unused(NULL, path, NULL), SDB_BUSY);
     OK(sdb_close(db));
-    OK(sdb__db_remove_unused(NULL, path));
+    OK(sdb__db_remove_unused(NULL, path, NULL));
     ck_assert_int_ne(access(path, F_OK), 0);
 }
 END_TEST
