@@ -4,8 +4,7 @@
  *
  * They are computed and read-only, so programs that copy, empty or drop every listed table must
  * not see them. But a shell's .dump saves a virtual table only through them, so they are listed to
- * it. SQLite's shell reads sqlite_schema in a transaction with writable_schema on. APSW's differs
- * from other programs only in the text of its queries.
+ * a query in a transaction that has writable_schema on, or that looks definitions up by name.
  */
 #include "sql-lite-frontend/pragma/catalog_shadow.h"
 
@@ -45,17 +44,32 @@ static const struct shadow_table *shadows_of(struct parse *p, const struct schem
     return list;
 }
 
-static bool is_dump_query(const struct parse *p)
+static bool is_named(const struct expr *x, const char *name)
 {
-    static const char *const queries[] = {
-        ("SELECT name,sql FROM sqlite_master WHERE sql NOT NULL AND type IN ('table','view') "
-         "AND tbl_name LIKE ?1"),
-        "SELECT sql FROM sqlite_master WHERE name=?1 AND type='table'"};
+    return x->kind == EXPR_NAME && sdb__name_compare(x->name, name) == 0;
+}
 
-    for (size_t i = 0; p->text && i < sizeof queries / sizeof *queries; i++)
-        if (p->end - p->text == (ptrdiff_t)strlen(queries[i]) &&
-            memcmp(p->text, queries[i], strlen(queries[i])) == 0)
-            return true;
+static bool is_table_name(const struct expr *x)
+{
+    return is_named(x, "name") || is_named(x, "tbl_name");
+}
+
+/* Whether a term of the condition matches the table's name with = or LIKE. */
+static bool selects_by_name(const struct expr *x)
+{
+    if (x->kind == EXPR_CALL)
+        return sdb__name_compare(x->name, "like") == 0 && x->list.count >= 2 &&
+               is_table_name(x->list.first->next->expr);
+    if (x->kind != EXPR_BINARY) return false;
+    if (x->op == OP_AND) return selects_by_name(x->left) || selects_by_name(x->right);
+    return x->op == OP_EQ && (is_table_name(x->left) || is_table_name(x->right));
+}
+
+static bool looks_up_definitions(const struct select *select)
+{
+    for (const struct item *item = select->result.first; item; item = item->next)
+        if (item->expr && is_named(item->expr, "sql"))
+            return select->where && selects_by_name(select->where);
     return false;
 }
 
@@ -64,9 +78,10 @@ const struct shadow_table *sdb__shadow_listed(struct parse *p, const struct sche
 {
     const struct sdb_sql *sql = schema->sql;
 
-    if (!sql || !session_is_open(sql) || (!sql->bears_mistakes && !is_dump_query(p))) return NULL;
-    return p->statement && p->statement->kind == STATEMENT_SELECT ? shadows_of(p, schema, owner)
-                                                                  : NULL;
+    if (!sql || !session_is_open(sql) || !p->statement || p->statement->kind != STATEMENT_SELECT)
+        return NULL;
+    return sql->bears_mistakes || looks_up_definitions(p->statement->select)
+               ? shadows_of(p, schema, owner) : NULL;
 }
 
 struct table *sdb__shadow_definition(struct parse *p, const struct schema *schema, int database,

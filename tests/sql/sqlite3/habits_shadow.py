@@ -75,6 +75,16 @@ class Shadows(unittest.TestCase):
         db.execute("CREATE VIRTUAL TABLE r USING rtree(id, low, high)")
         self.assertRaises(subprocess.CalledProcessError, run, dump, "")
 
+    def test_a_transaction_finds_their_definitions_by_name(self):
+        db = self.create("fts5(a)")
+        db.execute("BEGIN")
+        for columns, condition, count in [
+                ("name,sql", "tbl_name LIKE ?1", 6), ("SQL, name", "1 AND name like ?1", 6),
+                ("m.sql", "'f_data' = m.name AND ?1 NOT NULL", 1), ("name", "name LIKE ?1", 1),
+                ("sql", "name NOT LIKE 'x' || ?1", 1), ("sql", "type LIKE ?1", 1)]:
+            rows = db.execute(f"SELECT {columns} FROM sqlite_master m WHERE {condition}", ["%"])
+            self.assertEqual(len(rows.fetchall()), count, condition)
+
     def test_other_copies_do_not_see_them(self):
         db = self.create("fts5(a)")
         names = "SELECT count(*) FROM sqlite_schema"
