@@ -475,7 +475,8 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
         if (wal || is_guest) {
             sdb_status status = look_across_skip(c, wal, look, out);
 
-            if (status == SDB_NOTFOUND && !is_guest && db_is_guest(c->db)) continue;
+            /* The next owner removes this log, and gives its own segments the same names. */
+            if (status != SDB_OK && !is_guest && db_is_guest(c->db)) continue;
             if (status != SDB_END) return status;
         }
         TRY(sdb__db_alive(c->db));
