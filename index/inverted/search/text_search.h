@@ -106,6 +106,18 @@ sdb_status sdb__text_search_count(struct text_search *search, uint64_t *out_coun
 sdb_status sdb__text_search_phrase_documents(struct text_search *search, uint32_t phrase,
                                              uint64_t *out_count);
 
+/* ---- the current document; SDB_INVALID if there is none ----------------------------------- */
+
+/*
+ * The instances that take part in the match, sorted by column, position and phrase. They are
+ * borrowed until the cursor moves. They have what sdb__inv_postings_positions reports: with
+ * INV_DETAIL_COLUMN all positions are 0, and with INV_DETAIL_NONE there are no instances.
+ */
+sdb_status sdb__text_search_instances(struct text_search *search,
+                                      const struct text_instance **out_instances,
+                                      size_t *out_count);
+
+/* Its score under `ranking`. NULL means options.ranking, which a ranked search already knows. */
 sdb_status sdb__text_search_score(struct text_search *search, const struct text_ranking *ranking,
                                   double *out_score);
 
