@@ -521,6 +521,8 @@ sdb_status sdb__guest_find_owner(struct guest *guest, struct welcome *welcome)
     status = new_ticket(guest, &lane->link.ticket);
     if (status == SDB_OK) status = open_session(lane, welcome);
     (void)sdb__file_lock_set(guest->member.fd, F_UNLCK, LOCKS_WANTS_SOCKET, 0);
+    /* Only a writer is sent the board, and an owner takes its seat before it creates that. */
+    if (status == SDB_OK && !guest->slot) sdb__board_find(&guest->member, guest->db->real_path);
     if (status == SDB_OK) status = note_owner(guest, welcome);
     if (status == SDB_OK) lane->epoch = start_epoch(guest, &lane->link);
     else sdb__ticket_drop(guest, lane->link.ticket);

@@ -4,6 +4,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 sdb_sql_options connection_options(const struct client *client)
 {
@@ -31,6 +32,13 @@ void connection_close(struct connection *connection)
     connection->sql = NULL;
 }
 
+/* A vacuum reports data that it could not read as corrupt. */
+static bool is_unreadable(const struct statement *statement, sdb_status status)
+{
+    return status == SDB_CORRUPT && (world->faults & FAULT_DISK) &&
+           strcmp(statement->text, "VACUUM") == 0 && strstr(sdb_errmsg(), "Input/output error");
+}
+
 sdb_status run_statement(struct connection *connection, const struct statement *statement)
 {
     const int64_t *params = statement->params;
@@ -46,7 +54,7 @@ sdb_status run_statement(struct connection *connection, const struct statement *
         if (statement->on_row) statement->on_row(statement->context, stmt);
     if (status == SDB_END)
         status = SDB_OK;
-    else if (status != statement->expected_error)
+    else if (status != statement->expected_error && !is_unreadable(statement, status))
         (void)succeeds(connection->client, statement->text, status);
     sdb_stmt_free(stmt);
     return status;
