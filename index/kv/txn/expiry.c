@@ -146,16 +146,24 @@ sdb_status sdb_expiry_set(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
 sdb_status sdb__keyspace_change(sdb_keyspace *keyspace, enum op_code code, uint64_t argument)
 {
     struct kv_op op = {.code = code, .time = argument};
+    sdb_db *db = keyspace->db;
     struct write_set writes;
     sdb_status status;
 
     TRY(sdb__txn_may_change(NULL, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
+    /* A guest's commit cannot carry this operation, so the owner must stay the owner. */
+    if (!sdb__share_hold(db)) {
+        if (!db->guest) return sdb__share_fail_deposed(db);
+        return code == OP_TTL ? GUEST_ADMIN(db, ADMIN_SET_TTL, .keyspace = keyspace, .a = argument)
+                              : GUEST_ADMIN(db, ADMIN_SET_ENGINE, .keyspace = keyspace,
+                                            .a = SDB_ENGINE_LSM + argument);
+    }
     op.keyspace = keyspace->tree.id;
-    sdb__writes_init(&writes, keyspace->db->allocator, false);
+    sdb__writes_init(&writes, db->allocator, false);
     status = sdb__writes_add_timed(&writes, &op, false);
-    if (status == SDB_OK)
-        status = sdb__commit(keyspace->db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
+    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
     sdb__writes_done(&writes);
+    sdb__share_release(db);
     return status;
 }
 

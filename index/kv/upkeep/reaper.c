@@ -102,6 +102,17 @@ static sdb_status gather(sdb_keyspace *keyspace, struct reaping *r, uint64_t lim
     return step->at_end ? SDB_OK : status;
 }
 
+/* A guest's commit cannot carry them, so the owner must stay the owner. */
+static sdb_status commit_removals(sdb_db *db, struct write_set *writes)
+{
+    sdb_status status;
+
+    if (!sdb__share_hold_quietly(db)) return sdb__share_fail_deposed(db);
+    status = sdb__commit(db, writes, NULL, NULL, SDB_DURABILITY_NONE);
+    sdb__share_release(db);
+    return status;
+}
+
 /* One step of a round, which removes at most `most`. */
 static sdb_status take_step(sdb_keyspace *keyspace, struct reaping *r, size_t most,
                             struct step *step)
@@ -115,8 +126,7 @@ static sdb_status take_step(sdb_keyspace *keyspace, struct reaping *r, size_t mo
     sdb__writes_init(&writes, db->allocator, false);
     limit_ms = sdb__snapshot_reap_begin(db, sdb__db_now_ms(db));
     status = gather(keyspace, r, limit_ms, most, &writes, step);
-    if (status == SDB_OK && writes.count)
-        status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_NONE);
+    if (status == SDB_OK && writes.count) status = commit_removals(db, &writes);
     sdb__snapshot_reap_end(db);
     sdb__writes_done(&writes);
     step->removed = atomic_load(&db->expired_removed) - before;
