@@ -154,12 +154,16 @@ END_TEST
 /* That is also the state of an owner that has opened the file on a full disk. */
 START_TEST(newcomer_passes_a_failed_owner_without_its_shared_memory_file)
 {
-    sdb_db *owner = create(), *next, *third;
+    sdb_db *owner = create(), *reader, *next, *third;
 
     SYSTEM_OK(unlink(STATE_PATH "-sdbshm"));
     fail_a_sync(owner);
+    reader = state_open(SDB_OPEN_READONLY);
+    kv_expect(kv_keyspace(reader, "k"), "a", "1");
     next = state_open(0);
     safety_put(next, "a", "2");
+    kv_expect(kv_keyspace(reader, "k"), "a", "2");
+    OK(sdb_close(reader));
     third = state_open(0);
     kv_expect(kv_keyspace(third, "k"), "a", "2");
     OK(sdb_close(third));

@@ -25,6 +25,8 @@ enum { SEATS_MAX = 64, SLOTS_MAX = 65536 };
 #define LOCKS_HOLDS (INT64_C(1) << 60)
 /* Write lock whose extent gives a uid and a token: the owner, or one that was deposed. */
 #define LOCKS_SEATS (INT64_C(1) << 61)
+/* Write lock on byte token: the owner in this seat was deposed. It ends together with the seat. */
+#define LOCKS_DEPOSED(seat) (LOCKS_PID - ((int64_t)(seat) + 1) * LOCK_NUMBERS)
 /* Shows a pid; see engine/io/posix_files.c. */
 #define LOCKS_PID (INT64_C(1) << 62)
 /* Read lock: a process cannot reach the owner's abstract socket. */

@@ -198,6 +198,9 @@ bool sdb__board_is_deposed(const struct member *member, const struct address *ow
 {
     const struct seat *seat = seat_of(member, owner);
 
+    if (!member->board && member->db->readonly)
+        return sdb__file_lock_conflicts(member->fd, F_RDLCK, LOCKS_DEPOSED(owner->seat),
+                                        owner->token);
     return seat && !seat->lease.gate;
 }
 

@@ -67,6 +67,15 @@ static bool proves_rights(int fd, const struct hello *hello, struct stat *out_fi
     return mode == O_RDWR || (mode == O_RDONLY && (!hello->slot || MUTANT(guest_rights_unchecked)));
 }
 
+/* For a read-only guest, which must not be sent the board, and may not find it by its name. */
+static void show_deposition(const struct host *host)
+{
+    const struct address *own = &host->address;
+
+    if (sdb__board_is_deposed(host->member, own))
+        (void)sdb__file_lock_set(host->fd, F_WRLCK, LOCKS_DEPOSED(own->seat), own->token);
+}
+
 /* True if a host has taken the peer over. */
 static bool answer(struct peer *peer, struct descriptor *proof)
 {
@@ -86,6 +95,7 @@ static bool answer(struct peer *peer, struct descriptor *proof)
             continue;
         if (host_is_deposed(host)) {
             if (code == WELCOME_AGAIN && hello.slot) deposed = host;
+            else if (code == WELCOME_AGAIN) show_deposition(host);
             continue;
         }
         sdb__file_lock_show_pid(host->fd, F_WRLCK);
