@@ -134,7 +134,7 @@ bool sdb__share_has_others(sdb_db *db);
 _Atomic uint32_t *sdb__share_exclusion_hint(const sdb_db *db);
 /* Changes whenever the counters may have started from 0 again. Never 0. */
 uint64_t sdb__share_epoch(const sdb_db *db);
-/* Makes every open transaction of a guest fail as retryable. */
+/* Makes every open write transaction of a guest fail as retryable. */
 void sdb__guest_fail_all(sdb_db *db);
 /* Sets a fence, which lasts until the transaction ends. */
 SDB_MUST_USE sdb_status sdb__share_fence(sdb_txn *txn);

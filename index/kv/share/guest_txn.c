@@ -117,7 +117,8 @@ static sdb_status reopen_remote(sdb_txn *txn)
     if (txn->numbers || txn->remote.has_rowids) resume |= RESUME_HAS_ROWIDS;
     if (txn->flags && guest->own_ids_epoch > txn->remote.epoch) resume |= RESUME_HAS_OWN_IDS;
     /* A maintenance step relies on what only its owner knew of other steps. */
-    if (txn->remote.failures == atomic_load(&guest->failures) && !txn->remote.step &&
+    if ((txn->flags == SDB_TXN_READ || txn->remote.failures == atomic_load(&guest->failures)) &&
+        !txn->remote.step &&
         (txn->snapshot.is_remote || !maintenance_in_step(&txn->db->maintenance)))
         status = open_remote(txn->db, txn->flags, NULL, resume, &txn->remote, &snapshot);
     return status == SDB_CONFLICT ? sdb__guest_fail_lost(guest) : status;
