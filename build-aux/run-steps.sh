@@ -142,9 +142,11 @@ add_counts()
 for step; do
     case $step in
     idle:*)
-        niceness=19
-        report_step "${step#idle:}" >"$logs/${step#idle:}.out" &
-        niceness=0
+        # It may get little time until the others have ended.
+        (
+            niceness=19 step_timeout=$((2 * step_timeout))
+            report_step "${step#idle:}" >"$logs/${step#idle:}.out"
+        ) &
         idle_steps="$idle_steps ${step#idle:}"
         ;;
     *)

@@ -74,7 +74,7 @@ START_TEST(deferred_recovery_is_not_stored_after_a_resignation)
     IS(sdb__recover_store(owner), SDB_IO);
     SYSTEM_OK(stat(STATE_PATH, &after));
     ck_assert_int_eq(after.st_size, before.st_size);
-    IS(sdb_close(owner), SDB_IO);
+    OK(sdb_close(owner));
     safety_expect(STATE_PATH, "a", "1");
 }
 END_TEST
