@@ -25,7 +25,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
 
-enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FOLDS_A_ROUND = 16 };
+enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FULL_PATIENCE_MS = 200, FOLDS_A_ROUND = 16 };
 
 sdb_status sdb__pool_queue_get(struct pager *p, struct io_queue **out_queue)
 {
@@ -478,15 +478,22 @@ sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, ui
 
 sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
 {
-    uint64_t deadline = 0;
+    uint64_t begun_ns = 0;
     bool taken;
 
     for (;;) {
-        TRY(sdb__pool_try_frame(p, id, &taken, out_frame));
+        const sdb_status status = sdb__pool_try_frame(p, id, &taken, out_frame);
+
         if (taken) return SDB_OK;
+        /* On a full disk, the last clean frames may only be latched for a moment. */
+        if (status != SDB_OK && (status != SDB_FULL || p->dirty_count >= p->frames_used))
+            return status;
         TRY(sdb__no_wait_for_page(p, id));
-        if (!deadline) deadline = sdb__clock_now_ns() + EVICT_PATIENCE_MS * UINT64_C(1000000);
-        if (sdb__clock_now_ns() > deadline)
+        if (!begun_ns) begun_ns = sdb__clock_now_ns();
+        const uint64_t waited_ms = (sdb__clock_now_ns() - begun_ns) / 1000000;
+
+        if (status != SDB_OK && waited_ms >= FULL_PATIENCE_MS) return status;
+        if (waited_ms >= EVICT_PATIENCE_MS)
             return FAIL(
                 SDB_LIMIT,
                 "all %u page frames of the cache are pinned: open the database with a larger cache",
