@@ -196,6 +196,7 @@ struct file_view {
     struct ticket *ticket; /* its engine, which only reads */
     sdb_db *checkpoint;    /* the file's newest checkpoint, under a hold */
     sdb_db *replayed;      /* that checkpoint with the log replayed */
+    bool has_log;          /* that replay has begun */
 };
 
 static void end_view(sdb_db *db, struct file_view *view)
@@ -220,6 +221,7 @@ static sdb_status open_file_view(sdb_db *db, bool needs_log, struct file_view *v
     view->db = view->checkpoint;
     TRY(open_view(db, view->checkpoint));
     if (!needs_log) return SDB_OK;
+    view->has_log = true;
     options.flags |= SDB_OPEN_NO_LOCKS; /* the hold protects it */
     status = sdb_open(db->real_path, &options, &view->replayed);
     view->db = view->replayed;
@@ -254,8 +256,10 @@ static sdb_status begin_view(sdb_db *db, struct file_view *view)
     *view = (struct file_view){0};
     for (unsigned i = 0; i < TRIES_MAX; i++) {
         const sdb_status status = try_view(db, view);
+        /* A log to which the owner is appending can look corrupt for a moment. */
+        const bool may_pass = status == SDB_CORRUPT && view->has_log && i + 1 < TRIES_MAX;
 
-        if (status != SDB_END) return status;
+        if (status != SDB_END && !may_pass) return status;
         end_view(db, view);
     }
     return FAIL(SDB_BUSY, "%s changed %d times while its log was being read: repeat the call",
