@@ -5,6 +5,7 @@
  * None of them names a file, so a guest cannot make the owner use its rights on another one.
  */
 #include "engine/base/status.h"
+#include "engine/pager/no_wait.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
@@ -81,7 +82,10 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SNAPSHOT_DROP: return sdb_snapshot_drop(db, call->name);
     case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
     case ADMIN_PREPARED_NEXT: return sdb_prepared_next(db, call->name, &result->prepared);
-    case ADMIN_LOG_STATE: return sdb__log_state_read(db, call->a != 0, &result->log);
+    case ADMIN_LOG_STATE:
+        TRY(sdb__log_state_read(db, call->a != 0, &result->log));
+        /* A stream that begins at the end of the log must find that end under the next owner. */
+        return call->a && !sdb__no_wait_of(db->pager) ? sdb__host_flush_log(db) : SDB_OK;
     default: return make_keyspace(db, call);
     }
 }
