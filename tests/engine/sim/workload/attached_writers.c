@@ -10,6 +10,8 @@
  * then commits changes to both cannot have done so, and what it read is checked after its commit.
  */
 #include <inttypes.h>
+#include <sdb/prepared.h>
+#include <string.h>
 
 #include "tests/engine/sim/workload/activities.h"
 #include "tests/engine/sim/workload/sql_connection.h"
@@ -239,11 +241,24 @@ static bool verify_ledger(void *model, struct client *client, uint64_t moment)
     return is_ok;
 }
 
+/* A prepared transaction of another activity locks every key if its read set has overflowed. */
+static void abort_those_of_others(struct client *client)
+{
+    sdb_prepared_info info = {.size = sizeof info};
+    char after[sizeof info.id] = "";
+
+    while (CALL(client, sdb_prepared_next(client->db, *after ? after : NULL, &info)) == SDB_OK) {
+        memcpy(after, info.id, sizeof after);
+        if (strncmp(after, "sdb-", 4) != 0) REQUIRE(sdb_prepared_abort(client->db, after));
+    }
+}
+
 /* Opening the files must finish every transaction that was left, and release its locks. */
 static void conclude_ledgers(void *model, struct client *client)
 {
     struct connection c = {client};
 
+    abort_those_of_others(client);
     for (unsigned lane = 0; lane < LANES; lane++)
         if (!attach_files(&c) || transfer(model, &c, (struct transfer){lane, ALL_FILES}) != SDB_OK)
             sim_fail("without any fault, the attached files cannot be written: %s", sdb_errmsg());

@@ -168,15 +168,6 @@ static void read_all_lists(struct list_model *model, struct client *client)
     }
 }
 
-/* One whose read set has overflowed would lock the keys of other activities. */
-static void abort_left_over(struct client *client)
-{
-    sdb_prepared_info info = {.size = sizeof info};
-
-    while (CALL(client, sdb_prepared_next(client->db, "T", &info)) == SDB_OK && info.id[0] == 'T')
-        REQUIRE(sdb_prepared_abort(client->db, info.id));
-}
-
 static void judge_history(void *context, struct client *client)
 {
     struct list_model *model = context;
@@ -186,7 +177,6 @@ static void judge_history(void *context, struct client *client)
                                   .pairs.arena.allocator = &sdb__mem_default};
     struct findings findings = {0};
 
-    if (world->topology == TOPOLOGY_ONE_FILE) abort_left_over(client);
     read_all_lists(model, client);
     for (uint32_t i = 0; i < model->count; i++) {
         struct record *record = model->records[i];
