@@ -151,6 +151,10 @@ static enum welcome_code find_session(struct peer *peer, struct session **out_se
         /* A commit of the slot's last user could still overwrite a receipt of the next. */
         if (hello->kind == HELLO_OPEN && s->slot && s->slot == hello->slot)
             return WELCOME_SLOT_IN_USE;
+        /* A reader can resume its snapshots only once the end of its last session has kept them. */
+        if (hello->kind == HELLO_OPEN && !s->slot && hello->member && s->member == hello->member &&
+            !s->is_local)
+            return WELCOME_AGAIN;
     }
     if (!s != (hello->kind == HELLO_OPEN)) return WELCOME_AGAIN;
     if (!s) {
