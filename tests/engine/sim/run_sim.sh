@@ -75,7 +75,7 @@ shrinks()
         grep '^not ok' | grep -qF "$failure"
 }
 
-# try_mutant NAME: runs it with the first of the seeds that reach its code; the others cannot differ.
+# try_mutant NAME: runs it with the first seeds that reach its code; the others cannot differ.
 try_mutant()
 {
     tried=0
@@ -84,8 +84,9 @@ try_mutant()
     while read -r seed; do
         tried=$((tried + 1))
         failure=$(MUTANT=$1 simulate --seed "$seed" --keep-going 2>/dev/null | grep '^not ok')
-        [ -z "$failure" ] || { printf '# %s: caught at try %d, %.150s\n' "$1" $tried \
-            "${failure#not ok - }"; return; }
+        [ -n "$failure" ] || continue
+        printf '# %s: caught at try %d, %.150s\n' "$1" $tried "${failure#not ok - }"
+        return
     done <"$temp/$1.seeds"
     echo "# $1: survives $tried seeds"
 }

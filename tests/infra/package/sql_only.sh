@@ -32,7 +32,7 @@ done
 # shellcheck disable=SC2086 # a list
 must "a key-value program links" "${CC:-cc}" -o layers "$top/examples/01-hello.c" \
     -I"$work/prefix/include" "$work/prefix/lib/libsdb.a" $system_libs
-is "$(nm layers | grep -owE 'sdb_open|sdb_sql_open')" sdb_open "it does not link SQL"
+is "$(nm layers | grep -oE ' sdb_(sql_)?open$')" ' sdb_open' "it does not link SQL"
 
 must "the full build writes a file" "$sdb" all.sdb "CREATE TABLE t(a); INSERT INTO t VALUES (1);
     CREATE TABLE c(a INT) ENGINE = COLUMN; INSERT INTO c VALUES (2);

@@ -77,7 +77,7 @@ class Shadows(unittest.TestCase):
 
     def test_a_transaction_finds_their_definitions_by_name(self):
         db = self.create("fts5(a)")
-        db.execute("BEGIN")
+        db.execute("BEGIN IMMEDIATE")
         for columns, condition, count in [
                 ("name,sql", "tbl_name LIKE ?1", 6), ("SQL, name", "1 AND name like ?1", 6),
                 ("m.sql", "'f_data' = m.name AND ?1 NOT NULL", 1), ("name", "name LIKE ?1", 1),
