@@ -27,7 +27,6 @@
 #include "engine/base/prefetch.h"
 #include "engine/base/status.h"
 #include "wal/wal_cipher.h"
-#include "wal/wal_reserve.h"
 
 enum {
     SMALL_RECORD_RUN = 16,
@@ -97,21 +96,8 @@ sdb_status sdb__wal_prepare(struct wal *wal)
 
     sdb__wal_map_prepare(wal); /* first: it is needed sooner, and had in less time */
     pthread_mutex_lock(&wal->mutex);
-    if (lacks_segment_locked(wal) && !wal->making && !wal->dead && !wal->is_staging)
+    if (lacks_segment_locked(wal) && !wal->making && !wal->dead)
         status = add_segment_locked(wal, 0);
-    pthread_mutex_unlock(&wal->mutex);
-    return status;
-}
-
-sdb_status sdb__wal_reserve(struct wal *wal, uint64_t size)
-{
-    sdb_status status = SDB_OK;
-    uint64_t end;
-
-    pthread_mutex_lock(&wal->mutex);
-    end = wal->position + size + size / WAL_RECORD_MAX * WAL_RECORD_HEADER;
-    while (status == SDB_OK && wal_segment_end(wal->tail) < end)
-        status = add_segment_locked(wal, end - wal_segment_end(wal->tail));
     pthread_mutex_unlock(&wal->mutex);
     return status;
 }
@@ -452,23 +438,4 @@ sdb_status sdb__wal_append_from(struct wal *wal, uint64_t size, wal_give_fn give
     pthread_mutex_unlock(&wal->mutex);
     sdb__mem_free(wal->allocator, (uint8_t *)(uintptr_t)piece.data);
     return status;
-}
-
-__attribute__((cold)) sdb_status sdb__wal_begin_staged_locked(struct wal *wal,
-                                                              struct wal_piece head)
-{
-    struct remains r = {.piece = &head, .left = head.size};
-
-    ASSERT_HELD(&wal->mutex);
-    assert(wal->making && wal->is_staging);
-    for (enum wal_kind kind = WAL_KIND_FIRST; r.left; kind = WAL_KIND_MIDDLE) {
-        size_t payload;
-
-        TRY(next_cut_locked(wal, r.left, &payload));
-        TRY(append_plain_locked(wal, &r, payload, kind));
-    }
-    while (wal->current != wal->tail) TRY(next_segment_locked(wal));
-    TRY(close_segment_locked(wal));
-    wal->position = wal_segment_end(wal->tail);
-    return SDB_OK;
 }

@@ -113,7 +113,6 @@ struct wal {
     bool leading;
     bool syncing;
     bool making; /* a segment */
-    bool is_staging; /* segments are then made only when they are needed */
     _Atomic bool dead;
     char reason[512]; /* why it is dead */
     int reason_errno;
@@ -173,17 +172,11 @@ static inline size_t wal_cut(const struct wal *wal, uint64_t room, uint64_t left
     return room < STUB + seal ? 0 : (size_t)room - WAL_RECORD_HEADER - seal;
 }
 
-/* Appends the start of a body, for which there is room, and closes all segments. */
-SDB_MUST_USE sdb_status sdb__wal_begin_staged_locked(struct wal *wal, struct wal_piece head);
-
 /* ---- wal_segment.c: files ----------------------------------------------------------------- */
 
 /* Path of a segment. SDB_LIMIT when the folder's path is longer than WAL_FOLDER_MAX. */
 SDB_MUST_USE sdb_status sdb__wal_segment_path(const char *folder, uint64_t number,
                                               char out_path[WAL_PATH_MAX]);
-/* The same for a staged one (wal_stage.c), whose name ends in ".new". */
-SDB_MUST_USE sdb_status sdb__wal_staged_path(const char *folder, uint64_t number,
-                                             char out_path[WAL_PATH_MAX]);
 /*
  * Makes segment `number`, anew or from a spare, durable when it returns. `coming`: about so many
  * bytes will be written to it at once; may be more than it takes. The maker's.

@@ -48,7 +48,8 @@ sdb_status sdb__wal_segment_path(const char *folder, uint64_t number, char out_p
     return SDB_OK;
 }
 
-sdb_status sdb__wal_staged_path(const char *folder, uint64_t number, char out_path[WAL_PATH_MAX])
+/* Release 0.3.0 wrote a very large body into segments named so, and then renamed them. */
+static sdb_status staged_path(const char *folder, uint64_t number, char out_path[WAL_PATH_MAX])
 {
     TRY(sdb__wal_segment_path(folder, number, out_path));
     memcpy(strrchr(out_path, '.'), ".new", sizeof ".new");
@@ -356,7 +357,7 @@ sdb_status sdb__wal_segment_clear(struct io *io, const char *folder, bool *out_f
         g = (struct gathered){0};
         TRY(sdb__io_folder_list(io, folder, gather, &g));
         for (unsigned i = 0; i < g.count; i++) {
-            TRY(g.is_staged[i] ? sdb__wal_staged_path(folder, g.numbers[i], path)
+            TRY(g.is_staged[i] ? staged_path(folder, g.numbers[i], path)
                                : sdb__wal_segment_path(folder, g.numbers[i], path));
             TRY(sdb__io_remove(io, path));
         }

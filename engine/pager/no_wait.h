@@ -51,7 +51,6 @@ struct no_wait {
     const struct no_wait_reader *reader;
     struct held_reads *held; /* what was fetched after earlier attempts, or NULL */
     unsigned leaves_left;    /* that cursors may visit before they are refused too */
-    bool covers_commit;      /* a commit is refused too, if it would wait before it is logged */
     bool has_refused;
     struct guest_attempt guest;
     unsigned miss_count;

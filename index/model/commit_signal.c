@@ -42,7 +42,7 @@ sdb_status sdb__signal_on_commit(sdb_txn *txn, const char *channel)
     signal = sdb__mem_alloc(txn->db->allocator, sizeof *signal);
     if (!signal) return SDB_NOMEM;
     *signal =
-        (struct signal_hook){{.owner = channel, .notify = send_signal, .is_quick = true}, txn->db};
+        (struct signal_hook){{.owner = channel, .notify = send_signal}, txn->db};
     sdb__txn_hook_add(txn, &signal->hook);
     return SDB_OK;
 }

@@ -12,7 +12,6 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
-#include "index/kv/txn/large_commit.h"
 #include "index/model/model_private.h"
 
 enum { CACHE_SHARE = 8, CACHE_BYTES_MIN = 1024 * 1024 };
@@ -159,21 +158,15 @@ sdb_status sdb__model_segment_cache(struct model *model, sdb_cache **out_cache)
                       out_cache);
 }
 
+/* It only affects how leaves split, so it is left to a later call if a commit has the lock. */
 void sdb__model_expect_runs(struct model *model)
 {
     sdb_db *db = model->db;
-    bool is_lent = false;
 
-    if (atomic_exchange(&entry_of_model(model)->expects_runs, true)) return;
-    if (pthread_mutex_trylock(&db->commit_lock) != 0) {
-        if (sdb__no_wait_of(db->pager)) {
-            entry_of_model(model)->expects_runs = false;
-            return;
-        }
-        is_lent = sdb__commit_lock_or_borrow(db, &(struct write_set){0}, NULL);
-    }
+    if (entry_of_model(model)->expects_runs || pthread_mutex_trylock(&db->commit_lock) != 0) return;
+    entry_of_model(model)->expects_runs = true;
     model->keyspace->tree.has_runs = true;
-    release_commit_lock(db, is_lent);
+    (void)pthread_mutex_unlock(&db->commit_lock);
 }
 
 uint64_t sdb__model_snapshot(const sdb_txn *txn)

@@ -64,13 +64,12 @@ static sdb_status step_locked(struct model *model, model_work_fn work, void *con
     return status;
 }
 
-static sdb_status try_as_step(struct model *model, model_work_fn work, void *context,
-                              bool is_optional)
+static sdb_status try_as_step(struct model *model, model_work_fn work, void *context)
 {
     struct maintenance *m = &model->db->maintenance;
     sdb_status status;
 
-    TRY(sdb__maintenance_begin_step(m, is_optional));
+    sdb__maintenance_begin_step(m);
     status = step_locked(model, work, context);
     sdb__maintenance_end_step(m);
     if (status != SDB_NOTFOUND) return status;
@@ -81,10 +80,10 @@ static sdb_status try_as_step(struct model *model, model_work_fn work, void *con
 
 sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work, void *context)
 {
-    sdb_status status = try_as_step(model, work, context, false);
+    sdb_status status = try_as_step(model, work, context);
 
     for (unsigned i = 0; status == SDB_CONFLICT && model->db->guest && i < LOST_STEPS_MAX; i++)
-        status = try_as_step(model, work, context, false);
+        status = try_as_step(model, work, context);
     return status;
 }
 
@@ -94,10 +93,10 @@ static sdb_status call_own_step(struct model *model, sdb_txn *txn, void *out_bac
     return model->type->step(model, txn, out_backlog);
 }
 
-static sdb_status run_step(struct model *model, bool is_optional, enum model_backlog *out_backlog)
+static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
 {
     *out_backlog = MODEL_IDLE;
-    return try_as_step(model, call_own_step, out_backlog, is_optional);
+    return try_as_step(model, call_own_step, out_backlog);
 }
 
 static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)
@@ -137,7 +136,7 @@ static sdb_status run_round(void *context, bool woken)
 
             if (!atomic_exchange(&entry->due, false)) continue;
             worked = true;
-            if (run_step(&entry->model, false, &backlog) == SDB_OK && backlog != MODEL_IDLE)
+            if (run_step(&entry->model, &backlog) == SDB_OK && backlog != MODEL_IDLE)
                 atomic_store(&entry->due, true);
         }
     } while (worked);
@@ -148,7 +147,7 @@ static sdb_status run_round(void *context, bool woken)
 static bool wake_thread(struct model *model)
 {
     /* Normal priority, because commits may wait for the step lock. */
-    static const struct job job = {"sdb-models", false, POLL_INTERVAL_MS, run_round};
+    static const struct worker_job job = {"sdb-models", false, POLL_INTERVAL_MS, run_round};
     sdb_db *db = model->db;
     struct maintenance *m = &db->maintenance;
     int expected = MAINTENANCE_NOT_STARTED;
@@ -175,13 +174,12 @@ struct schedule {
 static void after_commit(const struct schedule *schedule)
 {
     const enum model_backlog tolerated = wake_thread(schedule->model) ? MODEL_DUE : MODEL_IDLE;
-    const bool is_small = schedule->written_bytes < MODEL_STEP_BYTES;
     uint64_t steps = 1 + schedule->written_bytes * WRITE_AMPLIFICATION / MODEL_STEP_BYTES;
     enum model_backlog backlog = schedule->backlog;
 
     if (MUTANT(commit_never_helps) || !sdb__replication_may_block(schedule->model->db)) return;
     for (; backlog > tolerated && steps > 0; steps--)
-        if (run_step(schedule->model, is_small, &backlog) != SDB_OK) break;
+        if (run_step(schedule->model, &backlog) != SDB_OK) break;
 }
 
 static sdb_status on_txn_event(struct txn_hook *hook, enum txn_hook_event event)

@@ -175,9 +175,8 @@ sdb_status sdb__syncer_init(sdb_server *server)
 {
     struct syncer *syncer = &server->parts->syncer;
 
-    syncer->mode = server->parts->leadership.replicator->commit ? SYNC_NEVER
-                   : sdb__setting_number(server, "durability")  ? SYNC_EVERY_SECOND
-                                                                : SYNC_ALWAYS;
+    syncer->mode = server->parts->leadership.replicator->has_quorum_commits ? SYNC_NEVER
+                   : sdb__setting_number(server, "durability") ? SYNC_EVERY_SECOND : SYNC_ALWAYS;
     syncer->start_task = (struct net_task){.run = start_sync, .context = server};
     syncer->finish_task = (struct net_task){.run = finish_sync, .context = server};
     sdb__metric_register(server, &syncer->waits, METRIC_COUNTER, "sdb_group_commit_waits_total",

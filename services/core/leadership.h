@@ -64,14 +64,8 @@ sdb_status sdb__leader_call(sdb_server *server, struct leader_call *call);
 struct replicator {
     /* See sdb__read_barrier. */
     void (*barrier)(void *context, struct durable_wait *wait);
-    /*
-     * Commits without blocking, and ends the transaction. After SDB_OK, `done` reports the outcome;
-     * otherwise there is no callback. SDB_END, either way, means that there were no changes. If
-     * this is set, the replicator makes all commits durable. If it is NULL, commits are local.
-     */
-    sdb_status (*commit)(void *context, sdb_txn *txn, struct durable_wait *wait);
-    /* True while a commit would block the loop, because a large one is being applied. */
-    bool (*is_stalled)(void *context);
+    /* A commit returns when a quorum has it on disk, so the server syncs nothing itself. */
+    bool has_quorum_commits;
     /* With local commits: runs after their sync, and may delay the reply until replicas have it. */
     void (*acknowledge)(void *context, struct durable_wait *wait);
     /*
@@ -87,7 +81,7 @@ struct replicator {
 
 /*
  * Called once, from `start`, by a service that precedes those that write in the service list. One
- * without `commit` may be set later, when a server that runs alone gets its first replica.
+ * without quorum commits may be set later, when a lone server gets its first replica.
  */
 void sdb__server_set_replicator(sdb_server *server, const struct replicator *replicator,
                                 void *context);

@@ -274,14 +274,6 @@ void sdb__reads_try(sdb_server *server, const void *owner)
     attempt->no_wait.held = held_for(reads, owner);
 }
 
-void sdb__reads_cover_commit(sdb_server *server)
-{
-    struct loop_reads *reads = &server->parts->reads;
-
-    assert(reads->depth);
-    reads->attempts[reads->depth - 1].no_wait.covers_commit = true;
-}
-
 bool sdb__reads_are_void(void)
 {
     const struct no_wait *no_wait = sdb__no_wait_current();

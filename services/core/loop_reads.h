@@ -46,8 +46,6 @@ bool sdb__reads_postpone(sdb_server *server, void (*retry)(void *context), void 
 bool sdb__reads_postpone_timer(sdb_server *server, struct net_timer *timer);
 /* Ends an attempt that is not to be repeated. */
 void sdb__reads_finish(sdb_server *server);
-/* Extends the attempt to a replicated commit, which is then refused unless it can be proposed. */
-void sdb__reads_cover_commit(sdb_server *server);
 
 /* Cursors may visit `max_leaves` pages; 0 means any number. Calls nest only in an attempt. */
 void sdb__reads_begin(sdb_server *server, unsigned max_leaves);

@@ -434,7 +434,8 @@ void sdb__auth_ensure_token(sdb_server *server)
     sdb_status status = SDB_OK;
     bool has_any;
 
-    if (!server->parts->leadership.replicator->commit || auth->is_creating_token) return;
+    if (!server->parts->leadership.replicator->has_quorum_commits || auth->is_creating_token)
+        return;
     sdb__reads_try(server, &auth->is_creating_token);
     has_any = has_tokens(server, &status);
     auth->is_creating_token = sdb__reads_postpone(server, ensure_token_again, server);

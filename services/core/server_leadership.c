@@ -109,7 +109,7 @@ void sdb__server_set_replicator(sdb_server *server, const struct replicator *rep
     leadership->is_replicated = true;
     leadership->replicator = replicator;
     leadership->context = context;
-    if (replicator->commit) server->syncs_commits = false;
+    if (replicator->has_quorum_commits) server->syncs_commits = false;
     else if (replicator->acknowledge) server->syncs_commits = true;
 }
 

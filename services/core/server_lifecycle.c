@@ -105,7 +105,8 @@ static sdb_status finish_start(sdb_server *server)
         if (parts->services[i].service->listening)
             TRY(parts->services[i].service->listening(parts->services[i].state));
     if (parts->failure != SDB_OK) return FAIL(parts->failure, "%s", parts->failure_message);
-    if (!parts->leadership.replicator->commit) return sdb__auth_create_first_token(server);
+    if (!parts->leadership.replicator->has_quorum_commits)
+        return sdb__auth_create_first_token(server);
     if (sdb__server_is_leader(server)) sdb__auth_ensure_token(server);
     while (parts->auth.is_creating_token) TRY(sdb__loop_turn(server->loop, NET_SECOND));
     /* Another thread may run the loop, while this one goes on to commit. */
@@ -206,8 +207,7 @@ static bool has_work(const struct server_parts *parts)
 {
     return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
            parts->batcher.queue.first || parts->batcher.running.first ||
-           parts->batcher.blocked.first || parts->batcher.long_write.write ||
-           parts->committer.background || parts->reads.waiting;
+           parts->batcher.long_write.write || parts->reads.waiting;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)

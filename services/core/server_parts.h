@@ -15,7 +15,6 @@
 
 #include "engine/net/list.h"
 #include "index/kv/read/loop_read.h"
-#include "index/kv/txn/loop_commit.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
@@ -112,47 +111,19 @@ struct syncer {
     char message[512];
 };
 
-enum commit_outcome {
-    COMMIT_DONE,
-    COMMIT_PUBLISHED, /* committed and visible, and still being applied */
-    COMMIT_FAILED,
-    /* These have changed nothing, and the caller must repeat the transaction. */
-    COMMIT_REFUSED,        /* it would have made the loop wait */
-    COMMIT_BLOCKED,        /* it would have waited for a large commit */
-    COMMIT_HAS_LONG_RANGES /* and lacks COMMIT_IS_ALONE */
-};
-
-enum commit_flags {
-    COMMIT_IS_ALONE = 1,   /* it has one write, and may be applied in the background */
-    COMMIT_MAY_YIELD = 2,  /* if it is large, any other large commit blocks it */
-    COMMIT_HAS_WAITERS = 4 /* as after sdb__commit_note_waiter */
-};
-
-struct commit_thread {
-    sdb_server *server;
-    struct publication_hook hook;
-    struct net_task published_task, finish_task;
+struct committer {
+    struct durable_wait *wait; /* of the commit in flight, or NULL */
+    struct net_task finish_task;
     bool is_running;
-    pthread_t id;
-    unsigned flags; /* these belong to the thread during a commit */
-    bool syncs;
-    enum commit_outcome outcome;
+    pthread_t thread;
+    bool syncs, needs_quorum; /* these five belong to the thread during a commit */
+    bool is_committed;        /* `status` is that of the sync */
     sdb_status status;
     char message[512];
     pthread_mutex_t lock; /* guards the rest */
     pthread_cond_t wake;
     sdb_txn *txn;
     bool is_stopping;
-};
-
-enum { COMMIT_THREADS = 2 };
-
-struct committer {
-    struct commit_thread threads[COMMIT_THREADS];
-    struct commit_thread *current;    /* takes the commits */
-    struct commit_thread *background; /* applies a published commit; or NULL */
-    struct durable_wait *wait;        /* of the commit in flight */
-    enum commit_outcome outcome;      /* of the last one */
 };
 
 enum { READ_ATTEMPT_DEPTH = 8 };
@@ -203,11 +174,6 @@ struct batcher {
     struct write_list running;  /* their transaction waits for its outcome */
     struct write_list repeated; /* they have asked to run again */
     struct write_list parked;   /* until `missing_keyspace` has been created */
-    struct write_list blocked;  /* until a large commit has been applied */
-    uint64_t blocker;           /* that commit, as sdb__commit_blocker names it */
-    struct write_list polling;  /* their reads need a span of the background commit */
-    struct net_timer blocked_timer, polling_timer;
-    bool is_screening; /* looks for the writes that have blocked a batch */
     struct net_task start_task;
     struct net_timer pause_timer;
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
@@ -218,7 +184,7 @@ struct batcher {
 
     bool lacks_keyspace; /* the running write has asked for a missing one */
     bool is_creating;
-    bool is_blocked; /* no transaction can begin until a large commit ends */
+    bool is_blocked; /* the next transaction waits to begin */
     char missing_keyspace[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_status creation_status;
     char creation_error[512];
@@ -332,26 +298,15 @@ void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_stat
 void sdb__committer_init(sdb_server *server);
 sdb_status sdb__committer_start(sdb_server *server);
 /*
- * Commits one transaction at a time. `done` gets a failure of the commit, or else is
- * called as by sdb__durable_wait. It must check committer.outcome first.
+ * Commits one transaction at a time. `done` gets a failure of the commit, or else is called as by
+ * sdb__durable_wait. With quorum commits it gets SDB_END if there were no changes.
  */
-void sdb__commit_submit(sdb_server *server, sdb_txn *txn, unsigned flags,
-                        struct durable_wait *wait);
-/*
- * replicator.commit, within sdb__reads_try. Instead of waiting for a span of a large commit, it
- * fails and sets *out_is_blocked.
- */
-sdb_status sdb__commit_propose(sdb_server *server, sdb_txn *txn, struct durable_wait *wait,
-                               bool *out_is_blocked);
-/* Has the commit in flight published early, if it is large and has COMMIT_IS_ALONE. */
-void sdb__commit_note_waiter(sdb_server *server);
-/* Ends the threads. Later commits run on the loop. */
+void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait);
+/* Ends the thread. Later commits run on the loop. */
 void sdb__committer_done(sdb_server *server);
 
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);
-/* Queues the writes that were set aside for a large commit. */
-void sdb__batcher_release_blocked(sdb_server *server);
 void sdb__api_jobs_init(sdb_server *server);
 void sdb__statements_init(sdb_server *server);
 

@@ -5,8 +5,8 @@
  * Writes run one after the other, in FIFO order, and each sees the changes of those before it. All
  * writes that gather while one commit is in flight share the next transaction, and thus one log
  * record and one sync or one Raft entry. They never conflict with each other. A write that
- * conflicts with another thread, or waits for a keyspace, the disk or a large commit, runs again
- * and may be overtaken.
+ * conflicts with another thread, or waits for a keyspace or the disk, runs again and may be
+ * overtaken.
  */
 #ifndef SDB_SERVICES_CORE_WRITE_BATCH_H
 #define SDB_SERVICES_CORE_WRITE_BATCH_H
@@ -50,14 +50,13 @@ struct server_write {
     unsigned extra_attempts; /* `leave_loop` adds one for a conflict that the write itself caused */
     bool is_exclusive;  /* for a run on a worker: other writes wait for it */
     bool was_overtaken; /* for `return_to_loop`: other writes have run since `leave_loop` */
-    bool is_unapplied; /* for `done`: the commit is large, and reads of its keys may still wait */
 
     struct server_write *next; /* private from here on */
     sdb_status status;
     char *message;
     sdb_server *server;
     unsigned attempts, fetches, long_runs;
-    bool is_confirmed, is_long, has_ranges, was_blocked;
+    bool is_confirmed, is_long;
 };
 
 /* Queues the write. `done` is called once, never before this returns. It cannot be cancelled. */

@@ -2,23 +2,7 @@
 /*
  * database.h: a database from inside: what its threads share, and under which lock.
  *
- * Locks, in this order
- *   reap_lock        one removal of expired values at a time
- *   merge_lock       one thread at a time merges LSM keyspaces
- *   step lock        one maintenance step of a data model at a time (maintenance.h)
- *   apply_lock       of a replicated database: one applied commit or change of role at a time
- *   checkpoint_lock  one checkpoint (backup, check) at a time
- *   commit_lock      log order, the trees' changes, the catalog, the cut of a checkpoint
- *   page latches     (engine/pager)
- *   lsm.gap_lock     the empty ranges of an LSM keyspace (lsm.h)
- *   versions.lock    (versions.h)
- *   pager's locks    (engine/pager/pool.h)
- *   lsm.lock         views of an LSM keyspace (lsm.h)
- *   snapshot_lock    open snapshots, idle transactions; a leaf: nothing is locked under it
- *   keyspace_lock    the table of keyspaces; a leaf
- *   stream_lock      the list of change streams; a leaf
- *   dead_lock        what killed the handle; a leaf
- *   worker's lock    (kv_worker.h); a leaf
+ * txn/commit.c lists the locks in their order.
  *
  * The catalog is a tree with id 0. Its keys: "k" + name → id u32, packing u32, root u64, commit u64
  * that made it; "d" + id (big-endian u32) → root u64: dropped, to be freed; "c" + page id
@@ -50,7 +34,6 @@
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
 #include "index/kv/core/turns.h"
-#include "index/kv/core/unapplied.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
 
@@ -63,6 +46,8 @@ enum {
 };
 /* operations that a commit may apply without leaving versions: new snapshots wait meanwhile */
 #define QUIET_MOST TUNABLE("quiet_commit_ops", 1024, 8)
+/* operations from which a commit counts as large */
+#define LARGE_COMMIT_OPS TUNABLE("large_commit_ops", 16384, 16)
 
 struct lsm;
 struct host;    /* these three: sharing.h */
@@ -263,6 +248,9 @@ struct sdb_db {
     _Atomic uint64_t applying; /* the commit that is, or was last, being applied */
     _Atomic uint64_t applying_keys; /* its keys' bits, of sdb__snapshot_key */
     _Atomic bool quiet;        /* it leaves no versions */
+    _Atomic uint64_t large_commit;  /* holds commit_lock and may take long; 0: none does */
+    _Atomic uint64_t large_commit_lsn; /* the end of the log before it */
+    _Atomic uint64_t last_multiple; /* the last commit that has several operations */
     const void *user;          /* the thread that began a transaction last; NULL: none has */
     _Atomic bool shared;       /* several threads have read */
     _Atomic unsigned looking;  /* so many commits look first for what they have to read (bring.c) */
@@ -328,7 +316,6 @@ struct sdb_db {
     _Atomic uint64_t expired_removed, reap_rounds;
     uint64_t recovered_commits, recovery_ms;
     struct prepared_table prepared;
-    struct unapplied unapplied;
 };
 
 /* An open transaction, a lone change, a get queue: sdb_close refuses while there is one. */
@@ -340,6 +327,16 @@ static inline void db_enter(sdb_db *db)
 static inline void db_leave(sdb_db *db)
 {
     atomic_fetch_sub_explicit(&db->transaction_count, 1, memory_order_release);
+}
+
+/* From now on, long commits keep versions for readers that may come, instead of blocking them. */
+static inline void db_expect_readers(sdb_db *db)
+{
+    atomic_store_explicit(&db->shared, true, memory_order_relaxed);
+}
+static inline bool db_has_large_commit(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->large_commit, memory_order_relaxed) != 0;
 }
 
 static inline bool db_is_deferred(const sdb_db *db)
@@ -392,10 +389,10 @@ void sdb__snapshot_copy(sdb_db *db, struct snapshot *from, struct snapshot *to);
 /* Versions up to the answer are then to be dropped (sdb__versions_prune), without the lock. */
 SDB_MUST_USE uint64_t sdb__snapshot_close_locked(sdb_db *db, const struct snapshot *snapshot);
 /*
- * Begins applying a commit of `count` operations that changes `keys` (sdb__snapshot_key, ored):
- * whether it must leave versions. Ended by publish.
+ * Begins applying a commit that changes `keys` (sdb__snapshot_key, ored), and returns whether it
+ * must leave versions: if it `expects_readers`, or if a snapshot is open. Ended by publish.
  */
-bool sdb__snapshot_apply(sdb_db *db, uint64_t count, uint64_t keys);
+bool sdb__snapshot_apply(sdb_db *db, bool expects_readers, uint64_t keys);
 void sdb__snapshot_publish(sdb_db *db, uint64_t commit);
 /* The newest visible commit, for a read without a snapshot that ends with await. */
 uint64_t sdb__snapshot_visible(const sdb_db *db);
@@ -560,33 +557,34 @@ SDB_MUST_USE sdb_status sdb__db_move_pages(sdb_db *db, uint64_t *ids, size_t cou
 /* Frees the transactions kept for reuse. */
 void sdb__txns_done(sdb_db *db);
 
-/* ---- commit.c, apply.c ---- */
-/* Called when nothing but the log can refuse a commit any more; what it answers but OK does. */
-struct commit_with {
-    sdb_status (*fn)(void *context); /* NULL: nobody */
+/* ---- commit_route.c, commit_validate.c, apply.c ---- */
+/* What a caller wants committed, and how. */
+struct commit_options {
+    struct write_set *writes;
+    const struct read_set *reads; /* or NULL */
+    struct snapshot *snapshot;    /* to look for conflicts since; NULL for a batch */
+    /* Or NULL. Called under commit_lock when only the log can still refuse. It may refuse too. */
+    sdb_status (*confirm)(void *context);
     void *context;
-    bool is_done; /* it is committed, whatever sdb__commit_with answers */
-    bool is_quick, is_phase; /* `fn` never waits; in a guest, `context` is a struct phase_request */
-    bool tells_host;         /* sdb__host_committed is called once it is visible, */
-    struct session *session; /* with this */
-    struct commit_waiter *pending; /* if set, a replicated commit may return SDB_END */
+    const struct phase_request *phase; /* of a guest's prepared transaction, or NULL */
+    struct session *session;           /* for `tells_host` */
+    struct commit_waiter *pending;     /* if set, a replicated commit may return SDB_END */
+    sdb_durability durability;
+    bool tells_host; /* sdb__host_committed is called once it is visible */
+
+    bool is_snapshot_closed;
+    bool is_done; /* it is committed, whatever status is returned */
 };
-/*
- * Commits a write set. `snapshot`, if given, is checked for conflicts against, with what was
- * written and, if given, with what was read; it is closed in any case. `with` NULL: nobody.
- */
-SDB_MUST_USE sdb_status sdb__commit_with(sdb_db *db, struct write_set *writes,
-                                         const struct read_set *reads, struct snapshot *snapshot,
-                                         sdb_durability durability, struct commit_with *with);
-/* The same for who has only read there: `with` is called while that is still so. It stays open. */
-SDB_MUST_USE sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
-                                          const struct snapshot *snapshot,
-                                          const struct commit_with *with);
+/* Commits options->writes. The snapshot is closed in any case. */
+SDB_MUST_USE sdb_status sdb__commit_with(sdb_db *db, struct commit_options *options);
+/* For a transaction that has only read: calls `confirm` while its reads hold. It stays open. */
+SDB_MUST_USE sdb_status sdb__commit_reads(sdb_db *db, const struct commit_options *options);
 static inline sdb_status sdb__commit(sdb_db *db, struct write_set *writes,
                                      const struct read_set *reads, struct snapshot *snapshot,
                                      sdb_durability durability)
 {
-    return sdb__commit_with(db, writes, reads, snapshot, durability, NULL);
+    return sdb__commit_with(db, &(struct commit_options){writes, reads, snapshot,
+                                                         .durability = durability});
 }
 /* The extents prepared for large values, in the order of the operations. */
 struct prepared {
@@ -621,6 +619,11 @@ SDB_MUST_USE sdb_status sdb__apply_del(sdb_keyspace *keyspace, struct bytes key,
 /* Applies OP_DELRANGE. */
 SDB_MUST_USE sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op,
                                              uint64_t commit, bool keep);
+/*
+ * For a commit that will leave versions: reserves the cache frames for its range deletions, and
+ * sets large_commit if they are long. Under commit_lock.
+ */
+SDB_MUST_USE sdb_status sdb__ranges_reserve(sdb_db *db, const struct write_set *w);
 
 /* ---- recover.c ---- */
 /* What to replay, and what came of it. */

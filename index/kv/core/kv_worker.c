@@ -35,7 +35,7 @@ static const rlim_t address_space_per_thread = (rlim_t)192 << 20;
 static _Atomic unsigned threads_in_process;
 
 /* Counts a new thread, or returns false. Jobs that give way have no cheap way to do without one. */
-static bool admit_thread(const struct job *job)
+static bool admit_thread(const struct worker_job *job)
 {
     static _Atomic pid_t process;
     const pid_t self = getpid(), before = atomic_exchange(&process, self);
@@ -170,7 +170,8 @@ static bool request(struct worker *w, _Atomic bool *flag)
     return has_thread;
 }
 
-void sdb__worker_enable(struct worker *w, const struct job *job, void *context, size_t stack_bytes)
+void sdb__worker_enable(struct worker *w, const struct worker_job *job, void *context,
+                        size_t stack_bytes)
 {
     (void)pthread_mutex_lock(&w->lock);
     if (!w->started) {
@@ -184,7 +185,7 @@ void sdb__worker_enable(struct worker *w, const struct job *job, void *context, 
     (void)pthread_mutex_unlock(&w->lock);
 }
 
-bool sdb__worker_start(struct worker *w, const struct job *job, void *context)
+bool sdb__worker_start(struct worker *w, const struct worker_job *job, void *context)
 {
     sdb__worker_enable(w, job, context, 0);
     return sdb__worker_arm(w);

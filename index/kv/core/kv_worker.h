@@ -24,7 +24,7 @@ enum { WORKER_WHY = 320 }; /* bytes of an error message */
 /* `woken`: sdb__worker_wake asked for the round. The status goes to sdb__worker_wait. */
 typedef sdb_status (*work_fn)(void *context, bool woken);
 
-struct job {
+struct worker_job {
     const char *name;     /* the thread's: up to 15 bytes */
     bool gives_way;       /* sdb__thread_introduce */
     unsigned interval_ms;
@@ -48,7 +48,7 @@ struct worker {
     _Atomic bool armed;    /* since the last round began */
     uint64_t repeat_ms;    /* sdb__worker_repeat; the thread's own */
     uint64_t retry_ns;     /* after the system refused a thread: when to try again */
-    struct job job;
+    struct worker_job job;
     void *context;
 };
 
@@ -56,10 +56,10 @@ void sdb__worker_init(struct worker *worker);
 /* Stops it first, if it was started. */
 void sdb__worker_done(struct worker *worker);
 /* Sets the job without starting a thread. stack_bytes 0: the default size. */
-void sdb__worker_enable(struct worker *worker, const struct job *job, void *context,
+void sdb__worker_enable(struct worker *worker, const struct worker_job *job, void *context,
                         size_t stack_bytes);
 /* Enables and arms it. False: there is no thread; see sdb__worker_wake. */
-bool sdb__worker_start(struct worker *worker, const struct job *job, void *context);
+bool sdb__worker_start(struct worker *worker, const struct worker_job *job, void *context);
 /* Lets the current round end, and ends the thread. Later requests do nothing. */
 void sdb__worker_stop(struct worker *worker);
 

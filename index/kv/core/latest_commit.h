@@ -14,7 +14,5 @@ bool sdb__latest_withdraw(struct host *host, const struct write_set *w);
 void sdb__latest_announce(struct host *host);
 /* Before commits that do not make these two calls. */
 void sdb__latest_disable(struct host *host);
-/* Tells guests which large commit is being applied, or 0 at its end. `host` may be NULL. */
-void sdb__host_note_large(const struct host *host, uint64_t commit);
 
 #endif

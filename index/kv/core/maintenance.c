@@ -4,8 +4,6 @@
 
 #include <assert.h>
 
-#include "engine/base/status.h"
-
 struct step_waiter {
     struct step_waiter *next;
 };
@@ -40,56 +38,31 @@ void sdb__maintenance_done(struct maintenance *m)
     (void)pthread_mutex_destroy(&m->mutex);
 }
 
-/* The link to a waiter, or with NULL the end of the queue. */
-static struct step_waiter **find_waiter(struct maintenance *m, const struct step_waiter *waiter)
+static struct step_waiter **end_of_waiters(struct maintenance *m)
 {
     struct step_waiter **link = &m->waiters;
 
-    while (*link && *link != waiter) link = &(*link)->next;
-    assert(*link == waiter);
+    while (*link) link = &(*link)->next;
     return link;
-}
-
-bool sdb__maintenance_lock_or_skip(struct maintenance *m, bool may_skip)
-{
-    static _Thread_local struct step_waiter self;
-    bool has_lock;
-
-    (void)pthread_mutex_lock(&m->mutex);
-    self.next = NULL;
-    *find_waiter(m, NULL) = &self;
-    for (;;) {
-        has_lock = !m->is_locked && m->waiters == &self;
-        if (has_lock || (may_skip && m->has_large_commit)) break;
-        (void)pthread_cond_wait(&m->cond, &m->mutex);
-    }
-    /* The first waiter never leaves a free lock behind, so no other needs to be woken. */
-    *find_waiter(m, &self) = self.next;
-    if (has_lock) m->is_locked = true;
-    (void)pthread_mutex_unlock(&m->mutex);
-    return has_lock;
 }
 
 void sdb__maintenance_lock(struct maintenance *m)
 {
-    (void)sdb__maintenance_lock_or_skip(m, false);
-}
+    static _Thread_local struct step_waiter self;
 
-void sdb__maintenance_note_large(struct maintenance *m, bool is_running)
-{
     (void)pthread_mutex_lock(&m->mutex);
-    m->has_large_commit = is_running;
-    (void)pthread_cond_broadcast(&m->cond);
+    self.next = NULL;
+    *end_of_waiters(m) = &self;
+    while (m->is_locked || m->waiters != &self) (void)pthread_cond_wait(&m->cond, &m->mutex);
+    m->waiters = self.next;
+    m->is_locked = true;
     (void)pthread_mutex_unlock(&m->mutex);
 }
 
-sdb_status sdb__maintenance_begin_step(struct maintenance *m, bool is_optional)
+void sdb__maintenance_begin_step(struct maintenance *m)
 {
-    if (!sdb__maintenance_lock_or_skip(m, is_optional))
-        return FAIL(SDB_BUSY, "maintenance is postponed until a large commit ends");
-    m->is_step_optional = is_optional;
+    sdb__maintenance_lock(m);
     atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
-    return SDB_OK;
 }
 
 void sdb__maintenance_end_step(struct maintenance *m)

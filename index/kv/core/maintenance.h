@@ -8,10 +8,6 @@
  *   - its commit does not count as a change for keyspace locks and serializable reads;
  *   - a commit that could fail for lack of memory for old versions takes the step lock, so that it
  *     never finds a step's snapshot open.
- *
- * While a large commit is applied, the lock may stay taken: by that commit, or by a step that waits
- * for it. A small range deletion then goes without the lock, and *optional* steps are skipped.
- * Those are the ones that a thread runs after a small commit of its own.
  */
 #ifndef SDB_INDEX_KV_CORE_MAINTENANCE_H
 #define SDB_INDEX_KV_CORE_MAINTENANCE_H
@@ -42,8 +38,7 @@ struct maintenance {
     pthread_mutex_t mutex;
     pthread_cond_t cond;
     struct step_waiter *waiters; /* in FIFO order */
-    bool is_locked, has_large_commit;
-    bool is_step_optional; /* under the step lock */
+    bool is_locked;
     bool must_clear; /* sdb__maintenance_clear has found the step lock taken */
 };
 
@@ -54,14 +49,10 @@ void sdb__maintenance_stop(struct maintenance *m);
 void sdb__maintenance_done(struct maintenance *m);
 
 void sdb__maintenance_lock(struct maintenance *m);
-/* With `may_skip`, returns false without the lock instead of waiting during a large commit. */
-bool sdb__maintenance_lock_or_skip(struct maintenance *m, bool may_skip);
 bool sdb__maintenance_try_lock(struct maintenance *m);
 void sdb__maintenance_unlock(struct maintenance *m);
-/* Called before and after a large commit is applied. */
-void sdb__maintenance_note_large(struct maintenance *m, bool is_running);
-/* Takes the step lock for a step of this thread. SDB_BUSY: an optional one is to be skipped. */
-SDB_MUST_USE sdb_status sdb__maintenance_begin_step(struct maintenance *m, bool is_optional);
+/* Takes the step lock for a step of this thread. */
+void sdb__maintenance_begin_step(struct maintenance *m);
 void sdb__maintenance_end_step(struct maintenance *m);
 /* Drops what all models have cached: now, or when the running step ends. Never waits for it. */
 void sdb__maintenance_clear(struct maintenance *m);

@@ -12,8 +12,6 @@
 
 #include "index/kv/core/database.h"
 
-struct no_wait;
-
 static inline bool db_is_replicated(const sdb_db *db)
 {
     return atomic_load_explicit(&db->replication, memory_order_relaxed) != NULL;
@@ -33,13 +31,14 @@ void sdb__replication_free(sdb_db *db);
 /* Returns SDB_READONLY, with a message that says where to write instead. */
 SDB_MUST_USE sdb_status sdb__replication_refuse(sdb_db *db);
 
-/* sdb__commit_with. With with->pending set it may return SDB_END. */
-SDB_MUST_USE sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
-                                                const struct read_set *reads,
-                                                struct snapshot *snapshot,
-                                                sdb_durability durability,
-                                                struct commit_with *with,
-                                                struct no_wait *no_wait);
+/* sdb__commit_with of a settled write set. With options->pending it may return SDB_END. */
+SDB_MUST_USE sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options);
+
+/*
+ * Sets only `time_ms` and `label`, as of the last visible commit. Unlike sdb_replication_peek, it
+ * takes no lock. For any handle; SDB_NOTFOUND if the database is not replicated.
+ */
+SDB_MUST_USE sdb_status sdb__replication_read_stored(sdb_db *db, sdb_replication_info *out_info);
 
 /* False if the calling thread must not wait for a commit. For any handle. */
 bool sdb__replication_may_block(const sdb_db *db);
@@ -71,7 +70,7 @@ SDB_MUST_USE sdb_status sdb__pending_next(const sdb_keyspace *keyspace, struct b
 struct history_point;
 struct kv_op;
 
-/* For any database: adds the replicated part of the last commit, if any. Under commit_lock. */
+/* For any database: adds the replicated part of the last commit, if any. */
 void sdb__replication_point(sdb_db *db, struct history_point *point);
 /* The same from a logged put to the keyspace of replication, if that stores its record. */
 SDB_MUST_USE sdb_status sdb__replication_decode_point(const sdb_db *db, const struct kv_op *put,

@@ -147,10 +147,8 @@ SDB_MUST_USE sdb_status sdb__share_is_fenced(sdb_txn *txn, bool *out_fenced);
 SDB_MUST_USE sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like);
 /* Ends it without changes. `commits` matters only for its claims. */
 void sdb__guest_end(sdb_txn *txn, bool commits);
-/* sdb__commit_with, or sdb__commit_reads if `writes` is NULL. Leaves the local snapshot open. */
-SDB_MUST_USE sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes,
-                                          const struct snapshot *snapshot,
-                                          sdb_durability durability, struct commit_with *with);
+/* sdb__commit_with, or sdb__commit_reads without `writes`. Leaves the local snapshot open. */
+SDB_MUST_USE sdb_status sdb__guest_commit(sdb_db *db, struct commit_options *options);
 enum claim_op { CLAIM_TAKE, CLAIM_TEST, CLAIM_RELEASE /* those since `savepoint` */ };
 SDB_MUST_USE sdb_status sdb__guest_claim(sdb_txn *txn, const sdb_keyspace *keyspace,
                                          enum claim_op op, uint64_t savepoint);
@@ -189,9 +187,8 @@ struct log_state {
     uint64_t restored_ms;     /* as in the superblock */
     uint64_t is_replicated, sequence, checksum; /* at end_lsn, as in struct history_point */
 };
-SDB_MUST_USE sdb_status sdb__log_state(sdb_db *db, struct log_state *out_state);
-/* The same. With `may_pass`, a large commit in the log is visible, but perhaps not applied yet. */
-SDB_MUST_USE sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out_state);
+/* Without `awaits_commit`, it does not wait for a large commit, but leaves it out. */
+SDB_MUST_USE sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out_state);
 
 /* Calls that the owner runs as a whole. The comments name the arguments and the result. */
 enum admin_op {

@@ -7,14 +7,12 @@
  * provided that none opens before it is whole: a snapshot that comes in between waits, for as long
  * as it takes to apply QUIET_MOST operations; a larger commit leaves versions anyway, and drops
  * them when it is whole. That costs it a third of its time, for nothing as long as one thread does
- * all: so it begins with the second one, which may wait once for a commit that began before it. One
- * that was spilled, or deletes ranges, would leave more than there is memory for: snapshots wait
- * for all of it.
+ * all: so it begins with the second one, which may wait once for a commit that began before it.
  * Invariants: I1 the list is in order of commits: snapshots open at `visible`, which only grows. I2
  *   while a commit is being applied, every open snapshot is older than it, and it leaves versions
- *   unless there is none; but newer ones may see a large commit early (txn/large_commit.c). I3 a
- *   reader counts its snapshot before it tests `quiet`, and a commit sets `quiet` before it counts
- *   the snapshots, so at least one sees the other (all four steps are sequentially consistent).
+ *   unless there is none. I3 a reader counts its snapshot before it tests `quiet`, and a commit
+ *   sets `quiet` before it counts the snapshots, so at least one sees the other (all four steps are
+ *   sequentially consistent).
  * A snapshot has one time, at which values expire for it: that of its opening. What has expired for
  * all that are open may be removed without leaving versions.
  * A read without a snapshot takes the newest visible state: versions tell it what a commit that is
@@ -162,13 +160,13 @@ static void end_quiet(sdb_db *db)
     (void)pthread_mutex_unlock(&db->snapshot_lock);
 }
 
-bool sdb__snapshot_apply(sdb_db *db, uint64_t count, uint64_t keys)
+bool sdb__snapshot_apply(sdb_db *db, bool expects_readers, uint64_t keys)
 {
     assert(!db->quiet); /* the previous commit has been published, even if it failed */
     /* Whoever sees a leaf that the commit has changed sees these: its latch was let go after. */
     atomic_store_explicit(&db->applying_keys, keys, memory_order_release);
     atomic_store_explicit(&db->applying, db->last_commit + 1, memory_order_release);
-    if (count > QUIET_MOST && atomic_load(&db->shared)) return true;
+    if (expects_readers) return true;
     atomic_store(&db->quiet, true); /* I3 */
     if (atomic_load(&db->snapshot_count) == 0 || MUTANT(quiet_despite_snapshots)) return false;
     end_quiet(db);

@@ -26,7 +26,7 @@ struct phase_request {
 SDB_MUST_USE sdb_status sdb__phase_begin(sdb_txn *txn, const struct phase_request *request);
 /* Commits that write set if `status` is SDB_OK. The caller then calls sdb__txn_finish. */
 SDB_MUST_USE sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
-                                       struct commit_with *with, sdb_status status);
+                                       struct commit_options *with, sdb_status status);
 
 /* Takes the locks and the ids of the stored transactions. Call it before any writer begins. */
 SDB_MUST_USE sdb_status sdb__prepared_load(sdb_db *db);
@@ -36,13 +36,6 @@ bool sdb__prepared_is_fenced(const sdb_txn *step);
 /* Makes older releases refuse the file, if a transaction is prepared or about to be. */
 SDB_MUST_USE sdb_status sdb__prepared_mark_file(sdb_db *db);
 
-/*
- * Handles a commit's SDB_CONFLICT, without locks. A batch gets it only from a commit over attached
- * databases, and is repeated for up to 10 seconds. `batch` is NULL for a transaction.
- */
-SDB_MUST_USE sdb_status sdb__attached_after_conflict(sdb_db *db, struct write_set *batch,
-                                                     sdb_durability durability,
-                                                     struct commit_with *with);
 /* Finishes the commits over attached databases whose coordinator has gone, where it can. */
 void sdb__attached_recover(sdb_db *db);
 /*
@@ -62,8 +55,7 @@ static inline void prepared_invalidate(sdb_db *db)
 /* Checks a commit against the locks, if db->prepared.is_active. All but `db` may be NULL. */
 SDB_MUST_USE sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
                                                const struct read_set *reads,
-                                               const struct snapshot *snapshot,
-                                               const struct large_commit *large /* or NULL */);
+                                               const struct snapshot *snapshot);
 /* The same for a transaction that wants a keyspace to itself. */
 SDB_MUST_USE sdb_status sdb__prepared_check_claim(const sdb_keyspace *keyspace);
 /* True if the write set finishes a prepared transaction, and may exceed version_bytes. */

@@ -25,7 +25,6 @@ struct txn_hook {
     /* The result counts only for the two BEFORE events. */
     sdb_status (*notify)(struct txn_hook *hook, enum txn_hook_event event);
     struct txn_hook *next; /* private */
-    bool is_quick;         /* it does not read, write or wait, so an event loop may commit */
     bool has_buffer; /* a savepoint makes it read and write */
 };
 

@@ -19,8 +19,7 @@
  * Few keys have versions, and all readers would meet the writer at the store's lock. So the keys
  * are tallied by their hashes (a counting Bloom filter with one probe), and a reader that finds 0
  * there takes no lock.
- * Invariants: I1 commits along a key's versions never decrease. Along the queue they do only for a
- *   large commit that others have passed (large_commit.c), which delays its pruning. I2 a key
+ * Invariants: I1 commits along a key's versions and along the queue never decrease. I2 a key
  *   without versions is not in the tree. I3 a key is tallied before its leaf is unlatched, so a
  *   reader that sees the changed leaf sees the tally. I4 a key that was changed after an open
  *   snapshot has a version after it, which conflict checks need. I5 spilled_commit rises before the
@@ -53,10 +52,8 @@ enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which 
 enum { SNAPSHOTS_PER_VERSION = 8 };
 enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8 };
 #define VERSIONS_FREED_AT_ONCE TUNABLE("versions_freed_at_once", 4096, 1)
-/* Small commits that pass a large one wait for each of its spills, so those are kept short. */
-#define PASSED_SPILL_BYTES TUNABLE("passed_spill_bytes", 15 << 20, 8192)
 #define VERSION_SWEEP_MIN_BYTES TUNABLE("version_sweep_min_bytes", 4 << 20, 2048)
-enum { PASSED_MERGE_FAN = 32, VERSION_TRIM_MIN_BYTES = 16 << 20 };
+enum { VERSION_TRIM_MIN_BYTES = 16 << 20 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
 {
@@ -193,8 +190,7 @@ static void set_oldest_locked(struct versions *v, struct version *version)
 static void link_version(struct versions *v, struct version_key *key, struct version *version)
 {
     assert(!key->newest || key->newest->commit <= version->commit);
-    if (version->commit > v->max_commit || MUTANT(run_ends_before_its_versions))
-        v->max_commit = version->commit;
+    if (version->commit > v->max_commit) v->max_commit = version->commit;
     version->key = key;
     *(key->newest ? &key->newest->newer : &key->oldest) = version;
     key->newest = version;
@@ -337,8 +333,8 @@ static struct version_run **find_full_levels(struct versions *v, unsigned fan, u
 
 RARE static sdb_status spill_versions(sdb_db *db, struct versions *v, enum run_place place)
 {
-    const unsigned fan = place == RUN_IN_MEMORY ? UINT_MAX /* it absorbs none from the file */
-                         : db->unapplied.commit ? PASSED_MERGE_FAN : VERSION_MERGE_FAN;
+    /* A run in memory absorbs none from the file. */
+    const unsigned fan = place == RUN_IN_MEMORY ? UINT_MAX : VERSION_MERGE_FAN;
     struct version_run *run = NULL, **link;
     sdb_status status = SDB_OK;
     unsigned level;
@@ -398,7 +394,6 @@ RARE static void shrink_versions(sdb_db *db, struct versions *v)
     const uint64_t visible = sdb__snapshot_visible(db);
     uint64_t half_share = db->options.version_bytes / VERSION_SPILL_SHARE / 2, growth;
 
-    if (db->unapplied.commit && half_share > PASSED_SPILL_BYTES) half_share = PASSED_SPILL_BYTES;
     lock_to_write(v);
     if ((v->runs || v->oldest_commit <= visible) && v->bytes > v->peak_bytes)
         v->peak_bytes = v->bytes;

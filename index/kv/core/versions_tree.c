@@ -47,8 +47,7 @@ struct version_key *sdb__version_tree_touch(struct version_key *root, uint32_t k
     for (node = root; node; node = node->child[slot.right]) {
         int order = compare(keyspace, head, key, node);
 
-        if ((order == 0 || !MUTANT(subtree_misses_commit)) &&
-            (node->max_commit < commit || MUTANT(late_version_lowers_subtree)))
+        if ((order == 0 || !MUTANT(subtree_misses_commit)) && node->max_commit < commit)
             node->max_commit = commit;
         if (order == 0) break;
         slot = (struct version_slot){node, order > 0};

@@ -59,8 +59,6 @@ static void init_locks(sdb_db *db)
     (void)pthread_mutex_init(&db->dead_lock, NULL);
     (void)pthread_mutex_init(&db->stream_lock, NULL);
     (void)pthread_mutex_init(&db->turns.mutex, NULL);
-    (void)pthread_mutex_init(&db->unapplied.lock, NULL);
-    (void)pthread_cond_init(&db->unapplied.changed, NULL);
     (void)pthread_cond_init(&db->snapshot_cond, NULL);
     sdb__worker_init(&db->checkpointer);
     sdb__worker_init(&db->keeper);
@@ -76,8 +74,6 @@ static void done_locks(sdb_db *db)
     sdb__worker_done(&db->keeper);
     sdb__worker_done(&db->checkpointer);
     (void)pthread_cond_destroy(&db->snapshot_cond);
-    (void)pthread_cond_destroy(&db->unapplied.changed);
-    (void)pthread_mutex_destroy(&db->unapplied.lock);
     (void)pthread_mutex_destroy(&db->stream_lock);
     (void)pthread_mutex_destroy(&db->turns.mutex);
     (void)pthread_mutex_destroy(&db->dead_lock);

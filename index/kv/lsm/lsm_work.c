@@ -205,7 +205,7 @@ static sdb_status tend(void *context, bool woken)
 /* Starts or wakes the thread that merges. False: there is none. */
 static bool wake_tender(sdb_db *db)
 {
-    static const struct job merging = {"sdb-merge", true, TEND_INTERVAL_MS, tend};
+    static const struct worker_job merging = {"sdb-merge", true, TEND_INTERVAL_MS, tend};
     int none = TENDER_NONE;
 
     if (db->has_workers && atomic_compare_exchange_strong(&db->tender_state, &none,
@@ -218,8 +218,7 @@ static bool wake_tender(sdb_db *db)
 
 void sdb__lsm_tend(sdb_db *db)
 {
-    if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db) &&
-        !db->unapplied.commit) /* that commit does the work when it ends */
+    if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db))
         (void)!sdb__lsm_work(db);
 }
 

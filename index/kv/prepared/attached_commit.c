@@ -20,14 +20,13 @@
 #include "engine/base/status.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/prepared/prepared_txn.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 
 #define ID_PREFIX IO_DECISION_PREFIX
 
 enum { ID_SIZE = sizeof ID_PREFIX - 1 + 32, MARK_PENDING = '-', MARK_DONE = '+' };
 enum { ENTRY_SIZE = 9, CONTENT_MAX = ID_SIZE + PARTICIPANTS_MAX * ENTRY_SIZE };
-enum { BATCH_PATIENCE_MS = 10000, BATCH_WAIT_MS = 2 };
 
 /* ---- the decision file -------------------------------------------------------------------- */
 
@@ -189,26 +188,6 @@ void sdb__attached_recover(sdb_db *db)
         recover_all(db);
 }
 
-sdb_status sdb__attached_after_conflict(sdb_db *db, struct write_set *batch,
-                                        sdb_durability durability, struct commit_with *with)
-{
-    static _Thread_local bool is_repeating; /* each repetition comes back here */
-    sdb_status status = SDB_CONFLICT;
-    uint64_t deadline;
-
-    sdb__attached_recover(db);
-    if (!batch || is_repeating) return status;
-    is_repeating = true;
-    /* Each attempt reads the whole batch, so the time is limited rather than their number. */
-    deadline = sdb__clock_now_ns() + (uint64_t)BATCH_PATIENCE_MS * SDB_MS_NS;
-    while (status == SDB_CONFLICT && sdb__clock_now_ns() < deadline) {
-        sdb__clock_sleep_ns(BATCH_WAIT_MS * SDB_MS_NS);
-        status = sdb__commit_with(db, batch, NULL, NULL, durability, with);
-    }
-    is_repeating = false;
-    return status == SDB_CONFLICT ? SDB_BUSY : status;
-}
-
 /* ---- the coordinator ---------------------------------------------------------------------- */
 
 enum outcome { OUTCOME_ABORT, OUTCOME_COMMIT, OUTCOME_UNKNOWN };
@@ -296,7 +275,7 @@ static sdb_status decide(struct coordination *c)
 static sdb_status commit_others(void *context)
 {
     struct coordination *c = context;
-    struct commit_with rest = {.fn = commit_others, .context = c};
+    struct commit_options rest = {.confirm = commit_others, .context = c};
     sdb_status status;
 
     if (!c->other_count) return decide(c);

@@ -9,7 +9,7 @@
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_stage.h"
 #include "index/kv/share/share_wire.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 enum { HEADER_VERSION = 1 };
 

@@ -12,8 +12,7 @@
 #include "index/kv/core/takeover.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/replication/replication_state.h"
-#include "index/kv/txn/commit_steps.h"
-#include "index/kv/txn/large_commit.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/sequence_rows.h"
 
 struct lock_check {
@@ -139,29 +138,16 @@ static sdb_status validate_prepare(sdb_db *db, struct prepared_txn *p, const str
     if (other)
         return FAIL(other->running ? SDB_BUSY : SDB_EXISTS,
                     "transaction identifier \"%s\" is already in use", p->info.id);
-    TRY(sdb__commit_validate(db, &p->original, reads, snapshot, NULL));
+    TRY(sdb__commit_validate(db, &p->original, reads, snapshot, &(uint64_t){0}));
     if (db_is_replicated(db))
-        TRY(sdb__pending_validate(atomic_load(&db->replication), &p->original, reads, snapshot,
-                                  NULL));
+        TRY(sdb__pending_validate(atomic_load(&db->replication), &p->original, reads, snapshot));
     TRY(check_can_commit(db, &p->original));
     p->holds_locks = true;
     return SDB_OK;
 }
 
-/* If not, a large commit need not search for each of its keys while other commits wait. */
-static bool has_lock_in_spans(const struct large_commit *large)
-{
-    for (const struct prepared_txn *p = large->db->prepared.first; p; p = p->next)
-        if (p->holds_locks && !MUTANT(large_commit_skips_prepared_locks) &&
-            (sdb__spans_overlap(large->spans, large->span_count, &p->write_locks) ||
-             sdb__spans_overlap(large->spans, large->span_count, &p->read_locks)))
-            return true;
-    return false;
-}
-
 sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
-                                  const struct read_set *reads, const struct snapshot *snapshot,
-                                  const struct large_commit *large)
+                                  const struct read_set *reads, const struct snapshot *snapshot)
 {
     struct lock_check c = {db, !snapshot};
     struct prepared_txn *own;
@@ -177,8 +163,7 @@ sdb_status sdb__prepared_validate(sdb_db *db, const struct write_set *writes,
         TRY(check_reads(&c, reads));
         TRY(check_reads(&c, reads->guards));
     }
-    if (!writes || (large && !has_lock_in_spans(large))) return SDB_OK;
-    return sdb__commit_each_op(writes, check_op, &c);
+    return writes ? sdb__commit_each_op(writes, check_op, &c) : SDB_OK;
 }
 
 sdb_status sdb__prepared_check_claim(const sdb_keyspace *keyspace)

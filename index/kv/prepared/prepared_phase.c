@@ -14,7 +14,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/share/share_host.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 
 #define CHUNK_BYTES TUNABLE("prepared_chunk_bytes", 256 << 10, 256)
@@ -275,22 +275,12 @@ sdb_status sdb__phase_begin(sdb_txn *txn, const struct phase_request *request)
                                            : begin_finish(txn, request);
 }
 
-static sdb_status commit_txn(sdb_txn *txn, struct commit_with *with)
-{
-    const sdb_status status =
-        sdb__commit_with(txn->db, &txn->writes, &txn->reads,
-                         txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
-
-    txn->has_snapshot = false;
-    return status;
-}
-
 sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
-                          struct commit_with *with, sdb_status status)
+                          struct commit_options *with, sdb_status status)
 {
     sdb_db *db = txn->db;
 
-    if (status == SDB_OK) status = commit_txn(txn, with);
+    if (status == SDB_OK) status = sdb__txn_commit_writes(txn, with);
     stop_phase(txn, with->is_done);
     if (!with->is_done) return status;
     if (request->phase == (request->participant ? PHASE_COMMIT : PHASE_PREPARE)) {
@@ -308,13 +298,13 @@ sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
 
 static sdb_status run_phase(sdb_txn *txn, struct phase_request *request)
 {
-    struct commit_with with = {.context = request, .is_phase = true};
+    struct commit_options with = {.phase = request};
     sdb_status status;
 
     TRY(sdb__merge_find_reads(txn));
     if (!sdb__share_hold(txn->db)) {
         TRY(check_id(request->id));
-        return commit_txn(txn, &with);
+        return sdb__txn_commit_writes(txn, &with);
     }
     status = sdb__phase_begin(txn, request);
     if (status == SDB_OK) status = sdb__phase_end(txn, request, &with, SDB_OK);

@@ -11,7 +11,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/prepared/prepared_txn.h"
 #include "index/kv/read/scan.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 /* ---- the list ----------------------------------------------------------------------------- */
 

@@ -46,8 +46,6 @@ sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint
         return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
     if (db_is_guest(keyspace->db)) return sdb__guest_count(keyspace, range, out_count);
-    /* A large commit may have been acknowledged already, and a plan for no rows could never end. */
-    TRY(sdb__unapplied_wait(keyspace->db, keyspace->tree.id, NULL));
     status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
     upper = view(&bounds.upper);
     e.lower = view(&bounds.lower);

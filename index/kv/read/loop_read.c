@@ -14,7 +14,7 @@ void sdb__loop_read_begin(sdb_db *db, struct no_wait *no_wait, unsigned max_leav
     /* The first change after a recovery in memory stores it, which cannot be given up midway. */
     no_wait->pager = db_is_deferred(db) ? NULL : db->pager;
     no_wait->leaves_left = max_leaves;
-    no_wait->covers_commit = no_wait->has_refused = false;
+    no_wait->has_refused = false;
     no_wait->reader = &sdb__held_reader;
     no_wait->held = NULL;
     no_wait->guest = (struct guest_attempt){0};

@@ -188,8 +188,6 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
 
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
-    if (snapshot && unapplied_is_seen(&keyspace->db->unapplied, snapshot->commit))
-        TRY(sdb__unapplied_wait(keyspace->db, keyspace->tree.id, &key));
     status = lsm ? search(lsm, &r) : sdb__btree_get(&keyspace->tree, key, take_value, &r);
     if (status == SDB_OK && lsm && !r.found && atomic_load(&lsm->has_large))
         return sdb__read_entry(lsm->large, key, snapshot, now_ms, value, out_expiry);
@@ -214,7 +212,7 @@ sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes key,
     return sdb__read_entry(keyspace, key, snapshot, snapshot->now_ms, value, NULL);
 }
 
-sdb_status sdb__txn_may_get(sdb_txn *txn, const sdb_keyspace *keyspace)
+sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
 {
     uint64_t dropped = atomic_load_explicit(&keyspace->dropped, memory_order_acquire);
 
@@ -229,13 +227,6 @@ sdb_status sdb__txn_may_get(sdb_txn *txn, const sdb_keyspace *keyspace)
         return sdb__keyspace_gone(keyspace);
     if (txn->flags && !txn->has_read) txn->has_read = true; /* only writers are renewed */
     return SDB_OK;
-}
-
-sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
-{
-    TRY(sdb__txn_may_get(txn, keyspace));
-    return unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit)
-               ? sdb__unapplied_wait(txn->db, keyspace->tree.id, NULL) : SDB_OK;
 }
 
 sdb_status sdb__key_judge(sdb_slice key)
@@ -272,7 +263,7 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
     struct kv_op op;
     sdb_status status = SDB_END;
 
-    TRY(sdb__txn_may_get(txn, keyspace));
+    TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__key_judge(key));
     if (!sdb__writes_end_before(&txn->writes, keyspace->tree.id, bytes_of(key))) {
         TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
@@ -315,8 +306,6 @@ static APART sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct byte
     *r = (struct reading){.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
                           .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
                           .value = &txn->value};
-    if (unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit))
-        TRY(sdb__unapplied_wait(txn->db, keyspace->tree.id, &key));
     TRY(lsm ? search(lsm, r) : sdb__btree_get(&keyspace->tree, key, take_value, r));
     return lsm && !r->found && atomic_load(&lsm->has_large) ? locate(txn, lsm->large, key, r)
                                                             : SDB_OK;
@@ -328,7 +317,7 @@ sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, ui
     struct kv_op op;
 
     *out_value = (struct large_value){0};
-    TRY(sdb__txn_may_get(txn, keyspace));
+    TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
@@ -422,17 +411,15 @@ static sdb_status copy_large(struct copying *c)
 }
 
 /*
- * True if a commit that is large or repeats a key may have been published during the copy. It keeps
- * no versions for a reader without a snapshot, which may thus have got a value that the same commit
- * replaces later.
+ * True if a commit that may repeat a key was published during the copy. It keeps no versions for a
+ * reader without a snapshot, which may thus have got a value that the same commit replaces later.
  */
 static bool is_overtaken(const struct copying *c)
 {
     const sdb_db *db = c->keyspace->db;
 
-    return (atomic_load(&db->unapplied.long_commit) > c->visible ||
-            atomic_load(&db->unapplied.repeating) > c->visible) &&
-           sdb__snapshot_visible(db) > c->visible && !MUTANT(overtaken_copy_kept);
+    return atomic_load(&db->last_multiple) > c->visible && sdb__snapshot_visible(db) > c->visible &&
+           !MUTANT(overtaken_copy_kept);
 }
 
 sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
@@ -505,7 +492,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
-    TRY(copy_await_large_commit(&c));
+    TRY(db_refuse_long_wait(keyspace->db));
     if (keyspace->lsm) {
         status = copy_lsm(&c);
     } else if (!atomic_load_explicit(&keyspace->dropped, memory_order_acquire)) {

@@ -7,13 +7,12 @@
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/txn_state.h"
 
-/* SDB_BUSY if the thread must not wait, and a spilled commit keeps new snapshots out. */
+/* SDB_BUSY if the thread must not wait, and a large commit keeps new snapshots out. */
 SDB_MUST_USE static inline sdb_status db_refuse_long_wait(sdb_db *db)
 {
     struct no_wait *no_wait;
 
-    if (!atomic_load_explicit(&db->quiet, memory_order_acquire) ||
-        atomic_load(&db->applying) != atomic_load(&db->unapplied.long_commit))
+    if (!atomic_load_explicit(&db->quiet, memory_order_acquire) || !db_has_large_commit(db))
         return SDB_OK;
     no_wait = sdb__no_wait_of(db->pager);
     return no_wait ? sdb__no_wait_refuse(no_wait) : SDB_OK;
@@ -21,11 +20,9 @@ SDB_MUST_USE static inline sdb_status db_refuse_long_wait(sdb_db *db)
 
 /*
  * SDB_OK if the transaction may read this keyspace: alive, not a batch, not dropped before its
- * snapshot. It waits for a large commit that it sees and that is still changing the keyspace.
+ * snapshot.
  */
 SDB_MUST_USE sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace);
-/* The same without that wait, for a caller that reads with sdb__read_entry, which has its own. */
-SDB_MUST_USE sdb_status sdb__txn_may_get(sdb_txn *txn, const sdb_keyspace *keyspace);
 
 /*
  * The committed value that is there at `now_ms` for a snapshot (NULL: the newest), into `value`
@@ -84,15 +81,6 @@ struct copying {
 /* Sets up a copy of the newest committed value. */
 void sdb__copy_begin(struct copying *c, sdb_keyspace *keyspace, struct bytes key, void *to,
                      size_t capacity);
-/* To be called next: waits for a large commit that the copy must see. */
-SDB_MUST_USE static inline sdb_status copy_await_large_commit(const struct copying *c)
-{
-    sdb_db *db = c->keyspace->db;
-
-    TRY(db_refuse_long_wait(db));
-    return unapplied_is_seen(&db->unapplied, c->visible)
-               ? sdb__unapplied_wait(db, c->keyspace->tree.id, &c->key) : SDB_OK;
-}
 /* A btree_visit_fn: an inline value into a struct copying; of a large one, its size. */
 SDB_MUST_USE sdb_status sdb__copy_value(void *context, const struct btree_value *value);
 /*

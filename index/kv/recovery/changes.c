@@ -72,7 +72,7 @@ static sdb_status judge_place(sdb_changes *c, const uint64_t *given, uint64_t *f
 
         if (status != SDB_READONLY || db->guest) TRY(status);
     }
-    TRY(sdb__log_state_read(db, true, &c->log));
+    TRY(sdb__log_state(db, false, &c->log));
     end = c->log.end_lsn;
     *from_lsn = given ? *given : end;
     if (c->log.restored_ms && *from_lsn > end && *from_lsn % 8 == 0)
@@ -432,7 +432,7 @@ static sdb_status look_as_guest(sdb_changes *c, look_fn look, sdb_committed *out
     }
     status = look(c, NULL, out);
     if (status != SDB_END) return status;
-    TRY(sdb__log_state(db, &now));
+    TRY(sdb__log_state(db, true, &now));
     if (now.log_id != c->log.log_id && !MUTANT(stream_stays_in_ended_log)) close_log_stream(c);
     c->log = now;
     c->source.durable = now.durable_lsn;

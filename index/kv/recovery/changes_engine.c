@@ -5,7 +5,6 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
-#include "index/kv/txn/large_commit.h"
 #include "wal/wal_internal.h"
 
 uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
@@ -35,20 +34,12 @@ void sdb__log_internal_ids(const sdb_db *db, struct log_state *state)
         state->internal_ids[i] = internal[i] ? internal[i]->tree.id : 0;
 }
 
-sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
+static void describe_log(sdb_db *db, struct log_state *out)
 {
-    struct wal *wal;
-    struct wal_stats stats;
+    struct wal *wal = atomic_load(&db->wal);
     struct history_point end = {0};
-    bool is_lent = false;
+    struct wal_stats stats;
 
-    out->size = sizeof *out;
-    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = may_pass, .result = out);
-    if (may_pass && !sdb__no_wait_of(db->pager))
-        is_lent = sdb__commit_lock_or_borrow(db, &(struct write_set){0}, NULL);
-    else
-        TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
-    wal = atomic_load(&db->wal);
     if (wal) sdb__wal_stats(wal, &stats);
     out->log_id = wal ? db->log_id : 0;
     out->first_lsn = wal ? stats.first_lsn : db->lsn;
@@ -60,13 +51,30 @@ sdb_status sdb__log_state_read(sdb_db *db, bool may_pass, struct log_state *out)
     out->sequence = end.sequence;
     out->checksum = end.checksum;
     sdb__log_internal_ids(db, out);
-    release_commit_lock(db, is_lent);
-    return SDB_OK;
 }
 
-sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
+/* The state before a large commit holds until that is published. Returns false without one. */
+static bool describe_log_before_large_commit(sdb_db *db, struct log_state *out)
 {
-    return sdb__log_state_read(db, false, out);
+    const uint64_t commit = db->large_commit;
+    const uint64_t end_lsn = db->large_commit_lsn;
+
+    if (!commit || !atomic_load(&db->wal)) return false;
+    describe_log(db, out);
+    out->end_lsn = end_lsn;
+    if (out->durable_lsn > end_lsn) out->durable_lsn = end_lsn;
+    return atomic_load(&db->visible) < commit && db->large_commit == commit;
+}
+
+sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out)
+{
+    out->size = sizeof *out;
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = awaits_commit, .result = out);
+    if (!awaits_commit && describe_log_before_large_commit(db, out)) return SDB_OK;
+    TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
+    describe_log(db, out);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return SDB_OK;
 }
 
 sdb_status sdb__history_read(sdb_db *db, struct history *out_history)
@@ -74,7 +82,7 @@ sdb_status sdb__history_read(sdb_db *db, struct history *out_history)
     struct log_state log = {0};
 
     (void)db_is_guest(db); /* a deposed owner becomes one */
-    TRY(sdb__log_state_read(db, true, &log));
+    TRY(sdb__log_state(db, false, &log));
     *out_history = (struct history){log.restored_ms, log.first_lsn, log_end_point(&log)};
     return SDB_OK;
 }

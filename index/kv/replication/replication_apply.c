@@ -16,8 +16,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
-#include "index/kv/txn/commit_steps.h"
-#include "index/kv/txn/write_probe.h"
+#include "index/kv/txn/commit.h"
 
 /* ---- committing --------------------------------------------------------------------------- */
 
@@ -57,88 +56,78 @@ static void tell_upper_layers(sdb_db *db, const struct stage *stage, bool is_ste
     if (db->host) sdb__host_committed(db->host, NULL);
 }
 
-static void note_visible(void *context)
-{
-    struct entry_commit *e = context;
+struct entry_commit {
+    struct replicated_commit replicated;
+    struct stage *stage; /* NULL: only the position changes */
+    struct waiter_list *finished;
+    bool is_own;                /* it is the oldest pending commit of this member */
+    bool is_news, has_prepared; /* set when it is published */
+};
 
-    e->is_news = finish_pending(e->r, e->local.is_own, e->finished);
-    e->has_prepared = e->is_news && notice_prepared(e->r->db);
+static sdb_status validate_entry(struct commit *commit)
+{
+    struct entry_commit *e = (struct entry_commit *)commit;
+    const struct replication_record *record = &e->replicated.record;
+    const sdb_replication *r = e->replicated.r;
+    sdb_db *db = commit->db;
+
+    e->is_own = e->stage && r->first_pending && r->first_pending->checksum == record->checksum;
+    if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && e->stage && !e->is_own))
+        return FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of another "
+                    "member: call sdb_replication_follow first", db->path);
+    /* Its own commits were checked when they were proposed. */
+    if (e->stage && !e->is_own) TRY(sdb__commit_check_versions(db, commit->options->writes));
+    if (e->stage && record->time_ms) db->commit_ms = record->time_ms;
+    return sdb__replicated_add_record(&e->replicated);
 }
 
-/* The write set that decides whether it can pass a large commit, or NULL if it cannot. */
-static const struct write_set *passing_writes(const struct local_commit *c)
+static void publish_entry(struct commit *commit)
 {
-    static const struct write_set nothing;
+    struct entry_commit *e = (struct entry_commit *)commit;
 
-    if (!c->data) return &nothing;
-    if (c->large || c->merged->count || !writes_may_pass(c->data)) return NULL;
-    if (!c->catalog->count) return c->data;
-    return c->data->count ? NULL : c->catalog;
+    sdb__replicated_adopt_record(commit);
+    e->is_news = finish_pending(e->replicated.r, e->is_own, e->finished);
+    e->has_prepared = e->is_news && notice_prepared(commit->db);
 }
 
-/* A member must not log an entry that needs a damaged page, or its file could not be opened. */
-static sdb_status probe_entry(sdb_db *db, const struct local_commit *c)
+static void finish_entry(struct commit *commit)
 {
-    if (!c->data || MUTANT(damaged_page_applied)) return SDB_OK;
-    TRY(sdb__db_alive(db));
-    TRY(sdb__writes_probe(db, c->data));
-    return sdb__writes_probe(db, c->merged);
-}
+    const struct entry_commit *e = (struct entry_commit *)commit;
+    sdb_db *db = commit->db;
 
-sdb_status sdb__entry_commit_run(struct entry_commit *e)
-{
-    sdb_replication *r = e->r;
-    struct local_commit *c = &e->local;
-    sdb_db *db = r->db;
-    sdb_status status = r->try_lock ? r->try_lock(db, c) : sdb__local_begin(db, c);
-
-    if (status != SDB_OK) return sdb__local_done(db, c, status);
-    const bool is_lent =
-        !r->try_lock && sdb__local_lock(db, &db->commit_lock, passing_writes(c), NULL);
-
-    if (is_lent) c->spare = NULL;
-    c->is_own = e->stage && r->first_pending && r->first_pending->checksum == c->record.checksum;
-    c->staged = c->is_own ? r->first_pending->staged : NULL;
-    if (r->role == SDB_ROLE_PRIMARY || (r->role == SDB_ROLE_LEADER && e->stage && !c->is_own))
-        status = FAIL(SDB_INVALID, "%s accepts writes, so it cannot apply the commits of "
-                      "another member: call sdb_replication_follow first", db->path);
-    else if (!r->try_lock) /* which has probed it */
-        status = probe_entry(db, c);
-    if (status == SDB_OK) status = sdb__local_commit(r, c);
-    release_commit_lock(db, is_lent);
-    return sdb__local_done(db, c, status);
+    if (!commit->options->is_done) return;
+    if (e->stage && e->stage->has_drops)
+        sdb__join_reset(&e->replicated.r->joined); /* it refers to keyspaces */
+    if (e->is_news && e->is_own) sdb__replication_new_epoch(db);
+    if (e->is_news && e->stage) tell_upper_layers(db, e->stage, commit->is_step);
+    if (e->has_prepared) ASIDE(sdb__prepared_mark_file(db)); /* or else the next checkpoint does */
 }
 
 sdb_status sdb__replication_apply_stage(sdb_replication *r, struct stage *stage,
                                         const struct replication_record *record, bool is_step,
                                         struct waiter_list *finished)
 {
-    struct entry_commit e = {r, stage, {.record = *record, .is_step = true}, .finished = finished};
-    const bool is_entry = stage && r->arrival.must_retry; /* not a snapshot, nor from a log */
-    struct local_commit *c = &e.local;
+    static const struct commit_kind entry_kind = {
+        .validate = validate_entry, .published = publish_entry, .leave = finish_entry,
+        .is_replicated = true};
     sdb_db *db = r->db;
-
-    if (stage)
-        *c = (struct local_commit){&stage->catalog, &stage->data, &stage->merged, &stage->tags,
-                                   .record = *record, .time_ms = record->time_ms,
-                                   .is_step = is_step, .publishes_early = true};
-    if (stage && stage->joined) {
-        c->data = &stage->joined->stage.data;
-        c->merged = &stage->data;
-        if (stage->joined->has_large) c->large = &stage->joined->large;
-    }
-    c->record.flags |= RECORD_PROTECTED;
-    c->visible = note_visible;
-    c->context = &e;
-    TRY(is_entry && r->background.is_enabled && !r->try_lock ? sdb__background_run(&e)
-                                                             : sdb__entry_commit_run(&e));
-    if (stage && stage->has_drops) sdb__join_reset(&r->joined); /* it refers to keyspaces */
-    if (e.is_news && c->is_own) sdb__replication_new_epoch(db);
-    if (e.is_news && stage) tell_upper_layers(db, stage, is_step);
-    if (e.has_prepared) ASIDE(sdb__prepared_mark_file(db)); /* or else the next checkpoint does */
     /* The background sync is for change streams, which see only durable commits. */
-    TRY(sdb__commit_conclude(db, c->lsn,
-                             db->has_workers ? SDB_DURABILITY_GROUP : SDB_DURABILITY_NONE));
+    struct commit_options options = {
+        .durability = db->has_workers ? SDB_DURABILITY_GROUP : SDB_DURABILITY_NONE};
+    struct entry_commit e = {
+        {{.kind = &entry_kind, .options = &options, .is_step = is_step}, r, *record, 0},
+        .stage = stage, .finished = finished};
+    struct commit *c = &e.replicated.commit;
+
+    if (stage) {
+        options.writes = stage->joined ? &stage->joined->stage.data : &stage->data;
+        c->catalog = &stage->catalog;
+        c->merged = stage->joined ? &stage->data : &stage->merged;
+        c->tags = &stage->tags;
+        c->may_block_readers = stage->is_snapshot;
+    }
+    e.replicated.record.flags |= RECORD_PROTECTED;
+    TRY(sdb__replicated_run(&e.replicated));
     if (!db->has_workers && atomic_load(&db->unfreed)) ASIDE(sdb__keyspaces_tidy(db));
     return SDB_OK;
 }
@@ -185,24 +174,6 @@ static sdb_status take_payload(sdb_replication *r, const struct entry_head *head
     return SDB_OK;
 }
 
-/* Unless it is published early, new readers would wait for all of it if no older one were open. */
-static sdb_status commit_join(sdb_replication *r, const struct replication_record *record,
-                              struct waiter_list *finished)
-{
-    struct arrival *a = &r->arrival;
-    struct snapshot idle;
-    sdb_status status;
-
-    TRY(sdb__join_prepare(&r->joined, a->pieces, &a->stage));
-    if (!r->joined.has_large) {
-        sdb__snapshot_open(r->db, &idle);
-        status = sdb__replication_apply_stage(r, &a->stage, record, false, finished);
-        sdb__snapshot_close(r->db, &idle);
-        if (status != SDB_LIMIT && status != SDB_NOMEM) return status;
-    }
-    return sdb__replication_apply_stage(r, &a->stage, record, false, finished);
-}
-
 static sdb_status commit_arrival(sdb_replication *r, sdb_position position,
                                  struct waiter_list *finished)
 {
@@ -224,7 +195,7 @@ static sdb_status commit_arrival(sdb_replication *r, sdb_position position,
     record.sequence = a->head.sequence;
     record.checksum = a->head.checksum;
     record.time_ms = a->head.time_ms;
-    if (a->is_join) return commit_join(r, &record, finished);
+    if (a->is_join) TRY(sdb__join_prepare(&r->joined, a->pieces, &a->stage));
     return sdb__replication_apply_stage(r, &a->stage, &record, a->head.flags & ENTRY_STEP,
                                         finished);
 }
@@ -272,15 +243,6 @@ static sdb_status apply_position(sdb_replication *r, sdb_position position,
     return sdb__replication_apply_stage(r, NULL, &record, true, finished);
 }
 
-/* Whether it is one local commit, with no change of term or of the superblock before it. */
-static bool is_single_commit(const sdb_replication *r, sdb_position position,
-                             const struct entry_head *head)
-{
-    return (head->flags & ~(unsigned)ENTRY_STEP) == (ENTRY_FIRST | ENTRY_LAST) &&
-           head->term == position.term && position.term == r->record.position.term &&
-           !(head->features & ~r->stored_features) && !r->arrival.is_active;
-}
-
 static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_slice entry,
                               struct waiter_list *finished)
 {
@@ -292,7 +254,6 @@ static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_sli
     if (position.index <= r->record.position.index)
         return FAIL(SDB_EXISTS, "index %" PRIu64 " has been applied already", position.index);
     if (entry.size) TRY(sdb__entry_parse(entry, &head, &payload));
-    if (r->try_lock && (!entry.size || !is_single_commit(r, position, &head))) return SDB_BUSY;
     if (position.term > r->term && r->role == SDB_ROLE_LEADER) sdb_replication_follow(r, NULL);
     if (!entry.size || head.term != position.term) return apply_position(r, position, finished);
     if (position.term > r->record.position.term && (head.flags & ENTRY_FIRST)) {
@@ -308,23 +269,17 @@ static sdb_status apply_entry(sdb_replication *r, sdb_position position, sdb_sli
     return status;
 }
 
-sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
-                                             sdb_slice entry)
-{
-    struct waiter_list finished = {0};
-    const sdb_status status = apply_entry(r, position, entry, &finished);
-
-    r->has_log_keyspaces = false;
-    r->try_lock = NULL;
-    (void)pthread_mutex_unlock(&r->apply_lock);
-    sdb__waiters_call(r, &finished);
-    return status;
-}
-
 sdb_status sdb_replication_apply(sdb_replication *r, sdb_position position, sdb_slice entry)
 {
+    struct waiter_list finished = {0};
+    sdb_status status;
+
     TRY(sdb__replication_check(r));
     if (entry.size && !entry.data) return FAIL(SDB_INVALID, "a slice has a size but no data");
     (void)pthread_mutex_lock(&r->apply_lock);
-    return sdb__replication_apply_and_unlock(r, position, entry);
+    status = apply_entry(r, position, entry, &finished);
+    r->has_log_keyspaces = false;
+    (void)pthread_mutex_unlock(&r->apply_lock);
+    sdb__waiters_call(r, &finished);
+    return status;
 }

@@ -13,7 +13,7 @@
 #include "engine/base/status.h"
 #include "index/kv/replication/replication_time.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 enum { FIXED_HEAD = 10, HEAD_MAX = FIXED_HEAD + 4 * VARINT_MAX, CHECKSUM_BYTES = 8 };
 _Static_assert(HEAD_MAX + CHECKSUM_BYTES <= ENTRY_OVERHEAD_MAX, "a piece must fit in one entry");

@@ -16,7 +16,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 #include "index/kv/read/scan.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 enum { SOURCE_CACHE_BYTES = 16 * 1024 * 1024, READER_POLL_NS = 1000000 };
 
@@ -262,7 +262,7 @@ static sdb_status install(struct install *in, struct waiter_list *finished)
     if (!db_is_follower(r->db))
         return FAIL(SDB_INVALID, "only a follower can install a snapshot");
     TRY(read_record(in, &record));
-    sdb__background_join(r); /* unlike cursors, the scans do not wait for unapplied keys */
+    TRY(db_may_commit(r->db));
     TRY(sdb__commit_admit(r->db));
     sdb__snapshot_open(r->db, &in->own_snapshot);
     in->own_snapshot.now_ms = 0;
@@ -297,6 +297,7 @@ sdb_status sdb_replication_install(sdb_replication *r, const char *path, unsigne
         return FAIL(SDB_INVALID, "sdb_replication_install: the path is NULL, or a flag is unknown");
     TRY(sdb__replication_open_backup(r->db, path, &in.source));
     sdb__stage_init(&stage, r->db);
+    stage.is_snapshot = true;
     in.stage = &stage;
     (void)pthread_mutex_lock(&r->apply_lock);
     status = install(&in, &finished);

@@ -107,15 +107,13 @@ sdb_status sdb__pieces_clear(struct stage *stage)
 sdb_status sdb__replication_drop_pieces(sdb_replication *r)
 {
     struct stage *stage = &r->joined.stage;
-    struct local_commit c = {.data = &stage->data, .record = r->record, .is_step = true,
-                             .is_own = true};
     sdb_status status;
 
     sdb__arrival_reset(r);
     sdb__join_reset(&r->joined);
     TRY(sdb__pieces_clear(stage));
     if (!stage->data.count) return SDB_OK;
-    status = sdb__local_commit_alone(r, &c, SDB_DURABILITY_NONE);
+    status = sdb__record_store(r, &r->record, &stage->data, SDB_DURABILITY_NONE);
     sdb__stage_reset(stage);
     return status;
 }
@@ -131,8 +129,6 @@ void sdb__join_reset(struct joined_pieces *joined)
 {
     if (!joined->ref.count) return;
     joined->ref = (struct piece_ref){0};
-    if (joined->has_large) sdb__large_commit_done(&joined->large);
-    joined->has_large = false;
     sdb__buffer_done(joined->stage.db->allocator, &joined->stream);
     sdb__stage_reset(&joined->stage);
 }
@@ -187,9 +183,6 @@ static sdb_status seal_pieces(struct joined_pieces *joined)
     stage->is_sealed = true;
     /* The page cache is about to grow, and cannot use the memory that spilling has freed. */
     if (stage->data.spill) sdb__mem_trim(stage->db->allocator);
-    atomic_store(&stage->db->shared, true); /* the apply has a thread of its own */
-    joined->large = (struct large_commit){.db = stage->db};
-    joined->has_large = sdb__large_commit_add(&joined->large, &stage->data);
     return SDB_OK;
 }
 
@@ -267,7 +260,6 @@ sdb_status sdb__join_prepare(struct joined_pieces *joined, struct piece_ref ref,
     for (uint32_t i = 0; i < ref.count; i++)
         TRY(sdb__writes_add(&stage->tags, OP_DEL, piece_keyspace(stage)->tree.id,
                             piece_key(key, ref.id, i), (struct bytes){NULL, 0}, false));
-    if (joined->has_large) joined->has_large = sdb__large_commit_add(&joined->large, &stage->data);
     stage->joined = joined;
     return SDB_OK;
 }

@@ -5,7 +5,6 @@
 
 #include "index/kv/replication/replication_entry.h"
 #include "index/kv/replication/replication_stage.h"
-#include "index/kv/txn/large_commit.h"
 
 enum { PIECE_PREFIX = 's', PIECE_REF_BYTES = 12, PIECE_HEAD_BYTES = PIECE_REF_BYTES + 1 };
 enum piece_kind { PIECE_MORE, PIECE_LAST, PIECE_DISCARD };
@@ -47,8 +46,6 @@ struct joined_pieces {
     struct piece_ref ref; /* `count` 0: it is empty */
     struct buffer stream; /* the start of an operation that the next piece continues */
     struct stage stage;   /* sealed after the last piece */
-    struct large_commit large;
-    bool has_large;
 };
 
 void sdb__join_reset(struct joined_pieces *joined);

@@ -12,7 +12,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/core/two_phase.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 enum { DEFAULT_TIMEOUT_MS = 5000 };
 
@@ -68,43 +68,69 @@ static sdb_status current_record(sdb_db *db, struct replication_record *out)
     return status;
 }
 
-/* Stores the first record, and takes over all commits. Under apply_lock and commit_lock. */
-static sdb_status attach(sdb_replication *r, const sdb_replication_options *options,
-                         struct local_commit *c)
+/* The commit that stores the first record, and takes over all later ones. */
+struct attach_commit {
+    struct replicated_commit replicated;
+    const sdb_replication_options *options;
+};
+
+static sdb_status validate_attach(struct commit *commit)
 {
     static const struct bytes name = {(const uint8_t *)REPLICATION_NAME,
                                       sizeof REPLICATION_NAME - 1};
-    sdb_db *db = r->db;
-    bool is_primary;
+    const sdb_replication_options *options = ((struct attach_commit *)commit)->options;
+    struct replicated_commit *c = (struct replicated_commit *)commit;
+    sdb_db *db = commit->db;
 
     TRY(current_record(db, &c->record));
-    is_primary = options->is_primary && !(c->record.flags & RECORD_PROTECTED);
-    c->record.flags = is_primary ? 0 : c->record.flags | RECORD_PROTECTED;
+    c->record.flags = options->is_primary && !(c->record.flags & RECORD_PROTECTED)
+                          ? 0 : c->record.flags | RECORD_PROTECTED;
     if (!atomic_load(&db->replication_keyspace)) {
         (void)pthread_mutex_lock(&db->keyspace_lock);
         c->record_keyspace = db->next_keyspace++;
         (void)pthread_mutex_unlock(&db->keyspace_lock);
-        TRY(sdb__writes_add(c->catalog, OP_MAKE, c->record_keyspace, name,
+        TRY(sdb__writes_add(commit->catalog, OP_MAKE, c->record_keyspace, name,
                             (struct bytes){NULL, 0}, false));
     }
     if (db->host) sdb__latest_disable(db->host);
-    TRY(sdb__local_commit(r, c));
+    return sdb__replicated_add_record(c);
+}
+
+static void take_over_commits(struct commit *commit)
+{
+    const struct attach_commit *c = (struct attach_commit *)commit;
+    sdb_replication *r = c->replicated.r;
+
+    sdb__replicated_adopt_record(commit);
     (void)pthread_mutex_lock(&r->lock);
-    r->options = *options;
+    r->options = *c->options;
     r->hint[0] = '\0';
     (void)pthread_mutex_unlock(&r->lock);
-    r->term = c->record.position.term;
-    sdb__replication_set_role(r, is_primary ? SDB_ROLE_PRIMARY : SDB_ROLE_FOLLOWER);
-    atomic_store(&db->replication, r);
+    r->term = r->record.position.term;
+    sdb__replication_set_role(r, r->record.flags & RECORD_PROTECTED ? SDB_ROLE_FOLLOWER
+                                                                    : SDB_ROLE_PRIMARY);
+    atomic_store(&r->db->replication, r);
     atomic_store(&r->is_open, true);
-    return SDB_OK;
+}
+
+static void finish_attach(struct commit *commit)
+{
+    if (!commit->options->is_done) return;
+    if (db_is_follower(commit->db)) sdb__replication_new_epoch(commit->db);
+    sdb__transfers_clean(((struct replicated_commit *)commit)->r);
 }
 
 static sdb_status open_locked(sdb_replication *r, const sdb_replication_options *options)
 {
+    static const struct commit_kind attach_kind = {
+        .validate = validate_attach, .published = take_over_commits, .leave = finish_attach,
+        .is_replicated = true};
     sdb_db *db = r->db;
     struct write_set catalog;
-    struct local_commit c = {.catalog = &catalog, .is_step = true, .is_own = true};
+    struct commit_options durable = {.durability = SDB_DURABILITY_FULL};
+    struct attach_commit c = {
+        {{.kind = &attach_kind, .options = &durable, .catalog = &catalog, .is_step = true}, .r = r},
+        options};
     sdb_status status;
 
     if (atomic_load(&r->is_open))
@@ -114,17 +140,9 @@ static sdb_status open_locked(sdb_replication *r, const sdb_replication_options 
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     atomic_fetch_or(&db->sql_features, r->stored_features & ~(uint32_t)LOCAL_FEATURES);
     sdb__writes_init(&catalog, db->allocator, false);
-    status = sdb__local_begin(db, &c);
-    if (status == SDB_OK) {
-        sdb__commit_lock(db);
-        status = attach(r, options, &c);
-        (void)pthread_mutex_unlock(&db->commit_lock);
-    }
+    status = sdb__replicated_run(&c.replicated);
     sdb__writes_done(&catalog);
-    TRY(sdb__local_done(db, &c, status));
-    if (db_is_follower(db)) sdb__replication_new_epoch(db);
-    sdb__transfers_clean(r);
-    return sdb__commit_conclude(db, c.lsn, SDB_DURABILITY_FULL);
+    return status;
 }
 
 sdb_status sdb_replication_open(sdb_db *db, const sdb_replication_options *options,

@@ -5,7 +5,6 @@
  * No snapshot sees them, so they all count as newer than any transaction. A trie holds the newest
  * pending write of each key. What concerns more than one key is a span, and spans are searched one
  * by one. A spilled commit is not indexed: it has a span for each keyspace that it changes.
- * Neither is a large commit that others will pass, because all that touch its spans wait for it.
  */
 #include "index/kv/replication/replication_state.h"
 
@@ -16,8 +15,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/commit_steps.h"
-#include "wal/wal_stage.h"
+#include "index/kv/txn/commit.h"
 
 enum { ID_BYTES = 4 };
 
@@ -212,38 +210,14 @@ static sdb_status validate_reads(sdb_replication *r, const struct read_set *read
     return SDB_OK;
 }
 
-static bool hits_large(sdb_replication *r, const struct large_commit *large)
-{
-    for (const struct key_span *s = large->spans; s < large->spans + large->span_count; s++) {
-        const struct bytes upper = {s->upper.data, s->upper.size};
-        const struct probe p = {s->keyspace, {s->lower.data, s->lower.size}, &upper, false, false};
-
-        if (hits(r, &p)) return true;
-    }
-    return false;
-}
-
-bool sdb__pending_blocks(const sdb_replication *r, const struct write_set *writes,
-                         const struct read_set *reads)
-{
-    for (const struct pending_commit *c = r->first_pending; r->pending_spans && c; c = c->next) {
-        struct unapplied u = {.spans = c->large_spans, .span_count = c->large_span_count};
-
-        if (u.spans && !(writes && sdb__commit_may_borrow(r->db, &u, writes, reads))) return true;
-    }
-    return false;
-}
-
 sdb_status sdb__pending_validate(sdb_replication *r, const struct write_set *writes,
-                                 const struct read_set *reads, const struct snapshot *snapshot,
-                                 const struct large_commit *large)
+                                 const struct read_set *reads, const struct snapshot *snapshot)
 {
     struct validation v = {r, reads, snapshot};
 
     if (!r->first_pending) return SDB_OK;
     if (snapshot && reads && reads->active) TRY(validate_reads(r, reads));
     if (snapshot && reads && reads->guards) TRY(validate_reads(r, reads->guards));
-    if (large && !hits_large(r, large)) return SDB_OK;
     return snapshot || r->pending_spans ? sdb__commit_each_op(writes, validate_op, &v) : SDB_OK;
 }
 
@@ -314,39 +288,8 @@ static sdb_status index_op(void *context, const struct kv_op *op)
     return op->code == OP_MAKE ? add_span(x, SPAN_MAKE, op) : SDB_OK;
 }
 
-static sdb_status index_large(const struct indexing *x, const struct large_commit *large)
-{
-    struct pending_commit *pending = x->pending;
-
-    pending->large_spans =
-        sdb__arena_alloc(&pending->memory, large->span_count * sizeof *large->spans);
-    if (!pending->large_spans) return SDB_NOMEM;
-    for (const struct key_span *s = large->spans; s < large->spans + large->span_count; s++) {
-        const struct kv_op range = {.keyspace = s->keyspace, .key = {s->lower.data, s->lower.size},
-                                    .value = {s->upper.data, s->upper.size}};
-        struct key_span *copy = &pending->large_spans[pending->large_span_count++];
-
-        TRY(add_span(x, SPAN_RANGE, &range));
-        *copy = *s;
-        copy->lower.data = (uint8_t *)(pending->spans + 1);
-        copy->upper.data = copy->lower.data + s->lower.size;
-    }
-    return SDB_OK;
-}
-
-static sdb_status index_commit(struct indexing *x, const struct write_set *writes,
-                               const struct write_set *merged, const struct large_commit *large)
-{
-    if (large && x->r->background.is_enabled) return index_large(x, large);
-    if (!large || !x->is_spilled) TRY(sdb__commit_each_op(writes, index_op, x));
-    for (size_t i = 0; large && x->is_spilled && i < large->span_count; i++)
-        TRY(add_span(x, SPAN_RANGE, &(struct kv_op){.keyspace = large->spans[i].keyspace}));
-    return merged && !x->is_spilled ? sdb__commit_each_op(merged, index_op, x) : SDB_OK;
-}
-
 sdb_status sdb__pending_new(sdb_replication *r, const struct write_set *writes,
-                            const struct write_set *merged, const struct large_commit *large,
-                            struct pending_commit **out_pending)
+                            const struct write_set *merged, struct pending_commit **out_pending)
 {
     struct pending_commit *pending = sdb__mem_alloc(r->db->allocator, sizeof *pending);
     struct indexing x = {r, pending, writes->spill != NULL};
@@ -355,7 +298,9 @@ sdb_status sdb__pending_new(sdb_replication *r, const struct write_set *writes,
     if (!pending) return SDB_NOMEM;
     *pending = (struct pending_commit){.is_step = maintenance_in_step(&r->db->maintenance),
                                        .memory = {.allocator = r->db->allocator}};
-    status = index_commit(&x, writes, merged, large);
+    status = sdb__commit_each_op(writes, index_op, &x);
+    if (status == SDB_OK && merged && !x.is_spilled)
+        status = sdb__commit_each_op(merged, index_op, &x);
     if (status == SDB_OK)
         *out_pending = pending;
     else
@@ -367,7 +312,6 @@ static void free_pending(sdb_replication *r, struct pending_commit *pending)
 {
     for (const struct pending_span *span = pending->spans; span; span = span->next)
         r->pending_spans--;
-    sdb__wal_stage_free(pending->staged);
     sdb__arena_done(&pending->memory);
     sdb__mem_free(r->db->allocator, pending);
 }

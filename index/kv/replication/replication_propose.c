@@ -12,11 +12,10 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/replication/replication_time.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/write_probe.h"
 
 /* The entry buffer is kept between commits up to this size. */
@@ -24,75 +23,37 @@ enum { KEPT_BUFFER_BYTES = 1024 * 1024 };
 
 struct proposal {
     sdb_replication *r;
-    struct write_set *writes;
-    const struct read_set *reads;
-    struct snapshot *snapshot; /* NULL: it is a batch */
-    struct commit_with *with;  /* never NULL */
-    struct no_wait *no_wait;   /* of a thread that must not wait, or NULL */
-    bool is_snapshot_closed;
+    struct commit_options *options;
+    struct write_set *writes; /* of the options */
     bool must_wait; /* it was refused because of pending commits */
     struct write_set merged;
     uint64_t piece_term;        /* in which its first piece was sent, or 0 */
     struct piece_ref pieces;    /* `count` is not 0 once all of them are committed */
-    struct large_commit *large; /* or NULL */
 };
-
-static void close_snapshot(struct proposal *p)
-{
-    if (p->snapshot && !p->is_snapshot_closed) sdb__snapshot_close(p->r->db, p->snapshot);
-    p->is_snapshot_closed = true;
-}
 
 static const struct write_set *merged_of(const struct proposal *p)
 {
     return p->merged.count ? &p->merged : NULL;
 }
 
-/* Its write set, or NULL if it can pass no large commit. */
-static const struct write_set *passing_writes(const struct proposal *p)
-{
-    return writes_may_pass(p->writes) && commit_is_plain(p->with) && !p->pieces.count &&
-                   thread_may_borrow(p->r->db)
-               ? p->writes : NULL;
-}
-
-/* The log gets the results of merges, which are not known yet, so those cannot be staged. */
-static bool init_large(const struct proposal *p, struct large_commit *large)
-{
-    return sdb__large_commit_init(large, p->r->db, p->writes,
-                                  p->writes->merges ? NULL : p->snapshot);
-}
-
-static sdb_status resolve_merges(struct proposal *p)
-{
-    sdb_db *db = p->r->db;
-
-    if (!p->writes->merges) return SDB_OK;
-    sdb__writes_reset(&p->merged);
-    if (p->writes->spill)
-        sdb__writes_may_spill(&p->merged, db->pager, db->options.txn_memory_bytes,
-                              &db->spilled_bytes);
-    TRY(sdb__merge_resolve(db, p->writes, &p->merged));
-    return sdb__writes_settle(&p->merged);
-}
-
 /* Under commit_lock, as all up to propose_once. */
 static sdb_status validate(struct proposal *p)
 {
+    const struct commit_options *o = p->options;
     sdb_replication *r = p->r;
-    sdb_db *db = r->db;
     sdb_status status;
 
-    db->commit_ms = sdb__db_now_ms(db);
-    if (p->snapshot && p->snapshot->commit < atomic_load(&r->oldest_writer))
+    if (o->snapshot && o->snapshot->commit < atomic_load(&r->oldest_writer))
         return FAIL(SDB_CONFLICT, "the transaction began before a change of leader, or while a "
                                   "commit was in doubt: retry it");
-    TRY(sdb__commit_validate(db, p->writes, p->reads, p->snapshot, p->large));
-    status = sdb__pending_validate(r, p->writes, p->reads, p->snapshot, p->large);
-    if (status == SDB_OK) status = resolve_merges(p);
+    TRY(sdb__commit_validate(r->db, p->writes, o->reads, o->snapshot, &(uint64_t){0}));
+    status = sdb__pending_validate(r, p->writes, o->reads, o->snapshot);
+    if (status == SDB_OK && p->writes->merges) {
+        sdb__writes_reset(&p->merged);
+        status = sdb__commit_resolve_merges(r->db, p->writes, &p->merged);
+    }
     p->must_wait = status == SDB_CONFLICT;
-    TRY(status);
-    return MUTANT(damaged_page_proposed) ? SDB_OK : sdb__writes_probe(db, p->writes);
+    return status;
 }
 
 static struct entry_writer writer_after(sdb_replication *r, uint64_t sequence, uint64_t checksum)
@@ -147,16 +108,6 @@ static sdb_status check_room(struct proposal *p)
         return FAIL(SDB_BUSY, "not committed: %" PRIu64 " bytes of commits wait for replication, "
                     "and the limit is %" PRIu64, r->pending_bytes, r->options.pending_max_bytes);
     return SDB_OK;
-}
-
-/* Entries are applied in order, so one that had to wait for a large commit would stop the rest. */
-static sdb_status check_large_pending(struct proposal *p)
-{
-    if (!sdb__pending_blocks(p->r, passing_writes(p), p->reads) || MUTANT(pending_span_proposed))
-        return SDB_OK;
-    if (p->no_wait) return sdb__no_wait_refuse(p->no_wait);
-    p->must_wait = !p->with->pending;
-    return p->must_wait ? SDB_BUSY : SDB_OK; /* a callback cannot wait, but may get a conflict */
 }
 
 /* Refuses now what the open readers would keep from being applied. */
@@ -235,15 +186,14 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
 
     TRY(check_leader(p));
     TRY(check_room(p));
-    TRY(check_large_pending(p));
-    (void)sdb__no_wait_set(p->no_wait);
-    status = validate(p);
-    (void)sdb__no_wait_set(NULL);
-    TRY(status);
-    close_snapshot(p);
+    TRY(db_may_commit(r->db));
+    r->db->commit_ms = sdb__db_now_ms(r->db);
+    TRY(validate(p));
+    if (!MUTANT(damaged_page_proposed)) TRY(sdb__writes_probe(r->db, p->writes));
+    commit_close_snapshot(r->db, p->options);
     TRY(check_size(p));
-    TRY(sdb__pending_new(r, p->writes, merged_of(p), p->large, &pending));
-    status = p->with->fn ? p->with->fn(p->with->context) : SDB_OK;
+    TRY(sdb__pending_new(r, p->writes, merged_of(p), &pending));
+    status = p->options->confirm ? p->options->confirm(p->options->context) : SDB_OK;
     if (status != SDB_OK) {
         sdb__pending_discard(r, pending);
         return status;
@@ -251,10 +201,6 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
     pending->bytes = waiting_bytes(p) + p->merged.bytes;
     if (!p->pieces.count)
         return hand_over(r, pending, 0, (struct bytes){NULL, 0}, p->writes, merged_of(p), waiter);
-    if (p->large) {
-        pending->staged = p->large->stage;
-        p->large->stage = NULL;
-    }
     sdb__piece_head_write(head, p->pieces, PIECE_LAST);
     return hand_over(r, pending, ENTRY_JOIN, (struct bytes){head, PIECE_REF_BYTES}, NULL,
                      merged_of(p), waiter);
@@ -262,19 +208,13 @@ static sdb_status prepare(struct proposal *p, struct commit_waiter *waiter)
 
 static sdb_status propose_once(struct proposal *p, struct commit_waiter *waiter)
 {
-    enum { PATIENCE_NS = 1000000 }; /* applying entries takes the lock often, usually for less */
     sdb_db *db = p->r->db;
     sdb_status status;
-    bool is_lent;
 
     p->must_wait = false;
-    if (!p->no_wait)
-        is_lent = sdb__local_lock(db, &db->commit_lock, passing_writes(p), p->reads);
-    else if (!sdb__commit_try_lock_or_borrow(db, passing_writes(p), p->reads, PATIENCE_NS,
-                                             &is_lent))
-        return sdb__no_wait_refuse(p->no_wait);
-    status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : prepare(p, waiter);
-    release_commit_lock(db, is_lent);
+    sdb__commit_lock(db);
+    status = prepare(p, waiter);
+    (void)pthread_mutex_unlock(&db->commit_lock);
     return status;
 }
 
@@ -287,9 +227,9 @@ static sdb_status propose_and_wait(struct proposal *p)
 
     while ((status = propose_once(p, &waiter)) != SDB_OK && p->must_wait) {
         /* A transaction that has conflicted must begin again. It waits so that it need not spin. */
-        const bool is_final = status == SDB_CONFLICT && p->snapshot;
+        const bool is_final = status == SDB_CONFLICT && p->options->snapshot;
 
-        if (is_final) close_snapshot(p);
+        if (is_final) commit_close_snapshot(r->db, p->options);
         if (!sdb__pending_await(r, sdb__replication_deadline(r)))
             return FAIL(SDB_BUSY, "not committed: it depends on earlier commits, which still wait "
                                   "for a majority of the members");
@@ -308,7 +248,7 @@ static sdb_status queue_piece(sdb_replication *r, struct bytes payload,
     struct pending_commit *pending;
 
     r->db->commit_ms = sdb__db_now_ms(r->db);
-    TRY(sdb__pending_new(r, &(struct write_set){0}, NULL, NULL, &pending));
+    TRY(sdb__pending_new(r, &(struct write_set){0}, NULL, &pending));
     pending->is_step = true;
     return hand_over(r, pending, ENTRY_STEP | ENTRY_PIECE, payload, NULL, NULL, waiter);
 }
@@ -319,12 +259,13 @@ static sdb_status commit_piece(void *context, struct bytes payload)
     struct proposal *p = context;
     sdb_replication *r = p->r;
     struct commit_waiter waiter = {0};
-    const bool is_lent = sdb__local_lock(r->db, &r->db->commit_lock, &(struct write_set){0}, NULL);
-    sdb_status status = check_leader(p);
+    sdb_status status;
 
+    sdb__commit_lock(r->db);
+    status = check_leader(p);
     if (status == SDB_OK) status = queue_piece(r, payload, &waiter);
     if (status == SDB_OK) p->piece_term = r->term;
-    release_commit_lock(r->db, is_lent);
+    (void)pthread_mutex_unlock(&r->db->commit_lock);
     TRY(status);
     status = sdb__waiter_block(r, &waiter, sdb__replication_deadline(r));
     if (status != SDB_IN_DOUBT) return status;
@@ -350,31 +291,13 @@ static sdb_status commit_in_pieces(struct proposal *p)
     struct splitter splitter = {.db = r->db, .send = commit_piece, .context = p,
                                 .max_bytes = r->options.entry_max_bytes - ENTRY_OVERHEAD_MAX,
                                 .ref.id = atomic_fetch_add(&r->piece_ids, 1) + 1};
-    struct large_commit large;
     sdb_status status = sdb__split_write_set(&splitter, p->writes);
 
     if (status == SDB_OK) {
         p->pieces = splitter.ref;
-        if (init_large(p, &large)) p->large = &large;
         status = propose_and_wait(p);
-        if (p->large) sdb__large_commit_done(&large);
-        p->large = NULL;
     }
     if (status != SDB_OK && p->piece_term) discard_pieces(p, splitter.ref.id);
-    return status;
-}
-
-static sdb_status propose_whole(struct proposal *p)
-{
-    struct large_commit large = {.db = p->r->db};
-    sdb_status status;
-
-    if (p->writes->count >= LARGE_COMMIT_OPS && p->r->background.is_enabled &&
-        !maintenance_in_step(&p->r->db->maintenance) && sdb__large_commit_add(&large, p->writes))
-        p->large = &large;
-    status = p->with->pending ? propose_once(p, p->with->pending) : propose_and_wait(p);
-    if (p->large) sdb__large_commit_done(&large);
-    p->large = NULL;
     return status;
 }
 
@@ -383,8 +306,8 @@ static sdb_status commit_as_leader(struct proposal *p)
     sdb_replication *r = p->r;
     const uint64_t min_bytes = atomic_load(&r->piece_min_bytes), bytes = p->writes->bytes;
 
-    if (p->with->pending) {
-        TRY(propose_whole(p));
+    if (p->options->pending) {
+        TRY(propose_once(p, p->options->pending));
         return SDB_END;
     }
     if (!sdb__replication_may_block(r->db))
@@ -393,7 +316,7 @@ static sdb_status commit_as_leader(struct proposal *p)
     if (min_bytes && bytes >= min_bytes && bytes <= r->options.commit_max_bytes &&
         !maintenance_in_step(&r->db->maintenance))
         return commit_in_pieces(p);
-    return propose_whole(p);
+    return propose_and_wait(p);
 }
 
 /* ---- a primary ---------------------------------------------------------------------------- */
@@ -419,115 +342,98 @@ static sdb_status add_tag(const struct proposal *p, uint64_t checksum, struct wr
     return sdb__tag_write(db, tags, name_of(sdb__keyspace_by_id(db, op.keyspace)), 0);
 }
 
-/* The encodings of a commit on a primary. */
-struct announcement {
+struct primary_commit {
+    struct replicated_commit replicated;
     struct proposal *p;
     struct entry_writer first, again;
 };
 
-static void announce(void *context)
+static void lock_apply(struct commit *commit)
 {
-    struct announcement *a = context;
-    sdb_replication *r = a->p->r;
+    (void)pthread_mutex_lock(&((struct replicated_commit *)commit)->r->apply_lock);
+}
 
-    a->again.emit = emit_to_observers;
-    if (a->first.head.flags & ENTRY_FIRST)
-        (void)emit_to_observers(r, &a->first.head, (sdb_slice){r->entry.data, r->entry.size});
-    else if (r->observer_count) /* if this fails, they find a gap before the next commit */
-        ASIDE(sdb__entries_write(&a->again, a->p->writes, merged_of(a->p)));
+static void unlock_apply(struct commit *commit)
+{
+    sdb_replication *r = ((struct replicated_commit *)commit)->r;
+
+    trim_buffer(r);
+    (void)pthread_mutex_unlock(&r->apply_lock);
 }
 
 /*
  * The record needs the checksum of the last entry, but observers must not see entries of a commit
- * that then fails. A commit of several entries is therefore encoded twice. Under commit_lock.
+ * that then fails. A commit of several entries is therefore encoded twice.
  */
-static sdb_status apply_locally(struct announcement *a, struct local_commit *c)
+static sdb_status validate_and_encode(struct commit *commit)
 {
-    struct proposal *p = a->p;
+    struct primary_commit *c = (struct primary_commit *)commit;
+    struct replication_record *record = &c->replicated.record;
+    struct proposal *p = c->p;
     sdb_replication *r = p->r;
 
     if (r->role != SDB_ROLE_PRIMARY) return sdb__replication_refuse(r->db);
     TRY(validate(p));
-    close_snapshot(p);
-    a->first = writer_after(r, r->record.sequence, r->record.checksum);
-    a->again = writer_after(r, r->record.sequence, r->record.checksum);
-    TRY(sdb__entries_write(&a->first, p->writes, merged_of(p)));
-    TRY(add_tag(p, a->first.head.checksum, c->tags));
-    c->record = r->record;
-    c->record.position.index++;
-    c->record.sequence++;
-    c->record.checksum = a->first.head.checksum;
-    c->record.time_ms = c->time_ms = a->first.head.time_ms;
-    return sdb__local_commit(r, c);
+    TRY(sdb__commit_check_versions(r->db, p->writes));
+    c->first = writer_after(r, r->record.sequence, r->record.checksum);
+    c->again = writer_after(r, r->record.sequence, r->record.checksum);
+    TRY(sdb__entries_write(&c->first, p->writes, merged_of(p)));
+    TRY(add_tag(p, c->first.head.checksum, commit->tags));
+    *record = r->record;
+    record->position.index++;
+    record->sequence++;
+    record->checksum = c->first.head.checksum;
+    record->time_ms = c->first.head.time_ms;
+    return sdb__replicated_add_record(&c->replicated);
 }
 
-static sdb_status lock_and_apply(struct announcement *a, struct local_commit *c)
+static void announce(struct commit *commit)
 {
-    sdb_replication *r = a->p->r;
-    const bool is_lent = sdb__local_lock(r->db, &r->apply_lock, passing_writes(a->p), a->p->reads);
+    struct primary_commit *c = (struct primary_commit *)commit;
+    sdb_replication *r = c->p->r;
+
+    sdb__replicated_adopt_record(commit);
+    c->again.emit = emit_to_observers;
+    if (c->first.head.flags & ENTRY_FIRST)
+        (void)emit_to_observers(r, &c->first.head, (sdb_slice){r->entry.data, r->entry.size});
+    else if (r->observer_count) /* if this fails, they find a gap before the next commit */
+        ASIDE(sdb__entries_write(&c->again, c->p->writes, merged_of(c->p)));
+}
+
+static sdb_status commit_as_primary(struct proposal *p)
+{
+    static const struct commit_kind primary_kind = {
+        .enter = lock_apply, .validate = validate_and_encode, .published = announce,
+        .leave = unlock_apply, .is_replicated = true, .rereads_writes = true};
+    sdb_db *db = p->r->db;
+    struct write_set tags;
+    struct primary_commit c = {
+        {{.kind = &primary_kind, .options = p->options, .merged = &p->merged, .tags = &tags,
+          .is_step = maintenance_in_step(&db->maintenance)}, .r = p->r},
+        .p = p};
     sdb_status status;
 
-    if (is_lent) c->spare = NULL;
-    else sdb__commit_lock(r->db);
-    status = is_lent && sdb__span_refusal.is_refused ? SDB_BUSY : apply_locally(a, c);
-    trim_buffer(r);
-    release_commit_lock(r->db, is_lent);
-    if (!is_lent) (void)pthread_mutex_unlock(&r->apply_lock);
-    return status;
-}
-
-static sdb_status commit_as_primary(struct proposal *p, uint64_t *out_lsn)
-{
-    sdb_db *db = p->r->db;
-    const bool may_lend = commit_is_plain(p->with) && !commit_is_phase(p->with);
-    struct announcement announcement = {.p = p};
-    struct large_commit large;
-    struct write_set tags;
-    struct local_commit c = {.data = p->writes, .merged = &p->merged, .tags = &tags,
-                             .is_step = maintenance_in_step(&db->maintenance), .with = p->with,
-                             .visible = announce, .context = &announcement};
-    sdb_status status = sdb__local_begin(db, &c);
-
     sdb__writes_init(&tags, db->allocator, false);
-    if (!c.is_step) note_writer(&db->unapplied);
-    if (p->writes->range_ops && may_lend) c.spare = &large;
-    if (status == SDB_OK && p->writes->count >= LARGE_COMMIT_OPS && may_lend &&
-        init_large(p, &large)) {
-        p->large = c.large = &large;
-        c.staged = large.stage;
-    }
-    if (status == SDB_OK) status = lock_and_apply(&announcement, &c);
-    if (c.large) sdb__large_commit_done(&large);
-    p->large = NULL;
+    status = sdb__replicated_run(&c.replicated);
     sdb__writes_done(&tags);
-    *out_lsn = c.lsn;
-    return sdb__local_done(db, &c, status);
+    return status;
 }
 
 /* ---- any role ----------------------------------------------------------------------------- */
 
-sdb_status sdb__replication_commit(sdb_db *db, struct write_set *writes,
-                                   const struct read_set *reads, struct snapshot *snapshot,
-                                   sdb_durability durability, struct commit_with *with,
-                                   struct no_wait *no_wait)
+sdb_status sdb__replication_commit(sdb_db *db, struct commit_options *options)
 {
-    struct commit_with nobody = {0};
-    struct proposal p = {.r = atomic_load(&db->replication_memory), .writes = writes,
-                         .reads = reads, .snapshot = snapshot, .with = with ? with : &nobody,
-                         .no_wait = no_wait};
-    sdb_status status = sdb__db_alive(db);
-    uint64_t lsn = 0;
+    struct proposal p = {atomic_load(&db->replication_memory), options, .writes = options->writes};
     const sdb_replication_role role = p.r->role;
+    sdb_status status;
 
+    TRY(sdb__db_alive(db));
+    if (role == SDB_ROLE_FOLLOWER) return sdb__replication_refuse(db);
     sdb__writes_init(&p.merged, db->allocator, false);
-    if (status == SDB_OK && role == SDB_ROLE_FOLLOWER) status = sdb__replication_refuse(db);
-    if (status == SDB_OK) status = sdb__writes_settle(writes);
-    if (status == SDB_OK)
-        status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p, &lsn);
-    close_snapshot(&p);
+    status = role == SDB_ROLE_LEADER ? commit_as_leader(&p) : commit_as_primary(&p);
     sdb__writes_done(&p.merged);
-    TRY(status);
-    p.with->is_done = true;
-    if (p.with->tells_host) sdb__host_committed(db->host, p.with->session);
-    return role == SDB_ROLE_PRIMARY ? sdb__commit_conclude(db, lsn, durability) : SDB_OK;
+    if (status != SDB_OK || role != SDB_ROLE_LEADER) return status;
+    options->is_done = true;
+    if (options->tells_host) sdb__host_committed(db->host, options->session);
+    return SDB_OK;
 }

@@ -12,7 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/replication/replication_state.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 void sdb__replication_use_pieces(sdb_replication *r, uint64_t min_bytes)
 {

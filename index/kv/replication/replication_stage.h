@@ -27,6 +27,7 @@ struct stage {
     size_t target_count, target_capacity;
     struct arena names;
     bool is_sealed, has_drops;
+    bool is_snapshot; /* it installs one, for which old versions could double the database */
     struct joined_pieces *joined; /* or NULL; applied before `data`, in the same commit */
 };
 

@@ -17,7 +17,7 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/recovery/db_history.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 enum { RECORD_VERSION = 1, RECORD_BYTES = 2 + 6 * 8 + LABEL_BYTES };
 enum { KEPT_STREAM_BYTES = 1024 * 1024 };
@@ -80,9 +80,12 @@ static void set_point(const struct replication_record *record, struct history_po
 
 void sdb__replication_point(sdb_db *db, struct history_point *point)
 {
-    const sdb_replication *r = atomic_load(&db->replication);
+    sdb_replication *r = atomic_load(&db->replication);
 
-    if (r && r->record.local_commit == db->last_commit) set_point(&r->record, point);
+    if (!r) return;
+    (void)pthread_mutex_lock(&r->lock);
+    if (r->record.local_commit == sdb__snapshot_visible(db)) set_point(&r->record, point);
+    (void)pthread_mutex_unlock(&r->lock);
 }
 
 sdb_status sdb__replication_decode_point(const sdb_db *db, const struct kv_op *put,
@@ -108,12 +111,6 @@ void sdb__arrival_reset(sdb_replication *r)
     a->stream.size = a->taken = 0;
     if (a->stream.capacity > KEPT_STREAM_BYTES) sdb__buffer_done(r->db->allocator, &a->stream);
     sdb__stage_reset(&a->stage);
-}
-
-void sdb__background_join(sdb_replication *r)
-{
-    if (r->background.has_thread) (void)pthread_join(r->background.thread, NULL);
-    r->background.has_thread = false;
 }
 
 static void free_state(sdb_replication *r)
@@ -202,8 +199,6 @@ void sdb_replication_close(sdb_replication *r)
 
     if (!r || r->db->inherited) return;
     (void)pthread_mutex_lock(&r->apply_lock);
-    sdb__background_join(r);
-    r->background.is_enabled = false;
     sdb__arrival_reset(r);
     sdb__join_reset(&r->joined);
     atomic_store(&r->piece_min_bytes, 0);
@@ -293,7 +288,7 @@ static sdb_status lead_locked(sdb_replication *r, sdb_replication_role role, uin
     if (!MUTANT(promotion_keeps_id_counters)) sdb__replication_new_epoch(db);
     record.flags = role == SDB_ROLE_PRIMARY ? 0 : record.flags | RECORD_PROTECTED;
     if (role == SDB_ROLE_PRIMARY) record.position.term = term;
-    TRY(sdb__record_store(r, &record,
+    TRY(sdb__record_store(r, &record, NULL,
                           role == SDB_ROLE_PRIMARY ? SDB_DURABILITY_FULL : SDB_DURABILITY_NONE));
     sdb__commit_lock(db);
     atomic_store(&r->oldest_writer, db->last_commit);
@@ -344,7 +339,8 @@ void sdb_replication_follow(sdb_replication *r, const char *hint)
     (void)pthread_mutex_lock(&r->apply_lock);
     record = r->record;
     record.flags |= RECORD_PROTECTED;
-    ASIDE(sdb__record_store(r, &record, SDB_DURABILITY_FULL)); /* the next apply stores it too */
+    /* If this fails, the next apply stores it. */
+    ASIDE(sdb__record_store(r, &record, NULL, SDB_DURABILITY_FULL));
     (void)pthread_mutex_unlock(&r->apply_lock);
 }
 
@@ -403,7 +399,7 @@ sdb_status sdb_replication_set_label(sdb_replication *r, const uint8_t label[16]
     (void)pthread_mutex_lock(&r->apply_lock);
     record = r->record;
     memcpy(record.label, label, LABEL_BYTES);
-    status = sdb__record_store(r, &record, SDB_DURABILITY_FULL);
+    status = sdb__record_store(r, &record, NULL, SDB_DURABILITY_FULL);
     (void)pthread_mutex_unlock(&r->apply_lock);
     return status;
 }
@@ -470,4 +466,14 @@ void sdb__replication_announce(sdb_replication *r, sdb_position position,
 
     for (size_t i = 0; i < r->observer_count; i++)
         r->observers[i].fn(r->observers[i].context, &applied);
+}
+
+sdb_status sdb__replication_read_stored(sdb_db *db, sdb_replication_info *out_info)
+{
+    struct replication_record record;
+
+    TRY(sdb__record_load(db, &record));
+    out_info->time_ms = record.time_ms;
+    memcpy(out_info->label, record.label, LABEL_BYTES);
+    return SDB_OK;
 }

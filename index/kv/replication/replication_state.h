@@ -3,8 +3,7 @@
  * replication_state.h: what the files of this folder share.
  *
  * Locks, in this order: apply_lock, the database's commit_lock, `lock`. A field says which of them
- * guard it. One that is written under two can be read under either. A commit that borrows
- * commit_lock from a large one holds it in this sense, and on a primary also apply_lock.
+ * guard it. One that is written under two can be read under either.
  */
 #ifndef SDB_INDEX_KV_REPLICATION_STATE_H
 #define SDB_INDEX_KV_REPLICATION_STATE_H
@@ -13,6 +12,7 @@
 #include "index/kv/replication/replication_entry.h"
 #include "index/kv/replication/replication_join.h"
 #include "index/kv/replication/replication_stage.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/writeset/body.h"
 
 enum { OBSERVERS_MAX = 4, HINT_MAX = 255, LABEL_BYTES = 16 };
@@ -50,7 +50,6 @@ struct waiter_list {
     struct commit_waiter *first, *last;
 };
 
-struct local_commit;
 struct pending_commit;
 
 /* The commit whose entries or log parts are arriving. */
@@ -72,16 +71,6 @@ struct log_keyspace {
     size_t slots[2];        /* 1 + its slot and that of its large values; 0: none yet */
 };
 
-struct entry_commit;
-
-/* The thread that finishes a large commit after its apply has returned. */
-struct background_apply {
-    _Atomic bool is_enabled; /* sdb__replication_use_background */
-    pthread_t thread; /* this and has_thread are under apply_lock */
-    bool has_thread;
-    _Atomic bool is_running; /* cleared under `lock` */
-};
-
 struct sdb_replication {
     sdb_db *db;
     _Atomic bool is_open;
@@ -97,11 +86,8 @@ struct sdb_replication {
     sdb_replication_options options; /* changed under all three locks */
 
     pthread_mutex_t apply_lock;
-    /* Set during an apply that must not wait. It takes commit_lock, or returns SDB_BUSY. */
-    sdb_status (*try_lock)(sdb_db *db, struct local_commit *c);
     struct arrival arrival;
     struct joined_pieces joined;
-    struct background_apply background;
     uint32_t stored_features; /* that the superblock is known to have */
     struct {
         sdb_observer_fn fn;
@@ -147,82 +133,35 @@ SDB_MUST_USE sdb_status sdb__replication_check(sdb_replication *r);
 void sdb__replication_new_epoch(sdb_db *db);
 /* Forgets the commit that is arriving. Under apply_lock. */
 void sdb__arrival_reset(sdb_replication *r);
-/* Waits for the thread of the last large commit. Under apply_lock. */
-void sdb__background_join(sdb_replication *r);
 /* Tells the observers. Under apply_lock. */
 void sdb__replication_announce(sdb_replication *r, sdb_position position,
                                const struct entry_head *head, sdb_slice entry);
 /* Stores the features in the superblock, unless it has them. Under apply_lock. */
 SDB_MUST_USE sdb_status sdb__replication_need_features(sdb_replication *r, uint32_t features);
 
-/* ---- replication_commit.c: all under apply_lock ---- */
-/* One commit of the local database. The write sets are settled, and each may be NULL. */
-struct local_commit {
-    struct write_set *catalog, *data, *merged, *tags;
-    struct replication_record record;
-    uint32_t record_keyspace; /* only if `catalog` creates it */
-    uint64_t time_ms;         /* 0: now */
-    bool is_step;             /* it changes no content */
-    bool is_own;              /* it was pending here, so old versions have had room for it */
-    struct commit_with *with; /* or NULL */
-    struct large_commit *large; /* of `data` and `merged`, or NULL */
-    struct large_commit *spare; /* becomes `large` if its ranges turn out long; or NULL */
-    struct wal_stage *staged;   /* or NULL: `data` without merges, written ahead; borrowed */
-    bool defers_large;          /* if they do, it returns SDB_END and has changed nothing */
-    bool publishes_early;       /* as in struct large_commit */
-    /* Or NULL. Called under commit_lock once it is visible, before any other commit passes it. */
-    void (*visible)(void *context);
-    void *context;
-
+/* ---- replication_commit.c ---- */
+/* A commit that also stores the record. Its kind validates and publishes under apply_lock. */
+struct replicated_commit {
+    struct commit commit;
     sdb_replication *r;
-    struct prepared data_extents, merged_extents;
-    uint64_t lsn;
+    struct replication_record record;
+    uint32_t record_keyspace; /* only if commit.catalog creates it */
 };
-/* Gets ready, without commit_lock. sdb__local_done must follow, even after a failure. */
-SDB_MUST_USE sdb_status sdb__local_begin(sdb_db *db, struct local_commit *c);
-/*
- * Logs it, applies it and sets r->record. Under commit_lock. If `spare` has become `large`, the
- * caller frees that.
- */
-SDB_MUST_USE sdb_status sdb__local_commit(sdb_replication *r, struct local_commit *c);
-/* Returns `status`, after killing the handle if that is SDB_IO. */
-sdb_status sdb__local_done(sdb_db *db, struct local_commit *c, sdb_status status);
-/* All three, and the wait for the disk. */
-SDB_MUST_USE sdb_status sdb__local_commit_alone(sdb_replication *r, struct local_commit *c,
-                                                sdb_durability durability);
-/* The same for a commit that only stores the record. */
+SDB_MUST_USE sdb_status sdb__replicated_run(struct replicated_commit *c);
+/* The last step of a kind's `validate`: adds `record` to the commit. */
+SDB_MUST_USE sdb_status sdb__replicated_add_record(struct replicated_commit *c);
+/* The first step of its `published`: sets r->record. */
+void sdb__replicated_adopt_record(struct commit *commit);
+/* Commits the record, and `writes` if given, which change no content. Under apply_lock. */
 SDB_MUST_USE sdb_status sdb__record_store(sdb_replication *r,
                                           const struct replication_record *record,
-                                          sdb_durability durability);
-
-/*
- * Takes `mutex`, which is commit_lock or a primary's apply_lock. Returns true if a large commit has
- * lent its locks instead, which it never does if `w` is NULL.
- */
-bool sdb__local_lock(sdb_db *db, pthread_mutex_t *mutex, const struct write_set *w,
-                     const struct read_set *reads);
+                                          struct write_set *writes, sdb_durability durability);
 
 /* ---- replication_join.c: under apply_lock ---- */
 /* Deletes the stored pieces, when no join can follow them. */
 SDB_MUST_USE sdb_status sdb__replication_drop_pieces(sdb_replication *r);
 
 /* ---- replication_apply.c: under apply_lock ---- */
-/* The local commit of a stage. */
-struct entry_commit {
-    sdb_replication *r;
-    struct stage *stage; /* or NULL */
-    struct local_commit local;
-    struct waiter_list *finished;
-    bool is_news, has_prepared; /* set when it becomes visible */
-};
-
-/* From sdb__local_begin to sdb__local_done. Once it is visible, `stage` is no longer used. */
-SDB_MUST_USE sdb_status sdb__entry_commit_run(struct entry_commit *e);
-/* The same, but another thread finishes a large commit. */
-SDB_MUST_USE sdb_status sdb__background_run(struct entry_commit *e);
-/* The rest of sdb_replication_apply. It clears try_lock. */
-SDB_MUST_USE sdb_status sdb__replication_apply_and_unlock(sdb_replication *r, sdb_position position,
-                                                          sdb_slice entry);
 /*
  * Commits the sealed stage, or only the record if `stage` is NULL. Pending commits that this
  * decides are finished, and their callbacks are moved to `finished`.
@@ -239,26 +178,15 @@ struct pending_commit {
     struct arena memory;
     struct pending_key *keys;   /* newest first */
     struct pending_span *spans;
-    struct key_span *large_spans; /* if other commits will pass it; then it has no `keys` */
-    size_t large_span_count;
-    struct wal_stage *staged; /* for its local commit, or NULL; owned */
 };
 
-/*
- * True if the commit could not pass a pending large one, and would hold up those behind it.
- * `writes` is NULL for one that can pass none.
- */
-bool sdb__pending_blocks(const sdb_replication *r, const struct write_set *writes,
-                         const struct read_set *reads);
-/* SDB_CONFLICT if the commit depends on a pending one. `large` may be NULL. */
+/* SDB_CONFLICT if the commit depends on a pending one. */
 SDB_MUST_USE sdb_status sdb__pending_validate(sdb_replication *r, const struct write_set *writes,
                                               const struct read_set *reads,
-                                              const struct snapshot *snapshot,
-                                              const struct large_commit *large);
+                                              const struct snapshot *snapshot);
 /* Indexes a commit's changes. Then it must be either queued or discarded. */
 SDB_MUST_USE sdb_status sdb__pending_new(sdb_replication *r, const struct write_set *writes,
                                          const struct write_set *merged,
-                                         const struct large_commit *large,
                                          struct pending_commit **out_pending);
 void sdb__pending_discard(sdb_replication *r, struct pending_commit *pending);
 /* `waiter` may be NULL. */

@@ -60,7 +60,7 @@ void sdb__waiters_end_piece(sdb_replication *r, bool is_applied)
 static bool notice_progress(const sdb_replication *r, struct commit_waiter *waiter)
 {
     const bool has_advanced =
-        r->is_applying_piece || r->background.is_running || waiter->pieces != r->pieces;
+        r->is_applying_piece || db_has_large_commit(r->db) || waiter->pieces != r->pieces;
 
     waiter->pieces = r->pieces;
     return has_advanced;
@@ -276,7 +276,7 @@ static sdb_status finish_here(sdb_txn *txn, const struct commit_waiter *waiter)
 
 sdb_status sdb_txn_commit_async(sdb_txn *txn, sdb_outcome_fn done, void *context)
 {
-    struct commit_with with = {0};
+    struct commit_options with = {0};
     sdb_status status;
     sdb_db *db;
 

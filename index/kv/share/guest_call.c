@@ -10,7 +10,6 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/share/share_guest.h"
-#include "index/kv/txn/loop_commit.h"
 
 enum { ATTEMPTS_MAX = 1000 }; /* owners that may come and go during one call */
 
@@ -110,17 +109,8 @@ static sdb_status prepare(struct caller *caller, bool prepares)
 
     if (!prepares) return SDB_OK;
     call->has_prepared = true;
-    call->prepared = call->with->fn(call->with->context);
+    call->prepared = call->with->confirm(call->with->context);
     return call->prepared;
-}
-
-static void note_publication(struct caller *caller, uint64_t commit)
-{
-    struct call *call = (struct call *)caller;
-
-    call->is_published = true;
-    sdb__guest_note_visible(call->guest->db, commit);
-    call->hook->published(call->hook->context);
 }
 
 static bool is_repeatable(unsigned op)
@@ -186,12 +176,6 @@ static enum channel_result exchange(struct call *call)
         const uint8_t decision = prepare(&call->caller, true) == SDB_OK;
 
         result = sdb__channel_send(&lane->channel, &decision, sizeof decision);
-        if (result == CHANNEL_OK) result = receive_reply(lane);
-    }
-    if (result == CHANNEL_OK && call->hook && reply->size == REPLY_HEAD &&
-        reply->data[REPLY_FLAGS] == REPLY_PUBLISHED) {
-        note_publication(&call->caller, get_u64(reply->data + REPLY_VISIBLE));
-        result = sdb__channel_send(&lane->channel, reply->data, 0);
         if (result == CHANNEL_OK) result = receive_reply(lane);
     }
     if (result != CHANNEL_OK && call->is_commit)
@@ -296,8 +280,7 @@ sdb_status sdb__call_attempt(struct call *call)
 
 sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op, struct call *call)
 {
-    *call = (struct call){.caller = {never_goes, prepare, note_publication}, .guest = db->guest,
-                          .txn = txn};
+    *call = (struct call){.caller = {never_goes, prepare}, .guest = db->guest, .txn = txn};
     TRY(sdb__db_alive(db));
     if (txn && !txn->remote.ticket) TRY(sdb__guest_resume(txn)); /* it began in its own engine */
     call->epoch = txn ? txn->remote.epoch : 0;

@@ -12,8 +12,6 @@
 #include "engine/base/status.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_guest.h"
-#include "index/kv/txn/large_commit.h"
-#include "index/kv/txn/loop_commit.h"
 
 enum { COMMIT_TRIES_MAX = 1000 };
 
@@ -176,13 +174,11 @@ void sdb__guest_end(sdb_txn *txn, bool commits)
 
 /* ---- committing --------------------------------------------------------------------------- */
 
-struct commit {
+struct sent_commit {
     sdb_txn *txn;
     struct write_set *writes; /* NULL: only its reads are validated */
     sdb_durability durability;
-    struct commit_with *with;
-    struct publication_hook *hook; /* NULL once it has been called */
-    struct span_refusal refusal;
+    struct commit_options *with;
     unsigned receipt;
     uint64_t nonce;
     unsigned tries;
@@ -193,7 +189,7 @@ struct commit {
 };
 
 /* A receipt number stays taken until the outcome is known, even across epochs. */
-static void take_receipt(struct guest *guest, struct commit *c)
+static void take_receipt(struct guest *guest, struct sent_commit *c)
 {
     (void)pthread_mutex_lock(&guest->mutex);
     while (guest->receipts == UINT64_MAX) (void)pthread_cond_wait(&guest->changed, &guest->mutex);
@@ -203,7 +199,7 @@ static void take_receipt(struct guest *guest, struct commit *c)
     (void)pthread_mutex_unlock(&guest->mutex);
 }
 
-static void free_receipt(struct guest *guest, const struct commit *c)
+static void free_receipt(struct guest *guest, const struct sent_commit *c)
 {
     (void)pthread_mutex_lock(&guest->mutex);
     if (guest->receipts == UINT64_MAX) (void)pthread_cond_broadcast(&guest->changed);
@@ -212,7 +208,7 @@ static void free_receipt(struct guest *guest, const struct commit *c)
 }
 
 /* Appends about PIECE_BYTES of the write set. SDB_END: that was the rest of it. */
-static sdb_status put_piece(struct commit *c, struct wire_out *out)
+static sdb_status put_piece(struct sent_commit *c, struct wire_out *out)
 {
     const size_t start = out->buffer.size;
 
@@ -226,7 +222,7 @@ static sdb_status put_piece(struct commit *c, struct wire_out *out)
     return out->status == SDB_OK ? SDB_END : out->status;
 }
 
-static sdb_status send_pieces(struct commit *c)
+static sdb_status send_pieces(struct sent_commit *c)
 {
     sdb_status more = SDB_OK;
 
@@ -258,19 +254,13 @@ static void put_ranges(struct wire_out *out, const struct read_set *reads)
     sdb__wire_put(out, 0);
 }
 
-static void put_commit(struct wire_out *out, const struct commit *c)
+static void put_commit(struct wire_out *out, const struct sent_commit *c)
 {
     const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
-    const struct phase_request *phase = c->with && c->with->is_phase ? c->with->context : NULL;
-    const bool is_optional = c->txn->remote.step && c->txn->db->maintenance.is_step_optional;
-    const bool reports = c->hook && c->durability == SDB_DURABILITY_NONE;
-    const bool is_refusable = c->writes && c->refusal.writes == c->writes;
+    const struct phase_request *phase = c->with->phase;
 
-    sdb__wire_put(out, (c->with && c->with->fn ? COMMIT_PREPARES : 0u) |
+    sdb__wire_put(out, (c->with->confirm ? COMMIT_PREPARES : 0u) |
                            (phase ? COMMIT_IS_PHASE : 0u) |
-                           (reports ? COMMIT_REPORTS_PUBLICATION : 0u) |
-                           (is_refusable ? COMMIT_UNLESS_BLOCKED : 0u) |
-                           (is_optional ? COMMIT_IS_OPTIONAL : 0u) |
                            (commit_ends_turns(c->txn->db) ? 0u : COMMIT_KEEPS_LOCK) |
                            (reads->active ? COMMIT_TRACKS_RANGES : 0u) |
                            (reads->sees ? COMMIT_TRACKS_KEYS : 0u) |
@@ -299,7 +289,7 @@ static sdb_status fail_unknown(void)
 }
 
 /* Asks the current owner. SDB_NOTFOUND: the commit was not made, and never will be. */
-static sdb_status find_receipt(const struct commit *c)
+static sdb_status find_receipt(const struct sent_commit *c)
 {
     uint64_t nonce = 0;
     bool is_final = false;
@@ -322,23 +312,19 @@ static sdb_status find_receipt(const struct commit *c)
 }
 
 /* Works out what became of a commit, from its call. */
-static sdb_status conclude(struct commit *c, const struct call *call, sdb_status status)
+static sdb_status conclude(struct sent_commit *c, const struct call *call, sdb_status status)
 {
     struct guest *guest = call->guest;
     bool is_done = call->flags & REPLY_COMMITTED;
 
-    if (call->flags & REPLY_BLOCKED) c->refusal.is_refused = true;
-    if (call->is_published) {
-        c->hook = NULL;
-        if (!call->has_reply) status = SDB_OK; /* the next owner recovers it */
-    } else if (call->is_in_doubt && !c->writes) {
+    if (call->is_in_doubt && !c->writes) {
         status = SDB_OK; /* it had been validated, and that was all */
     } else if (call->is_in_doubt) {
         status = call->is_lost || status == SDB_NOMEM ? find_receipt(c) : fail_unknown();
         if (status == SDB_NOTFOUND) status = sdb__guest_fail_lost(guest);
     }
     is_done = is_done || status == SDB_OK;
-    if (c->with) c->with->is_done = is_done;
+    c->with->is_done = is_done;
     c->can_repeat = call->is_lost && status == SDB_CONFLICT && !call->has_prepared;
     if (is_done && !call->has_reply && c->writes && c->txn->has_snapshot && !c->txn->remote.step &&
         commit_ends_turns(guest->db))
@@ -349,7 +335,7 @@ static sdb_status conclude(struct commit *c, const struct call *call, sdb_status
     return status;
 }
 
-static sdb_status send_commit(struct commit *c)
+static sdb_status send_commit(struct sent_commit *c)
 {
     const bool is_large = c->writes && c->writes->bytes > PIECE_BYTES;
     sdb_status status = SDB_END;
@@ -360,15 +346,14 @@ static sdb_status send_commit(struct commit *c)
     put_commit(call.out, c);
     if (!is_large) status = put_piece(c, call.out);
     call.is_commit = true;
-    call.hook = c->hook;
     call.is_slow = c->durability == SDB_DURABILITY_FULL;
-    call.with = c->with && c->with->fn ? c->with : NULL;
+    call.with = c->with->confirm ? c->with : NULL;
     if (status == SDB_END) status = sdb__call_run(&call);
     if (call.has_reply) c->txn->remote.id = 0; /* the owner has ended it */
     return conclude(c, &call, sdb__call_end(&call, status));
 }
 
-static sdb_status commit_txn(struct commit *c)
+static sdb_status commit_txn(struct sent_commit *c)
 {
     struct guest *guest = c->txn->db->guest;
     sdb_status status;
@@ -388,7 +373,7 @@ static sdb_status commit_txn(struct commit *c)
 }
 
 /* A batch has read nothing, so it can be sent to the next owner as it is. */
-static sdb_status commit_batch(sdb_db *db, struct commit *c)
+static sdb_status commit_batch(sdb_db *db, struct sent_commit *c)
 {
     sdb_txn batch = {.db = db, .flags = SDB_TXN_BATCH};
     sdb_status status;
@@ -400,28 +385,21 @@ static sdb_status commit_batch(sdb_db *db, struct commit *c)
             status = commit_txn(c);
         else
             sdb__guest_end(&batch, false);
-    } while (status == SDB_CONFLICT && !(c->with && c->with->fn) && ++c->tries < COMMIT_TRIES_MAX);
+    } while (status == SDB_CONFLICT && !c->with->confirm && ++c->tries < COMMIT_TRIES_MAX);
     c->txn = NULL;
     return status;
 }
 
-sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes, const struct snapshot *snapshot,
-                             sdb_durability durability, struct commit_with *with)
+sdb_status sdb__guest_commit(sdb_db *db, struct commit_options *options)
 {
-    struct commit c = {.txn = txn_of_snapshot(snapshot), .writes = writes, .with = with,
-                       .durability = durability ? durability : db->options.durability,
-                       .hook = sdb__publication_hook, .refusal = sdb__span_refusal};
-    sdb_status status;
+    struct sent_commit c = {.txn = txn_of_snapshot(options->snapshot), .writes = options->writes,
+                       .durability = options->durability, .with = options};
 
+    if (!c.durability) c.durability = db->options.durability;
     if (c.durability < SDB_DURABILITY_FULL || c.durability > SDB_DURABILITY_NONE)
         c.durability = SDB_DURABILITY_FULL;
-    if (writes) TRY(sdb__writes_settle(writes));
-    /* After a takeover the engine runs on this thread, and sets both for its own transaction. */
-    sdb__publication_hook = NULL;
-    status = c.txn ? commit_txn(&c) : commit_batch(db, &c);
-    sdb__publication_hook = c.hook;
-    sdb__span_refusal = c.refusal;
-    return status;
+    if (c.writes) TRY(sdb__writes_settle(c.writes));
+    return c.txn ? commit_txn(&c) : commit_batch(db, &c);
 }
 
 /* ---- rowids ------------------------------------------------------------------------------- */

@@ -83,9 +83,9 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
     case ADMIN_PREPARED_NEXT: return sdb_prepared_next(db, call->name, &result->prepared);
     case ADMIN_LOG_STATE:
-        TRY(sdb__log_state_read(db, call->a != 0, &result->log));
+        TRY(sdb__log_state(db, call->a != 0, &result->log));
         /* A stream that begins at the end of the log must find that end under the next owner. */
-        return call->a && !sdb__no_wait_of(db->pager) ? sdb__host_flush_log(db) : SDB_OK;
+        return call->a || sdb__no_wait_of(db->pager) ? SDB_OK : sdb__host_flush_log(db);
     default: return make_keyspace(db, call);
     }
 }

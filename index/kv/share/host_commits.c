@@ -110,11 +110,6 @@ sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn)
     return host_is_deposed(db->host) ? sdb__share_fail_deposed(db) : SDB_OK;
 }
 
-void sdb__host_note_large(const struct host *host, uint64_t commit)
-{
-    if (host && host->board && !host_is_deposed(host)) host->board->large_commit = commit;
-}
-
 void sdb__host_finished(sdb_db *db, uint64_t lsn)
 {
     struct host *host = db->host;
@@ -175,7 +170,6 @@ void sdb__share_recovered(sdb_db *db)
         if (shared->user_commit > commit) shared->user_commit = commit;
     }
     board->logged = commit;
-    board->large_commit = 0;
     board->last_txn = commit;
     board->last_counted = commit;
     db->sql_schema = board->schema;

@@ -25,9 +25,8 @@ void sdb__host_committed(struct host *host, struct session *session)
         atomic_fetch_add_explicit(host->commits, 1, memory_order_release);
     }
     if (!host->board || host_is_deposed(host)) return;
-    if (!host->db->unapplied.commit) /* that one is visible, but not counted yet */
-        atomic_store_explicit(&host->board->last_counted, sdb__snapshot_visible(host->db),
-                              memory_order_release);
+    atomic_store_explicit(&host->board->last_counted, sdb__snapshot_visible(host->db),
+                          memory_order_release);
     if (session)
         sdb__write_lock_end_hold(host->board, session->ending_hold);
     else if (host->standby && commit_ends_turns(host->db))

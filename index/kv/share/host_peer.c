@@ -67,24 +67,6 @@ static sdb_status confirm(struct caller *caller, bool prepares)
     return FAIL(SDB_CANCELLED, "the commit was withdrawn");
 }
 
-/* One frame, so it never waits. The guest's answer is taken only after the commit. */
-static void send_publication(struct caller *caller, uint64_t commit)
-{
-    uint8_t head[REPLY_HEAD] = {[REPLY_STATUS] = STATUS_BIAS, [REPLY_FLAGS] = REPLY_PUBLISHED};
-    struct peer *peer = (struct peer *)caller;
-
-    put_u64(head + REPLY_VISIBLE, commit);
-    (void)sdb__channel_send(&peer->channel, head, sizeof head);
-    peer->owes_answer = true;
-}
-
-static bool await_turn_to_reply(struct peer *peer)
-{
-    if (!peer->owes_answer) return !peer->is_broken;
-    peer->owes_answer = false;
-    return sdb__channel_receive(&peer->channel, NULL, &(struct buffer){0}, 0) == CHANNEL_OK;
-}
-
 /* ---- the session -------------------------------------------------------------------------- */
 
 /* False if the host has closed. Under host->mutex. */
@@ -204,7 +186,7 @@ static void serve_requests(struct peer *peer, struct session *session)
     while (sdb__channel_receive(&peer->channel, allocator, &request, max_size) == CHANNEL_OK &&
            sdb__host_serve(session, &peer->caller, (struct bytes){request.data, request.size},
                            &reply) &&
-           await_turn_to_reply(peer) && reply.status == SDB_OK &&
+           !peer->is_broken && reply.status == SDB_OK &&
            sdb__channel_send(&peer->channel, reply.buffer.data, reply.buffer.size) == CHANNEL_OK) {
         sdb__wire_trim(allocator, &request);
         sdb__wire_trim(allocator, &reply.buffer);
@@ -254,7 +236,7 @@ enum welcome_code sdb__host_admit(struct host *host, struct peer *peer)
     enum welcome_code code = WELCOME_OK;
 
     peer->host = host;
-    peer->caller = (struct caller){has_gone, confirm, send_publication};
+    peer->caller = (struct caller){has_gone, confirm};
     (void)pthread_mutex_lock(&host->mutex);
     for (struct peer **link = &host->peers, *old; (old = *link) != NULL;) {
         if (atomic_load(&old->is_joinable)) {

@@ -161,14 +161,10 @@ static sdb_status get_in(sdb_txn *txn, struct request *r, sdb_keyspace *keyspace
 {
     uint64_t expiry = 0;
 
-    TRY(sdb__txn_may_get(txn, keyspace));
+    TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value, &expiry));
     sdb__wire_put(r->out, expiry);
     sdb__wire_put_bytes(r->out, value ? view(value) : (struct bytes){NULL, 0});
-    /* The cache also takes nearby keys, which a large commit may have yet to change. */
-    if (unapplied_is_seen(&txn->db->unapplied, txn->snapshot.commit) &&
-        !MUTANT(unapplied_neighbour_cached))
-        return SDB_OK;
     if (value && r->served && !expiry) sdb__host_cache_value(r, keyspace, key, view(value));
     return SDB_OK;
 }
@@ -206,7 +202,7 @@ sdb_status sdb__serve_part(struct request *r)
     offset = sdb__wire_get(&r->in, SDB_VALUE_MAX);
     size = sdb__wire_get(&r->in, SDB_VALUE_MAX);
     TRY(sdb__wire_finish(&r->in));
-    TRY(sdb__txn_may_get(r->served->txn, keyspace));
+    TRY(sdb__txn_may_read(r->served->txn, keyspace));
     TRY(sdb__read_part(r->served->txn, keyspace, key, offset, (size_t)size, &part, &value));
     sdb__wire_put(r->out, value.size);
     sdb__wire_put(r->out, value.checksum);

@@ -19,8 +19,6 @@
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/share/share_host.h"
-#include "index/kv/txn/large_commit.h"
-#include "index/kv/txn/loop_commit.h"
 #include "index/kv/txn/txn.h"
 
 enum { RECEIPT_KEY_SIZE = 5 };
@@ -249,16 +247,12 @@ static sdb_status take_commit(struct guest_commit *c)
  * The steps of a model must run one after the other. A guest's step runs without the owner's step
  * lock, so it fails if another one has committed in its keyspace meanwhile.
  */
-static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, bool is_optional,
-                              struct commit_with *with)
+static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, struct commit_options *with)
 {
     struct maintenance *m = &txn->db->maintenance;
-    sdb_status status = sdb__maintenance_begin_step(m, is_optional);
+    sdb_status status;
 
-    if (status != SDB_OK) {
-        sdb_txn_abort(txn);
-        return status;
-    }
+    sdb__maintenance_begin_step(m);
     if (keyspace->step_commit > txn->snapshot.commit && !MUTANT(guest_steps_overlap)) {
         sdb_txn_abort(txn);
         status = sdb__keyspace_conflict(keyspace);
@@ -271,47 +265,10 @@ static sdb_status commit_step(sdb_txn *txn, sdb_keyspace *keyspace, bool is_opti
     return status;
 }
 
-/*
- * Every successor finds the flushed record: either this thread is in a section of the lease, or
- * sdb__host_after_log has tested that. The end of the commit reports a failed flush.
- */
-static void report_publication(void *context)
-{
-    const struct request *r = context;
-    sdb_db *db = r->db;
-
-    sdb__publication_hook = NULL;
-    if (db_is_replicated(db) || sdb__host_flush_log(db) != SDB_OK) return;
-    /* The end of the commit changes both again. Their readers only look for a change. */
-    sdb__session_count_commit(r->session);
-    db->host->board->last_finished++;
-    r->caller->published(r->caller, db->last_commit);
-}
-
-/* On a member of a cluster, this thread may apply other commits, so the two flags do not count. */
-static sdb_status commit_with_flags(const struct guest_commit *c, struct commit_with *with)
-{
-    struct request *r = c->r;
-    struct board *board = r->db->host->board;
-    struct publication_hook hook = {.published = report_publication, .context = r};
-    sdb_status status;
-
-    if (board && !db_is_replicated(r->db)) {
-        hook.guest_request = &board->has_queued_writes[r->session->member % BOARD_QUEUES];
-        if (c->flags & COMMIT_REPORTS_PUBLICATION) sdb__publication_hook = &hook;
-        if (c->flags & COMMIT_UNLESS_BLOCKED) sdb__span_refusal.writes = &c->txn->writes;
-    }
-    status = sdb__txn_commit_with(c->txn, with);
-    if (sdb__span_refusal.is_refused && !with->is_done) r->flags |= REPLY_BLOCKED;
-    sdb__span_refusal = (struct span_refusal){NULL, false};
-    sdb__publication_hook = NULL;
-    return status;
-}
-
 sdb_status sdb__serve_commit(struct request *r)
 {
     struct guest_commit c = {.r = r, .txn = r->served->txn};
-    struct commit_with with = {.fn = confirm, .context = &c};
+    struct commit_options with = {.confirm = confirm, .context = &c};
     sdb_txn *txn = r->served->txn;
     sdb_status status = take_commit(&c);
 
@@ -324,9 +281,7 @@ sdb_status sdb__serve_commit(struct request *r)
         status = sdb__phase_end(txn, &c.phase, &with, add_receipt(r, txn, c.receipt, c.nonce));
         status = sdb__txn_finish(txn, status);
     } else {
-        with.is_quick = !(c.flags & COMMIT_PREPARES);
-        status = c.step ? commit_step(txn, c.step, c.flags & COMMIT_IS_OPTIONAL, &with)
-                        : commit_with_flags(&c, &with);
+        status = c.step ? commit_step(txn, c.step, &with) : sdb__txn_commit_with(txn, &with);
     }
     if (with.is_done) r->flags |= REPLY_COMMITTED;
     /* A leader's commit returns before the thread that has applied it flushes the log. */

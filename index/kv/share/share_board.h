@@ -17,7 +17,7 @@
 #include "index/kv/share/file_locks.h"
 
 enum { BOARD_SNAPSHOTS = 1024, BOARD_MODELS = 256, BOARD_SLOTS = 1024, UNDO_FILES = 2 };
-enum { BOARD_KEYSPACES = 512, BOARD_LONG_TURNS = 4, BOARD_QUEUES = 256 };
+enum { BOARD_KEYSPACES = 512, BOARD_LONG_TURNS = 4 };
 enum sidecar { SIDECAR_BOARD = UNDO_FILES, SIDECAR_SOCKET }; /* the undo files come first */
 
 /* What an owner was opened with, and a handle that takes over from it needs too. */
@@ -79,10 +79,6 @@ struct board {
     _Atomic uint64_t last_finished;  /* changes before a commit is acknowledged */
     _Atomic uint64_t commits;        /* for sdb_share_version */
     _Atomic uint64_t shipper;        /* not a commit: the member that ships the log, or 0 */
-
-    /* These two only affect scheduling. */
-    _Atomic uint64_t large_commit; /* that is being applied, or 0; stale after its owner's death */
-    _Atomic uint8_t has_queued_writes[BOARD_QUEUES]; /* by a guest's member id, modulo the size */
 
     _Alignas(64) struct seat seats[SEATS_MAX];
     struct {

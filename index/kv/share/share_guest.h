@@ -86,7 +86,6 @@ struct guest {
     _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
     _Atomic uint64_t own_ids_epoch; /* the last in which it took ids that no owner knows of */
     _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
-    _Atomic uint64_t blocked_ns;   /* when sdb__commit_unless_blocked was last refused */
 
     pthread_mutex_t catalog_mutex;
     _Atomic uint64_t catalog_version;
@@ -109,8 +108,7 @@ struct call {
     bool is_commit;
     bool is_final;            /* like a commit, it does not resume its transaction */
     bool takes_ticket;
-    struct commit_with *with; /* of a commit that prepares */
-    struct publication_hook *hook; /* of a commit, or NULL */
+    struct commit_options *with; /* of a commit that prepares */
     struct no_wait *no_wait;  /* that also applies to an engine in this process, or NULL */
     uint64_t limit_ns;        /* if not 0, it waits only this long, and never connects */
     bool is_sent;
@@ -126,7 +124,6 @@ struct call {
     bool by_reader;    /* it was served by an engine that only reads */
     bool is_lost;      /* the session ended before there was a reply */
     bool is_in_doubt;  /* and the commit may have been made */
-    bool is_published; /* the hook was called, so the commit is certain */
     bool has_prepared; /* with->fn was called, */
     sdb_status prepared; /* and returned this */
 };

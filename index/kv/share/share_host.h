@@ -7,8 +7,7 @@
  * with the thread that serves it. A guest whose own process has taken over has a session without
  * peers, and calls sdb__host_serve directly.
  *
- * Lock order: retire_mutex, the listener's locks, commit_lock, host->mutex, latest_mutex,
- * orphan_mutex, snapshot_lock.
+ * txn/commit.c has the order of the locks.
  */
 #ifndef SDB_INDEX_KV_SHARE_SHARE_HOST_H
 #define SDB_INDEX_KV_SHARE_SHARE_HOST_H
@@ -75,8 +74,6 @@ struct caller {
      * this returns SDB_OK. `prepares`: the guest wants to commit other databases now.
      */
     sdb_status (*confirm)(struct caller *caller, bool prepares);
-    /* Called under commit_lock when a commit is certain and visible. It must not wait. */
-    void (*published)(struct caller *caller, uint64_t commit);
 };
 
 struct peer {
@@ -89,7 +86,6 @@ struct peer {
     bool has_ended;           /* under host->mutex: its socket is about to be closed */
     _Atomic bool is_joinable; /* its thread has nothing left to do */
     bool is_broken;           /* the channel has lost its turn */
-    bool owes_answer;         /* to REPLY_PUBLISHED */
     uint64_t prepared_ns;
 };
 

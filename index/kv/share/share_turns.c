@@ -10,7 +10,6 @@
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
-#include "index/kv/txn/large_commit.h"
 
 enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 
@@ -86,7 +85,7 @@ static bool meets_long_turn(const sdb_db *db)
     return member && others_have_long_turns(member) && !MUTANT(write_lock_ignores_long_turn);
 }
 
-/* It waits for long turns without the lock, which the commits that pass them need. */
+/* It waits for long turns without the lock, which other commits need. */
 static APART sdb_status wait_for_write_lock(sdb_db *db, unsigned timeout_ms)
 {
     const uint64_t deadline_ns = sdb__clock_now_ns() + timeout_ms * SDB_MS_NS;

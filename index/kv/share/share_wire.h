@@ -17,7 +17,7 @@
 #include "index/btree/node.h"
 
 /* Processes share a database only if this is the same. Raise it with any change of a message. */
-enum { PROTOCOL_VERSION = 11 };
+enum { PROTOCOL_VERSION = 12 };
 
 /* The comments give the arguments, and after the arrow the results. */
 enum request_op {
@@ -66,10 +66,7 @@ enum {
     COMMIT_GUARDS_ALL = 32,
     COMMIT_IS_PHASE = 64, /* of a prepared transaction */
     COMMIT_KEEPS_LOCK = 128,
-    COMMIT_IS_OPTIONAL = 256, /* of a maintenance step */
-    COMMIT_REPORTS_PUBLICATION = 512, /* send REPLY_PUBLISHED if it is published early */
-    COMMIT_UNLESS_BLOCKED = 1024,     /* fail rather than wait for the span of a large commit */
-    COMMIT_FLAGS = 2047
+    COMMIT_FLAGS = 255
 };
 enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4, SCAN_OMITS_LARGE = 8 };
 
@@ -89,11 +86,9 @@ enum {
 };
 enum {
     REPLY_COMMITTED = 1, /* whatever the status says */
-    REPLY_BLOCKED = 2,   /* see COMMIT_UNLESS_BLOCKED; nothing was changed */
     REPLY_PREPARED = 4,  /* an interim reply: the guest answers with one byte, 1 to commit */
     REPLY_HAS_PREPARED = 8, /* these two describe the database, in reply to REQUEST_BEGIN */
     REPLY_IS_REPLICATED = 16,
-    REPLY_PUBLISHED = 32 /* an interim reply: the guest answers with an empty message */
 };
 
 enum {

@@ -54,7 +54,7 @@ static void await_running_commit(sdb_db *db)
     struct log_state state;
 
     (void)db_is_guest(db);
-    ASIDE(sdb__log_state(db, &state)); /* which takes the owner's commit_lock */
+    ASIDE(sdb__log_state(db, true, &state)); /* which takes the owner's commit_lock */
 }
 
 static uint64_t new_hold(const struct member *member)

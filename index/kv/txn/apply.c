@@ -21,7 +21,6 @@
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/replicating.h"
-#include "index/kv/txn/large_commit.h"
 #include "index/kv/txn/txn.h"
 
 struct change {
@@ -362,10 +361,6 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
     unsigned jumps = 0; /* consecutive operations that changed the leaf */
     struct kv_op op;
 
-    if (db->unapplied.paced) {
-        assert(db->unapplied.paced->commit == commit);
-        return sdb__large_commit_apply(db->unapplied.paced, ops, size, prepared, run);
-    }
     db->changed = true;
     while (at < end) {
         size_t step = sdb__op_read(at, end, &op);

@@ -7,12 +7,11 @@
 #include "engine/base/status.h"
 #include "engine/io/cipher.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/core/pending_history.h"
-#include "index/kv/txn/commit_steps.h"
-#include "index/kv/txn/large_commit.h"
-#include "wal/wal_stage.h"
+#include "index/kv/txn/commit.h"
 
-enum { SEGMENT_BYTES = 64 * 1024 * 1024 };
+enum { SEGMENT_BYTES = 64 * 1024 * 1024, PIECES_MAX = 16 };
 
 /* Makes the log. Under checkpoint_lock and commit_lock, for it writes a superblock. */
 static sdb_status begin_log_locked(sdb_db *db)
@@ -72,108 +71,102 @@ sdb_status sdb__commit_create_log(sdb_db *db)
     return status;
 }
 
-/* Gives the log the body of a spilled commit. */
-struct spilled_body {
+void sdb__commit_hide_merges(struct write_set *w)
+{
+    for (struct write_chunk *chunk = w->spill ? NULL : w->first; chunk; chunk = chunk->next)
+        sdb__merge_hide(chunk->data, chunk->used);
+}
+
+/* The log has either the merges, which recovery repeats, or their results. */
+static bool is_logged(const struct commit *c, const struct write_set *w)
+{
+    return w != c->merged || c->kind->is_replicated;
+}
+
+struct body_reader {
+    const struct commit *commit;
+    const struct commit_body *body;
+    size_t next_set;
     struct write_walk walk;
-    bool failed;
-    uint8_t head[BODY_HEAD];
-    const uint8_t *at; /* what is left of a piece */
+    uint8_t *at; /* what is left of a piece */
     size_t left;
+    bool has_failed;
 };
 
-static sdb_status give_body(void *context, uint8_t *to, size_t size)
+static sdb_status read_next_piece(struct body_reader *b)
 {
-    struct spilled_body *b = context;
+    sdb_status status;
+
+    while ((status = sdb__writes_next(&b->walk, &b->at, &b->left)) == SDB_END &&
+           b->next_set < b->body->set_count) {
+        sdb__writes_walk_done(&b->walk);
+        b->walk = (struct write_walk){.w = b->body->sets[b->next_set++]};
+    }
+    b->has_failed = status != SDB_OK;
+    TRY(status);
+    assert(is_logged(b->commit, b->walk.w)); /* the size ends before the results of merges */
+    if (b->walk.w->merges && b->commit->kind->is_replicated) sdb__merge_hide(b->at, b->left);
+    return SDB_OK;
+}
+
+static sdb_status read_body(void *context, uint8_t *to, size_t size)
+{
+    struct body_reader *b = context;
 
     while (size) {
         size_t some;
-        uint8_t *at;
 
-        if (b->left == 0) {
-            sdb_status status = sdb__writes_next(&b->walk, &at, &b->left);
-
-            b->failed = status != SDB_OK;
-            TRY(status);
-            b->at = at;
-        }
+        if (!b->left) TRY(read_next_piece(b));
         some = b->left < size ? b->left : size;
         memcpy(to, b->at, some);
-        to += some;
-        size -= some;
         b->at += some;
         b->left -= some;
+        to += some;
+        size -= some;
     }
     return SDB_OK;
 }
 
 /*
- * Appends a spilled write set one record at a time. If reading it back fails, the log holds a
- * partial commit: the handle becomes unusable, and recovery skips that commit.
+ * Appends a body one record at a time. If reading a spill back fails, the log holds a partial
+ * commit: the handle becomes unusable, and recovery skips that commit.
  */
-static sdb_status append_spilled(sdb_db *db, struct wal *wal, const struct write_set *w,
-                                 uint64_t commit, uint64_t *out_lsn)
+static sdb_status append_long_body(struct wal *wal, struct body_reader *b, uint64_t *out_lsn)
 {
-    struct spilled_body body = {.walk = {.w = w}, .left = BODY_HEAD};
+    uint64_t size = b->left;
     sdb_status status;
 
-    assert(commit == db->last_commit + 1);
-    put_u64(body.head, commit);
-    put_u64(body.head + 8, db->commit_ms);
-    body.at = body.head;
-    status = sdb__wal_append_from(wal, BODY_HEAD + w->bytes, give_body, &body, out_lsn);
-    sdb__writes_walk_done(&body.walk);
-    return body.failed ? sdb__db_kill(db, status) : status;
+    for (size_t i = 0; i < b->body->set_count; i++)
+        if (is_logged(b->commit, b->body->sets[i])) size += b->body->sets[i]->bytes;
+    status = sdb__wal_append_from(wal, size, read_body, b, out_lsn);
+    sdb__writes_walk_done(&b->walk);
+    return b->has_failed ? sdb__db_kill(b->commit->db, status) : status;
 }
 
-sdb_status sdb__commit_append(sdb_db *db, const struct write_set *w, uint64_t commit,
+sdb_status sdb__commit_append(const struct commit *c, const struct commit_body *body,
                               uint64_t *out_lsn)
 {
+    sdb_db *db = c->db;
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_relaxed);
-    struct wal_piece few[8], *pieces = few;
+    struct wal_piece pieces[PIECES_MAX];
     uint8_t head[BODY_HEAD];
     size_t count = 0;
-    sdb_status status;
 
-    *out_lsn = 0;
+    ASSERT_HELD(&db->commit_lock);
     if (!wal) return SDB_OK;
-    if (w->spill) return append_spilled(db, wal, w, commit, out_lsn);
-    if (w->chunks + 1 > sizeof few / sizeof *few) {
-        pieces = sdb__mem_alloc(db->allocator, (w->chunks + 1) * sizeof *pieces);
-        if (!pieces) return SDB_NOMEM;
-    }
-    put_u64(head, commit);
+    put_u64(head, db->last_commit + 1);
     put_u64(head + 8, db->commit_ms);
     pieces[count++] = (struct wal_piece){head, sizeof head};
-    for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
-        if (chunk->used) pieces[count++] = (struct wal_piece){chunk->data, chunk->used};
-    status = sdb__wal_append(wal, pieces, count, out_lsn);
-    if (pieces != few) sdb__mem_free(db->allocator, pieces);
-    return status;
-}
+    for (size_t i = 0; i < body->set_count; i++) {
+        struct write_set *w = body->sets[i];
 
-__attribute__((cold)) struct wal_stage *sdb__commit_stage(struct wal *wal,
-                                                          const struct write_set *w)
-{
-    struct spilled_body body = {.walk = {.w = w}};
-    struct wal_stage *stage = sdb__wal_stage(wal, w->bytes, give_body, &body);
-
-    sdb__writes_walk_done(&body.walk);
-    return stage;
-}
-
-__attribute__((cold)) sdb_status sdb__large_commit_append(const struct large_commit *large,
-                                                          const struct write_set *w,
-                                                          uint64_t *out_lsn)
-{
-    sdb_db *db = large->db;
-    const uint64_t commit = db->last_commit + 1;
-    sdb_status status = SDB_END;
-    uint8_t head[BODY_HEAD];
-
-    ASSERT_HELD(&db->commit_lock); /* a borrower is never large */
-    put_u64(head, commit);
-    put_u64(head + 8, db->commit_ms);
-    if (large->stage)
-        status = sdb__wal_stage_append(large->stage, (struct wal_piece){head, BODY_HEAD}, out_lsn);
-    return status == SDB_END ? sdb__commit_append(db, w, commit, out_lsn) : status;
+        if (!is_logged(c, w)) continue;
+        if (w->spill || count + w->chunks > PIECES_MAX)
+            return append_long_body(wal, &(struct body_reader){c, body, 1, {.w = body->sets[0]},
+                                                               head, sizeof head, false}, out_lsn);
+        if (w->merges && c->kind->is_replicated) sdb__commit_hide_merges(w);
+        for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
+            if (chunk->used) pieces[count++] = (struct wal_piece){chunk->data, chunk->used};
+    }
+    return sdb__wal_append(wal, pieces, count, out_lsn);
 }

@@ -5,13 +5,11 @@
  * Idea: while nobody reads old data, a range is cut out of its tree without being looked at
  * (btree_cut.c), and its pages are freed later, a few hundred at a time, like those of a dropped
  * keyspace (keyspace.c). If a snapshot is open it needs the keys: then they are deleted one by one
- * and leave versions. If they are many, small commits pass meanwhile (large_commit.c).
- * A spilled transaction (spill.h), and one of very many operations, is treated likewise: without
- * readers it leaves no versions. With them, its size is estimated first, to reserve cache frames.
+ * and leave versions.
  * Invariants: I1 whether such a commit leaves versions is decided before it is logged, and
  *   no snapshot opens from then until it is visible, unless it leaves them.
  * Costs: a few descents; with open snapshots a descent and a version a key, and before that a
- *   scan of the range, or a descent a key.
+ *   scan of the start of the range.
  * Not here: how a transaction sees its own deleted ranges (writeset.c, cursor.c).
  */
 #include "engine/base/mutant.h"
@@ -21,7 +19,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
-#include "index/kv/txn/large_commit.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 
 /* About what a version takes beside its bytes: itself, its key's entry, what the allocator adds. */
@@ -67,9 +65,8 @@ static sdb_status range_judge(const struct scan *scan, const struct kv_op *op)
                ? SDB_END : SDB_OK;
 }
 
-/* Deletes the keys one by one; they leave versions, unless `large` (or NULL) needs no more. */
-static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit,
-                              struct large_commit *large)
+/* Deletes the keys one by one; they leave versions. */
+static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
     struct gaps *gaps = NULL;
@@ -79,25 +76,12 @@ static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, ui
     sdb__scan_init(&scan, keyspace, &newest);
     status = range_first(&scan, op, &gaps);
     while (status == SDB_OK && (status = range_judge(&scan, op)) == SDB_OK) {
-        status = sdb__apply_del(keyspace, view(&scan.key), commit, !large || large->keep);
-        if (status == SDB_OK && large && --large->ops_until_pause == 0) {
-            sdb__scan_rest(&scan);
-            status = sdb__large_commit_pause(large);
-        }
+        status = sdb__apply_del(keyspace, view(&scan.key), commit, true);
         if (status == SDB_OK) status = sdb__scan_next(&scan);
     }
     sdb__scan_done(&scan);
     sdb__gaps_clear(&gaps);
     return status == SDB_END ? SDB_OK : status;
-}
-
-sdb_status sdb__large_commit_del_range(struct large_commit *large, const struct kv_op *op)
-{
-    sdb_keyspace *keyspace = sdb__keyspace_by_id(large->db, op->keyspace);
-
-    large->db->changed = true;
-    if (!large->is_published) keyspace->last_user_commit = large->commit;
-    return delete_each(keyspace, op, large->commit, large);
 }
 
 sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit,
@@ -107,7 +91,7 @@ sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, 
     struct cut cut = {db, {.id = keyspace->tree.id}};
     size_t first = db->cut_count;
 
-    if (keep && !MUTANT(range_leaves_no_versions)) return delete_each(keyspace, op, commit, NULL);
+    if (keep && !MUTANT(range_leaves_no_versions)) return delete_each(keyspace, op, commit);
     if (keyspace->lsm) {
         TRY(sdb__apply_del_range(keyspace->lsm->large, op, commit, false));
         first = db->cut_count;
@@ -120,20 +104,28 @@ sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, 
 
 /* ---- before the commit -------------------------------------------------------------------- */
 
-/* Adds up what the versions of a range would take, up to a limit. */
-static sdb_status add_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t limit,
-                           uint64_t *cost)
+struct range_cost {
+    sdb_db *db;
+    uint64_t bytes; /* of versions; counting stops at LARGE_COMMIT_COST */
+};
+
+static sdb_status add_range_cost(void *context, const struct kv_op *op)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
+    struct range_cost *cost = context;
     struct gaps *gaps = NULL;
+    sdb_keyspace *keyspace;
     struct scan scan;
     sdb_status status;
 
+    if (op->code != OP_DELRANGE || cost->bytes >= LARGE_COMMIT_COST) return SDB_OK;
+    keyspace = sdb__keyspace_by_id(cost->db, op->keyspace);
+    if (!keyspace) return SDB_OK; /* a replicated commit creates it */
     sdb__scan_init(&scan, keyspace, &newest);
     status = range_first(&scan, op, &gaps);
-    while (status == SDB_OK && *cost <= limit &&
+    while (status == SDB_OK && cost->bytes < LARGE_COMMIT_COST &&
            (status = range_judge(&scan, op)) == SDB_OK) {
-        *cost += VERSION_COST + scan.key.size + sdb__scan_weight(&scan);
+        cost->bytes += VERSION_COST + scan.key.size + sdb__scan_weight(&scan);
         status = sdb__scan_next(&scan);
     }
     sdb__scan_done(&scan);
@@ -141,90 +133,18 @@ static sdb_status add_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint6
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_keyspace *keyspace_of(sdb_db *db, const struct kv_op *op)
+sdb_status sdb__ranges_reserve(sdb_db *db, const struct write_set *w)
 {
-    return sdb__keyspace_by_id(db, op->keyspace);
-}
+    struct range_cost cost = {db, 0};
 
-static sdb_status note_size(void *context, const struct btree_value *value)
-{
-    *(size_t *)context = value && !value->is_extent ? value->data.size : 0;
-    return SDB_OK;
-}
-
-/* Adds what the version of one key would take. */
-static sdb_status add_key_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t *cost)
-{
-    size_t size = 0;
-    sdb_status status = sdb__btree_get(&keyspace->tree, op->key, note_size, &size);
-
-    *cost += VERSION_COST + op->key.size + size;
-    return status;
-}
-
-/* Adds what the versions would take that an operation leaves. */
-static sdb_status add_op_cost(sdb_db *db, const struct kv_op *op, uint64_t limit, uint64_t *cost)
-{
-    if (!keyspace_of(db, op)) { /* a replicated commit creates it */
-        *cost += VERSION_COST + op->key.size;
-        return SDB_OK;
+    TRY(sdb__commit_each_op(w, add_range_cost, &cost));
+    if (cost.bytes >= LARGE_COMMIT_COST) {
+        sdb__commit_note_large(db);
+        cost.bytes = db->options.version_bytes;
     }
-    if (op->code == OP_DELRANGE) return add_cost(keyspace_of(db, op), op, limit, cost);
-    /* what merges come to is a set of its own; what has expired leaves none */
-    if (op->superseded || (op->code != OP_PUT && op->code != OP_DEL)) return SDB_OK;
-    return add_key_cost(keyspace_of(db, op), op, cost);
-}
-
-/* The same of all operations of a set, until there are more than may. */
-static sdb_status add_set_cost(sdb_db *db, const struct write_set *w, uint64_t limit,
-                               uint64_t *cost)
-{
-    struct write_walk walk = {.w = w};
-    sdb_status status = SDB_OK;
-    uint8_t *at;
-    size_t size;
-
-    while (*cost <= limit && (status = sdb__writes_next(&walk, &at, &size)) == SDB_OK) {
-        const uint8_t *end = at + size;
-        struct kv_op op;
-
-        while (status == SDB_OK && *cost <= limit && at < end) {
-            at += sdb__op_read(at, end, &op);
-            status = add_op_cost(db, &op, limit, cost);
-        }
-        if (status != SDB_OK) break;
-    }
-    sdb__writes_walk_done(&walk);
-    return status == SDB_END ? SDB_OK : status;
-}
-
-sdb_status sdb__ready_versions_or_large(sdb_db *db, const struct write_set *w,
-                                        const struct write_set *merged, bool *out_keep,
-                                        struct large_commit **large)
-{
-    const uint64_t limit = db->options.version_bytes; /* where the estimate stops */
-    struct large_commit *spare = maintenance_in_step(&db->maintenance) ? NULL : *large;
-    uint64_t cost = 0;
-    sdb_status status = SDB_OK;
-
-    if (w->spill) atomic_store(&db->unapplied.long_commit, db->last_commit + 1);
-    /* Few enough to be quiet, whatever their number: versions of all that ranges hold cost more. */
-    *out_keep = sdb__snapshot_apply(db, 1, UINT64_MAX);
-    *large = NULL;
-    if (*out_keep) status = add_set_cost(db, w, spare ? LARGE_COMMIT_COST - 1 : limit, &cost);
-    if (status == SDB_OK && spare && cost >= LARGE_COMMIT_COST) {
-        *spare = (struct large_commit){.db = db, .allows_ranges = true};
-        if (sdb__large_commit_add(spare, w)) *large = spare;
-        cost = limit; /* a full estimate would hold up other writers, so assume the most */
-        merged = NULL;
-    }
-    if (*out_keep && status == SDB_OK && merged)
-        status = add_set_cost(db, merged, limit, &cost);
-    if (status == SDB_OK && *out_keep) /* leaves that lose keys, and what is above them */
-        status = sdb__pager_reserve(db->pager,
-                                    2 * cost / sdb__pager_page_size(db->pager) + RESERVE_RANGE);
-    if (status != SDB_OK) sdb__snapshot_publish(db, db->last_commit);
-    return status;
+    /* leaves that lose keys, and what is above them */
+    return sdb__pager_reserve(db->pager,
+                              2 * cost.bytes / sdb__pager_page_size(db->pager) + RESERVE_RANGE);
 }
 
 /* ---- public ------------------------------------------------------------------------------- */

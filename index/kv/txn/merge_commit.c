@@ -27,7 +27,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/seen_keys.h"
 

@@ -235,23 +235,29 @@ static sdb_status tidy(sdb_db *db)
     return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
 }
 
-static sdb_status commit_writes(sdb_txn *txn, struct commit_with *with)
+sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options)
 {
-    struct commit_with alone = {0};
-    sdb_db *db = txn->db;
-    sdb_status status;
+    options->writes = &txn->writes;
+    options->reads = &txn->reads;
+    options->snapshot = txn->has_snapshot ? &txn->snapshot : NULL;
+    options->durability = txn->durability;
+    const sdb_status status = sdb__commit_with(txn->db, options);
 
-    if (txn->writes.merges) TRY(sdb__merge_find_reads(txn));
-    if (!with) with = &alone;
-    with->tells_host = db->host && txn->has_snapshot && !maintenance_in_step(&db->maintenance);
-    with->session = txn->session;
-    status = sdb__commit_with(db, &txn->writes, &txn->reads,
-                              txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
     txn->has_snapshot = false; /* it has been closed */
     return status;
 }
 
-static sdb_status commit_reads(sdb_txn *txn, struct commit_with *with)
+static sdb_status commit_writes(sdb_txn *txn, struct commit_options *options)
+{
+    sdb_db *db = txn->db;
+
+    if (txn->writes.merges) TRY(sdb__merge_find_reads(txn));
+    options->tells_host = db->host && txn->has_snapshot && !maintenance_in_step(&db->maintenance);
+    options->session = txn->session;
+    return sdb__txn_commit_writes(txn, options);
+}
+
+static sdb_status commit_reads(sdb_txn *txn, struct commit_options *with)
 {
     sdb_db *db = txn->db;
     sdb_status status;
@@ -260,8 +266,11 @@ static sdb_status commit_reads(sdb_txn *txn, struct commit_with *with)
         if (txn->remote.ticket) sdb__guest_end(txn, true);
         return sdb__db_alive(db);
     }
-    if (db_is_guest(db)) return sdb__guest_commit(db, NULL, &txn->snapshot, txn->durability, with);
-    status = sdb__commit_reads(db, &txn->reads, &txn->snapshot, with);
+    with->reads = &txn->reads;
+    with->snapshot = &txn->snapshot;
+    with->durability = txn->durability;
+    if (db_is_guest(db)) return sdb__guest_commit(db, with);
+    status = sdb__commit_reads(db, with);
     with->is_done = status == SDB_OK;
     return status;
 }
@@ -286,7 +295,7 @@ sdb_status sdb__txn_finish(sdb_txn *txn, sdb_status outcome)
     return finish(txn, outcome);
 }
 
-sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with)
+sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_options *with)
 {
     sdb_db *db = txn->db;
     sdb_status status;
@@ -297,7 +306,8 @@ sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with)
         return FAIL(SDB_INVALID, "the transaction ended with cursors open, and was aborted: close "
                     "them first");
     }
-    status = txn->writes.count ? commit_writes(txn, with) : commit_reads(txn, with);
+    status = txn->writes.count ? commit_writes(txn, with ? with : &(struct commit_options){0})
+                               : commit_reads(txn, with);
     return status == SDB_END && with && with->pending ? status : finish(txn, status);
 }
 
@@ -339,11 +349,11 @@ struct pending {
 static sdb_status commit_next(void *context)
 {
     struct pending *p = context;
-    struct commit_with rest = {.fn = commit_next, .context = p};
+    struct commit_options rest = {.confirm = commit_next, .context = p};
     sdb_status status;
 
     if (!p->count) return SDB_OK;
-    if (--p->count == 0) rest.fn = NULL;
+    if (--p->count == 0) rest.confirm = NULL;
     status = sdb__txn_commit_with(*p->txns++, &rest);
     if (status == SDB_OK || !rest.is_done) return status;
     if (p->after == SDB_OK) p->after = status;
@@ -611,7 +621,7 @@ static sdb_status has_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, b
     struct kv_op op;
     sdb_status status;
 
-    TRY(sdb__txn_may_get(txn, keyspace));
+    TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
     status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
     if (status != SDB_END) {

@@ -6,7 +6,9 @@
 #include "index/kv/read/read.h"
 
 /* sdb_txn_commit after the hooks have written. `with` may be NULL. */
-SDB_MUST_USE sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with);
+SDB_MUST_USE sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_options *with);
+/* Its central part, which closes the snapshot but does not end the transaction. */
+SDB_MUST_USE sdb_status sdb__txn_commit_writes(sdb_txn *txn, struct commit_options *options);
 
 /*
  * Runs the hooks that precede a commit. If that fails the transaction must be aborted. Otherwise
@@ -30,7 +32,7 @@ SDB_MUST_USE sdb_status sdb__claim_judge(sdb_txn *txn, const sdb_keyspace *keysp
 void sdb__claims_end(sdb_txn *txn, uint64_t savepoint, bool committed);
 /*
  * Has a commit behind number `since`, which an open snapshot has, changed a key in a range (upper
- * NULL: without an end)? And the answer to who has met that (commit.c). Under commit_lock.
+ * NULL: without an end)? And the answer to who has met that (commit_validate.c). Under commit_lock.
  */
 bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
                            const struct bytes *upper, uint64_t since);

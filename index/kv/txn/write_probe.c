@@ -15,11 +15,10 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/btree/btree_buffered.h"
 #include "index/btree/node.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/commit_steps.h"
+#include "index/kv/txn/commit.h"
 
 struct write_probe {
     sdb_db *db;
@@ -30,7 +29,6 @@ struct write_probe {
     uint64_t read_bytes;
     uint8_t *sound; /* a bit for each page id: a leaf that was read, and may have been evicted */
     size_t sound_size;
-    bool has_missed;
 };
 
 bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_set *writes,
@@ -42,21 +40,7 @@ bool sdb__writes_will_buffer(const sdb_keyspace *keyspace, const struct write_se
         db->snapshot_count > own_snapshots || (writes->count > QUIET_MOST && db->shared);
 
     return db->looking && !keeps_versions && op->code == OP_PUT && !op->time && !keyspace->lsm &&
-           !sdb__no_wait_of(db->pager) &&
            sdb__btree_would_buffer(db->pager, plan, missing, op->key, op->value);
-}
-
-/* A thread that must not wait goes on after a miss, so that one fetch brings many leaves. */
-static sdb_status pass_miss(struct write_probe *probe, sdb_status status)
-{
-    const struct no_wait *no_wait = status == SDB_BUSY ? sdb__no_wait_of(probe->db->pager) : NULL;
-
-    /* A miss without a place has waited for a latch or a frame, and the next one would too. */
-    if (!no_wait || !no_wait->miss_count || no_wait->miss_count == NO_WAIT_MISSES ||
-        !no_wait->misses[no_wait->miss_count - 1].place)
-        return status;
-    probe->has_missed = true;
-    return SDB_OK;
 }
 
 static bool is_sound_leaf(const struct write_probe *probe, uint64_t id)
@@ -100,7 +84,7 @@ static sdb_status probe_key(struct write_probe *probe, const struct btree *tree,
     if (status == SDB_OK && missing != PAGE_NONE &&
         probe->read_bytes > probe->db->options.cache_bytes / 4)
         status = note_sound_leaf(probe, missing);
-    return pass_miss(probe, status);
+    return status;
 }
 
 /* A range delete reads only the leaves at its two edges. */
@@ -144,5 +128,5 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
     plan.cells = 0;
     status = sdb__commit_each_op(writes, probe_op, &probe);
     if (probe.sound) sdb__mem_free(db->allocator, probe.sound);
-    return status == SDB_OK && probe.has_missed ? SDB_BUSY : status;
+    return status;
 }

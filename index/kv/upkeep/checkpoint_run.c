@@ -311,7 +311,6 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
 
     if (db->has_workers) TRY(schedule_background(db));
     if (!is_due(db) || (db->has_workers && sdb__worker_wake(&db->checkpointer))) return SDB_OK;
-    if (db->unapplied.commit) return SDB_OK; /* that commit comes here when it ends */
     status = sdb__db_checkpoint(db, false);
     /* The commit itself succeeded; a full disk only puts the checkpoint off. */
     (void)status;
@@ -418,8 +417,8 @@ static sdb_status keep_ready(void *context, bool woken)
 sdb_status sdb__workers_start(sdb_db *db)
 {
     unsigned interval_ms = db->options.group_interval_ms;
-    const struct job checkpoints = {"sdb-checkpoint", false, interval_ms, make_checkpoint};
-    const struct job keeping = {"sdb-keeper", false, interval_ms, keep_ready};
+    const struct worker_job checkpoints = {"sdb-checkpoint", false, interval_ms, make_checkpoint};
+    const struct worker_job keeping = {"sdb-keeper", false, interval_ms, keep_ready};
     const sdb_breaker_options twice = {.size = sizeof twice, .calls = 2, .failed_percent = 100,
                                        .probes = 1};
 

@@ -290,7 +290,7 @@ static sdb_status reap(void *context, bool woken)
 void sdb__reaper_start(sdb_db *db)
 {
     bool unwanted = db->readonly || (db->options.flags & SDB_OPEN_NO_THREADS);
-    static const struct job reaping = {"sdb-reaper", true, INTERVAL_MS, reap};
+    static const struct worker_job reaping = {"sdb-reaper", true, INTERVAL_MS, reap};
     int none = REAPER_NONE;
 
     if (!atomic_compare_exchange_strong(&db->reaper_state, &none,

@@ -54,8 +54,7 @@ struct cluster {
 
     struct wait_list barriers; /* of this turn; they share one barrier of the node */
     struct net_task barrier_task;
-    struct node_wait commit, handover;
-    struct durable_wait *commit_wait;
+    struct node_wait handover;
     struct net_timer linger_timer;
     struct forwarder forwarder;
 };

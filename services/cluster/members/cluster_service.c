@@ -109,32 +109,6 @@ static void barrier(void *context, struct durable_wait *wait)
     sdb__loop_defer(cluster->server->loop, &cluster->barrier_task);
 }
 
-static void after_commit(void *context, sdb_status status)
-{
-    struct cluster *cluster = context;
-    const struct durable_wait *wait = cluster->commit_wait;
-    const bool was_aside = sdb__status_aside(true);
-
-    sdb__cluster_refresh(cluster);
-    (void)sdb__status_aside(was_aside);
-    wait->done(wait->context, status);
-}
-
-/* The only caller is the write batch, which has one commit in flight. */
-static sdb_status commit(void *context, sdb_txn *txn, struct durable_wait *wait)
-{
-    struct cluster *cluster = context;
-
-    cluster->commit_wait = wait;
-    cluster->commit = (struct node_wait){.done = after_commit, .context = cluster};
-    return sdb__node_commit(cluster->node, txn, &cluster->commit);
-}
-
-static bool is_stalled(void *context)
-{
-    return sdb__node_is_stalled(((struct cluster *)context)->node);
-}
-
 sdb_status sdb_cluster_detach(sdb_db *db, uint64_t *out_commits)
 {
     uint64_t commits = 0;
@@ -199,7 +173,7 @@ static sdb_status open_member(struct cluster *cluster)
 static sdb_status start(sdb_server *server, void **out_state)
 {
     static const struct replicator replicator = {
-        .barrier = barrier, .commit = commit, .is_stalled = is_stalled,
+        .barrier = barrier, .has_quorum_commits = true,
         .forward = sdb__forward_request, .call = sdb__forward_call};
     struct cluster *cluster = sdb__mem_zalloc(server->allocator, 1, sizeof *cluster);
     sdb_status status;

@@ -214,8 +214,6 @@ const char *sdb__node_role_name(enum node_role role);
  * for long, so the loop's thread should leave even short work to other threads.
  */
 bool sdb__node_is_applying_large(const struct raft_node *node);
-/* The same, but false once small commits can pass it. */
-bool sdb__node_is_stalled(const struct raft_node *node);
 
 /* The table for idempotent retries. Any thread. */
 struct request_table *sdb__node_requests(struct raft_node *node);
@@ -237,12 +235,13 @@ struct node_wait {
     sdb_status status;
     char *error;
     struct raft_node *node;
+    sdb_txn *txn;
 };
 
 /*
  * Commits a transaction without blocking, and ends it. If it returns SDB_OK, `done` follows with
  * the outcome. Otherwise there is no callback: it returns SDB_END if the transaction had no
- * changes, or an error of sdb_txn_commit.
+ * changes, or an error. A transaction with a commit hook must have changes.
  */
 sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait);
 

@@ -8,17 +8,13 @@
  *
  * Committed entries go to the apply worker in batches. It also changes the role of the database,
  * so that the loop never waits for a long apply. Until it does, the queue refuses stale commits.
- * Two shortcuts save thread switches. Small commits that the loop has made itself are short work,
- * so it also applies them itself, up to the first that would wait for a lock or the disk. And a
- * follower without a waiting read lets entries gather.
+ * The loop's own transactions are proposed there too. To save thread switches, a follower without a
+ * waiting read lets entries gather.
  */
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
 #include "index/kv/core/database.h"
-#include "index/kv/replication/replication_background.h"
-#include "index/kv/replication/replication_no_wait.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "services/cluster/node/node_state.h"
 
@@ -75,11 +71,7 @@ sdb_status sdb__node_replicate(void *context, uint64_t term, sdb_slice entry)
             shared->first = proposal;
         shared->last = proposal;
         atomic_fetch_add_explicit(&shared->bytes, entry.size, memory_order_relaxed);
-        proposal->is_from_loop = shared->loop_thread == thread_self();
-        if (proposal->is_from_loop)
-            node_schedule(node);
-        else
-            sdb__loop_post(node->loop, &node->wake_task);
+        sdb__loop_post(node->loop, &node->wake_task);
     }
     (void)pthread_mutex_unlock(&shared->lock);
     if (is_accepted) return SDB_OK;
@@ -142,51 +134,12 @@ void sdb__node_propose(struct raft_node *node)
     }
     first = accept_term(node, core.transfer_to || sdb__node_is_handing_over(node) ? 0 : core.term);
     while (first && propose_first(node, first, &index)) {
-        if (!first->is_from_loop) node->apply.foreign_index = index;
         node->status.proposals++;
         first = pop_proposal(node, first);
     }
 }
 
-static void on_outcome(void *context, sdb_status status)
-{
-    struct node_wait *wait = context;
-
-    sdb__node_finish_wait(wait->node, wait, status);
-}
-
-sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait)
-{
-    sdb_status status;
-
-    wait->node = node;
-    status = sdb_txn_commit_async(txn, on_outcome, wait);
-    if (status == SDB_END) return SDB_OK;
-    return status == SDB_OK ? SDB_END : status;
-}
-
 /* ---- On the worker ---- */
-
-/*
- * New readers wait for a large commit unless an older one is open, and the loop is such a reader.
- * An idle reader therefore makes the commit keep its old versions, as long as they fit in memory.
- * A join does without: it is published early.
- */
-static sdb_status apply_entry(struct raft_node *node, sdb_position position, sdb_slice data)
-{
-    sdb_txn *reader = NULL;
-
-    if (node->apply.is_on_loop)
-        return sdb__replication_try_apply(node->replication, position, data);
-    if (node->apply.is_large && !sdb__replication_entry_joins(data) &&
-        sdb_txn_begin(node->options.db, SDB_TXN_READ, &reader) == SDB_OK) {
-        const sdb_status status = sdb_replication_apply(node->replication, position, data);
-
-        sdb_txn_abort(reader);
-        if (status != SDB_LIMIT && status != SDB_NOMEM) return status;
-    }
-    return sdb_replication_apply(node->replication, position, data);
-}
 
 static sdb_status apply_items(struct raft_node *node)
 {
@@ -199,8 +152,8 @@ static sdb_status apply_items(struct raft_node *node)
         sdb_status status;
 
         if (item.kind != SDB_RAFT_ENTRY_DATA) data = (sdb_slice){NULL, 0};
-        status = apply_entry(node, (sdb_position){item.term, item.index}, data);
-        if (status == SDB_BUSY && apply->is_on_loop) return status;
+        status = sdb_replication_apply(node->replication, (sdb_position){item.term, item.index},
+                                       data);
         if (status != SDB_OK && status != SDB_EXISTS)
             return sdb__status_add(status, "cannot apply Raft entry %" PRIu64, item.index);
         apply->offset = next;
@@ -262,21 +215,6 @@ static bool should_gather(struct raft_node *node, const sdb_raft_info *core)
     return true;
 }
 
-static bool is_short_work(const struct raft_node *node, const sdb_raft_info *core)
-{
-    const struct node_apply *apply = &node->apply;
-
-    return apply->role_term && apply->role_term == apply->lead_term &&
-           apply->foreign_index <= core->applied && !apply->partial_bytes &&
-           apply->applying.size < SMALL_BYTES && !sdb__node_is_applying_large(node);
-}
-
-static void apply_on_worker(struct raft_node *node)
-{
-    node->apply.is_on_loop = false;
-    sdb__node_worker_submit(&node->apply_worker, &node->apply.job);
-}
-
 void sdb__node_apply_run(struct raft_node *node)
 {
     struct node_apply *apply = &node->apply;
@@ -301,10 +239,7 @@ void sdb__node_apply_run(struct raft_node *node)
     if (core.role == SDB_RAFT_LEADER && apply->applying_index >= core.term_start)
         apply->lead_term = core.term;
     if (!apply->applying.size && apply->lead_term == apply->role_term) return;
-    apply->is_large = apply->partial_bytes + apply->applying.size >= LARGE_BYTES;
-    apply->is_on_loop = is_short_work(node, &core);
-    if (!apply->is_on_loop || !sdb__node_worker_run_here(&node->apply_worker, &apply->job))
-        apply_on_worker(node);
+    sdb__node_worker_submit(&node->apply_worker, &apply->job);
 }
 
 static sdb_status adopt_memberships(struct raft_node *node)
@@ -329,10 +264,6 @@ static void on_applied(void *context, sdb_status status)
     struct raft_node *node = context;
     struct node_apply *apply = &node->apply;
 
-    if (status == SDB_BUSY && apply->is_on_loop) {
-        apply_on_worker(node);
-        return;
-    }
     node_schedule(node);
     apply->leading_term = apply->role_term;
     if (status == SDB_LIMIT || status == SDB_NOMEM) { /* readers may end, and free memory */
@@ -353,19 +284,14 @@ static void on_applied(void *context, sdb_status status)
     sdb_raft_applied(node->raft, apply->applying_index);
 }
 
-bool sdb__node_is_stalled(const struct raft_node *node)
+bool sdb__node_is_applying_large(const struct raft_node *node)
 {
     const struct node_apply *apply = &node->apply;
 
     return apply->partial_bytes + apply->applying.size + apply->gathering.size >= LARGE_BYTES ||
            atomic_load_explicit(&node->shared.bytes, memory_order_relaxed) >= LARGE_BYTES ||
-           apply->join_index > apply->stored_index || sdb__node_is_installing(node);
-}
-
-bool sdb__node_is_applying_large(const struct raft_node *node)
-{
-    return sdb__node_is_stalled(node) ||
-           (node->replication && sdb__replication_is_in_background(node->replication));
+           apply->join_index > apply->stored_index || sdb__node_is_installing(node) ||
+           db_has_large_commit(node->options.db);
 }
 
 void sdb__node_apply_init(struct raft_node *node)

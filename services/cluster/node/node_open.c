@@ -15,7 +15,7 @@
 #include "engine/platform/tunable.h"
 #include "index/kv/core/unlock.h"
 #include "index/kv/core/above.h"
-#include "index/kv/replication/replication_background.h"
+#include "index/kv/core/database.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/node/node_files.h"
 #include "services/cluster/node/node_state.h"
@@ -78,8 +78,7 @@ static sdb_status open_replication(struct raft_node *node)
         .pending_max_bytes = node->options.max_pending_bytes};
 
     TRY(sdb_replication_open(node->options.db, &options, &node->replication));
-    if (!node->options.has_no_threads && !node->options.send) /* other groups have small commits */
-        sdb__replication_use_background(node->replication);
+    db_expect_readers(node->options.db);
     sdb__node_spool_remove_file(&node->shared.spool);
     sdb__replication_set_time(node->replication, 1, false); /* a backup needs times in order */
     return SDB_OK;
@@ -409,6 +408,7 @@ static void init(struct raft_node *node, const struct node_options *options)
     (void)pthread_mutex_init(&node->shared.lock, NULL);
     sdb__node_spool_init(&node->shared.spool, sdb__db_io(node->options.db), node->folder);
     node->shared.spool.cipher = sdb__db_cipher(node->options.db);
+    link_init(&node->shared.commits);
     link_init(&node->shared.outcomes);
     link_init(&node->reads);
     link_init(&node->quorum_checks);

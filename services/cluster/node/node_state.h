@@ -73,11 +73,9 @@ struct log_window {
 enum { NODE_MAX_WINDOWS = 1 + NODE_MAX_MEMBERS + NODE_MAX_READERS };
 
 struct node_apply {
-    struct node_job job; /* owns the next seven fields */
+    struct node_job job; /* owns the next five fields */
     struct buffer applying;
     size_t offset;      /* of its first item that is not applied */
-    bool is_large;      /* it may end a large commit */
-    bool is_on_loop;    /* it stops with SDB_BUSY instead of waiting */
     uint64_t lead_term; /* to lead in after these items, or 0 to follow */
     uint64_t role_term; /* what the database was told last */
     uint64_t position;  /* the index that the database has stored */
@@ -87,7 +85,6 @@ struct node_apply {
     uint64_t leading_term;  /* role_term, as of the last job */
     uint64_t stored_index;  /* position, as of the last job */
     uint64_t partial_bytes; /* of the entries after it */
-    uint64_t foreign_index; /* the last entry that was not proposed on the loop's thread */
     uint64_t join_index;    /* the last entry that commits a transaction in pieces */
     uint64_t gathered_ns;   /* when the first item of `gathering` arrived */
     uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
@@ -100,7 +97,6 @@ struct node_apply {
 struct proposal {
     struct proposal *next;
     size_t size;
-    bool is_from_loop;
     bool is_spooled; /* its bytes are at `offset` in the spool, and not in `data` */
     uint64_t offset;
     uint8_t data[];
@@ -123,8 +119,8 @@ struct node_shared {
     struct proposal *first, *last;
     _Atomic size_t bytes;
     struct node_spool spool;
+    struct net_link commits;  /* waits whose transaction the apply worker has yet to propose */
     struct net_link outcomes; /* waits that have their status */
-    uintptr_t loop_thread;
 };
 
 /* A snapshot on its way to one member. */
@@ -233,6 +229,7 @@ struct raft_node {
     uint64_t read_ticket;
 
     struct node_worker log_worker, apply_worker, copy_worker;
+    struct node_job commit_job;
     struct node_worker read_worker; /* its thread starts when it is first needed */
     struct log_window windows[NODE_MAX_WINDOWS];
     struct spool_reader spool_reader;
@@ -428,6 +425,8 @@ bool sdb__node_is_handing_over(const struct raft_node *node);
 void sdb__node_waits_run(struct raft_node *node);
 /* Ends the waits whose time is up, or all of them if the node has halted. */
 void sdb__node_waits_expire(struct raft_node *node);
+/* Fails the commits that the apply worker has not reached in time, or all after a halt. */
+void sdb__node_commits_expire(struct raft_node *node, uint64_t grace_ns);
 
 /* node_export.c */
 /* The index up to which backups allow the log to be compacted. */

@@ -401,13 +401,7 @@ static void poll_core(struct raft_node *node)
 
 void sdb__node_set_loop_thread(struct raft_node *node, bool is_loop)
 {
-    const uintptr_t thread = is_loop ? thread_self() : 0;
-
-    if (node->shared.loop_thread == thread) return;
     sdb_replication_set_loop_thread(node->replication, is_loop);
-    (void)pthread_mutex_lock(&node->shared.lock);
-    node->shared.loop_thread = thread;
-    (void)pthread_mutex_unlock(&node->shared.lock);
 }
 
 static void step(void *context)

@@ -271,4 +271,5 @@ void sdb__node_waits_expire(struct raft_node *node)
     expire(node, &node->reads, read_grace_ns(node));
     expire(node, &node->quorum_checks, read_grace_ns(node));
     expire(node, &node->changes, 0);
+    sdb__node_commits_expire(node, read_grace_ns(node));
 }

@@ -59,13 +59,6 @@ static void complete_first(void *context)
     job->done(job->context, status);
 }
 
-bool sdb__node_worker_run_here(struct node_worker *worker, struct node_job *job)
-{
-    if (worker->first || worker->is_stopped) return false;
-    job->done(job->context, job->run(job->context));
-    return true;
-}
-
 static void run_in_timer(void *context)
 {
     struct node_worker *worker = context;

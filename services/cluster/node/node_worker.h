@@ -53,7 +53,5 @@ void sdb__node_worker_stop(struct node_worker *worker);
 
 /* The job must not be active. */
 void sdb__node_worker_submit(struct node_worker *worker, struct node_job *job);
-/* Runs the job and its `done` now, on this thread. Returns false, unless the worker is idle. */
-bool sdb__node_worker_run_here(struct node_worker *worker, struct node_job *job);
 
 #endif

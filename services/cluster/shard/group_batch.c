@@ -9,7 +9,7 @@
  * The second phase of a commit does not start a batch unless a request waits for a lock. It runs
  * at the front of the next one, so under load it costs no sync of its own.
  *
- * A batch that would wait for the disk or the commit lock is undone and repeated. It does not grow
+ * A batch that would wait for the disk is undone and repeated. It does not grow
  * then, or new requests could keep it from ever finishing. If it keeps needing the disk, a worker
  * makes a dry run (engine/pager/held_reads.h) with copies of its requests and of the catalog.
  *
@@ -271,7 +271,6 @@ static sdb_status propose_batch(struct group_replica *replica, struct group_stor
     replica->batch_wait = (struct node_wait){.done = end_batch, .context = replica};
     *out_commit = sdb__node_commit(replica->node, store->txn, &replica->batch_wait);
     replica->is_confirming = *out_commit == SDB_END;
-    if (*out_commit == SDB_OK) replica->host->attempt.has_refused = false; /* it must not repeat */
     return SDB_OK;
 }
 

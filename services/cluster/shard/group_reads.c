@@ -50,7 +50,6 @@ void sdb__group_reads_try(struct group_reads *reads)
     assert(!group_reads_are_waiting(reads));
     sdb__loop_read_begin(reads->db, attempt, UINT_MAX);
     attempt->held = &reads->held;
-    attempt->covers_commit = true;
 }
 
 bool sdb__group_reads_postpone(struct group_reads *reads)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
-#include "index/kv/replication/replication_no_wait.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/shard/host_state.h"
 

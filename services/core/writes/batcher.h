@@ -34,7 +34,7 @@ static inline void requeue(struct batcher *batcher, struct write_list *list)
 /* Whether a long write has computed its changes, and should be the next batch. */
 static inline bool long_write_is_due(const sdb_server *server)
 {
-    return server->parts->batcher.long_write.is_computed && !server->parts->committer.background;
+    return server->parts->batcher.long_write.is_computed;
 }
 
 /* Has the next batch started, if there is one and nothing prevents it. */

@@ -11,7 +11,8 @@
 #include <assert.h>
 
 #include "engine/base/status.h"
-#include "index/kv/extras/long_commit.h"
+#include "index/kv/core/above.h"
+#include "index/kv/extras/txn_inspect.h"
 #include "index/kv/read/keyspace_lookup.h"
 #include "services/core/jobs.h"
 #include "services/core/writes/batcher.h"
@@ -35,7 +36,7 @@ static sdb_status accept_long_write(const struct long_write *run)
 {
     const struct server_write *write = run->write;
 
-    if (write->was_overtaken && sdb__txn_count_changes(run->txn).all &&
+    if (write->was_overtaken && sdb__txn_has_changed(run->txn) &&
         sdb__keyspace_catalog_version(write->server->db) != run->catalog_version)
         return FAIL(SDB_CONFLICT, "a keyspace was created or altered during the write");
     return write->return_to_loop ? write->return_to_loop(write->context) : SDB_OK;

@@ -6,14 +6,7 @@
  * is certain to have changed nothing, the writes run again: together after the first conflicts, and
  * otherwise each in a transaction of its own, so that no write fails because of another.
  *
- * A write that would wait for the disk or for a large commit is undone, and joins a later batch.
- * If only its commit would wait, because it changes a key in the span of a large one, the batch is
- * *blocked*. Its writes then run again and are *screened* one by one, so that the others can pass.
- *
- * A write that turns out to make a large commit runs again alone, so that no other write widens its
- * spans. Its batch ends when the commit is published and durable, and later ones pass while it is
- * applied in the background (commit_thread.c). A batch of many small writes is applied first,
- * however large, because the next one would mostly need its spans.
+ * A write that would wait for the disk is undone, and joins a later batch.
  *
  * The clients of a large batch tend to write again as soon as they have their replies. The next
  * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
@@ -28,8 +21,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "index/kv/extras/long_commit.h"
-#include "index/kv/txn/loop_commit.h"
+#include "index/kv/core/database.h"
+#include "index/kv/extras/txn_inspect.h"
 #include "services/core/jobs.h"
 #include "services/core/loop_reads.h"
 #include "services/core/writes/batcher.h"
@@ -38,39 +31,28 @@ enum {
     BATCH_WRITES = 1024,
     LOOP_LEAVES = 512, /* that the cursors of a write may visit, if it can leave the loop */
     LOOP_FETCHES = 16, /* after which such a write leaves it too */
-    SCREENED_WRITES = 64, /* in a batch; screening one costs as much as all before it */
     LARGE_BATCH = 24,
     SHARED_ATTEMPTS = 3, /* later ones run alone */
     MAX_ATTEMPTS = 100
 };
 
-/* For another thread's commit to be applied, after a conflict with it or while it is large. */
+/* For another thread's commit to be applied, after a conflict with it. */
 #define PAUSE_NS NET_MS
 /* The wait for returning clients is at most this, and at most twice as long as their commit. */
 #define MAX_GATHER_NS (2 * NET_MS)
 
 static bool is_in_cluster(const sdb_server *server)
 {
-    return server->parts->leadership.replicator->commit != NULL;
-}
-
-/* Whether a large commit is being applied that may have been acknowledged already. */
-static bool has_background_commit(const sdb_server *server)
-{
-    return server->parts->committer.background ||
-           (is_in_cluster(server) && sdb__commit_blocker(server->db));
+    return server->parts->leadership.replicator->has_quorum_commits;
 }
 
 void sdb__batcher_schedule(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
 
-    if (!batcher->queue.first && !long_write_is_due(server)) return;
-    if (batcher->running.first) {
-        sdb__commit_note_waiter(server);
-    } else if (!batcher->pause_timer.active && !batcher->is_blocked) {
+    if ((batcher->queue.first || long_write_is_due(server)) && !batcher->running.first &&
+        !batcher->pause_timer.active && !batcher->is_blocked)
         sdb__loop_defer(server->loop, &batcher->start_task);
-    }
 }
 
 void sdb__write_submit(sdb_server *server, struct server_write *write)
@@ -82,15 +64,10 @@ void sdb__write_submit(sdb_server *server, struct server_write *write)
     write->server = server;
     write->attempts = write->fetches = write->long_runs = 0;
     write->message = NULL;
-    write->is_confirmed = write->is_long = write->is_unapplied = write->was_blocked = false;
+    write->is_confirmed = write->is_long = false;
     add_write(&batcher->queue, write);
     metric_add(&batcher->writes, 1);
     sdb__batcher_schedule(server);
-}
-
-static void isolate_write(struct server_write *write)
-{
-    if (write->attempts < SHARED_ATTEMPTS) write->attempts = SHARED_ATTEMPTS;
 }
 
 /* Reports a failure of the batch, or else the result of the write's own function. */
@@ -103,8 +80,6 @@ static void finish_write(sdb_server *server, struct server_write *write, sdb_sta
     }
     if (status != SDB_OK) (void)FAIL(status, "%s", message);
     sdb__mem_free(server->allocator, write->message);
-    if ((write->has_ranges || write->is_long) && is_in_cluster(server))
-        write->is_unapplied = has_background_commit(server);
     write->done(write->context, status);
 }
 
@@ -165,108 +140,23 @@ static void start_creation(sdb_server *server)
     }
 }
 
-/* ---- writes that a large commit blocks ---------------------------------------------------- */
-
-static void retry_polling_writes(void *context)
-{
-    sdb_server *server = context;
-    struct batcher *batcher = &server->parts->batcher;
-
-    sdb__timer_stop(server->loop, &batcher->polling_timer);
-    requeue(batcher, &batcher->polling);
-    sdb__batcher_schedule(server);
-}
-
-/* The span that the write has to read may be applied long before the rest. */
-static void await_span(sdb_server *server, struct server_write *write)
-{
-    struct batcher *batcher = &server->parts->batcher;
-
-    if (!batcher->polling.first)
-        sdb__timer_start(server->loop, &batcher->polling_timer, READS_RETRY_MS * NET_MS);
-    add_write(&batcher->polling, write);
-    metric_add(&batcher->blocked_writes, !write->was_blocked);
-    write->was_blocked = true;
-}
-
-/* The polling writes go first, or a series of large writes could starve them. */
-void sdb__batcher_release_blocked(sdb_server *server)
-{
-    struct batcher *batcher = &server->parts->batcher;
-
-    sdb__timer_stop(server->loop, &batcher->blocked_timer);
-    for (struct server_write *write; (write = take_write(&batcher->blocked)) != NULL;)
-        add_write(&batcher->queue, write);
-    retry_polling_writes(server);
-}
-
-static void poll_blocker(void *context)
-{
-    sdb_server *server = context;
-    struct batcher *batcher = &server->parts->batcher;
-
-    if (server->parts->committer.background) return; /* its end releases them */
-    if (sdb__commit_blocker(server->db) == batcher->blocker) {
-        sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
-        return;
-    }
-    requeue(batcher, &batcher->blocked);
-    sdb__batcher_schedule(server);
-}
-
-static void block_write(sdb_server *server, struct server_write *write)
-{
-    struct batcher *batcher = &server->parts->batcher;
-
-    if (!batcher->blocked.first) {
-        const uint64_t blocker = sdb__commit_blocker(server->db);
-
-        batcher->blocker = blocker ? blocker : UINT64_MAX; /* it may have just ended */
-        sdb__timer_start(server->loop, &batcher->blocked_timer, READS_RETRY_MS * NET_MS);
-    }
-    write->was_blocked = true;
-    add_write(&batcher->blocked, write);
-    metric_add(&batcher->blocked_writes, 1);
-}
-
-/* Gives up the running batch, and sets `cause` aside if it is a part of it. */
-static void dissolve_batch(sdb_server *server, const struct server_write *cause)
-{
-    struct batcher *batcher = &server->parts->batcher;
-    struct write_list others = {0};
-
-    for (struct server_write *write; (write = take_write(&batcher->running)) != NULL;) {
-        if (write == cause) block_write(server, write);
-        else add_write(&others, write);
-    }
-    requeue(batcher, &others);
-}
-
-static void retry_blocked_batch(sdb_server *server)
-{
-    struct batcher *batcher = &server->parts->batcher;
-    struct server_write *first = batcher->running.first;
-    /* Without screening, the cause may be the reads of a write that has left the batch. */
-    const bool is_cause = !first->next && (batcher->is_screening || first->is_long);
-
-    /* Screening does not see the changes that a data model adds during the commit. */
-    for (struct server_write *write = first; write && batcher->is_screening; write = write->next)
-        isolate_write(write);
-    batcher->is_screening = true;
-    dissolve_batch(server, is_cause ? first : NULL);
-    sdb__batcher_schedule(server);
-}
-
 /* ---- the end of a batch ------------------------------------------------------------------- */
+
+static unsigned count_running(const sdb_server *server)
+{
+    unsigned count = 0;
+
+    for (const struct server_write *w = server->parts->batcher.running.first; w; w = w->next)
+        count++;
+    return count;
+}
 
 static void await_returning_clients(sdb_server *server)
 {
     struct batcher *batcher = &server->parts->batcher;
     const uint64_t wait_ns = 2 * (sdb__loop_now_ns(server->loop) - batcher->start_ns);
-    size_t count = 0;
+    const size_t count = count_running(server);
 
-    for (const struct server_write *write = batcher->running.first; write; write = write->next)
-        count++;
     if (count < LARGE_BATCH || count >= BATCH_WRITES / 2 || !wait_ns) return;
     /* Without a sync, a long batch gains nothing from waiting, which idles the server. */
     if (wait_ns > MAX_GATHER_NS / 2 && !server->syncs_commits && !is_in_cluster(server)) return;
@@ -342,95 +232,33 @@ static void retry_batch(sdb_server *server, sdb_status status)
 
 static void after_commit(void *context, sdb_status status)
 {
-    if (status == SDB_END)
-        confirm_reads(context);
-    else if (status == SDB_BUSY && !sdb__server_is_leader(context)) /* a new leader discarded it */
-        finish_batch(context, sdb__server_refuse_write(context));
-    else if (status == SDB_OK || status == SDB_READONLY || status == SDB_BUSY ||
-             sdb__outcome_is_unknown(status))
-        finish_batch(context, status);
-    else /* SDB_NOTFOUND: a keyspace was dropped meanwhile */
-        retry_batch(context, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
-}
-
-static void after_thread_commit(void *context, sdb_status status)
-{
     sdb_server *server = context;
-    struct batcher *batcher = &server->parts->batcher;
-    const enum commit_outcome outcome = server->parts->committer.outcome;
-    struct server_write *first = batcher->running.first;
 
-    if (outcome == COMMIT_BLOCKED) {
-        retry_blocked_batch(server);
-        return;
-    }
-    batcher->is_screening = false;
-    if (outcome == COMMIT_FAILED) {
-        after_commit(server, status);
-    } else if (outcome == COMMIT_REFUSED || outcome == COMMIT_HAS_LONG_RANGES) {
-        for (struct server_write *write = first; write; write = write->next)
-            if (outcome == COMMIT_HAS_LONG_RANGES && write->has_ranges) isolate_write(write);
-        requeue(batcher, &batcher->running);
-        sdb__batcher_schedule(server);
-    } else {
-        assert(outcome == COMMIT_DONE || !first->next);
-        first->is_unapplied = outcome == COMMIT_PUBLISHED;
-        /* The metric counts replies, and the whole batch has one wait. */
-        for (const struct server_write *write = first->next; write && server->syncs_commits;
-             write = write->next)
-            metric_add(&server->parts->syncer.waits, 1);
+    /* The metric counts replies, and the whole batch has one wait. */
+    if (server->syncs_commits && server->parts->committer.is_committed) {
+        metric_add(&server->parts->syncer.waits, count_running(server) - 1);
         finish_batch(server, status);
+    } else if (status == SDB_END) {
+        confirm_reads(server);
+    } else if (status == SDB_BUSY && !sdb__server_is_leader(server)) { /* it was discarded */
+        finish_batch(server, sdb__server_refuse_write(server));
+    } else if (status == SDB_OK || status == SDB_READONLY || status == SDB_BUSY ||
+               sdb__outcome_is_unknown(status)) {
+        finish_batch(server, status);
+    } else { /* SDB_NOTFOUND: a keyspace was dropped meanwhile */
+        retry_batch(server, status == SDB_NOTFOUND ? SDB_CONFLICT : status);
     }
-}
-
-/* ---- committing --------------------------------------------------------------------------- */
-
-static void unblock_batches(void *context)
-{
-    sdb_server *server = context;
-
-    server->parts->batcher.is_blocked = false;
-    sdb__batcher_schedule(server);
-}
-
-static void commit_on_thread(sdb_server *server, sdb_txn *txn)
-{
-    struct batcher *batcher = &server->parts->batcher;
-    const struct server_write *first = batcher->running.first;
-    unsigned flags = first->next ? 0 : COMMIT_IS_ALONE;
-
-    /* A large write yields only once to the large commits of others, or they could starve it. */
-    if (first->next || !first->was_blocked || server->parts->committer.background)
-        flags |= COMMIT_MAY_YIELD;
-    if (batcher->queue.first) flags |= COMMIT_HAS_WAITERS;
-    batcher->wait.done = after_thread_commit;
-    sdb__commit_submit(server, txn, flags, &batcher->wait);
 }
 
 static void commit_batch(sdb_server *server, sdb_txn *txn)
 {
     struct batcher *batcher = &server->parts->batcher;
-    sdb_status status;
-    bool is_blocked;
 
     metric_add(&batcher->batches, 1);
-    if (!is_in_cluster(server) || sdb__txn_is_slow_to_encode(txn)) {
-        commit_on_thread(server, txn);
-        return;
-    }
+    if (db_has_large_commit(server->db))
+        metric_add(&batcher->blocked_writes, count_running(server));
     batcher->wait.done = after_commit;
-    sdb__reads_try(server, batcher);
-    status = sdb__commit_propose(server, txn, &batcher->wait, &is_blocked);
-    if (status == SDB_OK || is_blocked) {
-        sdb__reads_finish(server);
-        if (is_blocked) retry_blocked_batch(server);
-        else batcher->is_screening = false;
-    } else if (sdb__reads_postpone(server, unblock_batches, server)) {
-        batcher->is_blocked = true;
-        requeue(batcher, &batcher->running);
-    } else {
-        after_commit(server, status);
-    }
+    sdb__commit_submit(server, txn, &batcher->wait);
 }
 
 /* ---- the start of a batch ----------------------------------------------------------------- */
@@ -484,31 +312,15 @@ static bool try_write(sdb_server *server, struct server_write *write, sdb_txn *t
         return false;
     }
     if (outcome == READS_DONE) return true;
-    if (outcome == READS_NEED_COMMIT && server->parts->committer.background) {
-        await_span(server, write);
-        return false;
-    }
     write->fetches += outcome == READS_NEED_DISK;
     write->status = sdb__reads_retry(server, resume_write, write);
     return write->status != SDB_OK;
-}
-
-/* Notes what the write has added. Returns true if it needs a batch of its own. */
-static bool weigh_write(struct server_write *write, struct change_count before, const sdb_txn *txn)
-{
-    const struct change_count after = sdb__txn_count_changes(txn);
-
-    write->has_ranges = after.ranges != before.ranges;
-    if (after.all < before.all + LARGE_COMMIT_OPS) return false;
-    isolate_write(write);
-    return true;
 }
 
 /* Moves the write to the list on which it belongs. Fails if the transaction is no longer usable. */
 static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_txn *txn)
 {
     struct batcher *batcher = &server->parts->batcher;
-    const struct change_count before = sdb__txn_count_changes(txn);
     uint64_t savepoint = 0;
     const sdb_status status = sdb_savepoint_set(txn, &savepoint);
 
@@ -518,10 +330,6 @@ static sdb_status run_write(sdb_server *server, struct server_write *write, sdb_
     write->status = status;
     if (status == SDB_OK && !try_write(server, write, txn))
         return MUTANT(postponed_write_not_undone) ? SDB_OK : sdb_savepoint_rollback(txn, savepoint);
-    if (write->status == SDB_OK && weigh_write(write, before, txn) && batcher->running.first) {
-        add_write(&batcher->repeated, write);
-        return sdb_savepoint_rollback(txn, savepoint);
-    }
     if (write->status == SDB_CONFLICT && batcher->lacks_keyspace)
         add_write(&batcher->parked, write);
     else if (write->status == SDB_CONFLICT && ++write->attempts < MAX_ATTEMPTS)
@@ -537,22 +345,16 @@ static sdb_status run_writes(sdb_server *server, sdb_txn *txn)
 {
     struct write_list *queue = &server->parts->batcher.queue;
     const bool is_alone = queue->first->attempts >= SHARED_ATTEMPTS;
-    const bool is_screening = server->parts->batcher.is_screening;
     size_t count = 0;
 
     do {
         struct server_write *write = take_write(queue);
 
         TRY(run_write(server, write, txn));
-        /* A savepoint does not undo reads, so the other writes need a new transaction. */
-        if (is_screening && sdb__commit_is_blocked(txn)) {
-            dissolve_batch(server, write);
-            break;
-        }
         if (write->status == SDB_OK && write->attempts >= SHARED_ATTEMPTS) break;
-        if (sdb__txn_should_end_batch(txn)) break;
+        if (sdb__txn_savepoint_may_wait(txn)) break;
     } while (!is_alone && queue->first && queue->first->attempts < SHARED_ATTEMPTS &&
-             !queue->first->is_long && ++count < (is_screening ? SCREENED_WRITES : BATCH_WRITES));
+             !queue->first->is_long && ++count < BATCH_WRITES);
     return SDB_OK;
 }
 
@@ -569,19 +371,12 @@ void sdb__batcher_end_long_write(sdb_server *server, sdb_txn *txn)
     else finish_batch(server, SDB_OK);
 }
 
-/* Takes long writes that cannot start now from the front of the queue. */
-static void set_long_writes_aside(sdb_server *server)
+static void unblock_batches(void *context)
 {
-    struct batcher *batcher = &server->parts->batcher;
+    sdb_server *server = context;
 
-    while (batcher->queue.first && batcher->queue.first->is_long) {
-        if (batcher->long_write.write)
-            add_write(&batcher->long_write.waiting, take_write(&batcher->queue));
-        else if (has_background_commit(server)) /* a worker would wait for its unapplied keys */
-            block_write(server, take_write(&batcher->queue));
-        else
-            break;
-    }
+    server->parts->batcher.is_blocked = false;
+    sdb__batcher_schedule(server);
 }
 
 static sdb_status begin_batch(sdb_server *server, sdb_txn **out_txn)
@@ -602,12 +397,12 @@ static void start_batch(void *context)
 {
     sdb_server *server = context;
     struct batcher *batcher = &server->parts->batcher;
-    const struct leadership *leadership = &server->parts->leadership;
     sdb_txn *txn = NULL;
     sdb_status status;
 
     batcher->expected = 0;
-    set_long_writes_aside(server);
+    while (batcher->long_write.write && batcher->queue.first && batcher->queue.first->is_long)
+        add_write(&batcher->long_write.waiting, take_write(&batcher->queue));
     if (batcher->running.first || batcher->is_blocked) return;
     batcher->start_ns = sdb__loop_now_ns(server->loop);
     if (long_write_is_due(server)) {
@@ -615,11 +410,6 @@ static void start_batch(void *context)
         return;
     }
     if (!batcher->queue.first) return;
-    if (leadership->replicator->is_stalled && sdb__server_is_leader(server) &&
-        leadership->replicator->is_stalled(leadership->context)) {
-        sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
-        return;
-    }
     status = begin_batch(server, &txn);
     if (batcher->is_blocked) return;
     if (status == SDB_OK && batcher->queue.first->is_long) {
@@ -648,8 +438,6 @@ void sdb__batcher_init(sdb_server *server)
 
     batcher->start_task = (struct net_task){.run = start_batch, .context = server};
     batcher->pause_timer = (struct net_timer){.run = start_batch, .context = server};
-    batcher->blocked_timer = (struct net_timer){.run = poll_blocker, .context = server};
-    batcher->polling_timer = (struct net_timer){.run = retry_polling_writes, .context = server};
     batcher->wait.context = server;
     sdb__metric_register(server, &batcher->writes, METRIC_COUNTER, "sdb_batched_writes_total",
                          "Small writes that ran on the event loop.");
@@ -657,7 +445,7 @@ void sdb__batcher_init(sdb_server *server)
                          "Transactions that those writes shared.");
     sdb__metric_register(server, &batcher->blocked_writes, METRIC_COUNTER,
                          "sdb_blocked_writes_total",
-                         "Small writes that were set aside until the end of a large commit.");
+                         "Small writes whose commit had to wait for a large one.");
     sdb__metric_register(server, &batcher->exclusive_writes, METRIC_COUNTER,
                          "sdb_exclusive_writes_total",
                          "Runs of long writes during which small writes had to wait.");

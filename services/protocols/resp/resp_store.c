@@ -6,7 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
-#include "index/kv/extras/long_commit.h"
+#include "index/kv/extras/txn_inspect.h"
 #include "index/kv/read/keyspace_lookup.h"
 #include "index/kv/share/guest_loop.h"
 #include "services/protocols/resp/resp_eviction.h"

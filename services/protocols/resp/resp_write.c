@@ -18,7 +18,7 @@
 
 #include "engine/base/bytes.h"
 #include "index/kv/core/database.h"
-#include "index/kv/extras/long_commit.h"
+#include "index/kv/core/above.h"
 #include "index/kv/share/guest_loop.h"
 #include "services/core/leadership.h"
 #include "services/core/loop_reads.h"
@@ -150,7 +150,7 @@ static sdb_status run_write_commands(struct resp_write *write, sdb_txn *txn)
     service->work = 0;
     if (write->message[1] & IS_BLOCK) TRY(run_write_block(write, &call));
     else TRY(sdb__resp_run_pipeline(&call, write->commands, &used));
-    if (write->detached) write->has_changes = sdb__txn_count_changes(txn).all != 0;
+    if (write->detached) write->has_changes = sdb__txn_has_changed(txn);
     TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
                    (sdb_slice){reply->bytes.data, reply->bytes.size}));
     put_u32(write->result.data + 9, (uint32_t)service->messages.size);
@@ -267,11 +267,6 @@ static void end_local_run(struct resp_write *write, sdb_status status)
     write->reviving_runs = 0;
     sdb__resp_rejoin(write->detached);
     write->detached = NULL;
-    /* The timer cannot measure until the commit is applied, and old sizes must refuse no write. */
-    if (write->local.is_unapplied) {
-        if (service->must_remeasure) sdb__eviction_stop(service);
-        service->is_full = false;
-    }
     ASIDE((sdb__resp_after_write(service), SDB_OK));
 }
 

@@ -6,6 +6,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/database.h"
 #include "services/core/log.h"
 #include "services/replication/replica/replica_state.h"
 
@@ -33,7 +34,7 @@ static bool is_confirmed(const struct replica_service *s, uint64_t sequence)
 static bool has_stopped_streaming(const struct replica_service *s)
 {
     return s->server->is_draining ||
-           (s->role == SERVER_PRIMARY && sdb__primary_check(s->server->db) != SDB_OK);
+           (s->role == SERVER_PRIMARY && sdb__db_alive(s->server->db) != SDB_OK);
 }
 
 /* What becomes of a write that has not been confirmed in time. */

@@ -9,7 +9,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "index/kv/replication/replication_background.h"
+#include "index/kv/core/database.h"
 #include "services/replication/replica/replica_follow.h"
 
 /* An idle primary answers every PULL_WAIT_MS. After this long without, the data counts as old. */
@@ -90,7 +90,7 @@ static sdb_status attach(sdb_replica *r)
     options.is_primary = status == SDB_OK && info.role == SDB_ROLE_PRIMARY &&
                          strcmp(r->promotion.url, r->url) == 0;
     TRY(sdb_replication_open(r->db, &options, &r->replication));
-    sdb__replication_use_background(r->replication);
+    db_expect_readers(r->db);
     if (options.is_primary) {
         r->status.state = r->promotion.is_fenced ? SDB_REPLICA_PROMOTED : SDB_REPLICA_FENCING;
         return SDB_OK;

@@ -6,7 +6,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
-#include "index/kv/replication/replication_no_wait.h"
+#include "index/kv/core/replicating.h"
 #include "services/core/metrics.h"
 #include "services/replication/replica/replica_state.h"
 

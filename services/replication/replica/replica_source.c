@@ -12,6 +12,7 @@
 #include "engine/base/thread.h"
 #include "engine/platform/tunable.h"
 #include "index/kv/replication/replication_pieces.h"
+#include "index/kv/core/database.h"
 #include "services/core/log.h"
 #include "services/core/loop_reads.h"
 #include "services/replication/replica/replica_state.h"
@@ -252,7 +253,7 @@ static sdb_status check_can_serve(const struct replica_service *s, const struct 
     if (s->role == SERVER_FENCED &&
         (pull->sequence < s->durable_sequence || pull->sequence >= replication_info(s).sequence))
         return SDB_OK;
-    return sdb__primary_check(s->server->db);
+    return sdb__db_alive(s->server->db);
 }
 
 /* Answers the replica's waiting pull, if there is something to send or `is_due` is set. */

@@ -110,9 +110,3 @@ sdb_status sdb__replicas_list(sdb_db *db, sdb_status (*fn)(void *context, const 
     sdb_txn_abort(txn);
     return status == SDB_END ? SDB_OK : status;
 }
-
-/* The callers cannot include database.h, whose `struct job` is not the server's. */
-sdb_status sdb__primary_check(sdb_db *db)
-{
-    return sdb__db_alive(db);
-}

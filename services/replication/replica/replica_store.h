@@ -30,7 +30,4 @@ sdb_status sdb__replica_unregister(sdb_db *db, const char *name);
 sdb_status sdb__replicas_list(sdb_db *db, sdb_status (*fn)(void *context, const char *name),
                               void *context);
 
-/* Fails if the handle is unusable after a failure. It does not wait. */
-sdb_status sdb__primary_check(sdb_db *db);
-
 #endif

@@ -519,7 +519,7 @@ START_TEST(a_read_waits_for_a_commit_only_if_it_may_have_changed_the_key)
     OK(sdb_put(NULL, counters, kv_slice(other), TEXT("")));
     atomic_store(&has_read, false);
     (void)pthread_mutex_lock(&db->commit_lock);
-    ck_assert(!sdb__snapshot_apply(db, 1, keys));
+    ck_assert(!sdb__snapshot_apply(db, false, keys));
     OK(sdb_get_copy(counters, kv_slice(other), NULL, 0, &size)); /* does not wait */
     ck_assert_int_eq(pthread_create(&thread, NULL, read_one, (void *)(uintptr_t)"k"), 0);
     while (!atomic_load(&reading)) (void)sched_yield();

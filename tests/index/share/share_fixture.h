@@ -32,7 +32,7 @@ TCase *share_takeover_case(void);
 TCase *share_transfer_case(void);
 TCase *share_undo_case(void);
 TCase *share_writer_case(void);
-TCase *share_passing_case(void);
+TCase *share_large_commit_case(void);
 TCase *share_bypass_case(void);
 TCase *share_access_case(void);
 

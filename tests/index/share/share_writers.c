@@ -5,7 +5,6 @@
 #include "index/kv/share/share_guest.h"
 #include "index/model/model.h"
 #include "index/kv/share/share_guest.h"
-#include "index/kv/txn/large_commit.h"
 #include "tests/index/share/share_fixture.h"
 
 /* Whose transaction is open at the change. */

@@ -497,7 +497,7 @@ int main(void)
     suite_add_tcase(suite, share_transfer_case());
     suite_add_tcase(suite, share_undo_case());
     suite_add_tcase(suite, share_writer_case());
-    suite_add_tcase(suite, share_passing_case());
+    suite_add_tcase(suite, share_large_commit_case());
     suite_add_tcase(suite, share_bypass_case());
 #endif
     return kv_main(suite);

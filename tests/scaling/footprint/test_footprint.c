@@ -166,7 +166,7 @@ static sdb_status arm_in_second_round(void *worker, bool woken)
 
 START_TEST(work_that_arrives_in_the_last_round_is_not_lost)
 {
-    const struct job job = {"test", false, 1, arm_in_second_round};
+    const struct worker_job job = {"test", false, 1, arm_in_second_round};
     struct worker worker;
 
     sdb__worker_init(&worker);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* scheduler_lock.h: separate, because the scheduler and the fixture each have a struct job. */
+/* scheduler_lock.h: reaches into the scheduler's private state. */
 #ifndef SDB_TESTS_SERVICES_SERVER_SCHEDULER_LOCK_H
 #define SDB_TESTS_SERVICES_SERVER_SCHEDULER_LOCK_H
 

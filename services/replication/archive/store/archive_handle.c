@@ -262,7 +262,7 @@ sdb_status sdb_archive_flush(sdb_db *db, unsigned timeout_ms)
     if (archive->role != SDB_ARCHIVE_WRITER) return sdb__archive_admit(&archive->shipper, db);
     if (!db_is_guest(db))
         return sdb__archive_wait_shipped(archive, sdb__archive_log_end(db), deadline_ns, NULL);
-    TRY(sdb__log_state(db, &log));
+    TRY(sdb__log_state(db, true, &log));
     return sdb__archive_wait_shipped(archive, log.end_lsn, deadline_ns, NULL);
 }
 

@@ -116,8 +116,8 @@ START_TEST(a_spooled_commit_can_be_dropped_during_its_read)
 }
 END_TEST
 
-/* There is one thread, so a loop that waited for the lock would hang. */
-START_TEST(the_worker_applies_a_commit_if_the_commit_lock_is_taken)
+/* The loop runs on this thread, so it would deadlock if it took the lock. */
+START_TEST(a_commit_waits_for_the_worker_and_not_on_the_loop)
 {
     struct host *leader = &hosts[0];
     struct node_worker *worker;
@@ -128,16 +128,20 @@ START_TEST(the_worker_applies_a_commit_if_the_commit_lock_is_taken)
     OK(host_put(leader, 0, 10));
     sdb__netsim_run(network, NET_SECOND);
     worker = &leader->node->apply_worker;
+    const uint64_t usual_delay_ns = worker->max_delay_ns;
+
     worker->max_delay_ns = 1000000000 * NET_SECOND;
-    OK(host_put(leader, 1, 10)); /* without the worker */
-    host_begin_put(leader, 2, 10, &write);
     ck_assert_int_eq(pthread_mutex_lock(&leader->db->commit_lock), 0);
-    RUN_UNTIL(worker->first != NULL);
+    host_begin_put(leader, 2, 10, &write);
+    sdb__netsim_run(network, 10 * NET_MS);
     ck_assert_int_eq(pthread_mutex_unlock(&leader->db->commit_lock), 0);
     ck_assert(!write.is_done && !host_has(leader, 2));
+    if (_i) IS(outcome_await(&write), SDB_BUSY); /* the worker stays away for too long */
+    worker->max_delay_ns = usual_delay_ns;
     sdb__timer_start(leader->loop, &worker->timer, 0);
-    OK(outcome_await(&write));
-    ck_assert(host_has(leader, 2));
+    if (_i) OK(host_put(leader, 3, 10));
+    else OK(outcome_await(&write));
+    ck_assert(host_has(leader, 2) == !_i);
 }
 END_TEST
 
@@ -158,10 +162,9 @@ START_TEST(only_a_leader_checks_its_quorum_during_an_apply)
     cluster_form(3);
     sdb__netsim_run(network, NET_SECOND);
     OK(await_quorum_check(follower));
-    leader->node->apply.foreign_index = UINT64_MAX; /* every commit goes to the worker */
+    host_begin_put(leader, 1, 10, &write); /* the worker proposes it, and then hangs */
     leader->node->apply_worker.max_delay_ns = 1000000000 * NET_SECOND;
     follower->node->apply_worker.max_delay_ns = 1000000000 * NET_SECOND;
-    host_begin_put(leader, 1, 10, &write);
     RUN_UNTIL(leader->node->apply.job.is_active);
     sdb__node_read_barrier(leader->node, outcome_begin(&read));
     sdb__node_check_quorum(follower->node, outcome_begin(&follower_check));
@@ -181,5 +184,5 @@ void add_wait_cases(TCase *cases)
     tcase_add_test(cases, an_unreadable_log_fails_a_backup_and_stops_a_leader);
     tcase_add_test(cases, a_window_does_not_return_a_replaced_entry);
     tcase_add_test(cases, a_spooled_commit_can_be_dropped_during_its_read);
-    tcase_add_test(cases, the_worker_applies_a_commit_if_the_commit_lock_is_taken);
+    tcase_add_loop_test(cases, a_commit_waits_for_the_worker_and_not_on_the_loop, 0, 2);
 }

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_range_passing.c: compares random commits that delete long ranges with a model.
+ * test_long_ranges.c: compares random commits that delete long ranges with a model.
  *
  * Each commit stores its round. A second thread increments counters, and checks that its snapshots
  * hold exactly the keys of the round that they see.
  */
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "index/kv/txn/large_commit.h"
 #include "tests/index/kv/kv_fixture.h"
 
 enum { KEYS = 8000, KEY_BYTES = 16, VALUE_BYTES = 600, EXTENT_BYTES = 5000, ROUNDS = 6 };
@@ -86,9 +85,12 @@ static void *write_and_read(void *context)
         increment(txn, small);
         MUST(sdb_txn_commit(txn));
         increments++;
-        txn = db->unapplied.commit && !below(&seed, 3) ? atomic_exchange(&old_reader, NULL) : NULL;
-        if (!txn && !below(&seed, 6)) MUST(sdb_txn_begin(db, SDB_TXN_READ, &txn));
-        if (txn) compare_and_end(txn, below(&seed, KEYS - 8), 8);
+        do { /* a commit would wait for a large one, so only reads go on meanwhile */
+            txn = db_has_large_commit(db) && !below(&seed, 3) ? atomic_exchange(&old_reader, NULL)
+                                                              : NULL;
+            if (!txn && !below(&seed, 6)) MUST(sdb_txn_begin(db, SDB_TXN_READ, &txn));
+            if (txn) compare_and_end(txn, below(&seed, KEYS - 8), 8);
+        } while (db_has_large_commit(db));
     }
     return NULL;
 }
@@ -145,7 +147,6 @@ static void delete_ranges(sdb_txn *txn, struct entry *entries, unsigned *seed, i
 static void run_round(unsigned round, unsigned *seed, int variant)
 {
     sdb_txn *txn = kv_begin(db, variant & BATCH ? SDB_TXN_BATCH : SDB_TXN_WRITE);
-    const uint64_t large_commits = db->unapplied.rounds;
     struct entry *entries = memcpy(model[round], model[round - 1], sizeof *model);
 
     increment(txn, rounds);
@@ -156,7 +157,6 @@ static void run_round(unsigned round, unsigned *seed, int variant)
         old_reader = kv_begin(db, SDB_TXN_READ);
     }
     OK(sdb_txn_commit(txn));
-    ck_assert_uint_eq(db->unapplied.rounds - large_commits, round % 2 == 0);
     txn = atomic_exchange(&old_reader, NULL);
     if (txn) compare_and_end(txn, 0, KEYS);
     compare_and_end(kv_begin(db, SDB_TXN_READ), 0, KEYS);
@@ -240,7 +240,7 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("range passing");
+    Suite *suite = suite_create("long ranges");
     TCase *tcase = tcase_create("model");
 
     tcase_set_timeout(tcase, 120);
