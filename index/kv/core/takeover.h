@@ -26,7 +26,7 @@ void sdb__share_unpin(sdb_db *db);
  * themselves while this process is stopped.
  */
 void sdb__share_note_role(sdb_db *db);
-/* SDB_BUSY if the handle is such a guest, and its owner is still stopped. For any handle. */
+/* For any handle. If it reads beside a stopped owner, waits for that, or returns SDB_BUSY. */
 SDB_MUST_USE sdb_status sdb__share_admit_writer(sdb_db *db);
 /* Whether a transaction of a writing handle reads the file in that way, and so cannot commit. */
 bool sdb__txn_bypasses_owner(const sdb_txn *txn);

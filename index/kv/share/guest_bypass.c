@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * guest_bypass.c: a writing guest whose owner is stopped, and has a role that cannot be taken over.
+ * guest_bypass.c: a writing guest whose owner is stopped, and cannot be deposed.
  *
- * The guest *bypasses* that owner: it opens a reader's engine, as a read-only guest would. That
- * serves its write transactions as readers, and refuses whatever would change the file. A probe
+ * The guest *bypasses* that owner: it opens a reader's engine, as a read-only guest would. A probe
  * waits in the owner's socket, and the bypass ends when that is answered or the owner has gone.
+ *
+ * If the owner has a role in replication, that engine serves write transactions as readers, and
+ * refuses whatever would change the file. Otherwise the owner is inside a call, such as a commit,
+ * and writers wait for it until their timeout.
  */
 #include <assert.h>
 #include <errno.h>
@@ -34,7 +37,10 @@ static bool owner_is_back(struct guest *guest, int wait_ms)
         return true;
     if (guest->probe.fd < 0) sdb__guest_probe(guest, &link, &guest->probe);
     input = (struct pollfd){guest->probe.fd, POLLIN, 0};
-    return poll(&input, 1, wait_ms) > 0;
+    if (link.pid) guest->silent_pid = link.pid;
+    /* It may have run just long enough to leave its call. */
+    return poll(&input, 1, wait_ms) > 0 ||
+           (wait_ms && sdb__board_depose(&guest->member, &link.address));
 }
 
 void sdb__guest_begin_bypass(struct guest *guest)
@@ -67,19 +73,34 @@ bool sdb__guest_retry_owner(struct guest *guest, int wait_ms)
     return is_over;
 }
 
-static sdb_status fail_owner_stopped(const sdb_db *db)
+static sdb_status fail_owner_stopped(const struct guest *guest)
 {
+    if (!guest->member.silent_has_role) return sdb__guest_fail_timeout(guest, guest->silent_pid);
     (void)FAIL(SDB_BUSY, "%s can only be read: the process that owns it is stopped, and no other "
-               "can take its role in replication; continue or end that process", db->path);
+               "can take its role in replication; continue or end that process", guest->db->path);
     return sdb__status_system(ETIMEDOUT, SDB_BUSY);
+}
+
+/* Beside an owner with a role, a writer waits only in case that has just continued. */
+static unsigned writer_wait_ms(const struct guest *guest)
+{
+    return guest->member.silent_has_role ? CHANNEL_SLICE_MS : sdb__guest_timeout(guest);
+}
+
+static sdb_status await_owner(struct guest *guest, unsigned wait_ms)
+{
+    bool is_over = sdb__guest_retry_owner(guest, 0);
+
+    for (unsigned ms = 0; !is_over && ms < wait_ms; ms += CHANNEL_SLICE_MS)
+        is_over = sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS);
+    return is_over ? SDB_OK : fail_owner_stopped(guest);
 }
 
 sdb_status sdb__share_admit_writer(sdb_db *db)
 {
     struct guest *guest = db->guest;
 
-    return !guest || !guest->is_bypassing || sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS)
-               ? SDB_OK : fail_owner_stopped(db);
+    return guest && guest->is_bypassing ? await_owner(guest, writer_wait_ms(guest)) : SDB_OK;
 }
 
 bool sdb__txn_bypasses_owner(const sdb_txn *txn)
@@ -93,21 +114,18 @@ static unsigned bypass_wait_ms(const struct call *call)
     switch (*call->out->buffer.data) {
     case REQUEST_RECEIPT: return sdb__guest_timeout(call->guest);
     case REQUEST_NUMBER: return 0;
-    default: return CHANNEL_SLICE_MS; /* for an owner that has only just continued */
+    default: return writer_wait_ms(call->guest);
     }
 }
 
 sdb_status sdb__call_refused_in_bypass(struct call *call)
 {
     struct guest *guest = call->guest;
-    const unsigned wait_ms = call->limit_ns ? 0 : bypass_wait_ms(call);
-    bool is_over = sdb__guest_retry_owner(guest, 0);
+    const sdb_status status = await_owner(guest, call->limit_ns ? 0 : bypass_wait_ms(call));
 
-    for (unsigned ms = 0; !is_over && ms < wait_ms; ms += CHANNEL_SLICE_MS)
-        is_over = sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS);
     call->has_reply = false; /* so its transaction is still open */
-    call->is_lost = is_over && !call->txn;
-    if (!is_over) return fail_owner_stopped(guest->db);
+    call->is_lost = status == SDB_OK && !call->txn;
+    TRY(status);
     return FAIL(SDB_CONFLICT, "the process that owns %s was stopped during this transaction: "
                 "retry it", guest->db->path);
 }

@@ -9,6 +9,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
 
 enum { ATTEMPTS_MAX = 1000 }; /* owners that may come and go during one call */
@@ -314,6 +315,11 @@ sdb_status sdb__call_run_directly(struct call *call)
         call->needs_channel = !is_bound && call->limit_ns && !guest->is_connected;
         if (call->needs_channel) return SDB_BUSY;
         if (!is_bound && !call->limit_ns) TRY(sdb__guest_connect(guest));
+        if (call->begins_writer && !call->limit_ns && guest->is_bypassing &&
+            !guest->member.silent_has_role) { /* in the bypass, it could not commit later */
+            TRY(sdb__share_admit_writer(guest->db));
+            continue;
+        }
         if (!is_bound) call->epoch = atomic_load(&guest->epoch);
         put_u32(call->out->buffer.data + REQUEST_TXN, txn ? txn->remote.id : 0);
         call->is_lost = call->is_sent = false;

@@ -35,6 +35,7 @@ static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, unsigne
         sdb__wire_put(call.out, remote->ticket ? remote->ticket->board_id : board ? board->id : 0);
     }
     call.takes_ticket = true;
+    call.begins_writer = flags != SDB_TXN_READ;
     status = sdb__call_run(&call);
     if (status == SDB_OK) {
         sdb__ticket_drop(db->guest, remote->ticket);

@@ -211,17 +211,25 @@ bool sdb__board_find_owner(const struct member *member, int fd, struct address *
     return false;
 }
 
-bool sdb__board_give_up_on(struct member *member, const struct address *owner)
+bool sdb__board_depose(struct member *member, const struct address *owner)
 {
     struct seat *seat = seat_of(member, owner);
 
-    if (!seat || !sdb__board_is_coherent(member->fd)) return false;
-    if (member->db->readonly || seat->has_role) {
-        member->silent_token = owner->token;
-        return true;
-    }
+    if (!seat || seat->has_role || member->db->readonly || !sdb__board_is_coherent(member->fd))
+        return false;
     member->board->has_deposed = true;
     return sdb__write_lease_revoke(&seat->lease);
+}
+
+bool sdb__board_give_up_on(struct member *member, const struct address *owner)
+{
+    const struct seat *seat = seat_of(member, owner);
+
+    if (!seat || !sdb__board_is_coherent(member->fd)) return false;
+    if (sdb__board_depose(member, owner)) return true;
+    member->silent_has_role = seat->has_role;
+    member->silent_token = owner->token;
+    return true;
 }
 
 static const char *takeover_obstacle(const struct seat *seat, uint32_t traits)

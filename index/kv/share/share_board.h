@@ -119,6 +119,7 @@ struct member {
     struct descriptor file;
     uint64_t inode;
     _Atomic uint64_t silent_token; /* of an owner that this handle ignores */
+    _Atomic bool silent_has_role;  /* of the last such owner, in replication */
 };
 
 /* ---- share_board.c. `path` is the database's. An int result is 0 or an errno. ---- */
@@ -139,10 +140,9 @@ bool sdb__board_has_others(sdb_db *db);
 bool sdb__board_is_deposed(const struct member *member, const struct address *owner);
 /* Finds the lowest seat that was not deposed, other than that of `fd`. */
 bool sdb__board_find_owner(const struct member *member, int fd, struct address *out);
-/*
- * Deposes an owner that does not respond. Ignores it instead if it has a role, or if the member is
- * read-only. False: wait.
- */
+/* False if the owner has a role or is in a section of its lease, or if the member is read-only. */
+bool sdb__board_depose(struct member *member, const struct address *owner);
+/* Deposes an owner that does not respond, or else ignores it. False: neither is possible. */
 bool sdb__board_give_up_on(struct member *member, const struct address *owner);
 /* Deposes an owner, also one that responds, for a handle with these traits. SDB_END: wait. */
 SDB_MUST_USE sdb_status sdb__board_take_over(struct member *member, const struct address *owner,

@@ -70,6 +70,7 @@ struct guest {
     sdb_db *hosted;   /* the engine that this guest has opened by taking over, or NULL */
     char *owner_path; /* by which the last owner knew the file; its log is beside that name */
     _Atomic bool is_bypassing; /* `hosted` only reads, beside a stopped owner (guest_bypass.c) */
+    _Atomic pid_t silent_pid;  /* of that owner, for messages */
     struct descriptor probe;   /* that this owner answers when it continues */
 
     pthread_mutex_t mutex;
@@ -108,6 +109,7 @@ struct call {
     bool is_commit;
     bool is_final;            /* like a commit, it does not resume its transaction */
     bool takes_ticket;
+    bool begins_writer; /* or resumes one */
     struct commit_options *with; /* of a commit that prepares */
     struct no_wait *no_wait;  /* that also applies to an engine in this process, or NULL */
     uint64_t limit_ns;        /* if not 0, it waits only this long, and never connects */
@@ -124,7 +126,7 @@ struct call {
     bool by_reader;    /* it was served by an engine that only reads */
     bool is_lost;      /* the session ended before there was a reply */
     bool is_in_doubt;  /* and the commit may have been made */
-    bool has_prepared; /* with->fn was called, */
+    bool has_prepared; /* with->confirm was called, */
     sdb_status prepared; /* and returned this */
 };
 

@@ -234,7 +234,7 @@ static sdb_status find_role(sdb_db *db, struct guest *guest)
         sdb__board_find(&guest->member, db->real_path);
         if (sdb__guest_sees_owner(guest, &owner)) {
             if (!deposes_owner) status = become_guest(db, guest);
-            else (void)sdb__board_give_up_on(&guest->member, &owner);
+            else (void)sdb__board_depose(&guest->member, &owner);
         }
         if (status == SDB_END) status = become_host(db, guest);
         if (status != SDB_END) return status;

@@ -146,13 +146,16 @@ static void expect_copy(const char *key, const char *value)
 
 START_TEST(reads_do_not_wait_and_see_the_state_before)
 {
+    uint64_t count;
+
     open_scene(_i);
     start_large_commit();
     expect_copy(FIRST_KEY, "old");
     scene.old = kv_begin(scene.db, SDB_TXN_READ);
     kv_expect_in(scene.old, scene.big, FIRST_KEY, "old");
     kv_expect_in(scene.old, scene.big, "k000001", NULL);
-    ck_assert_uint_eq(count_big(scene.old), 2);
+    OK(sdb_count(scene.old, scene.big, &(sdb_range){.prefix = TEXT("k00000")}, &count));
+    ck_assert_uint_eq(count, 1);
     finish_large_commit();
     expect_copy(FIRST_KEY, "large");
     kv_expect_in(scene.old, scene.big, LAST_KEY, "old");

@@ -15,12 +15,13 @@ static struct scene {
     sdb_txn *old, *large;
     pthread_t thread;
     sdb_status status;
-    atomic_bool lacks_memory;
+    atomic_bool lacks_memory; /* under commit_lock */
 } scene;
 
 static void *resize(void *context, void *memory, size_t size)
 {
-    if (!memory && scene.lacks_memory) return NULL;
+    if (!memory && scene.lacks_memory && sdb__mutex_may_be_held(&scene.held->db->commit_lock))
+        return NULL;
     return slow_resize(context, memory, size);
 }
 

@@ -186,6 +186,41 @@ START_TEST(stopped_owner_gives_a_timeout_with_its_pid)
 }
 END_TEST
 
+static void *continue_owner_later(void *owner)
+{
+    sdb__clock_sleep_ns(800 * SDB_MS_NS); /* so that the writer has begun to wait */
+    (void)kill(*(pid_t *)owner, SIGCONT);
+    return NULL;
+}
+
+START_TEST(readers_pass_an_owner_that_is_stopped_in_a_call_and_writers_wait)
+{
+    pid_t owner = start_owner_in_a_call(BEFORE_LOG);
+    sdb_db *db = open_with_operator(), *newcomer;
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_txn *old = kv_begin(db, SDB_TXN_READ);
+    pthread_t thread;
+
+    sdb_share_set_timeout(db, 1);
+    IS(append_in_txn(db, keyspace), SDB_BUSY);
+    ck_assert_int_eq(waitpid(owner, NULL, WUNTRACED), owner);
+    kv_expect_in(old, keyspace, "k", "0");
+    kv_expect(keyspace, "k", "0");
+    newcomer = open_with_operator();
+    kv_expect(kv_keyspace(newcomer, "k"), "k", "0");
+    sdb_share_set_timeout(db, 100000);
+    ck_assert_int_eq(pthread_create(&thread, NULL, continue_owner_later, &owner), 0);
+    OK(append_in_txn(db, keyspace));
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    kv_expect(kv_keyspace(newcomer, "k"), "k", "01");
+    kv_expect_in(old, keyspace, "k", "0");
+    sdb_txn_abort(old);
+    end_owner(owner);
+    OK(sdb_close(newcomer));
+    OK(sdb_close(db));
+}
+END_TEST
+
 START_TEST(open_transactions_go_on)
 {
     const pid_t owner = start_owner(NEVER, 0);
@@ -268,6 +303,7 @@ TCase *share_process_case(void)
     tcase_add_loop_test(tcase, stopped_owner_gives_a_timeout_with_its_pid, 0,
                         (int)suite_count(1, 2));
     tcase_add_test(tcase, commit_is_in_doubt_while_a_full_disk_keeps_the_old_log);
+    tcase_add_test(tcase, readers_pass_an_owner_that_is_stopped_in_a_call_and_writers_wait);
     tcase_add_test(tcase, open_transactions_go_on);
     tcase_add_test(tcase, sql_rolls_back_and_goes_on_without_the_owner);
     tcase_add_test(tcase, forked_child_is_a_guest_and_holds_nothing_of_its_parent);
