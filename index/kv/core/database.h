@@ -250,6 +250,8 @@ struct sdb_db {
     _Atomic bool quiet;        /* it leaves no versions */
     _Atomic uint64_t large_commit;  /* holds commit_lock and may take long; 0: none does */
     _Atomic uint64_t large_commit_lsn; /* the end of the log before it */
+    uint64_t large_commit_start_ns;
+    _Atomic uint64_t last_large_end_ns, last_large_duration_ns; /* of the last one that has ended */
     _Atomic uint64_t last_multiple; /* the last commit that has several operations */
     const void *user;          /* the thread that began a transaction last; NULL: none has */
     _Atomic bool shared;       /* several threads have read */

@@ -3,7 +3,7 @@
  * maintenance.h: the key-value store's part in the background work of data models (index/model).
  *
  * A maintenance step is a transaction that reorganizes a model without changing its content. It
- * runs under the step lock, which is taken after merge_lock and before checkpoint_lock. A step must
+ * runs under the step lock, which is taken before checkpoint_lock and commit_lock. A step must
  * not make a user's transaction fail, so:
  *   - its commit does not count as a change for keyspace locks and serializable reads;
  *   - a commit that could fail for lack of memory for old versions takes the step lock, so that it

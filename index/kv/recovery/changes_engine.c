@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* changes_engine.c: what the engine does for change streams. changes.c has their reader. */
+#include <time.h>
+
 #include "engine/base/status.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/replicating.h"
@@ -66,12 +68,29 @@ static bool describe_log_before_large_commit(sdb_db *db, struct log_state *out)
     return atomic_load(&db->visible) < commit && db->large_commit == commit;
 }
 
+/* Gives up after a moment, because a large commit may take the lock first. */
+static bool lock_commits_briefly(sdb_db *db)
+{
+    enum { WAIT_NS = 2000000, NS_PER_SECOND = 1000000000 };
+    struct timespec deadline;
+
+    (void)clock_gettime(CLOCK_REALTIME, &deadline);
+    deadline.tv_nsec += WAIT_NS;
+    deadline.tv_sec += deadline.tv_nsec / NS_PER_SECOND;
+    deadline.tv_nsec %= NS_PER_SECOND;
+    return pthread_mutex_timedlock(&db->commit_lock, &deadline) == 0;
+}
+
 sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out)
 {
     out->size = sizeof *out;
     if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = awaits_commit, .result = out);
-    if (!awaits_commit && describe_log_before_large_commit(db, out)) return SDB_OK;
-    TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
+    if (awaits_commit || sdb__no_wait_of(db->pager)) {
+        TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
+    } else {
+        while (!lock_commits_briefly(db))
+            if (describe_log_before_large_commit(db, out)) return SDB_OK;
+    }
     describe_log(db, out);
     (void)pthread_mutex_unlock(&db->commit_lock);
     return SDB_OK;

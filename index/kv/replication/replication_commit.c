@@ -24,6 +24,7 @@ void sdb__replicated_adopt_record(struct commit *commit)
     assert(c->record.local_commit == commit->db->last_commit);
     (void)pthread_mutex_lock(&c->r->lock);
     c->r->record = c->record;
+    c->r->pieces += db_has_large_commit(commit->db); /* timeouts behind it start again */
     (void)pthread_mutex_unlock(&c->r->lock);
 }
 

@@ -114,7 +114,7 @@ struct sdb_replication {
     char hint[HINT_MAX + 1];
     uint64_t last_serial, finished_serial, pending_bytes; /* also under commit_lock */
     uint64_t abandoned_serial; /* the newest commit whose caller has stopped waiting */
-    uint64_t pieces;           /* applied entries of commits that have several */
+    uint64_t pieces;           /* applied entries of large commits, and of those with several */
     struct waiter_list waiters; /* in the order of their serials */
     char *transfer_folder;      /* NULL until it is needed */
 };

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <poll.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
@@ -27,7 +28,7 @@ bool sdb__guest_must_bypass(const struct guest *guest)
 }
 
 /* Under connect_mutex. */
-static bool owner_is_back(struct guest *guest, int wait_ms)
+static bool owner_is_back(struct guest *guest, bool may_depose)
 {
     struct link link = {.uses_socket_file = true};
     struct pollfd input;
@@ -39,15 +40,15 @@ static bool owner_is_back(struct guest *guest, int wait_ms)
     input = (struct pollfd){guest->probe.fd, POLLIN, 0};
     if (link.pid) guest->silent_pid = link.pid;
     /* It may have run just long enough to leave its call. */
-    return poll(&input, 1, wait_ms) > 0 ||
-           (wait_ms && sdb__board_depose(&guest->member, &link.address));
+    return poll(&input, 1, 0) > 0 ||
+           (may_depose && sdb__board_depose(&guest->member, &link.address));
 }
 
 void sdb__guest_begin_bypass(struct guest *guest)
 {
     assert(guest->hosted->host->is_reader && guest->probe.fd < 0);
     guest->is_bypassing = true;
-    (void)owner_is_back(guest, 0); /* which sends the probe */
+    (void)owner_is_back(guest, false); /* which sends the probe */
 }
 
 void sdb__guest_end_bypass(struct guest *guest)
@@ -58,14 +59,14 @@ void sdb__guest_end_bypass(struct guest *guest)
     sdb__rendezvous_close(&guest->probe);
 }
 
-bool sdb__guest_retry_owner(struct guest *guest, int wait_ms)
+bool sdb__guest_retry_owner(struct guest *guest, bool may_depose)
 {
     bool is_over;
 
     if (!sdb__no_wait_of(guest->db->pager)) (void)pthread_mutex_lock(&guest->connect_mutex);
     else if (pthread_mutex_trylock(&guest->connect_mutex) != 0) return false; /* another looks */
     is_over = !guest->is_bypassing || !guest->is_connected;
-    if (!is_over && owner_is_back(guest, wait_ms)) {
+    if (!is_over && owner_is_back(guest, may_depose)) {
         sdb__guest_disconnect(guest, guest->epoch);
         is_over = true;
     }
@@ -89,11 +90,13 @@ static unsigned writer_wait_ms(const struct guest *guest)
 
 static sdb_status await_owner(struct guest *guest, unsigned wait_ms)
 {
-    bool is_over = sdb__guest_retry_owner(guest, 0);
+    enum { PAUSE_MS = 5 };
 
-    for (unsigned ms = 0; !is_over && ms < wait_ms; ms += CHANNEL_SLICE_MS)
-        is_over = sdb__guest_retry_owner(guest, CHANNEL_SLICE_MS);
-    return is_over ? SDB_OK : fail_owner_stopped(guest);
+    for (uint64_t ms = 0; !sdb__guest_retry_owner(guest, ms >= CHANNEL_SLICE_MS); ms += PAUSE_MS) {
+        if (ms >= wait_ms) return fail_owner_stopped(guest);
+        sdb__clock_sleep_ns(PAUSE_MS * SDB_MS_NS);
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__share_admit_writer(sdb_db *db)

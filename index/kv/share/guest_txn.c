@@ -85,7 +85,7 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     txn->remote = (struct remote_txn){.failures = atomic_load(&db->guest->failures)};
     if (db->guest->spill_pager) txn->writes.pager = db->guest->spill_pager;
     if (like && !like->snapshot.is_remote) return SDB_OK;
-    if (txn->flags && db->guest->is_bypassing) (void)sdb__guest_retry_owner(db->guest, 0);
+    if (txn->flags && db->guest->is_bypassing) (void)sdb__guest_retry_owner(db->guest, false);
     if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
     if (like || !sdb__guest_begin_unserved(txn, &snapshot))
         TRY(open_remote(db, txn->flags, like, 0, &txn->remote, &snapshot));
@@ -394,7 +394,7 @@ static sdb_status commit_batch(sdb_db *db, struct sent_commit *c)
 sdb_status sdb__guest_commit(sdb_db *db, struct commit_options *options)
 {
     struct sent_commit c = {.txn = txn_of_snapshot(options->snapshot), .writes = options->writes,
-                       .durability = options->durability, .with = options};
+                            .durability = options->durability, .with = options};
 
     if (!c.durability) c.durability = db->options.durability;
     if (c.durability < SDB_DURABILITY_FULL || c.durability > SDB_DURABILITY_NONE)

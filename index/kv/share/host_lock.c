@@ -5,7 +5,7 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
 
-void sdb__session_count_commit(struct session *session)
+static void count_commit(struct session *session)
 {
     struct host *host = session->host;
 
@@ -20,7 +20,7 @@ void sdb__session_count_commit(struct session *session)
 void sdb__host_committed(struct host *host, struct session *session)
 {
     if (session) {
-        sdb__session_count_commit(session);
+        count_commit(session);
     } else {
         atomic_fetch_add_explicit(host->commits, 1, memory_order_release);
     }

@@ -179,7 +179,7 @@ bool sdb__guest_must_bypass(const struct guest *guest);
 void sdb__guest_begin_bypass(struct guest *guest);
 void sdb__guest_end_bypass(struct guest *guest);
 /* Disconnects from the reader's engine if the owner responds or has gone. False: it is stopped. */
-bool sdb__guest_retry_owner(struct guest *guest, int wait_ms);
+bool sdb__guest_retry_owner(struct guest *guest, bool may_depose);
 /* The status of a call that the reader's engine has refused. Sets is_lost if it can be repeated. */
 SDB_MUST_USE sdb_status sdb__call_refused_in_bypass(struct call *call);
 

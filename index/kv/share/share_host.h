@@ -218,7 +218,6 @@ void sdb__host_cache_value(struct request *r, sdb_keyspace *keyspace, struct byt
                            struct bytes value);
 
 /* ---- host_lock.c ---- */
-void sdb__session_count_commit(struct session *session);
 void sdb__host_fence(sdb_txn *txn);
 bool sdb__host_is_fenced(sdb_txn *txn);
 uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op,

@@ -88,7 +88,7 @@ enum {
     REPLY_COMMITTED = 1, /* whatever the status says */
     REPLY_PREPARED = 4,  /* an interim reply: the guest answers with one byte, 1 to commit */
     REPLY_HAS_PREPARED = 8, /* these two describe the database, in reply to REQUEST_BEGIN */
-    REPLY_IS_REPLICATED = 16,
+    REPLY_IS_REPLICATED = 16
 };
 
 enum {

@@ -19,6 +19,7 @@
  *
  * A failure before the record is appended changes nothing. A failure after it kills the handle and
  * returns SDB_IO, because memory may hold a part of the commit; recovery applies all or none of it.
+ * An owner that finds itself deposed after the append leaves that to its successor, too.
  * Log order, commit numbers and the order of each key's changes agree, since one lock fixes them.
  * A commit is visible before it is durable. Nothing that depends on it can become durable first,
  * because the log is in order (early lock release: DeWitt et al. 1984, Johnson et al. 2010).
@@ -65,9 +66,9 @@
  *   guest->catalog_mutex     a guest's copy of the list of keyspaces
  *   host->retire_mutex       an owner's change into a guest; the listener's two locks follow it
  *   reap_lock                one removal of expired values at a time
- *   merge_lock               one thread at a time compacts LSM keyspaces
  *   step lock                one maintenance step of a data model at a time (core/maintenance.h)
  *   apply_lock               of replication: one applied commit or change of role at a time
+ *   merge_lock               one thread at a time compacts LSM keyspaces
  *   checkpoint_lock          one checkpoint, backup or check at a time
  *   commit_lock              log order, changes to the trees and the catalog, a checkpoint's cut
  *   replication's lock       the position, and the threads that wait for pending commits
@@ -211,8 +212,8 @@ static void decide_on_versions(struct pipeline *p)
 {
     const struct commit *c = p->commit;
     const size_t max_unseen_ops = p->body.range_count ? LARGE_COMMIT_OPS : QUIET_MOST;
-    const bool expects_readers =
-        p->body.op_count > max_unseen_ops && !c->may_block_readers && c->db->shared;
+    const bool expects_readers = c->options->writes && c->options->writes->count > max_unseen_ops &&
+                                 !c->may_block_readers && c->db->shared;
 
     p->versions = sdb__snapshot_apply(c->db, expects_readers, c->keys) ? VERSIONS_KEPT
                                                                        : VERSIONS_SKIPPED;
@@ -379,8 +380,19 @@ void sdb__commit_note_large(sdb_db *db)
 {
     struct wal *wal = atomic_load(&db->wal);
 
+    if (db_has_large_commit(db)) return;
+    db->large_commit_start_ns = sdb__clock_now_ns();
     db->large_commit_lsn = wal ? sdb__wal_end(wal) : 0;
     db->large_commit = db->last_commit + 1;
+}
+
+static void end_large_commit(sdb_db *db)
+{
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    db->last_large_duration_ns = now_ns - db->large_commit_start_ns;
+    db->last_large_end_ns = now_ns;
+    db->large_commit = 0;
 }
 
 static sdb_status run_locked_stages(struct pipeline *p)
@@ -404,7 +416,7 @@ static sdb_status run_locked_stages(struct pipeline *p)
         status = apply(p);
     publish(p, status);
     if (must_announce) sdb__latest_announce(db->host);
-    if (db_has_large_commit(db)) db->large_commit = 0;
+    if (db_has_large_commit(db)) end_large_commit(db);
     return status;
 }
 

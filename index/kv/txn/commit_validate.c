@@ -162,8 +162,9 @@ static sdb_status validate_writes(struct validation *v, const struct write_set *
 sdb_status sdb__commit_validate(sdb_db *db, const struct write_set *w, const struct read_set *reads,
                                 const struct snapshot *snapshot, uint64_t *out_keys)
 {
-    struct validation v = {db, reads, snapshot, snapshot,
-                           .keys = w->count > FILTERED_KEYS_MAX ? UINT64_MAX : 0};
+    const bool has_any_key =
+        w->count > FILTERED_KEYS_MAX || (w->range_ops && !MUTANT(range_counts_as_one_key));
+    struct validation v = {db, reads, snapshot, snapshot, .keys = has_any_key ? UINT64_MAX : 0};
 
     ASSERT_HELD(&db->commit_lock);
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;

@@ -241,7 +241,7 @@ struct node_wait {
 /*
  * Commits a transaction without blocking, and ends it. If it returns SDB_OK, `done` follows with
  * the outcome. Otherwise there is no callback: it returns SDB_END if the transaction had no
- * changes, or an error. A transaction with a commit hook must have changes.
+ * changes, or an error. The transaction must have no commit hook.
  */
 sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait);
 

@@ -5,8 +5,11 @@
  * Validating a transaction takes the commit lock and may read the disk, so the apply worker does
  * that. The outcome comes from there too, when the entry is applied.
  */
+#include <assert.h>
+
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/txn_state.h"
 #include "services/cluster/node/node_state.h"
 
 static void on_outcome(void *context, sdb_status status)
@@ -62,6 +65,7 @@ static sdb_status refuse_commit(const struct raft_node *node, sdb_txn *txn)
 
 sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait)
 {
+    assert(!txn->hooks);
     if (!sdb__txn_has_changed(txn)) {
         TRY(sdb_txn_commit(txn));
         return SDB_END;

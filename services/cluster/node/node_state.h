@@ -87,6 +87,7 @@ struct node_apply {
     uint64_t partial_bytes; /* of the entries after it */
     uint64_t join_index;    /* the last entry that commits a transaction in pieces */
     uint64_t gathered_ns;   /* when the first item of `gathering` arrived */
+    uint64_t grace_until_ns; /* reads that a large apply has delayed may still wait until then */
     uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
 };
 

@@ -43,10 +43,13 @@ static void pass_reads(struct net_link *list, uint64_t ticket)
     }
 }
 
-/* How much longer than the request timeout a read may wait. */
+/* How much longer than its timeout a read may wait, during and just after a large apply. */
 static uint64_t read_grace_ns(const struct raft_node *node)
 {
-    return node->status.leader && sdb__node_is_applying_large(node) ? MAX_LARGE_APPLY_NS : 0;
+    const bool has_grace =
+        sdb__node_is_applying_large(node) || node_now_ns(node) < node->apply.grace_until_ns;
+
+    return node->status.leader && has_grace ? MAX_LARGE_APPLY_NS : 0;
 }
 
 /* A leader whose apply hangs can serve no request, so its checks must time out as its reads do. */
@@ -268,6 +271,8 @@ static void expire(struct raft_node *node, struct net_link *list, uint64_t grace
 
 void sdb__node_waits_expire(struct raft_node *node)
 {
+    if (!node->is_halted && sdb__node_is_applying_large(node))
+        node->apply.grace_until_ns = node_now_ns(node) + node->options.request_timeout_ms * NET_MS;
     expire(node, &node->reads, read_grace_ns(node));
     expire(node, &node->quorum_checks, read_grace_ns(node));
     expire(node, &node->changes, 0);

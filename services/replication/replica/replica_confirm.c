@@ -4,6 +4,7 @@
  *
  * A wait does not know its commit, so it waits for the newest one at the time that it arrives.
  */
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
@@ -85,6 +86,16 @@ void sdb__confirm_advance(struct replica_service *s)
     }
 }
 
+/* A replica must receive and apply a large commit before it confirms that one or any later one. */
+static uint64_t large_commit_allowance_ns(const sdb_db *db)
+{
+    enum { SLOWER = 4 }; /* how many times as long as here that may take */
+    const uint64_t until_ns = db->last_large_end_ns + SLOWER * db->last_large_duration_ns;
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    return until_ns > now_ns ? until_ns - now_ns : 0;
+}
+
 static bool enqueue(struct replica_service *s, struct durable_wait *wait, uint64_t sequence)
 {
     struct confirmation *c = s->last_confirmation;
@@ -97,7 +108,8 @@ static bool enqueue(struct replica_service *s, struct durable_wait *wait, uint64
     c = sdb__mem_alloc(s->server->allocator, sizeof *c);
     if (!c) return false;
     *c = (struct confirmation){NULL, wait, wait, sequence,
-                               sdb__loop_now_ns(s->server->loop) + s->timeout_ns};
+                               sdb__loop_now_ns(s->server->loop) + s->timeout_ns +
+                                   large_commit_allowance_ns(s->server->db)};
     *(s->last_confirmation ? &s->last_confirmation->next : &s->first_confirmation) = c;
     s->last_confirmation = c;
     return true;

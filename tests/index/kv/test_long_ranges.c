@@ -238,6 +238,50 @@ START_TEST(a_copy_finds_a_key_that_is_put_back_after_its_range_is_deleted)
 }
 END_TEST
 
+static void *copy_both_until_done(void *unused)
+{
+    while (!is_done) {
+        uint64_t before, after;
+        size_t size;
+
+        /* Both keys are deleted together, and come back together with a higher number. */
+        if (sdb_get_copy(big, TEXT("k"), &before, sizeof before, &size) != SDB_OK) continue;
+        while (!is_done && sdb_get_copy(big, TEXT("k"), &before, sizeof before, &size) == SDB_OK)
+            continue;
+        if (!is_done && sdb_get_copy(small, TEXT("k"), &after, sizeof after, &size) == SDB_OK)
+            ck_assert_uint_gt(after, before);
+    }
+    return unused;
+}
+
+/* No snapshot is open, so the deletions keep no versions. */
+START_TEST(a_copy_sees_all_range_deletions_of_a_commit_or_none)
+{
+    struct io *io = kv_disk(1);
+    const sdb_options options = kv_options(4096);
+    pthread_t thread;
+
+    db = kv_open(io, &options);
+    big = kv_keyspace(db, "big");
+    small = kv_keyspace(db, "small");
+    is_done = false;
+    ck_assert_int_eq(pthread_create(&thread, NULL, copy_both_until_done, NULL), 0);
+    for (uint64_t i = 0; i < 4000; i++) {
+        sdb_txn *txn;
+
+        MUST(sdb_txn_begin(db, SDB_TXN_BATCH, &txn));
+        for (sdb_keyspace *k = big; k; k = k == big ? small : NULL)
+            MUST(i % 2 ? sdb_del_range(txn, k, NULL)
+                       : sdb_put(txn, k, TEXT("k"), (sdb_slice){&i, sizeof i}));
+        MUST(sdb_txn_commit(txn));
+    }
+    is_done = true;
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("long ranges");
@@ -249,6 +293,7 @@ int main(void)
     tcase = tcase_create("copy");
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, a_copy_finds_a_key_that_is_put_back_after_its_range_is_deleted);
+    tcase_add_test(tcase, a_copy_sees_all_range_deletions_of_a_commit_or_none);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
