@@ -131,7 +131,9 @@ bool sdb__node_is_handing_over(const struct raft_node *node)
 {
     const struct node_wait *wait;
 
-    if (link_is_alone(&node->changes)) return false;
+    /* Commits that were accepted before are proposed first. */
+    if (link_is_alone(&node->changes) || (node->commit_job.is_active && node->status.is_writable))
+        return false;
     wait = wait_of(node->changes.next);
     return wait->kind >= WAIT_TO_TRANSFER || wait->id == node->status.id;
 }
