@@ -355,7 +355,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
     struct replay what = {.folders = {db->old_log.folder, NULL}, .identity = {.log_id = log_id},
                           .from_lsn = superblock->lsn, .until_lsn = UINT64_MAX,
-                          .until_commit = UINT64_MAX, .until_ms = UINT64_MAX};
+                          .until_commit = sdb__share_replay_limit(db), .until_ms = UINT64_MAX};
     uint64_t begun = sdb__clock_now_ns();
     struct pager_stats pager;
     bool is_discarded;
@@ -373,7 +373,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
     is_discarded = (status == SDB_NOTFOUND || status == SDB_CORRUPT) &&
                    (db->options.flags & SDB_OPEN_DISCARD_LOG) && !what.failed;
     if (status != SDB_OK && !is_discarded) return log_trouble(db, status);
-    if (is_discarded || what.reached) sdb__history_end(db);
+    if (is_discarded || (what.reached && db->log_until)) sdb__history_end(db);
     if (what.end_lsn > what.from_lsn && !MUTANT(recovered_log_forgotten)) db->history = log_id;
     db->old_log.id = log_id;
     if (!db->recovers_in_memory) TRY(sdb__recover_archive(db));

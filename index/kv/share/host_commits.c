@@ -110,6 +110,20 @@ sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn)
     return host_is_deposed(db->host) ? sdb__share_fail_deposed(db) : SDB_OK;
 }
 
+void sdb__host_note_visible(sdb_db *db)
+{
+    const struct host *host = db->host;
+
+    if (host->board && !host_is_deposed(host))
+        (void)raise_counter(&host->board->seats[host->address.seat].shown,
+                            sdb__snapshot_visible(db) + 1);
+}
+
+uint64_t sdb__share_replay_limit(const sdb_db *db)
+{
+    return db->host && db->host->ignored_shown ? db->host->ignored_shown - 1 : UINT64_MAX;
+}
+
 void sdb__host_finished(sdb_db *db, uint64_t lsn)
 {
     struct host *host = db->host;
@@ -169,6 +183,7 @@ void sdb__share_recovered(sdb_db *db)
         if (shared->claim_commit > commit) shared->claim_commit = commit;
         if (shared->user_commit > commit) shared->user_commit = commit;
     }
+    board->seats[db->host->address.seat].shown = commit + 1;
     board->logged = commit;
     board->last_txn = commit;
     board->last_counted = commit;

@@ -45,7 +45,8 @@ static bool reader_is_outdated(struct host *host)
     const uint64_t now_ns = sdb__clock_now_ns();
     struct address owner;
 
-    if (host->ignored_token && board_progress(host_board(host)) != host->ignored_progress)
+    if (host->ignored_token && (board_progress(host_board(host)) != host->ignored_progress ||
+                                host->ignored_seat->shown != host->ignored_shown))
         return true;
     if (now_ns < host->current_until_ns || MUTANT(reader_never_looks_for_writers)) return false;
     if ((sdb__board_find_owner(host->member, host->fd, &owner) &&

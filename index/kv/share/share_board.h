@@ -29,6 +29,7 @@ struct seat {
     _Atomic uint64_t token; /* of the process whose lease that is; 0: none */
     _Atomic uint32_t has_role; /* that no other process can take, so it is never deposed */
     _Atomic uint32_t traits;   /* SEAT_ flags */
+    _Atomic uint64_t shown;    /* 1 + the last commit that it has published; 0 while it opens */
 };
 
 /* What a transaction has besides its snapshot, and keeps under the next owner. */

@@ -110,6 +110,8 @@ struct host {
     _Atomic uint64_t current_until_ns; /* these four are a reader's */
     uint64_t file_stamp;
     uint64_t ignored_token, ignored_progress; /* of an owner that did not respond, or 0 */
+    const struct seat *ignored_seat;          /* of that owner, */
+    uint64_t ignored_shown;                   /* and its `shown` when this engine was opened */
 
     struct read_cache *_Atomic cache; /* NULL before the first guest */
     struct descriptor cache_memory;

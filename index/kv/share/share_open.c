@@ -150,6 +150,7 @@ static int become_owner(struct host *host)
     /* One section stays open while the engine is being opened. The token is set last. */
     host->board->seats[own->seat].lease.gate = (uint64_t)tag << LEASE_TAG_SHIFT | 1;
     host->board->seats[own->seat].has_role = false;
+    host->board->seats[own->seat].shown = 0;
     host->board->seats[own->seat].traits = traits_of(db);
     host->board->seats[own->seat].token = own->token;
     host->commits = &host->board->commits;
@@ -172,6 +173,8 @@ static int become_reader(struct host *host)
         if (owner.token != host->member->silent_token) return EAGAIN;
         host->ignored_token = silent_owner = owner.token;
         host->ignored_progress = board_progress(host_board(host));
+        host->ignored_seat = &host_board(host)->seats[owner.seat];
+        host->ignored_shown = host->ignored_seat->shown;
     }
     host->has_had_guests = host_board(host) != NULL;
     host->is_reader = true;

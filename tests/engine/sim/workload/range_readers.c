@@ -18,13 +18,6 @@ struct snapshot_view {
     const struct version *versions[RANGES_MAX]; /* those that it has read */
 };
 
-/* Beside a stopped owner, a read-only handle reads the log, and so may be ahead of all others. */
-static void note_sighting(const struct client *client, struct range *range, uint32_t number)
-{
-    if (reads_may_lag || !client->is_readonly || !(world->faults & FAULT_PROCESS))
-        range_mark_seen(range, number);
-}
-
 /* ---- snapshots ---- */
 
 static bool read_head(struct snapshot_view *s, unsigned number, struct range_view *out_view)
@@ -48,7 +41,7 @@ static bool read_head(struct snapshot_view *s, unsigned number, struct range_vie
         sim_fail("%s: a snapshot had version %u of range %u, and now has %u", s->client->name,
                  s->versions[number]->number, number, version->number);
     s->versions[number] = version;
-    if (s->client->is_live) note_sighting(s->client, range, version->number);
+    if (s->client->is_live) range_mark_seen(range, version->number);
     *out_view = (struct range_view){s->model, s->client, s->txn, keyspace, number, version->entries,
                                     s->time_ms};
     return true;
@@ -183,7 +176,7 @@ static void judge_point_read(struct worker *worker, const struct point_read *rea
     if (judge_read(worker->client, "a read without a transaction", status) < 0) return;
     for (uint32_t number = floor; number < range->count; number++) {
         if (!could_give(range->chain[number], read, status == SDB_OK ? &value : NULL)) continue;
-        note_sighting(worker->client, range, number);
+        range_mark_seen(range, number);
         return;
     }
     sim_fail(
