@@ -74,6 +74,10 @@ for archive in "$compat"/releases/*/files.tar.xz; do
     done
 done
 
+mkdir "$work/staged" && cd "$work/staged" && tar -xJf "$compat/staged_log.tar.xz" || exit 1
+is "$("$sdb" kv count staged.sdb big) $("$sdb" kv get staged.sdb small after)" "16384 2" \
+    "0.3.0: a commit that continues after the early end of two log segments is recovered"
+
 mkdir "$work/next" && cd "$work/next" && cp "$compat"/*.sql . || exit 1
 ok "the generator works with this version" "$tool" generate crashed
 ok "and its database is recovered with the full contents" prints crashed.txt list crashed
