@@ -477,6 +477,8 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
 
             /* The next owner removes this log, and gives its own segments the same names. */
             if (status != SDB_OK && !is_guest && db_is_guest(c->db)) continue;
+            /* Another thread may still be turning the handle into a guest. */
+            if (status != SDB_OK && !is_guest && sdb__share_is_deposed(c->db)) status = SDB_END;
             if (status != SDB_END) return status;
         }
         TRY(sdb__db_alive(c->db));

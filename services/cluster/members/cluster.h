@@ -51,6 +51,7 @@ struct cluster {
     bool is_new; /* this start has bootstrapped, joined or recovered */
     bool may_be_duplicate; /* cluster.bootstrap is on, and has created this cluster */
     struct peer_connection *seed_check; /* asks whether cluster.join names another cluster */
+    unsigned seed_refusals;
 
     struct wait_list barriers; /* of this turn; they share one barrier of the node */
     struct net_task barrier_task;

@@ -222,6 +222,9 @@ static void format_client_url(const struct cluster *cluster, char out_url[NODE_C
                    cluster->server->tls ? "https" : "http", sdb__address_format(&address, text));
 }
 
+static void check_seed(struct cluster *cluster);
+
+/* A node that stops in a handshake closes the connection just like one that refuses it. */
 static void after_seed_check(void *context, struct net_stream *stream, enum peer_loss loss,
                              const char *reason)
 {
@@ -231,6 +234,10 @@ static void after_seed_check(void *context, struct net_stream *stream, enum peer
     cluster->seed_check = NULL;
     if (stream) sdb__stream_abort(stream);
     if (stream || loss != PEER_REJECTED) return;
+    if (++cluster->seed_refusals < NODE_FINAL_REFUSALS) {
+        check_seed(cluster);
+        return;
+    }
     (void)snprintf(message, sizeof message, "this database is already a member of a cluster, and "
                    "--join was refused: %s. Join with a new file, or leave out --join to stay in "
                    "the old cluster", reason);

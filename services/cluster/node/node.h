@@ -222,6 +222,8 @@ struct request_table *sdb__node_requests(struct raft_node *node);
 sdb_raft *sdb__node_raft(struct raft_node *node);
 sdb_status sdb__node_read_entry(struct raft_node *node, uint64_t index, sdb_raft_entry *out_entry);
 
+enum { NODE_FINAL_REFUSALS = 3 }; /* connections that a seed must refuse before that is believed */
+
 /* Operations that wait */
 
 /* The caller owns the memory, sets the first two fields, and keeps it until `done` is called. */

@@ -18,7 +18,7 @@
 #include "engine/base/status.h"
 #include "services/cluster/node/node_state.h"
 
-enum { DUPLICATE_ELECTIONS = 2, FINAL_REFUSALS = 3 };
+enum { DUPLICATE_ELECTIONS = 2 };
 
 static void send_record(struct raft_node *node, const struct peer_node *to,
                         struct node_message message, const struct member_record *record)
@@ -76,7 +76,7 @@ void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const c
 {
     note_problem(node, reason);
     node->join.refusals = loss == PEER_REJECTED ? node->join.refusals + 1 : 0;
-    if (node->join.refusals >= (MUTANT(join_ends_at_one_close) ? 1 : FINAL_REFUSALS) &&
+    if (node->join.refusals >= (MUTANT(join_ends_at_one_close) ? 1 : NODE_FINAL_REFUSALS) &&
         node->join.seed_count == 1)
         sdb__node_end(node, NODE_FAILED, FAIL(SDB_DENIED, "cannot join the cluster: %s", reason));
 }
