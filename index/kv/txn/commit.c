@@ -2,58 +2,73 @@
 /*
  * commit.c: the commit pipeline. Every change to a database's content goes through it.
  *
+ * TERMS
+ *
+ * Of the processes that share a file, the *owner* runs the engine, and the others are *guests*.
+ * db->host is the owner's side of that. A guest may *depose* an owner that is stopped. An *extent*
+ * holds a large value outside the tree, and a *frame* holds a page in the cache. A *merge* is the
+ * operation of sdb_merge. A *version* is an old value that is kept for snapshots. To *flush* the
+ * log is to hand it to the operating system; to *sync* it is to wait for the disk. A *killed*
+ * handle refuses all calls. A MUTANT is a deliberate bug for tests, and is otherwise false.
+ *
  * STAGES
  *
  *   admit     Waits while the log is full or compaction is behind. Writes large values to extents,
  *             and reads the pages that will probably be needed.
- *   -- kind->enter, then commit_lock --
+ *   -- kind->enter takes any outer lock; then commit_lock is taken --
  *   validate  kind->validate looks for conflicts and computes the results of merges. The stage then
  *             reads the leaves that will change, so that a damaged page refuses the commit, and
- *             reserves cache frames. The transaction's own snapshot is closed.
- *   log       options->confirm has the last chance to refuse. The record is appended to the log's
- *             buffer, which gives the commit its number and its LSN.
+ *             reserves frames. The transaction's own snapshot is closed.
+ *   log       options->confirm is the caller's last chance to refuse. The commit is appended to the
+ *             log's buffer with the number db->last_commit + 1. Its LSN is its end in the log.
  *   apply     The trees change in the cache. Old values become versions if a reader may need them.
  *   publish   New snapshots see the commit, and kind->published is called.
- *   -- commit_lock is released, then kind->leave --
+ *   -- commit_lock is released; then kind->leave --
  *   sync      Flushes or syncs the log, as the durability asks. Concurrent commits share one sync.
  *
- * A failure before the record is appended changes nothing. A failure after it kills the handle and
- * returns SDB_IO, because memory may hold a part of the commit; recovery applies all or none of it.
- * An owner that finds itself deposed after the append leaves that to its successor, too.
+ * A failure before the append changes no content. A failure after it kills the handle, because
+ * memory may hold a part of the commit; recovery applies all or none of it. SDB_IO from any stage
+ * kills the handle too. An owner that finds itself deposed after the append applies nothing, and
+ * its successor's recovery decides the outcome.
+ *
  * Log order, commit numbers and the order of each key's changes agree, since one lock fixes them.
- * A commit is visible before it is durable. Nothing that depends on it can become durable first,
- * because the log is in order (early lock release: DeWitt et al. 1984, Johnson et al. 2010).
+ * A commit is visible before this log is synced. Nothing that depends on it can become durable
+ * first, because the log is in order (early lock release: DeWitt et al. 1984, Johnson et al. 2010).
  *
  * KINDS
  *
  * commit_route.c takes a transaction's commit (struct commit_options) to the right place.
  *
- *   local     The process that owns the file runs the stages on the caller's thread.
- *   guest     A process that does not own the file runs no stage. It sends its write set and read
- *             set to the owner, which holds its snapshot. A thread of the owner adds a receipt to
- *             the write set and runs a local commit, whose `confirm` checks that the guest has not
- *             withdrawn it. The reply follows the sync stage. If there is none, the guest asks the
- *             next owner for the receipt (share/guest_txn.c, share/host_write.c).
+ *   local     The owner runs the stages on the caller's thread.
+ *   guest     A guest runs no stage, and holds none of the engine's locks. It sends its write set
+ *             and read set to the owner, which holds its snapshot. The owner's sdb-guest thread
+ *             adds a *receipt*, a put of a number that is unique to this commit, and runs a local
+ *             commit. Its `confirm` fails if the guest has stopped waiting. The reply follows the
+ *             sync stage. If the owner dies first, the guest looks for the receipt under the next
+ *             one, and sends the commit again if it is not there (share/README.md).
  *   prepared  Each phase of a two-phase commit is a commit of its own: the first stores the changes
  *             and the second makes them. Validation observes its locks in between (prepared/).
  *   primary   A database with read replicas validates as a local commit does, and also encodes the
  *             commit as entries. `published` hands them to the replicas' senders.
- *   entry     A Raft leader does not run the pipeline for a transaction. It validates under
- *             commit_lock, against applied and pending commits, hands the entries to Raft, and
- *             waits without a lock. Once a majority has them, each member, the leader too, decodes
- *             them and runs all stages. That run checks no conflicts, and its sync stage only
- *             flushes, because Raft's log is durable. On the leader, `published` ends the wait. A
- *             read replica applies its primary's entries in the same way.
- *   record    A commit that stores only the state of replication.
- *
- * The last three are in replication/, and each of their commits also stores the member's position.
+ *   entry     A commit in a Raft cluster has two parts. First the caller's thread, on the leader,
+ *             only validates it under commit_lock, hands its entries to Raft, and waits without a
+ *             lock. It is now *pending*: a transaction that conflicts with it waits for its outcome
+ *             and then fails. Second, when a majority has the entries on disk, the apply thread of
+ *             each member decodes them and runs all stages under apply_lock. That run checks no
+ *             conflicts, and does not wait for a sync. On the leader, `published` wakes the caller.
+ *             If the leader is replaced first, the caller gets SDB_BUSY when the commit is known to
+ *             be lost, or SDB_IN_DOUBT at its timeout. A read replica does only the second part.
+ *   record    A commit that changes no content, only the *record* of a member's place in the
+ *             replicated history. Primary and entry commits store that record too (replication/).
  *
  * LARGE COMMITS
  *
  * A commit holds commit_lock until it is published, whatever its size, so other commits wait.
  * Readers take no such lock. They see the state before it, through the versions that it keeps.
- * It keeps none while no snapshot is open, and new snapshots then wait for it. That is done only
- * if it is short, or if no other thread or process has used the database (core/snapshot.c).
+ *
+ * If no snapshot is open, a commit may skip the versions, and new snapshots then wait for it. It
+ * does so if it has few operations, if no other thread or process has used the database
+ * (db->shared), or if it installs a replica's copy of the whole database (may_block_readers).
  *
  * LOCKS
  *
@@ -205,8 +220,8 @@ static sdb_status validate(struct pipeline *p)
 }
 
 /*
- * If the commit skips versions, no snapshot opens until sdb__snapshot_publish. The limit is higher
- * with a range deletion, which must visit every key to keep versions, and otherwise visits none.
+ * If the commit skips versions, no snapshot opens until sdb__snapshot_publish. It may have more
+ * operations if it deletes a range, because to keep versions it must visit every key of that.
  */
 static void decide_on_versions(struct pipeline *p)
 {
@@ -281,7 +296,7 @@ static sdb_status apply_set(struct pipeline *p, struct write_set *w, uint64_t nu
     return status == SDB_END ? apply_in_order(p, w, extents, number) : status;
 }
 
-/* Lookups by name must not see the keyspaces that the commit creates or drops before it is seen. */
+/* Until the commit is published, lookups by name ignore the keyspaces that it creates or drops. */
 static void hide_catalog_changes(sdb_db *db, uint64_t number)
 {
     (void)pthread_mutex_lock(&db->keyspace_lock);
@@ -421,7 +436,7 @@ static sdb_status run_locked_stages(struct pipeline *p)
     return status;
 }
 
-/* Pages that are read under the lock hold up other commits, so admit then reads ahead. */
+/* Pages that are read under the lock hold up other commits, so later ones then read ahead. */
 static sdb_status lock_and_run(struct pipeline *p)
 {
     sdb_db *db = p->commit->db;
