@@ -122,6 +122,9 @@ bool sdb__share_stay_local(sdb_db *db);
 
 /* ---- state that data models share between handles ----------------------------------------- */
 
+/* The value of a counter that this handle cannot see: any number may be in use. */
+#define COUNTER_UNKNOWN (UINT64_C(1) << 60)
+
 enum counter_op {
     COUNTER_ADD,   /* adds `a` */
     COUNTER_RAISE, /* to at least `a` */

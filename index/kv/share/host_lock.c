@@ -128,9 +128,8 @@ uint64_t sdb__keyspace_counter(sdb_keyspace *keyspace, unsigned which, enum coun
     _Atomic uint64_t *own = &keyspace->counters[which], *counter;
     uint64_t before = a;
 
-    /* A follower does not see the leader's counters, so any number may be in use. */
-    if (op == COUNTER_ADD && !a && atomic_load(&keyspace->db->is_follower))
-        return UINT64_C(1) << 60;
+    /* A follower does not see the leader's counters. */
+    if (op == COUNTER_ADD && !a && atomic_load(&keyspace->db->is_follower)) return COUNTER_UNKNOWN;
     counter = board_counter(keyspace, which, a || b);
     if (!counter) counter = own;
     if (op == COUNTER_ADD && !a) return atomic_load(counter);

@@ -112,7 +112,7 @@ static sdb_status ask_counter(const sdb_keyspace *keyspace, struct counting c, u
     if (status == SDB_OK) *out_before = sdb__wire_get(&call.in, UINT64_MAX);
     TRY(sdb__call_end(&call, status));
     if (!call.by_reader && !keyspace->db->readonly) return SDB_OK;
-    if (c.op == COUNTER_ADD && c.a) (void)raise_counter(&call.guest->own_ids_epoch, call.epoch);
+    if (c.op != COUNTER_SWAP && c.a) (void)raise_counter(&call.guest->own_ids_epoch, call.epoch);
     return SDB_END;
 }
 
@@ -126,6 +126,8 @@ uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
         if (status == SDB_OK || sdb__no_wait_check(db->pager) != SDB_OK) return before;
+        if (status == SDB_END && op == COUNTER_ADD && !a && !db->readonly)
+            return COUNTER_UNKNOWN; /* it bypasses the owner */
         if (status == SDB_END) /* it cannot raise the owner's to what is stored */
             (void)sdb__keyspace_counter(keyspace, which, COUNTER_RAISE, before, 0);
         else if (status != SDB_NOTFOUND) /* nothing can be committed to a dropped keyspace */
