@@ -141,7 +141,7 @@ static inline sdb_status search_tables(struct lsm *lsm, struct lsm_search *s, st
 /* Asks the trees of an LSM keyspace, from the newest on, until one says something. */
 static sdb_status search(struct lsm *lsm, struct reading *r)
 {
-    struct lsm_view *view = sdb__lsm_enter(lsm, r->snapshot);
+    struct lsm_view *view = sdb__lsm_enter(lsm, r->copy ? NULL : r->snapshot); /* see copy_lsm */
     struct lsm_search s = lsm_search_of(view, r->key);
     sdb_status status;
 
@@ -440,7 +440,7 @@ sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
 /*
  * The same from an LSM keyspace, without a snapshot, for which others would have to keep versions.
  * That needs one where values may be in two places, while ranges are cut out of trees, and if the
- * view that had the moment has gone, for nobody knew of this reader.
+ * newest view is too new. An older view is no use: the one for this reader's commit may be gone.
  */
 static sdb_status copy_lsm(struct copying *c)
 {
