@@ -141,7 +141,8 @@ static inline sdb_status search_tables(struct lsm *lsm, struct lsm_search *s, st
 /* Asks the trees of an LSM keyspace, from the newest on, until one says something. */
 static sdb_status search(struct lsm *lsm, struct reading *r)
 {
-    struct lsm_view *view = sdb__lsm_enter(lsm, r->copy ? NULL : r->snapshot); /* see copy_lsm */
+    const bool needs_newest = r->copy && !MUTANT(copy_from_older_view); /* see copy_lsm */
+    struct lsm_view *view = sdb__lsm_enter(lsm, needs_newest ? NULL : r->snapshot);
     struct lsm_search s = lsm_search_of(view, r->key);
     sdb_status status;
 
