@@ -173,6 +173,16 @@ static bool watch_host(const struct listener *l, struct host *host)
     return host->watch > 0 || errno == ENOENT;
 }
 
+/* A deposed owner stays reachable until there is a next one, to pass on an unnamed board. */
+static bool needs_socket_file(const struct host *host)
+{
+    struct address next;
+
+    if (!host->has_place) return false;
+    if (host_is_deposed(host) && sdb__board_find_owner(host->member, host->fd, &next)) return false;
+    return sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_WANTS_SOCKET, 0);
+}
+
 /* Creates the socket files that are wanted, and accepts their guests. */
 static void tend_socket_files(struct listener *l)
 {
@@ -184,8 +194,7 @@ static void tend_socket_files(struct listener *l)
     (void)!read(l->notify.fd, events, sizeof events);
     for (struct host *host = hosts; host; host = host->next) {
         are_watched &= watch_host(l, host);
-        if (host->has_place && !host_is_deposed(host) &&
-            sdb__file_lock_conflicts(host->fd, F_WRLCK, LOCKS_WANTS_SOCKET, 0)) {
+        if (needs_socket_file(host)) {
             create_descriptor(&l->socket_files, epoll_create1, EPOLL_CLOEXEC);
             if (l->socket_files.fd >= 0 && sdb__socket_file_listen(host) &&
                 epoll_ctl(l->socket_files.fd, EPOLL_CTL_ADD, host->socket.fd,
