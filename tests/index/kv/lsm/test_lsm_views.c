@@ -37,7 +37,9 @@ START_TEST(a_copy_does_not_use_the_view_of_an_older_snapshot)
     OK(sdb_put_expiring(NULL, space, TEXT("expiring"), TEXT("value"), UINT32_MAX));
     put_and_merge(TEXT("key"), TEXT("old"));
     OK(sdb_txn_begin(db, SDB_TXN_READ, &old_reader));
-    put_and_merge(TEXT("other"), TEXT("value"));
+    /* The old reader's view shares the memtables of the next two puts. */
+    put_and_merge(TEXT("other"), TEXT("first"));
+    put_and_merge(TEXT("other"), TEXT("second"));
     put_and_merge(TEXT("key"), TEXT("new"));
 
     sdb__db_set_clock(db, clock_that_merges);
