@@ -225,7 +225,7 @@ void sdb__snapshot_await(sdb_db *db, uint32_t keyspace, struct bytes key)
     if (atomic_load_explicit(&db->visible, memory_order_acquire) >= applying) return;
     keys = sdb__snapshot_key(keyspace, key);
     for (unsigned round = 0; is_pending(db, applying, keys); round++) {
-        if (round == SPINS) atomic_store_explicit(&db->shared, true, memory_order_relaxed);
+        if (round == SPINS) db_expect_readers(db);
         if (round >= YIELDS)
             sdb__clock_sleep_ns(PAUSE_NS); /* for deleted ranges, or what was spilled */
         else if (round >= SPINS)

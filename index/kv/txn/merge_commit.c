@@ -62,25 +62,21 @@ static struct state *state_of(struct skip_node *node)
     return (struct state *)(void *)((char *)node + skip_node_size(node->levels));
 }
 
+struct op_visitor {
+    struct resolving *r;
+    op_fn fn;
+};
+
+static sdb_status visit_unless_superseded(void *context, const struct kv_op *op)
+{
+    const struct op_visitor *visitor = context;
+
+    return op->superseded ? SDB_OK : visitor->fn(visitor->r, op);
+}
+
 static sdb_status each_op(struct resolving *r, const struct write_set *w, op_fn fn)
 {
-    struct write_walk walk = {.w = w};
-    sdb_status status;
-    uint8_t *at;
-    size_t size;
-
-    while ((status = sdb__writes_next(&walk, &at, &size)) == SDB_OK) {
-        const uint8_t *end = at + size;
-        struct kv_op op;
-
-        while (at < end && status == SDB_OK) {
-            at += sdb__op_read(at, end, &op);
-            if (!op.superseded) status = fn(r, &op);
-        }
-        if (status != SDB_OK) break;
-    }
-    sdb__writes_walk_done(&walk);
-    return status == SDB_END ? SDB_OK : status;
+    return sdb__commit_each_op(w, visit_unless_superseded, &(struct op_visitor){r, fn});
 }
 
 /* Makes a state for each key that is merged into. */

@@ -77,7 +77,7 @@ static sdb_txn *txn_take(sdb_db *db, bool reads)
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
     if (db->user != &me && !maintenance_in_step(&db->maintenance)) {
-        if (db->user) atomic_store_explicit(&db->shared, true, memory_order_relaxed);
+        if (db->user) db_expect_readers(db);
         db->user = &me;
     }
     txn = db->idle_txns;
