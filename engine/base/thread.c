@@ -11,7 +11,7 @@
 
 #include "engine/base/status.h"
 
-static _Thread_local bool is_internal, is_low_priority;
+static _Thread_local bool is_internal, is_low_priority, must_not_wait;
 
 /* Returns 0 or an errno. */
 static int create_with_stack(pthread_t *out_thread, size_t stack_bytes,
@@ -69,6 +69,46 @@ sdb_status sdb__thread_fail(const char *purpose)
                "pids.max) or on address space (ulimit -v) has been reached", purpose);
     return sdb__status_system(EAGAIN, SDB_NOMEM);
 }
+
+bool sdb__thread_forbid_waits(bool is_forbidden)
+{
+    const bool was_forbidden = must_not_wait;
+
+    must_not_wait = is_forbidden;
+    return was_forbidden;
+}
+
+/* TEMPORARY-BEGIN */
+#include <execinfo.h>
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+bool sdb__thread_may_wait(void)
+{
+    static _Thread_local unsigned long seen[512], count;
+    const char *path = must_not_wait ? getenv("SDB_WAIT_LOG") : NULL;
+    void *frames[12];
+    unsigned long hash = 0;
+    FILE *file;
+    int n;
+
+    if (!path) return true;
+    n = backtrace(frames, 12);
+    for (int i = 0; i < n; i++) hash = hash * 31 + (unsigned long)frames[i];
+    for (unsigned long i = 0; i < count; i++) if (seen[i] == hash) return true;
+    if (count == 512 || !(file = fopen(path, "a"))) return true;
+    seen[count++] = hash;
+    for (int i = 1; i < n; i++) {
+        Dl_info d;
+
+        if (dladdr(frames[i], &d))
+            fprintf(file, "%s+%lx ", d.dli_fname, (unsigned long)((char *)frames[i] - (char *)d.dli_fbase - 1));
+    }
+    fputs("\n", file);
+    fclose(file);
+    return true;
+}
+/* TEMPORARY-END */
 
 bool sdb__thread_is_internal(void)
 {

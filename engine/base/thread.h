@@ -34,6 +34,13 @@ bool sdb__thread_gives_way(void);
  */
 void sdb__thread_introduce(const char *name, bool gives_way);
 
+/*
+ * Marks the calling thread as an event loop, or ends that, and returns the previous state. It only
+ * feeds assertions: each storage call that can wait asserts sdb__thread_may_wait.
+ */
+bool sdb__thread_forbid_waits(bool is_forbidden);
+bool sdb__thread_may_wait(void);
+
 /* Makes a condition for sdb__cond_wait_until. False: the system has none left. */
 bool sdb__cond_init(pthread_cond_t *cond);
 /* pthread_cond_wait. False: the deadline, of sdb__clock_now_ns, has come. */

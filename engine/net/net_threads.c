@@ -109,6 +109,7 @@ static void *serve_connections(void *context)
     sdb_status status = SDB_OK;
 
     sdb__thread_introduce("sdb-io", false);
+    (void)sdb__thread_forbid_waits(true);
     sdb__loop_relock(poller);
     while (status == SDB_OK && !loop->are_threads_stopping)
         status = sdb__loop_run_turn(loop, NET_FOREVER);

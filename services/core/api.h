@@ -5,9 +5,8 @@
  * Before a handler runs, the core has checked Host, Origin, the token, its role and scope, the
  * request rate and the names of the query parameters, and has read the body.
  *
- * A handler's reads fail instead of waiting (loop_reads.h). It reports that like any failure, with
- * a function of this header; the core then sends no reply, and calls it again when the data is
- * there. So it must read before it changes anything. An admin route other than GET waits instead.
+ * A handler runs on the loop, and so does not use the database itself. It passes the request to
+ * sdb__api_read, sdb__api_write or api_job.h.
  */
 #ifndef SDB_SERVICES_CORE_API_H
 #define SDB_SERVICES_CORE_API_H
@@ -16,6 +15,7 @@
 #include "engine/text/text_writer.h"
 #include "services/core/auth.h"
 #include "services/core/durable.h"
+#include "services/core/reads.h"
 
 #define CONTENT_JSON "application/json"
 
@@ -102,12 +102,22 @@ struct route {
 
     size_t max_body; /* if it is not 0, it lowers the setting max_body */
     /*
-     * Optional, for a public route: checks the client before the body is read, on each node that
-     * the request passes. SDB_LIMIT is a 429. SDB_DENIED is a 401, but a follower first asks again
-     * after a read barrier.
+     * Optional, for a public route: checks the client before the body is read, on a reader of each
+     * node that the request passes. SDB_LIMIT is a 429. SDB_DENIED is a 401, but a follower first
+     * asks again after a read barrier.
      */
     sdb_status (*admit)(struct api_request *request);
     struct route_scope scope;
+};
+
+/* What a request waits for. Only after a reroute does it return to an earlier stage. */
+enum request_stage {
+    STAGE_ADMISSION,   /* the check of its token, or route.admit */
+    STAGE_READMISSION, /* a read barrier, and then route.admit again */
+    STAGE_BODY,
+    STAGE_LEADER,  /* the replicator, which forwards it or dispatches it again */
+    STAGE_BARRIER, /* a read barrier, and on a follower then another check of its token */
+    STAGE_HANDLER
 };
 
 /* Valid until `http` is finished. A worker thread may read it. */
@@ -120,18 +130,20 @@ struct api_request {
     sdb_slice captures[ROUTE_MAX_CAPTURES]; /* decoded and NUL-terminated; they may contain NUL */
     const char *idempotency_key;            /* NULL without one, or if the role cannot write */
     bool is_forwarded;                      /* by another node of the cluster */
-    int http_status; /* the `fn` of sdb__api_write may set it, for its reply or its failure */
+    int http_status; /* the `fn` of a read or write may set it, for its reply or its failure */
     uint64_t forward_deadline_ns; /* for the replicator; 0 at first */
 
     /* For a handler that finishes later. `revoked` is called if the token is revoked meanwhile. */
     void *user;
     void (*revoked)(struct api_request *request);
-    struct durable_wait wait; /* free for the handler's use */
+    struct durable_wait wait; /* these two are free for the handler's use */
+    struct server_read read;
 
     struct api_request *previous, *next; /* private from here on */
     struct route_entry *entry;
     uint64_t epoch; /* of the leadership, when the handler was called */
-    bool is_revoked, needs_leader, has_waited_for_token;
+    enum request_stage stage;
+    bool is_revoked, needs_leader;
 };
 
 /* Each of these finishes the request. */
@@ -153,6 +165,13 @@ void sdb__api_error(struct api_request *request, int http_status, sdb_status sta
  */
 void sdb__api_fail(struct api_request *request, sdb_status status);
 
+/*
+ * Runs `fn` on a reader (reads.h) in a read transaction, and replies with the route's status and
+ * content type and what `fn` wrote to `out`, or with the error.
+ */
+void sdb__api_read(struct api_request *request,
+                   sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
+                                    struct text_writer *out));
 /*
  * Runs `fn` as a write of write_batch.h, and replies when it has committed: with the route's status
  * and content type and what `fn` wrote to `out`, which is empty at each attempt, or with the error.

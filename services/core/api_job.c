@@ -15,7 +15,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
-#include "services/core/loop_reads.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -351,15 +350,10 @@ static bool must_reroute(const struct running_job *running)
            (running->needs_leader || sdb__api_lost_leader(running->request));
 }
 
-static void reply_to_job(void *context)
+static void reply_to_job(struct running_job *running)
 {
-    struct running_job *running = context;
-
-    if (running->status == SDB_END && running->job.before_reply) {
-        sdb__reads_try(running->job.server, running);
+    if (running->status == SDB_END && running->job.before_reply)
         running->job.before_reply(&running->job);
-        if (sdb__reads_postpone(running->job.server, reply_to_job, running)) return;
-    }
     running->request->revoked = NULL;
     if (running->status == SDB_END)
         reply_with_success(running);

@@ -37,7 +37,7 @@ struct api_job {
     const char *content_encoding; /* of a reply that is not streamed */
     bool has_committed;    /* outside `connection`: the reply waits until that is durable */
     const char *prepare_id; /* sdb__api_job_transaction prepares under it, and does not commit */
-    /* Runs on the loop before a successful reply, in attempts until one is not void. */
+    /* Runs on the loop before a successful reply. */
     void (*before_reply)(struct api_job *job);
     char error_members[64]; /* added to an error object; starts with a comma */
 };

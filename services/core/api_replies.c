@@ -66,11 +66,6 @@ static void reply_without_memory(struct api_request *request, int http_status)
 
 void sdb__api_reply(struct api_request *request, int http_status, struct text_writer *json)
 {
-    if ((http_status >= 400 || request->route->method[0] == 'G') &&
-        sdb__api_withholds_reply(request)) {
-        writer_done(json);
-        return;
-    }
     write_text(json, "\n");
     if (http_status == 503) (void)sdb__http_add_header(request->http, "Retry-After", "1");
     if (json->failed)
@@ -112,7 +107,6 @@ void sdb__api_fail(struct api_request *request, sdb_status status)
 
 void sdb__api_refuse_credentials(struct api_request *request, const char *message)
 {
-    if (sdb__api_withholds_reply(request)) return;
     (void)sdb__http_add_header(request->http, "WWW-Authenticate", "Bearer realm=\"sdb\"");
     sdb__api_error(request, 401, SDB_DENIED, "%s", message);
 }

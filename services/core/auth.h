@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_CORE_AUTH_H
 #define SDB_SERVICES_CORE_AUTH_H
 
-#include "services/core/service.h"
+#include "services/core/durable.h"
 #include "services/core/token_scope.h"
 
 struct credential {
@@ -18,28 +18,39 @@ static inline struct credential auth_anonymous(const sdb_server *server)
     return (struct credential){.role = server->requires_auth ? SDB_ROLE_NONE : SDB_ROLE_ADMIN};
 }
 
-/*
- * Checks a token in constant time. SDB_DENIED: it is unknown, expired or revoked; that is counted
- * and logged with the peer's address. Other errors come from reading the database. With
- * authentication off, any text is an admin's.
- */
-sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
-                           const struct net_address *peer, struct credential *out_credential);
+/* The result of a check that has to wait. It is passed to wait->done later, on the loop. */
+#define AUTH_PENDING SDB_END
+#define AUTH_NO_QUORUM \
+    "cannot check the credentials, because this node is still joining or cannot reach a majority"
 
-/* Any thread. Reads the token's scope, which is empty without one. SDB_DENIED: it is gone. */
+/*
+ * Checks a token in constant time, and sets *out_credential. It returns the result if the token's
+ * record is cached, and otherwise AUTH_PENDING; the last two arguments must then stay valid. A
+ * follower that does not know the token asks again after a read barrier.
+ *
+ * SDB_DENIED: the token is unknown, expired or revoked; that is counted and logged with the peer's
+ * address. Every message may be shown to the client. Without authentication any text is an admin's.
+ */
+sdb_status sdb__auth_check(sdb_server *server, sdb_slice token, const struct net_address *peer,
+                           struct credential *out_credential, struct durable_wait *wait);
+/* The same for a credential from earlier: SDB_DENIED if the local database lacks its token. */
+sdb_status sdb__auth_confirm(sdb_server *server, struct credential credential,
+                             struct durable_wait *wait);
+
+/* Not on the loop. Reads the token's scope, which is empty without one. SDB_DENIED: it is gone. */
 sdb_status sdb__auth_scope(const sdb_server *server, struct credential credential,
                            struct token_scope *out_scope);
-/* Any thread. sdb__auth_scope and then sdb__scope_check. */
+/* Not on the loop. sdb__auth_scope and then sdb__scope_check. */
 sdb_status sdb__auth_require(const sdb_server *server, struct credential credential,
                              struct scope_need need);
-
-/* Whether the local database has a token with this id. */
-bool sdb__auth_knows(sdb_server *server, uint64_t token_id);
 /*
- * True if the text looks like a token that this follower may not have received yet. It should then
- * be checked after a read barrier.
+ * The same two for the loop, after a check or confirmation of the token. They use the scope that it
+ * has found, and fail with SDB_DENIED once service.revoked has been called for the token.
  */
-bool sdb__auth_may_lag(sdb_server *server, const char *text, size_t size);
+sdb_status sdb__auth_cached_scope(const sdb_server *server, struct credential credential,
+                                  struct token_scope *out_scope);
+sdb_status sdb__auth_cached_require(const sdb_server *server, struct credential credential,
+                                    struct scope_need need);
 
 /*
  * Creates an admin token and its file, unless authentication is off, there are tokens, or this
@@ -53,9 +64,9 @@ sdb_status sdb__auth_create_first_token(sdb_server *server);
  */
 uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential);
 
-/* Notifies the services of revoked tokens, in slices of 1 ms. It also runs twice a second. */
+/* Starts a search for revoked tokens, which notifies the services. It also runs twice a second. */
 void sdb__auth_sweep(sdb_server *server);
-/* The same for a token that is known to be revoked. It needs no read, and so is never postponed. */
+/* Notifies the services at once of a token that is known to be revoked. */
 void sdb__auth_note_revoked(sdb_server *server, const char *id);
 
 #endif

@@ -18,8 +18,7 @@ bool sdb__fence_is_requested(const struct http_request *http);
 
 /*
  * Applies the headers to a write transaction, with the functions of sdb/fence.h. SDB_DENIED means a
- * stale token. An external token creates FENCES_KEYSPACE if needed, so on the loop's thread the
- * caller must have done that.
+ * stale token. An external token creates FENCES_KEYSPACE if needed.
  */
 sdb_status sdb__fence_check_request(const struct http_request *http, sdb_txn *txn);
 

@@ -13,6 +13,7 @@ struct job {
     void (*done)(void *context); /* afterwards on the loop's thread; may free or resubmit the job */
     void *context;
     sdb_server *server; /* private from here on */
+    struct job_pool *pool;
     struct job *next;
     struct net_task completion;
 };

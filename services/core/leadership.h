@@ -6,8 +6,7 @@
  * applies this header to HTTP routes (see the flags in api.h), so most handlers never call it.
  *
  * Three rules hold for every service:
- *   - The loop thread never makes a blocking commit, which includes creating a keyspace. It uses
- *     write_batch.h. Workers may block.
+ *   - The loop never commits, which includes creating a keyspace. It uses write_batch.h or a job.
  *   - `start` does not write, because there may be no leader yet.
  *   - Background work that writes runs only between the two calls of service.leadership.
  */

@@ -32,7 +32,9 @@ static inline void metric_add(struct metric *metric, int64_t amount)
 void sdb__metric_write(struct text_writer *out, enum metric_type type, const char *name,
                        const char *help, uint64_t value);
 
-/* Writes the metrics of the core, the database and all services. */
-void sdb__metrics_write_all(sdb_server *server, struct text_writer *out);
+/* Writes the metrics that the core and the services keep in memory. */
+void sdb__metrics_write_loop(sdb_server *server, struct text_writer *out);
+/* On a reader: writes the others. */
+void sdb__metrics_write_stored(sdb_server *server, struct text_writer *out);
 
 #endif

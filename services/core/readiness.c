@@ -17,9 +17,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "engine/base/status.h"
+#include "index/kv/core/sharing.h"
 #include "services/cluster/node/node.h"
 #include "services/core/jobs.h"
-#include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -78,7 +79,42 @@ static void probe_disk(void *context)
                                            lacks_disk_space(path, min_free);
 }
 
+/* ---- the owner of the file, on a reader --------------------------------------------------- */
+
+static sdb_status probe_owner(void *context)
+{
+    const sdb_server *server = context;
+    sdb_txn *txn = NULL;
+
+    TRY(sdb_txn_begin(server->db, SDB_TXN_READ, &txn));
+    sdb_txn_abort(txn);
+    return SDB_OK;
+}
+
 /* ---- on the loop -------------------------------------------------------------------------- */
+
+static void after_owner_probe(void *context, sdb_status status)
+{
+    struct readiness *readiness = &((sdb_server *)context)->parts->readiness;
+
+    readiness->owner_status = status;
+    if (status != SDB_OK)
+        (void)snprintf(readiness->owner_error, sizeof readiness->owner_error, "%s", sdb_errmsg());
+}
+
+sdb_status sdb__database_check(sdb_server *server)
+{
+    struct readiness *readiness = &server->parts->readiness;
+
+    TRY(sdb__db_alive(server->db));
+    if (db_is_guest(server->db) && !read_is_running(&readiness->owner_probe)) {
+        readiness->owner_probe =
+            (struct server_read){.run = probe_owner, .done = after_owner_probe, .context = server};
+        sdb__read_submit(server, &readiness->owner_probe);
+    }
+    if (readiness->owner_status == SDB_OK) return SDB_OK;
+    return FAIL(readiness->owner_status, "%s", readiness->owner_error);
+}
 
 static const char *find_unready_reason(sdb_server *server)
 {

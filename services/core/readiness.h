@@ -18,4 +18,10 @@ void sdb__readiness_add(sdb_server *server, const char *(*check)(void *context),
 /* The handler of GET /ready. */
 void sdb__readiness_handle(struct api_request *request);
 
+/*
+ * Fails if the database handle is unusable. It does not wait: a guest starts a probe of its owner,
+ * and reports the result of the previous one.
+ */
+sdb_status sdb__database_check(sdb_server *server);
+
 #endif

@@ -5,11 +5,11 @@
  * A request is forwarded at most one hop. If it reaches a node that is not the leader, the reply is
  * 421, and the node that has the client's connection tries again.
  */
-#include "engine/base/mutant.h"
+#include <assert.h>
+
 #include "engine/base/status.h"
 #include "engine/net/loop_threads.h"
 #include "engine/net/url.h"
-#include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 #include "services/core/sharded.h"
 
@@ -39,6 +39,7 @@ void sdb__api_reroute(struct api_request *request)
 {
     const struct leadership *leadership = &request->server->parts->leadership;
 
+    request->stage = STAGE_LEADER;
     request->needs_leader = true;
     request->user = NULL;
     request->revoked = NULL;
@@ -74,84 +75,40 @@ static bool is_intercepted(struct api_request *request)
            sharding->intercept(sharding->context, request);
 }
 
-bool sdb__api_withholds_reply(struct api_request *request)
-{
-    struct loop_reads *reads = &request->server->parts->reads;
-
-    if (reads->request != request || !sdb__reads_are_void() || MUTANT(void_attempt_is_answered))
-        return false;
-    reads->request = NULL;
-    return true;
-}
-
-/* The request may have been freed, unless its reply was withheld. */
-void sdb__api_try(struct api_request *request, void (*step)(struct api_request *request),
-                  void (*retry)(void *request))
-{
-    sdb_server *server = request->server;
-    struct loop_reads *reads = &server->parts->reads;
-    struct api_request *outer = reads->request;
-    bool is_withheld;
-
-    reads->request = request;
-    sdb__reads_try(server, request);
-    step(request);
-    is_withheld = !reads->request;
-    reads->request = outer;
-    if (!is_withheld) sdb__reads_finish(server);
-    else if (!sdb__reads_postpone(server, retry, request)) sdb__api_fail(request, SDB_NOMEM);
-}
-
-static void dispatch_after_fetch(void *context)
-{
-    struct api_request *request = context;
-
-    request->user = NULL;
-    request->revoked = NULL;
-    sdb__api_dispatch(request);
-}
-
-/* A change of a node's role or of the membership has several steps, which must not be repeated. */
-static bool is_repeatable(const struct route *route)
-{
-    return route->method[0] == 'G' || route->role != SDB_ROLE_ADMIN ||
-           !(route->flags & (ROUTE_LOCAL | ROUTE_LEADER));
-}
-
 static void run_handler(struct api_request *request)
 {
     sdb__loop_label_callback(request->server->loop, request->route->path);
+    request->stage = STAGE_HANDLER;
     request->epoch = request->server->parts->leadership.epoch;
     if (request->is_revoked)
         sdb__api_refuse_credentials(request, "the token was revoked");
-    else if (is_repeatable(request->route))
-        sdb__api_try(request, request->route->handle, dispatch_after_fetch);
     else
         request->route->handle(request);
 }
 
-/* On a follower, the token was checked against data that may have lacked its revocation. */
-static void run_after_barrier(void *context)
+static void after_token_check(void *context, sdb_status status)
 {
     struct api_request *request = context;
-    sdb_server *server = request->server;
 
-    if (belongs_elsewhere(request)) {
-        sdb__api_reroute(request);
-        return;
-    }
-    if (!sdb__server_is_leader(server) && request->credential.token_id) {
-        sdb__reads_try(server, &request->credential);
-        if (!sdb__auth_knows(server, request->credential.token_id)) request->is_revoked = true;
-        if (sdb__reads_postpone(server, run_after_barrier, request)) return;
-    }
-    if (!is_intercepted(request)) run_handler(request);
+    assert(request->stage == STAGE_BARRIER);
+    if (status == SDB_DENIED) request->is_revoked = true;
+    if (status != SDB_OK && status != SDB_DENIED) sdb__api_fail(request, status);
+    else if (belongs_elsewhere(request)) sdb__api_reroute(request);
+    else if (!is_intercepted(request)) run_handler(request);
 }
 
+/* On a follower, the token was checked against data that may have lacked its revocation. */
 static void after_barrier(void *context, sdb_status status)
 {
-    if (status == SDB_OK) run_after_barrier(context);
-    else sdb__api_fail(context, sdb__status_add(status, "the request has not run"));
+    struct api_request *request = context;
+
+    if (status != SDB_OK) {
+        status = sdb__status_add(status, "the request has not run");
+    } else if (!sdb__server_is_leader(request->server)) {
+        request->wait.done = after_token_check;
+        status = sdb__auth_confirm(request->server, request->credential, &request->wait);
+    }
+    if (status != AUTH_PENDING) after_token_check(request, status);
 }
 
 void sdb__api_dispatch(struct api_request *request)
@@ -174,6 +131,7 @@ void sdb__api_dispatch(struct api_request *request)
                (is_stale && !request->needs_leader && !request->is_forwarded)) {
         run_handler(request);
     } else {
+        request->stage = STAGE_BARRIER;
         request->wait = (struct durable_wait){.done = after_barrier, .context = request};
         sdb__read_barrier(request->server, &request->wait);
     }

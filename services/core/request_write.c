@@ -209,11 +209,11 @@ static void reply_after_batch(void *context, sdb_status status)
     sdb__mem_free(server->allocator, batched);
 }
 
-static void submit_batched(struct api_request *request,
-                           sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
-                                            struct text_writer *out),
-                           void (*committed)(struct api_request *request),
-                           void (*declined)(struct api_request *request), bool allows_dry_run)
+void sdb__api_write_or_decline(struct api_request *request,
+                               sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
+                                                struct text_writer *out),
+                               void (*committed)(struct api_request *request),
+                               void (*declined)(struct api_request *request))
 {
     struct batched_request *batched = sdb__mem_alloc(request->server->allocator, sizeof *batched);
 
@@ -222,8 +222,7 @@ static void submit_batched(struct api_request *request,
         return;
     }
     *batched = (struct batched_request){
-        .write = {.run = run_in_batch, .done = reply_after_batch, .context = batched,
-                  .allows_dry_run = allows_dry_run},
+        .write = {.run = run_in_batch, .done = reply_after_batch, .context = batched},
         .attempt = {.request = request, .out = &batched->out, .http_status = &request->http_status,
                     .run = call_handler, .context = batched},
         .request = request,
@@ -239,14 +238,5 @@ void sdb__api_write(struct api_request *request,
                                      struct text_writer *out),
                     void (*committed)(struct api_request *request))
 {
-    submit_batched(request, fn, committed, NULL, false);
-}
-
-void sdb__api_write_many(struct api_request *request,
-                         sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
-                                          struct text_writer *out),
-                         void (*committed)(struct api_request *request),
-                         void (*declined)(struct api_request *request))
-{
-    submit_batched(request, fn, committed, declined, true);
+    sdb__api_write_or_decline(request, fn, committed, NULL);
 }

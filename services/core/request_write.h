@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * request_write.h: what every HTTP write does in its transaction, on the loop or on a worker.
+ * request_write.h: what every HTTP write does in its transaction, on the writer or on a worker.
  *
  * With an Idempotency-Key header, the reply is stored in the same transaction as the changes. A
  * repeated request finds it there, changes nothing, and gets that reply.
@@ -37,15 +37,12 @@ sdb_status sdb__idempotency_replay(struct write_attempt *attempt, sdb_txn *txn);
 /* Empties the reply. Unless the request has committed, checks its fences and calls `run`. */
 sdb_status sdb__api_attempt(struct write_attempt *attempt, sdb_txn *txn);
 
-/*
- * Like sdb__api_write, for an `fn` that may read many keys. It must allow a dry run on a worker
- * (write_batch.h). If it returns SDB_END, the optional `declined` takes the request over.
- */
-void sdb__api_write_many(struct api_request *request,
-                         sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
-                                          struct text_writer *out),
-                         void (*committed)(struct api_request *request),
-                         void (*declined)(struct api_request *request));
+/* sdb__api_write, but if `fn` returns SDB_END, the optional `declined` takes the request over. */
+void sdb__api_write_or_decline(struct api_request *request,
+                               sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
+                                                struct text_writer *out),
+                               void (*committed)(struct api_request *request),
+                               void (*declined)(struct api_request *request));
 
 /* Loop thread: marks the reply as a stored one. */
 void sdb__api_mark_replayed(struct api_request *request);

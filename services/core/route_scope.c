@@ -25,7 +25,8 @@ sdb_status sdb__route_check_scope(const struct api_request *request)
     if (declared.rule == SCOPE_BY_KEY) need.prefix = request->captures[1];
     if (declared.rule == SCOPE_BY_PREFIX)
         status = sdb__api_query_bytes(request, "prefix", &arena, &need.prefix);
-    if (status == SDB_OK) status = sdb__auth_require(request->server, request->credential, need);
+    if (status == SDB_OK)
+        status = sdb__auth_cached_require(request->server, request->credential, need);
     sdb__arena_done(&arena);
     return status;
 }

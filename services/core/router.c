@@ -5,6 +5,7 @@
  * The order is: Host and Origin, the route, the token, the role, the rate, the query, the scope,
  * the body. A client without a valid token therefore cannot make the server buffer a body.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <sdb/trie.h>
 #include <stdio.h>
@@ -111,7 +112,7 @@ static void reply_without_route(struct router *router, struct api_request *reque
     sdb__http_reply(http, 204, NULL, NULL, 0);
 }
 
-/* ---- checks; each returns false after it has finished or postponed the request ------------ */
+/* ---- checks; each returns false after it has finished the request ------------------------- */
 
 /* No setting refuses an address, so the last one need not be parsed again. */
 static bool accepts_host(struct router *router, const char *host)
@@ -193,78 +194,13 @@ static sdb_slice find_token(const struct api_request *request, char room[PASSWOR
     return (sdb_slice){NULL, 0};
 }
 
-static void admit_request(struct api_request *request);
-
-/* Only a token that this node does not know waits, so without a quorum it cannot be judged. */
-static void admit_after_barrier(void *request, sdb_status status)
-{
-    if (status == SDB_OK)
-        admit_request(request);
-    else
-        sdb__api_error(request, 503, SDB_BUSY, "cannot check the credentials, because this node is "
-                       "still joining or cannot reach a majority");
-}
-
-static void wait_for_token(struct api_request *request)
-{
-    request->has_waited_for_token = true;
-    request->wait = (struct durable_wait){.done = admit_after_barrier, .context = request};
-    sdb__read_barrier(request->server, &request->wait);
-}
-
-static bool check_with_service(struct api_request *request)
-{
-    const sdb_status status = request->route->admit(request);
-
-    if (status == SDB_OK) return true;
-    if (status == SDB_LIMIT)
-        sdb__api_error(request, 429, status, "%s", sdb_errmsg());
-    else if (status != SDB_DENIED)
-        sdb__api_error(request, 503, status, "cannot check the client's credentials");
-    else if (request->has_waited_for_token || sdb__server_is_leader(request->server))
-        sdb__api_refuse_credentials(request, sdb_errmsg());
-    else
-        wait_for_token(request);
-    return false;
-}
-
-static bool authenticate(struct api_request *request)
-{
-    char room[PASSWORD_ROOM];
-    const sdb_slice token = find_token(request, room);
-    sdb_status status;
-
-    if (!token.data) {
-        sdb__api_refuse_credentials(request, "this route needs a token; send the header "
-                                             "'Authorization: Bearer TOKEN'");
-        return false;
-    }
-    if (!request->has_waited_for_token &&
-        sdb__auth_may_lag(request->server, token.data, token.size)) {
-        wait_for_token(request);
-        return false;
-    }
-    status = sdb__auth_check(request->server, token.data, token.size, &request->http->peer,
-                             &request->credential);
-    if (status == SDB_DENIED) sdb__api_refuse_credentials(request, sdb_errmsg());
-    if (status == SDB_OK || status == SDB_DENIED) return status == SDB_OK;
-    /* The details may name files, and this client is unknown. */
-    SERVER_LOG(request->server, LEVEL_ERROR, "cannot check a token",
-               LOG_TEXT("error", sdb_errmsg()));
-    sdb__api_error(request, 503, status, "cannot check the token; see the server's log");
-    return false;
-}
-
-static bool check_access(struct api_request *request)
+static bool check_role_and_rate(struct api_request *request)
 {
     const struct route *route = request->route;
     char seconds[24];
     uint64_t wait_ms;
 
-    request->credential = auth_anonymous(request->server);
-    if (route->flags & (ROUTE_PUBLIC | ROUTE_PEER))
-        return !route->admit || check_with_service(request);
-    if (request->server->requires_auth && !authenticate(request)) return false;
+    if (route->flags & (ROUTE_PUBLIC | ROUTE_PEER)) return true;
     if (request->credential.role < route->role) {
         sdb__api_error(request, 403, SDB_DENIED, "this route needs the %s role, and the token has "
                        "the %s role", sdb_role_name(route->role),
@@ -375,41 +311,96 @@ static void on_body(struct http_request *http, sdb_status status)
         sdb__api_dispatch(request);
 }
 
-/* A refused request is freed, so the result goes to the flag that `user` points to. */
-static void check_request(struct api_request *request)
-{
-    bool *out_is_admitted = request->user;
-
-    request->user = NULL;
-    *out_is_admitted = check_access(request) && check_query(request) && decode_captures(request) &&
-                       check_route_scope(request) && check_idempotency_key(request) &&
-                       check_fence_support(request);
-}
-
-/* The captures may have been decoded, so the path is matched again. */
-static void admit_after_fetch(void *context)
-{
-    struct api_request *request = context;
-
-    (void)path_matches(request->entry, request->http, request->captures);
-    admit_request(request);
-}
-
 static void admit_request(struct api_request *request)
 {
     const struct route *route = request->route;
     size_t max_body =
         route->flags & ROUTE_PEER ? PEER_BODY_MAX : request->server->parts->router.max_body;
-    bool is_admitted = false;
 
+    assert(request->stage <= STAGE_READMISSION);
     if (route->max_body && route->max_body < max_body) max_body = route->max_body;
-    request->user = &is_admitted;
-    sdb__api_try(request, check_request, admit_after_fetch);
-    if (!is_admitted) return;
+    if (!check_role_and_rate(request) || !check_query(request) || !decode_captures(request) ||
+        !check_route_scope(request) || !check_idempotency_key(request) ||
+        !check_fence_support(request))
+        return;
+    request->stage = STAGE_BODY;
     if (!route->body.type)
         sdb__api_dispatch(request);
     else if (check_encoding(request))
         sdb__http_read_body(request->http, max_body, on_body);
+}
+
+static sdb_status ask_service(void *context)
+{
+    struct api_request *request = context;
+
+    return request->route->admit(request);
+}
+
+static void ask_service_again(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+
+    if (status == SDB_OK) sdb__read_submit(request->server, &request->read);
+    else sdb__api_error(request, 503, SDB_BUSY, AUTH_NO_QUORUM);
+}
+
+static void after_service_check(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+
+    if (status == SDB_OK) {
+        admit_request(request);
+    } else if (status == SDB_LIMIT) {
+        sdb__api_error(request, 429, status, "%s", sdb_errmsg());
+    } else if (status != SDB_DENIED) {
+        sdb__api_error(request, 503, status, "cannot check the client's credentials");
+    } else if (request->stage == STAGE_READMISSION || sdb__server_is_leader(request->server)) {
+        sdb__api_refuse_credentials(request, sdb_errmsg());
+    } else {
+        request->stage = STAGE_READMISSION;
+        request->wait = (struct durable_wait){.done = ask_service_again, .context = request};
+        sdb__read_barrier(request->server, &request->wait);
+    }
+}
+
+static void after_token_check(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+
+    if (status == SDB_OK) admit_request(request);
+    else if (status == SDB_DENIED) sdb__api_refuse_credentials(request, sdb_errmsg());
+    else sdb__api_error(request, 503, status, "%s", sdb_errmsg());
+}
+
+static void authenticate(struct api_request *request)
+{
+    char room[PASSWORD_ROOM];
+    const sdb_slice token = find_token(request, room);
+    sdb_status status;
+
+    request->wait = (struct durable_wait){.done = after_token_check, .context = request};
+    status = token.data ? sdb__auth_check(request->server, token, &request->http->peer,
+                                          &request->credential, &request->wait)
+                        : FAIL(SDB_DENIED, "this route needs a token; send the header "
+                                           "'Authorization: Bearer TOKEN'");
+    if (status != AUTH_PENDING) after_token_check(request, status);
+}
+
+static void check_credentials(struct api_request *request)
+{
+    const bool needs_token = !(request->route->flags & (ROUTE_PUBLIC | ROUTE_PEER));
+
+    request->credential = auth_anonymous(request->server);
+    if (needs_token && request->server->requires_auth) {
+        authenticate(request);
+    } else if (!needs_token && request->route->admit) {
+        request->read = (struct server_read){
+            .run = ask_service, .done = after_service_check, .context = request};
+        sdb__read_submit(request->server, &request->read);
+    } else {
+        admit_request(request);
+    }
 }
 
 static void receive_request(sdb_server *server, struct http_request *http, bool is_forwarded)
@@ -435,7 +426,7 @@ static void receive_request(sdb_server *server, struct http_request *http, bool 
     }
     request->route = request->entry->route;
     request->state = request->entry->owner->state;
-    admit_request(request);
+    check_credentials(request);
 }
 
 static void on_request(void *server, struct http_request *http)

@@ -1,58 +1,58 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * server_auth.c: checks tokens, notices when they are revoked, and creates the first one.
+ * server_auth.c: checks tokens, and notices when they are revoked.
  *
  * Each check reads the token's record from the database, so no cache can be stale, whichever thread
- * or process revoked it. Connections that stay open are covered by a sweep over the tokens that
- * clients have presented.
+ * or process revoked it. The loop reads a cached record itself; a reader reads any other.
+ * Connections that stay open are covered by a sweep over the tokens that clients have presented.
  */
-#include <fcntl.h>
 #include <openssl/crypto.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
-#include <sdb/rados.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "services/core/jobs.h"
-#include "services/core/loop_reads.h"
-#include "services/core/secret_file.h"
 #include "services/core/server_parts.h"
-#include "services/core/settings.h"
 #include "services/core/token_store.h"
 
 #define SWEEP_INTERVAL_NS (500 * NET_MS)
-#define SWEEP_SLICE_NS NET_MS
 
 struct presented_token {
     uint64_t id;
     char id_text[SDB_TOKEN_ID_TEXT];
     sdb_limiter *limiter; /* NULL until its rate is limited */
     uint64_t rate;        /* of the limiter */
-    bool is_checked;      /* in the current sweep */
+    char *scope;          /* NULL until a record with one has been read */
 };
 
-/* ---- checking ----------------------------------------------------------------------------- */
+/* What is checked: the id of a token, and its secret if a client has presented one. */
+struct token_claim {
+    uint64_t id;
+    bool has_secret;
+    uint8_t hash[TOKEN_HASH_BYTES];
+    struct net_address peer;
+    struct credential *out_credential;
+};
 
-static sdb_status load_record(sdb_server *server, const char *id, struct token_record *out_record)
+/* A check that waits for a reader, or for a barrier and then for a reader again. */
+struct pending_check {
+    sdb_server *server;
+    struct token_claim claim;
+    struct durable_wait *wait;
+    struct server_read read;
+    struct durable_wait barrier; /* its `done` is set once it has been used */
+    struct token_record record;
+};
+
+/* ---- presented tokens --------------------------------------------------------------------- */
+
+static struct presented_token *find_presented(const sdb_server *server, uint64_t id)
 {
-    struct authenticator *auth = &server->parts->auth;
-    sdb_status status = SDB_OK;
-
-    if (!auth->tokens)
-        status =
-            sdb_keyspace_open(server->db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &auth->tokens);
-    if (status == SDB_OK) status = sdb__token_load(auth->tokens, id, out_record);
-    if (status != SDB_NOTFOUND) return status;
-    auth->tokens = NULL; /* it may have been dropped and recreated */
-    return sdb__token_find(server->db, true, id, out_record);
+    return sdb_table_get(server->parts->auth.presented, (sdb_slice){&id, sizeof id});
 }
 
 static void free_presented(sdb_server *server, struct presented_token *token)
 {
     sdb_limiter_free(token->limiter);
+    sdb__mem_free(server->allocator, token->scope);
     sdb__mem_free(server->allocator, token);
 }
 
@@ -78,6 +78,19 @@ static sdb_status remember(sdb_server *server, uint64_t id)
     return status;
 }
 
+static sdb_status remember_record(sdb_server *server, uint64_t id, const struct token_record *record)
+{
+    struct presented_token *token;
+
+    TRY(remember(server, id));
+    if (!*record->scope.text) return SDB_OK;
+    token = find_presented(server, id);
+    if (!token->scope) token->scope = sdb__mem_strdup(server->allocator, record->scope.text);
+    return token->scope ? SDB_OK : SDB_NOMEM;
+}
+
+/* ---- checking ----------------------------------------------------------------------------- */
+
 /* In constant time. OpenSSL compares 16 bytes at once, but any other size byte by byte. */
 static bool token_hashes_differ(const uint8_t *a, const uint8_t *b)
 {
@@ -86,41 +99,132 @@ static bool token_hashes_differ(const uint8_t *a, const uint8_t *b)
     return CRYPTO_memcmp(a, b, HALF) | CRYPTO_memcmp(a + HALF, b + HALF, TOKEN_HASH_BYTES - HALF);
 }
 
-/* Returns SDB_NOTFOUND for anything but a valid token. */
-static sdb_status verify(sdb_server *server, const char *text, size_t size,
-                         struct credential *out_credential)
-{
-    struct token_record record;
-    uint8_t hash[TOKEN_HASH_BYTES];
-    uint64_t id;
-
-    if (size != SDB_TOKEN_TEXT - 1 || !sdb__token_has_prefix(text, size, &id)) return SDB_NOTFOUND;
-    TRY(sdb__token_hash(server->parts->auth.hasher, text, hash));
-    TRY(load_record(server, text + TOKEN_ID_AT, &record));
-    if (token_hashes_differ(hash, record.hash) && !MUTANT(server_ignores_secret))
-        return SDB_NOTFOUND;
-    TRY(remember(server, id));
-    *out_credential = (struct credential){record.info.role, id, *record.scope.text != '\0'};
-    return SDB_OK;
-}
-
-sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
-                           const struct net_address *peer, struct credential *out_credential)
+static sdb_status refuse_token(sdb_server *server, const struct net_address *peer)
 {
     char address[NET_ADDRESS_TEXT_MAX];
-    sdb_status status;
 
-    if (!server->requires_auth) {
-        *out_credential = auth_anonymous(server);
-        return SDB_OK;
-    }
-    status = verify(server, text, size, out_credential);
-    if (status != SDB_NOTFOUND) return status;
     metric_add(&server->parts->auth.failures, 1);
     SERVER_LOG(server, LEVEL_WARN, "refused a token",
                LOG_TEXT("peer", sdb__address_format(peer, address)));
     return FAIL(SDB_DENIED, "the token is not valid; it may have expired or been revoked");
 }
+
+static sdb_status refuse_revoked(void)
+{
+    return FAIL(SDB_DENIED, "the token has expired or was revoked");
+}
+
+/* `status` is the result of reading the record. */
+static sdb_status judge(sdb_server *server, const struct token_claim *claim, sdb_status status,
+                        const struct token_record *record)
+{
+    if (status == SDB_OK && claim->has_secret && token_hashes_differ(claim->hash, record->hash) &&
+        !MUTANT(server_ignores_secret))
+        status = SDB_NOTFOUND;
+    if (status == SDB_NOTFOUND)
+        return claim->has_secret ? refuse_token(server, &claim->peer) : refuse_revoked();
+    if (status == SDB_OK) status = remember_record(server, claim->id, record);
+    if (status != SDB_OK) { /* the details may name files, and the client may be unknown */
+        SERVER_LOG(server, LEVEL_ERROR, "cannot check a token", LOG_TEXT("error", sdb_errmsg()));
+        return FAIL(status, "cannot check the token; see the server's log");
+    }
+    if (claim->out_credential)
+        *claim->out_credential =
+            (struct credential){record->info.role, claim->id, *record->scope.text != '\0'};
+    return SDB_OK;
+}
+
+static sdb_status read_record(const sdb_server *server, uint64_t id, struct token_record *out_record)
+{
+    char digits[TOKEN_ID_DIGITS];
+    sdb_status status;
+
+    format_id(id, digits);
+    status = sdb__token_find(server->db, false, digits, out_record);
+    return status == SDB_NOTFOUND ? sdb__token_find(server->db, true, digits, out_record) : status;
+}
+
+static sdb_status read_claimed_record(void *context)
+{
+    struct pending_check *check = context;
+
+    return read_record(check->server, check->claim.id, &check->record);
+}
+
+static void finish_check(struct pending_check *check, sdb_status status)
+{
+    struct durable_wait *wait = check->wait;
+
+    sdb__mem_free(check->server->allocator, check);
+    wait->done(wait->context, status);
+}
+
+static void read_after_barrier(void *context, sdb_status status)
+{
+    struct pending_check *check = context;
+
+    if (status == SDB_OK) sdb__read_submit(check->server, &check->read);
+    else finish_check(check, FAIL(SDB_BUSY, AUTH_NO_QUORUM));
+}
+
+/* Only a token that this node does not know waits, so without a quorum it cannot be judged. */
+static void after_record(void *context, sdb_status status)
+{
+    struct pending_check *check = context;
+    sdb_server *server = check->server;
+
+    if (status == SDB_NOTFOUND && check->claim.has_secret && !check->barrier.done &&
+        !sdb__server_is_leader(server) && sdb__server_needs_barrier(server)) {
+        check->barrier = (struct durable_wait){.done = read_after_barrier, .context = check};
+        sdb__read_barrier(server, &check->barrier);
+    } else {
+        finish_check(check, judge(server, &check->claim, status, &check->record));
+    }
+}
+
+static sdb_status check_claim(sdb_server *server, const struct token_claim *claim,
+                              struct durable_wait *wait)
+{
+    struct pending_check *check;
+    struct token_record record;
+    char digits[TOKEN_ID_DIGITS];
+
+    format_id(claim->id, digits);
+    if (sdb__token_find_cached(server->db, digits, &record) == SDB_OK)
+        return judge(server, claim, SDB_OK, &record);
+    check = sdb__mem_alloc(server->allocator, sizeof *check);
+    if (!check) return FAIL(SDB_NOMEM, "out of memory");
+    *check = (struct pending_check){
+        .server = server, .claim = *claim, .wait = wait,
+        .read = {.run = read_claimed_record, .done = after_record, .context = check}};
+    sdb__read_submit(server, &check->read);
+    return AUTH_PENDING;
+}
+
+sdb_status sdb__auth_check(sdb_server *server, sdb_slice token, const struct net_address *peer,
+                           struct credential *out_credential, struct durable_wait *wait)
+{
+    struct token_claim claim = {.has_secret = true, .peer = *peer, .out_credential = out_credential};
+
+    if (!server->requires_auth) {
+        *out_credential = auth_anonymous(server);
+        return SDB_OK;
+    }
+    if (token.size != SDB_TOKEN_TEXT - 1 ||
+        !sdb__token_has_prefix(token.data, token.size, &claim.id))
+        return refuse_token(server, peer);
+    TRY(sdb__token_hash(server->parts->auth.hasher, token.data, claim.hash));
+    return check_claim(server, &claim, wait);
+}
+
+sdb_status sdb__auth_confirm(sdb_server *server, struct credential credential,
+                             struct durable_wait *wait)
+{
+    if (!credential.token_id) return SDB_OK;
+    return check_claim(server, &(struct token_claim){.id = credential.token_id}, wait);
+}
+
+/* ---- scopes and rates --------------------------------------------------------------------- */
 
 sdb_status sdb__auth_scope(const sdb_server *server, struct credential credential,
                            struct token_scope *out_scope)
@@ -133,7 +237,7 @@ sdb_status sdb__auth_scope(const sdb_server *server, struct credential credentia
     if (!credential.is_scoped) return SDB_OK;
     format_id(credential.token_id, id);
     status = sdb__token_find(server->db, true, id, &record);
-    if (status == SDB_NOTFOUND) return FAIL(SDB_DENIED, "the token has expired or was revoked");
+    if (status == SDB_NOTFOUND) return refuse_revoked();
     TRY(status);
     memcpy(out_scope->text, record.scope.text, strlen(record.scope.text) + 1);
     return SDB_OK;
@@ -148,22 +252,26 @@ sdb_status sdb__auth_require(const sdb_server *server, struct credential credent
     return sdb__scope_check(&scope, need);
 }
 
-bool sdb__auth_knows(sdb_server *server, uint64_t token_id)
+sdb_status sdb__auth_cached_scope(const sdb_server *server, struct credential credential,
+                                  struct token_scope *out_scope)
 {
-    struct token_record record;
-    char id[TOKEN_ID_DIGITS];
+    const struct presented_token *token;
 
-    format_id(token_id, id);
-    return load_record(server, id, &record) != SDB_NOTFOUND;
+    *out_scope->text = '\0';
+    if (!credential.is_scoped) return SDB_OK;
+    token = find_presented(server, credential.token_id);
+    if (!token || !token->scope) return refuse_revoked();
+    memcpy(out_scope->text, token->scope, strlen(token->scope) + 1);
+    return SDB_OK;
 }
 
-bool sdb__auth_may_lag(sdb_server *server, const char *text, size_t size)
+sdb_status sdb__auth_cached_require(const sdb_server *server, struct credential credential,
+                                    struct scope_need need)
 {
-    uint64_t id;
+    struct token_scope scope;
 
-    return server->requires_auth && !sdb__server_is_leader(server) &&
-           sdb__server_needs_barrier(server) && size == SDB_TOKEN_TEXT - 1 &&
-           sdb__token_has_prefix(text, size, &id) && !sdb__auth_knows(server, id);
+    TRY(sdb__auth_cached_scope(server, credential, &scope));
+    return sdb__scope_check(&scope, need);
 }
 
 uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
@@ -176,7 +284,7 @@ uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
     if (!max_rate) return 0;
     /* An S3 client never presents the token itself. Without memory for a limiter, it must retry. */
     if (credential.token_id && remember(server, credential.token_id) != SDB_OK) return 1;
-    token = sdb_table_get(auth->presented, (sdb_slice){&credential.token_id, sizeof(uint64_t)});
+    token = find_presented(server, credential.token_id);
     if (!token) return 0;
     if (token->rate != max_rate) {
         const sdb_rate rate = {SDB_RATE_BUCKET, max_rate, NET_SECOND, 0};
@@ -222,43 +330,53 @@ void sdb__auth_note_revoked(sdb_server *server, const char *id)
             drop_revoked(server, token);
 }
 
-/* Returns false if it has started the timer to go on later. */
-static bool sweep_slice(sdb_server *server)
+static sdb_status find_revoked(void *context)
 {
+    const sdb_server *server = context;
     struct authenticator *auth = &server->parts->auth;
-    uint64_t end_ns = 0;
-    sdb_table_walk walk = {0};
-    void *value;
+    size_t gone = 0;
 
-    while (sdb_table_next(auth->presented, &walk, NULL, &value)) {
-        struct presented_token *token = value;
+    for (size_t i = 0; i < auth->swept_count && !sdb__jobs_cancelled(server); i++) {
         struct token_record record;
-        sdb_status status;
+        const sdb_status status = read_record(server, auth->swept_ids[i], &record);
 
-        if (token->is_checked) continue;
-        if (!end_ns) end_ns = sdb_clock_ns() + SWEEP_SLICE_NS;
-        sdb__reads_try(server, token);
-        status = load_record(server, token->id_text, &record);
-        if (sdb__reads_postpone_timer(server, &auth->sweep_timer)) return false;
-        token->is_checked = true;
-        if (status == SDB_NOTFOUND || status == SDB_CORRUPT) drop_revoked(server, token);
-        if (sdb_clock_ns() >= end_ns) {
-            sdb__timer_start(server->loop, &auth->sweep_timer, SWEEP_SLICE_NS);
-            return false;
-        }
+        if (status == SDB_NOTFOUND || status == SDB_CORRUPT)
+            auth->swept_ids[gone++] = auth->swept_ids[i];
     }
-    return true;
+    auth->swept_count = gone;
+    return SDB_OK;
 }
 
+static void finish_sweep(void *context, sdb_status status)
+{
+    sdb_server *server = context;
+    struct authenticator *auth = &server->parts->auth;
+
+    (void)status;
+    for (size_t i = 0; i < auth->swept_count && !server->parts->has_stopped; i++) {
+        struct presented_token *token = find_presented(server, auth->swept_ids[i]);
+
+        if (token) drop_revoked(server, token);
+    }
+    sdb__mem_free(server->allocator, auth->swept_ids);
+    auth->swept_ids = NULL;
+}
+
+/* While a sweep runs, or without memory, the timer tries again. */
 void sdb__auth_sweep(sdb_server *server)
 {
     struct authenticator *auth = &server->parts->auth;
+    const size_t count = sdb_table_count(auth->presented);
     sdb_table_walk walk = {0};
     void *token;
 
-    if (!server->requires_auth || server->parts->has_stopped || !sweep_slice(server)) return;
-    while (sdb_table_next(auth->presented, &walk, NULL, &token))
-        ((struct presented_token *)token)->is_checked = false;
+    if (!server->requires_auth || server->parts->has_stopped || !count || auth->swept_ids) return;
+    auth->swept_ids = sdb__mem_zalloc(server->allocator, count, sizeof *auth->swept_ids);
+    if (!auth->swept_ids) return;
+    for (auth->swept_count = 0; sdb_table_next(auth->presented, &walk, NULL, &token);)
+        auth->swept_ids[auth->swept_count++] = ((struct presented_token *)token)->id;
+    auth->sweep = (struct server_read){.run = find_revoked, .done = finish_sweep, .context = server};
+    sdb__read_submit(server, &auth->sweep);
 }
 
 static void sweep_periodically(void *context)
@@ -294,155 +412,4 @@ void sdb__auth_done(sdb_server *server)
         free_presented(server, token);
     sdb_table_free(auth->presented);
     sdb__token_hasher_free(auth->hasher);
-}
-
-/* ---- the first token ---------------------------------------------------------------------- */
-
-/* A mistyped `token_file` must not destroy another file. */
-static sdb_status check_replaceable(const char *path)
-{
-    char text[SDB_TOKEN_TEXT + 1];
-    struct stat facts;
-    ssize_t size = -1;
-    int fd;
-
-    if (lstat(path, &facts) != 0) return SDB_OK;
-    fd = S_ISREG(facts.st_mode) ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
-    if (fd >= 0) {
-        size = read(fd, text, sizeof text);
-        (void)close(fd);
-    }
-    if (size == 0 || (size == SDB_TOKEN_TEXT && sdb__token_has_prefix(text, (size_t)size, NULL)))
-        return SDB_OK;
-    return FAIL(SDB_INVALID, "%s exists and is not a token file; remove it, or set token_file",
-                path);
-}
-
-/* Scoped tokens do not count, as for a release that does not know them. */
-static int stop_at_first(void *context, const sdb_token_info *info, const char *scope)
-{
-    (void)context;
-    (void)info;
-    return !*scope;
-}
-
-static sdb_status choose_token_file(sdb_server *server)
-{
-    const char *setting = sdb__setting_text(server, "token_file"), *database = sdb_path(server->db);
-    const size_t size = strlen(setting) + strlen(database) + sizeof ".token";
-
-    if (sdb_is_readonly(server->db))
-        return FAIL(SDB_READONLY, "the database is read-only and has no tokens; create one with "
-                                  "'sdb token create', or turn authentication off");
-    if (!*setting && strcmp(database, ":memory:") == 0)
-        return FAIL(SDB_INVALID, "a database in memory needs the setting token_file for its first "
-                                 "token, or authentication turned off");
-    /* A database in Ceph has no folder, so its token goes to the working directory. */
-    if (sdb_rados_is_url(database)) database = strrchr(database, '/') + 1;
-    server->parts->token_file = sdb__mem_alloc(server->allocator, size);
-    if (!server->parts->token_file) return SDB_NOMEM;
-    (void)snprintf(server->parts->token_file, size, *setting ? "%s" : "%s.token",
-                   *setting ? setting : database);
-    return SDB_OK;
-}
-
-static bool has_tokens(const sdb_server *server, sdb_status *out_status)
-{
-    *out_status = sdb_token_list_scopes(server->db, stop_at_first, NULL);
-    if (*out_status != SDB_CANCELLED) return false;
-    *out_status = SDB_OK;
-    return true;
-}
-
-static sdb_status create_token(sdb_server *server)
-{
-    char token[SDB_TOKEN_TEXT];
-    sdb_status status;
-
-    TRY(check_replaceable(server->parts->token_file));
-    TRY(sdb__token_generate(token));
-    /* The file comes first: after a crash in between, the next start simply begins again. */
-    status = sdb__secret_file_write(server->parts->token_file, token);
-    if (status == SDB_OK)
-        status = sdb__token_store(server->db, token,
-                                  (struct token_spec){.name = "admin", .role = SDB_ROLE_ADMIN});
-    OPENSSL_cleanse(token, sizeof token);
-    TRY(status);
-    SERVER_LOG(server, LEVEL_INFO, "created an admin token",
-               LOG_TEXT("file", server->parts->token_file));
-    return SDB_OK;
-}
-
-/*
- * The keyspace of tokens, even if empty, tells SDB_FUNCTION_DIRECT_ONLY_IF_SERVED that clients may
- * have stored SQL. A database that cannot be written, such as on a full disk, is still served.
- */
-static void mark_as_served(void *context)
-{
-    sdb_server *server = context;
-    sdb_keyspace *tokens;
-
-    if (!sdb_is_readonly(server->db) &&
-        sdb_keyspace_open(server->db, TOKEN_KEYSPACE, 0, &tokens) != SDB_OK)
-        SERVER_LOG(server, LEVEL_WARN, "cannot mark the database as served",
-                   LOG_TEXT("error", sdb_errmsg()));
-}
-
-sdb_status sdb__auth_create_first_token(sdb_server *server)
-{
-    sdb_status status = SDB_OK;
-
-    if (!sdb__server_is_leader(server)) return SDB_OK;
-    if (!server->requires_auth) {
-        mark_as_served(server);
-        return SDB_OK;
-    }
-    if (has_tokens(server, &status) || status != SDB_OK) return status;
-    TRY(choose_token_file(server));
-    return create_token(server);
-}
-
-static void create_token_on_worker(void *context)
-{
-    sdb_server *server = context;
-    struct authenticator *auth = &server->parts->auth;
-
-    auth->creation_status = create_token(server);
-    if (auth->creation_status == SDB_OK) return;
-    (void)snprintf(auth->creation_error, sizeof auth->creation_error, "%s", sdb_errmsg());
-    SERVER_LOG(server, LEVEL_ERROR, "cannot create an admin token",
-               LOG_TEXT("error", auth->creation_error));
-}
-
-static void after_token_job(void *context)
-{
-    ((sdb_server *)context)->parts->auth.is_creating_token = false;
-}
-
-static void ensure_token_again(void *context)
-{
-    sdb_server *server = context;
-
-    server->parts->auth.is_creating_token = false;
-    if (sdb__server_is_leader(server) && !server->parts->has_stopped)
-        sdb__auth_ensure_token(server);
-}
-
-void sdb__auth_ensure_token(sdb_server *server)
-{
-    struct authenticator *auth = &server->parts->auth;
-    sdb_status status = SDB_OK;
-    bool has_any;
-
-    if (!server->parts->leadership.replicator->has_quorum_commits || auth->is_creating_token)
-        return;
-    sdb__reads_try(server, &auth->is_creating_token);
-    has_any = has_tokens(server, &status);
-    auth->is_creating_token = sdb__reads_postpone(server, ensure_token_again, server);
-    if (auth->is_creating_token || has_any || status != SDB_OK) return;
-    if (server->requires_auth && !server->parts->token_file && choose_token_file(server) != SDB_OK)
-        return;
-    auth->is_creating_token =
-        sdb__job_spawn(server, server->requires_auth ? create_token_on_worker : mark_as_served,
-                       after_token_job, server) == SDB_OK;
 }

@@ -5,6 +5,8 @@
  * Jobs wait in one FIFO queue. A runner is a task of sdb_workers that takes jobs from it until it
  * is empty. There may be `workers` runners, plus one for each slow job, up to `max_workers`. Quick
  * jobs therefore share a few threads, and do not wait for the end of a slow one.
+ *
+ * The readers (reads.h) are a second pool of this kind, whose size is not a setting.
  */
 #include <assert.h>
 #include <sched.h>
@@ -14,7 +16,8 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
-#include "index/kv/read/loop_read.h"
+#include "engine/base/thread.h"
+#include "index/kv/core/database.h"
 #include "services/core/jobs.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -24,6 +27,7 @@
 #define POOL_SHRINK_NS NET_SECOND
 
 enum { MIN_DEFAULT_THREADS = 4, MIN_EXTRA_THREADS = 20, MAX_EXTRA_THREADS = 100 };
+enum { EXTRA_READERS = 64 };
 
 struct job_runner {
     sdb_task task;
@@ -42,7 +46,7 @@ static _Thread_local uint64_t next_yield_ns;
 static bool are_commits_stalled(const sdb_db *db)
 {
     static _Thread_local uint64_t seen, seen_ns;
-    const uint64_t backlog = sdb__commit_backlog(db);
+    const uint64_t backlog = atomic_load(&db->commits_waiting) ? atomic_load(&db->commits) + 1 : 0;
 
     if (backlog && backlog == seen) return sdb__clock_now_ns() - seen_ns > COMMIT_STALL_NS;
     seen = backlog;
@@ -126,9 +130,9 @@ static sdb_status feed_runners(struct job_pool *pool, struct job *job)
 
 /* ---- the size ----------------------------------------------------------------------------- */
 
-static void watch_pool_size(sdb_server *server)
+static void watch_pool_size(struct job_pool *pool)
 {
-    struct job_pool *pool = &server->parts->jobs;
+    const sdb_server *server = pool->server;
 
     if (pool->count > pool->size && pool->size < pool->max_threads && !pool->grow_timer.active)
         sdb__timer_start(server->loop, &pool->grow_timer, SLOW_JOB_NS / 2);
@@ -136,9 +140,8 @@ static void watch_pool_size(sdb_server *server)
         sdb__timer_start(server->loop, &pool->shrink_timer, POOL_SHRINK_NS);
 }
 
-static void resize_pool(sdb_server *server, bool may_shrink)
+static void resize_pool(struct job_pool *pool, bool may_shrink)
 {
-    struct job_pool *pool = &server->parts->jobs;
     const uint64_t now_ns = sdb__clock_now_ns();
     const unsigned old_size = pool->size;
     unsigned size = pool->threads;
@@ -151,17 +154,17 @@ static void resize_pool(sdb_server *server, bool may_shrink)
     (void)pthread_mutex_unlock(&pool->lock);
     if (pool->size != old_size) sdb_workers_resize(pool->workers, pool->size);
     for (unsigned i = old_size; i < pool->size; i++) (void)feed_runners(pool, NULL);
-    watch_pool_size(server);
+    watch_pool_size(pool);
 }
 
-static void grow_pool(void *server)
+static void grow_pool(void *pool)
 {
-    resize_pool(server, false);
+    resize_pool(pool, false);
 }
 
-static void shrink_pool(void *server)
+static void shrink_pool(void *pool)
 {
-    resize_pool(server, true);
+    resize_pool(pool, true);
 }
 
 static unsigned clamp_threads(uint64_t count, unsigned min, unsigned max)
@@ -194,14 +197,12 @@ static sdb_status choose_thread_counts(const sdb_server *server, struct job_pool
     return SDB_OK;
 }
 
-sdb_status sdb__jobs_init(sdb_server *server)
+static sdb_status start_pool(sdb_server *server, struct job_pool *pool)
 {
-    struct job_pool *pool = &server->parts->jobs;
     sdb_workers_options options = SDB_WORKERS_OPTIONS_INIT;
 
-    TRY(choose_thread_counts(server, pool));
-    pool->grow_timer = (struct net_timer){.run = grow_pool, .context = server};
-    pool->shrink_timer = (struct net_timer){.run = shrink_pool, .context = server};
+    pool->grow_timer = (struct net_timer){.run = grow_pool, .context = pool};
+    pool->shrink_timer = (struct net_timer){.run = shrink_pool, .context = pool};
     pool->runners = sdb__mem_zalloc(server->allocator, pool->max_threads, sizeof *pool->runners);
     if (!pool->runners) return SDB_NOMEM;
     options.threads = pool->threads;
@@ -209,10 +210,22 @@ sdb_status sdb__jobs_init(sdb_server *server)
     return sdb_workers_new(server->allocator, &options, &pool->workers);
 }
 
-void sdb__jobs_done(sdb_server *server)
+sdb_status sdb__jobs_init(sdb_server *server)
 {
-    struct job_pool *pool = &server->parts->jobs;
+    struct job_pool *workers = &server->parts->jobs, *readers = &server->parts->readers;
 
+    workers->server = readers->server = server;
+    TRY(choose_thread_counts(server, workers));
+    TRY(start_pool(server, workers));
+    /* The loop and the writer need a processor too. */
+    readers->threads = clamp_threads(sdb__processor_count() - 1, 1, SDB_WORKERS_MOST);
+    readers->size = readers->threads;
+    readers->max_threads = clamp_threads(readers->threads + EXTRA_READERS, 1, SDB_WORKERS_MOST);
+    return start_pool(server, readers);
+}
+
+static void stop_pool(sdb_server *server, struct job_pool *pool)
+{
     sdb__timer_stop(server->loop, &pool->grow_timer);
     sdb__timer_stop(server->loop, &pool->shrink_timer);
     if (pool->workers) sdb_workers_drain(pool->workers);
@@ -221,6 +234,12 @@ void sdb__jobs_done(sdb_server *server)
     sdb__mem_free(server->allocator, pool->runners);
     pool->workers = NULL;
     pool->runners = NULL;
+}
+
+void sdb__jobs_done(sdb_server *server)
+{
+    stop_pool(server, &server->parts->jobs);
+    stop_pool(server, &server->parts->readers);
 }
 
 /* ---- jobs --------------------------------------------------------------------------------- */
@@ -234,13 +253,14 @@ static void complete_job(void *context)
 {
     struct job *job = context;
 
-    job->server->parts->jobs.count--;
+    job->pool->count--;
     job->done(job->context);
 }
 
-static void prepare_job(sdb_server *server, struct job *job)
+static void prepare_job(struct job_pool *pool, struct job *job)
 {
-    job->server = server;
+    job->server = pool->server;
+    job->pool = pool;
     job->next = NULL;
     job->completion = (struct net_task){.run = complete_job, .context = job};
 }
@@ -254,26 +274,38 @@ sdb_status sdb__job_submit(sdb_server *server, struct job *job)
     if (pool->count >= pool->max_threads + max_queue)
         return FAIL(SDB_BUSY, "the server is busy: %zu requests wait for a worker (max_queue)",
                     max_queue);
-    prepare_job(server, job);
+    prepare_job(pool, job);
     TRY(feed_runners(pool, job));
     pool->count++;
-    watch_pool_size(server);
+    watch_pool_size(pool);
     return SDB_OK;
 }
 
-static void queue_job(sdb_server *server, struct job *job)
+/* Without a thread, as after the server has stopped, the loop has to run the job itself. */
+static void queue_job(struct job *job)
 {
-    struct job_pool *pool = &server->parts->jobs;
+    struct job_pool *pool = job->pool;
+    bool was_forbidden;
 
     pool->count++;
-    if (pool->workers && feed_runners(pool, job) == SDB_OK) watch_pool_size(server);
-    else run_job(job);
+    if (pool->workers && feed_runners(pool, job) == SDB_OK) {
+        watch_pool_size(pool);
+        return;
+    }
+    was_forbidden = sdb__thread_forbid_waits(false);
+    run_job(job);
+    (void)sdb__thread_forbid_waits(was_forbidden);
+}
+
+void sdb__job_queue(struct job_pool *pool, struct job *job)
+{
+    prepare_job(pool, job);
+    queue_job(job);
 }
 
 void sdb__job_continue(sdb_server *server, struct job *job)
 {
-    prepare_job(server, job);
-    queue_job(server, job);
+    sdb__job_queue(&server->parts->jobs, job);
 }
 
 static void complete_spawned_job(void *context)
@@ -292,8 +324,8 @@ sdb_status sdb__job_spawn(sdb_server *server, void (*run)(void *context),
 
     if (!job) return SDB_NOMEM;
     *job = (struct job){.run = run, .done = done, .context = context};
-    prepare_job(server, job);
+    prepare_job(&server->parts->jobs, job);
     job->completion.run = complete_spawned_job;
-    queue_job(server, job);
+    queue_job(job);
     return SDB_OK;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "engine/net/loop_threads.h"
 #include "engine/net/tls.h"
 #include "services/core/server_parts.h"
@@ -133,7 +134,6 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(sdb__server_loop_init(server));
     sdb__leadership_init(server);
     sdb__batcher_init(server);
-    sdb__committer_init(server);
     TRY(sdb__auth_init(server));
     TRY(sdb__jobs_init(server));
     TRY(sdb__sql_pool_init(server));
@@ -142,7 +142,7 @@ static sdb_status start(sdb_server *server, const struct service *const *service
     TRY(start_services(server, services));
     TRY(sdb__server_prepare_io_threads(server));
     TRY(sdb__syncer_init(server));
-    TRY(sdb__committer_start(server));
+    TRY(sdb__writer_start(server));
     TRY(sdb__router_init(server, &address));
     return finish_start(server);
 }
@@ -167,6 +167,7 @@ sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
     whole->server = (sdb_server){.db = db, .allocator = own.allocator, .parts = &whole->parts};
     whole->parts.options = own;
     (void)pthread_mutex_init(&whole->parts.jobs.lock, NULL);
+    (void)pthread_mutex_init(&whole->parts.readers.lock, NULL);
     (void)pthread_mutex_init(&whole->parts.statements.lock, NULL);
     (void)pthread_mutex_init(&whole->parts.reloader.lock, NULL);
     whole->parts.requests.db = db;
@@ -205,9 +206,8 @@ const char *sdb_server_token_file(const sdb_server *server)
 
 static bool has_work(const struct server_parts *parts)
 {
-    return parts->jobs.count || parts->syncer.gathered.first || parts->syncer.syncing ||
-           parts->batcher.queue.first || parts->batcher.running.first ||
-           parts->batcher.long_write.write || parts->reads.waiting;
+    return parts->jobs.count || parts->readers.count || parts->syncer.gathered.first ||
+           parts->syncer.syncing || parts->batcher.first || parts->batcher.batch.first;
 }
 
 static bool has_forwarded_requests(const struct server_parts *parts)
@@ -263,7 +263,7 @@ static void stop(sdb_server *server)
         if (parts->services[i].service->stop)
             parts->services[i].service->stop(parts->services[i].state);
     sdb__jobs_done(server);
-    sdb__committer_done(server);
+    sdb__writer_stop(server);
     sdb__syncer_done(server);
     sdb__loop_stop_threads(server->loop);
     while (sdb__loop_turn(server->loop, 0) == SDB_OK && has_work(parts)) continue;
@@ -277,8 +277,10 @@ sdb_status sdb_server_run(sdb_server *server)
     if (server->is_draining) return FAIL(SDB_INVALID, "sdb_server_run: the server has already run");
     if (server->node) sdb__node_set_loop_thread(server->node, true);
     status = sdb__loop_start_threads(server->loop);
+    (void)sdb__thread_forbid_waits(true);
     if (status == SDB_OK) status = sdb__loop_run(server->loop);
     if (status == SDB_OK) status = drain(server);
+    (void)sdb__thread_forbid_waits(false);
     if (status != SDB_OK) {
         SERVER_LOG(server, LEVEL_ERROR, "the event loop failed", LOG_TEXT("error", sdb_errmsg()));
         stop(server);
@@ -311,12 +313,12 @@ void sdb_server_close(sdb_server *server)
         if (parts->services[i].service->free)
             parts->services[i].service->free(parts->services[i].state);
     sdb__sql_pool_done(server);
-    sdb__read_owners_done(server);
     sdb__auth_done(server);
     sdb__tls_free(server->tls);
     sdb__logger_done(server);
     sdb_server_config_free(parts->config);
     (void)pthread_mutex_destroy(&parts->jobs.lock);
+    (void)pthread_mutex_destroy(&parts->readers.lock);
     (void)pthread_mutex_destroy(&parts->statements.lock);
     (void)pthread_mutex_destroy(&parts->reloader.lock);
     sdb__mem_free(server->allocator, parts->reloader.contexts);

@@ -7,7 +7,6 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "services/core/loop_reads.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/token_store.h"
@@ -131,7 +130,6 @@ void sdb__log(sdb_server *server, enum log_level level, const char *message,
     bool was_aside;
 
     if (!server->parts->options.log || !logger->limiter || level > logger->level) return;
-    if (sdb__reads_are_void()) return;
     was_aside = sdb__status_aside(true);
     (void)pthread_mutex_lock(&logger->lock);
     if (level > LEVEL_WARN || sdb_limiter_take(logger->limiter, 1, sdb_clock_ns(), NULL))

@@ -8,13 +8,12 @@
 #include "engine/base/processors.h"
 #include "engine/base/status.h"
 #include "engine/net/loop_threads.h"
-#include "index/kv/share/guest_loop.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
 /*
  * Each further thread makes the batches of the others smaller, which costs CPU time. It pays only
- * with a processor that the commit thread and the workers do not need. Callbacks run one at a time,
+ * with a processor that the writer and the workers do not need. Callbacks run one at a time,
  * so many threads mostly wait for each other.
  */
 enum { PROCESSORS_PER_IO_THREAD = 2, MAX_DEFAULT_IO_THREADS = 8 };
@@ -49,16 +48,15 @@ sdb_status sdb__server_loop_init(sdb_server *server)
     if (reason)
         SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",
                    LOG_TEXT("reason", reason));
-    TRY(sdb__guest_loop_enable(server->db));
     if (sdb_share_is_guest(server->db))
         sdb__log(server, LEVEL_WARN, "another process owns the database, and can delay every "
                  "read and write; start the server first, or with --become-owner", NULL);
     sdb__loop_watch_callbacks(server->loop,
                               sdb__setting_number(server, "log.slow_callback") * NET_MS,
                               log_slow_callback, server);
-    sdb__metric_register(server, &server->parts->reads.postponed, METRIC_COUNTER,
+    sdb__metric_register(server, &server->parts->reads, METRIC_COUNTER,
                          "sdb_postponed_reads_total",
-                         "Reads that left the event loop because they had to wait or were long.");
+                         "Reads that the event loop passed to a reader thread.");
     return SDB_OK;
 }
 

@@ -149,7 +149,7 @@ static void write_database(sdb_db *db, struct text_writer *out)
     }
 }
 
-void sdb__metrics_write_all(sdb_server *server, struct text_writer *out)
+void sdb__metrics_write_loop(sdb_server *server, struct text_writer *out)
 {
     const struct server_parts *parts = server->parts;
 
@@ -166,7 +166,6 @@ void sdb__metrics_write_all(sdb_server *server, struct text_writer *out)
                     "Time to sync the log, or in a cluster to write and sync the Raft log.");
     sdb__server_loop_metrics(server, out);
     write_http(server, out);
-    write_database(server->db, out);
     for (const struct metric *metric = parts->metrics; metric; metric = metric->next) {
         write_head(out, metric->name, type_name(metric->type), metric->help);
         sdb__write_format(out, "%s %" PRId64 "\n", metric->name,
@@ -175,4 +174,14 @@ void sdb__metrics_write_all(sdb_server *server, struct text_writer *out)
     for (size_t i = 0; i < parts->service_count; i++)
         if (parts->services[i].service->metrics)
             parts->services[i].service->metrics(parts->services[i].state, out);
+}
+
+void sdb__metrics_write_stored(sdb_server *server, struct text_writer *out)
+{
+    const struct server_parts *parts = server->parts;
+
+    write_database(server->db, out);
+    for (size_t i = 0; i < parts->service_count; i++)
+        if (parts->services[i].service->stored_metrics)
+            parts->services[i].service->stored_metrics(parts->services[i].state, out);
 }

@@ -14,13 +14,12 @@
 #include <sdb/table.h>
 
 #include "engine/net/list.h"
-#include "index/kv/read/loop_read.h"
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
-#include "services/core/write_batch.h"
+#include "services/core/writes/writer.h"
 #include "services/cluster/node/requests.h"
 
 enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 12, MAX_LISTENERS = 16, MAX_READINESS_CHECKS = 8 };
@@ -43,11 +42,13 @@ struct logger {
 };
 
 struct authenticator {
-    sdb_keyspace *tokens; /* NULL until a token exists */
     struct token_hasher *hasher;
     sdb_table *presented; /* struct presented_token, by id */
     _Atomic uint64_t max_rate;
     struct net_timer sweep_timer;
+    struct server_read sweep;
+    uint64_t *swept_ids; /* before the read those to check, and after it those that are gone */
+    size_t swept_count;
     struct metric failures;
     bool is_creating_token;
     sdb_status creation_status;
@@ -55,6 +56,7 @@ struct authenticator {
 };
 
 struct job_pool {
+    sdb_server *server;
     sdb_workers *workers;
     unsigned threads, max_threads; /* the settings workers and max_workers */
     size_t count;                  /* jobs that wait or run */
@@ -86,6 +88,9 @@ struct readiness {
     bool probed_full;       /* belongs to that probe */
     bool is_probing, is_full;
     uint64_t next_probe_ns;
+    struct server_read owner_probe; /* of a guest */
+    sdb_status owner_status;        /* its last result */
+    char owner_error[512];
 };
 
 struct reloader {
@@ -111,39 +116,6 @@ struct syncer {
     char message[512];
 };
 
-struct committer {
-    struct durable_wait *wait; /* of the commit in flight, or NULL */
-    struct net_task finish_task;
-    bool is_running;
-    pthread_t thread;
-    bool syncs, needs_quorum; /* these five belong to the thread during a commit */
-    bool is_committed;        /* `status` is that of the sync */
-    sdb_status status;
-    char message[512];
-    pthread_mutex_t lock; /* guards the rest */
-    pthread_cond_t wake;
-    sdb_txn *txn;
-    bool is_stopping;
-};
-
-enum { READ_ATTEMPT_DEPTH = 8 };
-
-struct loop_reads {
-    struct no_wait no_wait; /* of sdb__reads_begin */
-    struct no_wait *around; /* the attempt that it has suspended */
-    struct read_attempt {
-        const void *owner;
-        struct no_wait *outer; /* what it has suspended */
-        struct no_wait no_wait;
-    } attempts[READ_ATTEMPT_DEPTH];
-    unsigned depth;
-    sdb_table *owners; /* struct read_owner by address; NULL while nothing is held */
-    struct net_timer sweep_timer;
-    struct api_request *request; /* that the attempt is for, until its reply is withheld */
-    size_t waiting;              /* retries */
-    struct metric postponed;
-};
-
 struct leadership {
     const struct replicator *replicator; /* never NULL */
     void *context;
@@ -155,39 +127,16 @@ struct leadership {
     struct net_task barrier_task, announce_task;
 };
 
-struct write_list {
-    struct server_write *first, *last;
-};
-
-/* The write that runs on a worker, until it commits (writes/long_write.c). */
-struct long_write {
-    struct server_write *write; /* NULL if there is none */
-    sdb_txn *txn;
-    uint64_t catalog_version;  /* at its start */
-    struct write_list waiting; /* other long writes */
-    bool is_overtaken;         /* a batch has run since its start */
-    bool is_computed;          /* it waits to be the next batch */
-};
-
 struct batcher {
-    struct write_list queue;
-    struct write_list running;  /* their transaction waits for its outcome */
-    struct write_list repeated; /* they have asked to run again */
-    struct write_list parked;   /* until `missing_keyspace` has been created */
+    struct server_write *first, *last; /* the queue */
+    struct write_batch batch;          /* in flight if it has a write */
+    bool follows_barrier;              /* the batch runs a second time, to read current data */
+    struct durable_wait wait;
     struct net_task start_task;
     struct net_timer pause_timer;
     size_t expected;   /* writes after which the pause ends early; 0 if it does not */
     uint64_t start_ns; /* of the last batch */
-    struct long_write long_write;
-    struct durable_wait wait;
-    struct metric writes, batches, blocked_writes, exclusive_writes;
-
-    bool lacks_keyspace; /* the running write has asked for a missing one */
-    bool is_creating;
-    bool is_blocked; /* the next transaction waits to begin */
-    char missing_keyspace[SDB_KEYSPACE_NAME_MAX + 1];
-    sdb_status creation_status;
-    char creation_error[512];
+    struct metric writes, batches, blocked_writes, long_batches;
 };
 
 struct route_entry {
@@ -248,10 +197,10 @@ struct server_parts {
     struct logger logger;
     struct metric *metrics;
     struct authenticator auth;
-    struct job_pool jobs;
+    struct job_pool jobs, readers;
+    struct metric reads;
     struct syncer syncer;
-    struct committer committer;
-    struct loop_reads reads;
+    struct writer writer;
     struct router router;
     struct query_limits queries;
     struct sql_pool sql;
@@ -272,8 +221,6 @@ sdb_status sdb__server_loop_init(sdb_server *server);
 sdb_status sdb__server_prepare_io_threads(sdb_server *server);
 void sdb__server_loop_metrics(const sdb_server *server, struct text_writer *out);
 
-void sdb__read_owners_done(sdb_server *server);
-
 sdb_status sdb__auth_init(sdb_server *server);
 /* sdb__auth_create_first_token on a worker, for a member that has become the leader. */
 void sdb__auth_ensure_token(sdb_server *server);
@@ -282,7 +229,9 @@ void sdb__auth_done(sdb_server *server);
 sdb_status sdb__jobs_init(sdb_server *server);
 /* For a running job, which calls it often: lets other threads run first if this job is slow. */
 void sdb__job_yield(const sdb_server *server);
-/* Waits for the workers. The `done` callbacks of their jobs are still in the loop's queue. */
+/* sdb__job_continue for either pool. */
+void sdb__job_queue(struct job_pool *pool, struct job *job);
+/* Waits for both pools. The `done` callbacks of their jobs are still in the loop's queue. */
 void sdb__jobs_done(sdb_server *server);
 
 sdb_status sdb__syncer_init(sdb_server *server);
@@ -294,16 +243,6 @@ sdb_status sdb__sync_log(sdb_server *server);
 /* Completes a wait whose commits sdb__sync_log has covered, with its result. */
 void sdb__durable_finish(sdb_server *server, struct durable_wait *wait, sdb_status status,
                          const char *message);
-
-void sdb__committer_init(sdb_server *server);
-sdb_status sdb__committer_start(sdb_server *server);
-/*
- * Commits one transaction at a time. `done` gets a failure of the commit, or else is called as by
- * sdb__durable_wait. With quorum commits it gets SDB_END if there were no changes.
- */
-void sdb__commit_submit(sdb_server *server, sdb_txn *txn, struct durable_wait *wait);
-/* Ends the thread. Later commits run on the loop. */
-void sdb__committer_done(sdb_server *server);
 
 void sdb__leadership_init(sdb_server *server);
 void sdb__batcher_init(sdb_server *server);
@@ -317,14 +256,6 @@ sdb_status sdb__reloader_init(sdb_server *server);
 unsigned sdb__route_placement(const struct route *route);
 /* Whether this server has not been the leader at some time since the handler was called. */
 bool sdb__api_lost_leader(const struct api_request *request);
-/*
- * Calls `step` as an attempt of loop_reads.h. If that is void and its reply was withheld, `retry`
- * gets the request later.
- */
-void sdb__api_try(struct api_request *request, void (*step)(struct api_request *request),
-                  void (*retry)(void *request));
-/* True if no reply must be sent, because the request will be tried again. */
-bool sdb__api_withholds_reply(struct api_request *request);
 /* Applies route.scope to a request whose captures are decoded. */
 sdb_status sdb__route_check_scope(const struct api_request *request);
 /* Finishes the request with a 401. */

@@ -3,7 +3,8 @@
  * service.h: the interface of a service, and the server state that all services share.
  *
  * The event loop runs one callback at a time, on any of its threads. Each function in this folder
- * is for such callbacks, unless it says otherwise. Long work goes to the worker pool (jobs.h).
+ * is for such callbacks, unless it says otherwise. They do not use the database: reads go to the
+ * readers (reads.h), writes to the writer (write_batch.h), and long work to the workers (jobs.h).
  */
 #ifndef SDB_SERVICES_CORE_SERVICE_H
 #define SDB_SERVICES_CORE_SERVICE_H
@@ -62,6 +63,8 @@ struct service {
     sdb_status (*listening)(void *state);
     /* Writes gauges and other computed values, with sdb__metric_write. */
     void (*metrics)(void *state, struct text_writer *out);
+    /* The same for values from the database. It runs on a reader, perhaps on several at once. */
+    void (*stored_metrics)(void *state, struct text_writer *out);
     /* A token was revoked or has expired: connections that presented it must lose their access. */
     void (*revoked)(void *state, uint64_t token_id);
     /*

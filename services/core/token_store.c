@@ -24,6 +24,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/kv/read/cached_read.h"
 #include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 
@@ -160,7 +161,7 @@ static sdb_status decode_record(sdb_slice key, sdb_slice value, struct token_rec
     return SDB_OK;
 }
 
-sdb_status sdb__token_load(sdb_keyspace *tokens, const char *id, struct token_record *out_record)
+static sdb_status load_token(sdb_keyspace *tokens, const char *id, struct token_record *out_record)
 {
     const sdb_slice key = {id, TOKEN_ID_DIGITS};
     uint8_t value[RECORD_MAX];
@@ -171,13 +172,34 @@ sdb_status sdb__token_load(sdb_keyspace *tokens, const char *id, struct token_re
     return decode_record(key, (sdb_slice){value, size}, out_record);
 }
 
+static sdb_status load_cached_token(sdb_db *db, const char *keyspace, const char *id,
+                                    struct token_record *out_record)
+{
+    const sdb_slice key = {id, TOKEN_ID_DIGITS};
+    uint8_t value[RECORD_MAX];
+    sdb_keyspace *tokens = NULL;
+    size_t size = 0;
+
+    TRY(sdb__keyspace_cached(db, keyspace, &tokens));
+    TRY(sdb__get_cached(tokens, key, value, sizeof value, &size));
+    return decode_record(key, (sdb_slice){value, size}, out_record);
+}
+
+sdb_status sdb__token_find_cached(sdb_db *db, const char *id, struct token_record *out_record)
+{
+    const sdb_status status = load_cached_token(db, TOKEN_KEYSPACE, id, out_record);
+
+    return status == SDB_NOTFOUND ? load_cached_token(db, SCOPED_TOKEN_KEYSPACE, id, out_record)
+                                  : status;
+}
+
 sdb_status sdb__token_find(sdb_db *db, bool is_scoped, const char *id,
                            struct token_record *out_record)
 {
     sdb_keyspace *tokens;
 
     TRY(open_token_keyspace(db, is_scoped, SDB_KEYSPACE_MUST_EXIST, &tokens));
-    return sdb__token_load(tokens, id, out_record);
+    return load_token(tokens, id, out_record);
 }
 
 struct token_change {

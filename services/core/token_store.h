@@ -43,9 +43,9 @@ sdb_status sdb__token_hash(struct token_hasher *hasher, const char *token,
 /* True if the text starts with "sdb_", an id and "_". `out_id` may be NULL. */
 bool sdb__token_has_prefix(const char *text, size_t size, uint64_t *out_id);
 
+/* Like sdb__token_find for both kinds, but with SDB_BUSY instead of waiting (cached_read.h). */
+sdb_status sdb__token_find_cached(sdb_db *db, const char *id, struct token_record *out_record);
 /* Reads the record for the TOKEN_ID_DIGITS bytes at `id`. Returns SDB_NOTFOUND if there is none. */
-sdb_status sdb__token_load(sdb_keyspace *tokens, const char *id, struct token_record *out_record);
-/* The same in the keyspace of scoped tokens, or in that of the others. */
 sdb_status sdb__token_find(sdb_db *db, bool is_scoped, const char *id,
                            struct token_record *out_record);
 

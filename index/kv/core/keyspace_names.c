@@ -2,12 +2,14 @@
 /*
  * keyspace_names.c: finding, creating and dropping keyspaces by name. keyspace.c has the catalog.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/leaked_trees.h"
@@ -104,6 +106,7 @@ sdb_keyspace *sdb__keyspace_by_name(sdb_db *db, const char *name)
  */
 static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
 {
+    assert(sdb__thread_may_wait());
     *out_keyspace = name ? sdb__keyspace_by_name(db, name) : NULL;
     if (!db_is_guest(db) || !name ||
         (*out_keyspace && db->transaction_count && strncmp(name, "sql/", 4) == 0))

@@ -495,6 +495,12 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
     return status;
 }
 
+bool sdb__versions_may_have(struct versions *v, uint32_t keyspace, struct bytes key,
+                            uint64_t snapshot)
+{
+    return may_have(v, keyspace, key, snapshot);
+}
+
 sdb_status sdb__versions_walk(struct versions *v, struct version_walk *walk, version_fn fn,
                               void *context)
 {

@@ -101,6 +101,10 @@ typedef sdb_status (*version_fn)(void *context, struct bytes key, const struct v
 sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct bytes key,
                               uint64_t snapshot, version_fn fn, void *context);
 
+/* False if sdb__versions_read would find no version. It takes no lock. */
+bool sdb__versions_may_have(struct versions *v, uint32_t keyspace, struct bytes key,
+                            uint64_t snapshot);
+
 /*
  * Calls fn for each key of a walk, with the version that the snapshot reads, until it returns
  * something other than SDB_OK, which is then the result. Always takes the store's lock.

@@ -7,10 +7,12 @@
  *   reading only: that is found out the first time. Costs: a few short locks.
  * Not here: history, rates; who wants them asks twice.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
@@ -113,6 +115,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     sdb_stats s = {.size = sizeof s};
     sdb_workers_stats mergers;
 
+    assert(sdb__thread_may_wait());
     if (!db || !out_stats) return FAIL(SDB_INVALID, "sdb_stat: an argument is NULL");
     if (out_stats->size < sizeof(size_t))
         return FAIL(SDB_INVALID, "sdb_stat: set out_stats->size to sizeof(sdb_stats) first");

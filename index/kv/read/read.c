@@ -8,11 +8,13 @@
  * Invariants: I1 a large value is read only under a snapshot that was open when it was found.
  * Costs: one descent and one copy of the value. Not here: reading without a copy.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "engine/base/inline.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -217,6 +219,7 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
 {
     uint64_t dropped = atomic_load_explicit(&keyspace->dropped, memory_order_acquire);
 
+    assert(sdb__thread_may_wait());
     TRY(sdb__db_alive(txn->db));
     if (!txn->has_snapshot)
         return FAIL(SDB_INVALID, "a batch cannot read: begin the transaction with SDB_TXN_WRITE");
@@ -363,7 +366,7 @@ void sdb__copy_begin(struct copying *c, sdb_keyspace *keyspace, struct bytes key
                           .visible = sdb__snapshot_visible(keyspace->db)};
 }
 
-static sdb_status copy_version(void *context, struct bytes key, const struct version *version)
+sdb_status sdb__copy_version(void *context, struct bytes key, const struct version *version)
 {
     struct copying *c = context;
     const struct btree_value *value = c->current;
@@ -388,7 +391,7 @@ sdb_status sdb__copy_value(void *context, const struct btree_value *value)
 
     c->current = value;
     return sdb__versions_read(&c->keyspace->db->versions, c->keyspace->tree.id, c->key, c->visible,
-                              copy_version, c);
+                              sdb__copy_version, c);
 }
 
 /* A large value, by way of memory of our own, and with a snapshot to hold it. */
@@ -415,7 +418,7 @@ static sdb_status copy_large(struct copying *c)
  * True if a commit that may repeat a key was published during the copy. It keeps no versions for a
  * reader without a snapshot, which may thus have got a value that the same commit replaces later.
  */
-static bool is_overtaken(const struct copying *c)
+bool sdb__copy_is_overtaken(const struct copying *c)
 {
     const sdb_db *db = c->keyspace->db;
 
@@ -427,7 +430,7 @@ sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
 {
     if (status == SDB_OK && c->is_extent && c->size <= c->capacity) status = copy_large(c);
     sdb__snapshot_await(c->keyspace->db, c->keyspace->tree.id, c->key);
-    if (status == SDB_OK && is_overtaken(c)) status = copy_large(c);
+    if (status == SDB_OK && sdb__copy_is_overtaken(c)) status = copy_large(c);
     TRY(sdb__keyspace_alive(c->keyspace)); /* perhaps it was dropped meanwhile */
     if (status != SDB_OK) return status;
     if (!c->found) return SDB_NOTFOUND;
@@ -486,6 +489,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
 
     if (!keyspace || !out_size || (!buffer && capacity))
         return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
+    assert(sdb__thread_may_wait());
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
     if (db_is_guest(keyspace->db))

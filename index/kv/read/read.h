@@ -88,6 +88,10 @@ SDB_MUST_USE sdb_status sdb__copy_value(void *context, const struct btree_value 
  * is still there.
  */
 SDB_MUST_USE sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size);
+/* The step of sdb__copy_value after it has found the key's version, or NULL for c->current. */
+sdb_status sdb__copy_version(void *context, struct bytes key, const struct version *version);
+/* True if the copy may hold a value that was never committed. */
+bool sdb__copy_is_overtaken(const struct copying *c);
 /* SDB_LIMIT for a key that is too long. */
 SDB_MUST_USE sdb_status sdb__key_judge(sdb_slice key);
 

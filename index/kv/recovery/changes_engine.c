@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* changes_engine.c: what the engine does for change streams. changes.c has their reader. */
+#include <assert.h>
 #include <time.h>
 
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "engine/pager/no_wait.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/recovery/change_stream.h"
@@ -84,6 +86,7 @@ static bool lock_commits_briefly(sdb_db *db)
 sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out)
 {
     out->size = sizeof *out;
+    assert(sdb__thread_may_wait());
     if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = awaits_commit, .result = out);
     if (awaits_commit || sdb__no_wait_of(db->pager)) {
         TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));

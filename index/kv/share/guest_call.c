@@ -5,9 +5,12 @@
  * A call outside a transaction is repeated with the next owner. So is one in a transaction, after
  * that has been resumed there; if it cannot be, the call fails as retryable.
  */
+#include <assert.h>
+
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/takeover.h"
 #include "index/kv/share/share_guest.h"
@@ -306,6 +309,7 @@ sdb_status sdb__call_run_directly(struct call *call)
     struct guest *guest = call->guest;
     sdb_txn *txn = call->txn;
 
+    assert(sdb__thread_may_wait());
     if (txn && (txn->remote.id & (TXN_UNSERVED | TXN_HANDS_OVER)) == TXN_UNSERVED)
         txn->remote.id += request_only_reads(*call->out->buffer.data) ? TXN_READ_COUNT
                                                                       : TXN_HANDS_OVER;

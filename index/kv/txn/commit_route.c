@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* commit_route.c: takes a transaction's commit to the owner, to replication or to the pipeline. */
+#include <assert.h>
+
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/pager/no_wait.h"
@@ -117,6 +119,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct commit_options *options)
     struct no_wait *no_wait = sdb__no_wait_set(NULL);
     const sdb_status status = route_commit(db, options);
 
+    assert(sdb__thread_may_wait());
     commit_close_snapshot(db, options);
     if (no_wait) (void)sdb__no_wait_set(no_wait);
     return status;

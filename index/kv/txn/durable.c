@@ -6,10 +6,12 @@
  *   (wal.h), and who comes later than that finds what he wants done: so a few threads serve any
  *   number of promises.
  */
+#include <assert.h>
 #include <sdb/async.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/sharing.h"
 
@@ -63,6 +65,7 @@ sdb_status sdb_sync(sdb_db *db)
 {
     struct wish wish;
 
+    assert(sdb__thread_may_wait());
     if (!db) return FAIL(SDB_INVALID, "sdb_sync: db is NULL");
     wish = wish_for_all(db);
     return fulfil(&wish);

@@ -28,6 +28,7 @@
  * Source: backward validation, Kung & Robinson, TODS 1981; against versions, Neumann et al. 2015.
  * Not here: what a commit does (commit.c); which ranges cursors pass (cursor.c).
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +36,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/merge.h"
@@ -189,6 +191,7 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
     if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
         return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
+    assert(sdb__thread_may_wait());
     return begin(db, flags, NULL, out_txn);
 }
 

@@ -214,8 +214,8 @@ static void act_on_incoming(void *context)
 
     if (is_hello && !socket->is_closing) {
         sdb__reads_try(server, socket);
-        const sdb_status status = sdb__auth_check(server, (const char *)token->data, token->size,
-                                                  &socket->peer, &socket->credential);
+        const sdb_status status = sdb__auth_check(server, (sdb_slice){token->data, token->size},
+                                                  &socket->peer, &socket->credential, NULL /* TEMPORARY */);
 
         if (sdb__reads_postpone(server, act_on_incoming, socket)) {
             sdb__ws_pause(socket->ws, true);

@@ -42,7 +42,7 @@ enum {
 #define RESP_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
 
 /* A command on the event loop returns this to start again on a worker. */
-#define RESP_TOO_LONG WRITE_TOO_LONG
+#define RESP_TOO_LONG SDB_TIMEOUT
 
 extern const struct service sdb__service_resp;
 

@@ -165,8 +165,8 @@ static sdb_status authenticate(struct resp_call *call, sdb_slice token)
 {
     struct resp_connection *c = call->connection;
     struct credential credential;
-    sdb_status status = sdb__auth_check(call->service->server, token.data, token.size,
-                                        sdb__stream_peer(c->stream), &credential);
+    sdb_status status = sdb__auth_check(call->service->server, token,
+                                        sdb__stream_peer(c->stream), &credential, NULL /* TEMPORARY */);
 
     if (status == SDB_OK) c->credential = credential;
     if (status != SDB_DENIED) return status;

@@ -165,7 +165,7 @@ static sdb_status run_detached_write(struct resp_write *write, sdb_txn *txn)
     sdb_status status;
 
     write->detached->valid_until_ms = UINT64_MAX;
-    write->detached->first_extended_ms = write->local.is_exclusive ? UINT64_MAX : 0;
+    write->detached->first_extended_ms = true ? UINT64_MAX : 0;
     sdb__guest_track_expiries(&write->detached->valid_until_ms);
     status = run_write_commands(write, txn);
     sdb__guest_track_expiries(NULL);
@@ -191,7 +191,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     return status;
 }
 
-static sdb_status detach_write(void *context)
+__attribute__((unused)) static sdb_status detach_write(void *context)
 {
     struct resp_write *write = context;
 
@@ -201,8 +201,8 @@ static sdb_status detach_write(void *context)
                                    "it have changed nothing");
     note_lost_watch(write);
     if (write->detached && write->detached->has_created_keyspace &&
-        write->local.extra_attempts < write->commands.size / BYTES_PER_CREATION)
-        write->local.extra_attempts++;
+        write->reviving_runs < write->commands.size / BYTES_PER_CREATION)
+        write->reviving_runs++;
     sdb__resp_rejoin(write->detached); /* of a run that conflicted */
     write->detached = sdb__resp_detach(write->service);
     if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
@@ -237,7 +237,7 @@ static sdb_status check_expiries(struct resp_write *write)
     const uint64_t now_ms = sdb__db_now_ms(write->service->server->db);
 
     if (!write->has_changes || now_ms < write->detached->valid_until_ms) return SDB_OK;
-    if (write->local.is_exclusive) {
+    if (true) {
         if (now_ms < write->detached->first_extended_ms ||
             write->reviving_runs == REVIVING_RUNS_MAX)
             return SDB_OK;
@@ -246,11 +246,11 @@ static sdb_status check_expiries(struct resp_write *write)
     return FAIL(SDB_CONFLICT, "a key has expired during the write");
 }
 
-static sdb_status accept_detached_run(void *context)
+__attribute__((unused)) static sdb_status accept_detached_run(void *context)
 {
     struct resp_write *write = context;
 
-    if (write->local.was_overtaken && is_run_outdated(write))
+    if (false && is_run_outdated(write))
         return FAIL(SDB_CONFLICT, "another write has changed what this one depends on");
     TRY(check_expiries(write));
     TRY(sdb__resp_admit_messages(write->detached));
@@ -394,8 +394,7 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     if (!write) return NULL;
     *write = (struct resp_write){
         .service = service,
-        .local = {.run = run_write, .done = done, .context = write, .leave_loop = detach_write,
-                  .return_to_loop = accept_detached_run},
+        .local = {.run = run_write, .done = done, .context = write},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;

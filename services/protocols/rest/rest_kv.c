@@ -2,8 +2,8 @@
 /*
  * rest_kv.c: /v1/kv: keys, scans and the list of keyspaces.
  *
- * Writes and reads of small values run on the loop, because they take less time than a
- * hand-over to a worker. Everything else is a job.
+ * The loop answers a read of a cached value itself. Other small values go to a reader or the
+ * writer, and everything else is a job.
  */
 #include "services/protocols/rest/rest_kv.h"
 
@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/text/duration.h"
+#include "index/kv/read/cached_read.h"
 #include "services/core/api_job.h"
 #include "services/core/leadership.h"
 #include "services/core/sharded.h"
@@ -110,23 +111,67 @@ static sdb_status step_large_value(struct api_job *job)
     return SDB_OK;
 }
 
-/* It runs in the router's attempt, which repeats it if it fails for lack of a page. */
-static void get_key(struct api_request *request)
+struct small_value {
+    struct api_request *request;
+    size_t size;
+    char bytes[SMALL_VALUE_BYTES];
+};
+
+static sdb_status read_small_value(void *context)
 {
-    char value[SMALL_VALUE_BYTES];
+    struct small_value *value = context;
     sdb_keyspace *keyspace = NULL;
-    size_t size = 0;
-    sdb_status status = open_keyspace(request, false, &keyspace);
+
+    TRY(open_keyspace(value->request, false, &keyspace));
+    return describe_missing_key(sdb_get_copy(keyspace, value->request->captures[KEY], value->bytes,
+                                             sizeof value->bytes, &value->size));
+}
+
+static void after_small_value(void *context, sdb_status status)
+{
+    struct small_value *value = context;
+    const sdb_allocator *allocator = value->request->server->allocator;
 
     if (status == SDB_OK)
-        status = describe_missing_key(
-            sdb_get_copy(keyspace, request->captures[KEY], value, sizeof value, &size));
-    if (status == SDB_OK)
-        sdb__http_reply(request->http, 200, CONTENT_BYTES, value, size);
-    else if (status == SDB_LIMIT && size > sizeof value)
-        sdb__api_job_handle(request);
+        sdb__http_reply(value->request->http, 200, CONTENT_BYTES, value->bytes, value->size);
+    else if (status == SDB_LIMIT && value->size > sizeof value->bytes)
+        sdb__api_job_handle(value->request);
     else
-        sdb__api_fail(request, status);
+        sdb__api_fail(value->request, status);
+    sdb__mem_free(allocator, value);
+}
+
+/* A sharded keyspace has no local keys, so a value that is found needs no check for that. */
+static bool answer_from_cache(struct api_request *request)
+{
+    const sdb_slice name = request->captures[KEYSPACE];
+    char bytes[SMALL_VALUE_BYTES];
+    sdb_keyspace *keyspace = NULL;
+    size_t size = 0;
+
+    if (strlen(name.data) != name.size || !sdb__keyspace_is_public(name.data) ||
+        sdb__keyspace_cached(request->server->db, name.data, &keyspace) != SDB_OK ||
+        sdb__get_cached(keyspace, request->captures[KEY], bytes, sizeof bytes, &size) != SDB_OK)
+        return false;
+    sdb__http_reply(request->http, 200, CONTENT_BYTES, bytes, size);
+    return true;
+}
+
+static void get_key(struct api_request *request)
+{
+    struct small_value *value;
+
+    if (answer_from_cache(request)) return;
+    value = sdb__mem_alloc(request->server->allocator, sizeof *value);
+    if (!value) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    value->request = request;
+    value->size = 0;
+    request->read =
+        (struct server_read){.run = read_small_value, .done = after_small_value, .context = value};
+    sdb__read_submit(request->server, &request->read);
 }
 
 /* `after` narrows the range from the side at which the scan starts. */

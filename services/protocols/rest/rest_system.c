@@ -8,7 +8,6 @@
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/readiness.h"
 #include "services/core/token_store.h"
@@ -31,16 +30,43 @@ static void get_health(struct api_request *request)
     sdb__api_error(request, 503, status, "the database is not usable; see the server's log");
 }
 
+static sdb_status read_stored_metrics(void *context)
+{
+    const struct api_request *request = context;
+    struct text_writer *out = request->user;
+
+    sdb__metrics_write_stored(request->server, out);
+    return out->failed ? SDB_NOMEM : SDB_OK;
+}
+
+static void reply_with_metrics(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+    const sdb_allocator *allocator = request->server->allocator;
+    struct text_writer *out = request->user;
+
+    if (status == SDB_OK)
+        sdb__http_reply(request->http, 200, CONTENT_METRICS, out->buffer.data, out->buffer.size);
+    else
+        sdb__api_fail(request, status);
+    writer_done(out);
+    sdb__mem_free(allocator, out);
+}
+
 static void get_metrics(struct api_request *request)
 {
-    struct text_writer out = {.allocator = request->server->allocator};
+    struct text_writer *out = sdb__mem_alloc(request->server->allocator, sizeof *out);
 
-    sdb__metrics_write_all(request->server, &out);
-    if (out.failed || sdb__reads_are_void())
-        sdb__api_fail(request, out.failed ? SDB_NOMEM : SDB_BUSY);
-    else
-        sdb__http_reply(request->http, 200, CONTENT_METRICS, out.buffer.data, out.buffer.size);
-    writer_done(&out);
+    if (!out) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    *out = (struct text_writer){.allocator = request->server->allocator};
+    sdb__metrics_write_loop(request->server, out);
+    request->user = out;
+    request->read = (struct server_read){
+        .run = read_stored_metrics, .done = reply_with_metrics, .context = request};
+    sdb__read_submit(request->server, &request->read);
 }
 
 static void get_openapi(struct api_request *request)
@@ -62,7 +88,7 @@ static void get_whoami(struct api_request *request)
 {
     struct text_writer out = {.allocator = request->server->allocator};
     struct token_scope scope;
-    const sdb_status status = sdb__auth_scope(request->server, request->credential, &scope);
+    const sdb_status status = sdb__auth_cached_scope(request->server, request->credential, &scope);
 
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
@@ -218,7 +244,7 @@ static void after_revocation(struct api_request *request)
     sdb__auth_sweep(request->server);
 }
 
-/* It runs on the loop, so that it succeeds while the token's own queries occupy every worker. */
+/* It needs no worker, so it succeeds while the token's own queries occupy every worker. */
 static void revoke_token(struct api_request *request)
 {
     sdb__api_write(request, delete_token, after_revocation);

@@ -240,8 +240,7 @@ void sdb__chat_handle(struct api_request *request)
                                        .out.allocator = allocator, .data = running->data};
     running->operation = operation;
     running->job = (struct job){.run = run_read, .done = after_read, .context = running};
-    running->write = (struct server_write){run_write, finish_call, .context = running,
-                                           .allows_dry_run = !operation->read};
+    running->write = (struct server_write){run_write, finish_call, .context = running};
     if (operation->read && request->route->flags & ROUTE_ACCOUNT)
         running->status = join_queue(running);
     if (running->status != SDB_OK) finish_call(running, running->status);

@@ -115,7 +115,7 @@ static void handle_append(struct api_request *request)
         sdb__events_reading(request->server->db, NULL, check_not_inline, request) == SDB_END)
         sdb__api_job_handle(request);
     else
-        sdb__api_write_many(request, append_in_batch, after_append, sdb__api_job_handle);
+        sdb__api_write_or_decline(request, append_in_batch, after_append, sdb__api_job_handle);
 }
 
 static sdb_status append_inline(struct api_job *job)

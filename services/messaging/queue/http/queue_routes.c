@@ -67,7 +67,7 @@ static sdb_status run_in_write(struct api_request *request, sdb_txn *txn, struct
 
 void sdb__queue_write(struct api_request *request)
 {
-    sdb__api_write_many(request, run_in_write, NULL, NULL);
+    sdb__api_write_or_decline(request, run_in_write, NULL, NULL);
 }
 
 static sdb_status run_in_job(struct api_job *job)

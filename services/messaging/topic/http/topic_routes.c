@@ -158,7 +158,7 @@ static sdb_status apply_change(struct api_request *request, sdb_txn *txn, struct
 
 void sdb__topic_handle_change(struct api_request *request)
 {
-    sdb__api_write_many(request, apply_change, NULL, NULL);
+    sdb__api_write_or_decline(request, apply_change, NULL, NULL);
 }
 
 /* ---- routes ------------------------------------------------------------------------------- */
