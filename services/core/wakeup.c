@@ -15,7 +15,7 @@ static void check_batch(void *context)
     const struct batcher *batcher = &wakeup->server->parts->batcher;
 
     if (!wakeup->run) return;
-    if (wakeup->server->node && batcher->running.first && batcher->batches.value == wakeup->batch)
+    if (wakeup->server->node && batcher->batch.first && batcher->batches.value == wakeup->batch)
         sdb__timer_start(wakeup->server->loop, &wakeup->timer, NET_MS / 2);
     else
         wakeup->run(wakeup->context);

@@ -4,7 +4,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
-#include "engine/pager/no_wait.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
@@ -116,11 +116,9 @@ static sdb_status route_commit(sdb_db *db, struct commit_options *options)
 /* A logged commit must be applied, so its reads wait for the disk on any thread. */
 sdb_status sdb__commit_with(sdb_db *db, struct commit_options *options)
 {
-    struct no_wait *no_wait = sdb__no_wait_set(NULL);
+    assert(sdb__thread_may_wait());
     const sdb_status status = route_commit(db, options);
 
-    assert(sdb__thread_may_wait());
     commit_close_snapshot(db, options);
-    if (no_wait) (void)sdb__no_wait_set(no_wait);
     return status;
 }
