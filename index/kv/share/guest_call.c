@@ -70,6 +70,13 @@ sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane)
     return SDB_OK;
 }
 
+/* The owner admits no new session while a channel of the old one is open. */
+static void close_channel(struct lane *lane)
+{
+    sdb__channel_close(&lane->channel);
+    lane->epoch = 0;
+}
+
 void sdb__lane_put(struct lane *lane)
 {
     struct guest *guest = lane->guest;
@@ -77,10 +84,7 @@ void sdb__lane_put(struct lane *lane)
     sdb__wire_trim(guest->db->allocator, &lane->request.buffer);
     sdb__wire_trim(guest->db->allocator, &lane->reply.buffer);
     (void)pthread_mutex_lock(&guest->mutex);
-    if (!guest_is_in_epoch(guest, lane->epoch)) {
-        sdb__channel_close(&lane->channel);
-        lane->epoch = 0;
-    }
+    if (!guest_is_in_epoch(guest, lane->epoch)) close_channel(lane);
     lane->next = guest->lanes;
     guest->lanes = lane;
     (void)pthread_mutex_unlock(&guest->mutex);
@@ -314,7 +318,10 @@ sdb_status sdb__call_run_directly(struct call *call)
 
         call->needs_channel = !is_bound && call->limit_ns && !guest->is_connected;
         if (call->needs_channel) return SDB_BUSY;
-        if (!is_bound && !call->limit_ns) TRY(sdb__guest_connect(guest));
+        if (!is_bound && !call->limit_ns && !guest->is_connected) {
+            close_channel(call->lane); /* another thread may have ended its session */
+            TRY(sdb__guest_connect(guest));
+        }
         if (call->begins_writer && !call->limit_ns && guest->is_bypassing &&
             !guest->member.silent_has_role) { /* in the bypass, it could not commit later */
             TRY(sdb__share_admit_writer(guest->db));
@@ -330,9 +337,7 @@ sdb_status sdb__call_run_directly(struct call *call)
             call->ticket = NULL;
         }
         if (!call->is_lost) return status;
-        /* The owner admits no new session while a channel of the old one is open. */
-        sdb__channel_close(&call->lane->channel);
-        call->lane->epoch = 0;
+        close_channel(call->lane);
         if (!is_bound) continue;
         if (call->is_posted) return SDB_OK;
         if (!txn || call->is_commit || call->is_final) return sdb__guest_fail_lost(guest);
