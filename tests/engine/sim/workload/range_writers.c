@@ -69,10 +69,14 @@ static void release_range(struct writer *w)
     w->range = NULL;
 }
 
+/* A prepared version may be offered again, after a power loss has taken what it first followed. */
 static void offer(struct range_model *model, struct version *version)
 {
-    for (unsigned i = 0; !version->is_offered && i < model->range_count; i++)
-        version->after[i] = (uint16_t)range_last_confirmed(&model->ranges[i]);
+    for (unsigned i = 0; i < model->range_count; i++) {
+        const uint16_t confirmed = (uint16_t)range_last_confirmed(&model->ranges[i]);
+
+        if (!version->is_offered || confirmed < version->after[i]) version->after[i] = confirmed;
+    }
     version->is_offered = true;
     model->newest = version;
     sim_trace("commit version %u (id %u) of range %u", version->number, version->id,
