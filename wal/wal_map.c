@@ -19,7 +19,7 @@
 #include <assert.h>
 
 #include "engine/base/mutant.h"
-#include "engine/io/cached_read.h"
+#include "engine/io/prefault.h"
 
 enum {
     MAP_ALIGN = 4096, /* segments are multiples of it */

@@ -27,7 +27,6 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/io/cached_read.h"
 #include "wal/wal_cipher.h"
 #include "wal/wal_internal.h"
 
@@ -41,7 +40,6 @@ struct wal_stream {
     struct wal_source own;
     struct io_queue *queue;
     size_t part_bytes;
-    bool is_cached_only;
     uint64_t next;  /* the next body, or the one being given, begins here or behind */
     uint64_t at;    /* the next record to be taken */
     uint64_t ahead; /* the next one to be looked at for the end of the body */
@@ -203,9 +201,7 @@ static sdb_status get(struct wal_stream *s, uint64_t lsn, size_t size, uint64_t 
                                                                : STREAM_WINDOW};
 
         s->window_size = 0;
-        if (!s->is_cached_only) TRY(sdb__io_run(s->queue, &op, 1));
-        else if (sdb__io_read_cached(op.file, op.memory, op.size, op.offset)) op.done = op.size;
-        else return FAIL(SDB_BUSY, "the log is not in the system's cache");
+        TRY(sdb__io_run(s->queue, &op, 1));
         s->window_at = lsn;
         s->window_size = op.done;
         if (op.done < size) return SDB_OK;
@@ -345,11 +341,6 @@ sdb_status sdb__wal_stream_next(struct wal_stream *s, struct wal_streamed *out_p
     if (status != SDB_END) return status;
     s->durable = s->wal ? sdb__wal_durable(s->wal) : s->source->durable;
     return next_part(s, s->durable, out_part);
-}
-
-void sdb__wal_stream_set_cached_only(struct wal_stream *s, bool is_cached_only)
-{
-    s->is_cached_only = is_cached_only;
 }
 
 void sdb__wal_stream_rewind(struct wal_stream *s)

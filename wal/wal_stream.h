@@ -54,8 +54,6 @@ SDB_MUST_USE sdb_status sdb__wal_stream_open_source(const struct wal_source *sou
  */
 SDB_MUST_USE sdb_status sdb__wal_stream_next(struct wal_stream *stream,
                                              struct wal_streamed *out_part);
-/* While this is set, the call above fails with SDB_BUSY instead of reading the disk. */
-void sdb__wal_stream_set_cached_only(struct wal_stream *stream, bool is_cached_only);
 /* Goes back to the beginning of the body that was given last, in part or whole. */
 void sdb__wal_stream_rewind(struct wal_stream *stream);
 /* Waits until something behind `lsn` is durable, the log is dead, or the time is up. */

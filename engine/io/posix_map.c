@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
-#include "engine/io/cached_read.h"
+#include "engine/io/prefault.h"
 #include "engine/io/backend.h"
 
 #ifndef MADV_POPULATE_WRITE
@@ -135,19 +135,6 @@ void sdb__io_prefault(struct io_file *file, uint64_t offset, size_t size)
         (void)madvise(memory, PIECE, MADV_POPULATE_READ);
         (void)munmap(memory, PIECE);
     }
-}
-
-bool sdb__io_read_cached(struct io_file *file, void *memory, size_t size, uint64_t offset)
-{
-#ifdef RWF_NOWAIT
-    const struct iovec part = {memory, size};
-
-    if (sdb__io_is_native(file->io) && !file->overlay && !sdb__io_is_direct(file))
-        return preadv2(posix_fd(file), &part, 1, (off_t)offset, RWF_NOWAIT) == (ssize_t)size;
-#else
-    (void)file, (void)memory, (void)size, (void)offset;
-#endif
-    return false;
 }
 
 /* Without the flags that wait, it takes no error away from the next fdatasync. */

@@ -20,7 +20,6 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 
 enum { EXTENT_PIECE = 4 * 1024 * 1024, EXTENT_PIECES = 8 };
 
@@ -75,12 +74,10 @@ static sdb_status transfer_sealed(const struct sealed_run *run, enum io_kind kin
 static sdb_status move_data(struct pager *p, enum io_kind kind, const struct extent *extent,
                             uint64_t at, void *memory, uint64_t size)
 {
-    struct no_wait *no_wait = kind == IO_READ ? sdb__no_wait_of(p) : NULL;
     struct cipher *cipher = sdb__io_cipher(p->options.file);
     const struct sealed_run run = {transfer_sealed, p, p->options.file, place_offset(extent->place),
                                    place_bytes(extent->place), extent->checksum};
 
-    if (no_wait) return no_wait->reader->read_extent(no_wait, extent, at, memory, (size_t)size);
     if (!cipher) return move(p, kind, run.offset + at, memory, size);
     if (kind == IO_WRITE) return cipher->write_run(cipher, &run, at, memory, (size_t)size);
     return cipher->read_run(cipher, &run, at, memory, (size_t)size);

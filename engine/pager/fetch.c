@@ -18,7 +18,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
 
@@ -56,7 +55,7 @@ static sdb_status unpack(struct pager *p, const struct fetch *f, const char **ou
 }
 
 /* What was read is made the page, or it is said why not. */
-sdb_status sdb__fetch_verify(struct pager *p, const struct fetch *f)
+static sdb_status verify_fetched(struct pager *p, const struct fetch *f)
 {
     const uint8_t *data = f->op.memory;
     const char *wrong = NULL;
@@ -89,16 +88,14 @@ sdb_status sdb__fetch_verify(struct pager *p, const struct fetch *f)
 /* Reads a page, waits for it, and judges it. */
 sdb_status sdb__fetch_read(struct pager *p, struct fetch *f, uint8_t *room)
 {
-    struct no_wait *no_wait = sdb__no_wait_of(p);
     struct io_queue *queue;
     sdb_status status;
 
     describe(p, f, room);
-    if (no_wait) return no_wait->reader->read_page(no_wait, f);
     TRY(sdb__pool_queue_get(p, &queue));
     status = sdb__io_read(queue, f->op.file, room, f->op.size, f->op.offset);
     sdb__pool_queue_put(p, queue);
-    return status == SDB_OK ? sdb__fetch_verify(p, f) : status;
+    return status == SDB_OK ? verify_fetched(p, f) : status;
 }
 
 static void publish(struct pager *p, const struct fetch *f, uint64_t latch)
@@ -180,7 +177,6 @@ sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
     *out_answer = word & WORD_EXCLUSIVE ? FETCH_BUSY : FETCH_HERE;
     if (word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) return SDB_OK;
     *out_answer = FETCH_BUSY;
-    if (sdb__no_wait_of(p)) return SDB_OK;
     f->id = id;
     TRY(sdb__fetch_find(p, id, &f->entry));
     /* It was absent all the time: so what the map says is written (copies.c). */
@@ -232,7 +228,7 @@ sdb_status sdb__fetch_end(struct pager *p, struct fetch *f)
         status = FAIL(
             SDB_CORRUPT, "%s is truncated before page %llu at byte %llu: restore a backup",
             sdb__io_path(f->op.file), (unsigned long long)f->id, (unsigned long long)f->op.offset);
-    if (status == SDB_OK) status = sdb__fetch_verify(p, f);
+    if (status == SDB_OK) status = verify_fetched(p, f);
     if (status == SDB_OK) {
         publish(p, f, 0);
     } else {

@@ -32,8 +32,6 @@ SDB_MUST_USE sdb_status sdb__fetch_find(struct pager *pager, uint64_t id,
 
 /* Reads and verifies the page of fetch->id and fetch->entry into `room`, without caching it. */
 SDB_MUST_USE sdb_status sdb__fetch_read(struct pager *pager, struct fetch *fetch, uint8_t *room);
-/* Verifies the bytes that fetch->op has read, and decodes them in place. */
-SDB_MUST_USE sdb_status sdb__fetch_verify(struct pager *pager, const struct fetch *fetch);
 
 enum fetch_answer { FETCH_HERE, FETCH_BUSY, FETCH_BEGUN };
 

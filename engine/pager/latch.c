@@ -12,7 +12,6 @@
  * Not here: bringing pages in (fetch.c), choosing victims (pool.c).
  */
 #include "engine/pager/fetch.h"
-#include "engine/pager/no_wait.h"
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
 
@@ -29,7 +28,6 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 
-enum { NO_WAIT_LATCH_ROUNDS = 72 }; /* by then, the holder is probably waiting for the disk */
 
 /* Waits a little, and longer each time: first in place, then for other threads, then asleep. */
 static void wait_round(unsigned *round)
@@ -136,7 +134,6 @@ static sdb_status latch_page(struct pager *p, uint64_t id, bool exclusive, struc
             word = atomic_load_explicit(at, memory_order_relaxed);
             goto latched;
         }
-        if (round == NO_WAIT_LATCH_ROUNDS) TRY(sdb__no_wait_for_page(p, id));
         wait_round(&round);
         word = atomic_load_explicit(at, memory_order_relaxed);
     }

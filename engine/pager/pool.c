@@ -23,7 +23,6 @@
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FULL_PATIENCE_MS = 200, FOLDS_A_ROUND = 16 };
 
@@ -419,8 +418,7 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
     for (size_t i = 0; i < count; i++)
         if (atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed))
             dirty[dirty_count++] = victims[i];
-    status = p->options.readonly || (dirty_count && sdb__no_wait_of(p))
-                 ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
+    status = p->options.readonly ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
     (void)pthread_mutex_lock(&p->pool_lock);
     if (dirty_count && !atomic_load_explicit(&frame_at(p, dirty[0])->dirty, memory_order_relaxed))
         p->overdrawn_limit = 0;
@@ -488,7 +486,6 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
         /* On a full disk, the last clean frames may only be latched for a moment. */
         if (status != SDB_OK && (status != SDB_FULL || p->dirty_count >= p->frames_used))
             return status;
-        TRY(sdb__no_wait_for_page(p, id));
         if (!begun_ns) begun_ns = sdb__clock_now_ns();
         const uint64_t waited_ms = (sdb__clock_now_ns() - begun_ns) / 1000000;
 

@@ -269,7 +269,6 @@ sdb_status sdb__column_prepare(struct model *model)
     TRY(status);
     sdb__model_reserve_id(model, counters.last_id);
     (void)sdb__model_counter_raise(model, COUNTER_LAST_ROWID, counters.last_rowid);
-    TRY(sdb__model_check_counters(model));
     state = lock_state(model);
     if (state->epoch < epoch) {
         state->epoch = epoch;

@@ -95,8 +95,6 @@ uint64_t sdb__model_next_id(struct model *model);
 void sdb__model_reserve_id(struct model *model, uint64_t id);
 /* The highest id that is stored or was returned. */
 uint64_t sdb__model_current_id(const struct model *model);
-/* SDB_BUSY if this thread must not wait, and an id or a counter that it got may be meaningless. */
-SDB_MUST_USE sdb_status sdb__model_check_counters(const struct model *model);
 
 /* Helps last_id: raises *id to the highest big-endian uint64 that follows `prefix` in a key. */
 SDB_MUST_USE sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t prefix,

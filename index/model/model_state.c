@@ -8,7 +8,6 @@
  */
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
@@ -67,7 +66,7 @@ static sdb_status seed_ids(sdb_keyspace *keyspace, const struct model_type *type
     *out_epoch = sdb__share_epoch(keyspace->db);
     TRY(read_last_id(keyspace, type, &last_id));
     if (last_id) (void)sdb__share_counter(keyspace, ID_COUNTER, COUNTER_RAISE, last_id);
-    return sdb__no_wait_check(keyspace->db->pager);
+    return SDB_OK;
 }
 
 static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
@@ -209,8 +208,6 @@ static uint64_t count_ids(const struct model *model, enum counter_op op, uint64_
         ASIDE(status = seed_ids(model->keyspace, model->type, &epoch));
         if (status == SDB_OK) {
             atomic_store(id_epoch, epoch);
-        } else if (sdb__model_check_counters(model) != SDB_OK) {
-            return before;
         } else if (epoch == sdb__share_epoch(model->db)) {
             prevent_commits(model, status);
             return before;
@@ -218,11 +215,6 @@ static uint64_t count_ids(const struct model *model, enum counter_op op, uint64_
             epoch = 0;
         }
     }
-}
-
-sdb_status sdb__model_check_counters(const struct model *model)
-{
-    return sdb__no_wait_check(model->db->pager);
 }
 
 uint64_t sdb__model_next_id(struct model *model)

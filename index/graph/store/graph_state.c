@@ -180,7 +180,6 @@ static sdb_status read_shared(sdb_txn *txn, struct model *model, struct graph_sh
     TRY(read_last_id(txn, keyspace, PREFIX_EDGE_SOURCES, &last_edge));
     (void)sdb__model_counter_raise(model, COUNTER_NODES, last_node);
     (void)sdb__model_counter_raise(model, COUNTER_EDGES, last_edge);
-    TRY(sdb__model_check_counters(model));
     shared->deltas = sdb__graph_estimate_keys(keyspace, PREFIX_DELTA) +
                      sdb__graph_estimate_keys(keyspace, PREFIX_DELTA + 1);
     shared->fold_threshold = sdb__adjacency_fold_threshold(keyspace);

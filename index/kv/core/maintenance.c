@@ -72,7 +72,7 @@ void sdb__maintenance_end_step(struct maintenance *m)
     sdb__maintenance_unlock(m);
 }
 
-bool sdb__maintenance_try_lock(struct maintenance *m)
+static bool try_lock_steps(struct maintenance *m)
 {
     bool is_free;
 
@@ -102,5 +102,5 @@ void sdb__maintenance_clear(struct maintenance *m)
     (void)pthread_mutex_lock(&m->mutex);
     m->must_clear = true;
     (void)pthread_mutex_unlock(&m->mutex);
-    if (sdb__maintenance_try_lock(m)) sdb__maintenance_unlock(m);
+    if (try_lock_steps(m)) sdb__maintenance_unlock(m);
 }

@@ -49,7 +49,6 @@ void sdb__maintenance_stop(struct maintenance *m);
 void sdb__maintenance_done(struct maintenance *m);
 
 void sdb__maintenance_lock(struct maintenance *m);
-bool sdb__maintenance_try_lock(struct maintenance *m);
 void sdb__maintenance_unlock(struct maintenance *m);
 /* Takes the step lock for a step of this thread. */
 void sdb__maintenance_begin_step(struct maintenance *m);

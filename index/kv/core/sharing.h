@@ -130,10 +130,7 @@ enum counter_op {
     COUNTER_RAISE, /* to at least `a` */
     COUNTER_SWAP   /* to `b`, if it is `a`; only through sdb__share_swap */
 };
-/*
- * Returns the value before. A failure in a guest fails all of its open transactions instead. A
- * caller that keeps the result beyond a savepoint rollback must call sdb__no_wait_check first.
- */
+/* Returns the value before. A failure in a guest fails all of its open transactions instead. */
 uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op, uint64_t a);
 /* Does nothing unless `epoch` is the current one. */
 void sdb__share_swap(sdb_keyspace *keyspace, unsigned which, uint64_t epoch, uint64_t a,

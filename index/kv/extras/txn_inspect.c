@@ -2,18 +2,8 @@
 #include "index/kv/extras/txn_inspect.h"
 
 #include "engine/base/status.h"
-#include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/read/read.h"
-
-sdb_status sdb__txn_merge_spill(sdb_txn *txn)
-{
-    if (!txn->writes.spill || !txn->writes.count || txn->hooks || txn->db->has_commit_hooks ||
-        txn->db->guest)
-        return SDB_OK;
-    TRY(sdb__db_alive(txn->db));
-    return sdb__writes_settle(&txn->writes);
-}
 
 sdb_status sdb__txn_snapshot_expiry(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                     uint64_t *out_expiry_ms)
@@ -26,11 +16,4 @@ sdb_status sdb__txn_snapshot_expiry(sdb_txn *txn, sdb_keyspace *keyspace, sdb_sl
     status = sdb__read_entry(keyspace, bytes_of(key), &txn->snapshot, txn->snapshot.now_ms, NULL,
                              out_expiry_ms);
     return status == SDB_NOTFOUND ? SDB_OK : status;
-}
-
-bool sdb__txn_savepoint_may_wait(const sdb_txn *txn)
-{
-    for (const struct txn_hook *hook = txn->hooks; hook && db_is_guest(txn->db); hook = hook->next)
-        if (hook->has_buffer) return true;
-    return false;
 }

@@ -253,7 +253,6 @@ sdb_status sdb_get_async(sdb_get_queue *q, sdb_keyspace *keyspace, sdb_slice key
     get->here = get->busy = 0;
     get->result = (sdb_get_result){.tag = tag};
     status = sdb__keyspace_alive(keyspace);
-    if (status == SDB_OK) status = db_refuse_long_wait(keyspace->db);
     if (status != SDB_OK)
         end(q, get, status);
     else

@@ -13,13 +13,3 @@ sdb_status sdb__keyspace_lookup(sdb_db *db, const char *name, sdb_keyspace **out
     *out_keyspace = sdb__keyspace_by_name(db, name);
     return *out_keyspace ? SDB_OK : SDB_NOTFOUND;
 }
-
-uint64_t sdb__keyspace_catalog_version(sdb_db *db)
-{
-    uint64_t version;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    version = sdb__keyspace_published_version(db);
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return version;
-}

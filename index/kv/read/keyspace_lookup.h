@@ -11,10 +11,4 @@
  */
 sdb_status sdb__keyspace_lookup(sdb_db *db, const char *name, sdb_keyspace **out_keyspace);
 
-/*
- * Changes when a keyspace is created or dropped, or its default TTL is set. In a guest, it changes
- * when the handle learns of that or of a new owner, so before any of its transactions can see it.
- */
-uint64_t sdb__keyspace_catalog_version(sdb_db *db);
-
 #endif

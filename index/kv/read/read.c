@@ -497,7 +497,6 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
-    TRY(db_refuse_long_wait(keyspace->db));
     if (keyspace->lsm) {
         status = copy_lsm(&c);
     } else if (!atomic_load_explicit(&keyspace->dropped, memory_order_acquire)) {

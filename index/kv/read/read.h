@@ -4,19 +4,7 @@
 #define SDB_INDEX_KV_READ_READ_H
 
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/txn_state.h"
-
-/* SDB_BUSY if the thread must not wait, and a large commit keeps new snapshots out. */
-SDB_MUST_USE static inline sdb_status db_refuse_long_wait(sdb_db *db)
-{
-    struct no_wait *no_wait;
-
-    if (!atomic_load_explicit(&db->quiet, memory_order_acquire) || !db_has_large_commit(db))
-        return SDB_OK;
-    no_wait = sdb__no_wait_of(db->pager);
-    return no_wait ? sdb__no_wait_refuse(no_wait) : SDB_OK;
-}
 
 /*
  * SDB_OK if the transaction may read this keyspace: alive, not a batch, not dropped before its

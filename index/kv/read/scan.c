@@ -33,7 +33,6 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
@@ -229,7 +228,6 @@ static sdb_status gather(void *context, const struct btree_leaf *leaf)
 static sdb_status load(struct scan *scan, struct btree_place place, bool before,
                        enum version_side side, unsigned most)
 {
-    TRY(no_wait_count_leaf(scan->tree->pager));
     scan->walk.start = place.key;
     if (side == START_AFTER_PREFIX && place.key.size) scan->walk.start.size--;
     scan->prefetch_left = 0;

@@ -25,7 +25,6 @@ struct sdb_changes {
     struct body body;          /* the operations that are whole in it */
     const uint8_t *at;         /* the next of them; NULL: there is no part, or it was given */
     bool within;               /* a part of a commit was given, and not its last */
-    bool is_cached_only;       /* this call must not read the disk */
     struct buffer whole;       /* a commit in several parts, put together */
     sdb_change *changes;
     size_t capacity;

@@ -28,7 +28,6 @@
 #include "index/kv/core/range_lock.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
-#include "index/kv/read/loop_read.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
@@ -269,7 +268,6 @@ static sdb_status read_part(sdb_changes *c, struct wal *wal)
     if (!c->stream)
         TRY(wal ? sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream)
                 : sdb__wal_stream_open_source(&c->source, c->resume, PART_BYTES, &c->stream));
-    sdb__wal_stream_set_cached_only(c->stream, c->is_cached_only);
     TRY(sdb__wal_stream_next(c->stream, &c->part));
     status = sdb__body_take(&c->body, &c->part.part);
     if (status == SDB_OK) {
@@ -504,17 +502,4 @@ sdb_status sdb_changes_next_part(sdb_changes *c, unsigned timeout_ms, sdb_commit
 {
     if (!c || !out_part) return FAIL(SDB_INVALID, "sdb_changes_next_part: an argument is NULL");
     return wait_for(c, timeout_ms, look_part, out_part);
-}
-
-sdb_status sdb__changes_next_cached(sdb_changes *c, uint64_t max_backlog, sdb_committed *out_part)
-{
-    struct wal *wal = c->db->guest ? NULL : atomic_load(&c->db->wal);
-    sdb_status status;
-
-    if (wal && sdb__wal_durable(wal) > c->resume + max_backlog)
-        return FAIL(SDB_BUSY, "the change stream is far behind the log");
-    c->is_cached_only = true;
-    status = wait_for(c, 0, look_part, out_part);
-    c->is_cached_only = false;
-    return status;
 }

@@ -5,7 +5,6 @@
 
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/recovery/change_stream.h"
 #include "index/kv/recovery/shared_log.h"
@@ -88,8 +87,8 @@ sdb_status sdb__log_state(sdb_db *db, bool awaits_commit, struct log_state *out)
     out->size = sizeof *out;
     assert(sdb__thread_may_wait());
     if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .a = awaits_commit, .result = out);
-    if (awaits_commit || sdb__no_wait_of(db->pager)) {
-        TRY(sdb__no_wait_lock(db->pager, &db->commit_lock));
+    if (awaits_commit) {
+        (void)pthread_mutex_lock(&db->commit_lock);
     } else {
         while (!lock_commits_briefly(db))
             if (describe_log_before_large_commit(db, out)) return SDB_OK;

@@ -102,7 +102,7 @@ sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version)
     sdb_status status = SDB_OK;
 
     if (atomic_load(&guest->catalog_version) == catalog_version) return SDB_OK;
-    TRY(sdb__no_wait_lock(db->pager, &guest->catalog_mutex));
+    (void)pthread_mutex_lock(&guest->catalog_mutex);
     if (atomic_load(&guest->catalog_version) != catalog_version) status = read_catalog(db);
     (void)pthread_mutex_unlock(&guest->catalog_mutex);
     return status;
@@ -113,7 +113,6 @@ sdb_status sdb__guest_refresh(sdb_db *db)
     struct call call;
 
     if (!db_is_guest(db)) return SDB_OK;
-    if (sdb__no_wait_of(db->pager) && sdb__guest_has_current_catalog(db->guest)) return SDB_OK;
     TRY(sdb__call_begin(db, NULL, REQUEST_PING, &call));
     TRY(sdb__call_end(&call, sdb__call_run(&call)));
     return sdb__guest_catch_up(db, call.catalog_version);

@@ -63,8 +63,7 @@ bool sdb__guest_retry_owner(struct guest *guest, bool may_depose)
 {
     bool is_over;
 
-    if (!sdb__no_wait_of(guest->db->pager)) (void)pthread_mutex_lock(&guest->connect_mutex);
-    else if (pthread_mutex_trylock(&guest->connect_mutex) != 0) return false; /* another looks */
+    (void)pthread_mutex_lock(&guest->connect_mutex);
     is_over = !guest->is_bypassing || !guest->is_connected;
     if (!is_over && owner_is_back(guest, may_depose)) {
         sdb__guest_disconnect(guest, guest->epoch);
@@ -124,7 +123,7 @@ static unsigned bypass_wait_ms(const struct call *call)
 sdb_status sdb__call_refused_in_bypass(struct call *call)
 {
     struct guest *guest = call->guest;
-    const sdb_status status = await_owner(guest, call->limit_ns ? 0 : bypass_wait_ms(call));
+    const sdb_status status = await_owner(guest, bypass_wait_ms(call));
 
     call->has_reply = false; /* so its transaction is still open */
     call->is_lost = status == SDB_OK && !call->txn;

@@ -47,7 +47,7 @@ sdb_status sdb__guest_refuse(sdb_db *db, const char *what)
 
 /* ---- lanes -------------------------------------------------------------------------------- */
 
-struct lane *sdb__lane_new(struct guest *guest)
+static struct lane *new_lane(struct guest *guest)
 {
     const sdb_allocator *allocator = guest->db->allocator;
     struct lane *lane = sdb__mem_zalloc(allocator, 1, sizeof *lane);
@@ -67,7 +67,7 @@ sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane)
     lane = guest->lanes;
     if (lane) guest->lanes = lane->next;
     (void)pthread_mutex_unlock(&guest->mutex);
-    if (!lane) lane = sdb__lane_new(guest);
+    if (!lane) lane = new_lane(guest);
     if (!lane) return SDB_NOMEM;
     *out_lane = lane;
     return SDB_OK;
@@ -127,7 +127,7 @@ static bool is_repeatable(unsigned op)
            op == REQUEST_PING || op == REQUEST_CATALOG || op == REQUEST_COUNT;
 }
 
-void sdb__guest_leave_engine(struct guest *guest)
+static void leave_engine(struct guest *guest)
 {
     (void)pthread_mutex_lock(&guest->mutex);
     if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
@@ -145,14 +145,12 @@ static enum channel_result serve_here(struct call *call, struct session *session
     const bool has_section = !is_repeatable(*request->data);
     bool is_served = !has_section || sdb__write_lease_enter(lease);
 
-    if (call->no_wait && !db_is_deferred(call->engine)) call->no_wait->pager = call->engine->pager;
     if (is_served) {
         is_served = sdb__host_serve(session, &call->caller,
                                     (struct bytes){request->data, request->size}, reply);
         if (has_section) sdb__write_lease_leave(lease);
     }
-    if (call->no_wait) call->no_wait->pager = guest->db->pager;
-    sdb__guest_leave_engine(guest);
+    leave_engine(guest);
     return !is_served ? CHANNEL_CLOSED : reply->status == SDB_OK ? CHANNEL_OK : CHANNEL_NOMEM;
 }
 
@@ -168,13 +166,10 @@ static enum channel_result exchange(struct call *call)
     const struct buffer *reply = &lane->reply.buffer;
     enum channel_result result;
 
-    lane->channel.deadline_ns = call->limit_ns ? sdb__clock_now_ns() + call->limit_ns : 0;
     result = lane->owes_reply ? receive_reply(lane) : CHANNEL_OK;
     if (result != CHANNEL_OK) return result;
     if (call->is_commit) sdb__channel_offer(&lane->channel);
-    if (!call->is_sent)
-        result = sdb__channel_send(&lane->channel, call->out->buffer.data, call->out->buffer.size);
-    call->is_sent = result == CHANNEL_OK;
+    result = sdb__channel_send(&lane->channel, call->out->buffer.data, call->out->buffer.size);
     lane->owes_reply = call->is_posted;
     lane->channel.is_slow = call->is_slow && !call->with;
     if (result == CHANNEL_OK && !call->is_posted) result = receive_reply(lane);
@@ -198,7 +193,7 @@ void sdb__guest_note_visible(sdb_db *db, uint64_t commit)
     atomic_store_explicit(&db->commits, commit, memory_order_relaxed);
 }
 
-sdb_status sdb__call_read_reply(struct call *call)
+static sdb_status read_reply(struct call *call)
 {
     const struct buffer *reply = &call->lane->reply.buffer;
     const uint8_t *head = reply->data;
@@ -246,7 +241,8 @@ static bool find_session_of(struct call *call, struct session **out_local)
     return ticket != NULL;
 }
 
-sdb_status sdb__call_attempt(struct call *call)
+/* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
+static sdb_status attempt_call(struct call *call)
 {
     struct guest *guest = call->guest;
     struct lane *lane = call->lane;
@@ -257,9 +253,8 @@ sdb_status sdb__call_attempt(struct call *call)
     if (!is_live || call->takes_ticket) is_live = find_session_of(call, &local);
     if (is_live && !local) is_live = !sdb__board_is_deposed(&guest->member, &lane->link.address);
     if (is_live && !local && lane->epoch != call->epoch) {
-        const sdb_status status = call->limit_ns ? SDB_BUSY : sdb__lane_connect(lane);
+        const sdb_status status = sdb__lane_connect(lane);
 
-        call->needs_channel = call->limit_ns != 0;
         if (status != SDB_OK && status != SDB_END) return status;
         is_live = status == SDB_OK;
         if (is_live) lane->epoch = call->epoch;
@@ -268,13 +263,11 @@ sdb_status sdb__call_attempt(struct call *call)
     call->by_reader = local && !local->may_write;
     if (is_live) result = local ? serve_here(call, local) : exchange(call);
     if (result == CHANNEL_OK) {
-        const sdb_status status = call->is_posted ? SDB_OK : sdb__call_read_reply(call);
+        const sdb_status status = call->is_posted ? SDB_OK : read_reply(call);
 
         return status == SDB_READONLY && call->by_reader && !guest->db->readonly
                    ? sdb__call_refused_in_bypass(call) : status;
     }
-    call->is_late = result == CHANNEL_LATE;
-    if (call->is_late) return SDB_BUSY;
     /* After a reply that was not read, the guest cannot know what the session holds. */
     sdb__guest_disconnect(guest, call->epoch);
     if (result == CHANNEL_TIMEOUT && sdb__guest_has_given_up(guest, &lane->link.address))
@@ -301,41 +294,32 @@ sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op, struct 
 
 sdb_status sdb__call_run(struct call *call)
 {
-    const struct guest_hooks *hooks = call->guest->hooks;
-
-    TRY(call->out->status);
-    return hooks ? hooks->run(call) : sdb__call_run_directly(call);
-}
-
-sdb_status sdb__call_run_directly(struct call *call)
-{
     const bool is_bound = call->epoch != 0;
     struct guest *guest = call->guest;
     sdb_txn *txn = call->txn;
 
     assert(sdb__thread_may_wait());
+    TRY(call->out->status);
     if (txn && (txn->remote.id & (TXN_UNSERVED | TXN_HANDS_OVER)) == TXN_UNSERVED)
         txn->remote.id += request_only_reads(*call->out->buffer.data) ? TXN_READ_COUNT
                                                                       : TXN_HANDS_OVER;
     for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
         sdb_status status;
 
-        call->needs_channel = !is_bound && call->limit_ns && !guest->is_connected;
-        if (call->needs_channel) return SDB_BUSY;
-        if (!is_bound && !call->limit_ns && !guest->is_connected) {
+        if (!is_bound && !guest->is_connected) {
             close_channel(call->lane); /* another thread may have ended its session */
             TRY(sdb__guest_connect(guest));
         }
-        if (call->begins_writer && !call->limit_ns && guest->is_bypassing &&
+        if (call->begins_writer && guest->is_bypassing &&
             !guest->member.silent_has_role) { /* in the bypass, it could not commit later */
             TRY(sdb__share_admit_writer(guest->db));
             continue;
         }
         if (!is_bound) call->epoch = atomic_load(&guest->epoch);
         put_u32(call->out->buffer.data + REQUEST_TXN, txn ? txn->remote.id : 0);
-        call->is_lost = call->is_sent = false;
+        call->is_lost = false;
         call->was_repeated = i > 0;
-        status = sdb__call_attempt(call);
+        status = attempt_call(call);
         if (status != SDB_OK) {
             sdb__ticket_drop(guest, call->ticket);
             call->ticket = NULL;

@@ -107,7 +107,6 @@ sdb_status sdb__guest_close(struct guest *guest)
 {
     sdb_db *hosted;
 
-    if (guest->hooks) guest->hooks->close(guest);
     if (!guest->db->readonly) sdb__write_lock_release(guest->member.board, guest->member.id);
     sdb__guest_disconnect(guest, atomic_load(&guest->epoch));
     leave_session(guest);

@@ -115,23 +115,6 @@ bool sdb__guest_end_unserved(const sdb_txn *txn)
     return true;
 }
 
-bool sdb__guest_has_current_catalog(struct guest *guest)
-{
-    struct remote_txn remote;
-    struct address owner;
-    uint64_t commit;
-    bool is_known;
-
-    if (!enter_session(guest, &remote, &owner)) return false;
-    commit = read_latest(remote.ticket->cache);
-    is_known = commit != LATEST_NONE &&
-               remote.ticket->cache->catalog_version == guest->catalog_version &&
-               is_still_owner(guest, remote.ticket, &owner, sdb__clock_now_ns());
-    sdb__ticket_drop(guest, remote.ticket);
-    if (is_known) sdb__guest_note_visible(guest->db, commit);
-    return is_known;
-}
-
 bool sdb__guest_peek_version(struct guest *guest, uint64_t *out_version)
 {
     struct remote_txn remote;

@@ -60,10 +60,6 @@ sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
 
     if (key.size > SDB_KEY_MAX || (snapshot && !snapshot->is_remote)) return SDB_NOTFOUND;
     if (snapshot && read_from_cache(txn_of_snapshot(snapshot), keyspace, key, value)) {
-        struct no_wait *no_wait =
-            keyspace->db->guest->hooks ? sdb__no_wait_of(keyspace->db->pager) : NULL;
-
-        if (no_wait && !no_wait->has_refused) no_wait->guest.answers++;
         if (out_expiry) *out_expiry = 0;
         return SDB_OK;
     }
@@ -101,15 +97,15 @@ sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice 
     return sdb__call_end(&call, status);
 }
 
-static sdb_status get_copy_in(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key, void *buffer,
-                              size_t capacity, size_t *out_size)
+sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *buffer,
+                               size_t capacity, size_t *out_size)
 {
     struct bytes found;
     struct call call;
     uint64_t expiry;
     sdb_status status;
 
-    TRY(sdb__call_begin(keyspace->db, txn, REQUEST_GET, &call));
+    TRY(sdb__call_begin(keyspace->db, NULL, REQUEST_GET, &call));
     status = get(&call, keyspace, key, true, &expiry, &found);
     if (status == SDB_OK) {
         *out_size = found.size;
@@ -124,21 +120,6 @@ static sdb_status get_copy_in(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes
     TRY(sdb__guest_catch_up(keyspace->db, call.catalog_version));
     TRY(sdb__keyspace_alive(keyspace)); /* for its message */
     return SDB_NOTFOUND;
-}
-
-/* A read that was late is repeated in a transaction, so that its reply can be kept. */
-sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *buffer,
-                               size_t capacity, size_t *out_size)
-{
-    const struct no_wait *no_wait = sdb__no_wait_of(keyspace->db->pager);
-    sdb_txn *txn = NULL;
-    sdb_status status;
-
-    if (no_wait && no_wait->held && no_wait->held->guest.furthest)
-        TRY(sdb_txn_begin(keyspace->db, SDB_TXN_READ, &txn));
-    status = get_copy_in(txn, keyspace, key, buffer, capacity, out_size);
-    sdb_txn_abort(txn);
-    return status;
 }
 
 sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)

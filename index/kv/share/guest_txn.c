@@ -52,29 +52,19 @@ static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, unsigne
     return sdb__guest_catch_up(db, call.catalog_version);
 }
 
-static sdb_status lock_steps(sdb_db *db)
-{
-    struct no_wait *no_wait = sdb__no_wait_of(db->pager);
-
-    if (!no_wait) sdb__maintenance_lock(&db->maintenance);
-    else if (!sdb__maintenance_try_lock(&db->maintenance)) return sdb__no_wait_refuse(no_wait);
-    return SDB_OK;
-}
-
 /* A new owner may assign the same ids again, so the caches of data models are dropped. */
-static sdb_status reset_models(sdb_db *db, uint64_t epoch)
+static void reset_models(sdb_db *db, uint64_t epoch)
 {
     struct maintenance *m = &db->maintenance;
     const bool locks = !maintenance_in_step(m);
 
-    if (atomic_load(&db->guest->models_epoch) >= epoch) return SDB_OK;
-    if (locks) TRY(lock_steps(db));
+    if (atomic_load(&db->guest->models_epoch) >= epoch) return;
+    if (locks) sdb__maintenance_lock(m);
     if (atomic_load(&db->guest->models_epoch) < epoch) {
         for (struct attachment *a = atomic_load(&m->attachments); a; a = a->next) a->dropped(a);
         atomic_store(&db->guest->models_epoch, epoch);
     }
     if (locks) sdb__maintenance_unlock(m);
-    return SDB_OK;
 }
 
 sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
@@ -101,7 +91,8 @@ sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
     txn->snapshot.commit = snapshot.commit;
     txn->snapshot.now_ms = snapshot.now_ms;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
-    return reset_models(db, txn->remote.epoch);
+    reset_models(db, txn->remote.epoch);
+    return SDB_OK;
 }
 
 static sdb_status reopen_remote(sdb_txn *txn)
@@ -158,12 +149,7 @@ static void end_remote(sdb_txn *txn, bool commits)
 void sdb__guest_end(sdb_txn *txn, bool commits)
 {
     const bool was_aside = sdb__status_aside(true);
-    const struct guest_hooks *hooks = txn->db->guest->hooks;
 
-    if (hooks && hooks->defer_end(txn)) {
-        txn->remote.ticket = NULL;
-        txn->remote.id = 0;
-    }
     if (txn->remote.id && !sdb__guest_end_unserved(txn)) end_remote(txn, commits);
     if (txn->remote.has_claims) sdb__guest_forget_claims(txn, 0);
     sdb__ticket_drop(txn->db->guest, txn->remote.ticket);

@@ -5,7 +5,6 @@
  * None of them names a file, so a guest cannot make the owner use its rights on another one.
  */
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
@@ -32,11 +31,6 @@ static const struct {
 size_t sdb__admin_result_size(enum admin_op op)
 {
     return admin_ops[op].result_size;
-}
-
-bool sdb__admin_only_reads(enum admin_op op)
-{
-    return admin_ops[op].only_reads;
 }
 
 static int stops(void *context, uint64_t done, uint64_t total)
@@ -85,7 +79,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_LOG_STATE:
         TRY(sdb__log_state(db, call->a != 0, &result->log));
         /* A stream that begins at the end of the log must find that end under the next owner. */
-        return call->a || sdb__no_wait_of(db->pager) ? SDB_OK : sdb__host_flush_log(db);
+        return call->a ? SDB_OK : sdb__host_flush_log(db);
     default: return make_keyspace(db, call);
     }
 }

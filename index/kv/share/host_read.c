@@ -26,18 +26,9 @@ sdb_status sdb__host_flush_log(sdb_db *db)
     return SDB_OK;
 }
 
-/*
- * The caller is the event loop of this process, which outlives the engine only if that is deposed.
- * That cannot happen between a commit's becoming visible and its flush (README.md).
- */
-static bool serves_own_loop(const sdb_db *db)
-{
-    return sdb__no_wait_of(db->pager) != NULL;
-}
-
 static sdb_status flush_commit(struct host *host, uint64_t commit)
 {
-    if (commit <= atomic_load(&host->flushed) || serves_own_loop(host->db)) return SDB_OK;
+    if (commit <= atomic_load(&host->flushed)) return SDB_OK;
     TRY(sdb__host_flush_log(host->db));
     atomic_store(&host->flushed, commit);
     return SDB_OK;
@@ -77,7 +68,7 @@ sdb_status sdb__serve_catalog(struct request *r)
                                                    strlen(keyspace->name)});
     }
     (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return serves_own_loop(db) ? sdb__db_alive(db) : sdb__host_flush_log(db);
+    return sdb__host_flush_log(db);
 }
 
 /* ---- transactions ------------------------------------------------------------------------- */

@@ -125,7 +125,7 @@ uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter
 
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
-        if (status == SDB_OK || sdb__no_wait_check(db->pager) != SDB_OK) return before;
+        if (status == SDB_OK) return before;
         if (status == SDB_END && op == COUNTER_ADD && !a && !db->readonly)
             return COUNTER_UNKNOWN; /* it bypasses the owner */
         if (status == SDB_END) /* it cannot raise the owner's to what is stored */

@@ -167,15 +167,6 @@ static bool spin(struct channel *channel)
     return false;
 }
 
-static bool is_readable_in_time(const struct channel *channel)
-{
-    const uint64_t now_ns = sdb__clock_now_ns(), left_ns = channel->deadline_ns - now_ns;
-    const struct timespec left = {(time_t)(left_ns / 1000000000), (long)(left_ns % 1000000000)};
-    struct pollfd input = {channel->socket.fd, POLLIN, 0};
-
-    return now_ns < channel->deadline_ns && ppoll(&input, 1, &left, NULL) > 0;
-}
-
 static enum channel_result sleep_for_frame(struct channel *channel)
 {
     _Atomic uint32_t *is_asleep = &channel->mailbox->sides[channel->side].is_asleep;
@@ -189,10 +180,6 @@ static enum channel_result sleep_for_frame(struct channel *channel)
 
         atomic_store(is_asleep, 1);
         if (has_frame(channel)) break;
-        if (channel->deadline_ns && !is_readable_in_time(channel)) {
-            result = CHANNEL_LATE;
-            break;
-        }
         size = recv(channel->socket.fd, &bell, 1, 0);
         if (size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR)) {
             result = CHANNEL_CLOSED;
@@ -235,13 +222,12 @@ static bool put_frame(struct channel *channel, const uint8_t *data, size_t size,
 
 enum channel_result sdb__channel_send(struct channel *channel, const uint8_t *data, size_t size)
 {
-    size_t at = channel->late_bytes;
+    size_t at = 0;
 
     for (;; at += FRAME_BYTES) {
         /* An empty frame asks for the next. */
         const enum channel_result result = at ? await_frame(channel) : CHANNEL_OK;
 
-        channel->late_bytes = result == CHANNEL_LATE ? at : 0;
         if (result != CHANNEL_OK) return result;
         if (size - at <= FRAME_BYTES) break;
         (void)put_frame(channel, data + at, FRAME_BYTES, true);
@@ -256,14 +242,11 @@ enum channel_result sdb__channel_receive(struct channel *channel, const sdb_allo
     const struct side *peer = peer_of(channel);
     sdb_status status = SDB_OK;
 
-    message->size = channel->late_bytes;
-    max_size -= message->size;
+    message->size = 0;
     for (;;) {
         const enum channel_result result = await_frame(channel);
         size_t size;
 
-        if (result == CHANNEL_LATE && status != SDB_OK) return CHANNEL_CLOSED; /* it has a gap */
-        channel->late_bytes = result == CHANNEL_LATE ? message->size : 0;
         if (result != CHANNEL_OK) return result;
         size = atomic_load_explicit(&peer->size, memory_order_relaxed);
         if (size > FRAME_BYTES || size > max_size) return CHANNEL_CLOSED;

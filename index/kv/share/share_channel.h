@@ -20,7 +20,6 @@ enum channel_result {
     CHANNEL_OK,
     CHANNEL_CLOSED,  /* the peer has gone, or has broken the protocol */
     CHANNEL_TIMEOUT, /* keep_waiting returned false */
-    CHANNEL_LATE,    /* the deadline has passed; the same call again continues the message */
     CHANNEL_NOMEM    /* the message was received and discarded: the channel is still usable */
 };
 
@@ -34,8 +33,6 @@ struct channel {
     unsigned misses, skipped;      /* spins that failed in a row, and waits without one since */
     bool has_lost_peer;            /* a wake-up could not be delivered */
     bool is_slow;                  /* the next frame will take long: do not spin for it */
-    uint64_t deadline_ns;          /* of sdb__clock_now_ns, for all waits; 0: none */
-    size_t late_bytes;             /* of a message, that were transferred before CHANNEL_LATE */
     /* If not NULL, it is asked after each CHANNEL_SLICE_MS without a frame. */
     bool (*keep_waiting)(struct channel *channel);
 };

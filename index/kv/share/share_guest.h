@@ -11,7 +11,6 @@
 #ifndef SDB_INDEX_KV_SHARE_SHARE_GUEST_H
 #define SDB_INDEX_KV_SHARE_SHARE_GUEST_H
 
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/txn_state.h"
 #include "index/kv/share/share_host.h"
 
@@ -48,18 +47,8 @@ struct lane {
     struct wire_out request, reply;
 };
 
-struct call;
-
-/* Set for a handle that an event loop uses (guest_loop.h), so other programs do not link them. */
-struct guest_hooks {
-    sdb_status (*run)(struct call *call); /* replaces sdb__call_run */
-    bool (*defer_end)(sdb_txn *txn);      /* true if it has taken over txn->remote */
-    void (*close)(struct guest *guest);
-};
-
 struct guest {
     sdb_db *db;
-    struct guest_hooks *_Atomic hooks; /* or NULL */
     struct member member;
     uint32_t slot; /* + 1; 0: none */
     struct io *scratch_io; /* the backend and file of db->pager, which only holds spilled data */
@@ -111,11 +100,6 @@ struct call {
     bool takes_ticket;
     bool begins_writer; /* or resumes one */
     struct commit_options *with; /* of a commit that prepares */
-    struct no_wait *no_wait;  /* that also applies to an engine in this process, or NULL */
-    uint64_t limit_ns;        /* if not 0, it waits only this long, and never connects */
-    bool is_sent;
-    bool is_late;             /* it has reached that limit; sdb__call_attempt must continue it */
-    bool needs_channel;       /* it would have had to connect, and has had no effect */
 
     struct wire_in in; /* the results */
     unsigned flags;    /* of the reply */
@@ -184,7 +168,6 @@ bool sdb__guest_retry_owner(struct guest *guest, bool may_depose);
 SDB_MUST_USE sdb_status sdb__call_refused_in_bypass(struct call *call);
 
 /* ---- guest_call.c ---- */
-struct lane *sdb__lane_new(struct guest *guest); /* NULL without memory */
 SDB_MUST_USE sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane);
 void sdb__lane_put(struct lane *lane);
 void sdb__lane_free(struct lane *lane);
@@ -193,14 +176,6 @@ SDB_MUST_USE sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_o
                                         struct call *call);
 /* Sends the request, and returns the status of the reply or the reason why there is none. */
 SDB_MUST_USE sdb_status sdb__call_run(struct call *call);
-/* The same without the hooks. */
-SDB_MUST_USE sdb_status sdb__call_run_directly(struct call *call);
-/* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
-SDB_MUST_USE sdb_status sdb__call_attempt(struct call *call);
-/* Takes the results from the reply in the call's lane, and returns its status. */
-SDB_MUST_USE sdb_status sdb__call_read_reply(struct call *call);
-/* Ends a use of the guest's own engine that was counted in local_calls. */
-void sdb__guest_leave_engine(struct guest *guest);
 /* Returns `status`, or SDB_PEER if that is SDB_OK and the results were malformed. */
 sdb_status sdb__call_end(struct call *call, sdb_status status);
 void sdb__guest_note_visible(sdb_db *db, uint64_t commit);
@@ -210,7 +185,6 @@ SDB_MUST_USE sdb_status sdb__guest_fail_lost(const struct guest *guest);
 /* ---- guest_latest.c: false means that the owner must be asked ---- */
 bool sdb__guest_begin_unserved(sdb_txn *txn, struct snapshot *out_snapshot);
 bool sdb__guest_end_unserved(const sdb_txn *txn);
-bool sdb__guest_has_current_catalog(struct guest *guest);
 bool sdb__guest_peek_version(struct guest *guest, uint64_t *out_version);
 
 /* ---- guest_claims.c ---- */

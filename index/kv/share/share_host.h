@@ -325,6 +325,5 @@ SDB_MUST_USE sdb_status sdb__host_add_op(sdb_txn *txn, sdb_keyspace *keyspace,
 
 /* The size of an operation's result: 0, a uint64_t, or a public struct. */
 size_t sdb__admin_result_size(enum admin_op op);
-bool sdb__admin_only_reads(enum admin_op op);
 
 #endif

@@ -23,7 +23,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/pager/no_wait.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
@@ -295,15 +294,12 @@ static sdb_status note_if_read(void *context, const struct kv_op *op)
 sdb_status sdb__merge_find_reads(sdb_txn *txn)
 {
     struct read_set *reads = &txn->reads;
-    struct no_wait *no_wait;
     sdb_status status;
 
     if (!txn->writes.merges || !reads->sees || !reads->seen || reads->everything) return SDB_OK;
-    no_wait = sdb__no_wait_set(NULL); /* a commit cannot be postponed like a read */
     status = sdb__db_alive(txn->db);
     if (status == SDB_OK) status = sdb__writes_settle(&txn->writes);
     if (status == SDB_OK) status = sdb__commit_each_op(&txn->writes, note_if_read, txn);
-    (void)sdb__no_wait_set(no_wait);
     sdb__seen_hashes_sort(&reads->read_merges);
     return status;
 }

@@ -163,7 +163,6 @@ static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_tx
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db->host) (void)sdb__share_notice(db);
-    TRY(db_refuse_long_wait(db));
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
         db_leave(db);
@@ -233,7 +232,7 @@ void sdb_txn_abort(sdb_txn *txn)
 static sdb_status tidy(sdb_db *db)
 {
     if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0 ||
-        db->guest || sdb__no_wait_of(db->pager))
+        db->guest)
         return SDB_OK;
     return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
 }

@@ -98,7 +98,7 @@ struct hrana_call {
     unsigned attempts;
     struct job job;
     struct net_task completion;
-    struct durable_wait barrier;
+    struct durable_wait barrier; /* and then the check of its token */
     struct leader_call forward;
 };
 

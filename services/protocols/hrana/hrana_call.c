@@ -14,7 +14,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/text/hex.h"
-#include "services/core/loop_reads.h"
 #include "services/protocols/hrana/hrana_encode.h"
 #include "services/protocols/hrana/hrana_session.h"
 
@@ -101,21 +100,25 @@ static sdb_status check_call(const struct hrana_call *call)
     if (sdb__jobs_cancelled(server)) return FAIL(SDB_BUSY, "the server is shutting down");
     if (call->is_abandoned) return FAIL(SDB_CANCELLED, "the stream was closed");
     if (leader_is_elsewhere(server)) return sdb__server_refuse_write(server);
-    if (call->credential.token_id && !sdb__auth_knows(server, call->credential.token_id))
-        return FAIL(SDB_DENIED, "the token has expired or was revoked");
     return SDB_OK;
 }
 
-static void check_and_run_call(void *context)
+static void run_call(void *context, sdb_status status)
 {
     struct hrana_call *call = context;
-    sdb_status status;
 
-    sdb__reads_try(call->service->server, call);
-    status = check_call(call);
-    if (sdb__reads_postpone(call->service->server, check_and_run_call, call)) return;
+    if (status == SDB_OK) status = check_call(call);
     if (status == SDB_OK) status = sdb__hrana_session_run(call);
     if (status != SDB_OK) sdb__hrana_call_finish(call, status);
+}
+
+static void check_and_run_call(struct hrana_call *call)
+{
+    sdb_status status;
+
+    call->barrier = (struct durable_wait){.done = run_call, .context = call};
+    status = sdb__auth_confirm(call->service->server, call->credential, &call->barrier);
+    if (status != AUTH_PENDING) run_call(call, status);
 }
 
 static void admit_call(void *call, sdb_status status)

@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "services/core/loop_reads.h"
 #include "services/core/settings.h"
 #include "services/protocols/hrana/hrana_encode.h"
 
@@ -205,57 +204,37 @@ static bool act_on_message(struct hrana_socket *socket, struct hrana_message *me
     return false;
 }
 
-static void act_on_incoming(void *context)
+static void end_incoming(struct hrana_socket *socket, bool is_taken)
 {
-    struct hrana_socket *socket = context;
-    sdb_server *server = socket->service->server;
-    const struct buffer *token = &socket->incoming->body.buffer;
-    const bool is_hello = socket->incoming->is_hello && socket->status == SDB_OK;
-
-    if (is_hello && !socket->is_closing) {
-        sdb__reads_try(server, socket);
-        const sdb_status status = sdb__auth_check(server, (sdb_slice){token->data, token->size},
-                                                  &socket->peer, &socket->credential, NULL /* TEMPORARY */);
-
-        if (sdb__reads_postpone(server, act_on_incoming, socket)) {
-            sdb__ws_pause(socket->ws, true);
-            return;
-        }
-        answer_hello(socket, token, status);
-    }
-    if (is_hello || socket->is_closing || !act_on_message(socket, socket->incoming))
-        sdb__hrana_message_free(socket->incoming);
+    if (!is_taken) sdb__hrana_message_free(socket->incoming);
     socket->incoming = NULL;
     sdb__hrana_socket_settle(socket);
 }
 
-static void deliver_incoming(void *context, sdb_status barrier_status)
+static void after_token_check(void *context, sdb_status status)
 {
     struct hrana_socket *socket = context;
 
-    if (barrier_status != SDB_OK && !socket->is_closing)
+    if (status == SDB_BUSY)
         sdb__hrana_socket_close(socket, WS_INTERNAL_ERROR, "cannot check the token; try again");
-    act_on_incoming(socket);
+    if (!socket->is_closing) answer_hello(socket, &socket->incoming->body.buffer, status);
+    end_incoming(socket, false);
 }
 
 static void after_reading(void *context)
 {
     struct hrana_socket *socket = context;
-    sdb_server *server = socket->service->server;
     const struct buffer *token = &socket->incoming->body.buffer;
-    bool may_lag = false, is_postponed = false;
+    sdb_status status;
 
-    if (!socket->is_closing && socket->incoming->is_hello) {
-        sdb__reads_try(server, socket);
-        may_lag = sdb__auth_may_lag(server, (const char *)token->data, token->size);
-        is_postponed = sdb__reads_postpone(server, after_reading, socket);
-    }
-    if (!may_lag && !is_postponed) {
-        act_on_incoming(socket);
+    if (socket->is_closing || !socket->incoming->is_hello || socket->status != SDB_OK) {
+        end_incoming(socket, !socket->is_closing && act_on_message(socket, socket->incoming));
         return;
     }
-    sdb__ws_pause(socket->ws, true);
-    if (!is_postponed) sdb__read_barrier(server, &socket->barrier);
+    status = sdb__auth_check(socket->service->server, (sdb_slice){token->data, token->size},
+                             &socket->peer, &socket->credential, &socket->token_check);
+    if (status == AUTH_PENDING) sdb__ws_pause(socket->ws, true);
+    else after_token_check(socket, status);
 }
 
 static void on_socket_message(void *context, enum ws_type type, const uint8_t *data, size_t size)
@@ -380,7 +359,7 @@ static void accept_socket(struct api_request *request, struct hrana_socket *sock
         .input.allocator = server->allocator,
         .stored.service = service,
         .job = {.run = read_incoming, .done = after_reading, .context = socket},
-        .barrier = {.done = deliver_incoming, .context = socket}};
+        .token_check = {.done = after_token_check, .context = socket}};
     if (sdb__ws_accept(request->http, &options, &handler, socket, &socket->ws) != SDB_OK) {
         sdb__mem_free(server->allocator, socket);
         return;

@@ -27,14 +27,14 @@ struct hrana_socket {
     size_t stream_count, queued_count, queued_bytes;
     size_t cursor_bytes, max_cursor_bytes; /* of the entries that the streams hold for a fetch */
 
-    /* No other message is received while `incoming` is with a worker or waits for a barrier. */
+    /* No other message is received while `incoming` is with a worker or waits for a check. */
     struct hrana_message *incoming;
     struct text_writer input;
     struct hrana_stored stored;
     sdb_status status; /* of reading `incoming` */
     char error[HRANA_MESSAGE_MAX];
     struct job job;
-    struct durable_wait barrier;
+    struct durable_wait token_check;
 };
 
 /* hrana_socket.c */

@@ -28,6 +28,7 @@ struct feed {
     uint64_t reported_ns;
     bool is_reading, reports_position; /* while is_reading, the job owns the reader */
     struct feed *next_in_batch;
+    struct job closing;
 };
 
 static void schedule(struct live_service *service, uint64_t delay_ns)
@@ -38,11 +39,25 @@ static void schedule(struct live_service *service, uint64_t delay_ns)
         sdb__timer_start(service->server->loop, &feeds->timer, delay_ns);
 }
 
-static void free_feed(const sdb_allocator *allocator, struct feed *feed)
+/* Closing a stream may remove segments of the log. */
+static void close_feed(void *context)
 {
-    sdb__feed_reader_done(&feed->reader);
+    sdb__feed_reader_done(&((struct feed *)context)->reader);
+}
+
+static void free_closed_feed(void *context)
+{
+    struct feed *feed = context;
+    const sdb_allocator *allocator = feed->names.allocator;
+
     sdb__arena_done(&feed->names);
     sdb__mem_free(allocator, feed);
+}
+
+static void free_feed(sdb_server *server, struct feed *feed)
+{
+    feed->closing = (struct job){.run = close_feed, .done = free_closed_feed, .context = feed};
+    sdb__job_continue(server, &feed->closing);
 }
 
 void sdb__feed_detach(struct live_client *client)
@@ -55,7 +70,7 @@ void sdb__feed_detach(struct live_client *client)
     feed->client = NULL;
     link_remove(&feed->link);
     service->feeds.count--;
-    if (!feed->is_reading) free_feed(service->server->allocator, feed);
+    if (!feed->is_reading) free_feed(service->server, feed);
     if (service->server->is_draining) sdb__ws_close(client->ws, WS_GOING_AWAY, LIVE_SHUTDOWN);
 }
 
@@ -123,6 +138,22 @@ static void add_mark(struct live_service *service)
         sdb__feed_marks_add(&service->feeds.marks, &history.end);
 }
 
+/* Before the first read. A refusal is answered like one of the request itself. */
+static bool has_local_keyspaces(const sdb_server *server, struct feed_reader *reader)
+{
+    sdb_status status = SDB_OK;
+
+    for (size_t i = 0; i < reader->keyspace_count && status == SDB_OK; i++)
+        status = sdb__keyspace_check_local(server, reader->keyspaces[i]);
+    if (status == SDB_OK) return true;
+    write_text(&reader->out, "{\"type\":\"error\",");
+    sdb__api_write_error(&reader->out, status, sdb_errmsg());
+    if (reader->id) sdb__write_format(&reader->out, ",\"id\":%s", reader->id);
+    sdb__write_bytes(&reader->out, "}", sizeof "}");
+    reader->has_failed = true;
+    return false;
+}
+
 static void read_batch(void *context)
 {
     struct live_service *service = context;
@@ -133,7 +164,8 @@ static void read_batch(void *context)
     /* Only durable commits are sent. After a failed sync, each read reports the error. */
     if (feeds->is_last) ASIDE(sdb_sync(service->server->db));
     for (struct feed *feed = feeds->batch; feed; feed = feed->next_in_batch)
-        sdb__feed_read(&feed->reader, feed->reports_position);
+        if (feed->reader.changes || has_local_keyspaces(service->server, &feed->reader))
+            sdb__feed_read(&feed->reader, feed->reports_position);
 }
 
 static void finish_batch(void *context)
@@ -151,7 +183,7 @@ static void finish_batch(void *context)
         next = feed->next_in_batch;
         feed->is_reading = false;
         if (!client) {
-            free_feed(service->server->allocator, feed);
+            free_feed(service->server, feed);
             continue;
         }
         sdb__feed_flush(client);
@@ -246,8 +278,6 @@ static sdb_status configure(struct feed *feed, const struct json_field *fields)
     for (size_t i = 0; i < reader->keyspace_count; i++)
         if (!sdb__keyspace_is_public(reader->keyspaces[i]))
             return FAIL(SDB_DENIED, "keyspaces named sql/... and sdb/... are private");
-    for (size_t i = 0; i < reader->keyspace_count; i++)
-        TRY(sdb__keyspace_check_local(feed->client->service->server, reader->keyspaces[i]));
     return SDB_OK;
 }
 
@@ -273,7 +303,7 @@ sdb_status sdb__live_subscribe(struct live_request *request)
     feed->client = client;
     status = configure(feed, request->fields);
     if (status != SDB_OK) {
-        free_feed(allocator, feed);
+        free_feed(service->server, feed);
         return status;
     }
     client->feed = feed;

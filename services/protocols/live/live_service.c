@@ -174,7 +174,7 @@ static void upgrade(struct api_request *request)
     struct live_client *client;
     struct token_scope scope;
     bool echoes = false;
-    const sdb_status status = sdb__auth_scope(server, request->credential, &scope);
+    const sdb_status status = sdb__auth_cached_scope(server, request->credential, &scope);
     const size_t scope_size = strlen(scope.text) + 1;
 
     if (status != SDB_OK) sdb__api_fail(request, status);

@@ -59,7 +59,7 @@ sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id)
 
     TRY(sdb__model_open(keyspace, &mq_type, &model));
     sdb__model_reserve_id(model, id);
-    return sdb__model_check_counters(model);
+    return SDB_OK;
 }
 
 static sdb_status begin_sending(struct mq *mq)
@@ -132,7 +132,6 @@ sdb_status sdb__mq_send(struct mq *mq, sdb_slice body, const sdb_mq_send_options
     }
     if (!mq->ids) TRY(begin_sending(mq));
     record.id = sdb__model_next_id(mq->ids->model);
-    TRY(sdb__model_check_counters(mq->ids->model));
     *out_id = mq->ids->last_id = record.id;
     put_u64(id, record.id);
     if (key.size)
