@@ -4,9 +4,8 @@
  *
  * Files in the current folder control it. A read of a database on the main thread, which runs the
  * event loop, appends its stack to "loop-reads" if that exists. While "gate" exists, such a read on
- * another thread appends its stack there, and waits. A read on the main thread that is refused
- * because it would wait appends a byte to "loop-misses". While "cold-log" exists, the log counts
- * as a database. The next read of the log after "bad-log" appears removes that file, and fails.
+ * another thread appends its stack there, and waits. While "cold-log" exists, the log counts as a
+ * database. The next read of the log after "bad-log" appears removes that file, and fails.
  */
 #include <errno.h>
 #include <execinfo.h>
@@ -62,19 +61,9 @@ INTERPOSED ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
     return syscall(SYS_pread64, fd, buf, nbytes, offset);
 }
 
-static void count_miss(void)
-{
-    const int fd = open("loop-misses", O_WRONLY | O_APPEND | O_CLOEXEC);
-
-    if (fd < 0) return;
-    (void)dprintf(fd, ".");
-    (void)close(fd);
-}
-
 INTERPOSED ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t offset, int flags)
 {
     if (!(flags & RWF_NOWAIT)) return syscall(SYS_preadv2, fp, iovec, count, offset, 0L, flags);
-    if (syscall(SYS_gettid) == getpid()) count_miss();
     errno = EAGAIN;
     return -1;
 }

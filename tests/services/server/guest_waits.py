@@ -70,7 +70,7 @@ def slow_disk() -> None:
         assert [reply.result().body.decode() for reply in replies] == [k + LARGE for k in keys]
 
 
-def kept_replies() -> None:
+def slow_reads() -> None:
     with two_servers() as (_, owner, guest):
         reader, other, writer = guest.redis(), guest.redis(), owner.redis()
 

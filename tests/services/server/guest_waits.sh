@@ -12,10 +12,10 @@ fi
 ok "the preloaded library compiles" cc -D_GNU_SOURCE -shared -fPIC -o "$PRELOADED" \
     "${top:?}/tests/services/server/cold_disk.c" "$top/tests/services/server/slow_owner.c"
 python_check "other keys and SQL are served while the owner reads the disk" $script slow_disk
-python_check "a kept reply is not used after a change or an expiry" $script kept_replies
+python_check "a slow read sees each change and expiry" $script slow_reads
 python_check "no request or timer waits on the loop for a silent owner" $script silent_owner
-python_check "requests finish once if every call is late, and leave nothing open" $script slow_owner
-python_check "a tracked key is invalidated if every call is late" $script late_invalidation
+python_check "requests finish once if every call is slow, and leave nothing open" $script slow_owner
+python_check "a tracked key is invalidated if every call is slow" $script late_invalidation
 python_check "a revocation and a new listener take effect before their replies" $script own_changes
 python_check "the loop neither deposes a stopped owner, nor recovers" $script stopped_owner
 python_check "nor does it recover after a kill, or read the disk later" $script killed_owner

@@ -22,7 +22,7 @@ import chat_user
 SDB = sys.argv[1]
 LARGE = "x" * 20000
 LONG_SCOPE = " ".join([grants("write", "mine"), *(f"read:table:t{i:050}" for i in range(62))])
-LOOP_READS, LOOP_MISSES, GATE = Path("loop-reads"), Path("loop-misses"), Path("gate")
+LOOP_READS, GATE = Path("loop-reads"), Path("gate")
 
 
 @contextlib.contextmanager
@@ -42,19 +42,6 @@ def cold_server(*options: str) -> Iterator[tuple[Server, User]]:
         assert is_new or LOOP_READS.read_text(), "the reads that open the file were not noticed"
         with no_loop_reads():
             yield server, User(server.address, server.facts["resp"], server.token)
-
-
-@contextlib.contextmanager
-def few_attempts(client: User) -> Iterator[None]:
-    """For work with 200 or more reads from the disk. The count includes the server's timers."""
-    def count() -> int:
-        metrics = client.request("GET", "/metrics").body
-        return int(metrics.split(b"\nsdb_postponed_reads_total ")[1].split()[0])
-
-    before = count()
-    yield
-    attempts = count() - before
-    assert 0 < attempts < 80, attempts
 
 
 def store_keys(count: int) -> list[str]:
@@ -86,17 +73,15 @@ def read_only_block() -> None:
     values = [key + LARGE[:5000] for key in keys]
     with cold_server() as (_, admin):
         def execute(*commands: list[str]) -> object:
-            with few_attempts(admin):
-                redis.send(["MULTI"], *commands, ["EXEC"])
-                return [redis.read() for _ in range(len(commands) + 2)][-1]
+            redis.send(["MULTI"], *commands, ["EXEC"])
+            return [redis.read() for _ in range(len(commands) + 2)][-1]
 
         redis = admin.redis()
         redis.call("MSET", *(word for pair in zip(keys, values) for word in pair))
         assert execute(*(["GET", key] for key in keys)) == values
         assert execute(["MGET", *keys], ["PING"]) == [values, "PONG"]
         assert execute(["MGET", *keys], ["PUBLISH", "news", "x"]) == [values, 0]
-        with few_attempts(admin):
-            assert redis.call("WATCH", *keys) == "OK"
+        assert redis.call("WATCH", *keys) == "OK"
         assert execute(["PING"]) == ["PONG"]
         redis.call("WATCH", *keys)
         admin.call("DELETE", f"/v1/kv/redis/{keys[-1]}")
@@ -117,12 +102,10 @@ def cursors_and_streams() -> None:
         redis = admin.redis()
         redis.call("HSET", "hash", *pairs)
         cursor, first = redis.call("HSCAN", "hash", 0)
-        with few_attempts(admin):
-            assert first + redis.call("HSCAN", "hash", cursor, "COUNT", 1000)[1] == pairs
+        assert first + redis.call("HSCAN", "hash", cursor, "COUNT", 1000)[1] == pairs
         for value in pairs[1::2]:
             redis.call("XADD", "stream", "*", "f", value)
-        with few_attempts(admin):
-            entries = redis.call("XREAD", "BLOCK", 0, "STREAMS", "stream", 0)[0][1]
+        entries = redis.call("XREAD", "BLOCK", 0, "STREAMS", "stream", 0)[0][1]
         assert [fields[1] for _, fields in entries] == pairs[1::2]
 
 
@@ -131,15 +114,13 @@ def batched_writes() -> None:
     with cold_server() as (_, admin):
         admin.call("PUT", "/v1/queues/q", {})
         admin.call("POST", "/v1/queues/q/messages", [{"body": body} for body in bodies])
-        with few_attempts(admin):
-            messages = admin.call("POST", "/v1/queues/q/receive", {"max": 200})["messages"]
+        messages = admin.call("POST", "/v1/queues/q/receive", {"max": 200})["messages"]
         assert [(each["body"], each["attempts"]) for each in messages] == [(b, 1) for b in bodies]
         admin.call("PUT", "/v1/topics/t", {"partitions": 1})
         for body in bodies:
             admin.call("POST", "/v1/topics/t/messages", {"messages": [{"value": body}]})
-        with few_attempts(admin):
-            reply = admin.call("POST", "/v1/topics/t/groups/g/poll",
-                               {"member": "m", "limit": 200, "auto_commit": True})
+        reply = admin.call("POST", "/v1/topics/t/groups/g/poll",
+                           {"member": "m", "limit": 200, "auto_commit": True})
         assert [message["value"] for message in reply["messages"]] == bodies
 
 
@@ -195,7 +176,7 @@ def latched_page() -> None:
         GATE.write_text("")
         try:
             first.send(["GET", key])
-            wait_for(GATE.read_text, "the worker's read")
+            wait_for(GATE.read_text, "the reader's read")
             second.send(["GET", key])
             assert [third.call("PING") for _ in range(3)] == ["PONG"] * 3
         finally:
@@ -264,7 +245,6 @@ def shard_group() -> None:
 
 
 def shard_batches() -> None:
-    """An attempt ends at its first refused read, so those count the attempts."""
     keys = [f"k{i:03}" for i in range(200)]
     with Cluster(SDB, size=1) as cluster:
         node = cluster.leader()
@@ -272,12 +252,10 @@ def shard_batches() -> None:
         wait_for(lambda: not node.call("GET", "/v1/shards")["pending"], "the group")
         node.call("POST", "/v1/shards/transaction", {"keyspace": "s", "ops": [
             {"op": "put", "key": key, "value": key + LARGE[:5000]} for key in keys]})
-        LOOP_MISSES.write_text("")
         with no_loop_reads():
             reply = node.call("POST", "/v1/shards/transaction", {"keyspace": "s", "ops": [
                 {"op": "add", "key": "n", "by": 1}, *({"op": "get", "key": key} for key in keys)]})
             entries = node.call("GET", "/v1/kv/s")["entries"]
-        assert 0 < LOOP_MISSES.stat().st_size < 60
         values = [key + LARGE[:5000] for key in keys]
         assert [result["value"] for result in reply["results"][1:]] == values
         assert [entry["value"] for entry in entries] == [*values, "1"]

@@ -12,14 +12,14 @@ fi
 ok "the preloaded library compiles" \
     cc -D_GNU_SOURCE -shared -fPIC -o "$COLD_DISK" "${top:?}/tests/services/server/cold_disk.c"
 python_check "large values, and more pages than the cache holds" $script uncached_data
-python_check "WATCH and a read-only MULTI block need few attempts" $script read_only_block
-python_check "so do HSCAN and a blocking XREAD" $script cursors_and_streams
-python_check "so do the writes of queues and topics" $script batched_writes
-python_check "so do sharded transactions and scans" $script shard_batches
+python_check "WATCH and a read-only MULTI block" $script read_only_block
+python_check "HSCAN and a blocking XREAD" $script cursors_and_streams
+python_check "the writes of queues and topics" $script batched_writes
+python_check "sharded transactions and scans" $script shard_batches
 python_check "the members of a chat" $script chat_members
 python_check "a key that a client tracks" $script tracked_key
 python_check "the log, for a client that tracks" $script tracked_log
-python_check "a page that a worker is reading" $script latched_page
+python_check "a page that another thread is reading" $script latched_page
 python_check "tokens, for Redis, feeds and Hrana" $script tokens
 python_check "the gateway, the balancer and push queues" $script configuration
 if grep -q "define HAVE_EXPAT 1" "${build:?}/config.h"; then

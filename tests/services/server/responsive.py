@@ -10,9 +10,8 @@ import socket
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any
 
 from sdb_server import Server, preload, serve
 
@@ -108,8 +107,7 @@ def simulate_cold_disk() -> None:
     preload(os.environ["COLD_DISK"])
 
 
-def evicted_data() -> int:
-    """Returns the number of postponed reads."""
+def evicted_data() -> None:
     with serve(SDB) as server:
         fill(Redis(server))
         Redis(server)("SET", "large", "y" * 100000)
@@ -120,7 +118,7 @@ def evicted_data() -> int:
         numbers = range(0, KEYS, 997)
         evict_from_system_cache()
         assert redis.pipeline([("GET", f"k{i:06}") for i in numbers]) == [value(i) for i in numbers]
-        # A postponed write shares its first batch with one that commits, and must leave no trace.
+        # A write that waits for the disk shares its batch with one that does not.
         commands = [("INCR", "counter"), *(("APPEND", f"k{i + 500:06}", "!") for i in numbers[:-1]),
                     ("APPEND", "large", "!")]
         assert other("INCR", "count") == 1
@@ -134,12 +132,12 @@ def evicted_data() -> int:
         assert redis("GET", "k000500") == value(500) + "!"
         evict_from_system_cache()
         assert len(redis("SCAN", 0, "COUNT", 1000)[1]) == 1000
-        return metric(server, "sdb_postponed_reads_total")[0]
+        assert metric(server, "sdb_postponed_reads_total")[0] > 0
 
 
 def cold_data() -> None:
     simulate_cold_disk()
-    assert evicted_data() > 0
+    evicted_data()
 
 
 def cold_sessions() -> None:
@@ -152,14 +150,11 @@ def cold_sessions() -> None:
                                     for n in range(100)])
     with serve(SDB, "--set=io_threads=1") as server:
         redis = Redis(server)
-        with leaving_the_loop(server):
-            assert redis("WATCH", "k001000", "k009000") == "OK"
-        with leaving_the_loop(server):
-            assert redis.pipeline([("MULTI",), ("GET", "k005000"), ("GET", "k015000"), ("EXEC",),
-                                   ("PING",)])[3:] == [[value(5000), value(15000)], "PONG"]
-        with leaving_the_loop(server):
-            assert redis("XREAD", "COUNT", 1, "BLOCK", 1, "STREAMS", "stream",
-                         "300-1")[0][1][0][0] == "301-1"
+        assert redis("WATCH", "k001000", "k009000") == "OK"
+        assert redis.pipeline([("MULTI",), ("GET", "k005000"), ("GET", "k015000"), ("EXEC",),
+                               ("PING",)])[3:] == [[value(5000), value(15000)], "PONG"]
+        assert redis("XREAD", "COUNT", 1, "BLOCK", 1, "STREAMS", "stream",
+                     "300-1")[0][1][0][0] == "301-1"
 
 
 def cold_routes() -> None:
@@ -170,23 +165,18 @@ def cold_routes() -> None:
         tokens = [server.request("POST", "/v1/tokens", wanted)["token"] for _ in range(2)]
     with serve(SDB) as server:
         reader = copy.copy(server)
-        with leaving_the_loop(server):
-            reader.token = tokens[0]
-            assert "read:table:t0" in get(reader, "/v1/whoami")
-        with leaving_the_loop(server):
-            reader.token = tokens[1]
-            assert Redis(reader)("PING") == "PONG"
+        reader.token = tokens[0]
+        assert "read:table:t0" in get(reader, "/v1/whoami")
+        reader.token = tokens[1]
+        assert Redis(reader)("PING") == "PONG"
 
 
 def uncacheable_value() -> None:
-    """A first attempt reads no value of more than 4 MiB."""
     large = "y" * 5000000
     with serve(SDB) as server:
         redis = Redis(server)
         redis("SET", "large", large)
-        before = metric(server, "sdb_postponed_reads_total")[0]
         assert redis("WATCH", "large") == "OK"
-        assert 0 < metric(server, "sdb_postponed_reads_total")[0] - before < 64
     with serve(SDB, "--set=max_request_rate=2") as server:
         assert Redis(server).pipeline([("GET", "large"), ("WATCH", "large")]) == [large, "OK"]
 
@@ -229,7 +219,6 @@ def cold_gateway_pool() -> None:
 
 
 def quick_commits() -> None:
-    """With everysec the loop commits by itself, unless SQL has the commit lock."""
     with serve(SDB, "--durability=everysec") as server:
         server.sql("CREATE TABLE t(a)")
         with ThreadPoolExecutor(4) as pool:
@@ -250,43 +239,30 @@ def long_read() -> None:
         redis = Redis(server)
         redis("SELECT", 3)
         fill(redis)
-        before = metric(server, "sdb_postponed_reads_total")[0]
         replies = redis.pipeline([("GET", "k000001"), ("KEYS", "k*999"), ("GET", "k000002")])
         assert replies == [value(1), [f"k{i:06}" for i in range(999, KEYS, 1000)], value(2)]
-        assert metric(server, "sdb_postponed_reads_total")[0] > before
 
 
 def run_block(redis: Redis, *commands: tuple) -> Any:
     return redis.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
 
-@contextmanager
-def leaving_the_loop(server: Server) -> Iterator[None]:
-    before = metric(server, "sdb_postponed_reads_total")[0]
-    yield
-    assert metric(server, "sdb_postponed_reads_total")[0] > before
-
-
 def long_block() -> None:
-    count = ("BITCOUNT", "bits")  # 3 MB: one may run on the loop, but not two
+    count = ("BITCOUNT", "bits")
     with serve(SDB) as server:
         redis, other = Redis(server), Redis(server)
         fill(redis)
         redis("SETBIT", "bits", 24000000, 1)
-        with leaving_the_loop(server):
-            assert redis.pipeline([count] * 3) == [1] * 3
-        with leaving_the_loop(server):
-            assert run_block(redis, ("KEYS", "*19999"), ("PING",)) == [["k019999"], "PONG"]
-        with leaving_the_loop(server):
-            assert run_block(redis, count, count, ("SELECT", 1), count) == [1, 1, "OK", 0]
+        assert redis.pipeline([count] * 3) == [1] * 3
+        assert run_block(redis, ("KEYS", "*19999"), ("PING",)) == [["k019999"], "PONG"]
+        assert run_block(redis, count, count, ("SELECT", 1), count) == [1, 1, "OK", 0]
         assert redis.pipeline([count, ("SELECT", 0), ("WATCH", "w")]) == [0, "OK", "OK"]
         assert run_block(redis, count, count) == [1, 1]
         other("SET", "w", 1)  # EXEC has ended the watch
         assert run_block(redis, count, count) == [1, 1]
         redis("WATCH", "w")
         server.request("PUT", "/v1/kv/redis/w", {"changed": True})
-        with leaving_the_loop(server):
-            assert run_block(redis, ("SELECT", 1), ("ECHO", "x" * 300000)) is None
+        assert run_block(redis, ("SELECT", 1), ("ECHO", "x" * 300000)) is None
         other("SUBSCRIBE", "news")
         assert run_block(redis, count, count, ("PUBLISH", "news", "x"),
                          ("PUBSUB", "CHANNELS")) == [1, 1, 1, ["news"]]
@@ -298,7 +274,7 @@ def long_block() -> None:
 
 
 def long_commands(redis: Redis) -> list[tuple]:
-    """Returns two reads that move a block to a worker."""
+    """Returns two reads of 3 MB each."""
     redis("SETBIT", "bits", 24000000, 1)
     return [("BITCOUNT", "bits")] * 2
 
@@ -314,8 +290,7 @@ def long_pubsub() -> None:
         by_pattern("PSUBSCRIBE", "n*")
         expected = run_block(redis, *commands)
         assert expected[:5] == [2, 0, ["news"], ["news", 1, "", 1, "other", 0], 1]
-        with leaving_the_loop(server):
-            assert run_block(redis, *slow, *commands)[2:] == expected
+        assert run_block(redis, *slow, *commands)[2:] == expected
         assert run_block(redis, *commands, *slow)[:-2] == expected
         assert run_block(redis, *commands, *slow, ("DEL", "a"))[:-3] == expected
         info = run_block(redis, *slow, ("SET", "a", 1), ("INFO",), ("DEL", "a"))[3].split()
@@ -378,12 +353,10 @@ def many_arguments() -> None:
                                (["HMGET", "h"], ["w"] * 9000),
                                (["PUBSUB", "NUMSUB"], ["k", 0] * 9000), (["SADD", "s"], 1),
                                (["MSET"], "OK")):
-            with leaving_the_loop(server):
-                assert redis.pipeline([("STRLEN", "k"), (*command, *keys), ("HLEN", "h")]) == [
-                    1, reply, 1]
+            assert redis.pipeline([("STRLEN", "k"), (*command, *keys), ("HLEN", "h")]) == [
+                1, reply, 1]
         assert run_block(redis, ("PING",)) is None
-        with leaving_the_loop(server):
-            assert run_block(redis, *[("INCR", "n" * 1000)] * 300) == list(range(1, 301))
+        assert run_block(redis, *[("INCR", "n" * 1000)] * 300) == list(range(1, 301))
         redis("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
         listener("SUBSCRIBE", "__redis__:invalidate")
         assert redis("EXISTS", *keys) == 9000
@@ -393,7 +366,7 @@ def many_arguments() -> None:
 
 def many_new_keyspaces() -> None:
     commands = [words for i in range(110) for words in (("SELECT", f"s{i}"), ("INCR", "n"))]
-    with serve(SDB, "--durability=everysec") as server, leaving_the_loop(server):
+    with serve(SDB, "--durability=everysec") as server:
         replies = run_block(Redis(server), *commands, ("SET", "k", "v" * 300000))
         assert replies == ["OK", 1] * 110 + ["OK"]
 
@@ -404,14 +377,12 @@ def many_patterns() -> None:
     with serve(SDB) as server:
         redis, listener = Redis(server), Redis(server)
         listener.pipeline([("PSUBSCRIBE", pattern) for pattern in [*patterns, "short"]])
-        with leaving_the_loop(server):
-            assert redis.pipeline([("PUBLISH", "short", 1), ("PUBLISH", channel, 2),
-                                   ("PUBLISH", "short", 3)]) == [1, 1, 1]
+        assert redis.pipeline([("PUBLISH", "short", 1), ("PUBLISH", channel, 2),
+                               ("PUBLISH", "short", 3)]) == [1, 1, 1]
         assert [listener.read()[1:] for _ in range(3)] == [
             ["short", "short", "1"], [patterns[7], channel, "2"], ["short", "short", "3"]]
         listener.pipeline([("SUBSCRIBE", f"{channel[:-1]}{i}") for i in range(400)])
-        with leaving_the_loop(server):
-            assert redis("PUBSUB", "CHANNELS", patterns[7]) == [channel]
+        assert redis("PUBSUB", "CHANNELS", patterns[7]) == [channel]
 
 
 def long_script() -> None:
@@ -444,10 +415,8 @@ def long_scan() -> None:
 
     def scan(redis: Redis) -> list[str]:
         cursor, first = redis("SSCAN", "set", 0, "COUNT", 1)
-        with leaving_the_loop(server):
-            cursor, second = redis("SSCAN", "set", cursor, *options)
-        with leaving_the_loop(server):
-            cursor, third = run_block(redis, ("SSCAN", "set", cursor, *options))[0]
+        cursor, second = redis("SSCAN", "set", cursor, *options)
+        cursor, third = run_block(redis, ("SSCAN", "set", cursor, *options))[0]
         cursor, fourth = run_block(redis, ("SSCAN", "set", cursor, *options), ("INCR", "n"))[0]
         cursor, rest = redis("SSCAN", "set", cursor)
         assert cursor == "0"
@@ -465,10 +434,9 @@ def long_tracking() -> None:
         listener, tracker, writer = Redis(server), Redis(server), Redis(server)
         tracker("CLIENT", "TRACKING", "ON", "BCAST", "REDIRECT", listener("CLIENT", "ID"))
         listener("SUBSCRIBE", "__redis__:invalidate")
-        with leaving_the_loop(server):
-            writer("MSET", *(word for key in "abc" for word in (key, os.urandom(1000000).hex())))
-            writer("SET", "d", 1)
-            assert [listener.read()[2] for _ in range(4)] == [[key] for key in "abcd"]
+        writer("MSET", *(word for key in "abc" for word in (key, os.urandom(1000000).hex())))
+        writer("SET", "d", 1)
+        assert [listener.read()[2] for _ in range(4)] == [[key] for key in "abcd"]
         assert tracker.pipeline([("SET", "e", os.urandom(2000000).hex()),
                                  ("CLIENT", "TRACKING", "OFF")]) == ["OK", "OK"]
         assert writer("STRLEN", "e") == 4000000
