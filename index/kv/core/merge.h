@@ -11,6 +11,19 @@
 
 #include "index/kv/core/database.h"
 
+/* An operator that a higher layer defines. Its number is stored in logs, and never changes. */
+struct merge_extension {
+    unsigned number; /* above SDB_MERGE_UNION and below SDB_MERGE_USER */
+    /* Refuses an operand that no stored value could take. May be NULL. */
+    sdb_status (*check)(const sdb_allocator *allocator, struct bytes operand);
+    /* Passes the new value to sdb_merge_emit. The operand has not been checked. */
+    sdb_status (*evaluate)(const sdb_allocator *allocator, const struct bytes *base,
+                           struct bytes operand, sdb_merge_result *result);
+};
+
+/* Ends with NULL (extras/merge_extensions.c). */
+extern const struct merge_extension *const sdb__merge_extensions[];
+
 /* ---- merge_ops.c ---- */
 /* SDB_INVALID: there is no such operator, or it can never take such an operand. */
 SDB_MUST_USE sdb_status sdb__merge_judge(const sdb_db *db, unsigned number, struct bytes operand);

@@ -13,10 +13,7 @@
 #include <sdb/kv.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/cluster/crdt/crdt_operator.h"
-#include "engine/value/record.h"
 #include "index/kv/core/merge.h"
 
 struct sdb_merge_result {
@@ -121,49 +118,15 @@ static sdb_status unite(const struct bytes *base, struct bytes operand, sdb_merg
     return SDB_OK;
 }
 
-static sdb_status merge_crdt(const sdb_slice *base, sdb_slice operand, sdb_merge_result *result)
-{
-    sdb_encoded merged = {.allocator = result->allocator};
-    sdb_status status = sdb__crdt_evaluate(base, operand, &merged);
-
-    if (status == SDB_OK) status = sdb_merge_emit(result, merged.data, merged.size);
-    sdb_encoded_done(&merged);
-    return status;
-}
-
-/* ---- AUTOINCREMENT ------------------------------------------------------------------------ */
-
-struct sequence_row {
-    struct value name, number;
-};
-
-static bool parse_sequence_row(const uint8_t *record, size_t size, struct sequence_row *out)
-{
-    static const struct value missing[2];
-    static const uint16_t wanted[] = {0, 1};
-
-    return sdb__record_get(record, size, wanted, 2, missing,
-                           (struct value *const[]){&out->name, &out->number}) &&
-           out->name.type == VALUE_TEXT && out->number.type == VALUE_INT;
-}
-
-static sdb_status raise_sequence(const struct bytes *base, struct bytes operand,
-                                 sdb_merge_result *result)
-{
-    struct sequence_row ours, stored;
-
-    if (!operand.size || !parse_sequence_row(operand.data + 1, operand.size - 1, &ours))
-        return FAIL(SDB_INVALID, "the operand is not a row of sqlite_sequence");
-    if (base ? !parse_sequence_row(base->data, base->size, &stored) ||
-                   compare_bytes(ours.name.data, ours.name.size, stored.name.data, stored.name.size)
-             : operand.data[0])
-        return FAIL(SDB_CONFLICT, "another transaction has edited sqlite_sequence: retry this one");
-    if (base && stored.number.i >= ours.number.i && !MUTANT(sequence_lowered))
-        return sdb_merge_emit(result, base->data, base->size);
-    return sdb_merge_emit(result, operand.data + 1, operand.size - 1);
-}
-
 /* ---- all of them -------------------------------------------------------------------------- */
+
+static const struct merge_extension *find_merge_extension(unsigned number)
+{
+    const struct merge_extension *const *at = sdb__merge_extensions;
+
+    while (*at && (*at)->number != number) at++;
+    return *at;
+}
 
 static const sdb_merge_operator *find_own(const sdb_options *options, unsigned number)
 {
@@ -192,15 +155,17 @@ sdb_status sdb__merge_judge_options(const sdb_options *options)
 
 sdb_status sdb__merge_judge(const sdb_db *db, unsigned number, struct bytes operand)
 {
+    const struct merge_extension *extension;
+
     if (number == SDB_MERGE_ADD && operand.size != 8)
         return FAIL(SDB_INVALID, "add: the operand must have 8 bytes, got %zu", operand.size);
     if (number == SDB_MERGE_UNION && !is_set(operand))
         return FAIL(SDB_INVALID, "union: the operand is not a set: expected sorted, unique "
                                  "elements, each prefixed with its 4-byte size");
     if (number >= SDB_MERGE_ADD && number <= SDB_MERGE_UNION) return SDB_OK;
-    if (number == SDB_MERGE_CRDT)
-        return sdb__crdt_check_operand(db->allocator, (sdb_slice){operand.data, operand.size});
-    if (number == MERGE_SEQUENCE || find_own(&db->options, number)) return SDB_OK;
+    extension = find_merge_extension(number);
+    if (extension) return extension->check ? extension->check(db->allocator, operand) : SDB_OK;
+    if (find_own(&db->options, number)) return SDB_OK;
     return FAIL(
         SDB_INVALID,
         "there is no merge operator %u: list it in merge_operators when opening the database",
@@ -215,11 +180,12 @@ sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struc
     struct bytes operand = value.size ? (struct bytes){value.data + 1, value.size - 1} : value;
     sdb_slice old = {base ? base->data : NULL, base ? base->size : 0};
     sdb_slice given = {operand.data, operand.size};
+    const struct merge_extension *extension = find_merge_extension(number);
     const sdb_merge_operator *own;
     sdb_status status;
 
     out->size = 0;
-    if (number == SDB_MERGE_CRDT) return merge_crdt(base ? &old : NULL, given, &result);
+    if (extension) return extension->evaluate(db->allocator, base, operand, &result);
     TRY(sdb__merge_judge(db, number, operand));
     switch (number) {
     case SDB_MERGE_ADD: return add(base, operand, &result);
@@ -227,7 +193,6 @@ sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struc
     case SDB_MERGE_MAX: return choose(base, operand, 1, &result);
     case SDB_MERGE_MIN: return choose(base, operand, -1, &result);
     case SDB_MERGE_UNION: return unite(base, operand, &result);
-    case MERGE_SEQUENCE: return raise_sequence(base, operand, &result);
     default: own = find_own(&db->options, number);
     }
     status = own->merge(own->context, base ? &old : NULL, &given, &result);

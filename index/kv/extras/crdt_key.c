@@ -3,11 +3,31 @@
  * crdt_key.c: updates of stored CRDTs. The time and the actor are chosen here and logged in the
  * operand, which keeps the merge operator deterministic.
  */
+#include "index/kv/extras/crdt_key.h"
+
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/cluster/crdt/crdt_operator.h"
-#include "index/kv/core/database.h"
+
+static sdb_status check_crdt_operand(const sdb_allocator *allocator, struct bytes operand)
+{
+    return sdb__crdt_check_operand(allocator, (sdb_slice){operand.data, operand.size});
+}
+
+static sdb_status merge_crdt(const sdb_allocator *allocator, const struct bytes *base,
+                             struct bytes operand, sdb_merge_result *result)
+{
+    sdb_encoded merged = {.allocator = allocator};
+    sdb_status status = sdb__crdt_evaluate(base ? &(sdb_slice){base->data, base->size} : NULL,
+                                           (sdb_slice){operand.data, operand.size}, &merged);
+
+    if (status == SDB_OK) status = sdb_merge_emit(result, merged.data, merged.size);
+    sdb_encoded_done(&merged);
+    return status;
+}
+
+const struct merge_extension sdb__merge_crdt = {SDB_MERGE_CRDT, check_crdt_operand, merge_crdt};
 
 /*
  * A dot must never be used twice. The writer half differs between handles, because a file may be a

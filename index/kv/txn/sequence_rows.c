@@ -4,7 +4,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "index/kv/core/merge.h"
+#include "engine/value/record.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/txn/commit.h"
@@ -12,6 +12,40 @@
 #include "index/kv/writeset/spill_move.h"
 
 enum { SEQUENCE_KEY_SIZE = 8 };
+
+struct sequence_row {
+    struct value name, number;
+};
+
+static bool parse_sequence_row(const uint8_t *record, size_t size, struct sequence_row *out)
+{
+    static const struct value missing[2];
+    static const uint16_t wanted[] = {0, 1};
+
+    return sdb__record_get(record, size, wanted, 2, missing,
+                           (struct value *const[]){&out->name, &out->number}) &&
+           out->name.type == VALUE_TEXT && out->number.type == VALUE_INT;
+}
+
+static sdb_status raise_sequence(const sdb_allocator *allocator, const struct bytes *base,
+                                 struct bytes operand, sdb_merge_result *result)
+{
+    struct sequence_row ours, stored;
+
+    (void)allocator;
+    if (!operand.size || !parse_sequence_row(operand.data + 1, operand.size - 1, &ours))
+        return FAIL(SDB_INVALID, "the operand is not a row of sqlite_sequence");
+    if (base ? !parse_sequence_row(base->data, base->size, &stored) ||
+                   compare_bytes(ours.name.data, ours.name.size, stored.name.data, stored.name.size)
+             : operand.data[0])
+        return FAIL(SDB_CONFLICT, "another transaction has edited sqlite_sequence: retry this one");
+    if (base && stored.number.i >= ours.number.i && !MUTANT(sequence_lowered))
+        return sdb_merge_emit(result, base->data, base->size);
+    return sdb_merge_emit(result, operand.data + 1, operand.size - 1);
+}
+
+const struct merge_extension sdb__merge_sequence = {.number = MERGE_SEQUENCE,
+                                                    .evaluate = raise_sequence};
 
 struct redirection {
     sdb_db *db;

@@ -9,10 +9,13 @@
 #ifndef SDB_INDEX_KV_TXN_SEQUENCE_ROWS_H
 #define SDB_INDEX_KV_TXN_SEQUENCE_ROWS_H
 
-#include "index/kv/core/database.h"
+#include "index/kv/core/merge.h"
 
 /* The first *slot*: a rowid that only one table uses. They end before twice that. */
 #define SEQUENCE_SLOTS (INT64_C(1) << 48)
+
+/* The operator MERGE_SEQUENCE. */
+extern const struct merge_extension sdb__merge_sequence;
 
 /* True for a MERGE_SEQUENCE whose key need not exist. */
 static inline bool op_creates_sequence(const struct kv_op *op)
