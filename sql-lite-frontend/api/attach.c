@@ -18,6 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/text/uri_key.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/handle_state.h"
 #include "index/kv/core/turns.h"
 #include "index/kv/db/remove_unused.h"
 #include "sql-lite-frontend/api/inherited.h"
@@ -131,6 +132,18 @@ static sdb_status take_place(struct sdb_sql *sql, int place, const char *name, s
     return d->name ? SDB_OK : SDB_NOMEM;
 }
 
+static void report_sql_counters(const void *state, sdb_stats *stats)
+{
+    const struct sql_counters *counters = state;
+
+    stats->plan_hits = counters->plan_hits;
+    stats->plan_misses = counters->plan_misses;
+    stats->scan_parts = counters->morsels;
+}
+
+static const struct handle_state_type sql_counters_type = {sizeof(struct sql_counters),
+                                                           report_sql_counters};
+
 /*
  * What else is to be done with a database that has its place. Others may be within a definition:
  * only the first one knows that nobody is, and only of the keyspaces from before it came. What
@@ -142,12 +155,16 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     const sdb_sql_options *o = &sql->options;
     const uint32_t mark = sdb__keyspaces_mark(d->db);
     const bool asks = place == DATABASE_MAIN ? o->asks_about_main != 0 : place != DATABASE_TEMP;
+    void *counters;
     bool is_first;
 
+    TRY(sdb__handle_state(d->db, &sql_counters_type, &counters));
+    d->counters = counters;
     d->is_readonly = sdb__db_is_readonly(d->db) ||
                      (asks && o->reads_only && o->reads_only(o->context, d->db));
     d->is_counted = !d->is_readonly;
-    is_first = d->is_counted && sdb__db_count_sql(d->db, 1) == 0 && !sdb__db_has_prepared(d->db);
+    is_first = d->is_counted && atomic_fetch_add(&d->counters->writers, 1) == 0 &&
+               !sdb__db_has_other_writers(d->db) && !sdb__db_has_prepared(d->db);
     sql->attached++;
     TRY(join(sql, place));
     TRY(sdb__session_look(sql));
@@ -178,7 +195,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     sql->txns[place] = NULL;
     sql->databases[place] = (struct database){0};
     sql->attached++;
-    if (d.is_counted) (void)sdb__db_count_sql(d.db, -1);
+    if (d.is_counted) atomic_fetch_sub(&d.counters->writers, 1);
     sdb__exclusion_free(d.db, d.exclusion);
     sdb__mem_free(sql->allocator, d.name);
     if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */
@@ -333,13 +350,13 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
                            .is_extra = old.is_extra};
     status = enter(sql, place);
     if (status != SDB_OK) {
-        if (d->is_counted) (void)sdb__db_count_sql(db, -1);
+        if (d->is_counted) atomic_fetch_sub(&d->counters->writers, 1);
         *d = old;
         sql->attached++;
         ASIDE(sdb__session_look(sql));
         return status;
     }
-    if (old.is_counted) (void)sdb__db_count_sql(old.db, -1);
+    if (old.is_counted) atomic_fetch_sub(&old.counters->writers, 1);
     sdb__exclusion_free(old.db, old.exclusion);
     if (place != DATABASE_MAIN) ASIDE(close_database(sql, old.db));
     return SDB_OK;

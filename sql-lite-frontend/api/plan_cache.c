@@ -20,7 +20,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/api/use_guard.h"
@@ -86,7 +85,7 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
         sdb__stmt_destroy(s);
         return status;
     }
-    sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, true);
+    sql_count(&sql->databases[DATABASE_MAIN].counters->plan_hits);
     *out_stmt = s;
     return SDB_OK;
 }

@@ -44,7 +44,8 @@ static sdb_status sweep(struct sdb_sql *sql, sdb_db *db)
 {
     const uint32_t mark = sdb__keyspaces_mark(db);
 
-    if (sdb__db_count_sql(db, 0) != 1 || sdb__db_has_prepared(db)) return SDB_OK;
+    if (database_writers(&sql->databases[DATABASE_MAIN]) != 1 || sdb__db_has_prepared(db))
+        return SDB_OK;
     TRY(sdb__session_look(sql));
     return sdb__session_sweep(sql, DATABASE_MAIN, mark);
 }

@@ -60,7 +60,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
     s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
                        !s->parse.statement->analyze && !s->language &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
-    if (s->may_be_cached) sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, false);
+    if (s->may_be_cached) sql_count(&sql->databases[DATABASE_MAIN].counters->plan_misses);
     if (status == SDB_OK) status = sdb__stmt_plan(s);
     sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
     return status;

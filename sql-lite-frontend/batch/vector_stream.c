@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 /* Work is shared if it has this many times the rows after which a row scan is. */
 enum { PARALLEL_FACTOR = 4 };
@@ -203,7 +204,7 @@ static sdb_status drain_morsel(void *context, size_t index, unsigned seat)
 
     batch.morsel = d->morsels ? d->morsels[index] : index;
     if (sink->skips && sink->skips(sink->context, batch.morsel, seat)) return SDB_OK;
-    if (seat) sdb__db_count_morsel(d->run->sql->databases[DATABASE_MAIN].db);
+    if (seat) sql_count(&d->run->sql->databases[DATABASE_MAIN].counters->morsels);
     status = batch.source->seek(batch.reader, batch.morsel);
     while (status == SDB_OK &&
            (status = batch.source->next(batch.reader, &batch.selection)) == SDB_OK) {

@@ -9,8 +9,8 @@
 #include <time.h>
 
 #include "engine/base/clock.h"
-#include "index/kv/core/above.h"
 #include "sql-lite-frontend/batch/spilled_rows.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 /* What a pipeline may allocate beyond the budget if it spills, or has no usable standby plan. */
 enum { STREAMING_SLACK_BYTES = 32 << 20, JOIN_BUFFER_BYTES = 2 << 20 };
@@ -155,7 +155,7 @@ static sdb_status run_morsel(void *context, size_t morsel, unsigned seat)
     struct worker *w = p->execution->workers[seat];
     sdb_status status = sdb__vector_seek(w, morsel);
 
-    if (w->twin) sdb__db_count_morsel(p->execution->run->sql->databases[DATABASE_MAIN].db);
+    if (w->twin) sql_count(&p->execution->run->sql->databases[DATABASE_MAIN].counters->morsels);
     while (status == SDB_OK && (status = sdb__vector_next(w)) == SDB_OK) status = p->sink(w);
     return status == SDB_END ? SDB_OK : status;
 }

@@ -36,11 +36,11 @@ static int64_t sequence_slot(const struct writer *w)
 static bool creates_in_slot(const struct writer *w)
 {
     const struct sdb_sql *sql = w->eval.run->sql;
-    sdb_db *db = sql->databases[w->table->database].db;
+    const struct database *d = &sql->databases[w->table->database];
 
     if (sdb__txn_meets_prepared(writer_txn(w))) return true;
     return !sql->locking.is_used &&
-           (sql->is_explicit || sdb__db_count_sql(db, 0) > 1 || sdb__share_has_others(db));
+           (sql->is_explicit || database_writers(d) > 1 || sdb__share_has_others(d->db));
 }
 
 /* A put is faster. An autocommit statement that meets an unexpected writer is retried. */

@@ -57,7 +57,7 @@ struct parallel {
     struct op *op;
     const struct sharing *how;
     unsigned width;
-    sdb_db *db;
+    const struct database *main;
     sdb_workers *workers; /* its */
     struct morsel *morsels[MORSELS_MOST]; /* first those in use, in order; NULL: not made yet */
     unsigned used, room, most;            /* room: so many may be in use */
@@ -321,7 +321,7 @@ static sdb_status hand_out(struct parallel *p)
         m->task = (sdb_task){.run = help, .context = m};
         atomic_store(&m->state, BUSY);
         p->used++;
-        sdb__db_count_morsel(p->db);
+        sql_count(&p->main->counters->morsels);
         ASIDE(status = sdb_workers_give(p->workers, &m->task));
         if (status != SDB_OK) TRY(work_here(p, m));
     }
@@ -430,19 +430,18 @@ static sdb_status begin(struct effort *effort, struct op *op, const struct shari
                         unsigned width)
 {
     struct run *run = op->eval.run;
-    sdb_db *db;
     sdb_workers *workers;
     struct parallel *p;
     unsigned threads;
     sdb_status status;
 
     if (run->memory_most < MEMORY_LEAST || run->measures) return SDB_END;
-    db = run->sql->databases[0].db;
-    TRY(sdb__db_scanners(db, &workers));
+    TRY(sdb__db_scanners(run->sql->databases[DATABASE_MAIN].db, &workers));
     threads = 1 + sdb__workers_seats(workers);
     p = sdb__mem_alloc(run->allocator, sizeof *p);
     if (!p) return SDB_NOMEM;
-    *p = (struct parallel){.next = run->parallels, .op = op, .how = how, .width = width, .db = db,
+    *p = (struct parallel){.next = run->parallels, .op = op, .how = how, .width = width,
+                           .main = &run->sql->databases[DATABASE_MAIN],
                            .workers = workers, .room = run->drains ? 2 * threads : 2,
                            .most = MORSELS_EACH * threads,
                            .size = fitting_size(run, effort->size, effort->work)};

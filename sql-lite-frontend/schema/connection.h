@@ -6,10 +6,29 @@
 #include <sdb/access.h>
 #include <sdb/connection.h>
 #include <sdb/hook.h>
+#include <stdatomic.h>
 
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/collate.h"
 #include "sql-lite-frontend/schema/schema.h"
+
+/* What all connections to one database handle share. */
+struct sql_counters {
+    _Atomic unsigned writers;                /* connections that may write */
+    _Atomic uint64_t plan_hits, plan_misses; /* these and `morsels` are for sdb_stat */
+    _Atomic uint64_t morsels;                /* pieces of work offered to other threads */
+};
+
+static inline void sql_count(_Atomic uint64_t *counter)
+{
+    atomic_fetch_add_explicit(counter, 1, memory_order_relaxed);
+}
+
+/* The connections that may write to it. All other processes and nodes count as one more. */
+static inline unsigned database_writers(const struct database *d)
+{
+    return atomic_load(&d->counters->writers) + sdb__db_has_other_writers(d->db);
+}
 
 /* Somebody who is asked what may be done (access.c). */
 struct guard {

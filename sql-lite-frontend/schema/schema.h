@@ -264,6 +264,7 @@ struct schema {
 struct database {
     char *name; /* NULL: there is none */
     sdb_db *db; /* NULL: nobody has needed it yet (temp) */
+    struct sql_counters *counters; /* of `db` (connection.h) */
     bool is_counted; /* among its SQL connections is this one */
     bool is_readonly; /* for this connection */
     bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */

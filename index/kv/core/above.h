@@ -15,20 +15,13 @@ sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose n
 const char *sdb__db_path(const sdb_db *db); /* sdb_path */
 /* Has nothing ever been committed to it? */
 bool sdb__db_is_unused(const sdb_db *db);
-/*
- * Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. Other
- * handles that may write count as one more.
- */
-unsigned sdb__db_count_sql(sdb_db *db, int change);
-/* Counts a commit of theirs that has changed something; how many there were. */
+/* Whether another process or node may write to the database too. */
+bool sdb__db_has_other_writers(sdb_db *db);
+/* Counts an SQL commit that has changed something; how many there were. */
 void sdb__db_count_sql_commit(sdb_db *db);
 uint64_t sdb__db_sql_commits(const sdb_db *db);
 /* A number above `after`, and above all that this has given since the database was opened. */
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
-/* Counts a statement that a connection has kept, or had to plan, for sdb_stat. */
-void sdb__db_count_plan(sdb_db *db, bool was_kept);
-/* Likewise a piece of work that it has offered to other threads. */
-void sdb__db_count_morsel(sdb_db *db);
 
 /*
  * From now on only those who know `feature` (engine/pager/superblock.h) open the file: for what

@@ -189,8 +189,8 @@ struct sdb_db {
     struct sdb_replication *_Atomic replication; /* NULL: not replicated; set under commit_lock */
     _Atomic bool is_follower;       /* it is replicated, and refuses local writes */
     _Atomic bool has_commit_hooks;  /* a thread has called sdb_commit_hook_set */
-    _Atomic uint64_t crdt_seed, crdt_generation; /* for automatic actor ids (crdt_key.c) */
-    _Atomic uint32_t sql_features;  /* all that sdb__db_need_feature was asked for */
+    struct handle_state *_Atomic states; /* of higher layers (handle_state.h) */
+    _Atomic uint32_t needed_features;    /* all that sdb__db_need_feature was asked for */
     _Atomic uint64_t role_epoch;    /* counts the times that ids may have been used elsewhere */
     struct sdb_replication *_Atomic replication_memory; /* outlasts a detach */
     sdb_keyspace *_Atomic replication_keyspace;         /* REPLICATION_NAME, or NULL */
@@ -307,11 +307,8 @@ struct sdb_db {
     struct maintenance maintenance;
     struct turns turns;
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
-    _Atomic unsigned sql_connections; /* the SQL front end's */
-    _Atomic uint64_t sql_commits;     /* likewise: sdb__db_count_sql_commit */
-    _Atomic uint64_t sql_schema;      /* likewise: sdb__db_next_schema */
-    _Atomic uint64_t plan_hits, plan_misses; /* of all of them */
-    _Atomic uint64_t morsels;         /* likewise */
+    _Atomic uint64_t sql_commits;     /* sdb__db_count_sql_commit */
+    _Atomic uint64_t sql_schema;      /* sdb__db_next_schema */
     _Atomic unsigned numbering;       /* open transactions that have taken numbers (numbers.c) */
     _Atomic uint64_t numbered;        /* who sees this commit sees what those left that ended */
 

@@ -25,6 +25,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/handle_state.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/log_folder.h"
@@ -132,6 +133,7 @@ void sdb__db_free(sdb_db *db)
     sdb__share_stop(db);
     sdb__replication_free(db);
     sdb__maintenance_done(&db->maintenance);
+    sdb__handle_states_free(db);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
     sdb_limiter_free(db->merge_pace);
@@ -662,12 +664,9 @@ bool sdb__db_is_unused(const sdb_db *db)
     return sdb__snapshot_visible(db) == 0;
 }
 
-unsigned sdb__db_count_sql(sdb_db *db, int change)
+bool sdb__db_has_other_writers(sdb_db *db)
 {
-    const unsigned before = atomic_fetch_add(&db->sql_connections, (unsigned)change);
-
-    return before + (db_is_guest(db) || db_is_replicated(db) ||
-                     (db->host && sdb__host_has_writers(db->host)));
+    return db_is_guest(db) || db_is_replicated(db) || (db->host && sdb__host_has_writers(db->host));
 }
 
 void sdb__db_count_sql_commit(sdb_db *db)

@@ -15,6 +15,7 @@
 #include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/handle_state.h"
 #include "index/kv/core/sharing.h"
 
 /* What the log knows. */
@@ -99,17 +100,6 @@ uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes)
     return (sdb__pager_content_bytes(db->pager) + more_bytes + page_size - 1) / page_size;
 }
 
-void sdb__db_count_morsel(sdb_db *db)
-{
-    atomic_fetch_add_explicit(&db->morsels, 1, memory_order_relaxed);
-}
-
-void sdb__db_count_plan(sdb_db *db, bool was_kept)
-{
-    atomic_fetch_add_explicit(was_kept ? &db->plan_hits : &db->plan_misses, 1,
-                              memory_order_relaxed);
-}
-
 sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
 {
     sdb_stats s = {.size = sizeof s};
@@ -138,13 +128,11 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     s.expiry_rounds = atomic_load(&db->reap_rounds);
     s.leaked_trees = atomic_load(&db->leaked);
     s.merge_waits = atomic_load(&db->merge_waits);
-    s.plan_hits = atomic_load(&db->plan_hits);
-    s.plan_misses = atomic_load(&db->plan_misses);
     mergers = ask_helpers(atomic_load(&db->mergers));
     s.merge_helpers = mergers.threads;
     s.merge_parts = mergers.begun;
     s.scan_helpers = ask_helpers(atomic_load(&db->scanners)).threads;
-    s.scan_parts = atomic_load(&db->morsels); /* whoever has worked on them */
+    sdb__handle_states_stat(db, &s);
     add_archive(db, &s);
     s.recovered_commits = db->recovered_commits;
     s.recovery_ms = db->recovery_ms;

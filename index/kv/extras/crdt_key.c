@@ -9,6 +9,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/cluster/crdt/crdt_operator.h"
+#include "index/kv/core/handle_state.h"
 
 static sdb_status check_crdt_operand(const sdb_allocator *allocator, struct bytes operand)
 {
@@ -29,22 +30,32 @@ static sdb_status merge_crdt(const sdb_allocator *allocator, const struct bytes 
 
 const struct merge_extension sdb__merge_crdt = {SDB_MERGE_CRDT, check_crdt_operand, merge_crdt};
 
+struct actor_source {
+    _Atomic uint64_t seed, generation;
+};
+
+static const struct handle_state_type actor_source_type = {.size = sizeof(struct actor_source)};
+
 /*
  * A dot must never be used twice. The writer half differs between handles, because a file may be a
  * copy or a restored backup, and between keys, because one may be merged into another. The
  * generation differs between calls, because the key may have been deleted with its counters.
  */
-static uint64_t automatic_actor(sdb_keyspace *keyspace, sdb_slice key)
+static sdb_status automatic_actor(sdb_keyspace *keyspace, sdb_slice key, uint64_t *out_actor)
 {
-    sdb_db *db = keyspace->db;
     const char *name = sdb_keyspace_name(keyspace);
     uint64_t unset = 0, writer;
+    struct actor_source *source;
+    void *state;
 
-    if (!atomic_load(&db->crdt_seed))
-        atomic_compare_exchange_strong(&db->crdt_seed, &unset, sdb__random_seed() | 1);
-    writer = sdb__digest(name, strlen(name), atomic_load(&db->crdt_seed));
+    TRY(sdb__handle_state(keyspace->db, &actor_source_type, &state));
+    source = state;
+    if (!atomic_load(&source->seed))
+        atomic_compare_exchange_strong(&source->seed, &unset, sdb__random_seed() | 1);
+    writer = sdb__digest(name, strlen(name), atomic_load(&source->seed));
     writer = sdb__digest(key.data, key.size, writer) & ~CRDT_GENERATION_MASK;
-    return writer | (atomic_fetch_add(&db->crdt_generation, 1) % CRDT_GENERATION_MASK + 1);
+    *out_actor = writer | (atomic_fetch_add(&source->generation, 1) % CRDT_GENERATION_MASK + 1);
+    return SDB_OK;
 }
 
 sdb_status sdb_crdt_update_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
@@ -60,7 +71,7 @@ sdb_status sdb_crdt_update_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
     memcpy(&stamped, update, update->size < sizeof stamped ? update->size : sizeof stamped);
     if (stamped.action == SDB_CRDT_ASSIGN && !stamped.timestamp)
         stamped.timestamp = SDB_HLC_FROM_MS(sdb__clock_unix_ms());
-    if (author.is_automatic) author.actor = automatic_actor(keyspace, key);
+    if (author.is_automatic) TRY(automatic_actor(keyspace, key, &author.actor));
     operand.allocator = keyspace->db->allocator;
     TRY(sdb__crdt_encode_update(type, author, &stamped, &operand));
     status = sdb_merge(txn, keyspace, SDB_MERGE_CRDT, key, sdb_encoded_slice(&operand));

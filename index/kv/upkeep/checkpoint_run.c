@@ -235,7 +235,7 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
 
     if (db_is_guest(db))
         return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
-    atomic_fetch_or(&db->sql_features, feature);
+    atomic_fetch_or(&db->needed_features, feature);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     has = sdb__pager_superblock(db->pager)->features & feature;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
