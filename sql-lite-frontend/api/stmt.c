@@ -557,7 +557,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->kind == STATEMENT_COPY) return run_copy(s);
     if (statement->kind == STATEMENT_PRAGMA) {
         TRY(sdb__session_set(s->sql, statement));
-        sdb__vector_checks_note_pragma(s->sql, s->text);
+        sdb__type_checks_note_pragma(s->sql, s->text);
     }
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);

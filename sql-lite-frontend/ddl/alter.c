@@ -15,7 +15,6 @@
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/types/stored_value.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
@@ -356,7 +355,7 @@ static bool needs_writing(struct arena *arena, const struct column *c)
     struct value v = c->missing;
 
     return c->generated || column_take(c, arena, &v) != SDB_OK ||
-           sdb__vector_column_check(c, arena, v) != SDB_OK ||
+           column_check(c, arena, v) != SDB_OK ||
            sdb__value_compare(&v, &c->missing, ORDERED_BYTES) != 0;
 }
 
@@ -368,9 +367,11 @@ static sdb_status write_columns(struct sdb_stmt *stmt, const struct table *table
         const char *from = stmt->parse.text + c->at, *at = from;
         const char *end = c->next ? stmt->parse.text + c->next->at : stmt->parse.at, *comma = end;
 
-        if (column->next && (!table->spec || c->constraints.first))
-            return FAIL(SDB_INVALID, "several columns can be added at once only to a column or "
-                        "series table, and only without constraints or defaults");
+        if (column->next && !table->spec)
+            return FAIL(SDB_INVALID, "several columns cannot be added at once to a row table");
+        if (column->next && c->constraints.first)
+            return FAIL(SDB_INVALID, "several columns can be added at once only without "
+                        "constraints or defaults");
         for (struct token word; c->next && (word = next_word(&at, end)).size;)
             if (is_word(word, ",")) comma = word.text;
         sdb__text_add(t, ", ");

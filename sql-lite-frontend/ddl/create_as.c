@@ -25,8 +25,8 @@ static void add_derived_type(struct sql_text *text, const struct fact *column, b
     const char *name = by_affinity[column->affinity];
     char buffer[STRICT_NAME_MAX];
 
-    if (type.flags & TYPE_GEOGRAPHY)
-        name = "geography";
+    if (type.flags & TYPE_DOMAINS)
+        name = sdb__domain_name(type);
     else if (type.type == STRICT_DECIMAL && type.flags & TYPE_UNCERTAIN)
         name = "TEXT COLLATE DECIMAL";
     else if (is_typed)

@@ -69,9 +69,9 @@ SDB_MUST_USE sdb_status sdb__bulk_run(struct bulk_run *bulk, struct changer *cha
  */
 SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 
-/* Sets c->writer->vector_checks, once the targets are known (vector_checks.c). */
-void sdb__vector_checks_plan(const struct changer *c);
+/* Sets c->writer->type_checks, once the targets are known (type_checks.c). */
+void sdb__type_checks_plan(const struct changer *c);
 /* Sets sql->loads_dump if the PRAGMA is the first line of a dump. */
-void sdb__vector_checks_note_pragma(struct sdb_sql *sql, const char *pragma);
+void sdb__type_checks_note_pragma(struct sdb_sql *sql, const char *pragma);
 
 #endif

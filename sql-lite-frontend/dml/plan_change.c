@@ -543,7 +543,7 @@ static void spare_checks(struct changer *c)
         if (c->writer->eval.run->sql->ignores_checks ||
             (c->kind == STATEMENT_UPDATE && sdb__expr_walk(check->expr, stays_as_it_is, c)))
             *code = NULL;
-    sdb__vector_checks_plan(c);
+    sdb__type_checks_plan(c);
 }
 
 /* May a column get its DEFAULT: because it is given nothing, or in place of a NULL? */

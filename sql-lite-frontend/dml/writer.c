@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* writer.c */
-#include "sql-lite-frontend/schema/vector_column.h"
 #include "sql-lite-frontend/dml/writer.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
@@ -169,22 +167,11 @@ static sdb_status fails(const struct writer *w, enum conflict how, const char *k
 /* STRICT: has a value the type that its column says? */
 static sdb_status judge_type(struct writer *w, const struct column *c, struct value *v)
 {
-    static const char *const names[] = {"NULL", "INTEGER", "REAL", "TEXT", "BLOB"};
     sdb_status status = column_take(c, &w->eval.texts, v);
-    char type[40];
 
     if (status != SDB_END) return status;
-    (void)snprintf(type, sizeof type, "%s", c->type);
-    for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
     w->eval.run->broken = CONFLICT_ABORT;
-    if (column_is_vector(c, &(struct embedding){0}))
-        return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, w->table->name, c->name);
-    if (v->type == VALUE_TEXT && c->affinity == AFFINITY_TEXT) /* a type of its own */
-        return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
-                    (int)(v->size < 40 ? v->size : 40), (const char *)v->data, type,
-                    w->table->name, c->name);
-    return FAIL(SDB_CONSTRAINT, "cannot store %s value in %s column %s.%s", names[v->type],
-                type, w->table->name, c->name);
+    return sdb__column_refuse(w->table, c, v);
 }
 
 /* Types, NOT NULL and CHECK. *out_skip: IGNORE. */
@@ -214,7 +201,7 @@ static sdb_status judge(struct writer *w, bool *out_skip)
         if (*out_skip) return SDB_OK;
         return fails(w, how, "NOT NULL", c->name);
     }
-    if (w->vector_checks) TRY(sdb__vector_checks_run(w));
+    if (w->type_checks) TRY(sdb__type_checks_run(w));
     for (unsigned i = 0; check; i++, check = check->next) {
         if (!w->checks[i]) continue;
         TRY(sdb__code_value(w->checks[i], &w->eval, &value));

@@ -28,7 +28,7 @@ struct writer {
     } *generated;            /* columns that are computed, in the order in which that is done */
     unsigned generated_count;
     struct code **checks;    /* NULL: one that is not tried */
-    bool *vector_checks;     /* by column: its value must be a vector; NULL: none must */
+    bool *type_checks;       /* by column: its value must pass column_check; NULL: none must */
     struct code **wheres;    /* of partial indexes, by index; NULL: of others */
     struct code ***parts;    /* of indexes with expressions: by index, then by part */
     struct value *seen;      /* what is in `row` while expressions see another one */
@@ -92,8 +92,8 @@ SDB_MUST_USE sdb_status sdb__writer_begin(struct writer *w, bool again);
 SDB_MUST_USE sdb_status sdb__writer_standard(struct writer *w);
 /* Computes generated columns, applies affinities, and checks types, NOT NULL and CHECK. */
 SDB_MUST_USE sdb_status sdb__writer_validate(struct writer *w, bool *out_skip);
-/* The part of that for w->vector_checks, which is not NULL (vector_checks.c). */
-SDB_MUST_USE sdb_status sdb__vector_checks_run(struct writer *w);
+/* The part of that for w->type_checks, which is not NULL (type_checks.c). */
+SDB_MUST_USE sdb_status sdb__type_checks_run(struct writer *w);
 SDB_MUST_USE sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
                                            struct upsert **out_upsert);
 /* The row had key `key` and values `old`, whose last one is its number. */

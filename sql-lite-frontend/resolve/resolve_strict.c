@@ -10,6 +10,7 @@
 
 struct strict sdb__resolve_column_type(const struct table *table, const struct column *column)
 {
+    const uint8_t domain = sdb__domain_of(column->type);
     struct strict type = column->strict;
     struct embedding vector;
 
@@ -22,9 +23,7 @@ struct strict sdb__resolve_column_type(const struct table *table, const struct c
         type.flags = sdb__kind_of_table(table)->has_exact_time ? TIME_OF_SERIES : TIME_PADDED;
     if (type.flags == TIME_PADDED && table_is_virtual(table)) type.flags |= TIME_OF_FILE;
     if (type.type == STRICT_TEXT && table_is_virtual(table)) type.flags = TEXT_OF_FILE;
-    if (column->type && ascii_ncasecmp(column->type, "geography", 9) == 0 &&
-        strchr("( \t\r\n", column->type[9]))
-        type.flags = TYPE_GEOGRAPHY;
+    if (domain) type.flags = domain;
     if (type.type || !table_has_engine(table) || !column->type) return type;
     if (ascii_casecmp(column->type, "DATE") == 0) type.hint = STRICT_DATE;
     if (ascii_ncasecmp(column->type, "DATETIME", 8) == 0 ||
@@ -109,24 +108,6 @@ static void type_operator(const struct typing *t, struct expr *x)
     if (is_own) x->strict = strict_of(STRICT_BOOLEAN);
 }
 
-/* An expression that returns one of its operands is a geography if that is one. */
-static void pass_on_geography(struct expr *x)
-{
-    unsigned flags = x->right ? x->right->strict.flags : 0, position = 0;
-
-    for (const struct item *i = x->list.first; i; i = i->next) flags |= i->expr->strict.flags;
-    if (!(flags & TYPE_GEOGRAPHY)) return;
-    if (sdb__expr_is_choice(x)) {
-        flags = x->right ? x->right->strict.flags : 0;
-        for (const struct item *i = x->list.first; i; i = i->next)
-            if (sdb__choice_returns(x, position++)) flags |= i->expr->strict.flags;
-        x->strict.flags |= flags & TYPE_GEOGRAPHY;
-    } else if (sdb__expr_calls(x, " min max any_value arg_min arg_max first last lag lead "
-                                  "first_value last_value nth_value nullif ")) {
-        x->strict.flags |= x->list.first->expr->strict.flags & TYPE_GEOGRAPHY;
-    }
-}
-
 void sdb__resolve_in_scope(struct resolver *r, struct expr *x, struct select *core)
 {
     const struct typing t = typing_of(r);
@@ -146,7 +127,7 @@ void sdb__resolve_strict(struct resolver *r, struct expr *x)
     sdb__type_condition_operands(r->p, x);
     if (r->p->status == SDB_OK) sdb__type_vector_operands(&t, x);
     if (r->p->status != SDB_OK) return;
-    pass_on_geography(x);
+    sdb__domain_pass_on(x);
     if (x->kind == EXPR_CALL) {
         sdb__type_call(&t, x);
     } else if (x->kind == EXPR_CAST) {

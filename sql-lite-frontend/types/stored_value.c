@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * stored_value.c: what an UNCHECKED table does with a value that does not fit its column.
+ * stored_value.c: what happens to a value that does not fit its column.
  *
- * Comparisons and indexes rely on the stored form of a type. So another spelling of a value is
- * converted, without rounding, and text such as '31.01.2020' or '1,5' is refused: it means a value
- * of the type, but would not compare like one.
+ * Comparisons and indexes rely on the stored form of a type. So an UNCHECKED table converts another
+ * spelling of a value, without rounding, and refuses text such as '31.01.2020' or '1,5': it means a
+ * value of the type, but would not compare like one.
  */
 #include "sql-lite-frontend/types/stored_value.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
@@ -81,4 +82,23 @@ sdb_status sdb__unchecked_take(struct strict type, struct arena *arena, struct v
     if (status != SDB_INVALID) return status;
     /* Beside a UUID, other text is compared as text. */
     return type.type == STRICT_UUID || sdb__value_is_placeholder(value) ? SDB_OK : SDB_END;
+}
+
+sdb_status sdb__column_refuse(const struct table *table, const struct column *column,
+                              const struct value *value)
+{
+    enum { SHOWN_BYTES = 40 };
+    static const char *const names[] = {"NULL", "INTEGER", "REAL", "TEXT", "BLOB"};
+    char type[SHOWN_BYTES];
+
+    (void)snprintf(type, sizeof type, "%s", column->type);
+    for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
+    if (column_is_vector(column, &(struct embedding){0}))
+        return sdb__status_add(SDB_CONSTRAINT, "%s column %s.%s", type, table->name, column->name);
+    if (value->type == VALUE_TEXT && column->affinity == AFFINITY_TEXT) /* such as a DATE */
+        return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
+                    (int)(value->size < SHOWN_BYTES ? value->size : SHOWN_BYTES),
+                    (const char *)value->data, type, table->name, column->name);
+    return FAIL(SDB_CONSTRAINT, "cannot store %s value in %s column %s.%s", names[value->type],
+                type, table->name, column->name);
 }

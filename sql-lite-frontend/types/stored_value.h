@@ -25,4 +25,21 @@ SDB_MUST_USE static inline sdb_status column_take(const struct column *column, s
     return status == SDB_INVALID ? SDB_END : status;
 }
 
+/* After SDB_END from column_take: fails with SDB_CONSTRAINT, and says why the value is refused. */
+SDB_MUST_USE sdb_status sdb__column_refuse(const struct table *table, const struct column *column,
+                                           const struct value *value);
+
+/* Whether its declared type limits the values of a column although the table is not STRICT. */
+static inline bool column_is_checked(const struct column *column)
+{
+    return column_checks_vectors(column);
+}
+
+/* Checks a value against such a type, and does not convert it. SDB_END comes with a message. */
+SDB_MUST_USE static inline sdb_status column_check(const struct column *column, struct arena *arena,
+                                                   struct value value)
+{
+    return sdb__vector_column_check(column, arena, value);
+}
+
 #endif

@@ -86,8 +86,8 @@ static struct strict unify_column(const struct typing *t, const struct column_wa
     struct plain_type all = {0};
 
     for (size_t i = 0; i < walk->count && t->p->status == SDB_OK; i++)
-        if ((*walk->slots[i])->strict.flags & TYPE_GEOGRAPHY)
-            return (struct strict){.flags = TYPE_GEOGRAPHY};
+        if ((*walk->slots[i])->strict.flags & TYPE_DOMAINS)
+            return (struct strict){.flags = (*walk->slots[i])->strict.flags & TYPE_DOMAINS};
     if (type.type || type.flags || t->p->status != SDB_OK) return type;
     for (size_t i = 0; i < walk->count; i++) sdb__plain_type_add(&all, *walk->slots[i]);
     return all.type;

@@ -31,12 +31,21 @@ struct typing {
 enum { TIME_OF_FILE = 128 };
 /* Another: a TEXT column of a file, such as the partition key in paid=true. */
 enum { TEXT_OF_FILE = 64 };
-/* Another: a geometry that the ST_ functions measure on the globe. */
-enum { TYPE_GEOGRAPHY = 32 };
+/* The domains (type_domain.c): a geometry that the ST_ functions measure on the globe. */
+enum { TYPE_GEOGRAPHY = 32, TYPE_DOMAINS = TYPE_GEOGRAPHY };
 
 /* A resolved call of a function of one argument that SQL cannot name. */
 struct expr *sdb__expr_internal_call(struct parse *p, const struct function *f, struct expr *x,
                                      struct strict type);
+
+/* ---- type_domain.c ------------------------------------------------------------------------ */
+
+/* The flag of the domain that a declared type names, or 0. `declared` may be NULL. */
+uint8_t sdb__domain_of(const char *declared);
+/* The name that declares the domain of a type, or NULL if it has none. */
+const char *sdb__domain_name(struct strict type);
+/* Gives an expression that returns one of its operands the domain of that operand. */
+void sdb__domain_pass_on(struct expr *x);
 
 /* ---- type_cast.c -------------------------------------------------------------------------- */
 

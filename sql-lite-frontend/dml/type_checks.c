@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector_checks.c: validates what is written to the vector columns of a table that is not STRICT.
+ * type_checks.c: validates what is written to the checked columns (types/stored_value.h) of a
+ * table that is not STRICT.
  *
  * As with a CHECK constraint, ignore_check_constraints turns that off, and an UPDATE is not held to
  * columns that it leaves alone. That keeps invalid rows usable after a copy from an older table.
@@ -13,7 +14,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/schema/connection.h"
-#include "sql-lite-frontend/schema/vector_column.h"
+#include "sql-lite-frontend/types/stored_value.h"
 
 static bool may_change_column(const struct changer *c, unsigned column)
 {
@@ -23,20 +24,20 @@ static bool may_change_column(const struct changer *c, unsigned column)
     return false;
 }
 
-void sdb__vector_checks_plan(const struct changer *c)
+void sdb__type_checks_plan(const struct changer *c)
 {
     struct writer *w = c->writer;
     const unsigned count = w->table->column_count;
 
     if (w->eval.run->sql->ignores_checks) return;
     for (unsigned i = 0; w->table->columns && i < count; i++) {
-        if (!column_checks_vectors(&w->table->columns[i]) || !may_change_column(c, i)) continue;
-        if (!w->vector_checks) w->vector_checks = sdb__plan_alloc(w->planner, count, sizeof(bool));
-        if (w->vector_checks) w->vector_checks[i] = true;
+        if (!column_is_checked(&w->table->columns[i]) || !may_change_column(c, i)) continue;
+        if (!w->type_checks) w->type_checks = sdb__plan_alloc(w->planner, count, sizeof(bool));
+        if (w->type_checks) w->type_checks[i] = true;
     }
 }
 
-void sdb__vector_checks_note_pragma(struct sdb_sql *sql, const char *pragma)
+void sdb__type_checks_note_pragma(struct sdb_sql *sql, const char *pragma)
 {
     if (strstr(pragma, "PRAGMA foreign_keys=OFF")) sql->loads_dump = true;
 }
@@ -49,7 +50,7 @@ static bool is_table_of_dump(const struct sdb_sql *sql, const struct table *tabl
     return false;
 }
 
-static sdb_status refuse_vector_value(struct writer *w, const struct column *column)
+static sdb_status refuse_checked_value(struct writer *w, const struct column *column)
 {
     char cause[200];
 
@@ -60,16 +61,16 @@ static sdb_status refuse_vector_value(struct writer *w, const struct column *col
                 column->name, cause);
 }
 
-sdb_status sdb__vector_checks_run(struct writer *w)
+sdb_status sdb__type_checks_run(struct writer *w)
 {
     if (is_table_of_dump(w->eval.run->sql, w->table)) return SDB_OK;
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *column = &w->table->columns[i];
         sdb_status status;
 
-        if (!w->vector_checks[i]) continue;
-        status = sdb__vector_column_check(column, &w->eval.texts, w->row[i]);
-        if (status == SDB_END) return refuse_vector_value(w, column);
+        if (!w->type_checks[i]) continue;
+        status = column_check(column, &w->eval.texts, w->row[i]);
+        if (status == SDB_END) return refuse_checked_value(w, column);
         TRY(status);
     }
     return SDB_OK;
