@@ -23,7 +23,7 @@ enum { PARSER_CPU_SECONDS = 30, PARSER_WAIT_SECONDS = 120, PARSER_MAX_OUTPUT = 1
 /* A forked child keeps the old copy of each page that its parent changes, so it is replaced. */
 enum { PARSER_FORK_SECONDS = 2, PARSER_FORK_IDLE_SECONDS = 10 /* then it ends by itself */ };
 
-/* services/server/service_list.c lists these. */
+/* A service names its own in `struct service`. */
 struct isolated_parser {
     const char *name; /* for messages too: "HTML" */
     /* Runs in the child. The input is followed by a NUL. */

@@ -15,6 +15,9 @@
 #include "engine/base/mem.h"
 #include "engine/net/loop.h"
 
+struct external_data;  /* services/cluster/backup/backup_extension.h */
+struct versioned_data; /* the same */
+struct isolated_parser; /* parser_process.h */
 struct raft_node;      /* services/cluster/node/node.h */
 struct fanout;         /* services/cluster/peer/fanout.h */
 struct peer_transport; /* services/cluster/peer/peer.h */
@@ -54,6 +57,10 @@ struct service {
     const struct route *routes;     /* ends with a NULL method */
     /* Its routes write only through sdb__api_attempt, which checks the headers of fence.h. */
     bool accepts_fences;
+    /* These apply whenever it is built, even if it is not enabled or no server is open. */
+    const struct isolated_parser *parser;   /* for sdb-parser to serve */
+    const struct external_data *external;   /* for a cluster's backup; at most one service has it */
+    const struct versioned_data *versioned; /* the same */
 
     /* If it returns false, the service is not started and has no routes. */
     bool (*is_enabled)(const sdb_server *server);
@@ -83,6 +90,9 @@ struct service {
     /* Step 3: the loop and the workers are gone, and no callback is left. */
     void (*free)(void *state);
 };
+
+/* The services of this build. Ends with NULL. */
+extern const struct service *const sdb__services[];
 
 /* Graceful shutdown waits, up to its timeout, until each hold is released and each job is done. */
 void sdb__server_hold(sdb_server *server);

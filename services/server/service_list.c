@@ -13,26 +13,24 @@
 SERVICE_FEATURES(DECLARE_SERVICE)
 
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
-static const struct service *const services[] = {SERVICE_FEATURES(LIST_SERVICE) NULL};
+const struct service *const sdb__services[] = {SERVICE_FEATURES(LIST_SERVICE) NULL};
 
 sdb_status sdb_server_config_new(sdb_server_config **out_config)
 {
     if (!out_config) return FAIL(SDB_INVALID, "sdb_server_config_new: out_config is NULL");
-    return sdb__config_new(&sdb__mem_default, services, out_config);
+    return sdb__config_new(&sdb__mem_default, sdb__services, out_config);
 }
 
 sdb_status sdb_server_open(sdb_db *db, const sdb_server_options *options, sdb_server **out_server)
 {
-    return sdb__server_open(db, options, services, out_server);
+    return sdb__server_open(db, options, sdb__services, out_server);
 }
-
-/* Each is linked if its service is in the list above. */
-extern const struct isolated_parser sdb__parser_html __attribute__((weak));
-extern const struct isolated_parser sdb__parser_image __attribute__((weak));
 
 sdb_status sdb_server_run_parser(void)
 {
-    const struct isolated_parser *const parsers[] = {&sdb__parser_html, &sdb__parser_image};
+    enum { COUNT = sizeof sdb__services / sizeof(void *) - 1 };
+    const struct isolated_parser *parsers[COUNT];
 
-    return sdb__parser_serve(parsers, sizeof parsers / sizeof(void *));
+    for (size_t i = 0; i < COUNT; i++) parsers[i] = sdb__services[i]->parser;
+    return sdb__parser_serve(parsers, COUNT);
 }

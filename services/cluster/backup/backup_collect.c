@@ -271,13 +271,14 @@ static sdb_status collect_log(struct backup_collector *c, struct text_writer *ou
 
 static sdb_status collect_external(struct backup_collector *c, struct text_writer *out)
 {
+    const struct external_data *external = backup_external_data();
     sdb_slice key, value;
     sdb_status status = SDB_END;
 
     TRY(c->pause(c->context, 0));
-    if (&sdb__external_drives && (c->has_main_commits || c->cut.kind == BACKUP_FULL)) {
-        if (!c->offset++) TRY(sdb__external_drives.list(c->db, c->since_ms, &c->external));
-        status = sdb__external_drives.next(c->external, &key, &value);
+    if (external && (c->has_main_commits || c->cut.kind == BACKUP_FULL)) {
+        if (!c->offset++) TRY(external->list(c->db, c->since_ms, &c->external));
+        status = external->next(c->external, &key, &value);
     }
     if (status == SDB_END) c->phase++;
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
@@ -362,7 +363,7 @@ void sdb__collector_abandon(struct backup_collector *c)
 
 void sdb__collector_done(struct backup_collector *c)
 {
-    if (c->external) sdb__external_drives.free(c->external);
+    if (c->external) backup_external_data()->free(c->external);
     c->external = NULL;
     if (!c->payload.allocator) return;
     writer_done(&c->answer.data);

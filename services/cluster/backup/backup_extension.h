@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * backup_extension.h: what optional features add to a cluster's backup. Each descriptor is defined
- * beside its service, and its address is NULL in a build without that feature.
+ * backup_extension.h: what optional features add to a cluster's backup. A service names its
+ * descriptor in `struct service`. A record does not name a service, so each kind has at most one.
  */
 #ifndef SDB_SERVICES_CLUSTER_BACKUP_BACKUP_EXTENSION_H
 #define SDB_SERVICES_CLUSTER_BACKUP_BACKUP_EXTENSION_H
@@ -9,6 +9,7 @@
 #include <sdb/kv.h>
 
 #include "engine/text/text_writer.h"
+#include "services/core/service.h"
 
 /* Immutable data outside the main database, to which its rows refer. Any thread may call these. */
 struct external_data {
@@ -25,13 +26,24 @@ struct external_data {
     sdb_status (*absorb)(sdb_db *db, sdb_db *pieces_db, sdb_keyspace *pieces);
 };
 
-extern const struct external_data sdb__external_drives __attribute__((weak));
-
 struct versioned_data {
     /* Merges the payload of a RECORD_VERSIONS into a restored database. */
     sdb_status (*merge)(sdb_db *db, sdb_slice payload);
 };
 
-extern const struct versioned_data sdb__versioned_leaderless __attribute__((weak));
+/* These return NULL if no service of this build has such data. */
+static inline const struct external_data *backup_external_data(void)
+{
+    for (const struct service *const *each = sdb__services; *each; each++)
+        if ((*each)->external) return (*each)->external;
+    return NULL;
+}
+
+static inline const struct versioned_data *backup_versioned_data(void)
+{
+    for (const struct service *const *each = sdb__services; *each; each++)
+        if ((*each)->versioned) return (*each)->versioned;
+    return NULL;
+}
 
 #endif

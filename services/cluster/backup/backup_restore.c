@@ -127,7 +127,7 @@ static sdb_status take_external(struct restoration *r, const struct backup_recor
     const sdb_slice key = sdb__shard_read_bytes(&in, MAX_PIECE_KEY);
 
     if (in.failed) return sdb__backup_malformed();
-    if (!&sdb__external_drives)
+    if (!backup_external_data())
         return FAIL(SDB_INVALID, "the backup has objects, and this build has no object store");
     TRY(sdb__assembly_open(&r->files, ASSEMBLY_SCRATCH));
     if (!r->pieces) TRY(sdb_keyspace_open(r->files.dbs[ASSEMBLY_SCRATCH], "pieces", 0, &r->pieces));
@@ -136,10 +136,12 @@ static sdb_status take_external(struct restoration *r, const struct backup_recor
 
 static sdb_status take_versions(struct restoration *r, const struct backup_record *record)
 {
-    if (!&sdb__versioned_leaderless)
+    const struct versioned_data *versioned = backup_versioned_data();
+
+    if (!versioned)
         return FAIL(SDB_INVALID, "the backup has leaderless keyspaces, and this build has none");
     TRY(open_copy(r, 0));
-    return sdb__versioned_leaderless.merge(r->files.dbs[0], record->payload);
+    return versioned->merge(r->files.dbs[0], record->payload);
 }
 
 /* The first increments after a full backup may end before it does. */
@@ -191,6 +193,7 @@ static sdb_status adopt_epoch(sdb_db *db, struct shard_catalog *catalog, uint32_
 
 static sdb_status finish_with(struct restoration *r, struct shard_catalog *catalog)
 {
+    const struct external_data *external = backup_external_data();
     struct assembly *files = &r->files;
 
     if (catalog->group_count > r->cut.group_count && r->cut.kind != BACKUP_LEADERLESS)
@@ -198,8 +201,7 @@ static sdb_status finish_with(struct restoration *r, struct shard_catalog *catal
     if (r->cut.kind == BACKUP_LEADERLESS) catalog->group_count = 0;
     for (uint32_t g = 1; g <= catalog->group_count; g++)
         TRY(adopt_epoch(files->dbs[g], catalog, g));
-    if (&sdb__external_drives)
-        TRY(sdb__external_drives.absorb(files->dbs[0], files->dbs[ASSEMBLY_SCRATCH], r->pieces));
+    if (external) TRY(external->absorb(files->dbs[0], files->dbs[ASSEMBLY_SCRATCH], r->pieces));
     return sdb__assembly_finish(files, catalog);
 }
 

@@ -383,12 +383,13 @@ static void stop_service(void *state)
     on_leadership(state, false);
 }
 
-const struct external_data sdb__external_drives = {
+static const struct external_data external_drives = {
     sdb__objects_list_blobs, sdb__objects_next_block, sdb__objects_free_export,
     sdb__objects_absorb_blobs};
 
 const struct service sdb__service_objects = {
     .name = "objects",
+    .external = &external_drives,
     .settings = settings,
     .routes = sdb__objects_routes,
     .start = start_service,

@@ -142,9 +142,9 @@ static sdb_status start(sdb_server *server, void **out_state)
     return SDB_OK;
 }
 
-const struct versioned_data sdb__versioned_leaderless = {sdb__leaderless_merge};
+static const struct versioned_data leaderless_versions = {sdb__leaderless_merge};
 
 const struct service sdb__service_leaderless = {
     .name = "leaderless", .settings = sdb__leaderless_settings, .routes = sdb__leaderless_routes,
     .is_enabled = is_enabled, .start = start, .metrics = sdb__leaderless_write_metrics,
-    .stop = stop, .free = free_service};
+    .stop = stop, .free = free_service, .versioned = &leaderless_versions};

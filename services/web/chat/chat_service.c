@@ -4,6 +4,7 @@
 
 #include "engine/base/clock.h"
 #include "services/web/chat/chat.h"
+#include "services/web/chat/thumbnail.h"
 #include "services/core/settings.h"
 #include "services/cluster/peer/fanout.h"
 
@@ -145,4 +146,4 @@ static void stop(void *state)
 const struct service sdb__service_chat = {
     .name = "chat", .settings = settings, .routes = sdb__chat_routes, .is_enabled = is_enabled,
     .start = start, .metrics = write_metrics, .leadership = on_leadership, .drain = drain,
-    .stop = stop, .free = free_service};
+    .stop = stop, .free = free_service, .parser = &sdb__parser_image};

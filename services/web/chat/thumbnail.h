@@ -6,6 +6,7 @@
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
+#include "services/core/parser_process.h"
 
 enum { THUMBNAIL_MAX_SIDE = 400 };
 
@@ -15,6 +16,8 @@ struct thumbnail {
     const char *type; /* the media type; static */
     size_t width, height;
 };
+
+extern const struct isolated_parser sdb__parser_image;
 
 /*
  * The result and the decoded image, of up to 4 bytes a pixel, are allocated in the arena.

@@ -52,4 +52,6 @@ bool sdb__content_unpack(sdb_slice reply, struct page_content *out);
 /* Appends text, with one space for each run of white space and control characters. */
 void sdb__content_append(struct text_writer *out, sdb_slice text);
 
+extern const struct isolated_parser sdb__parser_html;
+
 #endif

@@ -6,6 +6,7 @@
 #include "services/core/log.h"
 #include "services/core/loop_reads.h"
 #include "services/core/settings.h"
+#include "services/web/search/page_content.h"
 #include "services/web/search/search_server.h"
 
 #define SOURCE_INDEX "site"
@@ -217,4 +218,5 @@ static sdb_status start(sdb_server *server, void **out_state)
 
 const struct service sdb__service_search = {
     .name = "search", .settings = settings, .routes = sdb__site_routes, .start = start,
-    .leadership = on_leadership, .drain = drain, .stop = stop, .free = free_service};
+    .leadership = on_leadership, .drain = drain, .stop = stop, .free = free_service,
+    .parser = &sdb__parser_html};

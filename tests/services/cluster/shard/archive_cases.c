@@ -34,7 +34,7 @@ static struct sim_archive {
 /* A step may close the database, which the listing of its drives refers to. */
 static bool step_simulation(void)
 {
-    if (archive.collector.external) sdb__external_drives.free(archive.collector.external);
+    if (archive.collector.external) backup_external_data()->free(archive.collector.external);
     archive.collector.external = NULL;
     return archive.step(archive.bank);
 }
