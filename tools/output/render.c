@@ -25,23 +25,6 @@
 #define HELD_ROWS    100
 #define CELL_COLUMNS 100 /* wider cells are cut */
 
-static const char *const mode_names[] = {"table", "line", "json", "csv"};
-
-bool render_mode_named(const char *name, enum render_mode *out_mode)
-{
-    for (int i = RENDER_TABLE; i <= RENDER_CSV; i++) {
-        if (strcmp(mode_names[i], name) != 0) continue;
-        *out_mode = (enum render_mode)i;
-        return true;
-    }
-    return false;
-}
-
-const char *render_mode_name(enum render_mode mode)
-{
-    return mode_names[mode];
-}
-
 /* ---- tables ------------------------------------------------------------------------------- */
 
 /* Columns of a terminal that one character takes. */

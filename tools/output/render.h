@@ -50,10 +50,6 @@ struct render {
     const char *noun; /* "entry/entries": what a table counts in its last line; NULL: none */
 };
 
-/* The mode of that name; false if there is none. */
-bool render_mode_named(const char *name, enum render_mode *out_mode);
-const char *render_mode_name(enum render_mode mode);
-
 void render_begin(struct render *render, enum render_mode mode, const struct render_column *columns,
                   size_t column_count, const char *noun, FILE *out);
 /* False when a row is too large for memory, or the output cannot be written. */

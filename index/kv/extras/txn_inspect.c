@@ -6,15 +6,6 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/read/read.h"
 
-sdb_status sdb__txn_merge_spill(sdb_txn *txn)
-{
-    if (!txn->writes.spill || !txn->writes.count || txn->hooks || txn->db->has_commit_hooks ||
-        txn->db->guest)
-        return SDB_OK;
-    TRY(sdb__db_alive(txn->db));
-    return sdb__writes_settle(&txn->writes);
-}
-
 sdb_status sdb__txn_snapshot_expiry(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                     uint64_t *out_expiry_ms)
 {

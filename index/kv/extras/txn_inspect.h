@@ -7,11 +7,6 @@
 #include <stdbool.h>
 
 /*
- * Merges spilled changes now, so that the commit need not. It does nothing if a hook may still add
- * changes, or in a guest. Afterwards the transaction can only end, and after a failure only abort.
- */
-SDB_MUST_USE sdb_status sdb__txn_merge_spill(sdb_txn *txn);
-/*
  * The expiry of a key in the transaction's snapshot, whatever it has changed since, or 0. It reads
  * no value, so borrowed ones stay valid.
  */

@@ -211,11 +211,6 @@ static inline bool writes_are_late(const struct write_set *w, uint32_t keyspace)
 {
     return ((w->late_count ? w->late_keyspaces : 0) | w->passed_keyspaces) & keyspace_bit(keyspace);
 }
-/* True when there are entries, or ranges. */
-static inline bool writes_has_entries(const struct write_set *w)
-{
-    return w->index.count || w->late_count || w->passed_count || w->spill;
-}
 /* False when there are none of a keyspace. */
 static inline bool writes_may_have(const struct write_set *w, uint32_t keyspace)
 {
