@@ -76,6 +76,11 @@ static int refuse_standard_format(sqlite3 *db, int code, const char *format)
                       "SQLite, or set SDB_SQLITE_CONVERT=all", sqlite3_errstr(code), format);
 }
 
+int shim_check_new_name(sqlite3 *db, const char *path)
+{
+    return refuse_standard_format(db, SQLITE_CANTOPEN, standard_format_of(path, 0));
+}
+
 int shim_check_application_id(sqlite3_stmt *stmt)
 {
     const struct database *d;
@@ -83,7 +88,7 @@ int shim_check_application_id(sqlite3_stmt *stmt)
 
     if (!sdb_stmt_sets_application_id(stmt->stmt, &id)) return SQLITE_OK;
     d = shim_database_named(stmt->db, sdb_stmt_database(stmt->stmt));
-    if (!d || !d->file) return SQLITE_OK;
+    if (!d || (!d->file && !d->scratch_vfs)) return SQLITE_OK;
     return refuse_standard_format(stmt->db, SQLITE_READONLY, standard_format_of("", (uint32_t)id));
 }
 
@@ -170,8 +175,7 @@ int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *pa
     sdb_status status;
 
     if (place->memory) return SQLITE_OK;
-    if (creates_file(place, path))
-        return refuse_standard_format(db, SQLITE_CANTOPEN, standard_format_of(path, 0));
+    if (creates_file(place, path)) return shim_check_new_name(db, path);
     if (!sdb_convert_is_sqlite(path)) return SQLITE_OK;
     if (!shim_reads_copy(place, path))
         return may_convert() ? convert(db, path)

@@ -37,9 +37,10 @@ static void free_database(struct database *d)
 {
     /* After a fork, the parent's threads may appear to be waiting on these. */
     if (d->process == getpid()) {
-        (void)sdb_close(d->db);
-        if (d->scratch_vfs) shim_vfs_store(d);
-        if (d->temporary) (void)unlink(d->temporary);
+        const sdb_status closed = sdb_close(d->db);
+
+        if (d->temporary && (!d->scratch_vfs || shim_scratch_end(d, closed)))
+            (void)unlink(d->temporary);
         (void)pthread_mutex_destroy(&d->mutex);
         (void)pthread_cond_destroy(&d->freed);
     }
@@ -225,24 +226,25 @@ static sdb_status open_image(const char *path, bool readonly, const sdb_encrypti
     return status == SDB_OK ? sdb_convert_into(path, *out, NULL) : status;
 }
 
-/* Takes the file `image` and its name, also if it fails. */
-static int open_fetched(sqlite3 *db, const struct place *place, char *image, struct database **out)
+/* Takes the file `image`, its path and `name`, also if it fails. */
+static int open_fetched(sqlite3 *db, const struct place *place, char *image, char *name,
+                        struct database **out)
 {
     struct database *d = new_database();
     int code;
 
-    if (d) d->name = shim_uri_name(place->name, NULL);
-    code = shim_note_open(db, d && d->name ? open_image(image, place->readonly, place->key, &d->db)
-                                           : SDB_NOMEM);
+    if (d) d->name = name;
+    else free(name);
+    code = shim_note_open(db, d ? open_image(image, place->readonly, place->key, &d->db)
+                                : SDB_NOMEM);
     if (d && code == SQLITE_OK && !place->readonly) {
         d->temporary = image;
-        d->scratch_vfs = place->vfs;
-        *out = d;
-        return code;
+        code = shim_scratch_begin(db, place->vfs, d);
+    } else {
+        (void)unlink(image); /* at once: the VFS may have decrypted it */
+        free(image);
+        if (d) d->readonly = true;
     }
-    (void)unlink(image); /* at once: the VFS may have decrypted it */
-    free(image);
-    if (d) d->readonly = true;
     if (code == SQLITE_OK) *out = d;
     else if (d) free_database(d);
     return code;
@@ -251,11 +253,11 @@ static int open_fetched(sqlite3 *db, const struct place *place, char *image, str
 /* The handle of a place: one that others have, too, or a new one. */
 int shim_find_database(sqlite3 *db, const struct place *place, struct database **out)
 {
-    char *image;
-    int code = shim_vfs_fetch(db, place, &image);
+    char *image, *name;
+    int code = shim_vfs_fetch(db, place, &image, &name);
 
     if (code != SQLITE_OK) return code;
-    if (image) return open_fetched(db, place, image, out);
+    if (image) return open_fetched(db, place, image, name, out);
     if (place->memory && !place->joined) return open_database(db, place, NULL, out);
     (void)pthread_mutex_lock(&databases_mutex);
     code = join_database(db, place, out);

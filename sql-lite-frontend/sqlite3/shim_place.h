@@ -23,11 +23,14 @@ int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, s
 bool shim_vfs_opens(const struct place *place);
 /*
  * If only a program's VFS can read the file, copies it to a temporary file, which the caller then
- * owns (vfs/vfs_open.c). *out_image is NULL if sdb can open the path itself.
+ * owns, like the file's full name in the VFS (vfs/vfs_open.c). Both are NULL if sdb can open the
+ * path itself.
  */
-int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image);
-/* Copies the closed file of a database that has a `scratch_vfs` back. A failure is logged. */
-void shim_vfs_store(const struct database *d);
+int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image, char **out_name);
+/* Makes d->temporary the writable copy of the scratch database d->name (vfs/vfs_scratch.c). */
+int shim_scratch_begin(sqlite3 *db, sqlite3_vfs *vfs, struct database *d);
+/* Writes it back, given the result of sdb_close. False: that failed, and the copy must be kept. */
+bool shim_scratch_end(const struct database *d, sdb_status closed);
 
 /* Reports a failure of sdb_open or of a conversion (shim_open.c). */
 int shim_note_open(sqlite3 *db, sdb_status status);
@@ -40,6 +43,8 @@ int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *pa
                           struct database *d);
 /* Would a connection that opens this place get a copy, if the file is SQLite's? */
 bool shim_reads_copy(const struct place *place, const char *path);
+/* Fails if a new file of this name would be taken for a GeoPackage or the like. */
+int shim_check_new_name(sqlite3 *db, const char *path);
 /* Fails a PRAGMA that would mark a file as a GeoPackage or the like. */
 int shim_check_application_id(sqlite3_stmt *stmt);
 /* Sets the error for a write to the copy of the SQLite file at `path`. */

@@ -18,4 +18,9 @@ int shim_vfs_open(sqlite3_vfs *vfs, const char *name, void *file, int flags, int
 /* True if reads and writes of an open file go, unchanged, to the file at `path`. */
 bool shim_vfs_is_plain_file(const sqlite3_file *file, const char *path);
 
+/* Whether an open file of a program's VFS is a scratch database (vfs_scratch.c). */
+bool shim_scratch_applies(const char *name, sqlite3_file *file);
+/* Fails if the file has a writable copy that has not been written back. */
+int shim_scratch_refuse_if_open(sqlite3 *db, sqlite3_vfs *vfs, const char *name);
+
 #endif

@@ -5,14 +5,10 @@
  * sdb's storage needs more than a VFS offers, so the VFS only opens the file, to show what it does
  * with it. If it leaves reads and writes to the built-in one, sdb opens the path itself. Any other
  * may encrypt or relocate the bytes, and is never bypassed: a read-only connection gets a copy that
- * is read through it, and a writable one is refused.
- *
- * The exception is a *scratch* database, which has one connection and ends with its process. Its
- * copy is writable, and is written back on close.
+ * is read through it, and a writable one is refused, unless the database is a scratch database
+ * (vfs_scratch.c).
  */
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 #include "sql-lite-frontend/sqlite3/vfs/shim_vfs.h"
@@ -52,26 +48,22 @@ static int refuse_if_logged(sqlite3 *db, sqlite3_vfs *vfs, const char *name)
     return code;
 }
 
-/* The VFS interface cannot tell. GDAL's SQLite dialect works in this in-memory folder. */
-static bool is_scratch_database(const char *name)
-{
-    return sqlite3_strglob("/vsimem/ogr2sqlite/*", name) == 0;
-}
-
 static int copy_through_vfs(sqlite3 *db, const struct place *place, const char *name,
                             sqlite3_file *file, char **out_image)
 {
     sqlite3_int64 size = 0;
     int code;
 
-    if (!place->readonly && !is_scratch_database(name))
+    if (!place->readonly && !shim_scratch_applies(name, file))
         return shim_failf(db, SQLITE_CANTOPEN, "%s: sdb cannot write through the VFS %Q; open the "
                           "file read-only, or with the VFS 'unix'", sqlite3_errstr(SQLITE_CANTOPEN),
                           place->vfs->name);
     code = fail_in_vfs(db, file->pMethods->xLock(file, SQLITE_LOCK_SHARED));
     if (code != SQLITE_OK) return code;
-    code = refuse_if_logged(db, place->vfs, name);
+    code = shim_scratch_refuse_if_open(db, place->vfs, name);
+    if (code == SQLITE_OK) code = refuse_if_logged(db, place->vfs, name);
     if (code == SQLITE_OK) code = fail_in_vfs(db, file->pMethods->xFileSize(file, &size));
+    if (code == SQLITE_OK && !size && !place->readonly) code = shim_check_new_name(db, name);
     if (code == SQLITE_OK) code = shim_write_image(db, read_through_vfs, file, size, out_image);
     (void)file->pMethods->xUnlock(file, SQLITE_LOCK_NONE);
     return code;
@@ -105,13 +97,13 @@ bool shim_vfs_opens(const struct place *place)
     return place->vfs && !place->memory && !shim_vfs_is_builtin(place->vfs);
 }
 
-int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image)
+int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image, char **out_name)
 {
     sqlite3_vfs *vfs = place->vfs;
     char *path, *name = NULL;
     int code;
 
-    *out_image = NULL;
+    *out_image = *out_name = NULL;
     if (!shim_vfs_opens(place)) return SQLITE_OK;
     path = shim_new((size_t)vfs->path_size + 1);
     code = path ? vfs->full_path(vfs, place->name, vfs->path_size + 1, path) : SQLITE_NOMEM;
@@ -121,36 +113,8 @@ int shim_vfs_fetch(sqlite3 *db, const struct place *place, char **out_image)
     } else {
         (void)fail_in_vfs(db, code);
     }
-    free(name);
+    if (*out_image) *out_name = name;
+    else free(name);
     free(path);
     return code;
-}
-
-static int write_through_vfs(const char *image, sqlite3_file *file)
-{
-    const int from = open(image, O_RDONLY | O_CLOEXEC);
-    unsigned char part[16384];
-    sqlite3_int64 size = 0;
-    int code = SQLITE_OK;
-
-    if (from < 0) return SQLITE_CANTOPEN;
-    for (ssize_t got; code == SQLITE_OK && (got = read(from, part, sizeof part)) != 0; size += got)
-        code = got < 0 ? SQLITE_IOERR_READ : file->pMethods->xWrite(file, part, (int)got, size);
-    (void)close(from);
-    return code == SQLITE_OK ? file->pMethods->xTruncate(file, size) : code;
-}
-
-void shim_vfs_store(const struct database *d)
-{
-    sqlite3_vfs *vfs = d->scratch_vfs;
-    sqlite3_file *file = shim_new(sizeof *file + (size_t)vfs->file_size);
-    int flags = SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_READWRITE;
-    int code = file ? vfs->open(vfs, d->name, file, flags, &flags) : SQLITE_NOMEM;
-
-    if (file && file->pMethods) {
-        if (code == SQLITE_OK) code = write_through_vfs(d->temporary, file);
-        (void)file->pMethods->xClose(file);
-    }
-    if (code != SQLITE_OK) sqlite3_log(code, "cannot write %s through its VFS", d->name);
-    free(file);
 }
