@@ -78,37 +78,10 @@ bool sdb__thread_forbid_waits(bool is_forbidden)
     return was_forbidden;
 }
 
-/* TEMPORARY-BEGIN */
-#include <execinfo.h>
-#include <dlfcn.h>
-#include <stdio.h>
-#include <stdlib.h>
 bool sdb__thread_may_wait(void)
 {
-    static _Thread_local unsigned long seen[512], count;
-    const char *path = must_not_wait ? getenv("SDB_WAIT_LOG") : NULL;
-    void *frames[12];
-    unsigned long hash = 0;
-    FILE *file;
-    int n;
-
-    if (!path) return true;
-    n = backtrace(frames, 12);
-    for (int i = 0; i < n; i++) hash = hash * 31 + (unsigned long)frames[i];
-    for (unsigned long i = 0; i < count; i++) if (seen[i] == hash) return true;
-    if (count == 512 || !(file = fopen(path, "a"))) return true;
-    seen[count++] = hash;
-    for (int i = 1; i < n; i++) {
-        Dl_info d;
-
-        if (dladdr(frames[i], &d))
-            fprintf(file, "%s+%lx ", d.dli_fname, (unsigned long)((char *)frames[i] - (char *)d.dli_fbase - 1));
-    }
-    fputs("\n", file);
-    fclose(file);
-    return true;
+    return !must_not_wait;
 }
-/* TEMPORARY-END */
 
 bool sdb__thread_is_internal(void)
 {

@@ -78,7 +78,8 @@ static sdb_status remember(sdb_server *server, uint64_t id)
     return status;
 }
 
-static sdb_status remember_record(sdb_server *server, uint64_t id, const struct token_record *record)
+static sdb_status remember_record(sdb_server *server, uint64_t id,
+                                  const struct token_record *record)
 {
     struct presented_token *token;
 
@@ -134,7 +135,8 @@ static sdb_status judge(sdb_server *server, const struct token_claim *claim, sdb
     return SDB_OK;
 }
 
-static sdb_status read_record(const sdb_server *server, uint64_t id, struct token_record *out_record)
+static sdb_status read_record(const sdb_server *server, uint64_t id,
+                              struct token_record *out_record)
 {
     char digits[TOKEN_ID_DIGITS];
     sdb_status status;
@@ -204,7 +206,8 @@ static sdb_status check_claim(sdb_server *server, const struct token_claim *clai
 sdb_status sdb__auth_check(sdb_server *server, sdb_slice token, const struct net_address *peer,
                            struct credential *out_credential, struct durable_wait *wait)
 {
-    struct token_claim claim = {.has_secret = true, .peer = *peer, .out_credential = out_credential};
+    struct token_claim claim = {
+        .has_secret = true, .peer = *peer, .out_credential = out_credential};
 
     if (!server->requires_auth) {
         *out_credential = auth_anonymous(server);
@@ -375,7 +378,8 @@ void sdb__auth_sweep(sdb_server *server)
     if (!auth->swept_ids) return;
     for (auth->swept_count = 0; sdb_table_next(auth->presented, &walk, NULL, &token);)
         auth->swept_ids[auth->swept_count++] = ((struct presented_token *)token)->id;
-    auth->sweep = (struct server_read){.run = find_revoked, .done = finish_sweep, .context = server};
+    auth->sweep =
+        (struct server_read){.run = find_revoked, .done = finish_sweep, .context = server};
     sdb__read_submit(server, &auth->sweep);
 }
 

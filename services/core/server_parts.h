@@ -19,7 +19,7 @@
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
-#include "services/core/writes/writer.h"
+#include "services/core/writer_thread.h"
 #include "services/cluster/node/requests.h"
 
 enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 12, MAX_LISTENERS = 16, MAX_READINESS_CHECKS = 8 };

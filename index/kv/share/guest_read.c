@@ -7,7 +7,6 @@
  * whole batch has gone by without the cursor asking for one.
  */
 #include "engine/base/status.h"
-#include "engine/pager/held_reads.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/read.h"

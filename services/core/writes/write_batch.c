@@ -247,8 +247,10 @@ static void after_writer(void *context)
     } else if (server->syncs_commits) {
         /* The metric counts replies, and the whole batch has one wait. */
         metric_add(&server->parts->syncer.waits, count_writes(batch) - 1);
-        if (batch->syncs) sdb__durable_finish(server, &batcher->wait, batch->status, batch->message);
-        else sdb__durable_wait(server, &batcher->wait);
+        if (batch->syncs)
+            sdb__durable_finish(server, &batcher->wait, batch->status, batch->message);
+        else
+            sdb__durable_wait(server, &batcher->wait);
     } else {
         finish_batch(server, SDB_OK);
     }

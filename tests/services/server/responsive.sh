@@ -14,10 +14,11 @@ if getconf GNU_LIBC_VERSION >/dev/null 2>&1; then
     ok "the preloaded library compiles" cc -D_GNU_SOURCE -shared -fPIC -o "$COLD_DISK" \
         "${top:?}/tests/services/server/cold_disk.c"
     python_check "reads and writes that need the disk" $script cold_data
-    python_check "WATCH, a read-only MULTI and a blocking read that need the disk" $script cold_sessions
+    python_check "WATCH, a read-only MULTI and a blocking read from the disk" $script cold_sessions
     python_check "tokens that are on the disk, for HTTP and AUTH" $script cold_routes
     if grep -q "define HAVE_EXPAT 1" "${build:?}/config.h"; then
-        python_check "an S3 request that needs the disk has its CORS headers once" $script cold_bucket_policy
+        python_check "an S3 request that needs the disk has its CORS headers once" \
+            $script cold_bucket_policy
     else
         skip "built without expat"
     fi

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* writer.h: the thread that runs, commits and syncs one batch of writes at a time. */
-#ifndef SDB_SERVICES_CORE_WRITES_WRITER_H
-#define SDB_SERVICES_CORE_WRITES_WRITER_H
+/* writer_thread.h: the thread that runs, commits and syncs one batch of writes at a time. */
+#ifndef SDB_SERVICES_CORE_WRITER_THREAD_H
+#define SDB_SERVICES_CORE_WRITER_THREAD_H
 
 #include <pthread.h>
 

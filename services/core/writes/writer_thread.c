@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * writer.c: the writer thread. Each write of a batch has a savepoint, so its own failure undoes
- * only its changes. The thread also syncs, which saves a hand-over to the sync thread.
+ * writer_thread.c: runs a batch. Each of its writes has a savepoint, so its own failure undoes only
+ * its changes. The thread also syncs, which saves a hand-over to the sync thread.
  */
-#include "services/core/writes/writer.h"
+#include "services/core/writer_thread.h"
 
 #include <assert.h>
 #include <stdio.h>
