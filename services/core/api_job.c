@@ -367,12 +367,16 @@ static void reply_to_job(struct running_job *running)
 static void finish_job(void *context, sdb_status sync_status)
 {
     struct running_job *running = context;
+    void (*delay_reply)(struct api_job *, struct durable_wait *) = running->job.delay_reply;
 
     if (sync_status != SDB_OK) {
         running->status = sync_status;
         (void)snprintf(running->message, sizeof running->message, "%s", sdb_errmsg());
     }
-    reply_to_job(running);
+    running->job.delay_reply = NULL;
+    running->wait = (struct durable_wait){.done = finish_job, .context = running};
+    if (running->status == SDB_END && delay_reply) delay_reply(&running->job, &running->wait);
+    else reply_to_job(running);
 }
 
 static void resume(void *context)
