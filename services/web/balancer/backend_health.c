@@ -20,14 +20,15 @@ static void log_backend(const struct backend *backend, enum log_level level, con
 
 bool sdb__backend_wait(struct backend_pool *pool, struct pool_waiter *waiter)
 {
-    for (size_t i = 0; i < pool->count; i++) {
+    bool waits = pool->spec.service && !pool->catalog_index && !pool->balancer->has_catalog_failed;
+
+    for (size_t i = 0; i < pool->count && !waits; i++) {
         const struct backend *backend = pool->backends[i];
 
-        if (!backend->lookup || backend->is_resolved || *backend->reason) continue;
-        link_append(&pool->waiters, &waiter->link);
-        return true;
+        waits = backend->lookup && !backend->is_resolved && !*backend->reason;
     }
-    return false;
+    if (waits) link_append(&pool->waiters, &waiter->link);
+    return waits;
 }
 
 void sdb__backend_cancel_wait(struct backend_pool *pool, struct pool_waiter *waiter)
@@ -36,14 +37,16 @@ void sdb__backend_cancel_wait(struct backend_pool *pool, struct pool_waiter *wai
     sdb__loop_undefer(pool_loop(pool), &waiter->task);
 }
 
+void sdb__backend_wake_waiters(struct backend_pool *pool)
+{
+    for (struct net_link *link; (link = link_pop(&pool->waiters)) != NULL;)
+        sdb__loop_defer(pool_loop(pool), &NET_CONTAINER(link, struct pool_waiter, link)->task);
+}
+
 static void end_lookup(struct backend *backend)
 {
-    struct net_link *link;
-
     backend->lookup = NULL;
-    while ((link = link_pop(&backend->pool->waiters)) != NULL)
-        sdb__loop_defer(pool_loop(backend->pool),
-                        &NET_CONTAINER(link, struct pool_waiter, link)->task);
+    sdb__backend_wake_waiters(backend->pool);
 }
 
 bool sdb__backend_next_address(struct backend_pick *pick, const char *reason)

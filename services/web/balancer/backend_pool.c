@@ -10,69 +10,24 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "services/core/loop_reads.h"
 #include "services/web/balancer/balancer_parts.h"
-#include "services/core/log.h"
-
-#define CATALOG_POLL_NS (100 * NET_MS)
 
 /* The next list of back ends. */
 struct member_list {
     struct backend_pool *pool;
-    struct backend_spec *specs;
-    size_t count, capacity, skipped;
+    struct backend_specs specs;
     struct backend **backends; /* a new one has no serial yet */
     sdb_ring *ring;
-    uint64_t catalog_index;
 };
 
-static sdb_status add_member(struct member_list *list, const struct backend_spec *spec)
+sdb_status sdb__backend_specs_add(const sdb_allocator *allocator, struct backend_specs *list,
+                                  const struct backend_spec *spec)
 {
-    TRY(sdb__mem_reserve(pool_allocator(list->pool), &list->specs, &list->capacity,
-                         list->count + 1, sizeof *spec));
-    list->specs[list->count++] = *spec;
-    return SDB_OK;
-}
-
-static sdb_status add_instance(void *context, const char *id,
-                               const struct catalog_instance *instance)
-{
-    struct member_list *list = context;
-    struct backend_spec spec;
-    char text[AUTHORITY_SIZE];
-
-    (void)id;
-    (void)snprintf(text, sizeof text, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
-                   instance->address, instance->port);
-    if (list->count == POOL_MAX_BACKENDS || sdb__balancer_parse_backend(text, &spec) != SDB_OK) {
-        list->skipped++;
-        return SDB_OK;
-    }
     for (size_t i = 0; i < list->count; i++)
-        if (strcmp(list->specs[i].authority, spec.authority) == 0) return SDB_OK;
-    spec.weight = instance->weight ? instance->weight : 1;
-    spec.is_draining = !instance->weight;
-    return add_member(list, &spec);
-}
-
-static sdb_status add_discovered(struct member_list *list, const struct pool_spec *spec)
-{
-    const struct catalog_filter filter = {.service = spec->service, .tag = spec->tag};
-    sdb_server *server = list->pool->balancer->server;
-    struct catalog_service service = {0};
-    struct catalog catalog;
-    sdb_status status = sdb__catalog_open(server->db, &catalog);
-
-    if (status == SDB_OK) status = sdb__catalog_service(&catalog, spec->service, &service);
-    if (status == SDB_OK)
-        status = sdb__catalog_scan_instances(&catalog, &filter, add_instance, list);
-    sdb__catalog_close(&catalog);
-    list->catalog_index = service.index;
-    if (list->skipped)
-        SERVER_LOG(server, LEVEL_WARN, "skipped instances without a usable address, or over the "
-                   "limit of a pool", LOG_TEXT("pool", list->pool->name),
-                   LOG_NUMBER("skipped", list->skipped), LOG_NUMBER("limit", POOL_MAX_BACKENDS));
-    return status;
+        if (strcmp(list->items[i].authority, spec->authority) == 0) return SDB_OK;
+    TRY(sdb__mem_reserve(allocator, &list->items, &list->capacity, list->count + 1, sizeof *spec));
+    list->items[list->count++] = *spec;
+    return SDB_OK;
 }
 
 static bool is_same_backend(const struct backend *backend, const struct backend_spec *spec)
@@ -101,25 +56,31 @@ static struct backend *find_or_allocate(struct backend_pool *pool, const struct 
     return backend;
 }
 
-static sdb_status prepare_members(struct member_list *list, const struct pool_spec *spec)
+static sdb_status prepare_members(struct member_list *list, const struct pool_spec *spec,
+                                  const struct backend_specs *discovered)
 {
     struct backend_pool *pool = list->pool;
+    const sdb_allocator *allocator = pool_allocator(pool);
+    struct backend_specs *specs = &list->specs;
     sdb_ring_node nodes[POOL_MAX_BACKENDS];
 
-    for (size_t i = 0; i < spec->backend_count; i++) TRY(add_member(list, &spec->backends[i]));
-    if (spec->service) TRY(add_discovered(list, spec));
-    if (!list->count) return SDB_OK;
-    list->backends = sdb__mem_zalloc(pool_allocator(pool), list->count, sizeof(struct backend *));
+    for (size_t i = 0; i < spec->backend_count; i++)
+        TRY(sdb__backend_specs_add(allocator, specs, &spec->backends[i]));
+    for (size_t i = 0; spec->service && i < discovered->count; i++)
+        if (specs->count < POOL_MAX_BACKENDS)
+            TRY(sdb__backend_specs_add(allocator, specs, &discovered->items[i]));
+    if (!specs->count) return SDB_OK;
+    list->backends = sdb__mem_zalloc(allocator, specs->count, sizeof(struct backend *));
     if (!list->backends) return SDB_NOMEM;
-    for (size_t i = 0; i < list->count; i++) {
-        list->backends[i] = find_or_allocate(pool, &list->specs[i]);
+    for (size_t i = 0; i < specs->count; i++) {
+        list->backends[i] = find_or_allocate(pool, &specs->items[i]);
         if (!list->backends[i]) return SDB_NOMEM;
-        if (list->specs[i].is_tls)
+        if (specs->items[i].is_tls)
             TRY(sdb__outbound_tls(pool->balancer->checker.outbound, &list->backends[i]->tls));
-        nodes[i] = (sdb_ring_node){list->specs[i].authority, list->specs[i].weight};
+        nodes[i] = (sdb_ring_node){specs->items[i].authority, specs->items[i].weight};
     }
     if (spec->algorithm != PICK_IP_HASH && spec->algorithm != PICK_CONSISTENT_HASH) return SDB_OK;
-    return sdb_ring_new(pool_allocator(pool), SDB_RING_RENDEZVOUS, nodes, list->count, &list->ring);
+    return sdb_ring_new(allocator, SDB_RING_RENDEZVOUS, nodes, specs->count, &list->ring);
 }
 
 static void install_members(const struct member_list *list)
@@ -127,11 +88,11 @@ static void install_members(const struct member_list *list)
     struct backend_pool *pool = list->pool;
 
     for (size_t i = 0; i < pool->count; i++) pool->backends[i]->is_listed = false;
-    for (size_t i = 0; i < list->count; i++) {
+    for (size_t i = 0; i < list->specs.count; i++) {
         struct backend *backend = list->backends[i];
 
         if (!backend->serial) backend->serial = ++pool->balancer->last_serial;
-        backend->spec = list->specs[i];
+        backend->spec = list->specs.items[i];
         backend->is_listed = true;
         backend->credit = 0;
         link_remove(&backend->removed_link);
@@ -149,24 +110,25 @@ static void install_members(const struct member_list *list)
     sdb__mem_free(pool_allocator(pool), pool->backends);
     sdb_ring_free(pool->ring);
     pool->backends = list->backends;
-    pool->count = list->count;
+    pool->count = list->specs.count;
     pool->ring = list->ring;
-    pool->catalog_index = list->catalog_index;
+    sdb__backend_wake_waiters(pool);
 }
 
-static sdb_status replace_members(struct backend_pool *pool, const struct pool_spec *spec)
+static sdb_status replace_members(struct backend_pool *pool, const struct pool_spec *spec,
+                                  const struct backend_specs *discovered)
 {
     struct member_list list = {.pool = pool};
-    const sdb_status status = prepare_members(&list, spec);
+    const sdb_status status = prepare_members(&list, spec, discovered);
 
     if (status == SDB_OK) {
         install_members(&list);
     } else if (list.backends) {
-        for (size_t i = 0; i < list.count && list.backends[i]; i++)
+        for (size_t i = 0; i < list.specs.count && list.backends[i]; i++)
             if (!list.backends[i]->serial) sdb__mem_free(pool_allocator(pool), list.backends[i]);
         sdb__mem_free(pool_allocator(pool), list.backends);
     }
-    sdb__mem_free(pool_allocator(pool), list.specs);
+    sdb__mem_free(pool_allocator(pool), list.specs.items);
     return status;
 }
 
@@ -186,33 +148,15 @@ static void start_members(struct backend_pool *pool)
     }
 }
 
-void sdb__balancer_poll_catalog(void *context)
+sdb_status sdb__backend_pool_discover(struct backend_pool *pool, struct backend_specs *found)
 {
-    struct balancer *balancer = context;
-    struct catalog catalog;
-    sdb_status status;
-    bool is_needed = false;
+    const struct backend_specs earlier = pool->discovered;
 
-    sdb__reads_try(balancer->server, balancer);
-    status = sdb__catalog_open(balancer->server->db, &catalog);
-    for (struct net_link *at = balancer->pools.next; at != &balancer->pools; at = at->next) {
-        struct backend_pool *pool = NET_CONTAINER(at, struct backend_pool, link);
-        struct catalog_service service;
-
-        if (!pool->spec.service) continue;
-        is_needed = true;
-        if (status == SDB_OK) status = sdb__catalog_service(&catalog, pool->spec.service, &service);
-        if (status != SDB_OK || service.index == pool->catalog_index) continue;
-        status = replace_members(pool, &pool->spec);
-        if (status == SDB_OK) start_members(pool);
-    }
-    if (status != SDB_OK)
-        SERVER_LOG(balancer->server, LEVEL_ERROR, "cannot read back ends from service discovery",
-                   LOG_TEXT("error", sdb_errmsg()));
-    sdb__catalog_close(&catalog);
-    if (!sdb__reads_postpone_timer(balancer->server, &balancer->catalog_timer) && is_needed)
-        sdb__timer_start(balancer->server->loop, &balancer->catalog_timer,
-                         status == SDB_OK ? CATALOG_POLL_NS : NET_SECOND);
+    TRY(replace_members(pool, &pool->spec, found));
+    pool->discovered = *found;
+    *found = earlier;
+    start_members(pool);
+    return SDB_OK;
 }
 
 /* ---- definitions -------------------------------------------------------------------------- */
@@ -230,6 +174,7 @@ static sdb_status new_breaker(const struct pool_spec *spec, sdb_breaker **out_br
     return sdb_breaker_new(spec->arena.allocator, &options, out_breaker);
 }
 
+/* The instances that were discovered so far stay, until those of the new definition are read. */
 static sdb_status replace_spec(struct backend_pool *pool, sdb_slice json)
 {
     sdb_breaker *breaker = NULL;
@@ -237,7 +182,7 @@ static sdb_status replace_spec(struct backend_pool *pool, sdb_slice json)
     sdb_status status = sdb__balancer_parse_pool(pool_allocator(pool), json, &spec);
 
     if (status == SDB_OK) status = new_breaker(&spec, &breaker);
-    if (status == SDB_OK) status = replace_members(pool, &spec);
+    if (status == SDB_OK) status = replace_members(pool, &spec, &pool->discovered);
     if (status != SDB_OK) {
         sdb_breaker_free(breaker);
         sdb__arena_done(&spec.arena);
@@ -249,8 +194,10 @@ static sdb_status replace_spec(struct backend_pool *pool, sdb_slice json)
     sdb__arena_done(&pool->spec.arena);
     pool->breaker = breaker;
     pool->spec = spec;
-    if (spec.service && !pool->balancer->catalog_timer.active)
-        sdb__timer_start(pool_loop(pool), &pool->balancer->catalog_timer, CATALOG_POLL_NS);
+    pool->version++;
+    pool->catalog_index = 0;
+    if (spec.service) sdb__poller_run(&pool->balancer->catalog, NULL);
+    else pool->discovered.count = 0;
     return SDB_OK;
 }
 
@@ -273,6 +220,9 @@ static void clear_definition(struct backend_pool *pool)
     install_members(&(struct member_list){.pool = pool});
     sdb_breaker_free(pool->breaker);
     pool->breaker = NULL;
+    pool->version++;
+    sdb__mem_free(pool_allocator(pool), pool->discovered.items);
+    pool->discovered = (struct backend_specs){0};
     sdb__buffer_done(pool_allocator(pool), &pool->draining);
     sdb__arena_done(&pool->spec.arena);
     /* The timeouts stay, for the requests that are still running. */

@@ -18,11 +18,12 @@ extern const struct service sdb__service_balancer;
 struct balancer;
 struct backend;
 struct backend_pool;
+struct poller;
 
 /* For services that come later in the service list, from their `start` to their `free`. */
 struct balancer *sdb__balancer_of(const sdb_server *server);
-/* Applies committed changes now, instead of at the next poll. It is cheap if there are none. */
-void sdb__balancer_refresh(struct balancer *balancer);
+/* For a poller of definitions that use pools: it then applies none ahead of their pools. */
+void sdb__balancer_add_dependent(struct balancer *balancer, struct poller *poller);
 
 /* Lets the clients of a new listener use HTTP/2, unless the setting balancer.http2 is off. */
 void sdb__balancer_offer_http2(const struct balancer *balancer, struct http_server *listener);
@@ -87,7 +88,7 @@ bool sdb__backend_next_address(struct backend_pick *pick, const char *reason);
 /* Ends an attempt. It does nothing if none is running. */
 void sdb__backend_release(struct backend_pick *pick, enum backend_outcome outcome);
 
-/* Waits for the first lookup of a host name. The task is deferred when a lookup ends. */
+/* Waits for the first lookup of a host name or a service. The task is deferred when one ends. */
 struct pool_waiter {
     struct net_link link;
     struct net_task task;

@@ -26,7 +26,9 @@ struct balancer {
     struct text_writer default_pool, default_listener; /* JSON; constant after the start */
     pool_delete_check *delete_check;                   /* optional; constant after the start */
     struct stored_watch watch;
-    struct net_timer catalog_timer;
+    struct poller catalog;
+    struct catalog_query *queries; /* of its running poll */
+    bool lacks_queries, has_catalog_failed;
     struct net_link pools, frontends;
     uint64_t generation; /* counts loads; a definition with an older one was deleted */
     uint64_t random;
@@ -36,13 +38,21 @@ struct balancer {
     uint64_t requests, retries, errors, connects, ejections;
 };
 
+struct backend_specs {
+    struct backend_spec *items;
+    size_t count, capacity;
+};
+
 struct backend_pool {
     struct net_link link;
     struct balancer *balancer;
     size_t references; /* the definition of a named pool holds one */
     char name[STORED_NAME_MAX + 1];
     bool is_private;
-    uint64_t generation, catalog_index;
+    uint64_t generation;
+    uint64_t version;       /* counts its definitions */
+    uint64_t catalog_index; /* of `discovered`; 0 until the definition's service has been read */
+    struct backend_specs discovered;
     struct pool_spec spec; /* its `json` is empty while the pool is not defined */
     struct buffer draining;
     struct backend **backends;
@@ -111,8 +121,16 @@ struct backend_pool *sdb__backend_pool_find(const struct balancer *balancer, con
 sdb_status sdb__backend_pool_define(struct backend_pool *pool, sdb_slice json, sdb_slice draining);
 /* Removes the back ends, and may free a named pool. */
 void sdb__backend_pool_undefine(struct backend_pool *pool);
-/* The callback of catalog_timer. */
-void sdb__balancer_poll_catalog(void *context);
+/* Replaces the back ends from service discovery. After SDB_OK, `found` has the earlier ones. */
+sdb_status sdb__backend_pool_discover(struct backend_pool *pool, struct backend_specs *found);
+/* Any thread. Appends a back end, unless the list has its authority. */
+sdb_status sdb__backend_specs_add(const sdb_allocator *allocator, struct backend_specs *list,
+                                  const struct backend_spec *spec);
+
+/* ---- pool_discovery.c --------------------------------------------------------------------- */
+
+/* Of balancer->catalog. Its context is the balancer. */
+extern const struct poller_type sdb__catalog_poller;
 
 /* ---- backend_health.c --------------------------------------------------------------------- */
 
@@ -121,6 +139,7 @@ void sdb__backend_start(struct backend *backend);
 void sdb__backend_stop_check(struct backend *backend);
 /* Ends lookups, probes and idle connections. */
 void sdb__backend_stop(struct backend *backend);
+void sdb__backend_wake_waiters(struct backend_pool *pool);
 /* The passive health check. */
 void sdb__backend_observe(struct backend *backend, enum backend_outcome outcome);
 

@@ -4,7 +4,6 @@
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
-#include "services/core/loop_reads.h"
 #include "services/web/balancer/balancer_parts.h"
 
 enum { MAX_DEFINITIONS = 1000 }; /* of each kind */
@@ -33,17 +32,30 @@ static sdb_status write_status(const struct api_request *request, struct text_wr
     return SDB_OK;
 }
 
-static void get_status(struct api_request *request)
+/* Calls `done` with the request when this node has applied all the changes that it has. */
+static void refresh_for(struct api_request *request, void (*done)(void *request, sdb_status status))
 {
-    struct text_writer out = {.allocator = request->server->allocator};
-    sdb_status status;
+    struct balancer *balancer = request->state;
 
-    sdb__balancer_refresh(request->state);
-    status = write_status(request, &out);
+    request->wait = (struct durable_wait){.done = done, .context = request};
+    sdb__poller_run(&balancer->watch.poller, &request->wait);
+}
+
+static void send_status(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    if (status == SDB_OK) status = write_status(request, &out);
     if (status == SDB_OK)
         sdb__api_reply(request, 200, &out);
     else
         sdb__api_fail(request, status);
+}
+
+static void get_status(struct api_request *request)
+{
+    refresh_for(request, send_status);
 }
 
 /* ---- changing; on a worker ---------------------------------------------------------------- */
@@ -196,13 +208,13 @@ static sdb_status set_draining(struct change *change)
 }
 
 /* On the loop's thread. A mistyped address must not look like a back end that has drained. */
-static void drain_member(struct api_request *request)
+static void drain_if_member(void *context, sdb_status status)
 {
+    struct api_request *request = context;
     const char *name = request->captures[0].data, *address = request->captures[1].data;
-    const struct backend_pool *pool;
+    const struct backend_pool *pool = sdb__backend_pool_find(request->state, name);
 
-    sdb__balancer_refresh(request->state);
-    pool = sdb__reads_are_void() ? NULL : sdb__backend_pool_find(request->state, name);
+    (void)status;
     for (size_t i = 0; pool && i < pool->count; i++) {
         if (strcmp(pool->backends[i]->spec.authority, address) != 0) continue;
         sdb__api_job_handle(request);
@@ -210,6 +222,11 @@ static void drain_member(struct api_request *request)
     }
     sdb__api_error(request, 404, SDB_NOTFOUND, "the pool %.64s has no back end %.300s", name,
                    address);
+}
+
+static void drain_member(struct api_request *request)
+{
+    refresh_for(request, drain_if_member);
 }
 
 static sdb_status apply_change(struct api_job *job)
@@ -224,15 +241,15 @@ static sdb_status apply_change(struct api_job *job)
     return type->apply(&change);
 }
 
-/* On the loop's thread. The commit's signal may not have been enough, if its read had to wait. */
-static void load_change(struct api_job *job)
+/* On the loop's thread. The client's next request must see its change. */
+static void load_change(struct api_job *job, struct durable_wait *wait)
 {
-    sdb__balancer_refresh(job->request->state);
+    sdb__poller_run(&((struct balancer *)job->request->state)->watch.poller, wait);
 }
 
 static sdb_status run_change(struct api_job *job)
 {
-    job->before_reply = load_change;
+    job->delay_reply = load_change;
     TRY(sdb__api_job_transaction(job, false, apply_change));
     return SDB_END;
 }

@@ -34,9 +34,10 @@ struct balancer *sdb__balancer_of(const sdb_server *server)
     return NULL;
 }
 
-void sdb__balancer_refresh(struct balancer *balancer)
+void sdb__balancer_add_dependent(struct balancer *balancer, struct poller *poller)
 {
-    sdb__stored_watch_check(&balancer->watch);
+    poller->before = &balancer->watch.poller;
+    poller->after = &balancer->catalog;
 }
 
 void sdb__balancer_set_delete_check(struct balancer *balancer, pool_delete_check *check)
@@ -53,19 +54,16 @@ static sdb_slice text_of(const struct text_writer *writer)
 
 struct load {
     struct balancer *balancer;
-    const struct stored_config *config; /* NULL if nothing is stored */
+    const struct stored_copy *copy;
 };
 
 static sdb_status load_pool(void *context, const char *name, sdb_slice json)
 {
     const struct load *load = context;
     struct backend_pool *pool;
-    sdb_slice draining;
-    sdb_status status =
-        load->config ? sdb__stored_get(load->config, KIND_DRAINING, name, &draining) : SDB_NOTFOUND;
+    const sdb_slice draining = sdb__stored_copy_get(load->copy, KIND_DRAINING, name);
+    sdb_status status;
 
-    if (status < SDB_OK) return status;
-    if (status != SDB_OK) draining = (sdb_slice){NULL, 0};
     TRY(sdb__balancer_pool(load->balancer, name, &pool));
     pool->generation = load->balancer->generation;
     status = sdb__backend_pool_define(pool, json, draining);
@@ -84,16 +82,13 @@ static sdb_status load_listener(void *context, const char *name, sdb_slice json)
 static sdb_status load_kind(struct load *load, const char *kind, stored_document_fn *fn,
                             sdb_slice from_setting)
 {
-    sdb_status status = SDB_NOTFOUND;
-    sdb_slice stored;
-
-    if (load->config) TRY(sdb__stored_scan(load->config, kind, fn, load));
+    TRY(sdb__stored_copy_scan(load->copy, kind, fn, load));
     if (!from_setting.size) return SDB_OK;
-    if (load->config) status = sdb__stored_get(load->config, kind, DEFAULT_NAME, &stored);
-    if (status == SDB_OK)
-        SERVER_LOG(load->balancer->server, LEVEL_WARN,
-                   "a stored definition overrides balancer.proxy", LOG_TEXT(kind, DEFAULT_NAME));
-    return status == SDB_NOTFOUND ? fn(load, DEFAULT_NAME, from_setting) : status;
+    if (!sdb__stored_copy_get(load->copy, kind, DEFAULT_NAME).data)
+        return fn(load, DEFAULT_NAME, from_setting);
+    SERVER_LOG(load->balancer->server, LEVEL_WARN, "a stored definition overrides balancer.proxy",
+               LOG_TEXT(kind, DEFAULT_NAME));
+    return SDB_OK;
 }
 
 static void retire_old_listeners(struct balancer *balancer)
@@ -119,10 +114,10 @@ static void undefine_old_pools(struct balancer *balancer)
     }
 }
 
-static sdb_status load_all(void *context, const struct stored_config *config)
+static sdb_status load_all(void *context, const struct stored_copy *copy)
 {
     struct balancer *balancer = context;
-    struct load load = {balancer, config};
+    struct load load = {balancer, copy};
 
     balancer->generation++;
     TRY(load_kind(&load, KIND_POOL, load_pool, text_of(&balancer->default_pool)));
@@ -222,8 +217,8 @@ static sdb_status start_balancer(sdb_server *server, void **out_state)
     *balancer = (struct balancer){
         .server = server, .checker = {server, .max_running = MAX_RUNNING_PROBES},
         .default_pool.allocator = server->allocator,
-        .default_listener.allocator = server->allocator,
-        .catalog_timer = {.run = sdb__balancer_poll_catalog, .context = balancer}};
+        .default_listener.allocator = server->allocator};
+    sdb__poller_start(server, &balancer->catalog, &sdb__catalog_poller, balancer);
     link_init(&balancer->pools);
     link_init(&balancer->frontends);
     sdb__loop_random(server->loop, &balancer->random, sizeof balancer->random);
@@ -242,8 +237,9 @@ static sdb_status start_listening(void *state)
     const struct frontend *frontend;
 
     sdb__stored_watch_start(balancer->server, &balancer->watch, BALANCER_KEYSPACE, load_all, state);
+    balancer->watch.poller.after = &balancer->catalog;
     if (!balancer->default_listener.buffer.size) return SDB_OK;
-    if (!balancer->generation) TRY(load_all(balancer, NULL));
+    if (!balancer->generation) TRY(load_all(balancer, &(struct stored_copy){0}));
     frontend = sdb__frontend_find(balancer, DEFAULT_NAME);
     if (!frontend || *frontend->error)
         return FAIL(SDB_IO, "balancer.proxy: %s",
@@ -268,7 +264,7 @@ static void stop_balancer(void *state)
 
     balancer->is_stopped = true;
     sdb__stored_watch_stop(&balancer->watch);
-    sdb__timer_stop(balancer->server->loop, &balancer->catalog_timer);
+    sdb__poller_stop(&balancer->catalog);
     while (!link_is_alone(&balancer->frontends))
         sdb__frontend_free(NET_CONTAINER(balancer->frontends.next, struct frontend, link));
     undefine_old_pools(balancer);

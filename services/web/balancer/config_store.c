@@ -2,12 +2,13 @@
 #include "services/web/balancer/config_store.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/read/cached_read.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 
 /* Only commits of this process send a wake-up. Followers and read replicas rely on the poll. */
 #define POLL_NS (250 * NET_MS)
@@ -101,11 +102,22 @@ sdb_status sdb__stored_get(const struct stored_config *config, const char *kind,
     return status == SDB_NOTFOUND ? FAIL(status, "no such %s: %s", kind, name) : status;
 }
 
-sdb_status sdb__stored_scan(const struct stored_config *config, const char *kind,
-                            stored_document_fn *fn, void *context)
+bool sdb__stored_get_cached(sdb_db *db, const char *keyspace, const char *kind, const char *name,
+                            void *buffer, size_t capacity, size_t *out_size)
 {
-    char prefix[KEY_SIZE];
-    const sdb_range range = {.prefix = make_key(kind, "", prefix)};
+    sdb_keyspace *found = NULL;
+    char key[KEY_SIZE];
+
+    return sdb__keyspace_cached(db, keyspace, &found) == SDB_OK &&
+           sdb__get_cached(found, make_key(kind, name, key), buffer, capacity, out_size) == SDB_OK;
+}
+
+typedef sdb_status stored_entry_fn(void *context, sdb_slice key, sdb_slice value);
+
+static sdb_status scan_entries(const struct stored_config *config, sdb_slice prefix,
+                               stored_entry_fn *fn, void *context)
+{
+    const sdb_range range = {.prefix = prefix};
     sdb_keyspace *keyspace;
     sdb_cursor *cursor;
     sdb_slice key, value;
@@ -113,77 +125,145 @@ sdb_status sdb__stored_scan(const struct stored_config *config, const char *kind
 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     TRY(sdb_cursor_open(config->txn, keyspace, &range, &cursor));
-    while (status == SDB_OK && (status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK) {
-        const sdb_slice rest = {(const char *)key.data + range.prefix.size,
-                                key.size - range.prefix.size};
-        char name[STORED_NAME_MAX + 1] = "";
-
-        status = sdb__stored_check_name(kind, rest);
-        if (status == SDB_OK) status = fn(context, memcpy(name, rest.data, rest.size), value);
-    }
+    while (status == SDB_OK && (status = sdb_cursor_next(cursor, &key, &value)) == SDB_OK)
+        status = fn(context, key, value);
     sdb_cursor_close(cursor);
     return status == SDB_END ? SDB_OK : status;
 }
 
+struct kind_scan {
+    const char *kind;
+    stored_document_fn *fn;
+    void *context;
+};
+
+/* Skips the entries of other kinds. */
+static sdb_status visit_document(void *context, sdb_slice key, sdb_slice value)
+{
+    const struct kind_scan *scan = context;
+    const size_t size = strlen(scan->kind);
+    const char *text = key.data;
+    char name[STORED_NAME_MAX + 1] = "";
+    sdb_slice rest;
+
+    if (key.size <= size || memcmp(text, scan->kind, size) != 0 || text[size] != '/') return SDB_OK;
+    rest = (sdb_slice){text + size + 1, key.size - size - 1};
+    TRY(sdb__stored_check_name(scan->kind, rest));
+    return scan->fn(scan->context, memcpy(name, rest.data, rest.size), value);
+}
+
+sdb_status sdb__stored_scan(const struct stored_config *config, const char *kind,
+                            stored_document_fn *fn, void *context)
+{
+    char prefix[KEY_SIZE];
+
+    return scan_entries(config, make_key(kind, "", prefix), visit_document,
+                        &(struct kind_scan){kind, fn, context});
+}
+
+/* ---- copies ------------------------------------------------------------------------------- */
+
+struct copied_document {
+    sdb_slice key, value; /* the key is also NUL-terminated */
+};
+
+static sdb_status copy_entry(void *context, sdb_slice key, sdb_slice value)
+{
+    struct stored_copy *copy = context;
+    char *bytes = sdb__arena_alloc(&copy->arena, key.size + 1 + value.size);
+
+    if (!bytes) return SDB_NOMEM;
+    TRY(sdb__mem_reserve(copy->arena.allocator, &copy->documents, &copy->capacity, copy->count + 1,
+                         sizeof *copy->documents));
+    if (key.size) memcpy(bytes, key.data, key.size);
+    bytes[key.size] = '\0';
+    if (value.size) memcpy(bytes + key.size + 1, value.data, value.size);
+    copy->documents[copy->count++] =
+        (struct copied_document){{bytes, key.size}, {bytes + key.size + 1, value.size}};
+    return SDB_OK;
+}
+
+static int compare_copied_key(const void *key, const void *document)
+{
+    return strcmp(key, ((const struct copied_document *)document)->key.data);
+}
+
+sdb_slice sdb__stored_copy_get(const struct stored_copy *copy, const char *kind, const char *name)
+{
+    const struct copied_document *found = NULL;
+    char key[KEY_SIZE];
+
+    if (copy->count)
+        found = bsearch(make_key(kind, name, key).data, copy->documents, copy->count, sizeof *found,
+                        compare_copied_key);
+    return found ? found->value : (sdb_slice){NULL, 0};
+}
+
+sdb_status sdb__stored_copy_scan(const struct stored_copy *copy, const char *kind,
+                                 stored_document_fn *fn, void *context)
+{
+    struct kind_scan scan = {kind, fn, context};
+
+    for (size_t i = 0; i < copy->count; i++)
+        TRY(visit_document(&scan, copy->documents[i].key, copy->documents[i].value));
+    return SDB_OK;
+}
+
 /* ---- reloading ---------------------------------------------------------------------------- */
 
-static sdb_status load_if_changed(struct stored_watch *watch)
+static sdb_status copy_if_changed(void *context)
 {
+    struct stored_watch *watch = context;
     struct stored_config config = {watch->server->db, NULL, watch->keyspace};
+    struct stored_copy *copy = &watch->copy;
     sdb_keyspace *keyspace;
     sdb_status status = open_existing(&config, &keyspace);
-    uint64_t revision = 0;
 
-    if (status < SDB_OK) return status;
-    if (status == SDB_NOTFOUND && !watch->revision) return SDB_OK;
+    *copy = (struct stored_copy){.arena.allocator = watch->server->allocator};
+    if (status == SDB_NOTFOUND) return watch->revision ? SDB_OK : SDB_END;
+    TRY(status);
     TRY(sdb_txn_begin(config.db, SDB_TXN_READ, &config.txn));
-    status = status == SDB_OK ? read_revision(&config, keyspace, &revision) : SDB_OK;
-    if (status == SDB_OK && revision != watch->revision)
-        status = watch->load(watch->context, &config);
-    if (status == SDB_OK) watch->revision = revision;
+    status = read_revision(&config, keyspace, &copy->revision);
+    if (status == SDB_OK && copy->revision == watch->revision) status = SDB_END;
+    if (status == SDB_OK) status = scan_entries(&config, (sdb_slice){NULL, 0}, copy_entry, copy);
     sdb_txn_abort(config.txn);
     return status;
 }
 
-void sdb__stored_watch_check(struct stored_watch *watch)
-{
-    sdb_status status;
-
-    if (!watch->load) return;
-    status = load_if_changed(watch);
-    if (status != SDB_OK)
-        SERVER_LOG(watch->server, LEVEL_ERROR, "cannot load the stored configuration",
-                   LOG_TEXT("keyspace", watch->keyspace),
-                   LOG_TEXT("error", status == SDB_NOMEM ? "out of memory" : sdb_errmsg()));
-    if (sdb__reads_are_void())
-        sdb__timer_start(watch->server->loop, &watch->timer, READS_RETRY_MS * NET_MS);
-    else
-        sdb__timer_start(watch->server->loop, &watch->timer,
-                         status == SDB_OK ? POLL_NS : NET_SECOND);
-}
-
-static void on_wakeup(void *context)
+static uint64_t load_copy(void *context, sdb_status status)
 {
     struct stored_watch *watch = context;
 
-    sdb__reads_try(watch->server, watch);
-    sdb__stored_watch_check(watch);
-    (void)sdb__reads_postpone_timer(watch->server, &watch->timer);
+    if (status == SDB_OK) status = watch->load(watch->context, &watch->copy);
+    if (status == SDB_OK) watch->revision = watch->copy.revision;
+    sdb__mem_free(watch->server->allocator, watch->copy.documents);
+    sdb__arena_done(&watch->copy.arena);
+    if (status == SDB_OK || status == SDB_END || status == SDB_CANCELLED) return POLL_NS;
+    SERVER_LOG(watch->server, LEVEL_ERROR, "cannot load the stored configuration",
+               LOG_TEXT("keyspace", watch->keyspace),
+               LOG_TEXT("error", status == SDB_NOMEM ? "out of memory" : sdb_errmsg()));
+    return NET_SECOND;
+}
+
+static void on_wakeup(void *poller)
+{
+    sdb__poller_run(poller, NULL);
 }
 
 void sdb__stored_watch_start(sdb_server *server, struct stored_watch *watch, const char *keyspace,
                              stored_load_fn *load, void *context)
 {
-    *watch = (struct stored_watch){server, keyspace, load, context,
-                                   .timer = {.run = on_wakeup, .context = watch}};
-    sdb__wakeup_start(server, &watch->wakeup, keyspace, on_wakeup, watch);
-    sdb__stored_watch_check(watch);
+    static const struct poller_type type = {.read = copy_if_changed, .apply = load_copy};
+
+    *watch = (struct stored_watch){
+        .server = server, .keyspace = keyspace, .load = load, .context = context};
+    sdb__poller_start(server, &watch->poller, &type, watch);
+    sdb__wakeup_start(server, &watch->wakeup, keyspace, on_wakeup, &watch->poller);
+    sdb__poller_run_here(&watch->poller);
 }
 
 void sdb__stored_watch_stop(struct stored_watch *watch)
 {
-    if (!watch->load) return;
     sdb__wakeup_stop(&watch->wakeup);
-    sdb__timer_stop(watch->server->loop, &watch->timer);
-    watch->load = NULL;
+    sdb__poller_stop(&watch->poller);
 }

@@ -12,6 +12,7 @@
 #define SDB_SERVICES_WEB_BALANCER_CONFIG_STORE_H
 
 #include "services/core/wakeup.h"
+#include "services/web/balancer/poller.h"
 
 enum { STORED_NAME_MAX = 64, STORED_KIND_MAX = 30 };
 
@@ -31,27 +32,45 @@ sdb_status sdb__stored_put(const struct stored_config *config, const char *kind,
 sdb_status sdb__stored_delete(const struct stored_config *config, const char *kind,
                               const char *name);
 
-/* Any thread. The document is borrowed as from sdb_get. SDB_NOTFOUND comes with a message. */
+/* Not on the loop. The document is borrowed as from sdb_get. SDB_NOTFOUND comes with a message. */
 sdb_status sdb__stored_get(const struct stored_config *config, const char *kind, const char *name,
                            sdb_slice *out_document);
 /* The arguments are borrowed during the call. A result other than SDB_OK ends the scan with it. */
 typedef sdb_status stored_document_fn(void *context, const char *name, sdb_slice document);
-/* Any thread. Scans in the order of the names. */
+/* Not on the loop. Scans in the order of the names. */
 sdb_status sdb__stored_scan(const struct stored_config *config, const char *kind,
                             stored_document_fn *fn, void *context);
 
-/* Reads a snapshot, on the loop's thread. A failure is logged, and retried after a second. */
-typedef sdb_status stored_load_fn(void *context, const struct stored_config *config);
+/* Like sdb__stored_get, for the loop: false unless cached_read.h has the document at hand. */
+bool sdb__stored_get_cached(sdb_db *db, const char *keyspace, const char *kind, const char *name,
+                            void *buffer, size_t capacity, size_t *out_size);
 
-/* The fields are private. The memory must last until service.free. */
+/* All documents of a keyspace at one revision, in memory. A zeroed one is empty. */
+struct stored_copy {
+    uint64_t revision;
+    struct arena arena;
+    struct copied_document *documents; /* in the order of their keys */
+    size_t count, capacity;
+};
+
+/* Returns NULL data if there is no such document. */
+sdb_slice sdb__stored_copy_get(const struct stored_copy *copy, const char *kind, const char *name);
+sdb_status sdb__stored_copy_scan(const struct stored_copy *copy, const char *kind,
+                                 stored_document_fn *fn, void *context);
+
+/* On the loop. A failure is logged, and retried after a second. */
+typedef sdb_status stored_load_fn(void *context, const struct stored_copy *copy);
+
+/* The memory must last until service.free. */
 struct stored_watch {
+    struct poller poller; /* run it to look for a change now; the other fields are private */
     sdb_server *server;
     const char *keyspace;
     stored_load_fn *load;
     void *context;
-    uint64_t revision;
+    uint64_t revision; /* that was loaded */
+    struct stored_copy copy;
     struct wakeup wakeup;
-    struct net_timer timer;
 };
 
 /*
@@ -60,8 +79,6 @@ struct stored_watch {
  */
 void sdb__stored_watch_start(sdb_server *server, struct stored_watch *watch, const char *keyspace,
                              stored_load_fn *load, void *context);
-/* Looks for a change now. */
-void sdb__stored_watch_check(struct stored_watch *watch);
 /* For service.stop. No call follows. */
 void sdb__stored_watch_stop(struct stored_watch *watch);
 

@@ -7,7 +7,6 @@
 #define SDB_SERVICES_WEB_GATEWAY_GATEWAY_H
 
 #include <sdb/cache.h>
-#include <stdatomic.h>
 
 #include "engine/net/list.h"
 #include "services/web/balancer/config_store.h"
@@ -94,10 +93,10 @@ struct gateway {
     struct translator *translator;
     struct net_link translations; /* the calls that are in the translator */
     struct stored_watch route_watch, purge_watch;
-    atomic_bool has_changed; /* a worker has committed a route or a purge */
     struct gateway_table table;
     uint64_t last_version, random;
     struct token_hasher *hasher;
+    size_t key_reads;   /* in flight */
     sdb_cache *buckets; /* of the rate limits */
     struct gateway_cache cache;
     struct gateway_counters unrouted;
@@ -128,6 +127,8 @@ struct gateway_call {
     struct net_link link;   /* among the translations, or those that wait for the same event */
     struct net_task resume; /* after such a wait */
     bool has_waited_for_keys;
+    struct server_read key_read; /* of an API key that is not cached; `run` is NULL before it */
+    sdb_slice key_record;        /* what it found, in the arena; NULL data if nothing */
 
     struct gateway_flight flight;
     enum { CACHE_UNUSED, CACHE_BYPASS, CACHE_MISS, CACHE_HIT } cache_result;
@@ -153,8 +154,6 @@ sdb_status sdb__gateway_route_check(const struct gateway *gateway, sdb_slice def
 /* Returns the current version without a reference, or NULL. */
 struct gateway_route *sdb__gateway_route_find(const struct gateway *gateway, const char *name);
 void sdb__gateway_route_release(struct gateway_route *route);
-/* Applies the changes that this server has committed. */
-void sdb__gateway_refresh(struct gateway *gateway);
 
 /* ---- gateway_request.c and gateway_response.c --------------------------------------------- */
 
@@ -179,7 +178,7 @@ void sdb__gateway_abort(struct gateway_call *call, int http_status, const char *
 
 /* ---- gateway_access.c --------------------------------------------------------------------- */
 
-/* Checks the credential, its scopes and the rate limits. SDB_END: the call waits for keys. */
+/* Checks the credential, its scopes and the rate limits. SDB_END: the call will be resumed. */
 sdb_status sdb__gateway_admit(struct gateway_call *call);
 /* Any thread. Returns the JSON that follows the hash in the record of an API key. */
 sdb_status sdb__gateway_key_info(sdb_slice record, struct json *out_info);
@@ -243,7 +242,7 @@ void sdb__gateway_cache_purge(struct gateway_cache *cache, const struct gateway_
 /* On a worker. Checks the JSON of a purge, and stores it for all nodes. */
 sdb_status sdb__gateway_purge_store(const struct stored_config *config, sdb_slice json,
                                     struct arena *arena);
-sdb_status sdb__gateway_purge_load(void *gateway, const struct stored_config *config);
+sdb_status sdb__gateway_purge_load(void *gateway, const struct stored_copy *copy);
 
 /* ---- gateway_report.c --------------------------------------------------------------------- */
 

@@ -8,10 +8,11 @@
 #include "engine/guard/rate.h"
 #include "engine/net/url.h"
 #include "engine/text/json_fields.h"
-#include "services/core/loop_reads.h"
 #include "services/web/gateway/gateway.h"
 
 enum { PREFIX_BYTES = sizeof GATEWAY_KEY_PREFIX - 1, KEY_TEXT = PREFIX_BYTES + SDB_TOKEN_TEXT };
+enum { CACHED_RECORD_BYTES = 2048 }; /* a reader reads a larger record */
+enum { KEY_READS_MAX = 20000 };      /* a read may outlast its connection */
 
 #define INVALID_KEY "the API key is unknown, expired or revoked"
 
@@ -82,24 +83,64 @@ static sdb_status check_key_record(struct gateway_call *call, const char *token,
     return check_scopes(call, json_member(info, "scopes"));
 }
 
+static const char *id_of_key(const char *key, char out_id[SDB_TOKEN_ID_TEXT])
+{
+    out_id[TOKEN_ID_DIGITS] = '\0';
+    return memcpy(out_id, key + PREFIX_BYTES + TOKEN_ID_AT, TOKEN_ID_DIGITS);
+}
+
+static sdb_status copy_key_record(sdb_txn *txn, void *context)
+{
+    struct gateway_call *call = context;
+    const struct stored_config config = {call->gateway->server->db, txn, GATEWAY_KEYS};
+    char id[SDB_TOKEN_ID_TEXT];
+    sdb_slice record;
+
+    TRY(sdb__stored_get(&config, "key", id_of_key(call->credential, id), &record));
+    call->key_record =
+        (sdb_slice){gateway_copy(&call->arena, record.data, record.size), record.size};
+    return call->key_record.data ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status read_key_record(void *context)
+{
+    struct gateway_call *call = context;
+
+    return sdb_txn_run(call->gateway->server->db, SDB_TXN_READ, copy_key_record, call, 0);
+}
+
+static void after_key_record(void *context, sdb_status status)
+{
+    struct gateway_call *call = context;
+
+    call->gateway->key_reads--;
+    if (status == SDB_OK || status == SDB_NOTFOUND) call->resume.run(call);
+    else sdb__gateway_fail(call, status);
+}
+
 /* Keys are read on each request, so a revocation has no cache to invalidate. */
 static sdb_status check_key(struct gateway_call *call, const char *key)
 {
-    struct stored_config config = {call->gateway->server->db, NULL, GATEWAY_KEYS};
-    char id[SDB_TOKEN_ID_TEXT] = "";
-    sdb_slice record;
-    sdb_status status;
+    sdb_server *server = call->gateway->server;
+    char id[SDB_TOKEN_ID_TEXT], bytes[CACHED_RECORD_BYTES];
+    size_t size = 0;
 
     if (strlen(key) != KEY_TEXT - 1 || strncmp(key, GATEWAY_KEY_PREFIX, PREFIX_BYTES) != 0 ||
         !sdb__token_has_prefix(key + PREFIX_BYTES, TOKEN_SECRET_AT, NULL))
         return FAIL(SDB_DENIED, INVALID_KEY);
     call->credential = key;
-    memcpy(id, key + PREFIX_BYTES + TOKEN_ID_AT, TOKEN_ID_DIGITS);
-    TRY(sdb_txn_begin(config.db, SDB_TXN_READ, &config.txn));
-    status = sdb__stored_get(&config, "key", id, &record);
-    if (status == SDB_OK) status = check_key_record(call, key + PREFIX_BYTES, record);
-    sdb_txn_abort(config.txn);
-    return status == SDB_NOTFOUND ? FAIL(SDB_DENIED, INVALID_KEY) : status;
+    if (call->key_record.data) return check_key_record(call, key + PREFIX_BYTES, call->key_record);
+    if (call->key_read.run) return FAIL(SDB_DENIED, INVALID_KEY);
+    if (sdb__stored_get_cached(server->db, GATEWAY_KEYS, "key", id_of_key(key, id), bytes,
+                               sizeof bytes, &size))
+        return check_key_record(call, key + PREFIX_BYTES, (sdb_slice){bytes, size});
+    if (call->gateway->key_reads == KEY_READS_MAX)
+        return FAIL(SDB_BUSY, "%d requests wait for the check of their API key", KEY_READS_MAX);
+    call->gateway->key_reads++;
+    call->key_read =
+        (struct server_read){.run = read_key_record, .done = after_key_record, .context = call};
+    sdb__read_submit(server, &call->key_read);
+    return SDB_END;
 }
 
 static sdb_status check_jwt(struct gateway_call *call, const char *token)
@@ -233,7 +274,6 @@ sdb_status sdb__gateway_admit(struct gateway_call *call)
 
     call->has_passed_address_limits = status == SDB_OK;
     if (status == SDB_OK) status = authenticate(call);
-    if (sdb__reads_are_void()) return SDB_BUSY;
     if (status == SDB_END) return status;
     if (status == SDB_OK) status = apply_limits(call, false);
     if (status == SDB_DENIED && !call->error_status) {

@@ -39,8 +39,30 @@ static sdb_status run_read(struct api_job *job, sdb_status (*fn)(struct api_job 
 static sdb_status run_write(struct api_job *job, sdb_status (*fn)(struct api_job *job))
 {
     TRY(sdb__api_job_transaction(job, true, fn));
-    ((struct gateway *)job->request->state)->has_changed = true;
     return SDB_END;
+}
+
+/* These two delay a reply until this node has applied the change. */
+static void await_routes(struct api_job *job, struct durable_wait *wait)
+{
+    sdb__poller_run(&((struct gateway *)job->request->state)->route_watch.poller, wait);
+}
+
+static void await_purges(struct api_job *job, struct durable_wait *wait)
+{
+    sdb__poller_run(&((struct gateway *)job->request->state)->purge_watch.poller, wait);
+}
+
+static sdb_status change_route(struct api_job *job, sdb_status (*fn)(struct api_job *job))
+{
+    job->delay_reply = await_routes;
+    return run_write(job, fn);
+}
+
+static sdb_status add_purge(struct api_job *job, sdb_status (*fn)(struct api_job *job))
+{
+    job->delay_reply = await_purges;
+    return run_write(job, fn);
 }
 
 static sdb_status count_document(void *count, const char *name, sdb_slice document)
@@ -225,9 +247,9 @@ static sdb_status delete_key(struct api_job *job)
 
 TRANSACTION_JOB(list_routes, run_read);
 TRANSACTION_JOB(get_route, run_read);
-TRANSACTION_JOB(put_route, run_write);
-TRANSACTION_JOB(delete_route, run_write);
-TRANSACTION_JOB(purge_cache, run_write);
+TRANSACTION_JOB(put_route, change_route);
+TRANSACTION_JOB(delete_route, change_route);
+TRANSACTION_JOB(purge_cache, add_purge);
 TRANSACTION_JOB(list_keys, run_read);
 TRANSACTION_JOB(delete_key, run_write);
 static const struct api_job_type create_key_job = {create_key, .data_size = SDB_TOKEN_TEXT};

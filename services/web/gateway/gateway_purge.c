@@ -81,7 +81,7 @@ static sdb_status apply_purge(void *context, const char *name, sdb_slice json)
     return SDB_OK;
 }
 
-sdb_status sdb__gateway_purge_load(void *gateway, const struct stored_config *config)
+sdb_status sdb__gateway_purge_load(void *gateway, const struct stored_copy *copy)
 {
-    return sdb__stored_scan(config, "purge", apply_purge, gateway);
+    return sdb__stored_copy_scan(copy, "purge", apply_purge, gateway);
 }

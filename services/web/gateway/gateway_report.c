@@ -236,7 +236,6 @@ void sdb__gateway_get_status(struct api_request *request)
     struct gateway *gateway = request->state;
     struct text_writer out = {.allocator = request->server->allocator};
 
-    sdb__gateway_refresh(gateway);
     sdb__write_format(&out, "{\"cache_bytes\":%" PRIu64, cache_bytes(gateway));
     write_member(&out, "address", sdb_server_address(request->server, "gateway"));
     write_text(&out, ",\"routes\":[");

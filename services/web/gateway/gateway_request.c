@@ -6,7 +6,6 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/http_parser.h"
-#include "services/core/loop_reads.h"
 #include "services/web/gateway/gateway.h"
 
 enum { OWN_HEADERS = 8, REQUEST_ID_DIGITS = 16 };
@@ -263,15 +262,10 @@ static void answer(struct gateway_call *call)
     send_upstream(call);
 }
 
-/* The look-up of an API key may need the disk. */
-static void start_routed_call(void *context)
+static void start_routed_call(struct gateway_call *call)
 {
-    struct gateway_call *call = context;
-    sdb_status status;
+    const sdb_status status = prepare(call);
 
-    sdb__reads_try(call->gateway->server, call);
-    status = call->gateway->http ? prepare(call) : FAIL(SDB_BUSY, "the server is shutting down");
-    if (sdb__reads_postpone(call->gateway->server, start_routed_call, call)) return;
     if (status == SDB_OK) answer(call);
     else if (status != SDB_END) sdb__gateway_fail(call, status);
 }
@@ -313,20 +307,10 @@ static void identify(struct gateway_call *call)
     (void)sdb__http_add_header(call->http, "x-request-id", call->request_id);
 }
 
-static void route_call(void *context)
+static void route_call(struct gateway_call *call)
 {
-    struct gateway_call *call = context;
-    struct gateway *gateway = call->gateway;
-    sdb_status status = gateway->http ? SDB_OK : FAIL(SDB_BUSY, "the server is shutting down");
+    sdb_status status = sdb__gateway_target_parse(call->http, &call->arena, &call->values.target);
 
-    if (status == SDB_OK && gateway->has_changed) {
-        sdb__reads_try(gateway->server, gateway);
-        sdb__gateway_refresh(gateway);
-        if (sdb__reads_are_void()) status = SDB_NOMEM; /* unless it can be postponed */
-        if (sdb__reads_postpone(gateway->server, route_call, call)) return;
-    }
-    if (status == SDB_OK)
-        status = sdb__gateway_target_parse(call->http, &call->arena, &call->values.target);
     if (status == SDB_OK && find_preflight_route(call)) {
         sdb__gateway_answer_preflight(call);
         return;

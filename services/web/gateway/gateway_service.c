@@ -8,7 +8,6 @@
 #include "engine/net/url.h"
 #include "engine/text/json_fields.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/outbound.h"
 #include "services/core/settings.h"
 #include "services/web/gateway/gateway.h"
@@ -133,7 +132,7 @@ static sdb_status load_route(void *context, const char *name, sdb_slice definiti
     status = sdb__gateway_rules_parse(definition, &route->rules);
     if (status != SDB_OK) return sdb__status_add(status, "route %s", name);
     status = connect_route(gateway, route, old);
-    if (status == SDB_OK || status == SDB_NOMEM || sdb__reads_are_void()) return status;
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
     SERVER_LOG(gateway->server, LEVEL_ERROR, "cannot serve a gateway route",
                LOG_TEXT("route", name), LOG_TEXT("error", sdb_errmsg()));
     route->error = gateway_copy(&route->rules.arena, sdb_errmsg(), strlen(sdb_errmsg()));
@@ -153,15 +152,12 @@ static void clear_table(struct gateway_table *table)
     while (table->count) sdb__gateway_route_release(table->routes[--table->count]);
 }
 
-static sdb_status load_routes(void *context, const struct stored_config *config)
+static sdb_status load_routes(void *context, const struct stored_copy *copy)
 {
     struct reload reload = {.gateway = context};
     struct gateway_table *table = &reload.gateway->table;
-    sdb_status status;
+    const sdb_status status = sdb__stored_copy_scan(copy, "route", load_route, &reload);
 
-    sdb__balancer_refresh(reload.gateway->balancer); /* a new route may use a new pool */
-    if (sdb__reads_are_void()) return SDB_BUSY;
-    status = sdb__stored_scan(config, "route", load_route, &reload);
     if (status != SDB_OK) {
         clear_table(&reload.table);
         return status;
@@ -172,15 +168,6 @@ static sdb_status load_routes(void *context, const struct stored_config *config)
     for (size_t i = 0; i < table->count; i++) table->routes[i]->is_current = true;
     qsort(table->routes, table->count, sizeof(struct gateway_route *), compare_routes);
     return SDB_OK;
-}
-
-void sdb__gateway_refresh(struct gateway *gateway)
-{
-    if (!gateway->http || !gateway->has_changed) return;
-    gateway->has_changed = false;
-    sdb__stored_watch_check(&gateway->route_watch);
-    sdb__stored_watch_check(&gateway->purge_watch);
-    if (sdb__reads_are_void()) gateway->has_changed = true;
 }
 
 /* ---- pools in use; on a worker ------------------------------------------------------------ */
@@ -239,6 +226,7 @@ static sdb_status open_listener(struct gateway *gateway)
     sdb__balancer_offer_http2(gateway->balancer, gateway->http);
     sdb__server_listening(server, "gateway", sdb__http_server_address(gateway->http));
     sdb__stored_watch_start(server, &gateway->route_watch, GATEWAY_ROUTES, load_routes, gateway);
+    sdb__balancer_add_dependent(gateway->balancer, &gateway->route_watch.poller);
     sdb__stored_watch_start(server, &gateway->purge_watch, GATEWAY_PURGES, sdb__gateway_purge_load,
                             gateway);
     return SDB_OK;

@@ -325,6 +325,9 @@ def check_discovery(server, a, b):
         expected = [member.address for member in members]
         wait_for(lambda: site.column("address") == expected, "the instances")
         assert set(site.picks(2)) == set(expected)
+    for tag, backend in ("test", a), ("live", b):  # the reply to a change follows the discovery
+        site.define([], service="web", tag=tag)
+        assert site.picks(2) == [backend.address] * 2
     site.change("PUT", "/v1/services/web/b", {"address": "127.0.0.2", "port": 9, "tags": ["live"]})
     wait_for(lambda: "outbound.allow" in str(site.column("reason")), "the refusal")
     assert site.ask().status == 503
