@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * link_redirect.c: answers visitors, from the cache or with one indexed read on the loop thread.
+ * link_redirect.c: answers visitors, from the cache or with one indexed read on a reader.
  *
  * A cached link is used until links.cache_ttl after the arrival of the request that loaded it. In
  * a cluster the load follows a read barrier, so that bound also holds on a node that lags or is
@@ -15,10 +15,9 @@
 #include "engine/net/url.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/web/links/links_service.h"
 
-enum { LOOKUP_TIMEOUT_MS = 1000, LOOKUP_MEMORY_BYTES = 16 << 20 };
+enum { LOOKUP_TIMEOUT_MS = 1000, LOOKUP_MEMORY_BYTES = 16 << 20, LOOKUP_BATCH_MAX = 64 };
 enum { LINK_PARAMETERS_MAX = 64, LINK_PARAMETER_NAME_MAX = 255 }; /* that are passed on */
 
 struct target {
@@ -29,8 +28,10 @@ struct target {
 };
 
 struct visit {
+    struct net_link link;
     struct links *links;
     struct http_request *http;
+    sdb_status status; /* of the lookup */
     struct target *target;
     struct durable_wait barrier;
 };
@@ -49,15 +50,24 @@ static void refuse(struct http_request *http, int status, const char *message)
     sdb__http_reply_error(http, status, message);
 }
 
-static void reply_with_failure(struct links *links, struct http_request *http, sdb_status status)
+/* Any thread. */
+static void log_failed_visit(struct links *links, const struct http_request *http,
+                             sdb_status status)
 {
-    if (status == SDB_NOTFOUND) {
-        refuse(http, 404, "This link does not exist.");
-        return;
-    }
     SERVER_LOG(links->server, LEVEL_WARN, "cannot read a short link", LOG_TEXT("path", http->path),
                LOG_TEXT("error", status == SDB_NOMEM ? "out of memory" : sdb_errmsg()));
-    refuse(http, 503, "This link is not available now. Please try again later.");
+}
+
+static void refuse_visit(struct http_request *http, sdb_status status)
+{
+    if (status == SDB_NOTFOUND) refuse(http, 404, "This link does not exist.");
+    else refuse(http, 503, "This link is not available now. Please try again later.");
+}
+
+static void reply_with_failure(struct links *links, struct http_request *http, sdb_status status)
+{
+    log_failed_visit(links, http, status);
+    refuse_visit(http, status);
 }
 
 /* Only the last item was written by the proxy; the client can forge the earlier ones. */
@@ -159,17 +169,17 @@ static void redirect(struct links *links, struct http_request *http, const struc
 }
 
 /* Clients can redefine the tables, so this connection has no access to files and cannot write. */
-static sdb_status open_reader(struct links *links)
+static sdb_status open_reader(struct link_reader *reader)
 {
     const sdb_sql_options options = {.size = sizeof options, .time_ms = LOOKUP_TIMEOUT_MS,
                                      .memory_bytes = LOOKUP_MEMORY_BYTES};
     sdb_sql *sql;
     sdb_status status;
 
-    TRY(sdb_sql_open(links->server->db, &options, &sql));
+    TRY(sdb_sql_open(reader->links->server->db, &options, &sql));
     status = sdb_sql_set_limit(sql, SDB_LIMIT_ATTACHED, 0);
     if (status == SDB_OK) status = sdb_sql_exec(sql, "PRAGMA query_only = ON", NULL, NULL);
-    if (status == SDB_OK) links->reader = sql;
+    if (status == SDB_OK) reader->sql = sql;
     else sdb_sql_close(sql);
     return status;
 }
@@ -193,62 +203,121 @@ static sdb_status read_target(void *context, sdb_stmt *row)
     return SDB_END;
 }
 
-static sdb_status load_target(struct visit *visit, sdb_cached **out_cached)
+static sdb_status load_target(struct link_reader *reader, struct visit *visit)
 {
-    struct links *links = visit->links;
-    const uint64_t generation = atomic_load(&links->generation); /* before the read */
+    const uint64_t generation = atomic_load(&visit->links->generation); /* before the read */
     const sdb_slice code = code_of(visit->http);
     char text[LINK_CODE_MAX + 1] = "";
-    sdb_status status;
 
     memcpy(text, code.data, code.size);
-    if (!links->reader) TRY(open_reader(links));
-    TRY(sdb__link_look_up(links->reader, &links->lookup, text, read_target, visit));
+    if (!reader->sql) TRY(open_reader(reader));
+    TRY(sdb__link_look_up(reader->sql, &reader->lookup, text, read_target, visit));
     visit->target->generation = generation;
-    status = sdb_cache_put(links->targets, code, visit->target,
-                           sizeof *visit->target + strlen(visit->target->url), 0, out_cached);
-    if (status != SDB_OK) sdb__mem_free(links->server->allocator, visit->target);
-    return status;
+    return SDB_OK;
 }
 
-static void finish_visit(void *context, sdb_status status);
-
-static void retry_visit(void *visit)
+static sdb_status load_targets(void *context)
 {
-    finish_visit(visit, SDB_OK);
+    struct link_reader *reader = context;
+
+    for (struct net_link *at = reader->visits.next; at != &reader->visits; at = at->next) {
+        struct visit *visit = NET_CONTAINER(at, struct visit, link);
+
+        visit->status = load_target(reader, visit);
+        if (visit->status != SDB_OK && visit->status != SDB_NOTFOUND)
+            log_failed_visit(visit->links, visit->http, visit->status);
+    }
+    return SDB_OK;
 }
 
-static void finish_visit(void *context, sdb_status status)
+static void finish_visit(struct visit *visit)
 {
-    struct visit *visit = context;
     struct links *links = visit->links;
     sdb_cached *cached = NULL;
 
-    sdb__reads_try(links->server, visit);
-    if (status == SDB_OK) status = load_target(visit, &cached);
-    if (status == SDB_OK) sdb__reads_finish(links->server);
-    else if (sdb__reads_postpone(links->server, retry_visit, visit)) return;
-    if (status == SDB_OK) {
+    if (visit->status == SDB_OK) {
+        visit->status = sdb_cache_put(links->targets, code_of(visit->http), visit->target,
+                                      sizeof *visit->target + strlen(visit->target->url), 0,
+                                      &cached);
+        if (visit->status != SDB_OK) log_failed_visit(links, visit->http, visit->status);
+    }
+    if (visit->status == SDB_OK) {
         redirect(links, visit->http, cached->value);
         sdb_cache_unpin(links->targets, cached);
     } else {
-        reply_with_failure(links, visit->http, status);
+        refuse_visit(visit->http, visit->status);
+        sdb__mem_free(links->server->allocator, visit->target);
     }
+    links->loading--;
     sdb__mem_free(links->server->allocator, visit);
+}
+
+static void after_targets(void *context, sdb_status status);
+
+static void start_lookups(struct links *links)
+{
+    for (size_t i = 0; i < LINK_READERS && !link_is_alone(&links->waiting); i++) {
+        struct link_reader *reader = &links->readers[i];
+
+        if (reader->links) continue;
+        reader->links = links;
+        link_init(&reader->visits);
+        for (size_t count = 0; count < LOOKUP_BATCH_MAX && !link_is_alone(&links->waiting); count++)
+            link_append(&reader->visits, link_pop(&links->waiting));
+        reader->read =
+            (struct server_read){.run = load_targets, .done = after_targets, .context = reader};
+        sdb__read_submit(links->server, &reader->read);
+    }
+}
+
+static void after_targets(void *context, sdb_status status)
+{
+    struct link_reader *reader = context;
+    struct links *links = reader->links;
+
+    (void)status; /* each visit has its own */
+    for (struct net_link *link; (link = link_pop(&reader->visits)) != NULL;)
+        finish_visit(NET_CONTAINER(link, struct visit, link));
+    reader->links = NULL;
+    start_lookups(links);
+}
+
+static void queue_visit(void *context, sdb_status status)
+{
+    struct visit *visit = context;
+
+    visit->status = status;
+    if (status != SDB_OK) {
+        log_failed_visit(visit->links, visit->http, status);
+        finish_visit(visit);
+        return;
+    }
+    link_append(&visit->links->waiting, &visit->link);
+    start_lookups(visit->links);
 }
 
 static void redirect_from_database(struct links *links, struct http_request *http)
 {
-    struct visit *visit = sdb__mem_alloc(links->server->allocator, sizeof *visit);
+    struct visit *visit;
 
+    /* A visit outlasts its connection, so the limit of the listener does not bound them. */
+    if (links->loading >= links->server->max_connections) {
+        reply_with_failure(links, http,
+                           FAIL(SDB_BUSY, "too many visits wait for a lookup (max_connections)"));
+        return;
+    }
+    visit = sdb__mem_alloc(links->server->allocator, sizeof *visit);
     if (!visit) {
         reply_with_failure(links, http, SDB_NOMEM);
         return;
     }
     links->lookups++;
-    *visit = (struct visit){links, http, NULL, {.done = finish_visit, .context = visit}};
+    links->loading++;
+    *visit = (struct visit){
+        .links = links, .http = http, .barrier = {.done = queue_visit, .context = visit}};
+    link_init(&visit->link);
     if (sdb__server_needs_barrier(links->server)) sdb__read_barrier(links->server, &visit->barrier);
-    else finish_visit(visit, SDB_OK);
+    else queue_visit(visit, SDB_OK);
 }
 
 static bool redirect_from_cache(struct links *links, struct http_request *http)
@@ -284,7 +353,7 @@ void sdb__links_visit(void *context, struct http_request *http)
         (void)sdb__http_add_header(http, "Allow", "GET, HEAD");
         refuse(http, 405, "A short link accepts only GET and HEAD.");
     } else if (!sdb__link_code_is_valid(code_of(http))) {
-        reply_with_failure(links, http, SDB_NOTFOUND);
+        refuse_visit(http, SDB_NOTFOUND);
     } else if (!admit_visitor(links, http)) {
         refuse(http, 429, "Too many requests. Please try again later.");
     } else if (!redirect_from_cache(links, http)) {

@@ -154,8 +154,10 @@ static void free_links(void *state)
 
     sdb__clicks_free(links->clicks);
     sdb__countries_close(links->countries);
-    sdb_stmt_free(links->lookup);
-    sdb_sql_close(links->reader);
+    for (size_t i = 0; i < LINK_READERS; i++) {
+        sdb_stmt_free(links->readers[i].lookup);
+        sdb_sql_close(links->readers[i].sql);
+    }
     sdb_cache_free(links->buckets);
     sdb_cache_free(links->targets);
     sdb__mem_free(links->server->allocator, links);
@@ -168,6 +170,7 @@ static sdb_status start(sdb_server *server, void **out_state)
 
     if (!links) return SDB_NOMEM;
     links->server = server;
+    link_init(&links->waiting);
     status = set_up(links);
     if (status != SDB_OK) {
         sdb__http_server_close(links->http);

@@ -6,6 +6,7 @@
 #include <sdb/cache.h>
 #include <sdb/guard.h>
 
+#include "engine/net/list.h"
 #include "services/core/api_job.h"
 #include "services/core/metrics.h"
 #include "services/web/links/link_countries.h"
@@ -13,13 +14,25 @@
 
 #define LINK_CLICKS_PEER_PATH "/peer/link-clicks"
 
+enum { LINK_READERS = 8 };
+
 struct click_counter;
+
+/* Looks up a batch of visits on a reader thread. */
+struct link_reader {
+    struct links *links; /* NULL while it is free */
+    sdb_sql *sql;        /* opened at its first visit */
+    sdb_stmt *lookup;    /* optional */
+    struct net_link visits;
+    struct server_read read;
+};
 
 struct links {
     sdb_server *server;
     struct http_server *http; /* the listener for visitors */
-    sdb_sql *reader;          /* for the loop thread; opened at the first visit */
-    sdb_stmt *lookup;         /* on `reader`; optional */
+    struct link_reader readers[LINK_READERS];
+    struct net_link waiting;  /* visits for which no reader is free */
+    size_t loading;           /* visits that the cache has missed, until their replies */
     sdb_cache *targets;       /* by code */
     sdb_cache *buckets;       /* the rate limiters' state, by client address or token */
     struct click_counter *clicks;

@@ -192,6 +192,21 @@ def replica_redirects_without_counting():
         client.api(403, "POST", url=URL)
 
 
+def concurrent_misses_get_their_own_links(server, client):
+    server.sql("INSERT INTO short_links(code, url) SELECT 'many' || value, "
+               f"'{URL}' || value FROM generate_series(0, 99, 2)")
+    connections = [http.client.HTTPConnection(client.links_address, timeout=60) for _ in range(100)]
+    for connection in connections:
+        connection.connect()
+    for number, connection in enumerate(connections):
+        connection.request("HEAD", f"/many{number}")
+    for number, connection in enumerate(connections):
+        reply = receive(connection)
+        expected = (404, None) if number % 2 else (302, f"{URL}{number}")
+        assert (reply.status, reply.headers["Location"]) == expected, (number, reply)
+    server.sql("DELETE FROM short_links WHERE code LIKE 'many%'")
+
+
 def alone():
     flood = 51000 if FULL else 120
     with start("--set=shutdown_timeout=5m", cache_ttl="1h", flush_interval="1h") as server:
@@ -199,6 +214,7 @@ def alone():
         codes_are_unique(server, client_of(server))
         changes_bypass_the_cache(client_of(server))
         click(client_of(server), flood)
+        concurrent_misses_get_their_own_links(server, client_of(server))
     with start(cache_ttl=f"{CACHE_SECONDS * 1000:.0f}ms", codes="sequential", create_rate=1,
                visit_rate=2, behind_proxy="on", base_url="https://go.test/s") as server:
         clicks_were_stored(client_of(server), flood)
