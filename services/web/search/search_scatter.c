@@ -161,12 +161,12 @@ static void ask_node(struct scatter *s, size_t i)
     if (status != SDB_OK) on_done(call, status);
 }
 
-/* Returns SDB_END if the query is for this node alone. */
-static sdb_status begin(struct scatter *s)
+/* On a reader. Returns SDB_END if the query is for this node alone. */
+static sdb_status plan_scatter(void *context)
 {
+    struct scatter *s = context;
     const struct query_parameters *p = &s->parameters;
     const struct http_request *http = s->request->http;
-    struct search_server *service = s->service;
 
     TRY(sdb__site_parameters(NULL, http->query, &s->arena, &s->parameters));
     if (p->is_local) return SDB_END;
@@ -187,7 +187,14 @@ static sdb_status begin(struct scatter *s)
         write_text(&s->target, "&strict=report");
     }
     sdb__write_bytes(&s->target, "", 1);
-    if (s->target.failed) return SDB_NOMEM;
+    return s->target.failed ? SDB_NOMEM : SDB_OK;
+}
+
+static sdb_status begin(struct scatter *s)
+{
+    struct search_server *service = s->service;
+
+    if (!service->nodes->client) return FAIL(SDB_CANCELLED, "the server is shutting down");
     *s->replies = (struct node_reply){"local", .body.allocator = s->out.allocator};
     s->deadline_ns =
         sdb__clock_now_ns() + sdb__setting_number(service->server, "query_timeout") * NET_MS;
@@ -199,32 +206,38 @@ static sdb_status begin(struct scatter *s)
     return SDB_OK;
 }
 
-static sdb_status scatter(struct api_request *request, bool is_suggestion)
+static void after_plan(void *context, sdb_status status)
 {
-    struct search_server *service = request->state;
-    const sdb_allocator *a = request->server->allocator;
-    struct scatter *s;
-    sdb_status status;
+    struct scatter *s = context;
 
-    if (!service->node_count) return SDB_END;
-    if (!service->nodes->client) return FAIL(SDB_CANCELLED, "the server is shutting down");
-    s = sdb__mem_zalloc(a, 1, sizeof *s + (service->node_count + 1) * sizeof *s->replies);
-    if (!s) return SDB_NOMEM;
-    *s = (struct scatter){service, request, .is_suggestion = is_suggestion, .arena.allocator = a,
-                          .target.allocator = a, .out.allocator = a, .pending = 1,
-                          .timer = {.run = give_up, .context = s},
-                          .job = {.run = search_here, .done = release, .context = s}};
-    status = begin(s);
-    if (status != SDB_OK) free_scatter(s);
-    return status;
+    if (status == SDB_OK) status = begin(s);
+    if (status == SDB_OK) return;
+    if (status == SDB_END) sdb__api_job_handle(s->request);
+    else sdb__api_fail(s->request, status);
+    free_scatter(s);
 }
 
 void sdb__scatter_query(struct api_request *request, bool is_suggestion)
 {
-    const sdb_status status = scatter(request, is_suggestion);
+    struct search_server *service = request->state;
+    const sdb_allocator *a = request->server->allocator;
+    struct scatter *s;
 
-    if (status == SDB_END) sdb__api_job_handle(request);
-    else if (status != SDB_OK) sdb__api_fail(request, status);
+    if (!service->node_count) {
+        sdb__api_job_handle(request);
+        return;
+    }
+    s = sdb__mem_zalloc(a, 1, sizeof *s + (service->node_count + 1) * sizeof *s->replies);
+    if (!s) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    *s = (struct scatter){service, request, .is_suggestion = is_suggestion, .arena.allocator = a,
+                          .target.allocator = a, .out.allocator = a, .pending = 1,
+                          .timer = {.run = give_up, .context = s},
+                          .job = {.run = search_here, .done = release, .context = s}};
+    request->read = (struct server_read){.run = plan_scatter, .done = after_plan, .context = s};
+    sdb__read_submit(request->server, &request->read);
 }
 
 /* ---- the nodes ---------------------------------------------------------------------------- */

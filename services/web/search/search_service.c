@@ -4,7 +4,6 @@
 
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/settings.h"
 #include "services/web/search/search_server.h"
 
@@ -89,26 +88,12 @@ static void run_round(void *context)
 
 /* ---- on the loop -------------------------------------------------------------------------- */
 
-/* If the answer needs the disk, the worker finds it out. */
-static bool may_have_index(struct search_server *service)
-{
-    char name[SEARCH_NAME_MAX + 1] = "";
-    sdb_status status;
-
-    sdb__reads_try(service->server, service);
-    status = sdb__site_next_index(service->server->db, name);
-    if (sdb__reads_are_void()) status = SDB_BUSY;
-    sdb__reads_finish(service->server);
-    return status != SDB_END;
-}
-
 static void wake(void *context)
 {
     struct search_server *service = context;
 
     service->was_woken = service->is_running;
     if (service->is_running || !may_crawl(service)) return;
-    if (!service->first_crawl && !may_have_index(service)) return;
     service->is_running = sdb__job_submit(service->server, &service->job) == SDB_OK;
     if (!service->is_running)
         sdb__timer_start(service->server->loop, &service->timer, RETRY_MS * NET_MS);
