@@ -19,6 +19,7 @@ enum {
     CHAT_LABEL_MAX = 255,     /* bytes of a title, display name or file name */
     CHAT_PAGE_MAX = 1000,     /* items in a reply */
     CHAT_PAGE_BYTES = 1 << 20, /* a page of messages ends when it has reached this size */
+    CHAT_QUEUE_BYTES = 64 << 20, /* of each queue of events */
     CHAT_LIMITER_SLOTS = 16384
 };
 
@@ -33,6 +34,15 @@ struct chat_limiter {
 struct chat_sightings {
     struct buffer waiting, storing;
     struct job job;
+};
+
+/* The queue of chat_tasks.c. */
+struct chat_tasks {
+    struct chat_task *first, *last; /* that wait for the next batch */
+    size_t bytes;
+    struct server_read read; /* the reader has the rest while it runs */
+    struct chat_task *batch, *unread;
+    struct chat_store store;
 };
 
 struct chat {
@@ -59,9 +69,7 @@ struct chat {
     /* Events from other nodes: those that wait for `barrier`, and those for the next one. */
     struct buffer confirming, arrived;
     struct durable_wait barrier;
-    /* An event whose recipients are being fetched from the disk, and all that came after it. */
-    struct buffer postponed;
-    struct net_timer postponed_timer;
+    struct chat_tasks tasks;
 
     struct metric sockets, messages, frames, failed_logins, failed_notifications;
 };
@@ -69,6 +77,26 @@ struct chat {
 struct chat_name {
     char text[CHAT_NAME_MAX + 1];
 };
+
+/* ---- chat_tasks.c ------------------------------------------------------------------------- */
+
+/* The first member of a larger struct. Tasks end in the order in which they were submitted. */
+struct chat_task {
+    struct chat *chat;
+    /* Optional, on a reader. What it leaves in the store's arena lasts until after `done`. */
+    sdb_status (*read)(struct chat_task *task, struct chat_store *store);
+    /* On the loop, also after service.stop. The task is freed afterwards. */
+    void (*done)(struct chat_task *task, sdb_status status);
+
+    struct chat_task *next; /* private from here on */
+    size_t size;
+    sdb_status status;
+    char *message;
+};
+
+/* Returns a zeroed task, which must be submitted. SDB_LIMIT: the queue is full. */
+sdb_status sdb__chat_task_new(struct chat *chat, size_t size, struct chat_task **out_task);
+void sdb__chat_task_submit(struct chat_task *task);
 
 /* ---- chat_events.c ------------------------------------------------------------------------ */
 
@@ -114,7 +142,8 @@ void sdb__chat_close_sockets(struct chat *chat, int code, const char *reason);
 /* Sends to the user's sockets on this node. A NULL frame, for lack of memory, closes them. */
 void sdb__chat_push(struct chat *chat, const char *name, struct ws_broadcast *frame);
 void sdb__chat_push_text(struct chat *chat, const char *name, sdb_slice text);
-void sdb__chat_check_logins(struct chat *chat, struct chat_store *store, const char *name);
+/* Queues a check of each of the user's sockets, which closes it if its login has ended. */
+void sdb__chat_check_logins(struct chat *chat, const char *name);
 void sdb__chat_set_remote_presence(struct chat *chat, struct chat_name name, bool is_online);
 /* Any thread. */
 bool sdb__chat_is_online(struct chat *chat, const char *name);
@@ -153,6 +182,12 @@ struct chat_operation {
 };
 
 void sdb__chat_handle(struct api_request *request);
+/*
+ * Makes those checks and runs the optional `step` on a reader, for a route without an operation.
+ * `done` gets the call on the loop and must finish the request. The call's `data` is NULL at first.
+ */
+void sdb__chat_read(struct api_request *request, chat_step *step,
+                    void (*done)(struct chat_call *call, sdb_status status));
 /* The checks before a step. */
 sdb_status sdb__chat_authorize(struct chat_call *call);
 /* Loads a conversation. SDB_NOTFOUND if the user is not in it, exactly as if it did not exist. */

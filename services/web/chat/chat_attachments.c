@@ -163,33 +163,30 @@ sdb_status sdb__chat_remove_attachment(struct chat_call *call, uint64_t seq, con
     return sdb__chat_save(&call->store, KEY_USER(sender), &account);
 }
 
-static sdb_status open_part(struct chat_call *call, sdb_object_reader **out_reader)
+static sdb_status open_part(struct chat_call *call)
 {
     const char *part = call->request->route->argument;
     sdb_db *db = call->chat->server->db;
+    sdb_object_reader *reader = NULL;
     struct chat_record message;
     struct chat_key key;
     sdb_status status;
     uint64_t seq;
 
-    TRY(sdb__chat_store_begin(db, &call->store));
-    TRY(sdb__chat_authorize(call));
     TRY(sdb__chat_parse_id(call->request->captures[1], &seq));
     TRY(sdb__chat_load_message(call, seq, &message));
     key = OBJECT_KEY(call->id, seq, part);
-    status = sdb_object_open(db, call->store.txn, OBJECT_NAME(key), 0, out_reader);
+    status = sdb_object_open(db, call->store.txn, OBJECT_NAME(key), 0, &reader);
+    call->data = reader;
     return status == SDB_NOTFOUND ? FAIL(status, "that message has no %s", part) : status;
 }
 
-void sdb__chat_download(struct api_request *request)
+static void send_attachment(struct chat_call *call, sdb_status status)
 {
-    struct chat_call call = {request->state, request,
-                             .store.arena.allocator = request->server->allocator};
-    sdb_object_reader *reader = NULL;
-    const sdb_status status = open_part(&call, &reader);
+    struct api_request *request = call->request;
+    sdb_object_reader *reader = call->data;
     const sdb_object *object;
 
-    sdb__chat_store_end(&call.store);
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
         return;
@@ -201,4 +198,9 @@ void sdb__chat_download(struct api_request *request)
     (void)sdb__http_add_header(request->http, "Cache-Control", "no-store");
     sdb__objects_send(request->server, request->http, 200, object->attributes.content_type, reader,
                       0, object->size);
+}
+
+void sdb__chat_download(struct api_request *request)
+{
+    sdb__chat_read(request, open_part, send_attachment);
 }

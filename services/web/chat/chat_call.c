@@ -60,15 +60,60 @@ sdb_status sdb__chat_authorize(struct chat_call *call)
     return sdb__chat_enter(call, id);
 }
 
-/* ---- one worker for each account ---------------------------------------------------------- */
+struct short_read {
+    struct chat_call call;
+    chat_step *step;
+    void (*done)(struct chat_call *call, sdb_status status);
+};
 
-static sdb_status find_queue(struct chat_call *call, struct account_queue **out_queue)
+static sdb_status authorize_and_read(struct chat_call *call, chat_step *step)
 {
     sdb_status status = sdb__chat_store_begin(call->chat->server->db, &call->store);
 
     if (status == SDB_OK) status = sdb__chat_authorize(call);
+    if (status == SDB_OK && step) status = step(call);
     sdb__chat_store_end(&call->store);
-    TRY(status);
+    return status;
+}
+
+static sdb_status run_short_read(void *context)
+{
+    struct short_read *read = context;
+
+    return authorize_and_read(&read->call, read->step);
+}
+
+static void finish_short_read(void *context, sdb_status status)
+{
+    struct short_read *read = context;
+
+    read->done(&read->call, status);
+    sdb__mem_free(read->call.store.arena.allocator, read);
+}
+
+void sdb__chat_read(struct api_request *request, chat_step *step,
+                    void (*done)(struct chat_call *call, sdb_status status))
+{
+    const sdb_allocator *allocator = request->server->allocator;
+    struct short_read *read = sdb__mem_alloc(allocator, sizeof *read);
+
+    if (!read) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    *read = (struct short_read){
+        {request->state, request, .store.arena.allocator = allocator}, step, done};
+    request->read =
+        (struct server_read){.run = run_short_read, .done = finish_short_read, .context = read};
+    sdb__read_submit(request->server, &request->read);
+}
+
+/* ---- one worker for each account ---------------------------------------------------------- */
+
+static sdb_status find_queue(struct chat_call *call, struct account_queue **out_queue)
+{
+    sdb_status status;
+
     *out_queue = sdb_table_get(call->chat->queues, chat_slice(call->user.text));
     if (*out_queue) return SDB_OK;
     *out_queue = sdb__mem_zalloc(call->out.allocator, 1, sizeof **out_queue);
@@ -224,6 +269,20 @@ static void start_call(struct running_call *running)
     if (status != SDB_OK) finish_call(running, status);
 }
 
+static sdb_status identify_account(void *running)
+{
+    return authorize_and_read(&((struct running_call *)running)->call, NULL);
+}
+
+static void queue_call(void *context, sdb_status status)
+{
+    struct running_call *running = context;
+
+    running->status = status == SDB_OK ? join_queue(running) : status;
+    if (running->status != SDB_OK) finish_call(running, running->status);
+    else if (running->queue->count == 1) start_call(running);
+}
+
 void sdb__chat_handle(struct api_request *request)
 {
     const struct chat_operation *operation = request->route->argument;
@@ -240,11 +299,15 @@ void sdb__chat_handle(struct api_request *request)
                                        .out.allocator = allocator, .data = running->data};
     running->operation = operation;
     running->job = (struct job){.run = run_read, .done = after_read, .context = running};
-    running->write = (struct server_write){run_write, finish_call, .context = running};
-    if (operation->read && request->route->flags & ROUTE_ACCOUNT)
-        running->status = join_queue(running);
-    if (running->status != SDB_OK) finish_call(running, running->status);
-    else if (!running->queue || running->queue->count == 1) start_call(running);
+    running->write =
+        (struct server_write){.run = run_write, .done = finish_call, .context = running};
+    if (!operation->read || !(request->route->flags & ROUTE_ACCOUNT)) {
+        start_call(running);
+        return;
+    }
+    request->read =
+        (struct server_read){.run = identify_account, .done = queue_call, .context = running};
+    sdb__read_submit(request->server, &request->read);
 }
 
 /* ---- input -------------------------------------------------------------------------------- */

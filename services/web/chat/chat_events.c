@@ -5,21 +5,17 @@
  * No subscriptions are kept. The recipients of each event are read from the database, on another
  * node after a read barrier, so a lost event can never leave a removed member listening. The scan
  * costs far less than the sends. After any failure the sockets are closed, and the clients sync.
- *
- * A push cannot be repeated, so an attempt (loop_reads.h) first copies the recipients to memory.
  */
 #include "engine/base/bytes.h"
 #include "services/web/chat/chat.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/cluster/peer/fanout.h"
 
 #define RECEIPTS_DELAY_NS (100 * NET_MS)
 
 /* The header of an event between nodes; see docs/format/chat.md. */
 enum { AT_CONVERSATION = 1, AT_SEQ = 9, AT_USER = 17 };
-enum { MAX_QUEUED_BYTES = 64 << 20 };
 
 static void resync(struct chat *chat)
 {
@@ -41,7 +37,7 @@ static sdb_status queue_event(const struct chat *chat, struct buffer *queue,
     const sdb_allocator *allocator = chat->server->allocator;
     const size_t size = queue->size + sizeof *event + event->frame.size;
 
-    if (size > MAX_QUEUED_BYTES) return SDB_LIMIT;
+    if (size > CHAT_QUEUE_BYTES) return SDB_LIMIT;
     TRY(sdb__buffer_reserve(allocator, queue, size));
     TRY(sdb__buffer_append(allocator, queue, event, sizeof *event));
     return sdb__buffer_append(allocator, queue, event->frame.data, event->frame.size);
@@ -87,14 +83,49 @@ static sdb_status copy_member(void *context, const char *name, const struct chat
     return SDB_OK;
 }
 
-/* Begins the store's transaction, and copies the conversation's members to its arena. */
-static sdb_status load_members(struct chat *chat, struct chat_store *store, uint64_t id,
-                               struct chat_member **out_members)
+struct event_task {
+    struct chat_task task;
+    struct chat_event event;
+    struct chat_member *members;
+    uint8_t frame[];
+};
+
+static sdb_status load_members(struct chat_task *task, struct chat_store *store)
 {
-    *out_members = NULL;
-    TRY(sdb__chat_store_begin(chat->server->db, store));
-    return sdb__chat_scan(store, KEY_MEMBER(id, ""), "", copy_member,
-                          &(struct member_list){&store->arena, out_members});
+    struct event_task *own = (struct event_task *)task;
+
+    return sdb__chat_scan(store, KEY_MEMBER(own->event.conversation, ""), "", copy_member,
+                          &(struct member_list){&store->arena, &own->members});
+}
+
+static void push_event(struct chat_task *task, sdb_status status)
+{
+    const struct event_task *own = (struct event_task *)task;
+    const struct chat_event *event = &own->event;
+    struct chat *chat = task->chat;
+
+    if (chat->is_stopped) return;
+    if (status != SDB_OK) check_outcome(chat, status);
+    else if (event->kind == CHAT_TO_MEMBERS) push_to_members(chat, own->members, event);
+    else if (event->kind == CHAT_TO_USER) sdb__chat_push_text(chat, event->user.text, event->frame);
+    else sdb__chat_push_receipts(chat, own->members, event->conversation, event->seq);
+}
+
+/* An event for one user reads nothing, but must not overtake the others. */
+static sdb_status queue_push(struct chat *chat, const struct chat_event *event)
+{
+    struct chat_task *task = NULL;
+    struct event_task *own;
+
+    TRY(sdb__chat_task_new(chat, sizeof *own + event->frame.size, &task));
+    own = (struct event_task *)task;
+    own->event = *event;
+    own->event.frame.data = own->frame;
+    if (event->frame.size) memcpy(own->frame, event->frame.data, event->frame.size);
+    task->read = event->kind == CHAT_TO_USER ? NULL : load_members;
+    task->done = push_event;
+    sdb__chat_task_submit(task);
+    return SDB_OK;
 }
 
 static sdb_status note_receipt(struct chat *chat, const struct chat_event *event)
@@ -120,98 +151,33 @@ static void flush_receipts(void *context)
 {
     struct chat *chat = context;
     sdb_status status = SDB_OK;
-    bool is_postponed = false;
     sdb_table_walk walk = {0};
     sdb_slice key;
     void *lowest;
 
-    while (!is_postponed && sdb_table_next(chat->changed_receipts, &walk, &key, &lowest)) {
-        struct chat_store store = {.arena.allocator = chat->server->allocator};
-        struct chat_member *members;
-        uint64_t id;
+    while (sdb_table_next(chat->changed_receipts, &walk, &key, &lowest)) {
+        struct chat_event event = {CHAT_RECEIPTS, .seq = *(const uint64_t *)lowest};
 
-        memcpy(&id, key.data, sizeof id);
-        sdb__reads_try(chat->server, &chat->receipts_timer);
-        const sdb_status loaded = load_members(chat, &store, id, &members);
-
-        is_postponed = sdb__reads_postpone_timer(chat->server, &chat->receipts_timer);
-        if (!is_postponed) {
-            if (status == SDB_OK) status = loaded;
-            if (status == SDB_OK)
-                sdb__chat_push_receipts(chat, members, id, *(const uint64_t *)lowest);
-            (void)sdb_table_del(chat->changed_receipts, (sdb_slice){&id, sizeof id});
-            sdb__mem_free(chat->server->allocator, lowest);
-        }
-        sdb__chat_store_end(&store);
+        memcpy(&event.conversation, key.data, sizeof event.conversation);
+        if (status == SDB_OK) status = queue_push(chat, &event);
+        (void)sdb_table_del(chat->changed_receipts,
+                            (sdb_slice){&event.conversation, sizeof event.conversation});
+        sdb__mem_free(chat->server->allocator, lowest);
     }
     check_outcome(chat, status);
-}
-
-/* The part of an event that reads, and can be repeated. */
-static sdb_status prepare_event(struct chat *chat, struct chat_store *store,
-                                const struct chat_event *event, struct chat_member **out_members)
-{
-    if (event->kind == CHAT_TO_MEMBERS)
-        return load_members(chat, store, event->conversation, out_members);
-    if (event->kind != CHAT_CHECK_LOGINS) return SDB_OK;
-    TRY(sdb__chat_store_begin(chat->server->db, store));
-    sdb__chat_check_logins(chat, store, event->user.text);
-    return SDB_OK;
-}
-
-static sdb_status dispatch(struct chat *chat, const struct chat_member *members,
-                           const struct chat_event *event)
-{
-    switch (event->kind) {
-    case CHAT_TO_MEMBERS: push_to_members(chat, members, event); break;
-    case CHAT_RECEIPTS: return note_receipt(chat, event);
-    case CHAT_TO_USER: sdb__chat_push_text(chat, event->user.text, event->frame); break;
-    case CHAT_RESYNC: resync(chat); break;
-    default: break;
-    }
-    return SDB_OK;
-}
-
-/* Returns false if the event has to wait for postponed_timer. */
-static bool try_event(struct chat *chat, const struct chat_event *event)
-{
-    struct chat_store store = {.arena.allocator = chat->server->allocator};
-    struct chat_member *members = NULL;
-    sdb_status status;
-    bool is_postponed;
-
-    sdb__reads_try(chat->server, &chat->postponed);
-    status = prepare_event(chat, &store, event, &members);
-    is_postponed = sdb__reads_postpone_timer(chat->server, &chat->postponed_timer);
-    if (!is_postponed)
-        check_outcome(chat, status == SDB_OK ? dispatch(chat, members, event) : status);
-    sdb__chat_store_end(&store);
-    return !is_postponed;
-}
-
-static void retry_events(void *context)
-{
-    struct chat *chat = context;
-    struct buffer *queue = &chat->postponed;
-    size_t at = 0;
-
-    while (at < queue->size) {
-        struct chat_event event;
-        const size_t next = read_queued_event(queue, at, &event);
-
-        if (!try_event(chat, &event)) break;
-        at = next;
-    }
-    queue->size -= at;
-    if (queue->size) memmove(queue->data, queue->data + at, queue->size);
-    else sdb__buffer_done(chat->server->allocator, queue);
 }
 
 static void apply(struct chat *chat, const struct chat_event *event)
 {
     if (chat->is_stopped || !chat->sockets.value) return;
-    if (chat->postponed.size || !try_event(chat, event))
-        check_outcome(chat, queue_event(chat, &chat->postponed, event));
+    switch (event->kind) {
+    case CHAT_TO_MEMBERS:
+    case CHAT_TO_USER: check_outcome(chat, queue_push(chat, event)); break;
+    case CHAT_RECEIPTS: check_outcome(chat, note_receipt(chat, event)); break;
+    case CHAT_CHECK_LOGINS: sdb__chat_check_logins(chat, event->user.text); break;
+    case CHAT_RESYNC: resync(chat); break;
+    default: break;
+    }
 }
 
 void sdb__chat_publish(struct chat *chat, const struct chat_event *event)
@@ -286,7 +252,6 @@ void sdb__chat_receive(void *state, sdb_slice header, sdb_slice frame)
 sdb_status sdb__chat_events_init(struct chat *chat)
 {
     chat->receipts_timer = (struct net_timer){.run = flush_receipts, .context = chat};
-    chat->postponed_timer = (struct net_timer){.run = retry_events, .context = chat};
     chat->barrier = (struct durable_wait){.done = after_barrier, .context = chat};
     return sdb_table_new(chat->server->allocator, &chat->changed_receipts);
 }
@@ -302,5 +267,4 @@ void sdb__chat_events_done(struct chat *chat)
     sdb_table_free(chat->changed_receipts);
     sdb__buffer_done(allocator, &chat->confirming);
     sdb__buffer_done(allocator, &chat->arrived);
-    sdb__buffer_done(allocator, &chat->postponed);
 }

@@ -8,7 +8,6 @@
 #include <sdb/notify.h>
 #include <stdio.h>
 
-#include "engine/pager/held_reads.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "services/messaging/queue/store/outbox.h"
 #include "services/web/chat/chat.h"
@@ -52,7 +51,6 @@ static sdb_status notify_member(void *context, const char *name, const struct ch
                              NULL);
     if (status != SDB_NOTFOUND && status != SDB_INVALID && status != SDB_LIMIT) return status;
     /* A missing or broken template must not stop the conversation. */
-    if (sdb__in_dry_run()) return SDB_OK;
     metric_add(&call->chat->failed_notifications, 1);
     SERVER_LOG(server, LEVEL_WARN, "cannot notify a chat user", LOG_TEXT("error", sdb_errmsg()));
     return SDB_OK;

@@ -102,11 +102,17 @@ static sdb_status start(sdb_server *server, void **out_state)
 static void write_metrics(void *state, struct text_writer *out)
 {
     const struct chat *chat = state;
-    struct chat_store store = {.arena.allocator = chat->server->allocator};
-    struct chat_record record;
 
     sdb__metric_write(out, METRIC_GAUGE, "sdb_chat_online_users", "Users with a WebSocket.",
                       sdb_table_count(chat->online));
+}
+
+static void write_stored_metrics(void *state, struct text_writer *out)
+{
+    const struct chat *chat = state;
+    struct chat_store store = {.arena.allocator = chat->server->allocator};
+    struct chat_record record;
+
     if (sdb__chat_store_begin(chat->server->db, &store) == SDB_OK &&
         sdb__chat_load_or_empty(&store, KEY_COUNTERS, &record) == SDB_OK)
         sdb__metric_write(out, METRIC_GAUGE, "sdb_chat_users", "Chat accounts.",
@@ -138,11 +144,10 @@ static void stop(void *state)
     if (chat->server->fanout) sdb__fanout_listen(chat->server->fanout, FANOUT_CHAT, NULL, NULL);
     sdb__timer_stop(chat->server->loop, &chat->sweep_timer);
     sdb__timer_stop(chat->server->loop, &chat->receipts_timer);
-    sdb__timer_stop(chat->server->loop, &chat->postponed_timer);
     sdb__chat_close_sockets(chat, WS_ABNORMAL, NULL);
 }
 
 const struct service sdb__service_chat = {
     .name = "chat", .settings = settings, .routes = sdb__chat_routes, .is_enabled = is_enabled,
-    .start = start, .metrics = write_metrics, .leadership = on_leadership, .drain = drain,
-    .stop = stop, .free = free_service};
+    .start = start, .metrics = write_metrics, .stored_metrics = write_stored_metrics,
+    .leadership = on_leadership, .drain = drain, .stop = stop, .free = free_service};

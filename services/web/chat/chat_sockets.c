@@ -8,7 +8,6 @@
  */
 #include <stdio.h>
 
-#include "services/core/loop_reads.h"
 #include "services/web/chat/chat.h"
 #include "services/core/leadership.h"
 #include "services/core/settings.h"
@@ -22,12 +21,20 @@ enum { SWEEPS_PER_SIGHTING = 30 }; /* bounds how far a crash sets last-seen time
 struct chat_socket {
     struct chat *chat;
     struct chat_presence *user;
-    struct websocket *ws;
+    struct websocket *ws; /* NULL once it has closed */
     struct subscriber watched;
+    uint64_t typing_id;    /* the conversation of its last typing notice */
+    size_t tasks;          /* it is freed after the last */
+    struct chat_name name; /* these two are constant, so a reader may use them */
     struct chat_key login;
-    uint64_t typing_id; /* the conversation of its last typing notice */
-    size_t unanswered_pings;
-    struct net_timer typing_timer, pong_timer;
+};
+
+struct socket_task {
+    struct chat_task task;
+    struct chat_socket *socket;
+    void (*done)(const struct socket_task *own, sdb_status status); /* unless it has closed */
+    uint64_t conversation;
+    bool is_announced; /* for a typing notice */
 };
 
 /* It exists while the user is online. */
@@ -88,16 +95,69 @@ void sdb__chat_close_sockets(struct chat *chat, int code, const char *reason)
     }
 }
 
-void sdb__chat_check_logins(struct chat *chat, struct chat_store *store, const char *name)
+/* ---- tasks -------------------------------------------------------------------------------- */
+
+static void finish_socket_task(struct chat_task *task, sdb_status status)
 {
-    const struct chat_presence *user = find_user(chat, name);
+    const struct socket_task *own = (struct socket_task *)task;
+    struct chat_socket *socket = own->socket;
+
+    if (socket->ws) own->done(own, status);
+    if (!--socket->tasks && !socket->ws) sdb__mem_free(task->chat->server->allocator, socket);
+}
+
+static sdb_status queue_for_socket(struct chat_socket *socket, uint64_t conversation,
+                                   sdb_status (*read)(struct chat_task *, struct chat_store *),
+                                   void (*done)(const struct socket_task *, sdb_status))
+{
+    struct chat_task *task = NULL;
+    struct socket_task *own;
+
+    TRY(sdb__chat_task_new(socket->chat, sizeof *own, &task));
+    own = (struct socket_task *)task;
+    own->socket = socket;
+    own->done = done;
+    own->conversation = conversation;
+    task->read = read;
+    task->done = finish_socket_task;
+    socket->tasks++;
+    sdb__chat_task_submit(task);
+    return SDB_OK;
+}
+
+static sdb_status read_socket_login(struct chat_task *task, struct chat_store *store)
+{
     struct chat_record account;
     struct chat_name owner;
 
-    for (size_t i = 0; user && i < user->count; i++)
-        if (sdb__chat_check_login(store, user->sockets[i]->login, &owner, &account) != SDB_OK &&
-            !sdb__reads_are_void())
-            sdb__ws_close(user->sockets[i]->ws, WS_POLICY_VIOLATION, "the login has ended");
+    return sdb__chat_check_login(store, ((struct socket_task *)task)->socket->login, &owner,
+                                 &account);
+}
+
+static void close_unless_logged_in(const struct chat_socket *socket, sdb_status status)
+{
+    if (status == SDB_DENIED || status == SDB_NOTFOUND)
+        sdb__ws_close(socket->ws, WS_POLICY_VIOLATION, "the login has ended");
+    else if (status != SDB_OK)
+        sdb__ws_close(socket->ws, WS_TRY_AGAIN_LATER, "cannot check the login");
+}
+
+static void after_socket_login(const struct socket_task *own, sdb_status status)
+{
+    close_unless_logged_in(own->socket, status);
+}
+
+static void check_socket_login(struct chat_socket *socket)
+{
+    close_unless_logged_in(socket,
+                           queue_for_socket(socket, 0, read_socket_login, after_socket_login));
+}
+
+void sdb__chat_check_logins(struct chat *chat, const char *name)
+{
+    const struct chat_presence *user = find_user(chat, name);
+
+    for (size_t i = 0; user && i < user->count; i++) check_socket_login(user->sockets[i]);
 }
 
 /* ---- presence ----------------------------------------------------------------------------- */
@@ -185,19 +245,11 @@ void sdb__chat_set_remote_presence(struct chat *chat, struct chat_name name, boo
 static void sweep(void *context)
 {
     struct chat *chat = context;
-    struct chat_store store = {.arena.allocator = chat->server->allocator};
+    const bool notes_all = ++chat->sweeps % SWEEPS_PER_SIGHTING == 0;
     struct chat_presence *user;
-    sdb_status status;
-    bool notes_all;
 
-    sdb__reads_try(chat->server, chat);
-    status = sdb__chat_store_begin(chat->server->db, &store);
-    for (sdb_table_walk walk = {0}; status == SDB_OK && (user = next_user(chat, &walk)) != NULL;)
-        sdb__chat_check_logins(chat, &store, user->name.text);
-    sdb__chat_store_end(&store);
-    if (sdb__reads_postpone_timer(chat->server, &chat->sweep_timer)) return;
-    notes_all = ++chat->sweeps % SWEEPS_PER_SIGHTING == 0;
     for (sdb_table_walk walk = {0}; (user = next_user(chat, &walk)) != NULL;) {
+        sdb__chat_check_logins(chat, user->name.text);
         if (user->count) tell_nodes(chat, user);
         if (notes_all) sdb__chat_note_seen(chat, user->name);
         remove_if_offline(chat, user);
@@ -228,99 +280,86 @@ static sdb_status watch(struct chat_socket *socket, struct arena *arena, struct 
     return SDB_OK;
 }
 
-static sdb_status check_may_type(struct chat_call *call, uint64_t id)
+static void send_frame_error(const struct chat_socket *socket, sdb_status status)
 {
-    TRY(sdb__chat_store_begin(call->chat->server->db, &call->store));
-    TRY(sdb__chat_enter(call, id));
-    return sdb__chat_check_may_send(call);
+    struct text_writer out = {.allocator = socket->chat->server->allocator};
+
+    write_text(&out, "{\"type\":\"error\",");
+    sdb__api_write_error(&out, status, sdb_errmsg());
+    write_text(&out, "}");
+    if (out.failed) sdb__ws_abort(socket->ws);
+    else send_text(socket, (sdb_slice){out.buffer.data, out.buffer.size});
+    writer_done(&out);
 }
 
-/* A user types in one conversation at a time, so a notice replaces one that waits for the disk. */
-static sdb_status announce_typing(struct chat_socket *socket, struct chat_call *call)
+static sdb_status check_may_type(struct chat_task *task, struct chat_store *store)
 {
-    sdb_server *server = call->chat->server;
-    const uint64_t id = socket->typing_id;
+    struct socket_task *own = (struct socket_task *)task;
+    struct chat_call call = {task->chat, .store = *store, .user = own->socket->name};
+    sdb_status status = sdb__chat_enter(&call, own->conversation);
+
+    if (status == SDB_OK) status = sdb__chat_check_may_send(&call);
+    own->is_announced =
+        status == SDB_OK && call.conversation.conversation.members <= MAX_TYPING_MEMBERS;
+    *store = call.store;
+    return status;
+}
+
+static void announce_typing(const struct socket_task *own, sdb_status status)
+{
+    const struct chat_socket *socket = own->socket;
     char frame[80 + CHAT_NAME_MAX];
-    sdb_status status;
 
-    sdb__timer_stop(server->loop, &socket->typing_timer);
-    sdb__reads_try(server, socket);
-    status = check_may_type(call, id);
-    if (sdb__reads_postpone_timer(server, &socket->typing_timer)) return SDB_OK;
-    TRY(status);
-    if (call->conversation.conversation.members > MAX_TYPING_MEMBERS) return SDB_OK;
-    (void)snprintf(frame, sizeof frame, "{\"type\":\"typing\",\"conversation\":%" PRIu64
-                   ",\"user\":\"%s\"}", id, call->user.text);
-    sdb__chat_publish(call->chat, &(struct chat_event){CHAT_TO_MEMBERS, id, CHAT_ID_MAX,
-                                                       .frame = chat_slice(frame)});
-    return SDB_OK;
-}
-
-/* A pong follows the events from before its ping, including those that wait for the disk. */
-static void answer_pings(void *context)
-{
-    struct chat_socket *socket = context;
-
-    if (socket->chat->postponed.size || socket->typing_timer.active) {
-        sdb__timer_start(socket->chat->server->loop, &socket->pong_timer, READS_RETRY_MS * NET_MS);
-        return;
+    if (status != SDB_OK) send_frame_error(socket, status);
+    if (own->is_announced) {
+        (void)snprintf(frame, sizeof frame, "{\"type\":\"typing\",\"conversation\":%" PRIu64
+                       ",\"user\":\"%s\"}", own->conversation, socket->name.text);
+        sdb__chat_publish(socket->chat,
+                          &(struct chat_event){CHAT_TO_MEMBERS, own->conversation, CHAT_ID_MAX,
+                                               .frame = chat_slice(frame)});
     }
-    for (; socket->unanswered_pings; socket->unanswered_pings--)
-        send_text(socket, chat_slice("{\"type\":\"pong\"}"));
+    sdb__ws_pause(socket->ws, false);
 }
 
-static sdb_status run_frame(struct chat_socket *socket, struct chat_call *call, sdb_slice frame)
+/* It is a task, so that it follows the events from before its ping. */
+static void answer_ping(const struct socket_task *own, sdb_status status)
+{
+    (void)status;
+    send_text(own->socket, chat_slice("{\"type\":\"pong\"}"));
+    sdb__ws_pause(own->socket->ws, false);
+}
+
+/* A frame that becomes a task pauses its socket, which bounds them and keeps replies in order. */
+static sdb_status run_frame(struct chat_socket *socket, struct arena *arena, sdb_slice frame)
 {
     struct json_field fields[] = {{.name = "op"}, {.name = "users"}, {.name = "conversation"}};
     const char *op = "";
 
-    TRY(sdb__chat_throttle(call->chat, &call->chat->requests, chat_slice(call->user.text)));
+    TRY(sdb__chat_throttle(socket->chat, &socket->chat->requests, chat_slice(socket->name.text)));
     TRY(sdb__fields_of_body(frame.data, frame.size, fields, sizeof fields / sizeof *fields));
-    TRY(sdb__field_text(&fields[0], &call->store.arena, &op));
-    if (!strcmp(op, "watch")) return watch(socket, &call->store.arena, fields[1].value);
+    TRY(sdb__field_text(&fields[0], arena, &op));
+    if (!strcmp(op, "watch")) return watch(socket, arena, fields[1].value);
     if (!strcmp(op, "typing")) {
         TRY(sdb__field_number(&fields[2], 1, CHAT_ID_MAX, &socket->typing_id));
-        return announce_typing(socket, call);
+        TRY(queue_for_socket(socket, socket->typing_id, check_may_type, announce_typing));
+    } else if (!strcmp(op, "ping")) {
+        TRY(queue_for_socket(socket, 0, NULL, answer_ping));
+    } else {
+        return FAIL(SDB_INVALID, "\"op\" must be watch, typing or ping");
     }
-    if (strcmp(op, "ping") != 0) return FAIL(SDB_INVALID, "\"op\" must be watch, typing or ping");
-    socket->unanswered_pings++;
-    answer_pings(socket);
+    sdb__ws_pause(socket->ws, true);
     return SDB_OK;
 }
 
-static struct chat_call begin_frame(const struct chat_socket *socket)
+static void on_message(void *context, enum ws_type type, const uint8_t *data, size_t size)
 {
-    const sdb_allocator *allocator = socket->chat->server->allocator;
+    struct chat_socket *socket = context;
+    struct arena arena = {.allocator = socket->chat->server->allocator};
+    const sdb_status status = type == WS_TEXT ? run_frame(socket, &arena, (sdb_slice){data, size})
+                                              : FAIL(SDB_INVALID, "frames must be JSON text");
 
-    return (struct chat_call){socket->chat, .store.arena.allocator = allocator,
-                              .out.allocator = allocator, .user = socket->user->name};
-}
-
-static void end_frame(struct chat_socket *socket, struct chat_call *call, sdb_status status)
-{
-    sdb__chat_store_end(&call->store);
-    if (status == SDB_OK) return;
-    write_text(&call->out, "{\"type\":\"error\",");
-    sdb__api_write_error(&call->out, status, sdb_errmsg());
-    write_text(&call->out, "}");
-    if (call->out.failed) sdb__ws_abort(socket->ws);
-    else send_text(socket, (sdb_slice){call->out.buffer.data, call->out.buffer.size});
-    writer_done(&call->out);
-}
-
-static void retry_typing(void *socket)
-{
-    struct chat_call call = begin_frame(socket);
-
-    end_frame(socket, &call, announce_typing(socket, &call));
-}
-
-static void on_message(void *socket, enum ws_type type, const uint8_t *data, size_t size)
-{
-    struct chat_call call = begin_frame(socket);
-
-    end_frame(socket, &call, type == WS_TEXT ? run_frame(socket, &call, (sdb_slice){data, size})
-                                             : FAIL(SDB_INVALID, "frames must be JSON text"));
+    if (status != SDB_OK) send_frame_error(socket, status);
+    sdb__arena_done(&arena);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
@@ -334,15 +373,14 @@ static void on_closed(void *context, int code, const char *reason)
 
     (void)code;
     (void)reason;
-    sdb__timer_stop(chat->server->loop, &socket->typing_timer);
-    sdb__timer_stop(chat->server->loop, &socket->pong_timer);
     sdb__topics_unsubscribe_all(&chat->watchers, &socket->watched);
     while (user->sockets[at] != socket) at++;
     user->sockets[at] = user->sockets[--user->count];
     if (!user->count) tell_nodes(chat, user);
     remove_if_offline(chat, user);
     metric_add(&chat->sockets, -1);
-    sdb__mem_free(chat->server->allocator, socket);
+    socket->ws = NULL;
+    if (!socket->tasks) sdb__mem_free(chat->server->allocator, socket);
     sdb__server_release(chat->server);
 }
 
@@ -358,30 +396,25 @@ static sdb_status admit_socket(struct chat_call *call, struct chat_presence **ou
         return FAIL(SDB_BUSY, "a read replica has no chat events; connect to the primary");
     if ((size_t)call->chat->sockets.value >= server->max_connections)
         return FAIL(SDB_BUSY, "too many WebSocket clients (max_connections)");
-    TRY(sdb__chat_store_begin(server->db, &call->store));
-    TRY(sdb__chat_authorize(call));
     *out_user = set_online(call->chat, call->user);
     if (!*out_user) return SDB_NOMEM;
     if ((*out_user)->count < MAX_SOCKETS) return SDB_OK;
     return FAIL(SDB_BUSY, "a user can have at most %d sockets on a node", MAX_SOCKETS);
 }
 
-void sdb__chat_open_socket(struct api_request *request)
+static void accept_socket(struct chat_call *call, sdb_status status)
 {
     static const struct ws_handler handler = {.message = on_message, .closed = on_closed};
+    struct api_request *request = call->request;
     const sdb_allocator *allocator = request->server->allocator;
-    struct chat *chat = request->state;
-    struct chat_call call = {chat, request, .store.arena.allocator = allocator};
+    struct chat *chat = call->chat;
     struct chat_socket *socket = sdb__mem_alloc(allocator, sizeof *socket);
     struct chat_presence *user = NULL;
-    sdb_status status = socket ? admit_socket(&call, &user) : SDB_NOMEM;
 
-    sdb__chat_store_end(&call.store);
+    if (status == SDB_OK) status = socket ? admit_socket(call, &user) : SDB_NOMEM;
     if (status == SDB_OK) {
-        *socket = (struct chat_socket){chat, user, .watched.context = socket,
-                                       .login = sdb__chat_login_key(request),
-                                       .typing_timer = {.run = retry_typing, .context = socket},
-                                       .pong_timer = {.run = answer_pings, .context = socket}};
+        *socket = (struct chat_socket){chat, user, .watched.context = socket, .name = call->user,
+                                       .login = sdb__chat_login_key(request)};
         status = sdb__ws_accept(request->http, &chat->socket_options, &handler, socket,
                                 &socket->ws);
     } else {
@@ -396,6 +429,12 @@ void sdb__chat_open_socket(struct api_request *request)
     tell_nodes(chat, user);
     metric_add(&chat->sockets, 1);
     sdb__server_hold(chat->server);
+    check_socket_login(socket); /* it may have ended since the read, with no socket to close */
+}
+
+void sdb__chat_open_socket(struct api_request *request)
+{
+    sdb__chat_read(request, NULL, accept_socket);
 }
 
 sdb_status sdb__chat_sockets_init(struct chat *chat)

@@ -128,6 +128,12 @@ def check_messages():
         events.until(user="b", online=True)
         other.send(op="typing", conversation=1)
         events.until(type="typing", user="b")
+        other.drain()
+        for frame in ({"op": "typing", "conversation": 99}, {"op": "watch", "users": ["a"]},
+                      {"op": "ping"}, {"op": "unknown"}):
+            other.send(**frame)
+        replies = [other.receive()["type"] for _ in range(4)]
+        assert replies == ["error", "presence", "pong", "error"], replies
         other.close()
         events.until(user="b", online=False)
 
