@@ -2,8 +2,8 @@
 /*
  * object_transfer.h: streams objects between the event loop and the store, for other services.
  *
- * Of sdb/objects.h, the loop thread may call sdb_bucket_get, sdb_bucket_config_get and the open and
- * close functions. In a write of write_batch.h, after sdb__objects_prepare, it may also change
+ * Of sdb/objects.h, the loop may only describe and close readers, and open and close writers. A
+ * reader thread opens objects. A write of write_batch.h, after sdb__objects_prepare, may change
  * buckets, delete, commit a finished writer, and put up to SDB_OBJECT_INLINE_MAX bytes. Listings,
  * copies, the end of a multipart upload, and larger reads and puts belong on a worker.
  */

@@ -344,19 +344,45 @@ static sdb_status send_object(struct api_request *request, const struct object_c
     return SDB_OK;
 }
 
+struct object_get {
+    struct api_request *request;
+    struct object_call call;
+    sdb_object_reader *reader;
+};
+
+static sdb_status open_for_get(void *context)
+{
+    struct object_get *get = context;
+
+    TRY(read_request(&get->call));
+    return sdb_object_open(DB_AND_TXN(&get->call), &get->call.name, 0, &get->reader);
+}
+
+static void finish_get(void *context, sdb_status status)
+{
+    struct object_get *get = context;
+    struct api_request *request = get->request;
+    const sdb_allocator *allocator = request->server->allocator;
+
+    if (status == SDB_OK) status = send_object(request, &get->call, get->reader);
+    if (status != SDB_OK) sdb_object_close(get->reader);
+    if (status == SDB_CONSTRAINT) sdb__api_error(request, 412, status, "%s", sdb_errmsg());
+    else if (status != SDB_OK) sdb__api_fail(request, status);
+    sdb__arena_done(&get->call.arena);
+    sdb__mem_free(allocator, get);
+}
+
 static void handle_get(struct api_request *request)
 {
-    struct object_call call = {.request = request};
-    sdb_object_reader *reader = NULL;
-    sdb_status status = read_request(&call);
+    struct object_get *get = sdb__mem_alloc(request->server->allocator, sizeof *get);
 
-    if (status == SDB_OK) status = sdb_object_open(DB_AND_TXN(&call), &call.name, 0, &reader);
-    if (status == SDB_OK) status = send_object(request, &call, reader);
-    sdb__arena_done(&call.arena);
-    if (status == SDB_OK) return;
-    sdb_object_close(reader);
-    if (status == SDB_CONSTRAINT) sdb__api_error(request, 412, status, "%s", sdb_errmsg());
-    else sdb__api_fail(request, status);
+    if (!get) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    *get = (struct object_get){.request = request, .call.request = request};
+    request->read = (struct server_read){.run = open_for_get, .done = finish_get, .context = get};
+    sdb__read_submit(request->server, &request->read);
 }
 
 /* ---- running actions ---------------------------------------------------------------------- */

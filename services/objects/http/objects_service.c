@@ -2,8 +2,8 @@
 /*
  * objects_service.c: settings, metrics and background maintenance of the object store.
  *
- * The leader runs each chore on a worker when it is due. A database without objects costs one
- * keyspace lookup a tick.
+ * At each tick of a chore on the leader, a worker runs it if it is due. A database without objects
+ * costs one keyspace lookup a tick.
  */
 #include "services/objects/http/objects_service.h"
 
@@ -17,7 +17,6 @@
 #include "services/core/jobs.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
 #include "services/cluster/backup/backup_extension.h"
@@ -39,6 +38,7 @@ struct chore {
     char error[400]; /* of the last run */
 
     struct job job; /* the worker owns the rest while `is_running` */
+    bool is_due;    /* set at first if it was requested, and otherwise found out by the worker */
     sdb_objects_task task;
     sdb_status status;
     char message[400];
@@ -151,21 +151,6 @@ static void record_shard_errors(struct objects_service *service)
         service->recorded_errors = errors;
 }
 
-static void run_chore(void *context)
-{
-    static sdb_status (*const functions[CHORES])(sdb_db *, sdb_objects_task *) = {
-        sdb_objects_apply_lifecycle, sdb_objects_collect, sdb_objects_scrub};
-    struct chore *chore = context;
-
-    chore->task.degraded_blobs = chore->task.lost_blobs = 0;
-    if (chore->kind == COLLECT) record_shard_errors(chore->service);
-    chore->status = store_drives(chore->service);
-    if (chore->status == SDB_OK) chore->status = claim_drives(chore->service);
-    if (chore->status == SDB_OK)
-        chore->status = functions[chore->kind](chore->service->server->db, &chore->task);
-    (void)snprintf(chore->message, sizeof chore->message, "%s", chore->status ? sdb_errmsg() : "");
-}
-
 /* The time of the last scrub is in the database, so that restarts do not postpone the next. */
 static bool is_due(const struct chore *chore)
 {
@@ -173,9 +158,26 @@ static bool is_due(const struct chore *chore)
     sdb_db *db = service->server->db;
     sdb_keyspace *keyspace;
 
-    if (chore->is_requested || !service->has_stored_drives) return true;
+    if (chore->is_due || !service->has_stored_drives) return true;
     if (sdb_keyspace_open(db, OBJ_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace)) return false;
     return chore->kind != SCRUB || sdb__obj_is_scrub_due(db, chore->interval_ms);
+}
+
+static void run_chore(void *context)
+{
+    static sdb_status (*const functions[CHORES])(sdb_db *, sdb_objects_task *) = {
+        sdb_objects_apply_lifecycle, sdb_objects_collect, sdb_objects_scrub};
+    struct chore *chore = context;
+
+    chore->is_due = is_due(chore);
+    if (!chore->is_due) return;
+    chore->task.degraded_blobs = chore->task.lost_blobs = 0;
+    if (chore->kind == COLLECT) record_shard_errors(chore->service);
+    chore->status = store_drives(chore->service);
+    if (chore->status == SDB_OK) chore->status = claim_drives(chore->service);
+    if (chore->status == SDB_OK)
+        chore->status = functions[chore->kind](chore->service->server->db, &chore->task);
+    (void)snprintf(chore->message, sizeof chore->message, "%s", chore->status ? sdb_errmsg() : "");
 }
 
 static void schedule(struct chore *chore)
@@ -188,13 +190,11 @@ static void schedule(struct chore *chore)
         sdb__timer_start(chore->service->server->loop, &chore->timer, delay_ms * NET_MS);
 }
 
-static void after_chore(void *context)
+static void report_chore(struct chore *chore)
 {
-    struct chore *chore = context;
     sdb_server *server = chore->service->server;
     const bool is_new_error = strcmp(chore->error, chore->message) != 0;
 
-    chore->is_running = false;
     chore->totals = chore->task;
     memcpy(chore->error, chore->message, sizeof chore->error);
     if (chore->status != SDB_OK && chore->status != SDB_CANCELLED && is_new_error)
@@ -204,25 +204,25 @@ static void after_chore(void *context)
         SERVER_LOG(server, LEVEL_ERROR, "a scrub could not repair all objects",
                    LOG_NUMBER("lost_blobs", chore->task.lost_blobs),
                    LOG_NUMBER("degraded_blobs", chore->task.degraded_blobs));
+}
+
+static void after_chore(void *context)
+{
+    struct chore *chore = context;
+
+    chore->is_running = false;
+    if (chore->is_due) report_chore(chore);
     schedule(chore);
 }
 
 static void on_tick(void *context)
 {
     struct chore *chore = context;
-    sdb_server *server = chore->service->server;
-    bool has_work;
 
-    sdb__reads_try(server, chore);
-    has_work = is_due(chore);
-    if (sdb__reads_postpone_timer(server, &chore->timer)) return;
-    if (!has_work) {
-        schedule(chore);
-        return;
-    }
+    chore->is_due = chore->is_requested;
     chore->is_requested = false;
     chore->is_running = true;
-    sdb__job_continue(server, &chore->job);
+    sdb__job_continue(chore->service->server, &chore->job);
 }
 
 static void on_leadership(void *state, bool is_leader)
@@ -283,12 +283,11 @@ void sdb__objects_maintain(struct api_request *request)
     sdb__objects_report(request);
 }
 
-static void write_metrics(void *state, struct text_writer *out)
+static void write_stored_metrics(void *state, struct text_writer *out)
 {
     const struct objects_service *service = state;
     sdb_db *db = service->server->db;
     uint64_t buckets = 0, all_objects = 0, all_bytes = 0, objects, bytes;
-    char name[64];
 
     for (sdb_bucket bucket = {0}; sdb_bucket_next(db, NULL, &bucket) == SDB_OK; buckets++) {
         if (sdb_bucket_usage(db, NULL, bucket.name, &objects, &bytes) != SDB_OK) continue;
@@ -300,6 +299,13 @@ static void write_metrics(void *state, struct text_writer *out)
     sdb__metric_write(out, METRIC_GAUGE, "sdb_objects_bytes", "Size of all versions.", all_bytes);
     sdb__metric_write(out, METRIC_COUNTER, "sdb_objects_shard_errors_total",
                       "Shards that a read or write could not use.", sdb__obj_shard_errors(db));
+}
+
+static void write_metrics(void *state, struct text_writer *out)
+{
+    const struct objects_service *service = state;
+    char name[64];
+
     for (const struct count *count = counts; count->name; count++) {
         (void)snprintf(name, sizeof name, "sdb_objects_%s%s", count->name,
                        count->type == METRIC_COUNTER ? "_total" : "");
@@ -393,6 +399,7 @@ const struct service sdb__service_objects = {
     .routes = sdb__objects_routes,
     .start = start_service,
     .metrics = write_metrics,
+    .stored_metrics = write_stored_metrics,
     .leadership = on_leadership,
     .drain = stop_service,
     .stop = stop_service,

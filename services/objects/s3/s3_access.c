@@ -25,13 +25,20 @@ static sdb_status authenticate(struct s3api_request *r)
     return SDB_OK;
 }
 
-/* Without signatures, only these checks keep a web page from driving a local server. */
-static sdb_status check_origin(struct s3api_request *r, bool is_cors_allowed)
+void sdb__s3api_check_host(struct s3api_request *r)
 {
-    if (!r->is_virtual_host &&
-        !sdb__host_is_allowed(r->http->host, r->service->server->parts->router.allowed_hosts))
+    const sdb_server *server = r->service->server;
+
+    r->has_allowed_host = !server->requires_auth &&
+                          sdb__host_is_allowed(r->http->host, server->parts->router.allowed_hosts);
+}
+
+/* Without signatures, only these checks keep a web page from driving a local server. */
+static sdb_status check_origin(struct s3api_request *r)
+{
+    if (!r->is_virtual_host && !r->has_allowed_host)
         return S3_DENY(r, "the Host header is not in the setting allowed_hosts");
-    if (s3_header(r, "origin") && (!is_cors_allowed || s3_header(r, "x-amz-copy-source")))
+    if (s3_header(r, "origin") && (!r->cors_count || s3_header(r, "x-amz-copy-source")))
         return S3_DENY(r, "with authentication off, a web page needs a CORS rule and cannot copy");
     return SDB_OK;
 }
@@ -70,9 +77,13 @@ static sdb_status load_bucket(struct s3api_request *r)
     return SDB_OK;
 }
 
-static sdb_status check_rate(struct s3api_request *r)
+sdb_status sdb__s3api_check_rate(struct s3api_request *r, sdb_status status)
 {
-    if (!sdb__auth_throttle(r->service->server, r->credential)) return SDB_OK;
+    const bool counts = r->counts_for_rate;
+
+    r->counts_for_rate = false;
+    if (!counts || !sdb__auth_throttle(r->service->server, r->credential)) return status;
+    r->reply_headers.buffer.size = 0;
     return S3_FAIL(r, 503, "SlowDown", "too many requests (max_request_rate)");
 }
 
@@ -92,15 +103,13 @@ sdb_status sdb__s3api_admit(struct s3api_request *r)
     const sdb_server *server = r->service->server;
 
     TRY(load_bucket(r));
-    if (*r->bucket.name && !r->has_cors_headers)
-        TRY(sdb__s3api_apply_cors(r, &r->has_cors_headers));
+    if (*r->bucket.name) TRY(sdb__s3api_apply_cors(r));
     if (s3_equals(r->http->method, "OPTIONS"))
-        return r->has_cors_headers ? SDB_OK
-                                   : S3_FAIL(r, 403, "AccessForbidden", "no CORS rule allows this");
+        return r->cors_count ? SDB_OK
+                             : S3_FAIL(r, 403, "AccessForbidden", "no CORS rule allows this");
     r->credential = auth_anonymous(server);
-    TRY(server->requires_auth ? authenticate(r) : check_origin(r, r->has_cors_headers));
-    if (!r->has_passed_rate) TRY(check_rate(r));
-    r->has_passed_rate = true;
+    TRY(server->requires_auth ? authenticate(r) : check_origin(r));
+    r->counts_for_rate = true;
     TRY(sdb__s3api_find_operation(r));
     if (!(r->operation->flags & S3_FORM)) return authorize(r);
     if (!r->signature.access_key) return SDB_OK;
@@ -113,8 +122,7 @@ sdb_status sdb__s3api_admit_form(struct s3api_request *r)
     TRY(sdb__s3api_form_read_fields(r));
     if (r->service->server->requires_auth) {
         TRY(authenticate(r));
-        if (!r->form_admission.has_passed_rate) TRY(check_rate(r));
-        r->form_admission.has_passed_rate = true;
+        r->counts_for_rate = true;
     }
     TRY(authorize(r));
     return sdb__s3api_form_prepare(r);

@@ -11,6 +11,7 @@
 #include "services/core/durable.h"
 #include "services/core/jobs.h"
 #include "services/core/metrics.h"
+#include "services/core/reads.h"
 #include "services/core/write_batch.h"
 #include "services/objects/http/object_transfer.h"
 #include "services/objects/s3/s3_checksum.h"
@@ -28,6 +29,7 @@
 #define S3_CLIENT_HEADER "sdb-forwarded-client"
 
 enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256, S3_MASTER_KEY_BYTES = 32 };
+enum { S3_CORS_HEADERS_MAX = 6 };
 
 struct s3_service {
     sdb_server *server;
@@ -36,6 +38,7 @@ struct s3_service {
     struct net_link requests, forwards;
     const char *region, *domain;
     uint64_t max_put_size, min_part_size, last_request_id;
+    size_t admissions; /* that readers have */
     sdb_storage_class cold_storage;
     uint8_t master_key[S3_MASTER_KEY_BYTES];
     struct metric reads, writes, client_errors, server_errors, denied, received, sent, forwarded;
@@ -72,7 +75,7 @@ struct s3_operation {
     const char *subresource; /* the query parameter that selects it, or "" */
     unsigned flags;
     const char *body_root, *reply_root; /* of the XML documents; NULL without one */
-    s3_step *prepare; /* on the loop, in a read transaction, before the body is read */
+    s3_step *prepare; /* on a reader, in a read transaction, before the body is read */
     s3_step *stage;   /* on the worker, once, without a transaction */
     s3_step *run;     /* in the transaction of the request; repeated after a conflict */
 };
@@ -131,7 +134,8 @@ struct s3api_request {
     struct net_address client; /* its port is 0 if it is unknown */
     bool is_client_secure;
     bool is_write, is_virtual_host, is_allowed_by_policy;
-    bool has_cors_headers, has_passed_rate; /* so a repeated admission does not do either twice */
+    bool has_allowed_host; /* only without authentication; the loop checks allowed_hosts */
+    bool counts_for_rate;  /* admission has identified the client, and the loop has to count it */
     bool has_document; /* the body has been collected and parsed */
     const struct s3_operation *operation;
     struct s3_signature signature;
@@ -142,8 +146,7 @@ struct s3api_request {
     struct s3_payload payload;
     struct form_parser *form;
     struct {
-        bool is_waiting, has_ended; /* for the disk; the body, meanwhile */
-        bool has_passed_rate;
+        bool has_ended; /* the body, while a reader admits the form */
         sdb_status end_status;
         struct text_writer content; /* of the file, that has arrived meanwhile */
     } form_admission;
@@ -154,6 +157,7 @@ struct s3api_request {
     sdb_object_options options;
     unsigned part_number;
     sdb_txn *txn;
+    struct server_read read;
     struct server_write write;
     struct job job;
     struct durable_wait wait;
@@ -162,6 +166,8 @@ struct s3api_request {
     /* The reply. */
     int http_status;                  /* 0 means 200, or 204 for a DELETE */
     const char *error_code;           /* NULL: derived from the sdb_status */
+    struct http_header cors[S3_CORS_HEADERS_MAX]; /* none unless a rule allows the request */
+    size_t cors_count;
     struct text_writer reply_headers; /* names and values, each NUL-terminated */
     struct text_writer out;
     sdb_object_reader *reader;
@@ -271,10 +277,13 @@ sdb_status sdb__s3api_load_master_key(struct s3_service *service);
 /* SDB_NOTFOUND if no token has this id. */
 sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *access_key,
                                struct credential *out_credential, char out_secret[SIGV4_HEX_SIZE]);
-/* Authenticates, finds the operation and the bucket, and authorizes. A preflight has none. */
+/* On a reader. Authenticates, finds the operation (a preflight has none), and authorizes. */
 sdb_status sdb__s3api_admit(struct s3api_request *r);
 /* A form is authenticated and authorized by this instead, once its fields have arrived. */
 sdb_status sdb__s3api_admit_form(struct s3api_request *r);
+/* On the loop, before and after those two. The second returns the outcome of the admission. */
+void sdb__s3api_check_host(struct s3api_request *r);
+sdb_status sdb__s3api_check_rate(struct s3api_request *r, sdb_status status);
 /* Fails unless the token's scope covers the object. */
 sdb_status sdb__s3api_check_scope(struct s3api_request *r, const sdb_object_name *name,
                                   bool writes);
@@ -328,8 +337,8 @@ void sdb__s3api_add_checksum(struct s3api_request *r, struct text_writer *xml, c
 /* A configuration document of the bucket, in the arena; "" if there is none. */
 sdb_status sdb__s3api_config_get(struct s3api_request *r, const char *name, const char **out_text);
 sdb_status sdb__s3api_config_set(struct s3api_request *r, const char *name, const char *text);
-/* Adds the CORS headers to r->http, if a rule of the bucket allows the request. */
-sdb_status sdb__s3api_apply_cors(struct s3api_request *r, bool *out_is_allowed);
+/* Sets r->cors, if a rule of the bucket allows the request. */
+sdb_status sdb__s3api_apply_cors(struct s3api_request *r);
 
 /* These fill r->options from the headers. */
 sdb_status sdb__s3api_read_acl(struct s3api_request *r);

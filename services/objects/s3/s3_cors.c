@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* s3_cors.c: the CORS rules of a bucket, which are stored as the client's XML. */
+#include <assert.h>
+
 #include "engine/base/ascii.h"
 #include "engine/net/http_parser.h"
 #include "services/objects/s3/s3_api.h"
 
 #define CORS_CONFIG "s3.cors"
 
-/* Rules are parsed and matched on the loop thread, so both sides are kept small. */
+/* Rules are parsed and matched for each request, so both sides are kept small. */
 enum { CORS_MAX_BYTES = 64 * 1024, REQUESTED_HEADERS_MAX_BYTES = 2048 };
 
 /* A pattern has at most one '*'. */
@@ -39,20 +41,25 @@ static bool allows_headers(const struct xml_node *rule, const char *list)
     return true;
 }
 
+static void add_cors_header(struct s3api_request *r, const char *name, const char *value)
+{
+    assert(r->cors_count < S3_CORS_HEADERS_MAX);
+    r->cors[r->cors_count++] = (struct http_header){name, value};
+}
+
 static void add_list(struct s3api_request *r, const char *header, const struct xml_node *node)
 {
-    struct text_writer list = {.allocator = r->arena.allocator};
+    struct text_writer list = {.arena = &r->arena};
 
     if (!node) return;
     for (; node; node = xml_next(node))
         sdb__write_format(&list, "%s%s", list.buffer.size ? ", " : "", node->text);
     sdb__write_bytes(&list, "", 1);
     if (list.failed) r->is_out_of_memory = true;
-    else (void)sdb__http_add_header(r->http, header, (const char *)list.buffer.data);
-    writer_done(&list);
+    else add_cors_header(r, header, (const char *)list.buffer.data);
 }
 
-sdb_status sdb__s3api_apply_cors(struct s3api_request *r, bool *out_is_allowed)
+sdb_status sdb__s3api_apply_cors(struct s3api_request *r)
 {
     const bool is_preflight = s3_equals(r->http->method, "OPTIONS");
     const char *origin = s3_header(r, "origin");
@@ -73,13 +80,12 @@ sdb_status sdb__s3api_apply_cors(struct s3api_request *r, bool *out_is_allowed)
             (headers && !allows_headers(rule, headers)))
             continue;
         if (s3_equals(pattern, "*")) origin = "*";
-        else (void)sdb__http_add_header(r->http, "Access-Control-Allow-Credentials", "true");
-        (void)sdb__http_add_header(r->http, "Access-Control-Allow-Origin", origin);
-        if (headers) (void)sdb__http_add_header(r->http, "Access-Control-Allow-Headers", headers);
+        else add_cors_header(r, "Access-Control-Allow-Credentials", "true");
+        add_cors_header(r, "Access-Control-Allow-Origin", origin);
+        if (headers) add_cors_header(r, "Access-Control-Allow-Headers", headers);
         add_list(r, "Access-Control-Allow-Methods", xml_child(rule, "AllowedMethod"));
         add_list(r, "Access-Control-Expose-Headers", xml_child(rule, "ExposeHeader"));
         add_list(r, "Access-Control-Max-Age", xml_child(rule, "MaxAgeSeconds"));
-        *out_is_allowed = true;
         break;
     }
     return SDB_OK;

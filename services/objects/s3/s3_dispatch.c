@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* s3_dispatch.c: takes a request through admission, its body, its transaction and the sync. */
 #include "services/core/leadership.h"
-#include "services/core/loop_reads.h"
 #include "services/objects/s3/s3_form.h"
 
 struct s3api_request *sdb__s3api_request_new(struct s3_service *service, struct http_request *http)
@@ -114,31 +113,29 @@ static void after_job(void *request)
     else reply(r, SDB_OK);
 }
 
-static sdb_status submit(struct s3api_request *r);
-
-static void submit_again(void *request)
+static void after_key_check(void *request, sdb_status status)
 {
-    const sdb_status status = submit(request);
+    struct s3api_request *r = request;
 
-    if (status != SDB_OK) reply(request, status);
+    if (status == SDB_DENIED) status = S3_DENY(r, "the access key was revoked during the request");
+    if (status == SDB_OK && r->operation->flags & S3_BATCHED) {
+        r->write = (struct server_write){.run = attempt_in_batch, .done = reply, .context = r};
+        sdb__write_submit(r->service->server, &r->write);
+    } else if (status == SDB_OK) {
+        r->job = (struct job){.run = run_job, .done = after_job, .context = r};
+        status = sdb__job_submit(r->service->server, &r->job);
+    }
+    if (status != SDB_OK) reply(r, status);
 }
 
-static sdb_status submit(struct s3api_request *r)
+/* For a request that has had to wait for its body. */
+static void submit(struct s3api_request *r)
 {
-    sdb_server *server = r->service->server;
-    bool is_revoked;
+    sdb_status status;
 
-    sdb__reads_try(server, r);
-    is_revoked = r->credential.token_id && !sdb__auth_knows(server, r->credential.token_id);
-    if (sdb__reads_postpone(server, submit_again, r)) return SDB_OK;
-    if (is_revoked) return S3_DENY(r, "the access key was revoked during the request");
-    if (r->operation->flags & S3_BATCHED) {
-        r->write = (struct server_write){.run = attempt_in_batch, .done = reply, .context = r};
-        sdb__write_submit(server, &r->write);
-        return SDB_OK;
-    }
-    r->job = (struct job){.run = run_job, .done = after_job, .context = r};
-    return sdb__job_submit(server, &r->job);
+    r->wait = (struct durable_wait){.done = after_key_check, .context = r};
+    status = sdb__auth_confirm(r->service->server, r->credential, &r->wait);
+    if (status != AUTH_PENDING) after_key_check(r, status);
 }
 
 /* ---- the body ----------------------------------------------------------------------------- */
@@ -151,8 +148,8 @@ static void after_upload(void *request, sdb_status status, sdb_object_writer *wr
     r->writer = writer;
     if (status == SDB_OK) status = sdb_object_writer_finish(writer, md5);
     if (status == SDB_OK) status = sdb__s3api_payload_verify(r, md5);
-    if (status == SDB_OK) status = submit(r);
-    if (status != SDB_OK) reply(r, status);
+    if (status == SDB_OK) submit(r);
+    else reply(r, status);
 }
 
 static sdb_status start_upload(struct s3api_request *r)
@@ -178,58 +175,50 @@ static void after_body(struct http_request *http, sdb_status status)
 {
     struct s3api_request *r = http->user;
 
-    if (r->form_admission.is_waiting) {
+    if (read_is_running(&r->read)) {
         r->form_admission.has_ended = true;
         r->form_admission.end_status = status;
         return;
     }
     if (status != SDB_OK) status = S3_FAIL(r, 400, "IncompleteBody", "the body did not arrive");
     else if (r->form) status = sdb__s3api_form_end(r);
-    if (status == SDB_OK && r->upload) sdb__upload_finish(r->upload);
-    else if (status == SDB_OK) status = submit(r);
     if (status != SDB_OK) reply(r, status);
+    else if (r->upload) sdb__upload_finish(r->upload);
+    else submit(r);
 }
 
-static void resume_form(void *request);
-
-/* The upload of a form starts after its fields have been admitted. */
-static sdb_status try_form_admission(struct s3api_request *r)
+static sdb_status admit_form(void *request)
 {
-    sdb_status status;
-
-    sdb__reads_try(r->service->server, r);
-    status = run_in_snapshot(r, sdb__s3api_admit_form);
-    if (sdb__reads_are_void()) status = SDB_BUSY;
-    r->form_admission.is_waiting = sdb__reads_postpone(r->service->server, resume_form, r);
-    if (!r->form_admission.is_waiting) return status == SDB_OK ? start_upload(r) : status;
-    r->http_status = 0;
-    r->error_code = NULL;
-    sdb__http_pause_body(r->http, true);
-    return SDB_OK;
+    return run_in_snapshot(request, sdb__s3api_admit_form);
 }
 
+static void resume_form(void *request, sdb_status status);
+
+/* The upload of a form starts after a reader has admitted its fields. */
 static sdb_status consume_body(struct s3api_request *r, sdb_slice input)
 {
-    while (input.size && !r->form_admission.is_waiting) {
+    while (input.size && !read_is_running(&r->read)) {
         sdb_slice data;
 
         TRY(r->form ? sdb__s3api_form_next(r, &input, &data)
                     : sdb__s3api_payload_next(r, &input, &data));
         if (data.size) sdb__upload_write(r->upload, data.data, data.size);
-        if (r->form && r->form->filename && !r->upload) TRY(try_form_admission(r));
+        if (!r->form || !r->form->filename || r->upload) continue;
+        sdb__http_pause_body(r->http, true);
+        r->read = (struct server_read){.run = admit_form, .done = resume_form, .context = r};
+        sdb__read_submit(r->service->server, &r->read);
     }
     if (input.size) sdb__write_bytes(&r->form_admission.content, input.data, input.size);
     return SDB_OK;
 }
 
-static void resume_form(void *request)
+static void resume_form(void *request, sdb_status status)
 {
     struct s3api_request *r = request;
     const struct buffer *content = &r->form_admission.content.buffer;
-    sdb_status status = try_form_admission(r);
 
-    if (r->form_admission.is_waiting) return;
-    if (r->form_admission.content.failed) status = SDB_NOMEM;
+    status = sdb__s3api_check_rate(r, status);
+    if (status == SDB_OK) status = r->form_admission.content.failed ? SDB_NOMEM : start_upload(r);
     sdb__http_pause_body(r->http, false);
     if (status == SDB_OK) status = consume_body(r, (sdb_slice){content->data, content->size});
     if (status != SDB_OK) reply(r, status);
@@ -246,64 +235,64 @@ static void on_piece(struct http_request *http, const uint8_t *bytes, size_t siz
     if (status != SDB_OK) reply(r, status);
 }
 
-/* After SDB_OK the request may be finished already. */
-static sdb_status receive_body(struct s3api_request *r)
+static void receive_body(struct s3api_request *r)
 {
-    if (takes_document(r)) {
-        sdb__http_read_body(r->http, XML_MAX_BYTES, after_body);
-        return SDB_OK;
-    }
-    if (r->operation->flags & S3_UPLOAD) TRY(start_upload(r));
-    else if (!r->form) return submit(r);
-    sdb__http_stream_body(r->http, INT64_MAX, on_piece, after_body);
-    return SDB_OK;
+    const bool is_upload = r->operation->flags & S3_UPLOAD;
+    const sdb_status status = is_upload ? start_upload(r) : SDB_OK;
+
+    if (status != SDB_OK) reply(r, status);
+    else if (takes_document(r)) sdb__http_read_body(r->http, XML_MAX_BYTES, after_body);
+    else if (is_upload || r->form) sdb__http_stream_body(r->http, INT64_MAX, on_piece, after_body);
+    else after_key_check(r, SDB_OK); /* its admission has just read the key */
 }
 
 /* ---- admission ---------------------------------------------------------------------------- */
 
+/* SDB_END: it is a write, and this server does not lead. */
 static sdb_status prepare(struct s3api_request *r)
 {
-    const sdb_server *server = r->service->server;
-
     TRY(sdb__s3api_admit(r));
     if (!r->operation) return SDB_OK;
-    if (r->is_write && !sdb__server_is_leader(server))
-        return sdb__server_forwards(server) ? SDB_END : sdb__server_refuse_write(server);
+    if (r->is_write && !sdb__server_is_leader(r->service->server)) return SDB_END;
     if (takes_document(r) || r->operation->flags & S3_UPLOAD) TRY(sdb__s3api_payload_init(r));
     return r->operation->prepare ? r->operation->prepare(r) : SDB_OK;
 }
 
-/* The void attempt has left its traces in the request, so a new one takes its place. */
-static void dispatch_anew(void *request)
+static sdb_status admit_on_reader(void *request)
 {
-    struct s3api_request *old = request, *r = sdb__s3api_request_new(old->service, old->http);
+    return run_in_snapshot(request, prepare);
+}
 
-    if (!r) {
-        reply(old, SDB_NOMEM);
-        return;
-    }
-    r->client = old->client;
-    r->is_client_secure = old->is_client_secure;
-    r->has_cors_headers = old->has_cors_headers;
-    r->has_passed_rate = old->has_passed_rate;
-    sdb__s3api_request_free(old);
-    sdb__s3api_dispatch(r);
+static void after_admission(void *request, sdb_status status)
+{
+    struct s3api_request *r = request;
+    const sdb_server *server = r->service->server;
+
+    r->service->admissions--;
+    for (size_t i = 0; i < r->cors_count; i++)
+        (void)sdb__http_add_header(r->http, r->cors[i].name, r->cors[i].value);
+    status = sdb__s3api_check_rate(r, status);
+    if (status == SDB_OK && r->operation && r->operation->run) receive_body(r);
+    else if (status != SDB_END) reply(r, status);
+    else if (sdb__server_forwards(server)) sdb__s3api_forward(r);
+    else reply(r, sdb__server_refuse_write(server));
 }
 
 static void after_barrier(void *request, sdb_status status)
 {
     struct s3api_request *r = request;
 
-    sdb__reads_try(r->service->server, r->http);
-    if (status == SDB_OK) status = run_in_snapshot(r, prepare);
-    if (sdb__reads_are_void()) status = SDB_BUSY;
-    if (sdb__reads_postpone(r->service->server, dispatch_anew, r)) return;
-    if (status == SDB_OK && r->operation && r->operation->run) {
-        status = receive_body(r);
-        if (status == SDB_OK) return;
+    /* There are two listeners, and a request may outlast its connection. */
+    if (status == SDB_OK && r->service->admissions >= 2 * r->service->server->max_connections)
+        status = S3_FAIL(r, 503, "SlowDown", "too many requests are waiting (max_connections)");
+    if (status != SDB_OK) {
+        reply(r, status);
+        return;
     }
-    if (status == SDB_END) sdb__s3api_forward(r);
-    else reply(r, status);
+    r->service->admissions++;
+    sdb__s3api_check_host(r);
+    r->read = (struct server_read){.run = admit_on_reader, .done = after_admission, .context = r};
+    sdb__read_submit(r->service->server, &r->read);
 }
 
 void sdb__s3api_dispatch(struct s3api_request *r)

@@ -68,27 +68,27 @@ static void write_endpoint(struct api_request *request, struct text_writer *out)
                       host, strrchr(address, ':'));
 }
 
-static void get_credentials(struct api_request *request)
+static sdb_status write_credentials(struct api_request *request, sdb_txn *txn,
+                                    struct text_writer *out)
 {
     const struct s3_service *service = request->state;
-    struct text_writer out = {.allocator = request->server->allocator};
     char id[SDB_TOKEN_ID_TEXT], secret[SIGV4_HEX_SIZE] = "authentication-is-off";
     struct credential credential;
-    sdb_status status = SDB_OK;
 
+    (void)txn;
     (void)snprintf(id, sizeof id, "%016" PRIx64, request->credential.token_id);
-    if (request->server->requires_auth)
-        status = sdb__s3api_load_key(service, id, &credential, secret);
-    if (status != SDB_OK) {
-        sdb__api_fail(request, status);
-        return;
-    }
-    write_text(&out, "{\"endpoint\":");
-    write_endpoint(request, &out);
-    sdb__write_format(&out, ",\"region\":\"%s\",\"access_key_id\":\"%s\","
-                            "\"secret_access_key\":\"%s\"}", service->region, id, secret);
+    if (request->server->requires_auth) TRY(sdb__s3api_load_key(service, id, &credential, secret));
+    write_text(out, "{\"endpoint\":");
+    write_endpoint(request, out);
+    sdb__write_format(out, ",\"region\":\"%s\",\"access_key_id\":\"%s\","
+                           "\"secret_access_key\":\"%s\"}\n", service->region, id, secret);
+    return SDB_OK;
+}
+
+static void get_credentials(struct api_request *request)
+{
     (void)sdb__http_add_header(request->http, "Cache-Control", "no-store");
-    sdb__api_reply(request, 200, &out);
+    sdb__api_read(request, write_credentials);
 }
 
 static void register_metrics(struct s3_service *s)
