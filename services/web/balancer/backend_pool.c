@@ -196,7 +196,7 @@ static sdb_status replace_spec(struct backend_pool *pool, sdb_slice json)
     pool->spec = spec;
     pool->version++;
     pool->catalog_index = 0;
-    if (spec.service) sdb__poller_run(&pool->balancer->catalog, NULL);
+    if (spec.service) sdb__refresher_run(&pool->balancer->catalog, NULL);
     else pool->discovered.count = 0;
     return SDB_OK;
 }

@@ -18,12 +18,12 @@ extern const struct service sdb__service_balancer;
 struct balancer;
 struct backend;
 struct backend_pool;
-struct poller;
+struct refresher;
 
 /* For services that come later in the service list, from their `start` to their `free`. */
 struct balancer *sdb__balancer_of(const sdb_server *server);
-/* For a poller of definitions that use pools: it then applies none ahead of their pools. */
-void sdb__balancer_add_dependent(struct balancer *balancer, struct poller *poller);
+/* For a refresher of definitions that use pools: it then applies none ahead of their pools. */
+void sdb__balancer_add_dependent(struct balancer *balancer, struct refresher *refresher);
 
 /* Lets the clients of a new listener use HTTP/2, unless the setting balancer.http2 is off. */
 void sdb__balancer_offer_http2(const struct balancer *balancer, struct http_server *listener);

@@ -26,7 +26,7 @@ struct balancer {
     struct text_writer default_pool, default_listener; /* JSON; constant after the start */
     pool_delete_check *delete_check;                   /* optional; constant after the start */
     struct stored_watch watch;
-    struct poller catalog;
+    struct refresher catalog;
     struct catalog_query *queries; /* of its running poll */
     bool lacks_queries, has_catalog_failed;
     struct net_link pools, frontends;
@@ -130,7 +130,7 @@ sdb_status sdb__backend_specs_add(const sdb_allocator *allocator, struct backend
 /* ---- pool_discovery.c --------------------------------------------------------------------- */
 
 /* Of balancer->catalog. Its context is the balancer. */
-extern const struct poller_type sdb__catalog_poller;
+extern const struct refresher_type sdb__catalog_refresher;
 
 /* ---- backend_health.c --------------------------------------------------------------------- */
 

@@ -38,7 +38,7 @@ static void refresh_for(struct api_request *request, void (*done)(void *request,
     struct balancer *balancer = request->state;
 
     request->wait = (struct durable_wait){.done = done, .context = request};
-    sdb__poller_run(&balancer->watch.poller, &request->wait);
+    sdb__refresher_run(&balancer->watch.refresher, &request->wait);
 }
 
 static void send_status(void *context, sdb_status status)
@@ -244,7 +244,7 @@ static sdb_status apply_change(struct api_job *job)
 /* On the loop's thread. The client's next request must see its change. */
 static void load_change(struct api_job *job, struct durable_wait *wait)
 {
-    sdb__poller_run(&((struct balancer *)job->request->state)->watch.poller, wait);
+    sdb__refresher_run(&((struct balancer *)job->request->state)->watch.refresher, wait);
 }
 
 static sdb_status run_change(struct api_job *job)

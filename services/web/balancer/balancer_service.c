@@ -34,10 +34,10 @@ struct balancer *sdb__balancer_of(const sdb_server *server)
     return NULL;
 }
 
-void sdb__balancer_add_dependent(struct balancer *balancer, struct poller *poller)
+void sdb__balancer_add_dependent(struct balancer *balancer, struct refresher *refresher)
 {
-    poller->before = &balancer->watch.poller;
-    poller->after = &balancer->catalog;
+    refresher->before = &balancer->watch.refresher;
+    refresher->after = &balancer->catalog;
 }
 
 void sdb__balancer_set_delete_check(struct balancer *balancer, pool_delete_check *check)
@@ -218,7 +218,7 @@ static sdb_status start_balancer(sdb_server *server, void **out_state)
         .server = server, .checker = {server, .max_running = MAX_RUNNING_PROBES},
         .default_pool.allocator = server->allocator,
         .default_listener.allocator = server->allocator};
-    sdb__poller_start(server, &balancer->catalog, &sdb__catalog_poller, balancer);
+    sdb__refresher_start(server, &balancer->catalog, &sdb__catalog_refresher, balancer);
     link_init(&balancer->pools);
     link_init(&balancer->frontends);
     sdb__loop_random(server->loop, &balancer->random, sizeof balancer->random);
@@ -237,7 +237,7 @@ static sdb_status start_listening(void *state)
     const struct frontend *frontend;
 
     sdb__stored_watch_start(balancer->server, &balancer->watch, BALANCER_KEYSPACE, load_all, state);
-    balancer->watch.poller.after = &balancer->catalog;
+    balancer->watch.refresher.after = &balancer->catalog;
     if (!balancer->default_listener.buffer.size) return SDB_OK;
     if (!balancer->generation) TRY(load_all(balancer, &(struct stored_copy){0}));
     frontend = sdb__frontend_find(balancer, DEFAULT_NAME);
@@ -264,7 +264,7 @@ static void stop_balancer(void *state)
 
     balancer->is_stopped = true;
     sdb__stored_watch_stop(&balancer->watch);
-    sdb__poller_stop(&balancer->catalog);
+    sdb__refresher_stop(&balancer->catalog);
     while (!link_is_alone(&balancer->frontends))
         sdb__frontend_free(NET_CONTAINER(balancer->frontends.next, struct frontend, link));
     undefine_old_pools(balancer);

@@ -245,25 +245,25 @@ static uint64_t load_copy(void *context, sdb_status status)
     return NET_SECOND;
 }
 
-static void on_wakeup(void *poller)
+static void on_wakeup(void *refresher)
 {
-    sdb__poller_run(poller, NULL);
+    sdb__refresher_run(refresher, NULL);
 }
 
 void sdb__stored_watch_start(sdb_server *server, struct stored_watch *watch, const char *keyspace,
                              stored_load_fn *load, void *context)
 {
-    static const struct poller_type type = {.read = copy_if_changed, .apply = load_copy};
+    static const struct refresher_type type = {.read = copy_if_changed, .apply = load_copy};
 
     *watch = (struct stored_watch){
         .server = server, .keyspace = keyspace, .load = load, .context = context};
-    sdb__poller_start(server, &watch->poller, &type, watch);
-    sdb__wakeup_start(server, &watch->wakeup, keyspace, on_wakeup, &watch->poller);
-    sdb__poller_run_here(&watch->poller);
+    sdb__refresher_start(server, &watch->refresher, &type, watch);
+    sdb__wakeup_start(server, &watch->wakeup, keyspace, on_wakeup, &watch->refresher);
+    sdb__refresher_run_here(&watch->refresher);
 }
 
 void sdb__stored_watch_stop(struct stored_watch *watch)
 {
     sdb__wakeup_stop(&watch->wakeup);
-    sdb__poller_stop(&watch->poller);
+    sdb__refresher_stop(&watch->refresher);
 }

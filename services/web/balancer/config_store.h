@@ -12,7 +12,7 @@
 #define SDB_SERVICES_WEB_BALANCER_CONFIG_STORE_H
 
 #include "services/core/wakeup.h"
-#include "services/web/balancer/poller.h"
+#include "services/web/balancer/refresher.h"
 
 enum { STORED_NAME_MAX = 64, STORED_KIND_MAX = 30 };
 
@@ -63,7 +63,7 @@ typedef sdb_status stored_load_fn(void *context, const struct stored_copy *copy)
 
 /* The memory must last until service.free. */
 struct stored_watch {
-    struct poller poller; /* run it to look for a change now; the other fields are private */
+    struct refresher refresher; /* run it to look for a change now; the other fields are private */
     sdb_server *server;
     const char *keyspace;
     stored_load_fn *load;

@@ -135,4 +135,4 @@ static uint64_t apply_catalog(void *context, sdb_status status)
     return NET_SECOND;
 }
 
-const struct poller_type sdb__catalog_poller = {prepare_queries, read_catalog, apply_catalog};
+const struct refresher_type sdb__catalog_refresher = {prepare_queries, read_catalog, apply_catalog};

@@ -45,12 +45,12 @@ static sdb_status run_write(struct api_job *job, sdb_status (*fn)(struct api_job
 /* These two delay a reply until this node has applied the change. */
 static void await_routes(struct api_job *job, struct durable_wait *wait)
 {
-    sdb__poller_run(&((struct gateway *)job->request->state)->route_watch.poller, wait);
+    sdb__refresher_run(&((struct gateway *)job->request->state)->route_watch.refresher, wait);
 }
 
 static void await_purges(struct api_job *job, struct durable_wait *wait)
 {
-    sdb__poller_run(&((struct gateway *)job->request->state)->purge_watch.poller, wait);
+    sdb__refresher_run(&((struct gateway *)job->request->state)->purge_watch.refresher, wait);
 }
 
 static sdb_status change_route(struct api_job *job, sdb_status (*fn)(struct api_job *job))

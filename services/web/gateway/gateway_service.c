@@ -226,7 +226,7 @@ static sdb_status open_listener(struct gateway *gateway)
     sdb__balancer_offer_http2(gateway->balancer, gateway->http);
     sdb__server_listening(server, "gateway", sdb__http_server_address(gateway->http));
     sdb__stored_watch_start(server, &gateway->route_watch, GATEWAY_ROUTES, load_routes, gateway);
-    sdb__balancer_add_dependent(gateway->balancer, &gateway->route_watch.poller);
+    sdb__balancer_add_dependent(gateway->balancer, &gateway->route_watch.refresher);
     sdb__stored_watch_start(server, &gateway->purge_watch, GATEWAY_PURGES, sdb__gateway_purge_load,
                             gateway);
     return SDB_OK;

@@ -1,29 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* poller.h: keeps state on the loop in step with the database, by a read that is repeated. */
-#ifndef SDB_SERVICES_WEB_BALANCER_POLLER_H
-#define SDB_SERVICES_WEB_BALANCER_POLLER_H
+/* refresher.h: keeps state on the loop in step with the database, by a read that is repeated. */
+#ifndef SDB_SERVICES_WEB_BALANCER_REFRESHER_H
+#define SDB_SERVICES_WEB_BALANCER_REFRESHER_H
 
 #include "services/core/durable.h"
 #include "services/core/reads.h"
 
 /* The steps of a poll. Polls do not overlap. */
-struct poller_type {
+struct refresher_type {
     void (*prepare)(void *context);    /* optional; on the loop */
     sdb_status (*read)(void *context); /* on a reader; SDB_END if nothing has changed */
     /*
-     * On the loop, with that result, or with SDB_CANCELLED if the poller has stopped. Returns the
+     * On the loop, with that result, or with SDB_CANCELLED if the refresher has stopped. Returns the
      * nanoseconds until the next poll, or NET_FOREVER.
      */
     uint64_t (*apply)(void *context, sdb_status status);
 };
 
-/* A zeroed poller is stopped. The memory must last until service.free. */
-struct poller {
-    struct poller *before; /* optional; polled between reading a change and applying it */
-    struct poller *after;  /* optional; a wait also covers a later poll of this one */
+/* A zeroed refresher is stopped. The memory must last until service.free. */
+struct refresher {
+    struct refresher *before; /* optional; polled between reading a change and applying it */
+    struct refresher *after;  /* optional; a wait also covers a later poll of this one */
 
     sdb_server *server; /* private from here on */
-    const struct poller_type *type;
+    const struct refresher_type *type;
     void *context;
     bool is_started;
     enum read_state state;             /* of the whole poll */
@@ -33,15 +33,15 @@ struct poller {
     struct net_timer timer;
 };
 
-void sdb__poller_start(sdb_server *server, struct poller *poller, const struct poller_type *type,
+void sdb__refresher_start(sdb_server *server, struct refresher *refresher, const struct refresher_type *type,
                        void *context);
 /* For service.start and service.listening, which may read: polls on this thread. */
-void sdb__poller_run_here(struct poller *poller);
+void sdb__refresher_run_here(struct refresher *refresher);
 /*
  * Makes a poll begin, now or after the running one. `wait` is optional. It gets SDB_OK after that
- * poll, whatever its outcome, or at once if the poller is stopped.
+ * poll, whatever its outcome, or at once if the refresher is stopped.
  */
-void sdb__poller_run(struct poller *poller, struct durable_wait *wait);
-void sdb__poller_stop(struct poller *poller);
+void sdb__refresher_run(struct refresher *refresher, struct durable_wait *wait);
+void sdb__refresher_stop(struct refresher *refresher);
 
 #endif
