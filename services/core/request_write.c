@@ -105,6 +105,16 @@ sdb_status sdb__idempotency_replay(struct write_attempt *attempt, sdb_txn *txn)
     return status;
 }
 
+bool sdb__idempotency_is_repeated(const struct api_request *request)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+    struct write_attempt attempt = {.request = request, .out = &out, .http_status = &(int){0}};
+    const sdb_status status = sdb__idempotency_replay(&attempt, NULL);
+
+    writer_done(&out);
+    return status != SDB_OK || attempt.is_replayed;
+}
+
 static sdb_status store_reply(const struct write_attempt *attempt, sdb_txn *txn)
 {
     const sdb_server *server = attempt->request->server;

@@ -33,6 +33,8 @@ sdb_status sdb__idempotency_prepare(const struct api_request *request);
  * for a different request. With a NULL transaction it uses one of its own.
  */
 sdb_status sdb__idempotency_replay(struct write_attempt *attempt, sdb_txn *txn);
+/* On a reader. True if the request's Idempotency-Key already determines its reply or its error. */
+bool sdb__idempotency_is_repeated(const struct api_request *request);
 
 /* Empties the reply. Unless the request has committed, checks its fences and calls `run`. */
 sdb_status sdb__api_attempt(struct write_attempt *attempt, sdb_txn *txn);
