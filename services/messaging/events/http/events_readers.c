@@ -16,17 +16,18 @@
 
 #define EVENT_STREAM "text/event-stream"
 
-enum { MAX_WAIT_MS = 300000, HEARTBEAT_MS = 15000, MAX_SKIPPED = 100000 };
+enum { MAX_WAIT_MS = 300000, HEARTBEAT_MS = 15000, HEARTBEAT_RETRY_MS = 50, MAX_SKIPPED = 100000 };
 
 struct http_reader {
-    struct net_link link; /* in service->waiting; otherwise a page is in progress */
+    struct net_link link; /* in service->waiting; otherwise a page or a check is in progress */
+    struct http_reader *next_checked;
     struct api_request *request;
     struct events_service *service;
     struct job job;
     struct net_timer timer; /* the end of a long poll, or the next heartbeat */
     bool is_sse, has_begun, is_blocked, must_end, is_revoked;
 
-    /* The worker uses these. */
+    /* The worker and the check use these. */
     sdb_event_query query;
     char type[SDB_EVENTS_NAME_MAX + 1];
     uint64_t limit, count, head, log_head;
@@ -185,16 +186,15 @@ static void after_sync(void *context, sdb_status status)
     struct events_service *service = reader->service;
 
     if (status == SDB_OK && reader->is_sse && !reader->is_revoked) send_events(reader);
-    if (status != SDB_OK || reader->must_end || service->is_ending ||
+    if (status != SDB_OK || reader->must_end || !service->poller.is_enabled ||
         (reader->count && !reader->is_sse) || sdb__http_has_hung_up(reader->request->http)) {
         finish(reader, status);
     } else if (reader->has_more && !reader->is_blocked) {
         read_next_page(reader);
     } else {
         link_append(&service->waiting, &reader->link);
-        if (reader->log_head >= service->seen_head) return;
-        service->seen_head = reader->log_head; /* it has missed a wake-up */
-        sdb__events_look_soon(service);
+        if (reader->log_head < service->seen_head) sdb__events_look_soon(service); /* it is late */
+        else sdb__events_watch_log(service);
     }
 }
 
@@ -217,14 +217,16 @@ static void after_page(void *context)
 static void on_timer(void *context)
 {
     struct http_reader *reader = context;
+    const bool is_waiting = !link_is_alone(&reader->link);
 
     if (!reader->is_sse) {
         end_soon(reader);
         return;
     }
-    if (!link_is_alone(&reader->link) && !reader->is_blocked)
+    if (is_waiting && !reader->is_blocked)
         reader->is_blocked = !sdb__http_write(reader->request->http, ":\n\n", 3);
-    sdb__timer_start(reader->service->server->loop, &reader->timer, HEARTBEAT_MS * NET_MS);
+    sdb__timer_start(reader->service->server->loop, &reader->timer,
+                     (is_waiting ? HEARTBEAT_MS : HEARTBEAT_RETRY_MS) * NET_MS);
 }
 
 static void on_http_event(struct http_request *http, enum http_event event)
@@ -316,18 +318,40 @@ void sdb__events_handle_read(struct api_request *request)
     sdb__http_watch(request->http, on_http_event);
 }
 
-sdb_status sdb__events_wake_readers(struct events_service *service, const struct event_store *store)
+struct http_reader *sdb__events_take_readers(struct events_service *service)
 {
-    for (struct net_link *link = service->waiting.next, *next; link != &service->waiting;
-         link = next) {
-        struct http_reader *reader = NET_CONTAINER(link, struct http_reader, link);
-        uint64_t head;
+    struct http_reader *first = NULL;
 
-        next = link->next;
-        TRY(sdb__events_head(store, reader->query.stream, &head));
-        if (head > reader->query.after && !reader->is_blocked) read_next_page(reader);
+    for (struct net_link *link = service->waiting.previous, *previous; link != &service->waiting;
+         link = previous) {
+        struct http_reader *reader = NET_CONTAINER(link, struct http_reader, link);
+
+        previous = link->previous;
+        if (reader->is_blocked) continue;
+        link_remove(link);
+        reader->next_checked = first;
+        first = reader;
+    }
+    return first;
+}
+
+sdb_status sdb__events_check_readers(struct http_reader *first, const struct event_store *store)
+{
+    for (struct http_reader *reader = first; reader; reader = reader->next_checked) {
+        TRY(sdb__events_head(store, reader->query.stream, &reader->head));
+        reader->has_more = reader->head > reader->query.after;
     }
     return SDB_OK;
+}
+
+void sdb__events_resume_readers(struct http_reader *first)
+{
+    for (struct http_reader *reader = first, *next; reader; reader = next) {
+        next = reader->next_checked;
+        if (reader->must_end || !reader->service->poller.is_enabled) finish(reader, SDB_OK);
+        else if (reader->has_more) read_next_page(reader);
+        else link_append(&reader->service->waiting, &reader->link);
+    }
 }
 
 void sdb__events_end_readers(struct events_service *service)

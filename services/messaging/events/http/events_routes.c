@@ -3,11 +3,10 @@
  * events_routes.c: the routes under /v1/events.
  *
  * An append runs in the write batch. If its stream has an inline projection, it moves to a worker,
- * because the event loop must not run a client's SQL.
+ * because a client's SQL must not hold up the other writes.
  */
 #include <inttypes.h>
 
-#include "engine/pager/held_reads.h"
 #include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
@@ -69,7 +68,7 @@ static sdb_status append(const struct api_request *request, const struct event_s
         status = store ? sdb__events_append(store, &batch, EVENTS_SEQUENCE_NOW, &result)
                        : sdb__projections_append(sql, &batch, EVENTS_SEQUENCE_NOW, &result);
     sdb__arena_done(&arena);
-    if (status == SDB_CONSTRAINT && !sdb__in_dry_run()) metric_add(&service->rejected_appends, 1);
+    if (status == SDB_CONSTRAINT) metric_add(&service->rejected_appends, 1);
     TRY(status);
     write_text(out, "{\"version\":");
     sdb__write_int(out, (int64_t)result.version);
@@ -86,8 +85,6 @@ static sdb_status check_not_inline(struct event_store *store, void *context)
     bool has_inline;
 
     TRY(sdb__events_has_inline(store, events_captured_name(request), &has_inline));
-    if (has_inline && !sdb__in_dry_run())
-        ((struct events_service *)request->state)->has_seen_inline = true;
     return has_inline ? SDB_END : SDB_OK;
 }
 
@@ -106,16 +103,35 @@ static void after_append(struct api_request *request)
     sdb__events_look_soon(request->state);
 }
 
+static void append_on_worker(struct api_request *request)
+{
+    ((struct events_service *)request->state)->has_seen_inline = true;
+    sdb__api_job_handle(request);
+}
+
+static sdb_status look_for_inline(void *context)
+{
+    struct api_request *request = context;
+
+    return sdb__events_reading(request->server->db, NULL, check_not_inline, request);
+}
+
+/* After a failed look, the write finds out for itself. */
+static void submit_append(void *request, sdb_status status)
+{
+    if (status == SDB_END) append_on_worker(request);
+    else sdb__api_write_or_decline(request, append_in_batch, after_append, append_on_worker);
+}
+
 static void handle_append(struct api_request *request)
 {
     const struct events_service *service = request->state;
 
     /* Looking first saves an inline append the wait for a batch that would decline it. */
-    if (service->has_seen_inline &&
-        sdb__events_reading(request->server->db, NULL, check_not_inline, request) == SDB_END)
-        sdb__api_job_handle(request);
-    else
-        sdb__api_write_or_decline(request, append_in_batch, after_append, sdb__api_job_handle);
+    request->read =
+        (struct server_read){.run = look_for_inline, .done = submit_append, .context = request};
+    if (service->has_seen_inline) sdb__read_submit(request->server, &request->read);
+    else submit_append(request, SDB_OK);
 }
 
 static sdb_status append_inline(struct api_job *job)

@@ -8,28 +8,24 @@
 #include "services/messaging/events/http/events_service.h"
 
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/settings.h"
 #include "services/core/sql_pool.h"
 
 enum {
     GATHER_MS = 2,        /* commits within this time share one look */
-    FOLLOWER_POLL_MS = 20, /* replicated commits send no signal */
-    ERROR_PAUSE_MS = 500
+    FOLLOWER_POLL_MS = 20 /* replicated commits send no signal */
 };
-
-static void look_within(struct events_service *service, uint64_t delay_ms)
-{
-    struct net_loop *loop = service->server->loop;
-    const uint64_t deadline_ns = sdb__loop_now_ns(loop) + delay_ms * NET_MS;
-
-    if (!service->is_ending && (!service->timer.active || service->timer.deadline_ns > deadline_ns))
-        sdb__timer_start(loop, &service->timer, delay_ms * NET_MS);
-}
 
 void sdb__events_look_soon(struct events_service *service)
 {
-    look_within(service, GATHER_MS);
+    service->must_check = true;
+    sdb__poller_wake_in(&service->poller, GATHER_MS);
+}
+
+void sdb__events_watch_log(struct events_service *service)
+{
+    if (service->is_leader) sdb__poller_wake_in(&service->poller, SIGNAL_POLL_MS);
+    else if (service->readers.value) sdb__poller_wake_in(&service->poller, FOLLOWER_POLL_MS);
 }
 
 static void on_commit(void *service)
@@ -83,42 +79,62 @@ static void after_step(void *context)
 
     service->is_stepping = false;
     if (service->step_status != SDB_OK)
-        service->next_step_ns = sdb__loop_now_ns(service->server->loop) + ERROR_PAUSE_MS * NET_MS;
-    look_within(service, 0);
+        service->next_step_ns =
+            sdb__loop_now_ns(service->server->loop) + POLLER_ERROR_PAUSE_MS * NET_MS;
+    sdb__poller_wake(&service->poller);
 }
 
+/* ---- watching the log --------------------------------------------------------------------- */
+
+/* A round takes the waiting readers only after a sign of new events, so an idle one is cheap. */
+static void prepare_look(void *context)
+{
+    struct events_service *service = context;
+
+    service->checked = service->must_check ? sdb__events_take_readers(service) : NULL;
+    service->must_check = false;
+    service->may_step = service->is_leader && !service->is_stepping &&
+                        sdb__loop_now_ns(service->server->loop) >= service->next_step_ns;
+}
+
+/* Returns SDB_END unless a projection is to be advanced. */
 static sdb_status find_work(struct event_store *store, void *context)
 {
     struct events_service *service = context;
-    uint64_t head;
 
-    TRY(sdb__events_head(store, NULL, &head));
-    if (head != service->seen_head) TRY(sdb__events_wake_readers(service, store));
-    service->seen_head = head;
-    if (!service->is_leader || service->is_stepping ||
-        sdb__loop_now_ns(service->server->loop) < service->next_step_ns)
-        return SDB_OK;
-    TRY(sdb__projection_next_due(store, head, &service->stepped));
-    service->is_stepping = true;
-    sdb__job_continue(service->server, &service->step);
-    return SDB_OK;
+    TRY(sdb__events_head(store, NULL, &service->head));
+    TRY(sdb__events_check_readers(service->checked, store));
+    return service->may_step ? sdb__projection_next_due(store, service->head, &service->stepped)
+                             : SDB_END;
 }
 
-static void on_timer(void *context)
+static sdb_status look_at_log(void *context)
 {
     struct events_service *service = context;
-    const bool follows = !service->is_leader && service->readers.value;
-    sdb_status status;
 
-    sdb__reads_try(service->server, service);
-    status = sdb__events_reading(service->server->db, NULL, find_work, service);
-    if (sdb__reads_postpone_timer(service->server, &service->timer)) return;
-    if (status >= SDB_OK) {
-        look_within(service, follows ? FOLLOWER_POLL_MS : SIGNAL_POLL_MS);
-        return;
+    return sdb__events_reading(service->server->db, NULL, find_work, service);
+}
+
+static void after_look(void *context, sdb_status status)
+{
+    struct events_service *service = context;
+
+    if (status < SDB_OK) {
+        service->must_check = true;
+        sdb__poller_fail(&service->poller, status, "cannot read events");
+    } else {
+        /* The readers in the list are those that this round has not checked. */
+        if (service->head != service->seen_head && !link_is_alone(&service->waiting))
+            sdb__events_look_soon(service);
+        service->seen_head = service->head;
+        sdb__poller_finish(&service->poller, POLLER_NEVER);
     }
-    SERVER_LOG(service->server, LEVEL_WARN, "cannot read events", LOG_TEXT("error", sdb_errmsg()));
-    look_within(service, ERROR_PAUSE_MS);
+    if (status == SDB_OK && service->is_leader && service->poller.is_enabled) {
+        service->is_stepping = true;
+        sdb__job_continue(service->server, &service->step);
+    }
+    sdb__events_resume_readers(service->checked);
+    sdb__events_watch_log(service);
 }
 
 /* ---- the service -------------------------------------------------------------------------- */
@@ -156,16 +172,15 @@ static void write_metrics(void *state, struct text_writer *out)
 static void set_leader(void *state, bool is_leader)
 {
     ((struct events_service *)state)->is_leader = is_leader;
+    sdb__events_look_soon(state);
 }
 
 static void drain_service(void *state)
 {
     struct events_service *service = state;
 
-    if (service->is_ending) return;
-    service->is_ending = true;
     sdb__wakeup_stop(&service->wakeup);
-    sdb__timer_stop(service->server->loop, &service->timer);
+    sdb__poller_enable(&service->poller, false);
     sdb__events_end_readers(service);
 }
 
@@ -183,7 +198,7 @@ static sdb_status start_service(sdb_server *server, void **out_state)
 
     if (!service) return SDB_NOMEM;
     *service = (struct events_service){
-        server, .timer = {.run = on_timer, .context = service},
+        server, .poller = {server, prepare_look, look_at_log, after_look, .context = service},
         .step = {.run = run_step, .done = after_step, .context = service}};
     link_init(&service->waiting);
     (void)pthread_mutex_init(&service->inline_lock, NULL);
@@ -193,12 +208,12 @@ static sdb_status start_service(sdb_server *server, void **out_state)
                          "sdb_events_rejected_appends_total",
                          "HTTP appends with a wrong version, a reused id or a failed constraint.");
     sdb__wakeup_start(server, &service->wakeup, EVENTS_KEYSPACE, on_commit, service);
-    sdb__events_look_soon(service);
+    sdb__poller_enable(&service->poller, true);
     *out_state = service;
     return SDB_OK;
 }
 
 const struct service sdb__service_events = {
     .name = "events", .routes = sdb__events_routes, .accepts_fences = true, .start = start_service,
-    .metrics = write_metrics, .leadership = set_leader, .drain = drain_service,
+    .stored_metrics = write_metrics, .leadership = set_leader, .drain = drain_service,
     .stop = drain_service, .free = free_service};

@@ -11,26 +11,30 @@
 #include "services/core/metrics.h"
 #include "services/core/wakeup.h"
 #include "services/messaging/events/sql/projection.h"
+#include "services/messaging/poller/poller.h"
 
 enum { EVENTS_DEFAULT_PAGE = 100, EVENTS_MAX_PAGE = 1000 };
 
 struct events_service {
     sdb_server *server;
     struct wakeup wakeup;
-    struct net_timer timer;
-    bool is_ending; /* the server drains or stops */
+    struct poller poller; /* enabled until the server drains */
+    uint64_t head;        /* of the log, as its read has found it */
 
-    struct net_link waiting; /* readers that wait for an event or for their client */
-    uint64_t seen_head;      /* when they were last checked */
+    struct net_link waiting;     /* readers that wait for an event or for their client */
+    uint64_t seen_head;          /* up to here, they have been checked, or `must_check` is set */
+    bool must_check;             /* the poller's next round takes them */
+    struct http_reader *checked; /* the chain of those that its current round has taken */
     struct metric readers, rejected_appends;
 
     /* Appends with inline projections would all conflict with each other, so they take turns. */
     pthread_mutex_t inline_lock;
-    bool has_seen_inline;
+    bool has_seen_inline; /* for the loop */
 
     struct job step; /* of one projection at a time */
     struct projection_id stepped;
     bool is_leader, is_stepping;
+    bool may_step; /* the poller's round looks for the next projection */
     sdb_status step_status;
     uint64_t next_step_ns;
 };
@@ -48,6 +52,8 @@ static inline const char *events_captured_name(const struct api_request *request
 
 /* Checks shortly for readers and projections that have work. */
 void sdb__events_look_soon(struct events_service *service);
+/* Makes sure that the log is watched, for a reader that has begun to wait. */
+void sdb__events_watch_log(struct events_service *service);
 
 /* ---- events_routes.c ---------------------------------------------------------------------- */
 
@@ -59,9 +65,12 @@ sdb_status sdb__events_parse_batch(sdb_slice body, struct arena *arena, sdb_even
 /* Writes an event as one line of JSON. */
 void sdb__events_write_json(struct text_writer *out, const sdb_event *event);
 void sdb__events_handle_read(struct api_request *request);
-/* Resumes the waiting readers that have new events. */
-sdb_status sdb__events_wake_readers(struct events_service *service,
-                                    const struct event_store *store);
+/* Takes the readers that wait for events out of `waiting`, and returns them as a chain. */
+struct http_reader *sdb__events_take_readers(struct events_service *service);
+/* On a reader thread: notes which of them have new events. */
+sdb_status sdb__events_check_readers(struct http_reader *first, const struct event_store *store);
+/* Resumes those, and lets the others wait again. */
+void sdb__events_resume_readers(struct http_reader *first);
 void sdb__events_end_readers(struct events_service *service);
 
 #endif

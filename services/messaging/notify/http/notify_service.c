@@ -14,12 +14,12 @@
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
 #include "services/core/wakeup.h"
 #include "services/messaging/notify/http/notify_gate.h"
 #include "services/messaging/notify/http/notify_providers.h"
+#include "services/messaging/poller/poller.h"
 #include "services/messaging/queue/http/dispatcher.h"
 
 enum { CONNECTIONS = 8, POLL_MS = 1000, MAX_INTERRUPTIONS = 100 };
@@ -31,8 +31,8 @@ struct notify_service {
     sdb_workers *workers; /* NULL until the first call */
     struct sender *senders;
     struct wakeup wakeup;
-    struct net_timer poll_timer; /* for providers that another process defines */
-    bool is_leader;
+    struct poller poller;   /* finds new providers; enabled on the leader */
+    struct sender *created; /* by its read */
     struct metric sent, failures;
 };
 
@@ -41,6 +41,8 @@ struct sender {
     struct sender *next;
     char queue[SDB_MQ_NAME_MAX + 1];
     struct net_link waiting; /* by priority, then by age */
+    struct send_job *reading; /* the waiting job whose message is being read */
+    bool is_outdated;         /* its provider may have changed since that read began */
     struct net_timer timer;
     struct notify_gate gate;
     struct notify_tokens tokens;
@@ -79,7 +81,7 @@ static void finish(struct send_job *job)
 
 static void admit_in(struct sender *sender, uint64_t delay_ms)
 {
-    if (sender->service->is_leader && !link_is_alone(&sender->waiting))
+    if (sender->service->poller.is_enabled && !link_is_alone(&sender->waiting))
         sdb__timer_start(sender->service->server->loop, &sender->timer, delay_ms * NET_MS);
 }
 
@@ -127,19 +129,13 @@ static sdb_status admit(struct sender *sender, struct send_job *job)
     struct notify_attempt *attempt = &job->attempt;
     sdb_status status;
 
-    for (job->slot = 0; sender->running[job->slot]; job->slot++)
-        if (job->slot == CONNECTIONS - 1) return SDB_END;
     if (!service->workers)
         TRY(sdb_workers_new(service->server->allocator, &options, &service->workers));
-    sdb__reads_try(service->server, job);
-    status = sdb__notify_prepare(service->server->db, job->delivery->message->body.data, attempt);
-    if (sdb__reads_postpone_timer(service->server, &sender->timer)) return SDB_END;
-    TRY(status);
     if (!attempt->state)
         TRY(sdb__notify_gate_enter(&sender->gate, attempt, sdb_clock_ns(), &job->pass));
     if (!attempt->state && !job->pass.ticket) {
         if (job->pass.blocks_all) {
-            admit_in(sender, job->pass.wait_ms);
+            admit_in(sender, sender->is_outdated ? 0 : job->pass.wait_ms);
             return SDB_END;
         }
         /* This counts as an attempt, or the backlog of an abandoned URL would never end. */
@@ -159,22 +155,48 @@ static sdb_status admit(struct sender *sender, struct send_job *job)
     return status;
 }
 
+static sdb_status read_message(struct outbox_delivery *delivery)
+{
+    return sdb__notify_prepare(delivery->server->db, delivery->message->body.data,
+                               &((struct send_job *)delivery->user)->attempt);
+}
+
+static void admit_waiting(void *context);
+
+static void after_message(struct outbox_delivery *delivery, sdb_status status)
+{
+    struct send_job *job = delivery->user;
+    struct sender *sender = job->sender;
+
+    sender->reading = NULL;
+    if (status == SDB_OK && delivery->server->is_draining)
+        sdb__outbox_finish(delivery, OUTBOX_DEFER, 0, NULL);
+    else if (status == SDB_OK)
+        status = admit(sender, job);
+    if (status == SDB_END) return;
+    if (status != SDB_OK) sdb__outbox_finish(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
+    link_remove(&job->link);
+    admit_waiting(sender);
+}
+
+/* Reads the first waiting message, if there is a connection for it. */
 static void admit_waiting(void *context)
 {
     struct sender *sender = context;
 
-    while (!link_is_alone(&sender->waiting)) {
+    while (!sender->reading && !link_is_alone(&sender->waiting)) {
         struct send_job *job = NET_CONTAINER(sender->waiting.next, struct send_job, link);
-        sdb_status status = SDB_OK;
 
-        if (sender->service->server->is_draining)
+        if (sender->service->server->is_draining) {
+            link_remove(&job->link);
             sdb__outbox_finish(job->delivery, OUTBOX_DEFER, 0, NULL);
-        else
-            status = admit(sender, job);
-        if (status == SDB_END) return;
-        if (status != SDB_OK)
-            sdb__outbox_finish(job->delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
-        link_remove(&job->link);
+            continue;
+        }
+        for (job->slot = 0; sender->running[job->slot]; job->slot++)
+            if (job->slot == CONNECTIONS - 1) return;
+        sender->reading = job;
+        sender->is_outdated = false;
+        sdb__outbox_read(job->delivery, read_message, after_message);
     }
 }
 
@@ -222,27 +244,29 @@ static void release_job(struct outbox_delivery *delivery)
     if (!job) return;
     job->delivery = NULL;
     link_remove(&job->link);
+    if (job->sender->reading == job) {
+        job->sender->reading = NULL;
+        admit_in(job->sender, 0);
+    }
     if (job->sender->running[job->slot] == job)
         atomic_store(&job->sender->clients[job->slot].is_cancelled, true);
     else
         free_job(job);
 }
 
+/* ---- finding providers -------------------------------------------------------------------- */
+
 static sdb_status add_sender(struct notify_store *store, void *context, const char *provider)
 {
     struct notify_service *service = context;
-    struct outbox_handler handler = {.max_attempts = MAX_INTERRUPTIONS, .max_running = CONNECTIONS,
-                                     .start = start_job, .record = record_job,
-                                     .release = release_job};
     struct sender *sender;
-    sdb_status status;
 
     (void)store;
     for (sender = service->senders; sender; sender = sender->next)
         if (!strcmp(sender->queue + strlen(NOTIFY_OUTBOX), provider)) return SDB_OK;
     sender = sdb__mem_alloc(service->server->allocator, sizeof *sender);
     if (!sender) return FAIL(SDB_NOMEM, "out of memory");
-    *sender = (struct sender){service, service->senders, .tokens.lock = PTHREAD_MUTEX_INITIALIZER,
+    *sender = (struct sender){service, service->created, .tokens.lock = PTHREAD_MUTEX_INITIALIZER,
                               .timer = {.run = admit_waiting, .context = sender}};
     (void)snprintf(sender->queue, sizeof sender->queue, NOTIFY_OUTBOX "%s", provider);
     link_init(&sender->waiting);
@@ -250,12 +274,8 @@ static sdb_status add_sender(struct notify_store *store, void *context, const ch
         sender->clients[i].allowed = &service->allowed;
         sender->clients[i].ca_file = sdb__setting_text(service->server, "outbound.ca_file");
     }
-    handler.kind = sender->queue;
-    handler.context = sender;
-    status = sdb__outbox_register(service->server, &handler);
-    if (status == SDB_OK) service->senders = sender;
-    else sdb__mem_free(service->server->allocator, sender);
-    return status;
+    service->created = sender;
+    return SDB_OK;
 }
 
 static sdb_status add_senders(struct notify_store *store, void *service)
@@ -264,33 +284,62 @@ static sdb_status add_senders(struct notify_store *store, void *service)
                             service);
 }
 
-/* ---- the service -------------------------------------------------------------------------- */
-
-static void refresh(void *state)
+static sdb_status find_providers(void *context)
 {
-    struct notify_service *service = state;
-    sdb_server *server = service->server;
-    sdb_status status;
+    struct notify_service *service = context;
 
-    if (!service->is_leader) return;
-    sdb__reads_try(server, service);
-    status = sdb__notify_transact(server->db, NULL, SDB_TXN_READ, add_senders, service);
-    if (sdb__reads_postpone_timer(server, &service->poll_timer)) return;
-    if (status != SDB_OK)
-        SERVER_LOG(server, LEVEL_WARN, "cannot list providers", LOG_TEXT("error", sdb_errmsg()));
-    for (struct sender *each = service->senders; each; each = each->next) admit_in(each, 0);
-    sdb__timer_start(server->loop, &service->poll_timer, POLL_MS * NET_MS);
+    return sdb__notify_transact(service->server->db, NULL, SDB_TXN_READ, add_senders, service);
 }
+
+/* Frees the sender if it fails. The next round finds its provider again. */
+static sdb_status register_sender(struct notify_service *service, struct sender *sender)
+{
+    const struct outbox_handler handler = {
+        sender->queue, MAX_INTERRUPTIONS, .max_running = CONNECTIONS, .context = sender,
+        .start = start_job, .record = record_job, .release = release_job};
+    const sdb_status status = sdb__outbox_register(service->server, &handler);
+
+    sender->next = service->senders;
+    if (status == SDB_OK) service->senders = sender;
+    else sdb__mem_free(service->server->allocator, sender);
+    return status;
+}
+
+static void wake_senders(void *state)
+{
+    const struct notify_service *service = state;
+
+    for (struct sender *each = service->senders; each; each = each->next) {
+        each->is_outdated = true;
+        admit_in(each, 0);
+    }
+}
+
+static void after_providers(void *context, sdb_status status)
+{
+    struct notify_service *service = context;
+
+    for (struct sender *sender; (sender = service->created) != NULL;) {
+        sdb_status registered;
+
+        service->created = sender->next;
+        registered = register_sender(service, sender);
+        if (registered != SDB_OK) status = registered;
+    }
+    wake_senders(service);
+    if (status == SDB_OK) sdb__poller_finish(&service->poller, POLL_MS);
+    else sdb__poller_fail(&service->poller, status, "cannot list providers");
+}
+
+/* ---- the service -------------------------------------------------------------------------- */
 
 static void set_leader(void *state, bool is_leader)
 {
     struct notify_service *service = state;
 
-    service->is_leader = is_leader;
-    sdb__timer_stop(service->server->loop, &service->poll_timer);
+    sdb__poller_enable(&service->poller, is_leader);
     for (struct sender *each = service->senders; each; each = each->next)
         sdb__timer_stop(service->server->loop, &each->timer);
-    refresh(service);
 }
 
 static sdb_status write_counts(struct notify_store *store, void *out)
@@ -316,6 +365,12 @@ static void write_metrics(void *state, struct text_writer *out)
         open += sdb__notify_gate_count_open(&each->gate, sdb_clock_ns());
     sdb__metric_write(out, METRIC_GAUGE, "sdb_notify_open_breakers",
                       "Providers and destinations that are not called for now.", open);
+}
+
+static void write_stored_metrics(void *state, struct text_writer *out)
+{
+    const struct notify_service *service = state;
+
     if (sdb__notify_transact(service->server->db, NULL, SDB_TXN_READ, write_counts, out) != SDB_OK)
         SERVER_LOG(service->server, LEVEL_WARN, "cannot count notifications",
                    LOG_TEXT("error", sdb_errmsg()));
@@ -361,7 +416,8 @@ static sdb_status start_service(sdb_server *server, void **out_state)
     sdb_status status;
 
     if (!service) return SDB_NOMEM;
-    *service = (struct notify_service){server, .poll_timer = {.run = refresh, .context = service}};
+    *service = (struct notify_service){
+        server, .poller = {server, NULL, find_providers, after_providers, .context = service}};
     status = sdb__allow_list_parse(sdb__setting_text(server, "outbound.allow"), &service->allowed);
     if (status == SDB_OK) status = sdb__outbound_new(server, &service->outbound);
     if (status != SDB_OK) {
@@ -372,12 +428,13 @@ static sdb_status start_service(sdb_server *server, void **out_state)
                          "Messages that a provider has accepted.");
     sdb__metric_register(server, &service->failures, METRIC_COUNTER, "sdb_notify_failures_total",
                          "Calls to providers that failed.");
-    sdb__wakeup_start(server, &service->wakeup, NOTIFY_KEYSPACE, refresh, service);
+    sdb__wakeup_start(server, &service->wakeup, NOTIFY_KEYSPACE, sdb__poller_wake,
+                      &service->poller);
     *out_state = service;
     return SDB_OK;
 }
 
 const struct service sdb__service_notify = {
     .name = "notify", .routes = sdb__notify_routes, .accepts_fences = true, .start = start_service,
-    .metrics = write_metrics, .leadership = set_leader, .drain = refresh, .stop = stop_service,
-    .free = free_service};
+    .metrics = write_metrics, .stored_metrics = write_stored_metrics, .leadership = set_leader,
+    .drain = wake_senders, .stop = stop_service, .free = free_service};

@@ -6,22 +6,28 @@
  * the deliveries that have ended, renews the leases of the others, and leases the next messages.
  * The writes of all consumers share a commit, but fail separately. Memory holds only deliveries:
  * if they are dropped, their leases expire.
+ *
+ * One poller looks for due messages in all queues. While its read or a write runs, the loop removes
+ * nothing from the list that the other thread walks.
  */
 #include "services/messaging/queue/http/dispatcher.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "index/kv/core/above.h"
-#include "services/core/loop_reads.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/wakeup.h"
+#include "services/messaging/poller/poller.h"
 #include "services/messaging/queue/http/queue_push.h"
 
-enum { ERROR_PAUSE_MS = 500, RENEWALS_PER_LEASE = 3 };
+enum { RENEWALS_PER_LEASE = 3 };
+
+#define NO_ROOM SIZE_MAX /* in place of a count of running deliveries: take no more */
 
 static const struct setting settings[] = {
     {"outbox.lease", SETTING_DURATION, "10s",
@@ -33,36 +39,61 @@ struct dispatcher {
     struct outbound *outbound;
     struct consumer *consumers;
     struct wakeup wakeup;
-    struct net_timer poll_timer;
+    struct poller poller;     /* enabled on the leader */
+    struct consumer *polled;  /* the first consumer that its round covers */
+    struct consumer *created; /* by its read, for new push queues */
     uint64_t lease_ms;
-    bool is_leader;
     struct metric attempts, failures, dead_letters;
+};
+
+enum consumer_state {
+    CONSUMER_IDLE,
+    CONSUMER_WRITING,
+    CONSUMER_DEPOSED /* the leadership has ended during the write: its end drops the deliveries */
 };
 
 struct consumer {
     struct dispatcher *dispatcher;
     struct consumer *next;
-    struct outbox_handler handler;
-    struct push_target push; /* unless it is an outbox */
+    struct outbox_handler handler; /* constant; a push queue has its limits in its options */
     char name[SDB_MQ_NAME_MAX + 1];
+    enum consumer_state state;
     struct net_link deliveries;
-    size_t running;     /* deliveries without an outcome */
-    sdb_mq_batch taken; /* leased by the write in progress */
-    struct server_write write;
-    struct net_timer timer;
-    uint64_t renew_ns, lease_end_ms, paused_until_ns;
-    bool is_writing, is_renewing;
+    size_t running; /* deliveries without an outcome */
+    uint64_t renew_ns, paused_until_ns;
+
+    struct { /* the reader has these during a round */
+        size_t running;
+        struct mq_due due;
+        sdb_status status;
+        bool is_listed; /* as a push queue */
+    } poll;
+
+    struct server_write write; /* the writer has the rest while it runs */
+    size_t running_at_write;
+    bool is_renewing;
+    uint64_t lease_end_ms;
+    struct push_target push; /* unless it is an outbox */
+    sdb_mq_batch taken;
 };
 
-enum delivery_state { RUNNING, FINISHED, RECORDED /* by the write in progress */ };
+enum delivery_state {
+    RUNNING,
+    FINISHED,
+    DROPPED /* it has left its consumer's list, and is freed when its read has ended */
+};
 
 struct delivery {
     struct outbox_delivery shared; /* first */
     struct consumer *consumer;
     struct net_link link;
     enum delivery_state state;
-    bool was_started;
+    bool was_started, is_last_attempt;
+    bool is_recorded; /* by the write in progress, or by one that has failed */
     uint64_t delay_ms;
+    struct server_read read;
+    sdb_status (*run_read)(struct outbox_delivery *delivery);
+    void (*after_read)(struct outbox_delivery *delivery, sdb_status status);
     sdb_mq_message message;
     char texts[]; /* its body and error */
 };
@@ -72,10 +103,28 @@ static uint64_t now_ns(const struct consumer *consumer)
     return sdb__loop_now_ns(consumer->dispatcher->server->loop);
 }
 
-static void check_in(struct consumer *consumer, uint64_t delay_ms)
+static bool may_write(const struct consumer *consumer)
 {
-    if (consumer->dispatcher->is_leader && !consumer->is_writing)
-        sdb__timer_start(consumer->dispatcher->server->loop, &consumer->timer, delay_ms * NET_MS);
+    return consumer->dispatcher->poller.is_enabled && consumer->state == CONSUMER_IDLE &&
+           now_ns(consumer) >= consumer->paused_until_ns;
+}
+
+static void submit_write(struct consumer *consumer)
+{
+    if (!may_write(consumer)) return;
+    consumer->state = CONSUMER_WRITING;
+    sdb__write_submit(consumer->dispatcher->server, &consumer->write);
+}
+
+/* Any thread. How many more messages the consumer of this open queue may take. */
+static size_t room_for_messages(const struct consumer *consumer, const struct mq *mq,
+                                size_t running)
+{
+    const size_t max = mq_is_outbox(mq->name)  ? consumer->handler.max_running
+                       : *mq->options.push_url ? mq->options.push_concurrency
+                                               : 0;
+
+    return running < max ? max - running : 0;
 }
 
 /* ---- deliveries --------------------------------------------------------------------------- */
@@ -92,10 +141,10 @@ static struct delivery *next_delivery(const struct consumer *consumer,
 static void set_outcome(struct delivery *delivery, enum outbox_outcome outcome, uint64_t delay_ms,
                         const char *error)
 {
-    const bool is_last = delivery->message.attempts >= delivery->consumer->handler.max_attempts;
     const bool is_too_long = delay_ms != SDB_MQ_BACKOFF && delay_ms > SDB_MQ_DURATION_MAX_MS;
 
-    delivery->shared.outcome = outcome == OUTBOX_RETRY && is_last ? OUTBOX_DEAD : outcome;
+    delivery->shared.outcome =
+        outcome == OUTBOX_RETRY && delivery->is_last_attempt ? OUTBOX_DEAD : outcome;
     delivery->delay_ms = is_too_long ? SDB_MQ_DURATION_MAX_MS : delay_ms;
     (void)snprintf(delivery->shared.error, sizeof delivery->shared.error, "%s", error ? error : "");
 }
@@ -107,19 +156,22 @@ void sdb__outbox_finish(struct outbox_delivery *delivery, enum outbox_outcome ou
     struct dispatcher *dispatcher = whole->consumer->dispatcher;
 
     if (whole->state != RUNNING) return;
+    assert(!read_is_running(&whole->read));
     whole->state = FINISHED;
     whole->consumer->running--;
     set_outcome(whole, outcome, delay_ms, error);
     metric_add(&dispatcher->attempts, outcome != OUTBOX_DEFER);
     metric_add(&dispatcher->failures, outcome == OUTBOX_RETRY || outcome == OUTBOX_DEAD);
     metric_add(&dispatcher->dead_letters, delivery->outcome == OUTBOX_DEAD);
-    check_in(whole->consumer, 0);
+    submit_write(whole->consumer);
 }
 
 static sdb_status start_delivery(struct consumer *consumer, const sdb_mq_message *message)
 {
     sdb_server *server = consumer->dispatcher->server;
     const size_t body_size = message->body.size + 1, error_size = strlen(message->error) + 1;
+    const uint64_t max_attempts =
+        mq_is_outbox(consumer->name) ? consumer->handler.max_attempts : consumer->push.max_attempts;
     struct delivery *delivery =
         sdb__mem_alloc(server->allocator, sizeof *delivery + body_size + error_size);
 
@@ -127,8 +179,8 @@ static sdb_status start_delivery(struct consumer *consumer, const sdb_mq_message
     *delivery = (struct delivery){
         {server, consumer->dispatcher->outbound, consumer->handler.context, consumer->name,
          .message = &delivery->message},
-        consumer, .was_started = message->attempts <= consumer->handler.max_attempts,
-        .message = *message};
+        consumer, .was_started = message->attempts <= max_attempts,
+        .is_last_attempt = message->attempts >= max_attempts, .message = *message};
     delivery->message.body.data = memcpy(delivery->texts, message->body.data, body_size);
     delivery->message.error = memcpy(delivery->texts + body_size, message->error, error_size);
     link_append(&consumer->deliveries, &delivery->link);
@@ -139,45 +191,79 @@ static sdb_status start_delivery(struct consumer *consumer, const sdb_mq_message
     return SDB_OK;
 }
 
-/* Frees the deliveries that have reached `state`. */
-static void drop_deliveries(struct consumer *consumer, enum delivery_state state)
+static void free_delivery(struct delivery *delivery)
 {
-    sdb_server *server = consumer->dispatcher->server;
+    const struct outbox_handler *handler = &delivery->consumer->handler;
+    sdb_server *server = delivery->shared.server;
 
+    if (delivery->was_started && handler->release) handler->release(&delivery->shared);
+    sdb__mem_free(server->allocator, delivery);
+    sdb__server_release(server);
+}
+
+static void drop_deliveries(struct consumer *consumer, bool only_recorded)
+{
     for (struct delivery *each = next_delivery(consumer, NULL), *next; each; each = next) {
         next = next_delivery(consumer, each);
-        if (each->state < state) continue;
+        if (only_recorded && !each->is_recorded) continue;
         consumer->running -= each->state == RUNNING;
-        each->state = RECORDED;
-        if (each->was_started && consumer->handler.release)
-            consumer->handler.release(&each->shared);
+        each->state = DROPPED;
         link_remove(&each->link);
-        sdb__mem_free(server->allocator, each);
-        sdb__server_release(server);
+        if (!read_is_running(&each->read)) free_delivery(each);
     }
+}
+
+static bool has_outcomes(const struct consumer *consumer)
+{
+    for (struct delivery *each = NULL; (each = next_delivery(consumer, each)) != NULL;)
+        if (each->state == FINISHED) return true;
+    return false;
+}
+
+static sdb_status run_delivery_read(void *context)
+{
+    struct delivery *delivery = context;
+
+    return delivery->run_read(&delivery->shared);
+}
+
+static void after_delivery_read(void *context, sdb_status status)
+{
+    struct delivery *delivery = context;
+
+    if (delivery->state == DROPPED) free_delivery(delivery);
+    else if (delivery->consumer->state != CONSUMER_DEPOSED)
+        delivery->after_read(&delivery->shared, status);
+}
+
+void sdb__outbox_read(struct outbox_delivery *delivery,
+                      sdb_status (*run)(struct outbox_delivery *delivery),
+                      void (*done)(struct outbox_delivery *delivery, sdb_status status))
+{
+    struct delivery *whole = (struct delivery *)delivery;
+
+    /* The consumer of a push queue might be freed before the read has ended. */
+    assert(whole->state == RUNNING && !read_is_running(&whole->read) &&
+           mq_is_outbox(delivery->kind));
+    whole->run_read = run;
+    whole->after_read = done;
+    whole->read = (struct server_read){.run = run_delivery_read, .done = after_delivery_read,
+                                       .context = whole};
+    sdb__read_submit(delivery->server, &whole->read);
 }
 
 /* ---- the write ---------------------------------------------------------------------------- */
 
-/* Applies the consumer's policy to the open queue, and returns how many messages it may take. */
-static size_t apply_policy(struct consumer *consumer, struct mq *mq)
+static void apply_policy(struct consumer *consumer, struct mq *mq)
 {
-    struct outbox_handler *handler = &consumer->handler;
-
-    if (mq_is_outbox(mq->name)) {
-        mq->options.retry_ms = handler->retry_ms;
-        mq->options.max_retry_ms = handler->max_retry_ms;
-        mq->options.max_attempts = UINT64_MAX; /* the handler must see each dead letter */
-        sdb__mq_fill_defaults(&mq->options);
-    } else {
-        handler->max_attempts = mq->options.max_attempts;
-        handler->max_running = *mq->options.push_url ? mq->options.push_concurrency : 0;
-        handler->context = &consumer->push;
+    if (!mq_is_outbox(mq->name)) {
         sdb__queue_push_configure(&consumer->push, &mq->options);
+        return;
     }
-    if (consumer->dispatcher->server->is_draining || consumer->running >= handler->max_running)
-        return 0;
-    return handler->max_running - consumer->running;
+    mq->options.retry_ms = consumer->handler.retry_ms;
+    mq->options.max_retry_ms = consumer->handler.max_retry_ms;
+    mq->options.max_attempts = UINT64_MAX; /* the handler must see each dead letter */
+    sdb__mq_fill_defaults(&mq->options);
 }
 
 static sdb_status store_outcome(struct mq *mq, struct delivery *delivery, bool calls_handler)
@@ -202,7 +288,7 @@ static sdb_status record_delivery(struct mq *mq, struct delivery *delivery)
         TRY(sdb_savepoint_set(mq->txn, &savepoint));
         status = store_outcome(mq, delivery, true);
         if (status == SDB_OK) sdb__savepoint_release(mq->txn, savepoint);
-        if (status == SDB_OK || status == SDB_CONFLICT || sdb__reads_are_void()) return status;
+        if (status == SDB_OK || status == SDB_CONFLICT) return status;
         set_outcome(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
         TRY(sdb_savepoint_rollback(mq->txn, savepoint));
     }
@@ -222,47 +308,52 @@ static sdb_status advance(struct mq *mq, void *context)
 {
     struct consumer *consumer = context;
     const uint64_t lease_ms = consumer->dispatcher->lease_ms;
-    const size_t room = apply_policy(consumer, mq);
+    const size_t room = room_for_messages(consumer, mq, consumer->running_at_write);
 
+    apply_policy(consumer, mq);
     /* The stored time counts too, because the clock may have jumped past a running lease. */
-    if (now_ns(consumer) >= consumer->renew_ns || mq->now_ms >= consumer->lease_end_ms)
-        consumer->is_renewing = true;
-    if (consumer->is_renewing) {
-        consumer->renew_ns = now_ns(consumer) + lease_ms * NET_MS / RENEWALS_PER_LEASE;
-        consumer->lease_end_ms = mq->now_ms + lease_ms;
-    }
+    if (mq->now_ms >= consumer->lease_end_ms) consumer->is_renewing = true;
+    if (consumer->is_renewing) consumer->lease_end_ms = mq->now_ms + lease_ms;
     for (struct delivery *each = NULL; (each = next_delivery(consumer, each)) != NULL;) {
         if (!*each->message.receipt) continue; /* at most once: it is already deleted */
-        if (each->state != RUNNING) TRY(record_delivery(mq, each));
+        if (each->is_recorded) TRY(record_delivery(mq, each));
         else if (consumer->is_renewing) TRY(renew_lease(mq, each));
     }
     return sdb__mq_receive(mq, room < SDB_MQ_BATCH_MAX ? room : SDB_MQ_BATCH_MAX, lease_ms,
                            &consumer->taken);
 }
 
+static void prepare_write(void *context)
+{
+    struct consumer *consumer = context;
+    const struct dispatcher *dispatcher = consumer->dispatcher;
+
+    sdb__mq_batch_done(&consumer->taken);
+    consumer->running_at_write = NO_ROOM;
+    if (consumer->state == CONSUMER_DEPOSED) return;
+    if (!dispatcher->server->is_draining) consumer->running_at_write = consumer->running;
+    if (now_ns(consumer) >= consumer->renew_ns) consumer->is_renewing = true;
+    if (consumer->is_renewing)
+        consumer->renew_ns = now_ns(consumer) + dispatcher->lease_ms * NET_MS / RENEWALS_PER_LEASE;
+    for (struct delivery *each = NULL; (each = next_delivery(consumer, each)) != NULL;)
+        each->is_recorded = each->state == FINISHED;
+}
+
 static sdb_status run_write(void *context, sdb_txn *txn)
 {
     struct consumer *consumer = context;
 
-    sdb__mq_batch_done(&consumer->taken);
-    if (!consumer->dispatcher->is_leader) return SDB_OK;
-    for (struct delivery *each = NULL; (each = next_delivery(consumer, each)) != NULL;)
-        if (each->state == FINISHED) each->state = RECORDED;
     return sdb__mq_with(consumer->dispatcher->server->db, txn, consumer->name, MQ_ALLOW_OUTBOX,
                         advance, consumer);
 }
 
-static void handle_error(struct consumer *consumer, sdb_status status)
+static sdb_status start_deliveries(struct consumer *consumer)
 {
-    if (status == SDB_NOTFOUND) { /* the queue was dropped, or nothing was ever sent */
-        drop_deliveries(consumer, RUNNING);
-        if (!mq_is_outbox(consumer->name)) consumer->handler.max_running = 0;
-        return;
-    }
-    if (status != SDB_READONLY)
-        SERVER_LOG(consumer->dispatcher->server, LEVEL_WARN, "cannot dispatch messages",
-                   LOG_TEXT("queue", consumer->name), LOG_TEXT("error", sdb_errmsg()));
-    consumer->paused_until_ns = now_ns(consumer) + ERROR_PAUSE_MS * NET_MS;
+    drop_deliveries(consumer, true);
+    consumer->is_renewing = false;
+    for (size_t i = 0; i < consumer->taken.count; i++)
+        TRY(start_delivery(consumer, &consumer->taken.messages[i]));
+    return SDB_OK;
 }
 
 /* After a failure, the next write stores the outcomes again. Receipts make that harmless. */
@@ -270,93 +361,50 @@ static void after_write(void *context, sdb_status status)
 {
     struct consumer *consumer = context;
 
-    if (status == SDB_OK) {
-        drop_deliveries(consumer, RECORDED);
-        consumer->is_renewing = false;
+    if (consumer->state == CONSUMER_DEPOSED || status == SDB_NOTFOUND) { /* it was dropped */
+        drop_deliveries(consumer, false);
+    } else if (status != SDB_OK || (status = start_deliveries(consumer)) != SDB_OK) {
+        if (status != SDB_READONLY)
+            SERVER_LOG(consumer->dispatcher->server, LEVEL_WARN, "cannot dispatch messages",
+                       LOG_TEXT("queue", consumer->name), LOG_TEXT("error", sdb_errmsg()));
+        consumer->paused_until_ns = now_ns(consumer) + POLLER_ERROR_PAUSE_MS * NET_MS;
     }
-    for (size_t i = 0; status == SDB_OK && i < consumer->taken.count; i++)
-        status = start_delivery(consumer, &consumer->taken.messages[i]);
-    if (status != SDB_OK) handle_error(consumer, status);
     sdb__mq_batch_done(&consumer->taken);
-    consumer->is_writing = false;
-    check_in(consumer, 0);
+    consumer->state = CONSUMER_IDLE;
+    if (has_outcomes(consumer)) submit_write(consumer);
+    else sdb__poller_wake(&consumer->dispatcher->poller);
 }
 
-/* ---- looking for work --------------------------------------------------------------------- */
+/* ---- consumers ---------------------------------------------------------------------------- */
 
-static sdb_status submit_if_due(struct mq *mq, void *context)
+static struct consumer *find_consumer(struct consumer *first, const char *name)
 {
-    struct consumer *consumer = context;
-    struct mq_due due = {.max = apply_policy(consumer, mq) != 0};
-    bool has_work = consumer->running && now_ns(consumer) >= consumer->renew_ns;
-
-    for (struct delivery *each = NULL; !has_work && (each = next_delivery(consumer, each));)
-        has_work = each->state != RUNNING;
-    if (!has_work) TRY(sdb__mq_find_due(mq, &due));
-    if (has_work || due.count) {
-        consumer->is_writing = true;
-        sdb__write_submit(consumer->dispatcher->server, &consumer->write);
-    } else if (due.wait_ms <= SIGNAL_POLL_MS) {
-        check_in(consumer, due.wait_ms);
-    }
-    return SDB_OK;
+    while (first && strcmp(first->name, name) != 0) first = first->next;
+    return first;
 }
 
-static void check_consumer(void *context)
-{
-    struct consumer *consumer = context;
-    sdb_status status;
-
-    if (consumer->is_writing || now_ns(consumer) < consumer->paused_until_ns) return;
-    sdb__reads_try(consumer->dispatcher->server, consumer);
-    status = sdb__mq_with(consumer->dispatcher->server->db, NULL, consumer->name, MQ_ALLOW_OUTBOX,
-                          submit_if_due, consumer);
-    if (sdb__reads_postpone_timer(consumer->dispatcher->server, &consumer->timer)) return;
-    if (status != SDB_OK) handle_error(consumer, status);
-}
-
-/* It also frees the idle consumers of queues that no longer have a push_url. */
-static void check_consumers(void *context)
-{
-    struct dispatcher *dispatcher = context;
-
-    for (struct consumer **link = &dispatcher->consumers; dispatcher->is_leader && *link;) {
-        struct consumer *consumer = *link;
-
-        check_consumer(consumer);
-        if (consumer->handler.max_running || consumer->is_writing ||
-            next_delivery(consumer, NULL)) {
-            link = &consumer->next;
-        } else {
-            *link = consumer->next;
-            sdb__timer_stop(dispatcher->server->loop, &consumer->timer);
-            sdb__mem_free(dispatcher->server->allocator, consumer);
-        }
-    }
-}
-
-static sdb_status add_consumer(struct dispatcher *dispatcher, const struct outbox_handler *handler)
+/* Any thread that may change the list. */
+static sdb_status add_consumer(struct dispatcher *dispatcher, const struct outbox_handler *handler,
+                               struct consumer **list)
 {
     const sdb_allocator *allocator = dispatcher->server->allocator;
     sdb_mq_options options = {.max_attempts = handler->max_attempts,
                               .push_concurrency = handler->max_running};
-    struct consumer *consumer;
+    struct consumer *consumer = sdb__mem_alloc(allocator, sizeof *consumer);
 
-    for (consumer = dispatcher->consumers; consumer; consumer = consumer->next)
-        if (strcmp(consumer->name, handler->kind) == 0) return SDB_EXISTS;
-    consumer = sdb__mem_alloc(allocator, sizeof *consumer);
-    if (!consumer) return SDB_NOMEM;
+    if (!consumer) return FAIL(SDB_NOMEM, "out of memory");
     *consumer = (struct consumer){
-        dispatcher, dispatcher->consumers, *handler, .taken.arena.allocator = allocator,
-        .write = {.run = run_write, .done = after_write, .context = consumer},
-        .timer = {.run = check_consumer, .context = consumer}};
+        dispatcher, *list, *handler, .taken.arena.allocator = allocator,
+        .write = {.prepare = prepare_write, .run = run_write, .done = after_write,
+                  .context = consumer}};
     (void)snprintf(consumer->name, sizeof consumer->name, "%s", handler->kind);
     sdb__mq_fill_defaults(&options);
     consumer->handler.kind = consumer->name;
     consumer->handler.max_attempts = options.max_attempts;
     consumer->handler.max_running = options.push_concurrency;
+    if (!mq_is_outbox(consumer->name)) consumer->handler.context = &consumer->push;
     link_init(&consumer->deliveries);
-    dispatcher->consumers = consumer;
+    *list = consumer;
     return SDB_OK;
 }
 
@@ -366,38 +414,105 @@ sdb_status sdb__outbox_register(sdb_server *server, const struct outbox_handler 
 
     if (!mq_is_outbox(handler->kind) || strlen(handler->kind) > SDB_MQ_NAME_MAX)
         return FAIL(SDB_INVALID, "\"%s\" is not an outbox queue", handler->kind);
-    for (size_t i = 0; i < parts->service_count; i++)
-        if (parts->services[i].service == &sdb__service_outbox)
-            return add_consumer(parts->services[i].state, handler);
+    for (size_t i = 0; i < parts->service_count; i++) {
+        struct dispatcher *dispatcher = parts->services[i].state;
+
+        if (parts->services[i].service != &sdb__service_outbox) continue;
+        if (find_consumer(dispatcher->consumers, handler->kind)) return SDB_EXISTS;
+        sdb__poller_wake(&dispatcher->poller);
+        return add_consumer(dispatcher, handler, &dispatcher->consumers);
+    }
     return FAIL(SDB_INVALID, "the outbox service has not started");
 }
 
-static sdb_status add_push_consumers(sdb_txn *txn, void *context)
+/* ---- looking for work --------------------------------------------------------------------- */
+
+static void prepare_poll(void *context)
 {
     struct dispatcher *dispatcher = context;
+
+    dispatcher->polled = dispatcher->consumers;
+    for (struct consumer *each = dispatcher->polled; each; each = each->next) {
+        const bool takes_more = may_write(each) && !dispatcher->server->is_draining;
+
+        each->poll.running = takes_more ? each->running : NO_ROOM;
+        each->poll.due = (struct mq_due){.wait_ms = UINT64_MAX};
+        each->poll.status = SDB_OK;
+        each->poll.is_listed = false;
+    }
+}
+
+static sdb_status find_due_message(struct mq *mq, void *context)
+{
+    struct consumer *consumer = context;
+
+    consumer->poll.due.max = 1;
+    if (!room_for_messages(consumer, mq, consumer->poll.running)) return SDB_OK;
+    return sdb__mq_find_due(mq, &consumer->poll.due);
+}
+
+/* Returns SDB_END when it has listed all push queues. */
+static sdb_status poll_in_transaction(sdb_txn *txn, void *context)
+{
+    struct dispatcher *dispatcher = context;
+    sdb_db *db = dispatcher->server->db;
     char name[SDB_MQ_NAME_MAX + 1] = "";
     const struct outbox_handler push = {name, .start = sdb__queue_push_start,
                                         .release = sdb__queue_push_release};
 
+    for (struct consumer *each = dispatcher->polled; each; each = each->next)
+        each->poll.status =
+            sdb__mq_with(db, txn, each->name, MQ_ALLOW_OUTBOX, find_due_message, each);
     for (;;) {
-        TRY(sdb__mq_next_name(dispatcher->server->db, txn, true, name));
-        if (add_consumer(dispatcher, &push) == SDB_NOMEM) return FAIL(SDB_NOMEM, "out of memory");
+        struct consumer *consumer;
+
+        TRY(sdb__mq_next_name(db, txn, true, name));
+        consumer = find_consumer(dispatcher->polled, name);
+        if (consumer) consumer->poll.is_listed = true;
+        else TRY(add_consumer(dispatcher, &push, &dispatcher->created));
     }
 }
 
-static void poll_queues(void *context)
+static sdb_status poll_queues(void *context)
 {
     struct dispatcher *dispatcher = context;
-    sdb_server *server = dispatcher->server;
-    sdb_status status;
 
-    sdb__reads_try(server, dispatcher);
-    status = sdb_txn_run(server->db, SDB_TXN_READ, add_push_consumers, dispatcher, 0);
-    if (sdb__reads_postpone_timer(server, &dispatcher->poll_timer)) return;
+    return sdb_txn_run(dispatcher->server->db, SDB_TXN_READ, poll_in_transaction, dispatcher, 0);
+}
+
+/* The result of a read may be out of date, so a write confirms and handles its failure. */
+static bool needs_write(const struct consumer *consumer)
+{
+    if (consumer->poll.status == SDB_NOTFOUND) return next_delivery(consumer, NULL) != NULL;
+    return consumer->poll.status != SDB_OK || consumer->poll.due.count || has_outcomes(consumer) ||
+           (consumer->running && now_ns(consumer) >= consumer->renew_ns);
+}
+
+/* It also frees the idle consumers of queues that no longer have a push_url. */
+static void after_poll(void *context, sdb_status status)
+{
+    struct dispatcher *dispatcher = context;
+    struct consumer **link = &dispatcher->consumers, *consumer;
+    uint64_t wait_ms = dispatcher->created ? 0 : SIGNAL_POLL_MS;
+
     if (status != SDB_END)
-        SERVER_LOG(server, LEVEL_WARN, "cannot list push queues", LOG_TEXT("error", sdb_errmsg()));
-    check_consumers(dispatcher);
-    sdb__timer_start(server->loop, &dispatcher->poll_timer, SIGNAL_POLL_MS * NET_MS);
+        SERVER_LOG(dispatcher->server, LEVEL_WARN, "cannot list push queues",
+                   LOG_TEXT("error", sdb_errmsg()));
+    while (*link != dispatcher->polled) link = &(*link)->next;
+    while ((consumer = *link) != NULL) {
+        if (needs_write(consumer)) submit_write(consumer);
+        else if (consumer->poll.due.wait_ms < wait_ms) wait_ms = consumer->poll.due.wait_ms;
+        if (status != SDB_END || mq_is_outbox(consumer->name) || consumer->poll.is_listed ||
+            consumer->state != CONSUMER_IDLE || next_delivery(consumer, NULL)) {
+            link = &consumer->next;
+        } else {
+            *link = consumer->next;
+            sdb__mem_free(dispatcher->server->allocator, consumer);
+        }
+    }
+    *link = dispatcher->created;
+    dispatcher->created = NULL;
+    sdb__poller_finish(&dispatcher->poller, wait_ms);
 }
 
 /* ---- the service -------------------------------------------------------------------------- */
@@ -405,16 +520,12 @@ static void poll_queues(void *context)
 static void set_leader(void *state, bool is_leader)
 {
     struct dispatcher *dispatcher = state;
-    struct net_loop *loop = dispatcher->server->loop;
 
-    dispatcher->is_leader = is_leader;
+    sdb__poller_enable(&dispatcher->poller, is_leader);
     for (struct consumer *each = dispatcher->consumers; each; each = each->next) {
-        sdb__timer_stop(loop, &each->timer);
-        drop_deliveries(each, RUNNING);
-        sdb__mq_batch_done(&each->taken);
+        if (each->state == CONSUMER_IDLE) drop_deliveries(each, false);
+        else each->state = CONSUMER_DEPOSED;
     }
-    if (is_leader) sdb__timer_start(loop, &dispatcher->poll_timer, 0);
-    else sdb__timer_stop(loop, &dispatcher->poll_timer);
 }
 
 static void stop_dispatcher(void *state)
@@ -441,9 +552,9 @@ static sdb_status start_dispatcher(sdb_server *server, void **out_state)
     sdb_status status;
 
     if (!dispatcher) return SDB_NOMEM;
-    *dispatcher = (struct dispatcher){server,
-                                      .poll_timer = {.run = poll_queues, .context = dispatcher},
-                                      .lease_ms = sdb__setting_number(server, "outbox.lease")};
+    *dispatcher = (struct dispatcher){
+        server, .poller = {server, prepare_poll, poll_queues, after_poll, .context = dispatcher},
+        .lease_ms = sdb__setting_number(server, "outbox.lease")};
     status = sdb__outbound_new(server, &dispatcher->outbound);
     if (status != SDB_OK) {
         free_dispatcher(dispatcher);
@@ -455,7 +566,8 @@ static sdb_status start_dispatcher(sdb_server *server, void **out_state)
                          "Those that failed.");
     sdb__metric_register(server, &dispatcher->dead_letters, METRIC_COUNTER,
                          "sdb_outbox_dead_letters_total", "Failures that are not retried.");
-    sdb__wakeup_start(server, &dispatcher->wakeup, MQ_KEYSPACE, check_consumers, dispatcher);
+    sdb__wakeup_start(server, &dispatcher->wakeup, MQ_KEYSPACE, sdb__poller_wake,
+                      &dispatcher->poller);
     *out_state = dispatcher;
     return SDB_OK;
 }

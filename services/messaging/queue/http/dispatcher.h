@@ -2,7 +2,7 @@
 /*
  * dispatcher.h: on the leader, hands each message of the outbox
  * (services/messaging/queue/store/outbox.h) to the handler of its kind, at least once. Everything
- * here runs on the loop's thread.
+ * here runs on the loop's thread, unless it says otherwise.
  *
  * A delivery starts when its lease is durable. The dispatcher renews the lease until the handler
  * finishes, so a handler needs a timeout of its own. After a crash or a failover, the message is
@@ -47,22 +47,32 @@ struct outbox_handler {
     /* Begins an attempt, which calls sdb__outbox_finish now or later. */
     void (*start)(struct outbox_delivery *delivery);
     /*
-     * Optional. Writes in the transaction that stores the outcome, under the rules of
-     * server_write.run. It is skipped if the lease was lost, so its changes for OUTBOX_DONE commit
-     * exactly once. If it fails, its changes are undone and the attempt counts as failed. If a
-     * crash ended the last attempt, it is called with OUTBOX_DEAD and without a `start`.
+     * Optional, on the writer thread. Writes in the transaction that stores the outcome, under the
+     * rules of server_write.run. It is skipped if the lease was lost, so its changes for
+     * OUTBOX_DONE commit exactly once. If it fails, its changes are undone and the attempt counts
+     * as failed. If a crash ended the last attempt, it is called with OUTBOX_DEAD and without a
+     * `start`. The loop must not change what it uses between sdb__outbox_finish and `release`.
      */
     sdb_status (*record)(struct outbox_delivery *delivery, sdb_txn *txn);
     /*
      * Optional. Called once for each `start`: after the outcome is stored, or at any time before if
      * the server stops or loses its leadership. It must cancel or detach work that is in progress.
-     * It may follow the `stop` of the handler's service, but precedes its `free`.
+     * It may follow the `stop` of the handler's service, but precedes its `free`. It is not called
+     * while `record` or a read of the delivery runs.
      */
     void (*release)(struct outbox_delivery *delivery);
 };
 
 /* Copies the handler. Call it from service.start or later. SDB_EXISTS: the kind has one. */
 sdb_status sdb__outbox_register(sdb_server *server, const struct outbox_handler *handler);
+
+/*
+ * Calls `run` on a reader (reads.h), and then `done`, unless the delivery is to be released. The
+ * attempt must not be finished, or read again, before that.
+ */
+void sdb__outbox_read(struct outbox_delivery *delivery,
+                      sdb_status (*run)(struct outbox_delivery *delivery),
+                      void (*done)(struct outbox_delivery *delivery, sdb_status status));
 
 /*
  * Ends the attempt; only the first call counts. It makes no callback before it returns. `delay_ms`

@@ -65,6 +65,7 @@ void sdb__queue_push_configure(struct push_target *target, const sdb_mq_options 
     (void)snprintf(target->authorization, sizeof target->authorization, "%s",
                    options->push_authorization);
     target->timeout_ms = options->visibility_ms;
+    target->max_attempts = options->max_attempts;
 }
 
 void sdb__queue_push_start(struct outbox_delivery *delivery)

@@ -8,7 +8,7 @@
 /* The handler's context: the queue's options, as of the write that has leased the messages. */
 struct push_target {
     char url[SDB_MQ_URL_MAX + 1], authorization[SDB_MQ_URL_MAX + 1];
-    uint64_t timeout_ms;
+    uint64_t timeout_ms, max_attempts;
 };
 
 void sdb__queue_push_configure(struct push_target *target, const sdb_mq_options *options);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* queue_routes.c: /v1/queues. Short writes run on the loop, and scans run on workers. */
+/* queue_routes.c: /v1/queues. Short writes run in a write batch, and scans on workers. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -67,7 +67,7 @@ static sdb_status run_in_write(struct api_request *request, sdb_txn *txn, struct
 
 void sdb__queue_write(struct api_request *request)
 {
-    sdb__api_write_or_decline(request, run_in_write, NULL, NULL);
+    sdb__api_write(request, run_in_write, NULL);
 }
 
 static sdb_status run_in_job(struct api_job *job)
@@ -434,7 +434,7 @@ static sdb_status purge_messages(struct mq *mq, void *context)
 /* ---- the routes --------------------------------------------------------------------------- */
 
 #define QUEUE "/v1/queues/{queue}"
-#define ON_LOOP(...)                                                                               \
+#define IN_BATCH(...)                                                                              \
     SDB_ROLE_WRITE, ROUTE_WRITE_BATCH, sdb__queue_write,                                           \
         &(const struct queue_action){.run = __VA_ARGS__}
 #define ON_WORKER(role, fn, which)                                                                 \
@@ -479,11 +479,11 @@ const struct route sdb__queue_routes[] = {
      .scope = {.rule = SCOPE_BY_HANDLER}},
     {"GET", QUEUE, ON_WORKER(SDB_ROLE_READ, show_queue, 0), "Show a queue",
      .reply = {CONTENT_JSON, INFO}, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"PUT", QUEUE, ON_LOOP(put_queue, MQ_CREATE), "Create a queue, or replace its options",
+    {"PUT", QUEUE, IN_BATCH(put_queue, MQ_CREATE), "Create a queue, or replace its options",
      .body = {CONTENT_JSON, OPTIONS}, .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"DELETE", QUEUE, ON_LOOP(drop_queue), "Delete a queue and its messages", .status = 204,
+    {"DELETE", QUEUE, IN_BATCH(drop_queue), "Delete a queue and its messages", .status = 204,
      .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/messages", ON_LOOP(send_messages), "Send a message, or an array of them",
+    {"POST", QUEUE "/messages", IN_BATCH(send_messages), "Send a message, or an array of them",
      .body = {CONTENT_JSON, ONE_OR_MANY(NEW_MESSAGE)},
      .reply = {CONTENT_JSON,
                ONE_OR_MANY(SCHEMA_OBJECT("\"duplicate\":" SCHEMA_BOOLEAN INTEGER("id")))},
@@ -494,21 +494,21 @@ const struct route sdb__queue_routes[] = {
      .body = {CONTENT_JSON,
               SCHEMA_OBJECT("\"max\":" SCHEMA_INTEGER INTEGER("wait_ms") INTEGER("visibility_ms"))},
      .reply = {CONTENT_JSON, MESSAGES}, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/ack", ON_LOOP(settle_messages, .verb = MQ_ACK), "Acknowledge messages",
+    {"POST", QUEUE "/ack", IN_BATCH(settle_messages, .verb = MQ_ACK), "Acknowledge messages",
      SETTLES(""), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/nack", ON_LOOP(settle_messages, .verb = MQ_NACK), "Report failed attempts",
+    {"POST", QUEUE "/nack", IN_BATCH(settle_messages, .verb = MQ_NACK), "Report failed attempts",
      SETTLES(STRING("error") INTEGER("delay_ms")), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/reject", ON_LOOP(settle_messages, .verb = MQ_REJECT),
+    {"POST", QUEUE "/reject", IN_BATCH(settle_messages, .verb = MQ_REJECT),
      "Make leased messages dead letters", SETTLES(STRING("error")),
      .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"POST", QUEUE "/extend", ON_LOOP(settle_messages, .verb = MQ_EXTEND), "Renew leases",
+    {"POST", QUEUE "/extend", IN_BATCH(settle_messages, .verb = MQ_EXTEND), "Renew leases",
      SETTLES(INTEGER("visibility_ms")), .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"GET", QUEUE "/messages", ON_WORKER(SDB_ROLE_READ, peek_messages, 0),
      "List messages without leasing them", page, .reply = {CONTENT_JSON, MESSAGES},
      .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"DELETE", QUEUE "/messages", ON_LOOP(purge_messages), "Delete all messages", .status = 204,
+    {"DELETE", QUEUE "/messages", IN_BATCH(purge_messages), "Delete all messages", .status = 204,
      .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
-    {"DELETE", QUEUE "/messages/{id}", ON_LOOP(delete_message, MQ_ALLOW_OUTBOX),
+    {"DELETE", QUEUE "/messages/{id}", IN_BATCH(delete_message, MQ_ALLOW_OUTBOX),
      "Delete a message in any state", .status = 204, .scope = {SCOPE_BY_NAME, SCOPE_QUEUE}},
     {"GET", QUEUE "/dead", ON_WORKER(SDB_ROLE_READ, peek_messages, SDB_MQ_DEAD_ONLY),
      "List dead letters", page, .reply = {CONTENT_JSON, MESSAGES},

@@ -11,17 +11,17 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/request_write.h"
 
-/* Metrics are computed on the loop. */
 enum { METRIC_QUEUES = 500, METRIC_EXACT_COUNT = 100 };
 
 struct poll_group {
     struct poll_group *next;
     struct net_link polls;
+    struct mq_due due;              /* the reader has it during a round */
     char name[SDB_MQ_NAME_MAX + 2]; /* a name that is too long stays so */
 };
 
@@ -30,6 +30,7 @@ struct long_poll {
     struct api_request *request;
     struct net_timer timeout;
     size_t max;
+    uint64_t wait_ms;
 };
 
 /* ---- one poll ----------------------------------------------------------------------------- */
@@ -88,95 +89,122 @@ static struct poll_group *find_group(struct queue_service *service, const char *
     return group;
 }
 
-/* True if the request's Idempotency-Key already determines its reply. */
-static bool is_repeated(const struct api_request *request)
+/* Returns SDB_EXISTS if the request must not wait, because its reply is already determined. */
+static sdb_status check_not_repeated(void *poll)
 {
-    struct text_writer out = {.allocator = request->server->allocator};
-    struct write_attempt attempt = {.request = request, .out = &out, .http_status = &(int){0}};
-    const sdb_status status = sdb__idempotency_replay(&attempt, NULL);
+    return sdb__idempotency_is_repeated(((struct long_poll *)poll)->request) ? SDB_EXISTS : SDB_OK;
+}
 
-    writer_done(&out);
-    return status != SDB_OK || attempt.is_replayed;
+static void begin_waiting(void *context, sdb_status status)
+{
+    struct long_poll *poll = context;
+    struct api_request *request = poll->request;
+    struct queue_service *service = request->state;
+    const sdb_server *server = request->server;
+    struct poll_group *group = NULL;
+
+    request->user = poll;
+    if (request->is_revoked) {
+        on_revoked(request);
+    } else if (status != SDB_OK || server->is_draining || !sdb__server_is_leader(server) ||
+               sdb__http_has_hung_up(request->http)) {
+        wake_poll(poll);
+    } else if ((group = find_group(service, queue_name_of(request))) == NULL) {
+        sdb__api_fail(end_poll(poll), SDB_NOMEM);
+    } else {
+        link_append(&group->polls, &poll->link);
+        request->revoked = on_revoked;
+        sdb__http_watch(request->http, on_http_event);
+        sdb__timer_start(server->loop, &poll->timeout, poll->wait_ms * NET_MS);
+        sdb__poller_wake(&service->poller);
+    }
 }
 
 void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms)
 {
-    struct queue_service *service = request->state;
-    const sdb_server *server = request->server;
-    struct poll_group *group;
     struct long_poll *poll;
 
-    if (!wait_ms || server->is_draining || sdb__http_has_hung_up(request->http) ||
-        is_repeated(request)) {
-        if (sdb__reads_are_void()) sdb__api_fail(request, SDB_BUSY);
-        else sdb__queue_write(request);
+    if (!wait_ms) {
+        sdb__queue_write(request);
         return;
     }
-    group = find_group(service, queue_name_of(request));
-    poll = group ? sdb__mem_alloc(server->allocator, sizeof *poll) : NULL;
+    poll = sdb__mem_alloc(request->server->allocator, sizeof *poll);
     if (!poll) {
         sdb__api_fail(request, SDB_NOMEM);
         return;
     }
     *poll = (struct long_poll){.request = request, .timeout = {.run = wake_poll, .context = poll},
-                               .max = max};
-    link_append(&group->polls, &poll->link);
-    service->poll_count++;
-    request->user = poll;
-    request->revoked = on_revoked;
-    sdb__http_watch(request->http, on_http_event);
-    sdb__timer_start(server->loop, &poll->timeout, wait_ms * NET_MS);
-    sdb__timer_start(server->loop, &service->timer, 0);
+                               .max = max, .wait_ms = wait_ms};
+    link_init(&poll->link);
+    ((struct queue_service *)request->state)->poll_count++;
+    request->read =
+        (struct server_read){.run = check_not_repeated, .done = begin_waiting, .context = poll};
+    if (request->idempotency_key) sdb__read_submit(request->server, &request->read);
+    else begin_waiting(poll, SDB_OK);
 }
 
 /* ---- all polls ---------------------------------------------------------------------------- */
 
-/* Returns how long the remaining polls can wait. */
-static uint64_t wake_group(struct queue_service *service, struct poll_group *group)
+/* Groups are freed only here, where no read uses them. */
+static void free_empty_groups(struct queue_service *service)
 {
-    struct net_link *link = group->polls.next;
-    struct mq_due due = {0};
-
-    for (; link != &group->polls && due.max < SDB_MQ_BATCH_MAX; link = link->next)
-        due.max += NET_CONTAINER(link, struct long_poll, link)->max;
-    sdb__reads_try(service->server, group);
-    if (sdb__mq_with(service->server->db, NULL, group->name, 0, sdb__mq_find_due, &due) != SDB_OK)
-        due.count = SIZE_MAX; /* each receive reports the error */
-    if (sdb__reads_postpone_timer(service->server, &service->timer)) return READS_RETRY_MS;
-    for (link = group->polls.next; link != &group->polls && due.count;) {
-        struct long_poll *poll = NET_CONTAINER(link, struct long_poll, link);
-
-        link = link->next;
-        due.count -= poll->max < due.count ? poll->max : due.count;
-        service->is_waking = true;
-        wake_poll(poll);
-    }
-    return due.wait_ms;
-}
-
-static void check_polls(void *context)
-{
-    struct queue_service *service = context;
-    uint64_t pause_ms = SIGNAL_POLL_MS;
-
-    if (service->is_waking) return;
-    for (struct poll_group **link = &service->groups; *link;) {
-        struct poll_group *group = *link;
-
+    for (struct poll_group **link = &service->groups, *group; (group = *link) != NULL;) {
         if (link_is_alone(&group->polls)) {
             *link = group->next;
             sdb__mem_free(service->server->allocator, group);
         } else {
-            const uint64_t wait_ms = wake_group(service, group);
-
-            if (wait_ms < pause_ms) pause_ms = wait_ms;
             link = &group->next;
         }
     }
-    if (service->is_waking)
-        sdb__write_submit(service->server, &service->marker);
-    else if (service->groups)
-        sdb__timer_start(service->server->loop, &service->timer, pause_ms * NET_MS);
+}
+
+static void count_wanted_messages(void *context)
+{
+    struct queue_service *service = context;
+
+    free_empty_groups(service);
+    service->polled = service->groups;
+    for (struct poll_group *group = service->polled; group; group = group->next) {
+        group->due = (struct mq_due){0};
+        for (struct net_link *link = group->polls.next;
+             link != &group->polls && group->due.max < SDB_MQ_BATCH_MAX; link = link->next)
+            group->due.max += NET_CONTAINER(link, struct long_poll, link)->max;
+    }
+}
+
+static sdb_status count_due_messages(void *context)
+{
+    const struct queue_service *service = context;
+    sdb_db *db = service->server->db;
+
+    for (struct poll_group *group = service->polled; group; group = group->next)
+        if (sdb__mq_with(db, NULL, group->name, 0, sdb__mq_find_due, &group->due) != SDB_OK)
+            group->due.count = SIZE_MAX; /* each receive reports the error */
+    return SDB_OK;
+}
+
+static void wake_polls(void *context, sdb_status status)
+{
+    struct queue_service *service = context;
+    uint64_t pause_ms = service->polled ? SIGNAL_POLL_MS : POLLER_NEVER;
+    bool has_woken = false;
+
+    (void)status;
+    for (struct poll_group *group = service->polled; group; group = group->next) {
+        struct mq_due *due = &group->due;
+
+        for (struct net_link *link = group->polls.next; link != &group->polls && due->count;) {
+            struct long_poll *poll = NET_CONTAINER(link, struct long_poll, link);
+
+            link = link->next;
+            due->count -= poll->max < due->count ? poll->max : due->count;
+            has_woken = true;
+            wake_poll(poll);
+        }
+        if (due->wait_ms < pause_ms) pause_ms = due->wait_ms;
+    }
+    if (has_woken) sdb__write_submit(service->server, &service->marker);
+    else sdb__poller_finish(&service->poller, pause_ms);
 }
 
 static sdb_status run_marker(void *context, sdb_txn *txn)
@@ -186,28 +214,26 @@ static sdb_status run_marker(void *context, sdb_txn *txn)
     return SDB_OK;
 }
 
-static void after_marker(void *context, sdb_status status)
+static void after_marker(void *service, sdb_status status)
 {
     (void)status;
-    ((struct queue_service *)context)->is_waking = false;
-    check_polls(context);
+    sdb__poller_finish(&((struct queue_service *)service)->poller, 0);
+}
+
+static void on_queue_commit(void *context)
+{
+    struct queue_service *service = context;
+
+    if (service->poll_count) sdb__poller_wake(&service->poller);
 }
 
 static void end_polls(void *state)
 {
     struct queue_service *service = state;
 
-    while (service->groups) {
-        struct poll_group *group = service->groups;
-
-        service->groups = group->next;
-        for (struct net_link *link = group->polls.next, *next; link != &group->polls; link = next) {
-            next = link->next;
+    for (struct poll_group *group = service->groups; group; group = group->next)
+        for (struct net_link *link; (link = link_pop(&group->polls)) != NULL;)
             reply_empty(end_poll(NET_CONTAINER(link, struct long_poll, link)));
-        }
-        sdb__mem_free(service->server->allocator, group);
-    }
-    sdb__timer_stop(service->server->loop, &service->timer);
 }
 
 /* ---- the service -------------------------------------------------------------------------- */
@@ -226,14 +252,18 @@ static sdb_status write_counts(struct mq *mq, void *out)
 
 static void write_metrics(void *state, struct text_writer *out)
 {
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_queue_long_polls", "Receives that are waiting.",
+                      ((const struct queue_service *)state)->poll_count);
+}
+
+static void write_stored_metrics(void *state, struct text_writer *out)
+{
     const struct queue_service *service = state;
     sdb_db *db = service->server->db;
     char name[SDB_MQ_NAME_MAX + 1] = "";
     sdb_txn *txn = NULL;
     sdb_status status = sdb_txn_begin(db, SDB_TXN_READ, &txn);
 
-    sdb__metric_write(out, METRIC_GAUGE, "sdb_queue_long_polls", "Receives that are waiting.",
-                      service->poll_count);
     for (int i = 0; status == SDB_OK && i < METRIC_QUEUES; i++) {
         status = sdb__mq_next_name(db, txn, false, name);
         if (status != SDB_OK) break;
@@ -250,19 +280,26 @@ static void write_metrics(void *state, struct text_writer *out)
 
 static void on_leadership(void *state, bool is_leader)
 {
+    sdb__poller_enable(&((struct queue_service *)state)->poller, is_leader);
     if (!is_leader) end_polls(state);
+}
+
+static void drain_queues(void *state)
+{
+    on_leadership(state, false);
 }
 
 static void stop_queues(void *state)
 {
     sdb__wakeup_stop(&((struct queue_service *)state)->wakeup);
-    end_polls(state);
+    drain_queues(state);
 }
 
 static void free_queues(void *state)
 {
     struct queue_service *service = state;
 
+    free_empty_groups(service);
     sdb__outbound_free(service->outbound);
     sdb__mem_free(service->server->allocator, service);
 }
@@ -274,19 +311,21 @@ static sdb_status start_queues(sdb_server *server, void **out_state)
 
     if (!service) return SDB_NOMEM;
     *service = (struct queue_service){
-        server, .timer = {.run = check_polls, .context = service},
+        server,
+        .poller = {server, count_wanted_messages, count_due_messages, wake_polls,
+                   .context = service},
         .marker = {.run = run_marker, .done = after_marker, .context = service}};
     status = sdb__outbound_new(server, &service->outbound);
     if (status != SDB_OK) {
         free_queues(service);
         return status;
     }
-    sdb__wakeup_start(server, &service->wakeup, MQ_KEYSPACE, check_polls, service);
+    sdb__wakeup_start(server, &service->wakeup, MQ_KEYSPACE, on_queue_commit, service);
     *out_state = service;
     return SDB_OK;
 }
 
 const struct service sdb__service_queues = {
     .name = "queues", .routes = sdb__queue_routes, .accepts_fences = true, .start = start_queues,
-    .metrics = write_metrics, .leadership = on_leadership, .drain = end_polls,
-    .stop = stop_queues, .free = free_queues};
+    .metrics = write_metrics, .stored_metrics = write_stored_metrics, .leadership = on_leadership,
+    .drain = drain_queues, .stop = stop_queues, .free = free_queues};

@@ -9,6 +9,7 @@
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
 #include "services/core/write_batch.h"
+#include "services/messaging/poller/poller.h"
 
 extern const struct service sdb__service_queues;
 extern const struct route sdb__queue_routes[];
@@ -17,11 +18,11 @@ struct queue_service {
     sdb_server *server;
     struct outbound *outbound;
     struct wakeup wakeup;
-    struct net_timer timer;
+    struct poller poller;
     struct poll_group *groups;
+    struct poll_group *polled; /* the first group that the poller's round covers */
     size_t poll_count;
-    struct server_write marker; /* ends with the receives of the polls that were last woken */
-    bool is_waking;
+    struct server_write marker; /* ends with the receives of the polls that the round has woken */
 };
 
 /* A name with a NUL byte becomes "", which is refused like any other invalid name. */
@@ -32,7 +33,7 @@ static inline const char *queue_name_of(const struct api_request *request)
     return strlen(name.data) == name.size ? name.data : "";
 }
 
-/* Runs a route that writes on the loop. For a receive, it does not wait. */
+/* Runs a route in a write batch. For a receive, it does not wait. */
 void sdb__queue_write(struct api_request *request);
 /* Calls sdb__queue_write when a message is ready for this receive, or after wait_ms. */
 void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms);

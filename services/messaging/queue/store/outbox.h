@@ -12,7 +12,7 @@
 
 #include <sdb/message_queue.h>
 
-/* The first send creates it, which blocks. On the event loop, call sdb__write_keyspace before. */
+/* The first send creates it, with a commit. In a write batch, call sdb__write_keyspace before. */
 #define MQ_KEYSPACE "sdb/queues"
 #define OUTBOX_PREFIX "sdb."
 

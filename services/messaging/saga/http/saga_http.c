@@ -36,14 +36,14 @@ static const char *url_of(const struct saga_http_call *call)
 /* Only the first outcome counts. */
 static void end_call(struct saga_http_call *call, enum saga_outcome_kind kind, const char *message)
 {
-    if (call->state != SAGA_CALL_RUNNING) return;
-    call->state = SAGA_CALL_ENDED;
+    if (call->has_ended) return;
+    call->has_ended = true;
     call->outcome.kind = kind;
     call->outcome.result = (sdb_slice){call->reply.buffer.data, call->reply.buffer.size};
     (void)snprintf(call->outcome.message, sizeof call->outcome.message, "%s", message);
     metric_add(&call->service->attempts, 1);
     metric_add(&call->service->failures, kind != SAGA_SUCCEEDED);
-    sdb__saga_service_wake(call->service);
+    sdb__poller_wake(&call->service->poller);
 }
 
 static void fail_call(struct saga_http_call *call, sdb_status status)
@@ -92,6 +92,7 @@ static void on_response(void *context, const struct http_response *response)
 {
     struct saga_http_call *call = context;
 
+    if (call->has_ended) return;
     call->http_status = response->status;
     call->outcome.is_final = http_reply_classify(response->status) == HTTP_REPLY_UNEXPECTED;
     call->outcome.min_delay_ms = sdb__outbound_retry_after_ms(
@@ -103,7 +104,7 @@ static void on_body(void *context, const uint8_t *data, size_t size)
     struct saga_http_call *call = context;
     const size_t room = SDB_SAGA_RESULT_MAX - call->reply.buffer.size;
 
-    if (call->state != SAGA_CALL_RUNNING) return;
+    if (call->has_ended) return;
     sdb__write_bytes(&call->reply, data, size < room ? size : room);
     if (call->reply.failed)
         fail_call(call, SDB_NOMEM);
@@ -197,8 +198,6 @@ void sdb__saga_http_start(struct saga_http_call *call)
     struct url url;
     sdb_status status = sdb__url_parse(url_of(call), &url);
 
-    call->state = SAGA_CALL_RUNNING;
-    call->outcome = (struct saga_outcome){0};
     call->request.allocator = call->reply.allocator = server->allocator;
     call->timeout = (struct net_timer){.run = on_timeout, .context = call};
     sdb__timer_start(server->loop, &call->timeout, step_of(call)->timeout_ms * NET_MS);

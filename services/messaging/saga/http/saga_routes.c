@@ -122,7 +122,7 @@ static sdb_status apply_change(struct api_request *request, sdb_txn *txn, struct
 
 static void wake_service(struct api_request *request)
 {
-    sdb__saga_service_wake(request->state);
+    sdb__poller_wake(&((struct saga_service *)request->state)->poller);
 }
 
 static void handle_change(struct api_request *request)

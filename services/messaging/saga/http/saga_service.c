@@ -12,13 +12,9 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/settings.h"
 
-enum {
-    POLL_MS = 200, /* for commits that did not come through the routes */
-    ERROR_PAUSE_MS = 500
-};
+enum { POLL_MS = 200 }; /* for commits that did not come through the routes */
 
 static const struct setting settings[] = {
     {"saga.max_calls", SETTING_COUNT, "64", "The most HTTP calls of sagas in progress at a time", 1,
@@ -36,17 +32,52 @@ static struct saga_http_call *next_call(const struct saga_service *service,
     return link == &service->calls ? NULL : NET_CONTAINER(link, struct saga_http_call, link);
 }
 
-static void drop_calls(struct saga_service *service, enum saga_call_state state)
+static void free_call(struct saga_http_call *call)
+{
+    link_remove(&call->link);
+    sdb__saga_http_done(call);
+    sdb__saga_release(call->claim);
+    sdb__mem_free(call->service->server->allocator, call);
+}
+
+static void drop_claims(struct saga_service *service)
+{
+    for (struct net_link *link; (link = link_pop(&service->claimed)) != NULL;)
+        free_call(NET_CONTAINER(link, struct saga_http_call, link));
+}
+
+static void drop_calls(struct saga_service *service, bool only_recorded)
 {
     for (struct saga_http_call *call = next_call(service, NULL), *next; call; call = next) {
         next = next_call(service, call);
-        if (call->state != state) continue;
-        link_remove(&call->link);
-        sdb__saga_http_done(call);
-        sdb__saga_release(call->claim);
-        sdb__mem_free(service->server->allocator, call);
-        service->call_count--;
+        if (only_recorded && !call->is_recorded) continue;
+        free_call(call);
         sdb__server_release(service->server);
+    }
+}
+
+static void start_calls(struct saga_service *service)
+{
+    for (struct net_link *link; (link = link_pop(&service->claimed)) != NULL;) {
+        link_append(&service->calls, link);
+        sdb__server_hold(service->server);
+        sdb__saga_http_start(NET_CONTAINER(link, struct saga_http_call, link));
+    }
+}
+
+/* Copies the loop's state for the read, and for each run of the write. */
+static void prepare_calls(void *context)
+{
+    struct saga_service *service = context;
+
+    drop_claims(service); /* of an earlier run */
+    service->may_claim = !service->is_deposed && !service->server->is_draining;
+    service->has_outcomes = false;
+    service->room = service->max_calls;
+    for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;) {
+        call->is_recorded = call->has_ended;
+        service->has_outcomes |= call->has_ended;
+        service->room -= !call->has_ended;
     }
 }
 
@@ -63,17 +94,15 @@ static sdb_status claim_call(struct saga_service *service, struct saga_store *st
         sdb__saga_release(claim);
         return SDB_NOMEM;
     }
-    *call = (struct saga_http_call){service, .state = SAGA_CALL_CLAIMED, .claim = claim};
-    link_append(&service->calls, &call->link);
-    service->call_count++;
-    sdb__server_hold(service->server);
+    *call = (struct saga_http_call){service, .claim = claim};
+    link_append(&service->claimed, &call->link);
     return SDB_OK;
 }
 
 static bool is_running(const struct saga_service *service, const struct saga_key *key)
 {
     for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;)
-        if (call->state == SAGA_CALL_RUNNING &&
+        if (!call->is_recorded &&
             !compare_bytes(key->bytes, key->size, call->claim->queue_key.bytes,
                            call->claim->queue_key.size))
             return true;
@@ -101,21 +130,12 @@ static sdb_status advance(struct saga_store *store, void *context)
 {
     struct saga_service *service = context;
     struct saga_queue_entry entry = {0};
-    size_t room;
 
-    drop_calls(service, SAGA_CALL_CLAIMED); /* of an earlier run of this write */
-    room = service->max_calls;
-    for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;) {
-        if (call->state == SAGA_CALL_RUNNING) {
-            room--;
-        } else {
-            TRY(sdb__saga_record(store, &call->claim->saga, &call->outcome));
-            call->state = SAGA_CALL_RECORDED;
-        }
-    }
-    if (!service->is_leader || service->server->is_draining) return SDB_OK;
+    for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;)
+        if (call->is_recorded) TRY(sdb__saga_record(store, &call->claim->saga, &call->outcome));
+    if (!service->may_claim) return SDB_OK;
     TRY(sdb__saga_deliver(store, NULL));
-    for (; room; room--) {
+    for (size_t room = service->room; room; room--) {
         TRY(next_entry(service, store, &entry));
         if (entry.due_ms > store->now_ms) break;
         TRY(claim_call(service, store, &entry));
@@ -130,37 +150,23 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     return sdb__saga_transact(service->server->db, txn, SDB_TXN_WRITE, advance, service);
 }
 
-static void look_again_in(struct saga_service *service, uint64_t delay_ms)
+/* After a failure, the next write records the outcomes again, which is harmless. */
+static void end_round(struct saga_service *service, sdb_status status, uint64_t delay_ms)
 {
-    if (service->is_leader && !service->is_writing)
-        sdb__timer_start(service->server->loop, &service->timer, delay_ms * NET_MS);
-}
-
-void sdb__saga_service_wake(struct saga_service *service)
-{
-    look_again_in(service, 0);
-}
-
-static void pause_after_error(struct saga_service *service, sdb_status status)
-{
-    if (status != SDB_READONLY)
-        SERVER_LOG(service->server, LEVEL_WARN, "cannot advance sagas",
-                   LOG_TEXT("status", sdb_status_name(status)), LOG_TEXT("error", sdb_errmsg()));
-    look_again_in(service, ERROR_PAUSE_MS);
+    if (status == SDB_OK) sdb__poller_finish(&service->poller, delay_ms);
+    else sdb__poller_fail(&service->poller, status, "cannot advance sagas");
+    drop_claims(service);
+    if (service->is_deposed) drop_calls(service, false);
+    service->is_deposed = false;
 }
 
 static void finish_write(struct saga_service *service, sdb_status status)
 {
-    service->is_writing = false;
-    if (status != SDB_OK) { /* the next write records the outcomes again, which is harmless */
-        pause_after_error(service, status);
-        drop_calls(service, SAGA_CALL_CLAIMED);
-        return;
+    if (status == SDB_OK && !service->is_deposed) {
+        drop_calls(service, true);
+        start_calls(service);
     }
-    drop_calls(service, SAGA_CALL_RECORDED);
-    for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;)
-        if (call->state == SAGA_CALL_CLAIMED) sdb__saga_http_start(call);
-    sdb__saga_service_wake(service);
+    end_round(service, status, 0);
 }
 
 static void run_sync(void *context)
@@ -182,7 +188,7 @@ static void after_write(void *context, sdb_status status)
 {
     struct saga_service *service = context;
 
-    if (status == SDB_OK && service->must_sync && service->is_leader)
+    if (status == SDB_OK && service->must_sync && !service->is_deposed)
         sdb__job_continue(service->server, &service->sync);
     else
         finish_write(service, status);
@@ -194,34 +200,31 @@ static sdb_status find_work(struct saga_store *store, void *context)
 {
     struct saga_service *service = context;
     struct saga_queue_entry entry = {.due_ms = UINT64_MAX};
-    bool has_work = false;
+    bool has_work = service->has_outcomes;
 
-    if (!service->server->is_draining) {
+    if (!has_work && service->may_claim) {
         TRY(sdb__saga_has_events(store, &has_work));
-        if (service->call_count < service->max_calls) TRY(next_entry(service, store, &entry));
+        if (service->room) TRY(next_entry(service, store, &entry));
     }
-    for (struct saga_http_call *call = NULL; (call = next_call(service, call)) != NULL;)
-        has_work |= call->state != SAGA_CALL_RUNNING;
     service->idle_ms = has_work || entry.due_ms <= store->now_ms ? 0 : entry.due_ms - store->now_ms;
     return SDB_OK;
 }
 
-static void on_timer(void *context)
+static sdb_status poll_sagas(void *context)
 {
     struct saga_service *service = context;
-    sdb_status status;
 
-    sdb__reads_try(service->server, service);
-    status = sdb__saga_transact(service->server->db, NULL, SDB_TXN_READ, find_work, service);
-    if (sdb__reads_postpone_timer(service->server, &service->timer)) return;
-    if (status != SDB_OK) {
-        pause_after_error(service, status);
-    } else if (service->idle_ms) {
-        look_again_in(service, service->idle_ms < POLL_MS ? service->idle_ms : POLL_MS);
-    } else {
-        service->is_writing = true;
+    return sdb__saga_transact(service->server->db, NULL, SDB_TXN_READ, find_work, service);
+}
+
+static void after_poll(void *context, sdb_status status)
+{
+    struct saga_service *service = context;
+
+    if (status == SDB_OK && !service->idle_ms && !service->is_deposed)
         sdb__write_submit(service->server, &service->write);
-    }
+    else
+        end_round(service, status, service->idle_ms < POLL_MS ? service->idle_ms : POLL_MS);
 }
 
 /* ---- the service -------------------------------------------------------------------------- */
@@ -256,11 +259,9 @@ static void set_leader(void *state, bool is_leader)
 {
     struct saga_service *service = state;
 
-    service->is_leader = is_leader;
-    sdb__timer_stop(service->server->loop, &service->timer);
-    for (enum saga_call_state each = SAGA_CALL_CLAIMED; each <= SAGA_CALL_RECORDED; each++)
-        drop_calls(service, each);
-    sdb__saga_service_wake(service);
+    sdb__poller_enable(&service->poller, is_leader);
+    if (service->poller.is_in_round) service->is_deposed = true;
+    else drop_calls(service, false);
 }
 
 static void stop_service(void *state)
@@ -284,11 +285,13 @@ static sdb_status start_service(sdb_server *server, void **out_state)
     if (!service) return SDB_NOMEM;
     *service = (struct saga_service){
         server, .must_sync = sdb__setting_number(server, "durability") != 0,
-        .timer = {.run = on_timer, .context = service},
-        .write = {.run = run_write, .done = after_write, .context = service},
+        .poller = {server, prepare_calls, poll_sagas, after_poll, .context = service},
+        .write = {.prepare = prepare_calls, .run = run_write, .done = after_write,
+                  .context = service},
         .sync = {.run = run_sync, .done = after_sync, .context = service},
         .max_calls = (size_t)sdb__setting_number(server, "saga.max_calls")};
     link_init(&service->calls);
+    link_init(&service->claimed);
     status = sdb__outbound_new(server, &service->outbound);
     if (status != SDB_OK) {
         free_service(service);
@@ -304,5 +307,5 @@ static sdb_status start_service(sdb_server *server, void **out_state)
 
 const struct service sdb__service_saga = {
     .name = "saga", .settings = settings, .routes = sdb__saga_routes, .accepts_fences = true,
-    .start = start_service, .metrics = write_metrics, .leadership = set_leader,
+    .start = start_service, .stored_metrics = write_metrics, .leadership = set_leader,
     .stop = stop_service, .free = free_service};

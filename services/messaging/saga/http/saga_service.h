@@ -10,6 +10,7 @@
 #include "services/core/metrics.h"
 #include "services/core/outbound.h"
 #include "services/core/write_batch.h"
+#include "services/messaging/poller/poller.h"
 
 extern const struct service sdb__service_saga;
 extern const struct route sdb__saga_routes[];
@@ -17,35 +18,31 @@ extern const struct route sdb__saga_routes[];
 struct saga_service {
     sdb_server *server;
     struct outbound *outbound;
-    bool is_leader, is_writing;
-    bool must_sync; /* claims, because the server does not sync each commit */
-    struct net_timer timer;
+    bool must_sync;       /* claims, because the server does not sync each commit */
+    struct poller poller; /* enabled on the leader; its round includes the write and the sync */
+    bool is_deposed;      /* the leadership has ended during the round: its end drops the calls */
     struct server_write write;
     struct job sync;
     sdb_status sync_status;
-    uint64_t idle_ms; /* until the next work, when it was last looked for */
+    size_t max_calls;
 
+    /* The loop does not change these while the read or the write of a round runs. */
     struct net_link calls;
-    size_t call_count, max_calls;
+    struct net_link claimed; /* calls that start when the write is durable */
+    bool may_claim, has_outcomes;
+    size_t room;      /* for more calls */
+    uint64_t idle_ms; /* until the next work */
+
     struct metric attempts, failures;
 };
 
-/* Looks for work in the next turn of the loop. */
-void sdb__saga_service_wake(struct saga_service *service);
-
 /* ---- one attempt of an HTTP step (saga_http.c) -------------------------------------------- */
-
-enum saga_call_state {
-    SAGA_CALL_CLAIMED, /* by the write in progress */
-    SAGA_CALL_RUNNING,
-    SAGA_CALL_ENDED,
-    SAGA_CALL_RECORDED /* by the write in progress, or by one that failed */
-};
 
 struct saga_http_call {
     struct saga_service *service;
     struct net_link link;
-    enum saga_call_state state;
+    bool has_ended;
+    bool is_recorded; /* it had ended when the current read or write was prepared */
     struct stored_saga *claim;
     struct saga_outcome outcome;
 
@@ -58,7 +55,7 @@ struct saga_http_call {
     bool was_sent;
 };
 
-/* Makes the call. At its end it has an outcome, is SAGA_CALL_ENDED, and wakes the service. */
+/* Makes the call. At its end it sets `outcome` and `has_ended`, and wakes the poller. */
 void sdb__saga_http_start(struct saga_http_call *call);
 /* Cancels the call if it is running, and frees its connection and buffers. */
 void sdb__saga_http_done(struct saga_http_call *call);

@@ -11,7 +11,6 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/remote/http/reply_policy.h"
-#include "services/core/loop_reads.h"
 #include "services/core/outbound_http.h"
 #include "services/core/settings.h"
 #include "services/messaging/queue/http/dispatcher.h"
@@ -22,7 +21,8 @@ enum { NUMBER_SIZE = 24, OWN_HEADERS = 7, CONTENT_TYPE_HEADER = 5 };
 
 struct http_attempt {
     struct outbound_call *call;
-    struct net_timer read_timer; /* while the job is fetched from the disk */
+    struct stored_job job;
+    struct arena arena; /* holds its strings until the request is made */
     struct job_outcome outcome;
 };
 
@@ -102,31 +102,31 @@ static sdb_status send_request(struct outbox_delivery *delivery, const struct st
     return sdb__outbound_http(delivery->server, delivery->outbound, &request, &attempt->call);
 }
 
-static sdb_status load_and_send(struct job_store *store, void *context)
+static sdb_status load_http_job(struct job_store *store, void *context)
 {
-    struct outbox_delivery *delivery = context;
-    struct job_outcome *outcome = &((struct http_attempt *)delivery->user)->outcome;
-    struct stored_job job;
+    const struct outbox_delivery *delivery = context;
+    struct http_attempt *attempt = delivery->user;
 
-    TRY(sdb__job_read_message(delivery->message->body, &outcome->lease));
-    TRY(sdb__job_load_leased(store, &outcome->lease, &job));
+    TRY(sdb__job_read_message(delivery->message->body, &attempt->outcome.lease));
+    TRY(sdb__job_load_leased(store, &attempt->outcome.lease, &attempt->job));
     if (delivery->message->attempts > 1)
         return FAIL(SDB_CANCELLED, "interrupted by a restart or failover; the outcome is unknown");
-    outcome->started_ms = store->now_ms;
-    return send_request(delivery, &job, &store->arena);
+    attempt->outcome.started_ms = store->now_ms;
+    job_keep_strings(store, &attempt->arena);
+    return SDB_OK;
 }
 
-static void try_to_send_job(void *context)
+static sdb_status read_http_job(struct outbox_delivery *delivery)
 {
-    struct outbox_delivery *delivery = context;
-    struct http_attempt *attempt = delivery->user;
-    sdb_server *server = delivery->server;
-    sdb_status status;
+    return sdb__job_transact(delivery->server->db, NULL, SDB_TXN_READ, load_http_job, delivery);
+}
 
-    sdb__reads_try(server, attempt);
-    status = sdb__job_transact(server->db, NULL, SDB_TXN_READ, load_and_send, delivery);
-    if (status == SDB_OK) sdb__reads_finish(server); /* the request has been sent */
-    else if (sdb__reads_postpone_timer(server, &attempt->read_timer)) return;
+static void send_http_job(struct outbox_delivery *delivery, sdb_status status)
+{
+    struct http_attempt *attempt = delivery->user;
+
+    if (status == SDB_OK) status = send_request(delivery, &attempt->job, &attempt->arena);
+    sdb__arena_done(&attempt->arena);
     if (status == SDB_NOMEM) {
         sdb__outbox_finish(delivery, OUTBOX_DEFER, SDB_MQ_BACKOFF, "out of memory");
     } else if (status == SDB_NOTFOUND) { /* the job was deleted or replaced */
@@ -146,8 +146,8 @@ static void start_attempt(struct outbox_delivery *delivery)
         sdb__outbox_finish(delivery, OUTBOX_DEFER, SDB_MQ_BACKOFF, "out of memory");
         return;
     }
-    attempt->read_timer = (struct net_timer){.run = try_to_send_job, .context = delivery};
-    try_to_send_job(delivery);
+    attempt->arena.allocator = delivery->server->allocator;
+    sdb__outbox_read(delivery, read_http_job, send_http_job);
 }
 
 static sdb_status record_attempt(struct outbox_delivery *delivery, sdb_txn *txn)
@@ -166,7 +166,7 @@ static void release_attempt(struct outbox_delivery *delivery)
     struct http_attempt *attempt = delivery->user;
 
     if (!attempt) return;
-    sdb__timer_stop(delivery->server->loop, &attempt->read_timer);
+    sdb__arena_done(&attempt->arena);
     sdb__outbound_http_cancel(attempt->call);
     sdb__mem_free(delivery->server->allocator, attempt);
 }

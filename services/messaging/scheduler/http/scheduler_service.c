@@ -2,7 +2,7 @@
 /*
  * scheduler_service.c: on the leader, hands due jobs to the worker pool.
  *
- * One timer waits for the first entry of the due-time index, so waiting jobs take no memory. Queue
+ * A poller waits for the first entry of the due-time index, so waiting jobs take no memory. Queue
  * and HTTP jobs have a slot of their own, which slow SQL cannot occupy, and so have tasks. Commits
  * are synced in the background: a crash that loses one also loses its effects, and the job is due
  * again.
@@ -13,7 +13,6 @@
 #include "engine/base/status.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/settings.h"
 #include "services/core/sql_pool.h"
 #include "services/core/statements.h"
@@ -35,7 +34,7 @@ static const struct setting settings[] = {
      UINT64_C(3650) * 86400000, NULL},
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL}};
 
-/* ---- taking a job; any thread ------------------------------------------------------------- */
+/* ---- taking a job, on a reader or a worker --------------------------------------------------- */
 
 /*
  * While no server of this file runs a task, a task's lease is left from a crash, a former leader
@@ -85,19 +84,13 @@ static sdb_status find_for_slot(struct job_store *store, void *context)
 }
 
 /* Reserves slot->due, or returns false and sets slot->wait_ms. */
-static bool take_job(struct scheduler_slot *slot, bool may_wait)
+static bool take_job(struct scheduler_slot *slot)
 {
     struct scheduler *scheduler = slot->scheduler;
     sdb_status status;
 
     slot->due.due_ms = slot->wait_ms = UINT64_MAX;
-    if (may_wait) {
-        (void)pthread_mutex_lock(&scheduler->lock);
-    } else if (pthread_mutex_trylock(&scheduler->lock) != 0) { /* its holder may read the disk */
-        slot->wait_ms = READS_RETRY_MS;
-        if (slot->kind == SLOT_TASKS) scheduler->next_task_check_ns = 0;
-        return false;
-    }
+    (void)pthread_mutex_lock(&scheduler->lock);
     status = sdb__job_transact(scheduler->server->db, NULL, SDB_TXN_READ, find_for_slot, slot);
     (void)pthread_mutex_unlock(&scheduler->lock);
     if (status != SDB_OK)
@@ -194,7 +187,8 @@ static void run_slot(void *context)
     do {
         struct job_counts counts = {0};
         const sdb_status status =
-            slot->kind == SLOT_SQL     ? run_sql(slot, &counts)
+            !scheduler->is_active      ? SDB_OK /* it stays due */
+            : slot->kind == SLOT_SQL   ? run_sql(slot, &counts)
             : slot->kind == SLOT_TASKS ? run_task_slot(slot)
                                        : sdb__job_send(scheduler->server->db, &slot->due, true,
                                                        &counts);
@@ -207,10 +201,10 @@ static void run_slot(void *context)
         (void)pthread_mutex_lock(&scheduler->lock);
         sdb__job_readmit(&scheduler->exclusions, slot->due.name, status);
         (void)pthread_mutex_unlock(&scheduler->lock);
-    } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot, true));
+    } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot));
 }
 
-/* ---- on the loop -------------------------------------------------------------------------- */
+/* ---- filling the slots -------------------------------------------------------------------- */
 
 /* A task can wait for the next poll, which spares a busy scheduler a lookup after each job. */
 static bool is_time_for_tasks(struct scheduler *scheduler)
@@ -222,28 +216,49 @@ static bool is_time_for_tasks(struct scheduler *scheduler)
     return true;
 }
 
-static void fill_slots(void *context)
+static void choose_slots(void *context)
+{
+    struct scheduler *scheduler = context;
+
+    for (size_t i = 0; i < scheduler->slot_count; i++) {
+        struct scheduler_slot *slot = &scheduler->slots[i];
+
+        slot->is_polled =
+            !slot->is_busy && (slot->kind != SLOT_TASKS || is_time_for_tasks(scheduler));
+        if (slot->is_polled) slot->wait_ms = UINT64_MAX;
+    }
+}
+
+/* On a reader. */
+static sdb_status fill_slots(void *context)
+{
+    struct scheduler *scheduler = context;
+
+    for (size_t i = 0; i < scheduler->slot_count; i++) {
+        struct scheduler_slot *slot = &scheduler->slots[i];
+
+        if (slot->is_polled && !take_job(slot) && slot->kind == SLOT_SQL)
+            break; /* the remaining slots would find the same */
+    }
+    return SDB_OK;
+}
+
+/* Even if the server no longer runs jobs, because the worker has to end the reservation. */
+static void start_slots(void *context, sdb_status status)
 {
     struct scheduler *scheduler = context;
     uint64_t wait_ms = SIGNAL_POLL_MS;
 
-    if (!scheduler->is_active) return;
+    (void)status;
     for (size_t i = 0; i < scheduler->slot_count; i++) {
         struct scheduler_slot *slot = &scheduler->slots[i];
 
-        if (slot->is_busy || (slot->kind == SLOT_TASKS && !is_time_for_tasks(scheduler))) continue;
-        sdb__reads_try(scheduler->server, slot);
-        slot->is_busy = take_job(slot, false);
-        if (slot->is_busy) sdb__reads_finish(scheduler->server);
-        else if (sdb__reads_postpone_timer(scheduler->server, &scheduler->timer)) return;
-        if (slot->is_busy) {
-            sdb__job_continue(scheduler->server, &slot->task);
-            continue;
-        }
-        if (slot->wait_ms < wait_ms) wait_ms = slot->wait_ms;
-        if (slot->kind == SLOT_SQL) break; /* the remaining slots would find the same */
+        if (!slot->is_polled) continue;
+        slot->is_busy = !slot->wait_ms;
+        if (slot->is_busy) sdb__job_continue(scheduler->server, &slot->task);
+        else if (slot->wait_ms < wait_ms) wait_ms = slot->wait_ms;
     }
-    sdb__timer_start(scheduler->server->loop, &scheduler->timer, wait_ms * NET_MS);
+    sdb__poller_finish(&scheduler->poller, wait_ms);
 }
 
 /* Also the callback of the previous sync. A failed sync fails the next commit, which logs it. */
@@ -264,7 +279,7 @@ static void after_slot(void *context)
     slot->is_busy = false;
     scheduler->needs_sync = scheduler->server->syncs_commits;
     if (!scheduler->is_syncing) start_sync(scheduler, SDB_OK);
-    fill_slots(scheduler);
+    sdb__poller_wake(&scheduler->poller);
 }
 
 static sdb_status write_gauges(struct job_store *store, void *out)
@@ -301,8 +316,7 @@ static void set_leader(void *state, bool is_leader)
     scheduler->may_have_abandoned_tasks = is_leader;
     scheduler->is_active =
         is_leader && !server->is_draining && sdb__setting_number(server, "jobs.run");
-    sdb__timer_stop(server->loop, &scheduler->timer);
-    fill_slots(scheduler);
+    sdb__poller_enable(&scheduler->poller, scheduler->is_active);
 }
 
 static void drain_scheduler(void *state)
@@ -335,7 +349,7 @@ static sdb_status start_scheduler(sdb_server *server, void **out_state)
 
     if (!scheduler) return SDB_NOMEM;
     *scheduler = (struct scheduler){
-        server, .timer = {.run = fill_slots, .context = scheduler},
+        server, .poller = {server, choose_slots, fill_slots, start_slots, .context = scheduler},
         .sync = {.done = start_sync, .context = scheduler},
         .max_sql_ms = max_sql_ms,
         .lock = PTHREAD_MUTEX_INITIALIZER, .slot_count = slot_count};
@@ -354,12 +368,13 @@ static sdb_status start_scheduler(sdb_server *server, void **out_state)
                          "sdb_scheduler_attempts_total", "Attempts of jobs that have ended.");
     sdb__metric_register(server, &scheduler->failures, METRIC_COUNTER,
                          "sdb_scheduler_failures_total", "Attempts of jobs that failed.");
-    sdb__wakeup_start(server, &scheduler->wakeup, JOB_KEYSPACE, fill_slots, scheduler);
+    sdb__wakeup_start(server, &scheduler->wakeup, JOB_KEYSPACE, sdb__poller_wake,
+                      &scheduler->poller);
     *out_state = scheduler;
     return SDB_OK;
 }
 
 const struct service sdb__service_scheduler = {
     .name = "jobs", .settings = settings, .routes = sdb__scheduler_routes, .accepts_fences = true,
-    .start = start_scheduler, .metrics = write_metrics, .leadership = set_leader,
+    .start = start_scheduler, .stored_metrics = write_metrics, .leadership = set_leader,
     .drain = drain_scheduler, .stop = stop_scheduler, .free = free_scheduler};

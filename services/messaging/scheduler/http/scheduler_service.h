@@ -11,16 +11,18 @@
 #include "services/core/metrics.h"
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
+#include "services/messaging/poller/poller.h"
 
 extern const struct service sdb__service_scheduler;
 extern const struct route sdb__scheduler_routes[];
 
-/* Runs one job at a time on the worker pool. The worker owns it while it is busy. */
+/* Runs one job at a time on the worker pool. */
 struct scheduler_slot {
     struct scheduler *scheduler;
     struct job task;
     enum { SLOT_MESSAGES, SLOT_TASKS, SLOT_SQL } kind; /* the first: queue and HTTP jobs */
-    bool is_busy;
+    bool is_busy;   /* a worker has the fields below */
+    bool is_polled; /* the poller's read has them */
     struct due_job due;
     uint64_t wait_ms; /* until that job is due */
     struct job_lease abandoned; /* if it has a name, the slot ends this attempt instead */
@@ -30,14 +32,14 @@ struct scheduler {
     sdb_server *server;
     struct outbound *outbound;
     struct wakeup wakeup;
-    struct net_timer timer;
+    struct poller poller;
     struct durable_wait sync;
     atomic_bool is_active; /* the server leads, and is not shutting down */
     bool is_syncing, needs_sync;
     uint64_t max_sql_ms, next_task_check_ns;
     struct metric attempts, failures;
 
-    pthread_mutex_t lock; /* for the next two */
+    pthread_mutex_t lock; /* for the next two; not for the loop, because its holder reads */
     _Atomic bool may_have_abandoned_tasks; /* the loop sets it without the lock */
     struct job_exclusions exclusions;
     size_t slot_count;

@@ -8,12 +8,16 @@
  */
 #include <inttypes.h>
 
+#include "engine/base/clock.h"
 #include "services/core/leadership.h"
-#include "services/core/loop_reads.h"
 #include "services/core/request_write.h"
 #include "services/messaging/topic/http/topic_service.h"
 
-enum { SESSION_MIN_MS = 500 }; /* several times the interval at which waiters are checked */
+enum {
+    SESSION_MIN_MS = 500, /* several times the interval at which waiters are checked */
+    REST_FACTOR = 3,      /* a rest follows a long check, so that waiters cannot occupy a reader */
+    SHORT_CHECK_NS = 200 * 1000
+};
 
 /* ---- reading and polling ------------------------------------------------------------------ */
 
@@ -145,8 +149,11 @@ struct topic_waiter {
     struct read_query read;
     struct net_timer timeout;
     struct server_write heartbeat;
-    bool is_writing;
     enum wait_state state;
+    bool is_busy;     /* a read or its heartbeat uses it, so it cannot end yet */
+    bool needs_check; /* it was busy when a round began, or has changed its group */
+    struct topic_waiter *next_checked;
+    enum poll_outlook outlook; /* the result of the last check */
 };
 
 static void run_request(struct api_request *request)
@@ -164,7 +171,7 @@ static void advance(struct topic_waiter *waiter, enum wait_state state)
     state = waiter->state;
     if (state == WAITING) return;
     sdb__timer_stop(service->server->loop, &waiter->timeout);
-    if (waiter->is_writing) return;
+    if (waiter->is_busy) return;
     link_remove(&waiter->link);
     metric_add(&service->waiter_count, -1);
     sdb__arena_done(&waiter->change.arena);
@@ -173,8 +180,8 @@ static void advance(struct topic_waiter *waiter, enum wait_state state)
     request->revoked = NULL;
     sdb__http_watch(request->http, NULL);
     if (state == ABANDONED) sdb__http_abort(request->http);
-    else if (service->is_stopped) sdb__api_error(request, 503, SDB_BUSY, "the server is stopping");
-    else run_request(request);
+    else if (service->waiter_poller.is_enabled) run_request(request);
+    else sdb__api_error(request, 503, SDB_BUSY, "the server is stopping");
 }
 
 static void on_wait_timeout(void *waiter)
@@ -200,57 +207,138 @@ static sdb_status run_heartbeat(void *context, sdb_txn *txn)
                                &waiter->poll.consumer);
 }
 
+/* Acts on the outlook of a busy waiter. */
+static void after_check(struct topic_waiter *waiter)
+{
+    struct topic_service *service = waiter->change.request->state;
+
+    if (waiter->outlook == POLL_CHANGES_GROUP && waiter->state == WAITING) {
+        sdb__write_submit(service->server, &waiter->heartbeat);
+        return;
+    }
+    waiter->is_busy = false;
+    if (waiter->outlook == POLL_HAS_MESSAGES) {
+        advance(waiter, READY);
+        return;
+    }
+    sdb__poller_wake_in(&service->waiter_poller, waiter->needs_check ? 0 : SIGNAL_POLL_MS);
+    /* A hang-up before the wait began does not repeat its event. */
+    advance(waiter, sdb__http_has_hung_up(waiter->change.request->http) ? ABANDONED : WAITING);
+}
+
 static void after_heartbeat(void *context, sdb_status status)
 {
     struct topic_waiter *waiter = context;
 
-    waiter->is_writing = false;
-    sdb__topic_service_wake(waiter->change.request->state);
-    advance(waiter, status == SDB_OK ? WAITING : READY);
+    waiter->outlook = status == SDB_OK ? POLL_IS_IDLE : POLL_HAS_MESSAGES;
+    waiter->needs_check = true;
+    after_check(waiter);
 }
 
-/* Returns SDB_END to keep waiting. After an error, the request runs and reports it. */
-static sdb_status check_waiter(struct topic_store *store, void *context)
+static sdb_status predict_read(struct topic_store *store, const struct topic_waiter *waiter,
+                               enum poll_outlook *out_outlook)
 {
-    struct topic_waiter *waiter = context;
-    enum poll_outlook outlook;
     struct topic_entry last;
     struct topic_log log;
+    sdb_status status;
 
-    if (!waiter->change.group) {
-        TRY(sdb__topic_open(store, waiter->change.topic, &log));
-        TRY(sdb__topic_select(&log, waiter->read.partition));
-        if (waiter->read.offset >= log.head.next_offset) return SDB_END;
-        TRY(sdb__topic_peek(&log, UINT64_MAX, true, &last));
-        return last.offset < waiter->read.offset || last.id.ms < waiter->read.time_ms ? SDB_END
-                                                                                      : SDB_OK;
-    }
-    if (waiter->is_writing) return SDB_END;
-    TRY(sdb__topic_predict_poll(store, &waiter->poll.consumer, &outlook));
-    waiter->is_writing = outlook == POLL_CHANGES_GROUP;
-    if (waiter->is_writing) sdb__write_submit(waiter->change.request->server, &waiter->heartbeat);
-    return outlook == POLL_HAS_MESSAGES ? SDB_OK : SDB_END;
+    *out_outlook = POLL_IS_IDLE;
+    TRY(sdb__topic_open(store, waiter->change.topic, &log));
+    TRY(sdb__topic_select(&log, waiter->read.partition));
+    if (waiter->read.offset >= log.head.next_offset) return SDB_OK;
+    status = sdb__topic_peek(&log, UINT64_MAX, true, &last);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (last.offset >= waiter->read.offset && last.id.ms >= waiter->read.time_ms)
+        *out_outlook = POLL_HAS_MESSAGES;
+    return SDB_OK;
 }
 
-void sdb__topic_check_waiters(struct topic_service *service, struct topic_store *store)
+/* On a reader, for a chain of waiters. After an error, the request runs and reports it. */
+static sdb_status check_chain(struct topic_store *store, void *first)
 {
-    for (struct net_link *at = service->waiters.next, *next; at != &service->waiters; at = next) {
+    for (struct topic_waiter *each = first; each; each = each->next_checked) {
+        const sdb_status status =
+            each->change.group
+                ? sdb__topic_predict_poll(store, &each->poll.consumer, &each->outlook)
+                : predict_read(store, each, &each->outlook);
+
+        if (status != SDB_OK) each->outlook = POLL_HAS_MESSAGES;
+    }
+    return SDB_OK;
+}
+
+static void after_chain(void *first, sdb_status status)
+{
+    for (struct topic_waiter *each = first, *next; each; each = next) {
+        next = each->next_checked;
+        if (status != SDB_OK) each->outlook = POLL_HAS_MESSAGES;
+        after_check(each);
+    }
+}
+
+/* A new waiter is checked alone. It does not wait if its reply is already determined. */
+static sdb_status check_new_waiter(void *context)
+{
+    struct topic_waiter *waiter = context;
+
+    if (waiter->change.group && sdb__idempotency_is_repeated(waiter->change.request))
+        return SDB_EXISTS;
+    return sdb__topic_transact(waiter->change.db, NULL, SDB_TXN_READ, check_chain, waiter);
+}
+
+static void chain_waiters(void *context)
+{
+    struct topic_service *service = context;
+
+    service->checked = NULL;
+    for (struct net_link *at = service->waiters.previous; at != &service->waiters;
+         at = at->previous) {
         struct topic_waiter *waiter = NET_CONTAINER(at, struct topic_waiter, link);
 
-        next = at->next;
-        if (!store || (check_waiter(store, waiter) != SDB_END && !sdb__reads_are_void()))
-            advance(waiter, READY);
+        waiter->needs_check = waiter->is_busy;
+        if (waiter->is_busy) continue;
+        waiter->is_busy = true;
+        waiter->next_checked = service->checked;
+        service->checked = waiter;
     }
 }
 
-static bool has_stored_reply(const struct api_request *request)
+static sdb_status check_waiters(void *context)
 {
-    struct text_writer out = {.allocator = request->server->allocator};
-    struct write_attempt attempt = {.request = request, .out = &out, .http_status = &(int){0}};
-    const sdb_status status = sdb__idempotency_replay(&attempt, NULL);
+    struct topic_service *service = context;
+    const uint64_t start_ns = sdb__clock_now_ns();
+    const sdb_status status =
+        sdb__topic_transact(service->server->db, NULL, SDB_TXN_READ, check_chain, service->checked);
 
-    writer_done(&out);
-    return status != SDB_OK || attempt.is_replayed; /* the request reports an error itself */
+    service->check_ns = sdb__clock_now_ns() - start_ns;
+    return status;
+}
+
+static void after_waiters(void *context, sdb_status status)
+{
+    struct topic_service *service = context;
+    const uint64_t rest_ns = REST_FACTOR * service->check_ns, max_ns = SIGNAL_POLL_MS * NET_MS;
+
+    if (service->check_ns >= SHORT_CHECK_NS)
+        sdb__poller_pause(&service->waiter_poller, rest_ns < max_ns ? rest_ns : max_ns);
+    after_chain(service->checked, status);
+    sdb__poller_finish(&service->waiter_poller, POLLER_NEVER); /* each waiter asks for a round */
+}
+
+void sdb__topic_start_waiters(struct topic_service *service)
+{
+    link_init(&service->waiters);
+    service->waiter_poller = (struct poller){service->server, chain_waiters, check_waiters,
+                                             after_waiters, .context = service};
+    sdb__poller_enable(&service->waiter_poller, true);
+}
+
+void sdb__topic_end_waiters(struct topic_service *service)
+{
+    for (struct net_link *at = service->waiters.next, *next; at != &service->waiters; at = next) {
+        next = at->next;
+        advance(NET_CONTAINER(at, struct topic_waiter, link), READY);
+    }
 }
 
 /* A poll that commits does not wait, so that its client learns the outcome at once. */
@@ -268,7 +356,6 @@ static sdb_status parse_wait(struct api_request *request, struct topic_waiter *w
     ranges.of = waiter->poll.commit;
     if (ranges.of.from && (*ranges.of.from != '[' || sdb__json_next(&ranges)))
         waiter->poll.wait_ms = 0;
-    if (waiter->poll.wait_ms && has_stored_reply(request)) waiter->poll.wait_ms = 0;
     return SDB_OK;
 }
 
@@ -277,10 +364,9 @@ void sdb__topic_handle_wait(struct api_request *request)
     struct topic_service *service = request->state;
     sdb_server *server = request->server;
     struct topic_waiter *waiter = sdb__mem_zalloc(server->allocator, 1, sizeof *waiter);
-    sdb_status status = waiter ? parse_wait(request, waiter) : SDB_NOMEM;
+    const sdb_status status = waiter ? parse_wait(request, waiter) : SDB_NOMEM;
 
-    if (sdb__reads_are_void()) status = SDB_BUSY;
-    if (status != SDB_OK || !waiter->poll.wait_ms || service->is_stopped) {
+    if (status != SDB_OK || !waiter->poll.wait_ms || !service->waiter_poller.is_enabled) {
         if (waiter) sdb__arena_done(&waiter->change.arena);
         sdb__mem_free(server->allocator, waiter);
         if (status == SDB_OK) run_request(request);
@@ -288,17 +374,16 @@ void sdb__topic_handle_wait(struct api_request *request)
         return;
     }
     waiter->timeout = (struct net_timer){.run = on_wait_timeout, .context = waiter};
-    waiter->heartbeat = (struct server_write){run_heartbeat, after_heartbeat, .context = waiter};
+    waiter->heartbeat =
+        (struct server_write){.run = run_heartbeat, .done = after_heartbeat, .context = waiter};
     link_append(&service->waiters, &waiter->link);
     metric_add(&service->waiter_count, 1);
     request->user = waiter;
     request->revoked = abandon;
     sdb__http_watch(request->http, on_http_event);
     sdb__timer_start(server->loop, &waiter->timeout, waiter->poll.wait_ms * NET_MS);
-    status = sdb__topic_transact(server->db, NULL, SDB_TXN_READ, check_waiter, waiter);
-    if (sdb__reads_are_void()) sdb__topic_service_wake(service); /* it checks again */
-    if (status != SDB_END && !sdb__reads_are_void())
-        advance(waiter, READY);
-    else if (sdb__http_has_hung_up(request->http)) /* that event does not repeat */
-        advance(waiter, ABANDONED);
+    waiter->is_busy = true;
+    request->read =
+        (struct server_read){.run = check_new_waiter, .done = after_chain, .context = waiter};
+    sdb__read_submit(server, &request->read);
 }

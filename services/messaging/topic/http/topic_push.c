@@ -12,7 +12,6 @@
 #include "engine/net/url.h"
 #include "engine/remote/http/reply_policy.h"
 #include "index/model/model.h"
-#include "services/core/loop_reads.h"
 #include "services/core/outbound_http.h"
 #include "services/messaging/queue/http/dispatcher.h"
 #include "services/messaging/topic/http/topic_service.h"
@@ -122,7 +121,7 @@ sdb_status sdb__topic_apply_subscribe(struct topic_change *change)
 struct pump {
     sdb_db *db;
     struct topic_store *store;
-    bool is_dry_run;
+    bool only_checks;
     struct offset_range batch;
     size_t bytes; /* of the batch; 0 while it is empty */
 };
@@ -137,7 +136,7 @@ static sdb_status extend_batch(void *context, const sdb_topic_message *message)
     pump->bytes += 1 + message->key.size + message->value.size;
     for (size_t i = 0; i < message->header_count; i++)
         pump->bytes += 1 + message->headers[i].name.size + message->headers[i].value.size;
-    return pump->is_dry_run || pump->bytes >= BATCH_BYTES ? SDB_END : SDB_OK;
+    return pump->only_checks || pump->bytes >= BATCH_BYTES ? SDB_END : SDB_OK;
 }
 
 static sdb_status is_in_flight(const struct pump *pump, uint64_t id, bool *out_in_flight)
@@ -175,7 +174,7 @@ static sdb_status pump_subscription(void *context, sdb_slice key, sdb_slice valu
     pump->bytes = 0;
     status = sdb_topic_poll(pump->db, txn, &consumer, extend_batch, pump);
     if (status != SDB_OK || !pump->bytes) return topic_errors_only(status); /* it may be expired */
-    if (pump->is_dry_run) return SDB_END;
+    if (pump->only_checks) return SDB_END;
     TRY(sdb__topic_open(pump->store, consumer.topic, &log));
     TRY(sdb_topic_commit(pump->db, txn, consumer.topic, consumer.group, (unsigned)batch->partition,
                          batch->first, batch->last));
@@ -188,10 +187,9 @@ static sdb_status pump_subscription(void *context, sdb_slice key, sdb_slice valu
 }
 
 /* Its reads are untracked, so that it does not conflict with publishers. */
-sdb_status sdb__topic_pump(struct topic_service *service, struct topic_store *store,
-                           bool is_dry_run)
+sdb_status sdb__topic_pump(sdb_db *db, struct topic_store *store, bool only_checks)
 {
-    struct pump pump = {service->server->db, store, .is_dry_run = is_dry_run};
+    struct pump pump = {db, store, .only_checks = only_checks};
     const unsigned tracking = sdb__model_untracked_begin(store->txn);
     const sdb_status status = sdb__topic_scan(store, (sdb_slice){&(uint8_t){TOPIC_PUSHES}, 1},
                                               topic_text(""), pump_subscription, &pump);
@@ -205,7 +203,6 @@ sdb_status sdb__topic_pump(struct topic_service *service, struct topic_store *st
 struct push_attempt {
     struct outbox_delivery *delivery;
     struct outbound_call *call;
-    struct net_timer read_timer; /* while the messages are fetched from the disk */
     struct subscription push;
     struct offset_range batch;
     struct arena arena;
@@ -285,23 +282,19 @@ static sdb_status post_body(struct push_attempt *attempt)
     return sdb__outbound_http(delivery->server, delivery->outbound, &request, &attempt->call);
 }
 
-static void read_and_post(void *context)
+static sdb_status read_batch(struct outbox_delivery *delivery)
 {
-    struct push_attempt *attempt = context;
-    sdb_server *server = attempt->delivery->server;
-    sdb_status status;
+    return sdb__topic_transact(delivery->server->db, NULL, SDB_TXN_READ, build_body,
+                               delivery->user);
+}
 
-    attempt->arena = (struct arena){.allocator = server->allocator};
-    attempt->body = (struct text_writer){.allocator = server->allocator};
-    attempt->page = (struct message_page){.out = &attempt->body};
-    sdb__reads_try(server, attempt);
-    status = sdb__topic_transact(server->db, NULL, SDB_TXN_READ, build_body, attempt);
-    if (!sdb__reads_postpone_timer(server, &attempt->read_timer)) {
-        if (status == SDB_OK) status = post_body(attempt);
-        if (status != SDB_OK) end_attempt(attempt, status == SDB_NOTFOUND ? NULL : sdb_errmsg(), 0);
-    }
-    writer_done(&attempt->body);
-    sdb__arena_done(&attempt->arena);
+static void post_batch(struct outbox_delivery *delivery, sdb_status status)
+{
+    struct push_attempt *attempt = delivery->user;
+
+    if (status == SDB_OK) status = post_body(attempt);
+    if (status != SDB_OK) end_attempt(attempt, status == SDB_NOTFOUND ? NULL : sdb_errmsg(), 0);
+    writer_done(&attempt->body); /* the call has a copy */
 }
 
 static void start_push(struct outbox_delivery *delivery)
@@ -313,9 +306,11 @@ static void start_push(struct outbox_delivery *delivery)
         return;
     }
     *attempt = (struct push_attempt){delivery, .push.record.max_attempts = DEFAULT_ATTEMPTS,
-                                     .read_timer = {.run = read_and_post, .context = attempt}};
+                                     .arena.allocator = delivery->server->allocator,
+                                     .body.allocator = delivery->server->allocator,
+                                     .page.out = &attempt->body};
     delivery->user = attempt;
-    read_and_post(attempt);
+    sdb__outbox_read(delivery, read_batch, post_batch);
 }
 
 static void release_push(struct outbox_delivery *delivery)
@@ -323,11 +318,12 @@ static void release_push(struct outbox_delivery *delivery)
     struct push_attempt *attempt = delivery->user;
 
     if (attempt) {
-        sdb__timer_stop(delivery->server->loop, &attempt->read_timer);
         sdb__outbound_http_cancel(attempt->call);
+        writer_done(&attempt->body);
+        sdb__arena_done(&attempt->arena);
     }
     sdb__mem_free(delivery->server->allocator, attempt);
-    sdb__topic_service_wake(delivery->context);
+    sdb__poller_wake(&((struct topic_service *)delivery->context)->background);
 }
 
 sdb_status sdb__topic_register_push(struct topic_service *service)

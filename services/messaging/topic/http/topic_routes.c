@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic_routes.c: the HTTP routes of topics. Writes run in a write batch, and reads on a worker. */
 #include "services/core/json_schema.h"
-#include "services/core/request_write.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/messaging/topic/http/topic_service.h"
 
@@ -158,7 +157,7 @@ static sdb_status apply_change(struct api_request *request, sdb_txn *txn, struct
 
 void sdb__topic_handle_change(struct api_request *request)
 {
-    sdb__api_write_or_decline(request, apply_change, NULL, NULL);
+    sdb__api_write(request, apply_change, NULL);
 }
 
 /* ---- routes ------------------------------------------------------------------------------- */

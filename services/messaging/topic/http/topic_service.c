@@ -1,39 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * topic_service.c: after commits and on a timer, answers long polls. On the leader it also feeds
- * push subscriptions and applies retention, in one background write at a time.
+ * topic_service.c: on the leader, feeds push subscriptions and applies retention, in one background
+ * write at a time.
  */
 #include "services/messaging/topic/http/topic_service.h"
 
-#include "engine/base/clock.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 
-enum {
-    SWEEP_INTERVAL_MS = 1000,
-    ERROR_PAUSE_MS = 1000,
-    REST_FACTOR = 3, /* a long look is followed by a rest, so waiters cannot occupy the loop */
-    SHORT_LOOK_NS = 200 * 1000,
-    METRIC_ROWS = 1000
-};
-
-void sdb__topic_service_wake(void *context)
-{
-    struct topic_service *service = context;
-    const uint64_t now_ns = sdb__loop_now_ns(service->server->loop);
-
-    if (service->is_stopped) return;
-    sdb__timer_start(service->server->loop, &service->timer,
-                     service->rest_until_ns > now_ns ? service->rest_until_ns - now_ns : 0);
-}
-
-static void pause_writes(struct topic_service *service, sdb_status status)
-{
-    if (status != SDB_READONLY)
-        SERVER_LOG(service->server, LEVEL_WARN, "cannot maintain topics",
-                   LOG_TEXT("status", sdb_status_name(status)), LOG_TEXT("error", sdb_errmsg()));
-    service->next_write_ns = sdb__loop_now_ns(service->server->loop) + ERROR_PAUSE_MS * NET_MS;
-}
+enum { SWEEP_INTERVAL_MS = 1000, METRIC_ROWS = 1000 };
 
 static sdb_status run_background(void *context, sdb_txn *txn)
 {
@@ -41,7 +15,7 @@ static sdb_status run_background(void *context, sdb_txn *txn)
     struct topic_store store;
 
     TRY(sdb__topic_store_open(service->server->db, txn, &store));
-    TRY(sdb__topic_pump(service, &store, false));
+    TRY(sdb__topic_pump(service->server->db, &store, false));
     return service->is_sweeping ? sdb__topic_sweep(&store, &service->sweep) : SDB_OK;
 }
 
@@ -49,15 +23,18 @@ static void after_background(void *context, sdb_status status)
 {
     struct topic_service *service = context;
 
-    service->is_writing = false;
     if (status != SDB_OK) {
-        pause_writes(service, status);
-        service->next_sweep_ns = service->next_write_ns + SWEEP_INTERVAL_MS * NET_MS;
-    } else if (service->is_sweeping) {
+        /* A sweep that keeps failing must leave the pushes a round without it. */
+        service->next_sweep_ns = sdb__loop_now_ns(service->server->loop) +
+                                 (POLLER_ERROR_PAUSE_MS + SWEEP_INTERVAL_MS) * NET_MS;
+        sdb__poller_fail(&service->background, status, "cannot maintain topics");
+        return;
+    }
+    if (service->is_sweeping) {
         service->sweep.from = service->sweep.next;
         if (service->sweep.from.size) service->next_sweep_ns = 0;
     }
-    sdb__topic_service_wake(service);
+    sdb__poller_finish(&service->background, 0);
 }
 
 static sdb_status stop_at_first(void *context, sdb_slice rest, sdb_slice value)
@@ -68,48 +45,51 @@ static sdb_status stop_at_first(void *context, sdb_slice rest, sdb_slice value)
     return SDB_END;
 }
 
-/* Returns SDB_END if there is background work. */
-static sdb_status look_for_work(struct topic_store *store, void *context)
+static void plan_sweep(void *context)
 {
     struct topic_service *service = context;
     const uint64_t now_ns = sdb__loop_now_ns(service->server->loop);
 
-    sdb__topic_check_waiters(service, store);
-    if (!service->is_leader || service->is_writing || now_ns < service->next_write_ns)
-        return SDB_OK;
     service->is_sweeping = now_ns >= service->next_sweep_ns;
-    if (service->is_sweeping) {
-        service->next_sweep_ns = now_ns + SWEEP_INTERVAL_MS * NET_MS;
-        TRY(sdb__topic_scan(store, (sdb_slice){&(uint8_t){TOPIC_MAINTAINED}, 1}, topic_text(""),
-                            stop_at_first, NULL));
-    }
-    return sdb__topic_pump(service, store, true);
+    if (service->is_sweeping) service->next_sweep_ns = now_ns + SWEEP_INTERVAL_MS * NET_MS;
 }
 
-static void on_timer(void *context)
+/* Returns SDB_END if there is background work. */
+static sdb_status look_for_work(struct topic_store *store, void *context)
+{
+    const struct topic_service *service = context;
+
+    if (service->is_sweeping)
+        TRY(sdb__topic_scan(store, (sdb_slice){&(uint8_t){TOPIC_MAINTAINED}, 1}, topic_text(""),
+                            stop_at_first, NULL));
+    return sdb__topic_pump(service->server->db, store, true);
+}
+
+static sdb_status poll_background(void *context)
 {
     struct topic_service *service = context;
-    sdb_server *server = service->server;
-    const uint64_t start_ns = sdb__clock_now_ns(), now_ns = sdb__loop_now_ns(server->loop);
-    const uint64_t next_sweep_ns = service->next_sweep_ns;
-    sdb_status status;
-    uint64_t took_ns;
 
-    sdb__reads_try(server, service);
-    status = sdb__topic_transact(server->db, NULL, SDB_TXN_READ, look_for_work, service);
-    if (sdb__reads_postpone_timer(server, &service->timer)) {
-        service->next_sweep_ns = next_sweep_ns;
-        return;
-    }
-    took_ns = sdb__clock_now_ns() - start_ns;
-    service->rest_until_ns = took_ns < SHORT_LOOK_NS ? 0 : now_ns + (1 + REST_FACTOR) * took_ns;
-    sdb__timer_start(server->loop, &service->timer, SIGNAL_POLL_MS * NET_MS);
-    if (status == SDB_END) {
-        service->is_writing = true;
-        sdb__write_submit(server, &service->write);
-    } else if (status != SDB_OK && now_ns >= service->next_write_ns) {
-        pause_writes(service, status);
-    }
+    return sdb__topic_transact(service->server->db, NULL, SDB_TXN_READ, look_for_work, service);
+}
+
+static void after_background_poll(void *context, sdb_status status)
+{
+    struct topic_service *service = context;
+
+    if (status == SDB_OK || !service->background.is_enabled)
+        sdb__poller_finish(&service->background, SIGNAL_POLL_MS);
+    else if (status == SDB_END)
+        sdb__write_submit(service->server, &service->write);
+    else
+        after_background(service, status);
+}
+
+static void on_topic_commit(void *context)
+{
+    struct topic_service *service = context;
+
+    if (!link_is_alone(&service->waiters)) sdb__poller_wake(&service->waiter_poller);
+    sdb__poller_wake(&service->background);
 }
 
 /* ---- metrics ------------------------------------------------------------------------------ */
@@ -195,17 +175,16 @@ static void set_leader(void *state, bool is_leader)
 {
     struct topic_service *service = state;
 
-    service->is_leader = is_leader;
-    if (!is_leader) sdb__topic_check_waiters(service, NULL);
+    sdb__poller_enable(&service->background, is_leader && !service->server->is_draining);
+    if (!is_leader) sdb__topic_end_waiters(service);
 }
 
 static void drain_service(void *state)
 {
     struct topic_service *service = state;
 
-    service->is_stopped = true;
-    sdb__timer_stop(service->server->loop, &service->timer);
-    sdb__topic_check_waiters(service, NULL);
+    sdb__poller_enable(&service->waiter_poller, false);
+    set_leader(service, false);
 }
 
 static void stop_service(void *state)
@@ -229,9 +208,10 @@ static sdb_status start_service(sdb_server *server, void **out_state)
 
     if (!service) return SDB_NOMEM;
     *service = (struct topic_service){
-        server, .timer = {.run = on_timer, .context = service},
+        server,
+        .background = {server, plan_sweep, poll_background, after_background_poll,
+                       .context = service},
         .write = {.run = run_background, .done = after_background, .context = service}};
-    link_init(&service->waiters);
     status = sdb__outbound_new(server, &service->outbound);
     if (status == SDB_OK) status = sdb__topic_register_push(service);
     if (status != SDB_OK) {
@@ -244,12 +224,13 @@ static sdb_status start_service(sdb_server *server, void **out_state)
                          "Attempts to push a batch that have ended.");
     sdb__metric_register(server, &service->push_failure_count, METRIC_COUNTER,
                          "sdb_topic_push_failures_total", "Those that did not succeed.");
-    sdb__wakeup_start(server, &service->wakeup, TOPIC_KEYSPACE, sdb__topic_service_wake, service);
-    sdb__timer_start(server->loop, &service->timer, SIGNAL_POLL_MS * NET_MS);
+    sdb__wakeup_start(server, &service->wakeup, TOPIC_KEYSPACE, on_topic_commit, service);
+    sdb__topic_start_waiters(service);
     *out_state = service;
     return SDB_OK;
 }
 
 const struct service sdb__service_topic = {
-    .name = "topic", .routes = sdb__topic_routes, .start = start_service, .metrics = write_metrics,
-    .leadership = set_leader, .drain = drain_service, .stop = stop_service, .free = free_service};
+    .name = "topic", .routes = sdb__topic_routes, .start = start_service,
+    .stored_metrics = write_metrics, .leadership = set_leader, .drain = drain_service,
+    .stop = stop_service, .free = free_service};

@@ -11,6 +11,7 @@
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
 #include "services/core/write_batch.h"
+#include "services/messaging/poller/poller.h"
 
 enum { TOPIC_DEFAULT_PAGE = 100, TOPIC_WAIT_MAX_MS = 60000 };
 
@@ -21,14 +22,16 @@ struct topic_service {
     sdb_server *server;
     struct outbound *outbound;
     struct wakeup wakeup;
-    struct net_timer timer;
-    uint64_t rest_until_ns; /* the earliest time of the next look */
-    bool is_leader, is_stopped;
-    struct net_link waiters;
 
-    struct server_write write; /* pushes and sweeps */
-    bool is_writing, is_sweeping;
-    uint64_t next_sweep_ns, next_write_ns;
+    struct poller waiter_poller; /* enabled until the server drains */
+    struct net_link waiters;
+    struct topic_waiter *checked; /* the chain of those that its round covers */
+    uint64_t check_ns;            /* how long its read took */
+
+    struct poller background;  /* enabled on the leader */
+    struct server_write write; /* pushes and sweeps, as part of its round */
+    bool is_sweeping;
+    uint64_t next_sweep_ns;
     struct topic_sweep sweep;
 
     struct metric waiter_count, push_count, push_failure_count;
@@ -52,11 +55,6 @@ static inline const char *topic_capture(const struct api_request *request, int i
 
     return text.data && strlen(text.data) != text.size ? "" : text.data;
 }
-
-/* topic_service.c */
-
-/* Looks soon for waiters to answer and for background work. The context is the service. */
-void sdb__topic_service_wake(void *context);
 
 /* topic_routes.c */
 
@@ -95,15 +93,19 @@ sdb_status sdb__topic_apply_poll(struct topic_change *change);
 sdb_status sdb__topic_apply_commit(struct topic_change *change);
 /* The handler of reads and polls, which may wait before they run. */
 void sdb__topic_handle_wait(struct api_request *request);
-/* Runs the waiting requests that have messages, or all of them if `store` is NULL. */
-void sdb__topic_check_waiters(struct topic_service *service, struct topic_store *store);
+/* Starts to check the waiting requests, for service.start. */
+void sdb__topic_start_waiters(struct topic_service *service);
+/* Runs all waiting requests. */
+void sdb__topic_end_waiters(struct topic_service *service);
 
 /* topic_push.c */
 
 sdb_status sdb__topic_register_push(struct topic_service *service);
 sdb_status sdb__topic_apply_subscribe(struct topic_change *change);
-/* Puts the next batch of each idle subscription in the outbox. A dry run returns SDB_END if any. */
-sdb_status sdb__topic_pump(struct topic_service *service, struct topic_store *store,
-                           bool is_dry_run);
+/*
+ * Puts the next batch of each idle subscription in the outbox. With `only_checks`, it changes
+ * nothing, and returns SDB_END if there is such a batch.
+ */
+sdb_status sdb__topic_pump(sdb_db *db, struct topic_store *store, bool only_checks);
 
 #endif

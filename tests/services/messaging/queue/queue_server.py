@@ -5,6 +5,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -92,7 +93,8 @@ def check_long_polls(node, leader):
     assert node.call("POST", f"{Q}/receive", {"wait_ms": 5}) == {"messages": []}
     polls = []
     for count in (1, 2, 3):
-        polls.append(node.send("POST", f"{Q}/receive", {"wait_ms": 300000}))
+        headers = {"Idempotency-Key": "waits"} if count == 3 else {}
+        polls.append(node.send("POST", f"{Q}/receive", {"wait_ms": 300000}, headers))
         wait_for_polls(leader, count)
     polls[0].close()
     wait_for_polls(leader, 2)
@@ -118,6 +120,17 @@ def check_push(node):
     assert pushes["[1]"][0]["Content-Type"] == "application/json"
     assert pushes["[1]"][0]["Authorization"] == "Bearer secret"
     wait_for(lambda: messages(node, P)[0]["visible_ms"] > slow["visible_ms"] + 200, "renewals")
+
+
+def check_waiting_writes_nothing(node):
+    """The queues of a long poll and of a push are polled with reads only."""
+    def count_writes():
+        return int(re.search(rb"\nsdb_batched_writes_total (\d+)", node.call("GET", "/metrics"))[1])
+    node.call("PUT", "/v1/queues/clock", {})
+    node.call("POST", "/v1/queues/clock/messages", {"body": "", "delay_ms": 500})
+    writes = count_writes()
+    wait_for(lambda: counts(node, "/v1/queues/clock")[0] == 1, "the delay")
+    assert count_writes() == writes
 
 
 def check_command(node, place):
@@ -157,6 +170,7 @@ def alone():
         check_command(node, node.url)
         poll = node.send("POST", f"{Q}/receive", {"wait_ms": 300000})
         wait_for_polls(node, 1)
+        check_waiting_writes_nothing(node)
     finally:
         assert node.stop(signal.SIGTERM) == 0, node.log()
     assert receive(poll).json() == {"messages": []}
