@@ -45,6 +45,7 @@ struct leaderless_steps {
     sdb_workers *thread; /* NULL once the service has stopped */
     sdb_task run_task;
     struct net_task start_task, finish_task;
+    struct net_timer retry_timer;
     struct quorum_step *first, *last; /* that wait */
     struct quorum_step *batch;        /* belongs to the thread until finish_task runs */
     size_t waiting_bytes;
@@ -190,6 +191,19 @@ static void finish_quorum_step(struct quorum_step *step)
     sdb__mem_free(service->server->allocator, step);
 }
 
+/* The steps that have not run return to the front of the queue. */
+static void requeue_steps(struct leaderless_steps *steps)
+{
+    struct quorum_step *last = steps->batch;
+
+    if (!last) return;
+    while (last->next) last = last->next;
+    if (!steps->first) steps->last = last;
+    last->next = steps->first;
+    steps->first = steps->batch;
+    steps->batch = NULL;
+}
+
 static void start_step_batch(void *context)
 {
     const struct leaderless *service = context;
@@ -206,28 +220,21 @@ static void start_step_batch(void *context)
     steps->first = last->next;
     last->next = NULL;
     steps->run_task = (sdb_task){.run = run_step_batch, .context = context};
-    if (sdb_workers_give(steps->thread, &steps->run_task) != SDB_OK)
-        run_step_batch(context, SDB_OK); /* the system has refused a thread */
+    if (sdb_workers_give(steps->thread, &steps->run_task) == SDB_OK) return;
+    requeue_steps(steps); /* the system has refused a thread */
+    sdb__timer_start(service->server->loop, &steps->retry_timer, NET_SECOND / 10);
 }
 
-/* The steps that have not run return to the front of the queue. */
 static void finish_step_batch(void *context)
 {
     const struct leaderless *service = context;
     struct leaderless_steps *steps = service->steps;
-    struct quorum_step *step, *last;
 
-    while ((step = steps->batch) != NULL && step->has_run) {
+    for (struct quorum_step *step; (step = steps->batch) != NULL && step->has_run;) {
         steps->batch = step->next;
         finish_quorum_step(step);
     }
-    if (step) {
-        for (last = step; last->next;) last = last->next;
-        if (!steps->first) steps->last = last;
-        last->next = steps->first;
-        steps->first = step;
-        steps->batch = NULL;
-    }
+    requeue_steps(steps);
     if (steps->thread) sdb__loop_defer(service->server->loop, &steps->start_task);
 }
 
@@ -286,6 +293,7 @@ sdb_status sdb__leaderless_steps_start(struct leaderless *service)
     if (!steps) return SDB_NOMEM;
     service->steps = steps;
     steps->start_task = (struct net_task){.run = start_step_batch, .context = service};
+    steps->retry_timer = (struct net_timer){.run = start_step_batch, .context = service};
     steps->finish_task = (struct net_task){.run = finish_step_batch, .context = service};
     return sdb_workers_new(service->server->allocator, &options, &steps->thread);
 }
@@ -298,6 +306,7 @@ void sdb__leaderless_steps_stop(struct leaderless *service)
     sdb_workers_drain(steps->thread);
     sdb_workers_free(steps->thread);
     steps->thread = NULL;
+    sdb__timer_stop(service->server->loop, &steps->retry_timer);
     sdb__loop_undefer(service->server->loop, &steps->start_task);
     finish_step_batch(service); /* the posted task then finds nothing to do */
     run_waiting_steps(service);

@@ -269,20 +269,6 @@ static const char *objection(const struct replica_service *s, const struct pull 
                ? "it has been promoted since" : NULL;
 }
 
-/* A primary without registered replicas has not opened replication, but its file has the id. */
-static sdb_status wake_primary(struct replica_service *s, const struct pull *fence)
-{
-    sdb_replication_info info = {.size = sizeof info};
-    sdb_status status;
-
-    if (s->role != SERVER_STANDALONE) return SDB_OK;
-    status = sdb__replication_read_stored(s->server->db, &info);
-    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    if (memcmp(fence->database_id, info.label, DATABASE_ID_BYTES) != 0) return SDB_OK;
-    sdb__source_attach(s);
-    return s->attaching.is_running ? SDB_OK : FAIL(SDB_BUSY, "the server is busy or stopping");
-}
-
 /* After an error, a successor of version 0.2 would not fetch the last commits. */
 static void reply_fenced(const struct replica_service *s, struct api_request *request)
 {
@@ -296,15 +282,18 @@ static void reply_fenced(const struct replica_service *s, struct api_request *re
     sdb__api_reply(request, 202, &out);
 }
 
-static void post_fence(struct api_request *request)
+static sdb_status read_fence(const struct api_request *request, struct pull *out_fence)
+{
+    return sdb__pull_read((sdb_slice){request->http->body, request->http->body_size}, out_fence);
+}
+
+static void apply_fence(struct api_request *request)
 {
     struct replica_service *s = request->state;
     struct pull fence;
-    sdb_status status =
-        sdb__pull_read((sdb_slice){request->http->body, request->http->body_size}, &fence);
+    const sdb_status status = read_fence(request, &fence);
     const char *reason;
 
-    if (status == SDB_OK) status = wake_primary(s, &fence);
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
     } else if (s->attaching.is_running) {
@@ -316,6 +305,45 @@ static void post_fence(struct api_request *request)
         if (s->is_fencing) sdb__replica_service_hold(s, request);
         else reply_fenced(s, request);
     }
+}
+
+/* On a reader. Returns SDB_NOTFOUND unless the file has the id that the fence names. */
+static sdb_status match_stored_id(void *context)
+{
+    const struct api_request *request = context;
+    sdb_replication_info info = {.size = sizeof info};
+    struct pull fence;
+
+    TRY(read_fence(request, &fence));
+    TRY(sdb__replication_read_stored(request->server->db, &info));
+    return memcmp(fence.database_id, info.label, DATABASE_ID_BYTES) == 0 ? SDB_OK : SDB_NOTFOUND;
+}
+
+static void wake_primary(void *context, sdb_status status)
+{
+    struct api_request *request = context;
+    struct replica_service *s = request->state;
+
+    if (status == SDB_OK && s->role == SERVER_STANDALONE) {
+        sdb__source_attach(s);
+        if (!s->attaching.is_running) status = FAIL(SDB_BUSY, "the server is busy or stopping");
+    }
+    if (status == SDB_OK || status == SDB_NOTFOUND) apply_fence(request);
+    else sdb__api_fail(request, status);
+}
+
+/* A primary without registered replicas has not opened replication, but its file has the id. */
+static void post_fence(struct api_request *request)
+{
+    const struct replica_service *s = request->state;
+
+    if (s->role != SERVER_STANDALONE) {
+        apply_fence(request);
+        return;
+    }
+    request->read =
+        (struct server_read){.run = match_stored_id, .done = wake_primary, .context = request};
+    sdb__read_submit(request->server, &request->read);
 }
 
 static void unregister(void *errand)

@@ -139,28 +139,39 @@ sdb_status sdb__primary_open(sdb_db *db, sdb_replication **out_replication)
     return status;
 }
 
-static sdb_status remember_replica(void *service, const char *name)
+static sdb_status remember_replica(void *context, const char *name)
 {
-    struct downstream *replica = sdb__source_find(service, name, true);
+    struct primary_record *stored = context;
 
-    if (replica) replica->is_registered = true;
+    if (stored->name_count < REPLICAS_MAX)
+        (void)snprintf(stored->names[stored->name_count++], sizeof *stored->names, "%s", name);
     return SDB_OK;
 }
 
 sdb_status sdb__replica_service_load(struct replica_service *s, sdb_replication *replication)
 {
-    s->replication = replication;
-    if (replication_info(s).role != SDB_ROLE_PRIMARY) return SDB_OK;
-    TRY(sdb__promotion_load(s->server->db, &s->promotion));
-    return sdb__replicas_list(s->server->db, remember_replica, s);
+    sdb_replication_info info = {.size = sizeof info};
+
+    memset(&s->stored, 0, sizeof s->stored);
+    sdb_replication_stat(replication, &info);
+    if (info.role != SDB_ROLE_PRIMARY) return SDB_OK;
+    TRY(sdb__promotion_load(s->server->db, &s->stored.promotion));
+    return sdb__replicas_list(s->server->db, remember_replica, &s->stored);
 }
 
-sdb_status sdb__replica_service_adopt(struct replica_service *s)
+sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication)
 {
     static const struct replicator replicator = {
         .acknowledge = sdb__confirm_wait, .forward = hold_or_refuse, .refusal = refusal};
 
+    s->replication = replication;
     if (s->server->is_draining) return FAIL(SDB_BUSY, "the server is shutting down");
+    s->promotion = s->stored.promotion;
+    for (size_t i = 0; i < s->stored.name_count; i++) {
+        struct downstream *replica = sdb__source_find(s, s->stored.names[i], true);
+
+        if (replica) replica->is_registered = true;
+    }
     if (replication_info(s).role == SDB_ROLE_PRIMARY)
         s->role = SERVER_PRIMARY;
     else
@@ -266,8 +277,9 @@ static void log_line(void *service, int is_warning, const char *line)
 
 static sdb_status take_first_role(struct replica_service *s, sdb_replication *replication)
 {
+    s->replication = replication; /* so that it is closed after a failure */
     TRY(sdb__replica_service_load(s, replication));
-    TRY(sdb__replica_service_adopt(s));
+    TRY(sdb__replica_service_adopt(s, replication));
     return sdb__source_start(s);
 }
 

@@ -9,12 +9,10 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
 #include "engine/platform/tunable.h"
 #include "index/kv/replication/replication_pieces.h"
 #include "index/kv/core/database.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/replication/replica/replica_state.h"
 
 #define SILENCE_NS (3 * NET_SECOND)
@@ -92,6 +90,9 @@ static void attach(void *service)
     struct replica_service *s = service;
 
     replica_job_note(&s->attaching, sdb__primary_open(s->server->db, &s->attached));
+    if (s->attaching.status != SDB_OK) return;
+    replica_job_note(&s->attaching, sdb__replica_service_load(s, s->attached));
+    if (s->attaching.status != SDB_OK) sdb_replication_close(s->attached);
 }
 
 static void add_observer(void *service)
@@ -120,13 +121,8 @@ static void after_attach(void *service)
     struct replica_service *s = service;
 
     if (s->attaching.status == SDB_OK) {
-        sdb_status status;
-
         s->owns_replication = true;
-        sdb__reads_try(s->server, &s->attaching);
-        status = sdb__replica_service_load(s, s->attached);
-        if (sdb__reads_postpone(s->server, after_attach, s)) return;
-        replica_job_note(&s->attaching, status == SDB_OK ? sdb__replica_service_adopt(s) : status);
+        replica_job_note(&s->attaching, sdb__replica_service_adopt(s, s->attached));
     }
     s->attaching.job = (struct job){.run = add_observer, .done = end_attach, .context = s};
     if (s->attaching.status == SDB_OK) sdb__job_continue(s->server, &s->attaching.job);
@@ -324,17 +320,12 @@ static void pump(void *service)
     }
 }
 
-/* A deferred task runs before this turn's sync starts, so a commit needs no second one. */
 static void observe(void *service, const sdb_applied_entry *applied)
 {
     struct replica_service *s = service;
 
     sdb__backlog_add(&s->backlog, applied);
-    if (!applied->is_last) return;
-    if (atomic_load_explicit(&s->loop_thread, memory_order_relaxed) == thread_self())
-        sdb__loop_defer(s->server->loop, &s->deferred_pump);
-    else
-        sdb__loop_post(s->server->loop, &s->posted_pump);
+    if (applied->is_last) sdb__loop_post(s->server->loop, &s->pump_task);
 }
 
 /* ---- routes ------------------------------------------------------------------------------- */
@@ -408,7 +399,7 @@ void sdb__source_pull(struct api_request *request)
 
 void sdb__source_init(struct replica_service *s)
 {
-    s->deferred_pump = s->posted_pump = (struct net_task){.run = pump, .context = s};
+    s->pump_task = (struct net_task){.run = pump, .context = s};
     s->sync_wait = (struct durable_wait){.done = after_sync, .context = s};
 }
 
@@ -425,7 +416,6 @@ void sdb__source_tick(struct replica_service *s)
 {
     bool has_old_replica = false;
 
-    atomic_store_explicit(&s->loop_thread, thread_self(), memory_order_relaxed);
     for (size_t i = s->replica_count; i--;) {
         struct downstream *replica = &s->replicas[i];
 
@@ -445,6 +435,8 @@ void sdb__source_tick(struct replica_service *s)
 void sdb__source_stop(struct replica_service *s)
 {
     pump(s);
-    if (s->is_observing) sdb_replication_unobserve(s->replication, observe, s);
     s->is_observing = false;
+    /* It waits for a running commit, which the loop may do only after the drain. */
+    if (s->replication && sdb__jobs_cancelled(s->server))
+        sdb_replication_unobserve(s->replication, observe, s);
 }

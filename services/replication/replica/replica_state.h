@@ -56,6 +56,13 @@ static inline void replica_job_note(struct replica_job *job, sdb_status status)
     (void)snprintf(job->error, sizeof job->error, "%s", sdb_errmsg());
 }
 
+/* What the file of a primary holds; all zeros for another role. */
+struct primary_record {
+    struct promotion promotion;
+    size_t name_count;
+    char names[REPLICAS_MAX][SDB_REPLICA_NAME_MAX + 1]; /* of its registered replicas */
+};
+
 struct replica_service {
     sdb_server *server;
     enum server_role role;
@@ -79,8 +86,7 @@ struct replica_service {
     struct api_request *held_first, *held_last; /* linked by `user` */
 
     struct backlog backlog;
-    _Atomic uintptr_t loop_thread;
-    struct net_task deferred_pump, posted_pump;
+    struct net_task pump_task;
     struct durable_wait sync_wait;
     uint64_t syncing_sequence, durable_sequence; /* only durable commits are shipped */
     uint64_t shipped_sequence;                   /* the last one of a reply that had all of them */
@@ -88,7 +94,8 @@ struct replica_service {
     size_t replica_count;
     struct replica_job attaching, copying, registering;
     char registered_name[SDB_REPLICA_NAME_MAX + 1]; /* the argument of `registering` */
-    sdb_replication *attached;                      /* the result of `attaching` */
+    sdb_replication *attached;                      /* the results of `attaching` */
+    struct primary_record stored;
     sdb_transfer *snapshot, *new_snapshot;
     sdb_transfer_info snapshot_info, new_snapshot_info;
     uint64_t snapshot_used_ns;
@@ -111,10 +118,10 @@ static inline sdb_replication_info replication_info(const struct replica_service
 /* ---- replica_service.c ---- */
 /* Any thread. Opens replication as a primary, unless the file is protected. */
 sdb_status sdb__primary_open(sdb_db *db, sdb_replication **out_replication);
-/* Takes the open replication, and reads what a primary has stored. It can be repeated. */
+/* Not on the loop. Reads s->stored. */
 sdb_status sdb__replica_service_load(struct replica_service *s, sdb_replication *replication);
-/* After that, takes the role that it has. */
-sdb_status sdb__replica_service_adopt(struct replica_service *s);
+/* After that, takes the open replication and the role that it has. */
+sdb_status sdb__replica_service_adopt(struct replica_service *s, sdb_replication *replication);
 /* Sets a request aside until the next release, which dispatches it again. */
 void sdb__replica_service_hold(struct replica_service *s, struct api_request *request);
 /* With an `error`, the requests are answered with that instead. */
@@ -132,7 +139,7 @@ sdb_status sdb__source_start(struct replica_service *s);
 /* The same on workers, after making a standalone server a primary. A release follows. */
 void sdb__source_attach(struct replica_service *s);
 void sdb__source_tick(struct replica_service *s);
-/* During a shutdown: answers all waiting pulls, and stops filling the backlog. */
+/* During a shutdown: answers all waiting pulls. The final stop also removes the observer. */
 void sdb__source_stop(struct replica_service *s);
 /* NULL if there is none and `adds` is false, or if there is no room. */
 struct downstream *sdb__source_find(struct replica_service *s, const char *name, bool adds);
