@@ -2,12 +2,15 @@
 /* leader_state.c: loads a service's state on the leader, and commits its writes in order. */
 #include "services/core/leader_state.h"
 
+#include <assert.h>
+#include <stdio.h>
+
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/write_batch.h"
 
 #define MAX_GAP_NS NET_SECOND
@@ -23,9 +26,39 @@ struct state_batch {
     struct state_batch *next;
     uint64_t generation, previous_stamp, stamp;
     bool is_incomplete;    /* it, or a batch that could not be opened before it, lacks a write */
-    struct buffer changes; /* each is the sizes of its key and value (u32), and their bytes */
+    struct buffer changes;
     struct durable_wait *waits, **waits_end;
 };
+
+/* ---- buffers of records: the sizes of a key and a value (u32), and their bytes ------------- */
+
+static sdb_status append_record(const sdb_allocator *allocator, struct buffer *records,
+                                sdb_slice key, sdb_slice value)
+{
+    const size_t size = CHANGE_HEAD + key.size + value.size;
+    uint8_t *head;
+
+    TRY(sdb__buffer_reserve(allocator, records, records->size + size));
+    head = records->data + records->size;
+    put_u32(head, (uint32_t)key.size);
+    put_u32(head + 4, (uint32_t)value.size);
+    if (key.size) memcpy(head + CHANGE_HEAD, key.data, key.size);
+    if (value.size) memcpy(head + CHANGE_HEAD + key.size, value.data, value.size);
+    records->size += size;
+    return SDB_OK;
+}
+
+static bool next_record(const struct buffer *records, size_t *at, sdb_slice *out_key,
+                        sdb_slice *out_value)
+{
+    if (*at == records->size) return false;
+    const uint8_t *head = records->data + *at;
+
+    *out_key = (sdb_slice){head + CHANGE_HEAD, get_u32(head)};
+    *out_value = (sdb_slice){head + CHANGE_HEAD + out_key->size, get_u32(head + 4)};
+    *at += CHANGE_HEAD + out_key->size + out_value->size;
+    return true;
+}
 
 /* ---- loading ------------------------------------------------------------------------------ */
 
@@ -48,7 +81,7 @@ static sdb_status read_stamp(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
-static sdb_status restore_all(struct leader_state *state, sdb_txn *txn, sdb_keyspace *keyspace)
+static sdb_status copy_records(struct leader_state *state, sdb_txn *txn, sdb_keyspace *keyspace)
 {
     sdb_slice key, value;
     sdb_cursor *cursor;
@@ -58,43 +91,165 @@ static sdb_status restore_all(struct leader_state *state, sdb_txn *txn, sdb_keys
     do {
         status = sdb_cursor_next(cursor, &key, &value);
         if (status == SDB_OK && compare_bytes(key.data, key.size, stamp_key.data, 1) != 0)
-            status = state->type->restore(state->context, key, value);
+            status = append_record(state->server->allocator, &state->load.records, key, value);
     } while (status == SDB_OK);
     sdb_cursor_close(cursor);
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status refresh(sdb_txn *txn, void *context)
+static sdb_status read_state_in(sdb_txn *txn, void *context)
 {
     struct leader_state *state = context;
+    struct state_load *load = &state->load;
     sdb_keyspace *keyspace = NULL;
-    uint64_t stamp = 0;
     sdb_status status = sdb_keyspace_open(state->server->db, state->type->keyspace,
                                           SDB_KEYSPACE_MUST_EXIST, &keyspace);
 
-    if (status == SDB_OK) status = read_stamp(txn, keyspace, &stamp);
+    load->stamp = load->records.size = 0;
+    if (status == SDB_OK) status = read_stamp(txn, keyspace, &load->stamp);
     if (status < SDB_OK) return status;
-    if (state->is_loaded && stamp == state->stamp) return SDB_OK;
+    load->has_records = !load->has_known_stamp || load->stamp != load->known_stamp;
+    return load->has_records && keyspace ? copy_records(state, txn, keyspace) : SDB_OK;
+}
+
+static sdb_status read_state(void *context)
+{
+    struct leader_state *state = context;
+
+    return sdb_txn_run(state->server->db, SDB_TXN_READ, read_state_in, state, 0);
+}
+
+static sdb_status restore_memory(struct leader_state *state)
+{
+    sdb_slice key, value;
+    sdb_status status;
+
     if (state->is_loaded) drop_memory(state);
     status = state->type->create(state->context);
-    if (status == SDB_OK && keyspace) status = restore_all(state, txn, keyspace);
+    for (size_t at = 0; status == SDB_OK && next_record(&state->load.records, &at, &key, &value);)
+        status = state->type->restore(state->context, key, value);
     if (status != SDB_OK) {
         drop_memory(state);
         return status;
     }
-    state->stamp = stamp;
+    state->stamp = state->load.stamp;
     state->is_loaded = true;
-    sdb__leader_state_schedule(state);
     return SDB_OK;
 }
 
-sdb_status sdb__leader_state_load(struct leader_state *state)
+/* A pending batch is going to check the stamp, and a read would not find the latest one. */
+static bool needs_no_read(const struct leader_state *state)
 {
-    if (!state->is_leader)
-        return FAIL(SDB_BUSY, "this server is shutting down, or is not the leader; try again");
+    return state->is_loaded && state->first && !state->has_lost_write;
+}
+
+static void cover_requests(struct state_load *load)
+{
+    for (struct durable_wait *wait = wait_list_take(&load->later), *next; wait; wait = next) {
+        next = wait->next;
+        wait_list_add(&load->covered, wait);
+    }
+}
+
+static void start_load(struct leader_state *state)
+{
+    struct state_load *load = &state->load;
+
+    assert(!read_is_running(&load->read));
     if (state->has_lost_write) drop_memory(state);
-    if (state->is_loaded && state->first) return SDB_OK;
-    return sdb_txn_run(state->server->db, SDB_TXN_READ, refresh, state, 0);
+    cover_requests(load);
+    load->generation = state->generation;
+    load->has_known_stamp = state->is_loaded;
+    load->known_stamp = state->stamp;
+    sdb__read_submit(state->server, &load->read);
+}
+
+static void refuse_as_follower(const struct leader_state *state, struct api_request *request)
+{
+    if (!state->server->is_draining && !sdb__server_is_leader(state->server))
+        sdb__api_reroute(request);
+    else
+        sdb__api_error(request, 503, SDB_BUSY,
+                       "this server is shutting down, or is not the leader; try again");
+}
+
+/* Handles the covered requests, or fails them with `status` and sdb_errmsg(). */
+static void release_requests(struct leader_state *state, sdb_status status)
+{
+    char message[512] = "";
+
+    if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+    for (struct durable_wait *wait = wait_list_take(&state->load.covered), *next; wait;
+         wait = next) {
+        struct api_request *request = wait->context;
+
+        next = wait->next;
+        state->admitted = request;
+        if (request->is_revoked) sdb__api_error(request, 401, SDB_DENIED, "the token was revoked");
+        else if (!state->is_leader) refuse_as_follower(state, request);
+        else if (status != SDB_OK) sdb__api_fail(request, FAIL(status, "%s", message));
+        else request->route->handle(request);
+    }
+    state->admitted = NULL;
+}
+
+static void run_ticks(struct leader_state *state)
+{
+    for (unsigned i = 0; state->is_loaded && i < MAX_TICKS_PER_TURN; i++) {
+        if (state->type->deadline_ms(state->context) >= sdb__leader_state_now_ms(state)) break;
+        state->type->tick(state->context);
+    }
+    sdb__leader_state_schedule(state);
+}
+
+/* A batch that was opened during the read checks the stamp itself. */
+static void after_load(void *context, sdb_status status)
+{
+    struct leader_state *state = context;
+    struct state_load *load = &state->load;
+    const bool is_outdated = load->generation != state->generation;
+
+    if (status == SDB_OK && !is_outdated && load->has_records && load->known_stamp == state->stamp)
+        status = restore_memory(state);
+    sdb__buffer_done(state->server->allocator, &load->records);
+    if (!state->is_leader) {
+        cover_requests(load);
+        release_requests(state, SDB_OK);
+        return;
+    }
+    if (is_outdated) {
+        start_load(state);
+        return;
+    }
+    if (status != SDB_OK && !load->covered.first)
+        SERVER_LOG(state->server, LEVEL_ERROR, "cannot load the state of a service",
+                   LOG_TEXT("keyspace", state->type->keyspace), LOG_TEXT("error", sdb_errmsg()));
+    release_requests(state, status);
+    if (status == SDB_OK) run_ticks(state);
+    else sdb__timer_start(state->server->loop, &state->timer, 10 * RELOAD_DELAY_NS);
+    if (needs_no_read(state)) {
+        cover_requests(load);
+        release_requests(state, SDB_OK);
+    } else if (load->later.first && !read_is_running(&load->read)) {
+        start_load(state);
+    }
+}
+
+bool sdb__leader_state_admit(struct leader_state *state, struct api_request *request)
+{
+    struct state_load *load = &state->load;
+
+    if (state->admitted == request ||
+        (needs_no_read(state) && !load->covered.first && !load->later.first))
+        return true;
+    if (!state->is_leader) {
+        refuse_as_follower(state, request);
+        return false;
+    }
+    request->wait = (struct durable_wait){.context = request};
+    wait_list_add(&load->later, &request->wait);
+    if (!read_is_running(&load->read)) start_load(state);
+    return false;
 }
 
 /* ---- time --------------------------------------------------------------------------------- */
@@ -130,25 +285,14 @@ void sdb__leader_state_schedule(struct leader_state *state)
     }
 }
 
+/* The end of a read runs the ticks too. */
 static void on_timer(void *context)
 {
     struct leader_state *state = context;
-    sdb_status status;
 
-    sdb__reads_try(state->server, state);
-    status = sdb__leader_state_load(state);
-    if (sdb__reads_postpone_timer(state->server, &state->timer)) return;
-    if (status != SDB_OK) {
-        SERVER_LOG(state->server, LEVEL_ERROR, "cannot load the state of a service",
-                   LOG_TEXT("keyspace", state->type->keyspace), LOG_TEXT("error", sdb_errmsg()));
-        sdb__timer_start(state->server->loop, &state->timer, 10 * RELOAD_DELAY_NS);
-        return;
-    }
-    for (unsigned i = 0; i < MAX_TICKS_PER_TURN; i++) {
-        if (state->type->deadline_ms(state->context) >= sdb__leader_state_now_ms(state)) break;
-        state->type->tick(state->context);
-    }
-    sdb__leader_state_schedule(state);
+    if (read_is_running(&state->load.read)) return;
+    if (needs_no_read(state)) run_ticks(state);
+    else start_load(state);
 }
 
 void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
@@ -158,6 +302,8 @@ void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
     state->type = type;
     state->context = context;
     state->timer = (struct net_timer){.run = on_timer, .context = state};
+    state->load.read =
+        (struct server_read){.run = read_state, .done = after_load, .context = state};
 }
 
 void sdb__leader_state_lead(struct leader_state *state, bool is_leader)
@@ -171,28 +317,32 @@ void sdb__leader_state_lead(struct leader_state *state, bool is_leader)
 
 static sdb_status apply_changes(const struct buffer *changes, sdb_txn *txn, sdb_keyspace *keyspace)
 {
-    for (size_t at = 0; at < changes->size;) {
-        const uint8_t *head = changes->data + at;
-        const sdb_slice key = {head + CHANGE_HEAD, get_u32(head)};
-        const sdb_slice value = {head + CHANGE_HEAD + key.size, get_u32(head + 4)};
+    sdb_slice key, value;
+
+    for (size_t at = 0; next_record(changes, &at, &key, &value);) {
         const sdb_status status =
             value.size ? sdb_put(txn, keyspace, key, value) : sdb_del(txn, keyspace, key);
 
         if (status < SDB_OK) return status;
-        at += CHANGE_HEAD + key.size + value.size;
     }
     return SDB_OK;
 }
 
+static void close_batch(void *context)
+{
+    const struct state_batch *batch = context;
+
+    if (batch->state->open == batch) batch->state->open = NULL;
+}
+
 static sdb_status run_batch(void *context, sdb_txn *txn)
 {
-    struct state_batch *batch = context;
-    struct leader_state *state = batch->state;
+    const struct state_batch *batch = context;
+    const struct leader_state *state = batch->state;
     sdb_keyspace *keyspace;
     uint8_t bytes[sizeof batch->stamp];
     uint64_t stamp;
 
-    if (state->open == batch) state->open = NULL;
     if (batch->is_incomplete) return FAIL(SDB_NOMEM, "out of memory");
     TRY(sdb__write_keyspace(state->server, state->type->keyspace, &keyspace));
     TRY(read_stamp(txn, keyspace, &stamp));
@@ -211,7 +361,7 @@ static void finish_batch(void *context, sdb_status status)
 
     state->first = batch->next;
     if (state->first) sdb__write_submit(state->server, &state->first->write);
-    if (state->open == batch) state->open = NULL;
+    assert(state->open != batch);
     if (status == SDB_CONFLICT) status = SDB_BUSY; /* services give conflicts their own meaning */
     if (status != SDB_OK) {
         memcpy(message, sdb_errmsg(), strnlen(sdb_errmsg(), sizeof message - 1));
@@ -232,7 +382,8 @@ static struct state_batch *open_batch(struct leader_state *state)
     if (batch) return batch;
     batch = sdb__mem_zalloc(state->server->allocator, 1, sizeof *batch);
     if (!batch) return NULL;
-    batch->write = (struct server_write){.run = run_batch, .done = finish_batch, .context = batch};
+    batch->write = (struct server_write){.prepare = close_batch, .run = run_batch,
+                                         .done = finish_batch, .context = batch};
     batch->state = state;
     batch->generation = state->generation;
     batch->previous_stamp = state->stamp;
@@ -250,22 +401,12 @@ static struct state_batch *open_batch(struct leader_state *state)
 void sdb__leader_state_write(struct leader_state *state, sdb_slice key, sdb_slice value)
 {
     struct state_batch *batch = open_batch(state);
-    const size_t size = CHANGE_HEAD + key.size + value.size;
-    uint8_t *head;
 
-    if (!batch || sdb__buffer_reserve(state->server->allocator, &batch->changes,
-                                      batch->changes.size + size) != SDB_OK) {
-        state->has_lost_write = true;
-        if (batch) batch->is_incomplete = true;
-        sdb__leader_state_schedule(state);
+    if (batch && append_record(state->server->allocator, &batch->changes, key, value) == SDB_OK)
         return;
-    }
-    head = batch->changes.data + batch->changes.size;
-    put_u32(head, (uint32_t)key.size);
-    put_u32(head + 4, (uint32_t)value.size);
-    memcpy(head + CHANGE_HEAD, key.data, key.size);
-    if (value.size) memcpy(head + CHANGE_HEAD + key.size, value.data, value.size);
-    batch->changes.size += size;
+    state->has_lost_write = true;
+    if (batch) batch->is_incomplete = true;
+    sdb__leader_state_schedule(state);
 }
 
 sdb_status sdb__leader_state_wait(struct leader_state *state, struct durable_wait *wait)

@@ -5,7 +5,8 @@
  * The service changes its memory at once, stages the matching writes, and replies when they have
  * committed. Each batch of writes replaces a random stamp in the keyspace, and fails unless it
  * finds the stamp of the batch before it. So a batch that succeeds proves that the memory was
- * current. After any failure the memory is dropped, and later loaded again.
+ * current. After any failure the memory is dropped, and later loaded again. While no batch is
+ * pending, a reader compares the stamp first, because another process may have changed the state.
  */
 #ifndef SDB_SERVICES_CORE_LEADER_STATE_H
 #define SDB_SERVICES_CORE_LEADER_STATE_H
@@ -24,6 +25,16 @@ struct leader_state_type {
     void (*tick)(void *context);
 };
 
+/* A read of the keyspace. The reader owns the fields up to `records` while it runs. */
+struct state_load {
+    struct server_read read;
+    bool has_known_stamp, has_records;
+    uint64_t known_stamp, stamp;
+    struct buffer records; /* all of them, unless the stamp is the known one */
+    uint64_t generation;
+    struct wait_list covered, later; /* requests from before the start of the read, and since */
+};
+
 /* Zero it, and call sdb__leader_state_init. */
 struct leader_state {
     sdb_server *server;
@@ -37,6 +48,8 @@ struct leader_state {
     struct state_batch *first, *last; /* not done yet; only the first has been submitted */
     struct state_batch *open;         /* the last, until it runs */
     struct net_timer timer;
+    struct state_load load;
+    const struct api_request *admitted; /* whose handler is being called again */
 };
 
 void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
@@ -44,8 +57,11 @@ void sdb__leader_state_init(struct leader_state *state, sdb_server *server,
 /* Call it from service.leadership, and with false from service.drain and service.stop. */
 void sdb__leader_state_lead(struct leader_state *state, bool is_leader);
 
-/* Loads the memory unless it is current. SDB_BUSY: this server is not the leader. */
-sdb_status sdb__leader_state_load(struct leader_state *state);
+/*
+ * A handler calls this first, and goes on only after true: the memory is then loaded. Otherwise the
+ * request fails, or its handler is called again after a read. Requests keep their order.
+ */
+bool sdb__leader_state_admit(struct leader_state *state, struct api_request *request);
 
 /*
  * Milliseconds on a clock for leases. It follows the monotonic clock, but stands still across a gap

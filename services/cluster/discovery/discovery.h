@@ -28,6 +28,8 @@ struct discovery {
     /* The watches, on every node. */
     sdb_table *watch_groups;
     struct net_timer watch_timer;
+    struct server_read poll; /* owns the next field */
+    uint64_t polled_index;
     uint64_t watched_index; /* of the catalog, when the watches were last examined */
     size_t watch_count;
 };
@@ -53,8 +55,9 @@ bool sdb__registry_remove(struct discovery *discovery, const char *service, cons
  */
 void sdb__watch_reply(struct api_request *request, const struct catalog_filter *filter,
                       uint64_t index, uint64_t wait_ms);
-/* The callback of watch_timer. When the server is draining, it answers all watches. */
-void sdb__watches_poll(void *context);
+void sdb__watches_init(struct discovery *discovery);
+/* Starts to answer all watches, during a shutdown. */
+void sdb__watches_end(struct discovery *discovery);
 
 /* ---- instance_json.c ---------------------------------------------------------------------- */
 

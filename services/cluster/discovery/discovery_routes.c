@@ -17,10 +17,15 @@ static sdb_status check_names(const struct api_request *request)
 
 /* ---- changes ------------------------------------------------------------------------------ */
 
-static sdb_status begin_change(const struct api_request *request)
+/* Returns false if the request has failed, or its handler is going to be called again. */
+static bool begin_change(struct api_request *request)
 {
-    TRY(check_names(request));
-    return sdb__leader_state_load(&((struct discovery *)request->state)->stored);
+    const sdb_status status = check_names(request);
+
+    if (status == SDB_OK)
+        return sdb__leader_state_admit(&((struct discovery *)request->state)->stored, request);
+    sdb__api_fail(request, status);
+    return false;
 }
 
 static sdb_status put_instance(struct api_request *request, struct arena *arena,
@@ -31,7 +36,6 @@ static sdb_status put_instance(struct api_request *request, struct arena *arena,
     struct catalog_instance instance;
     struct url url;
 
-    TRY(begin_change(request));
     TRY(sdb__instance_parse(request->http->body, request->http->body_size, arena, &instance));
     if (instance.check.type != CHECK_NONE) {
         TRY(sdb__health_parse_target(&instance.check, &url));
@@ -46,8 +50,10 @@ static void register_instance(struct api_request *request)
 {
     struct arena arena = {.allocator = request->server->allocator};
     struct text_writer out = {.allocator = request->server->allocator};
-    const sdb_status status = put_instance(request, &arena, &out);
+    sdb_status status;
 
+    if (!begin_change(request)) return;
+    status = put_instance(request, &arena, &out);
     sdb__arena_done(&arena);
     if (status == SDB_OK)
         sdb__leader_state_reply(&((struct discovery *)request->state)->stored, request, 200, &out);
@@ -60,12 +66,9 @@ static void register_instance(struct api_request *request)
 /* The barrier before the handler has confirmed the leadership, so a renewal needs no commit. */
 static void renew_instance(struct api_request *request)
 {
-    const sdb_status status = begin_change(request);
-
-    if (status != SDB_OK)
-        sdb__api_fail(request, status);
-    else if (sdb__registry_renew(request->state, request->captures[SERVICE].data,
-                                 request->captures[ID].data))
+    if (!begin_change(request)) return;
+    if (sdb__registry_renew(request->state, request->captures[SERVICE].data,
+                            request->captures[ID].data))
         sdb__http_reply(request->http, 204, NULL, NULL, 0);
     else
         sdb__api_error(request, 404, SDB_NOTFOUND, "no such instance; if it has expired, register "
@@ -76,12 +79,8 @@ static void deregister_instance(struct api_request *request)
 {
     struct discovery *discovery = request->state;
     struct text_writer empty = {.allocator = request->server->allocator};
-    const sdb_status status = begin_change(request);
 
-    if (status != SDB_OK) {
-        sdb__api_fail(request, status);
-        return;
-    }
+    if (!begin_change(request)) return;
     (void)sdb__registry_remove(discovery, request->captures[SERVICE].data,
                                request->captures[ID].data);
     sdb__leader_state_reply(&discovery->stored, request, 204, &empty);
@@ -95,24 +94,26 @@ static sdb_status write_instance(void *out, const char *id, const struct catalog
     return SDB_OK;
 }
 
-static void get_instance(struct api_request *request)
+static sdb_status find_instance(struct api_request *request, sdb_txn *txn, struct text_writer *out)
 {
     const struct catalog_filter filter = {request->captures[SERVICE].data,
                                           request->captures[ID].data, NULL, true};
-    struct text_writer out = {.allocator = request->server->allocator};
-    struct catalog catalog = {0};
-    sdb_status status = check_names(request);
+    struct catalog catalog = {.txn = txn};
 
-    if (status == SDB_OK) status = sdb__catalog_open(request->server->db, &catalog);
-    if (status == SDB_OK)
-        status = sdb__catalog_scan_instances(&catalog, &filter, write_instance, &out);
-    sdb__catalog_close(&catalog);
-    if (status == SDB_OK && !out.buffer.size && !out.failed)
-        status = FAIL(SDB_NOTFOUND, "no such instance");
-    if (status == SDB_OK)
-        sdb__api_reply(request, 200, &out);
-    else
-        sdb__api_fail(request, status);
+    TRY(check_names(request));
+    const sdb_status status = sdb_keyspace_open(request->server->db, CATALOG_KEYSPACE,
+                                                SDB_KEYSPACE_MUST_EXIST, &catalog.keyspace);
+
+    if (status != SDB_NOTFOUND) TRY(status);
+    TRY(sdb__catalog_scan_instances(&catalog, &filter, write_instance, out));
+    if (!out->buffer.size && !out->failed) return FAIL(SDB_NOTFOUND, "no such instance");
+    write_text(out, "\n");
+    return SDB_OK;
+}
+
+static void get_instance(struct api_request *request)
+{
+    sdb__api_read(request, find_instance);
 }
 
 static sdb_status start_listing(struct api_request *request, struct arena *arena)

@@ -32,8 +32,8 @@ static sdb_status start_discovery(sdb_server *server, void **out_state)
         .server = server,
         .checker = {server, .max_running = sdb__setting_number(server, "discovery.max_probes")},
         .max_instances = sdb__setting_number(server, "discovery.max_instances"),
-        .max_service_instances = sdb__setting_number(server, "discovery.max_service_instances"),
-        .watch_timer = {.run = sdb__watches_poll, .context = discovery}};
+        .max_service_instances = sdb__setting_number(server, "discovery.max_service_instances")};
+    sdb__watches_init(discovery);
     sdb__leader_state_init(&discovery->stored, server, &sdb__registry_type, discovery);
     status = sdb__outbound_new(server, &discovery->checker.outbound);
     if (status == SDB_OK) status = sdb_table_new(server->allocator, &discovery->watch_groups);
@@ -73,8 +73,7 @@ static void stop_discovery(void *state)
     struct discovery *discovery = state;
 
     sdb__leader_state_lead(&discovery->stored, false);
-    if (discovery->watch_count) sdb__watches_poll(discovery);
-    sdb__timer_stop(discovery->server->loop, &discovery->watch_timer);
+    sdb__watches_end(discovery);
 }
 
 const struct service sdb__service_discovery = {

@@ -3,13 +3,16 @@
  * dns_server.c: serves dns_zone.h over UDP and TCP on one port.
  *
  * Every node answers from its local database, without a read barrier, so names resolve even
- * without a quorum. DNS has no authentication.
+ * without a quorum. DNS has no authentication, so the number of queries that the readers have is
+ * bounded. A connection has one at a time, which keeps its responses in order.
  */
+#include <assert.h>
+
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/datagram.h"
 #include "engine/net/list.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
 #include "services/cluster/discovery/discovery.h"
@@ -18,6 +21,8 @@
 #define IDLE_NS (10 * NET_SECOND)
 
 enum { MAX_CONNECTIONS = 256, PORT_ATTEMPTS = 16, SIZE_BYTES = 2 };
+/* Further datagrams are dropped, and asked again. Connections have room beyond them. */
+enum { MAX_UDP_READS = 256, MAX_DNS_READS = MAX_UDP_READS + MAX_CONNECTIONS };
 
 static const struct setting settings[] = {
     {"dns.listen", SETTING_TEXT, "", "The HOST:PORT of DNS for services; empty means off", 0, 0,
@@ -36,82 +41,92 @@ struct dns_server {
     struct net_datagram_socket *socket;
     struct net_listener *listener;
     struct net_link connections; /* the longest idle first */
-    size_t connection_count, postponed_count;
-    uint8_t response[SIZE_BYTES + DNS_MESSAGE_MAX];
+    size_t connection_count, read_count;
 };
 
 struct dns_connection {
     struct dns_server *dns;
     struct net_stream *stream;
     struct net_link link;
-    struct net_timer idle_timer, retry_timer;
+    struct net_timer idle_timer;
+    struct dns_read *read; /* of its current query, or NULL */
 };
 
-/* A datagram whose answer needs the disk. Beyond the limit they are dropped, and asked again. */
-struct postponed_query {
+/* A query on its way to a reader and back. */
+struct dns_read {
+    struct server_read read;
     struct dns_server *dns;
+    struct dns_connection *connection; /* NULL for a datagram, or once it has closed */
     struct net_address from;
-    size_t size;
-    uint8_t data[];
+    struct dns_zone zone; /* a copy, which counts only this query */
+    bool is_tcp;
+    size_t query_size, response_size;
+    uint8_t bytes[]; /* the query, SIZE_BYTES, and the response */
 };
 
-enum { MAX_POSTPONED_QUERIES = 256 };
-
-/* Begins an attempt of loop_reads.h. A void one is not counted. */
-static size_t try_answer(struct dns_server *dns, const uint8_t *data, size_t size, bool is_tcp)
+static uint8_t *response_of(struct dns_read *query)
 {
-    const struct dns_zone before = dns->zone;
-
-    sdb__reads_try(dns->server, dns);
-    size = sdb__dns_answer(&dns->zone, data, size, is_tcp,
-                           dns->response + (is_tcp ? SIZE_BYTES : 0));
-    if (sdb__reads_are_void()) dns->zone = before;
-    return size;
+    return query->bytes + query->query_size + SIZE_BYTES;
 }
 
-static void retry_datagram(void *context);
-
-static void postpone_datagram(struct dns_server *dns, const struct net_address *from,
-                              const uint8_t *data, size_t size)
+static sdb_status answer_query(void *context)
 {
-    struct postponed_query *query =
-        dns->postponed_count < MAX_POSTPONED_QUERIES
-            ? sdb__mem_alloc(dns->server->allocator, sizeof *query + size)
-            : NULL;
+    struct dns_read *query = context;
 
-    if (!query) {
-        sdb__reads_finish(dns->server);
-        return;
-    }
-    *query = (struct postponed_query){dns, *from, size};
-    memcpy(query->data, data, size);
-    if (sdb__reads_postpone(dns->server, retry_datagram, query)) dns->postponed_count++;
-    else sdb__mem_free(dns->server->allocator, query);
+    query->response_size = sdb__dns_answer(&query->zone, query->bytes, query->query_size,
+                                           query->is_tcp, response_of(query));
+    return SDB_OK;
+}
+
+static void respond_on_connection(struct dns_read *query);
+
+static void send_dns_response(void *context, sdb_status status)
+{
+    struct dns_read *query = context;
+    struct dns_server *dns = query->dns;
+
+    (void)status; /* a failure is a response too */
+    dns->read_count--;
+    dns->zone.queries += query->zone.queries;
+    dns->zone.nxdomains += query->zone.nxdomains;
+    dns->zone.errors += query->zone.errors;
+    dns->zone.truncations += query->zone.truncations;
+    if (query->connection)
+        respond_on_connection(query);
+    else if (!query->is_tcp && query->response_size && dns->socket) /* if lost, it is asked again */
+        ASIDE(sdb__datagram_send(dns->socket, &query->from, response_of(query),
+                                 query->response_size));
+    sdb__mem_free(dns->server->allocator, query);
+}
+
+/* Returns NULL at the limit, or without memory. */
+static struct dns_read *submit_query(struct dns_server *dns, const uint8_t *data, size_t size,
+                                     bool is_tcp)
+{
+    const struct dns_zone *zone = &dns->zone;
+    const size_t room = size + SIZE_BYTES + (is_tcp ? DNS_MESSAGE_MAX : DNS_UDP_MAX);
+    struct dns_read *query;
+
+    if (dns->read_count >= (is_tcp ? MAX_DNS_READS : MAX_UDP_READS)) return NULL;
+    query = sdb__mem_alloc(dns->server->allocator, sizeof *query + room);
+    if (!query) return NULL;
+    *query = (struct dns_read){
+        {.run = answer_query, .done = send_dns_response, .context = query}, dns,
+        .zone = {zone->db, zone->allocator, zone->domain, zone->ttl_seconds,
+                 .random = random_next(&dns->zone.random)},
+        .is_tcp = is_tcp, .query_size = size};
+    if (size) memcpy(query->bytes, data, size);
+    dns->read_count++;
+    sdb__read_submit(dns->server, &query->read);
+    return query;
 }
 
 static void on_datagram(void *context, const struct net_address *from, const uint8_t *data,
                         size_t size)
 {
-    struct dns_server *dns = context;
-    const size_t response_size = try_answer(dns, data, size, false);
+    struct dns_read *query = submit_query(context, data, size, false);
 
-    if (sdb__reads_are_void()) {
-        postpone_datagram(dns, from, data, size);
-        return;
-    }
-    sdb__reads_finish(dns->server);
-    /* If it cannot be sent, the client asks again. */
-    if (response_size) ASIDE(sdb__datagram_send(dns->socket, from, dns->response, response_size));
-}
-
-static void retry_datagram(void *context)
-{
-    struct postponed_query *query = context;
-    struct dns_server *dns = query->dns;
-
-    dns->postponed_count--;
-    if (dns->socket) on_datagram(dns, &query->from, query->data, query->size);
-    sdb__mem_free(dns->server->allocator, query);
+    if (query) query->from = *from;
 }
 
 /* ---- TCP ---------------------------------------------------------------------------------- */
@@ -121,7 +136,7 @@ static void free_connection(struct dns_connection *connection)
     struct dns_server *dns = connection->dns;
 
     sdb__timer_stop(dns->server->loop, &connection->idle_timer);
-    sdb__timer_stop(dns->server->loop, &connection->retry_timer);
+    if (connection->read) connection->read->connection = NULL;
     link_remove(&connection->link);
     dns->connection_count--;
     sdb__mem_free(dns->server->allocator, connection);
@@ -151,40 +166,43 @@ static void note_activity(struct dns_connection *connection)
     sdb__timer_start(connection->dns->server->loop, &connection->idle_timer, IDLE_NS);
 }
 
+static void respond_on_connection(struct dns_read *query)
+{
+    struct dns_connection *connection = query->connection;
+    uint8_t *message = response_of(query) - SIZE_BYTES;
+
+    connection->read = NULL;
+    if (!query->response_size) {
+        sdb__stream_close(connection->stream);
+        return;
+    }
+    (void)dns_put_u16(message, query->response_size);
+    sdb__stream_write(connection->stream, message, SIZE_BYTES + query->response_size);
+    note_activity(connection);
+    if (!sdb__stream_is_full(connection->stream)) sdb__stream_resume(connection->stream);
+}
+
 static size_t on_data(void *context, uint8_t *data, size_t size)
 {
     struct dns_connection *connection = context;
-    struct dns_server *dns = connection->dns;
-    size_t at = 0;
 
-    while (size - at >= SIZE_BYTES && size - at - SIZE_BYTES >= dns_get_u16(data + at)) {
-        const size_t query_size = dns_get_u16(data + at);
-        size_t response_size;
-
-        if (sdb__stream_is_full(connection->stream)) {
-            sdb__stream_pause(connection->stream);
-            break;
-        }
-        response_size = try_answer(dns, data + at + SIZE_BYTES, query_size, true);
-        if (sdb__reads_postpone_timer(dns->server, &connection->retry_timer)) {
-            sdb__stream_pause(connection->stream);
-            break;
-        }
-        if (!response_size) {
-            sdb__stream_close(connection->stream);
-            return size;
-        }
-        (void)dns_put_u16(dns->response, response_size);
-        sdb__stream_write(connection->stream, dns->response, SIZE_BYTES + response_size);
-        at += SIZE_BYTES + query_size;
-        note_activity(connection);
+    assert(!connection->read);
+    if (size < SIZE_BYTES || size - SIZE_BYTES < dns_get_u16(data)) return 0;
+    connection->read = submit_query(connection->dns, data + SIZE_BYTES, dns_get_u16(data), true);
+    if (!connection->read) {
+        sdb__stream_close(connection->stream);
+        return size;
     }
-    return at;
+    connection->read->connection = connection;
+    sdb__stream_pause(connection->stream);
+    return SIZE_BYTES + connection->read->query_size;
 }
 
 static void on_drained(void *context)
 {
-    sdb__stream_resume(((struct dns_connection *)context)->stream);
+    const struct dns_connection *connection = context;
+
+    if (!connection->read) sdb__stream_resume(connection->stream);
 }
 
 static void on_closed(void *context, sdb_status status)
@@ -206,8 +224,7 @@ static void on_accepted(void *context, struct net_stream *stream)
     }
     if (dns->connection_count == MAX_CONNECTIONS) close_longest_idle(dns);
     *connection = (struct dns_connection){
-        dns, stream, .idle_timer = {.run = close_connection, .context = connection},
-        .retry_timer = {.run = on_drained, .context = connection}};
+        dns, stream, .idle_timer = {.run = close_connection, .context = connection}};
     link_init(&connection->link);
     note_activity(connection);
     dns->connection_count++;

@@ -4,7 +4,10 @@
  *
  * While there are watches, a timer reads the catalog's index from the local database. Followers and
  * replicas therefore serve watches as the leader does, and a change of leader does not end them.
- * Watches with the same filter form a group, whose reply is written once.
+ *
+ * Requests with the same filter form a group, which has one read at a time and writes one reply.
+ * Only a read that began after a request has arrived may answer it. A request that is not to wait,
+ * or no longer, is a watch for index 0, which is always out of date.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +15,6 @@
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "services/cluster/discovery/discovery.h"
-#include "services/core/loop_reads.h"
 
 #define POLL_NS (20 * NET_MS)
 
@@ -23,7 +25,14 @@ struct watch_query {
 
 struct watch_group {
     struct watch_query query; /* its key */
+    struct discovery *discovery;
     struct net_link watches;
+    bool needs_read; /* another one, after the one that is running */
+
+    struct server_read read;       /* owns the rest */
+    uint64_t min_seen, max_seen;   /* the indexes of the watches that it covers */
+    uint64_t index, catalog_index; /* that it has found */
+    struct text_writer answer;     /* only if one of those watches is out of date */
 };
 
 struct watch {
@@ -32,6 +41,7 @@ struct watch {
     struct net_link link;
     struct net_timer timer;
     uint64_t index;
+    bool is_covered; /* by its group's read */
 };
 
 /* ---- replies ------------------------------------------------------------------------------ */
@@ -68,15 +78,23 @@ static sdb_status read_index(const struct catalog *catalog, const struct watch_q
     return SDB_OK;
 }
 
-static sdb_status write_answer(const struct catalog *catalog, const struct watch_query *query,
-                               struct text_writer *out)
+/* An index from the future belongs to a database that was replaced, and is out of date too. */
+static bool is_outdated(uint64_t seen_index, const struct watch_group *group)
 {
+    return !seen_index || seen_index < group->index || seen_index > group->catalog_index;
+}
+
+static sdb_status write_answer(const struct catalog *catalog, struct watch_group *group)
+{
+    const struct watch_query *query = &group->query;
     const struct catalog_filter filter = {query->service, NULL, *query->tag ? query->tag : NULL,
                                           query->includes_unhealthy};
-    uint64_t index;
+    struct text_writer *out = &group->answer;
 
-    TRY(read_index(catalog, query, &index));
-    sdb__write_format(out, "{\"index\":%" PRIu64 ",\"%s\":[", index,
+    group->catalog_index = catalog->index;
+    TRY(read_index(catalog, query, &group->index));
+    if (!is_outdated(group->min_seen, group) && !is_outdated(group->max_seen, group)) return SDB_OK;
+    sdb__write_format(out, "{\"index\":%" PRIu64 ",\"%s\":[", group->index,
                       *query->service ? "instances" : "services");
     TRY(*query->service ? sdb__catalog_scan_instances(catalog, &filter, write_instance, out)
                         : sdb__catalog_scan_services(catalog, write_service, out));
@@ -84,37 +102,15 @@ static sdb_status write_answer(const struct catalog *catalog, const struct watch
     return out->failed ? SDB_NOMEM : SDB_OK;
 }
 
-static void send_answer(struct api_request *request, sdb_status status,
-                        const struct text_writer *answer)
+static sdb_status read_answer(void *context)
 {
-    if (status == SDB_OK)
-        sdb__http_reply(request->http, 200, CONTENT_JSON, answer->buffer.data, answer->buffer.size);
-    else
-        sdb__api_fail(request, status);
-}
-
-static sdb_status read_answer(sdb_db *db, const struct watch_query *query, struct text_writer *out)
-{
+    struct watch_group *group = context;
     struct catalog catalog;
-    sdb_status status = sdb__catalog_open(db, &catalog);
+    sdb_status status = sdb__catalog_open(group->discovery->server->db, &catalog);
 
-    if (status == SDB_OK) status = write_answer(&catalog, query, out);
+    if (status == SDB_OK) status = write_answer(&catalog, group);
     sdb__catalog_close(&catalog);
     return status;
-}
-
-static void reply_now(struct api_request *request, const struct watch_query *query)
-{
-    struct text_writer answer = {.allocator = request->server->allocator};
-
-    send_answer(request, read_answer(request->server->db, query, &answer), &answer);
-    writer_done(&answer);
-}
-
-/* An index from the future belongs to a database that was replaced, and is out of date too. */
-static bool is_outdated(uint64_t seen_index, uint64_t index, const struct catalog *catalog)
-{
-    return seen_index < index || seen_index > catalog->index;
 }
 
 /* ---- watches ------------------------------------------------------------------------------ */
@@ -124,11 +120,11 @@ static sdb_slice key_of(const struct watch_query *query)
     return (sdb_slice){query, sizeof *query};
 }
 
-static void free_if_empty(struct discovery *discovery, struct watch_group *group)
+static void free_if_empty(struct watch_group *group)
 {
-    if (!link_is_alone(&group->watches)) return;
-    (void)sdb_table_del(discovery->watch_groups, key_of(&group->query));
-    sdb__mem_free(discovery->server->allocator, group);
+    if (!link_is_alone(&group->watches) || read_is_running(&group->read)) return;
+    (void)sdb_table_del(group->discovery->watch_groups, key_of(&group->query));
+    sdb__mem_free(group->discovery->server->allocator, group);
 }
 
 /* Returns the request, which the caller must finish. */
@@ -143,83 +139,69 @@ static struct api_request *remove_watch(struct watch *watch)
     return request;
 }
 
+static void refresh_group(struct watch_group *group)
+{
+    sdb_server *server = group->discovery->server;
+
+    group->needs_read = read_is_running(&group->read);
+    if (group->needs_read) return;
+    group->min_seen = UINT64_MAX;
+    group->max_seen = 0;
+    for (struct net_link *link = group->watches.next; link != &group->watches; link = link->next) {
+        struct watch *watch = NET_CONTAINER(link, struct watch, link);
+
+        watch->is_covered = true;
+        if (server->is_draining) watch->index = 0;
+        if (watch->index < group->min_seen) group->min_seen = watch->index;
+        if (watch->index > group->max_seen) group->max_seen = watch->index;
+    }
+    group->answer = (struct text_writer){.allocator = server->allocator};
+    sdb__read_submit(server, &group->read);
+}
+
+static void answer_group(void *context, sdb_status status)
+{
+    struct watch_group *group = context;
+    const struct buffer *answer = &group->answer.buffer;
+
+    for (struct net_link *link = group->watches.next, *next; link != &group->watches; link = next) {
+        struct watch *watch = NET_CONTAINER(link, struct watch, link);
+
+        next = link->next;
+        if (!watch->is_covered) continue;
+        if (status != SDB_OK)
+            sdb__api_fail(remove_watch(watch), status);
+        else if (is_outdated(watch->index, group))
+            sdb__http_reply(remove_watch(watch)->http, 200, CONTENT_JSON, answer->data,
+                            answer->size);
+    }
+    writer_done(&group->answer);
+    if (group->needs_read && !link_is_alone(&group->watches)) refresh_group(group);
+    else free_if_empty(group);
+}
+
 static void end_watch(void *context)
 {
     struct watch *watch = context;
-    struct watch_group *group = watch->group;
-    struct api_request *request = watch->request;
-    struct discovery *discovery = request->state;
-    sdb_server *server = request->server;
-    struct text_writer answer = {.allocator = server->allocator};
 
-    if (request->is_revoked) {
-        sdb__api_error(remove_watch(watch), 401, SDB_DENIED, "the token was revoked");
-    } else {
-        sdb__reads_try(server, watch);
-        const sdb_status status = read_answer(server->db, &group->query, &answer);
-
-        if (!sdb__reads_postpone_timer(server, &watch->timer))
-            send_answer(remove_watch(watch), status, &answer);
-    }
-    writer_done(&answer);
-    free_if_empty(discovery, group);
+    if (!watch->index) return;
+    watch->index = 0;
+    watch->is_covered = false;
+    refresh_group(watch->group);
 }
 
 static void on_revoked(struct api_request *request)
 {
-    end_watch(request->user);
+    struct watch *watch = request->user;
+    struct watch_group *group = watch->group;
+
+    sdb__api_error(remove_watch(watch), 401, SDB_DENIED, "the token was revoked");
+    free_if_empty(group);
 }
 
 static void on_http_event(struct http_request *http, enum http_event event)
 {
     if (event != HTTP_WRITABLE) end_watch(((struct api_request *)http->user)->user);
-}
-
-/* `status` is that of opening the catalog. */
-static void wake_group(struct discovery *discovery, struct watch_group *group,
-                       const struct catalog *catalog, sdb_status status)
-{
-    struct text_writer answer = {.allocator = discovery->server->allocator};
-    uint64_t index = 0;
-
-    if (status == SDB_OK) status = read_index(catalog, &group->query, &index);
-    for (struct net_link *link = group->watches.next, *next; link != &group->watches; link = next) {
-        struct watch *watch = NET_CONTAINER(link, struct watch, link);
-
-        next = link->next;
-        if (status == SDB_OK && !is_outdated(watch->index, index, catalog) &&
-            !discovery->server->is_draining)
-            continue;
-        if (status == SDB_OK && !answer.buffer.size)
-            status = write_answer(catalog, &group->query, &answer);
-        if (sdb__reads_are_void()) break;
-        send_answer(remove_watch(watch), status, &answer);
-    }
-    writer_done(&answer);
-    free_if_empty(discovery, group);
-}
-
-void sdb__watches_poll(void *context)
-{
-    struct discovery *discovery = context;
-    sdb_server *server = discovery->server;
-    sdb_table_walk walk = {0};
-    struct catalog catalog;
-    sdb_status status;
-    void *group;
-
-    if (!server->is_draining) sdb__reads_try(server, discovery);
-    status = sdb__catalog_open(server->db, &catalog);
-    if (status != SDB_OK || catalog.index != discovery->watched_index || server->is_draining)
-        while (sdb_table_next(discovery->watch_groups, &walk, NULL, &group))
-            wake_group(discovery, group, &catalog, status);
-    sdb__catalog_close(&catalog);
-    if (!server->is_draining && sdb__reads_postpone_timer(server, &discovery->watch_timer)) return;
-    discovery->watched_index = catalog.index;
-    if (discovery->watch_count)
-        sdb__timer_start(server->loop, &discovery->watch_timer, POLL_NS);
-    else
-        sdb__timer_stop(server->loop, &discovery->watch_timer);
 }
 
 static struct watch_group *find_or_add_group(struct discovery *discovery,
@@ -233,50 +215,91 @@ static struct watch_group *find_or_add_group(struct discovery *discovery,
         sdb__mem_free(discovery->server->allocator, group);
         return NULL;
     }
-    group->query = *query;
+    *group = (struct watch_group){
+        *query, discovery, .read = {.run = read_answer, .done = answer_group, .context = group}};
     link_init(&group->watches);
     return group;
-}
-
-static sdb_status add_watch(struct api_request *request, const struct watch_query *query,
-                            uint64_t index, uint64_t wait_ms)
-{
-    struct discovery *discovery = request->state;
-    sdb_server *server = request->server;
-    struct watch *watch = sdb__mem_alloc(server->allocator, sizeof *watch);
-    struct watch_group *group = watch ? find_or_add_group(discovery, query) : NULL;
-
-    if (!group) {
-        sdb__mem_free(server->allocator, watch);
-        return SDB_NOMEM;
-    }
-    *watch = (struct watch){request, group, .timer = {.run = end_watch, .context = watch},
-                            .index = index};
-    link_append(&group->watches, &watch->link);
-    sdb__timer_start(server->loop, &watch->timer, wait_ms * NET_MS);
-    if (!discovery->watch_count++) sdb__timer_start(server->loop, &discovery->watch_timer, POLL_NS);
-    request->user = watch;
-    request->revoked = on_revoked;
-    sdb__http_watch(request->http, on_http_event);
-    return SDB_OK;
 }
 
 void sdb__watch_reply(struct api_request *request, const struct catalog_filter *filter,
                       uint64_t index, uint64_t wait_ms)
 {
     struct watch_query query = {.includes_unhealthy = filter->includes_unhealthy};
-    struct catalog catalog;
-    uint64_t current = 0;
-    sdb_status status = sdb__catalog_open(request->server->db, &catalog);
+    struct discovery *discovery = request->state;
+    sdb_server *server = request->server;
+    struct watch *watch = sdb__mem_alloc(server->allocator, sizeof *watch);
+    struct watch_group *group;
 
     memcpy(query.service, filter->service, strlen(filter->service));
     if (filter->tag) memcpy(query.tag, filter->tag, strlen(filter->tag));
-    if (status == SDB_OK) status = read_index(&catalog, &query, &current);
+    group = watch ? find_or_add_group(discovery, &query) : NULL;
+    if (!group) {
+        sdb__mem_free(server->allocator, watch);
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    if (!wait_ms || server->is_draining || sdb__http_has_hung_up(request->http)) index = 0;
+    *watch = (struct watch){request, group, .timer = {.run = end_watch, .context = watch},
+                            .index = index};
+    link_append(&group->watches, &watch->link);
+    discovery->watch_count++;
+    if (index) sdb__timer_start(server->loop, &watch->timer, wait_ms * NET_MS);
+    if (index && !discovery->watch_timer.active)
+        sdb__timer_start(server->loop, &discovery->watch_timer, POLL_NS);
+    request->user = watch;
+    request->revoked = on_revoked;
+    sdb__http_watch(request->http, on_http_event);
+    refresh_group(group);
+}
+
+/* ---- polling ------------------------------------------------------------------------------ */
+
+static void refresh_groups(const struct discovery *discovery)
+{
+    sdb_table_walk walk = {0};
+    void *group;
+
+    while (sdb_table_next(discovery->watch_groups, &walk, NULL, &group)) refresh_group(group);
+}
+
+static sdb_status read_catalog_index(void *context)
+{
+    struct discovery *discovery = context;
+    struct catalog catalog;
+    const sdb_status status = sdb__catalog_open(discovery->server->db, &catalog);
+
+    discovery->polled_index = catalog.index;
     sdb__catalog_close(&catalog);
-    if (status == SDB_OK && (!wait_ms || is_outdated(index, current, &catalog) ||
-                             request->server->is_draining || sdb__http_has_hung_up(request->http)))
-        reply_now(request, &query);
-    else if (status == SDB_OK)
-        status = add_watch(request, &query, index, wait_ms);
-    if (status != SDB_OK) sdb__api_fail(request, status);
+    return status;
+}
+
+static void after_index_poll(void *context, sdb_status status)
+{
+    struct discovery *discovery = context;
+
+    if (status != SDB_OK || discovery->polled_index != discovery->watched_index)
+        refresh_groups(discovery);
+    discovery->watched_index = discovery->polled_index;
+    if (discovery->watch_count && !discovery->server->is_draining)
+        sdb__timer_start(discovery->server->loop, &discovery->watch_timer, POLL_NS);
+}
+
+static void poll_index(void *context)
+{
+    struct discovery *discovery = context;
+
+    sdb__read_submit(discovery->server, &discovery->poll);
+}
+
+void sdb__watches_init(struct discovery *discovery)
+{
+    discovery->watch_timer = (struct net_timer){.run = poll_index, .context = discovery};
+    discovery->poll = (struct server_read){.run = read_catalog_index, .done = after_index_poll,
+                                           .context = discovery};
+}
+
+void sdb__watches_end(struct discovery *discovery)
+{
+    sdb__timer_stop(discovery->server->loop, &discovery->watch_timer);
+    refresh_groups(discovery);
 }

@@ -74,8 +74,10 @@ static void change_lock(struct api_request *request)
     const struct event_reader *reader = request->route->argument;
     struct arena arena = {.allocator = request->server->allocator};
     sdb_lock_event event = {.type = reader->type};
-    sdb_status status = read_name(request, &event.name);
+    sdb_status status;
 
+    if (!sdb__leader_state_admit(&((struct lock_service *)request->state)->stored, request)) return;
+    status = read_name(request, &event.name);
     if (status == SDB_OK) status = reader->read(request->http, &arena, &event);
     if (status == SDB_OK)
         sdb__lock_submit(request, &event);
@@ -151,11 +153,11 @@ static void read_locks(struct api_request *request)
     struct lock_service *service = request->state;
     struct arena arena = {.allocator = request->server->allocator};
     struct text_writer out = {.allocator = request->server->allocator};
-    sdb_status status = sdb__leader_state_load(&service->stored);
+    sdb_status status;
 
-    if (status == SDB_OK)
-        status = request->captures[0].data ? write_one(request, &out)
-                                           : write_list(request, &arena, &out);
+    if (!sdb__leader_state_admit(&service->stored, request)) return;
+    status =
+        request->captures[0].data ? write_one(request, &out) : write_list(request, &arena, &out);
     sdb__arena_done(&arena);
     if (status != SDB_OK)
         sdb__api_fail(request, status);

@@ -185,7 +185,7 @@ void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
 {
     struct lock_service *service = request->state;
     struct lock_call *call = sdb__mem_zalloc(request->server->allocator, 1, sizeof *call);
-    sdb_status status = call ? sdb__leader_state_load(&service->stored) : SDB_NOMEM;
+    sdb_status status = call ? SDB_OK : SDB_NOMEM;
 
     event->request = ++service->last_request;
     if (status == SDB_OK) {

@@ -24,7 +24,7 @@ struct lock_service {
 
 extern const struct route sdb__lock_routes[];
 
-/* Steps the table with the event, and finishes the request when its reply has committed. */
+/* Steps the loaded table with the event, and finishes the request when its reply has committed. */
 void sdb__lock_submit(struct api_request *request, sdb_lock_event *event);
 
 #endif
