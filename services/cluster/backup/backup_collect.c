@@ -31,13 +31,6 @@ struct main_mark {
     void *context;
 };
 
-static void retry_main_mark(void *context, const struct shard_message *pause)
-{
-    struct main_mark *mark = context;
-
-    mark->wait.done(mark, sdb__shard_reply_status(pause));
-}
-
 static void after_main_barrier(void *context, sdb_status status)
 {
     const struct main_mark mark = *(struct main_mark *)context;
@@ -45,11 +38,7 @@ static void after_main_barrier(void *context, sdb_status status)
     sdb_replication_info info = {.size = sizeof info};
     struct shard_message reply = {0};
 
-    if (status == SDB_OK) status = sdb__shard_read_catalog(host);
-    if (status == SDB_END) {
-        status = sdb__shard_back_off(host, host_now_ns(host), retry_main_mark, context);
-        if (status == SDB_OK) return;
-    }
+    if (status == SDB_OK) status = sdb__shard_check_catalog(host);
     sdb__mem_free(host->allocator, context);
     if (status == SDB_OK && sdb__shard_is_inherited(host->catalog, host->options.main_node))
         status = FAIL(SDB_BUSY, "the first node has not yet taken over the shard groups");

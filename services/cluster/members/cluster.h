@@ -12,7 +12,8 @@
 extern const struct service sdb__service_cluster;
 
 /* A member is named by its id or a prefix of it, its cluster address, or its HTTP address. */
-sdb_status sdb__cluster_find_member(struct raft_node *node, const char *name, uint64_t *out_id);
+sdb_status sdb__cluster_find_member(const struct node_member *members, size_t count,
+                                    const char *name, const struct node_member **out_member);
 
 /* The rest is private to services/cluster/members. */
 
@@ -50,6 +51,7 @@ struct cluster {
     uint64_t election_timeout_ms, request_timeout_ms;
     bool is_new; /* this start has bootstrapped, joined or recovered */
     bool may_be_duplicate; /* cluster.bootstrap is on, and has created this cluster */
+    struct job duplicate_job; /* records that it was a duplicate */
     struct peer_connection *seed_check; /* asks whether cluster.join names another cluster */
     unsigned seed_refusals;
 

@@ -149,6 +149,19 @@ static sdb_status bootstrap_or_rejoin(struct cluster *cluster, struct peer_optio
     return sdb__node_open(node, &cluster->node);
 }
 
+static void mark_duplicate(void *context)
+{
+    sdb_server *server = context;
+
+    if (set_marker(server->db, MARKER_DUPLICATE, true) != SDB_OK)
+        sdb__log(server, LEVEL_ERROR, sdb_errmsg(), NULL);
+}
+
+static void stop_duplicate(void *server)
+{
+    sdb__server_fail(server, SDB_INVALID, DUPLICATE_MESSAGE);
+}
+
 void sdb__cluster_on_misdirected(void *context, const struct peer_node *from, bool has_secret)
 {
     struct cluster *cluster = context;
@@ -159,9 +172,9 @@ void sdb__cluster_on_misdirected(void *context, const struct peer_node *from, bo
     (void)sdb__node_members(cluster->node, &count);
     if (count > 1) return;
     cluster->may_be_duplicate = false;
-    if (set_marker(cluster->server->db, MARKER_DUPLICATE, true) != SDB_OK)
-        sdb__log(cluster->server, LEVEL_ERROR, sdb_errmsg(), NULL);
-    sdb__server_fail(cluster->server, SDB_INVALID, DUPLICATE_MESSAGE);
+    cluster->duplicate_job =
+        (struct job){.run = mark_duplicate, .done = stop_duplicate, .context = cluster->server};
+    sdb__job_continue(cluster->server, &cluster->duplicate_job);
 }
 
 /* ---- cluster.force_new -------------------------------------------------------------------- */

@@ -149,14 +149,14 @@ static bool has_name(const struct node_member *member, const char *name)
            (host && (strcmp(member->client_address, name) == 0 || strcmp(host + 3, name) == 0));
 }
 
-sdb_status sdb__cluster_find_member(struct raft_node *node, const char *name, uint64_t *out_id)
+sdb_status sdb__cluster_find_member(const struct node_member *members, size_t count,
+                                    const char *name, const struct node_member **out_member)
 {
-    size_t count, matches = 0;
-    const struct node_member *members = sdb__node_members(node, &count);
+    size_t matches = 0;
 
     for (size_t i = 0; i < count; i++) {
         if (!has_name(&members[i], name)) continue;
-        *out_id = members[i].peer.id;
+        *out_member = &members[i];
         matches++;
     }
     if (matches == 1) return SDB_OK;
@@ -197,9 +197,12 @@ static sdb_status start_change(struct api_request *request, const char *name, bo
     struct cluster *cluster = request->state;
     const struct sharding_hooks *sharding = request->server->sharding;
     struct cluster_change *change;
-    uint64_t id = 0;
+    size_t count;
+    const struct node_member *members = sdb__node_members(cluster->node, &count), *member = NULL;
 
-    if (name) TRY(sdb__cluster_find_member(cluster->node, name, &id));
+    if (name) TRY(sdb__cluster_find_member(members, count, name, &member));
+    const uint64_t id = member ? member->peer.id : 0;
+
     if (is_removal && sharding) TRY(sharding->check_removal(sharding->context, id));
     change = sdb__mem_alloc(request->server->allocator, sizeof *change);
     if (!change) return SDB_NOMEM;

@@ -211,10 +211,16 @@ const char *sdb__node_role_name(enum node_role role);
 
 /*
  * True while a large commit or a snapshot is being applied. A call into the database may then block
- * for long, so the loop's thread should leave even short work to other threads.
+ * for long.
  */
 bool sdb__node_is_applying_large(const struct raft_node *node);
 
+/*
+ * Has the apply worker call `applied` after it has applied entries or installed a snapshot, and
+ * before a read barrier passes them. It may read the database. Set it before that worker has a job.
+ */
+void sdb__node_observe_applies(struct raft_node *node, void (*applied)(void *context),
+                               void *context);
 /* The table for idempotent retries. Any thread. */
 struct request_table *sdb__node_requests(struct raft_node *node);
 
@@ -237,15 +243,16 @@ struct node_wait {
     sdb_status status;
     char *error;
     struct raft_node *node;
-    sdb_txn *txn;
+    sdb_status (*run)(void *context, sdb_txn *txn);
 };
 
 /*
- * Commits a transaction without blocking, and ends it. If it returns SDB_OK, `done` follows with
- * the outcome. Otherwise there is no callback: it returns SDB_END if the transaction had no
- * changes, or an error. The transaction must have no commit hook.
+ * Calls `run` with wait->context and a write transaction on the apply worker, and commits that. It
+ * must add no commit hook. `done` gets the outcome, a failure of `run`, or SDB_END if nothing was
+ * changed. `run` is not called if the worker is late, or the leader has changed since this call.
  */
-sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait);
+void sdb__node_commit(struct raft_node *node, sdb_status (*run)(void *context, sdb_txn *txn),
+                      struct node_wait *wait);
 
 /*
  * A linearizable read barrier, on any member. After SDB_OK the database holds every write that was

@@ -8,9 +8,10 @@
  *
  * Committed entries go to the apply worker in batches. It also changes the role of the database,
  * so that the loop never waits for a long apply. Until it does, the queue refuses stale commits.
- * The loop's own transactions are proposed there too. To save thread switches, a follower without a
+ * The loop's own transactions run there too. To save thread switches, a follower without a
  * waiting read lets entries gather.
  */
+#include <assert.h>
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
@@ -172,6 +173,7 @@ static sdb_status run_apply(void *context)
         apply->role_term = 0;
     }
     TRY(apply_items(node));
+    if (apply->observer) apply->observer(apply->observer_context);
     if (apply->role_term != apply->lead_term) {
         TRY(sdb_replication_lead(node->replication, SDB_ROLE_LEADER, apply->lead_term));
         apply->role_term = apply->lead_term;
@@ -292,6 +294,14 @@ bool sdb__node_is_applying_large(const struct raft_node *node)
            atomic_load_explicit(&node->shared.bytes, memory_order_relaxed) >= LARGE_BYTES ||
            apply->join_index > apply->stored_index || sdb__node_is_installing(node) ||
            db_has_large_commit(node->options.db);
+}
+
+void sdb__node_observe_applies(struct raft_node *node, void (*applied)(void *context),
+                               void *context)
+{
+    assert(!node->apply.observer && !node->apply_worker.first);
+    node->apply.observer = applied;
+    node->apply.observer_context = context;
 }
 
 void sdb__node_apply_init(struct raft_node *node)

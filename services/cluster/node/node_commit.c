@@ -2,8 +2,8 @@
 /*
  * node_commit.c: commits for the loop's thread.
  *
- * Validating a transaction takes the commit lock and may read the disk, so the apply worker does
- * that. The outcome comes from there too, when the entry is applied.
+ * The apply worker runs and validates the transaction, which may read the disk and takes the commit
+ * lock. The outcome comes from there too, when the entry is applied.
  */
 #include <assert.h>
 
@@ -33,12 +33,32 @@ static struct node_wait *take_commit(struct raft_node *node, uint64_t until_ns)
     return wait;
 }
 
+/* The wait's `index` is the term in which this member led when the commit was asked for, or 0. */
+static sdb_status run_and_propose(const struct raft_node *node, struct node_wait *wait)
+{
+    sdb_txn *txn = NULL;
+    sdb_status status;
+
+    if (wait->index != node->apply.role_term)
+        return FAIL(SDB_READONLY, "the leader has changed; the write was not committed");
+    TRY(sdb_txn_begin(node->options.db, SDB_TXN_WRITE, &txn));
+    status = wait->run(wait->context, txn);
+    if (status != SDB_OK || !sdb__txn_has_changed(txn)) {
+        sdb_txn_abort(txn);
+        return status == SDB_OK ? SDB_END : status;
+    }
+    assert(!txn->hooks);
+    status = sdb_txn_commit_async(txn, on_outcome, wait);
+    if (status != SDB_END) on_outcome(wait, status);
+    return SDB_OK;
+}
+
 static sdb_status propose_commits(void *context)
 {
     for (struct node_wait *wait; (wait = take_commit(context, UINT64_MAX)) != NULL;) {
-        const sdb_status status = sdb_txn_commit_async(wait->txn, on_outcome, wait);
+        const sdb_status status = run_and_propose(context, wait);
 
-        if (status != SDB_END) on_outcome(wait, status);
+        if (status != SDB_OK) on_outcome(wait, status);
     }
     return SDB_OK;
 }
@@ -56,32 +76,31 @@ static void after_proposals(void *context, sdb_status status)
     node_schedule(node);
 }
 
-static sdb_status refuse_commit(const struct raft_node *node, sdb_txn *txn)
+static sdb_status refuse_commit(const struct raft_node *node)
 {
-    sdb_txn_abort(txn);
     if (node->is_halted) return FAIL(SDB_READONLY, "%s", node->status.error);
     return FAIL(SDB_BUSY, "not committed: this member is still applying earlier commits");
 }
 
-sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait)
+void sdb__node_commit(struct raft_node *node, sdb_status (*run)(void *context, sdb_txn *txn),
+                      struct node_wait *wait)
 {
-    assert(!txn->hooks);
-    if (!sdb__txn_has_changed(txn)) {
-        TRY(sdb_txn_commit(txn));
-        return SDB_END;
-    }
-    if (node->is_halted) return refuse_commit(node, txn);
     wait->node = node;
-    wait->txn = txn;
+    if (node->is_halted) {
+        on_outcome(wait, refuse_commit(node));
+        node_schedule(node);
+        return;
+    }
+    wait->run = run;
+    wait->index = node->apply.leading_term;
     wait->deadline_ns = node_now_ns(node) + node->options.request_timeout_ms * NET_MS;
     (void)pthread_mutex_lock(&node->shared.lock);
     link_append(&node->shared.commits, &wait->link);
     (void)pthread_mutex_unlock(&node->shared.lock);
-    if (node->commit_job.is_active) return SDB_OK;
+    if (node->commit_job.is_active) return;
     node->commit_job =
         (struct node_job){.run = propose_commits, .done = after_proposals, .context = node};
     sdb__node_worker_submit(&node->apply_worker, &node->commit_job);
-    return SDB_OK;
 }
 
 void sdb__node_commits_expire(struct raft_node *node, uint64_t grace_ns)
@@ -91,5 +110,5 @@ void sdb__node_commits_expire(struct raft_node *node, uint64_t grace_ns)
 
     if (node->is_halted) until_ns = UINT64_MAX;
     for (struct node_wait *wait; (wait = take_commit(node, until_ns)) != NULL;)
-        on_outcome(wait, refuse_commit(node, wait->txn));
+        on_outcome(wait, refuse_commit(node));
 }

@@ -417,6 +417,7 @@ static void init(struct raft_node *node, const struct node_options *options)
     sdb__node_worker_init(&node->apply_worker, node->loop, options->disk_delay_ns);
     sdb__node_worker_init(&node->copy_worker, node->loop, options->disk_delay_ns);
     sdb__node_worker_init(&node->read_worker, node->loop, options->disk_delay_ns);
+    sdb__node_worker_init(&node->close_worker, node->loop, 0);
     sdb__node_step_init(node);
     sdb__node_storage_init(node);
     sdb__node_apply_init(node);

@@ -68,6 +68,7 @@ static sdb_status install(void *context)
     if (receiver->transfer && is_needed(node)) status = sdb_transfer_install(receiver->transfer);
     close_transfer(receiver);
     TRY(status);
+    if (node->apply.observer) node->apply.observer(node->apply.observer_context);
     TRY(sdb_replication_sync(node->replication, &position));
     if (position.index >= receiver->index) return SDB_OK;
     return FAIL(SDB_CORRUPT, "it is older than its description");

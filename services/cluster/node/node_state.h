@@ -89,6 +89,8 @@ struct node_apply {
     uint64_t gathered_ns;   /* when the first item of `gathering` arrived */
     uint64_t grace_until_ns; /* reads that a large apply has delayed may still wait until then */
     uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
+    void (*observer)(void *context); /* of sdb__node_observe_applies, or NULL */
+    void *observer_context;
 };
 
 /* How much longer than usual the members and the reads wait during a large apply. */
@@ -120,7 +122,7 @@ struct node_shared {
     struct proposal *first, *last;
     _Atomic size_t bytes;
     struct node_spool spool;
-    struct net_link commits;  /* waits whose transaction the apply worker has yet to propose */
+    struct net_link commits;  /* waits whose transaction the apply worker has yet to run */
     struct net_link outcomes; /* waits that have their status */
 };
 
@@ -232,6 +234,8 @@ struct raft_node {
     struct node_worker log_worker, apply_worker, copy_worker;
     struct node_job commit_job;
     struct node_worker read_worker; /* its thread starts when it is first needed */
+    struct node_worker close_worker; /* closes a node that has failed or was removed */
+    struct node_job close_job;
     struct log_window windows[NODE_MAX_WINDOWS];
     struct spool_reader spool_reader;
     struct node_keepalive *keepalive; /* NULL without threads, and until a join is accepted */
@@ -305,7 +309,7 @@ sdb_status sdb__node_store_base(struct raft_node *node, sdb_position position,
                                 const struct node_metadata *metadata, bool keeps_entries);
 
 /* node_stop.c */
-/* Ends all waits, and without options.send also closes the node. The state is already final. */
+/* Ends all waits, and without options.send starts to close the node. The state is already final. */
 void sdb__node_halt(struct raft_node *node);
 
 /* node_step.c */

@@ -3,7 +3,8 @@
  * node_stop.c: stops and frees a node.
  *
  * Halting ends its part in the group, and does not wait. Closing waits for its workers and writes
- * its files. A further group stops while the server goes on, so its owner closes it on a worker.
+ * its files, so only the final stop does that on the loop. A further group is closed on a worker of
+ * its owner, and another node that ends by itself on a worker of its own.
  */
 #include <assert.h>
 
@@ -32,7 +33,8 @@ static sdb_status leave_files(struct raft_node *node)
     return node->status.state == NODE_STOPPED ? sdb__raft_log_seal(node->storage.log) : SDB_OK;
 }
 
-void sdb__node_halt(struct raft_node *node)
+/* A node that was never started has no waits or timers, so any thread may halt it. */
+static void halt_member(struct raft_node *node)
 {
     if (node->is_halted) return;
     node->is_halted = true;
@@ -46,8 +48,6 @@ void sdb__node_halt(struct raft_node *node)
     sdb__node_worker_cancel(&node->apply_worker);
     sdb__node_worker_cancel(&node->copy_worker);
     sdb__node_worker_cancel(&node->read_worker);
-    if (!node->options.send) sdb__node_close(node);
-    sdb__node_waits_expire(node);
 }
 
 void sdb__node_close(struct raft_node *node)
@@ -69,12 +69,41 @@ void sdb__node_close(struct raft_node *node)
         sdb__node_log(node, NODE_LOG_WARN, "while stopping: %s", sdb_errmsg());
 }
 
+static sdb_status close_halted(void *node)
+{
+    sdb__node_close(node);
+    return SDB_OK;
+}
+
+/* The step calls back the commits that were pending. */
+static void after_halted_close(void *node, sdb_status status)
+{
+    (void)status;
+    node_schedule(node);
+}
+
+void sdb__node_halt(struct raft_node *node)
+{
+    if (node->is_halted) return;
+    halt_member(node);
+    sdb__node_waits_expire(node);
+    if (node->options.send) return;
+    if (!node->options.has_no_threads &&
+        sdb__node_worker_start_thread(&node->close_worker, "sdb-raft-close") != SDB_OK) {
+        sdb__node_warn(node, "pending commits end only with their timeout");
+        return;
+    }
+    node->close_job = (struct node_job){close_halted, after_halted_close, .context = node};
+    sdb__node_worker_submit(&node->close_worker, &node->close_job);
+}
+
 void sdb__node_begin_stop(struct raft_node *node)
 {
     if (!node) return;
     if (node_is_live(node))
         sdb__node_end(node, NODE_STOPPED, FAIL(SDB_CANCELLED, "this member has stopped"));
-    sdb__node_halt(node);
+    halt_member(node);
+    sdb__node_waits_expire(node);
     sdb__node_close_channels(node);
     node->has_changed = false;
     sdb__loop_undefer(node->loop, &node->step_task);
@@ -85,6 +114,7 @@ void sdb__node_stop(struct raft_node *node)
 {
     if (!node) return;
     sdb__node_begin_stop(node);
+    sdb__node_worker_stop(&node->close_worker);
     sdb__node_close(node);
     sdb__node_waits_run(node);
 }
@@ -96,7 +126,7 @@ void sdb__node_free(struct raft_node *node)
     if (!node) return;
     allocator = node->allocator;
     if (node_is_live(node)) node->status.state = NODE_STOPPED;
-    sdb__node_halt(node);
+    halt_member(node);
     sdb__node_close(node);
     sdb_raft_free(node->raft);
     sdb__raft_log_close(node->storage.log);

@@ -9,9 +9,8 @@
  * The second phase of a commit does not start a batch unless a request waits for a lock. It runs
  * at the front of the next one, so under load it costs no sync of its own.
  *
- * A batch that would wait for the disk is undone and repeated. It does not grow
- * then, or new requests could keep it from ever finishing. If it keeps needing the disk, a worker
- * makes a dry run (engine/pager/held_reads.h) with copies of its requests and of the catalog.
+ * The group's apply worker runs the batch. The loop hands it the queue and a copy of what it needs
+ * of the host's state, and takes back the requests that have not run when the batch has ended.
  *
  * A batch takes its time from the host's hybrid clock before it runs, so its replies can carry
  * that.
@@ -63,6 +62,12 @@ static void answer_all(struct group_replica *replica, struct net_link *list, sdb
         writer_done(&request->reply);
         sdb__mem_free(replica->host->allocator, request);
     }
+    if (status != SDB_OK) (void)FAIL(status, "%s", message); /* the callers may have changed it */
+}
+
+static bool is_second_phase(const struct shard_message *message)
+{
+    return message->type >= SHARD_COMMIT && message->type <= SHARD_FORGET;
 }
 
 static sdb_status check_leader(const struct group_replica *replica)
@@ -78,60 +83,83 @@ sdb_status sdb__group_rows(const struct group_replica *replica, sdb_keyspace **o
     return sdb_keyspace_open(replica->db, GROUP_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, out_rows);
 }
 
+/* ---- On the apply worker ---- */
+
 /* Returns SDB_END if the request goes on waiting. */
-static sdb_status run_request(struct group_replica *replica, struct group_store *store,
+static sdb_status run_request(const struct group_replica *replica, struct group_store *store,
                               struct request *request)
 {
-    struct shard_host *host = replica->host;
+    const struct group_batch *batch = &replica->batch;
+    struct shard_message *reply = &store->reply;
     const sdb_status status =
         sdb__group_store_run(store, &request->message, &request->first_sequence);
 
     if (status != SDB_END) TRY(status);
-    else if (host_now_ns(host) - request->arrived_ns < host_election_ns(host) / 2) return SDB_END;
-    else store->reply = sdb__shard_failure(FAIL(SDB_BUSY, "a transaction holds a lock on a key"));
+    else if (batch->now_ns - request->arrived_ns < host_election_ns(replica->host) / 2)
+        return SDB_END;
+    else *reply = sdb__shard_failure(FAIL(SDB_BUSY, "a transaction holds a lock on a key"));
     if (request->message.type == SHARD_STATUS) {
-        store->reply.version = sdb__node_status(replica->node)->cluster_id;
-        store->reply.flags = sdb__group_is_settled(replica) ? SHARD_SETTLED : 0;
+        reply->version = batch->cluster_id;
+        reply->flags = batch->is_settled ? SHARD_SETTLED : 0;
     }
     if (request->message.type == SHARD_MARK) {
-        store->reply.version = sdb__node_status(replica->node)->cluster_id;
-        store->reply.number = replica->applied_index;
+        reply->version = batch->cluster_id;
+        reply->number = batch->applied_index;
     }
-    sdb__shard_write_reply(host, request->message.call, store->reply, &request->reply);
+    reply->call = request->message.call;
+    reply->epoch = batch->catalog->epoch;
+    reply->txn.random = batch->clock_ms;
+    sdb__shard_write_message(&request->reply, reply);
     return request->reply.failed ? SDB_NOMEM : SDB_OK;
 }
 
 static sdb_status run_requests(struct group_replica *replica, struct group_store *store)
 {
-    const uint64_t term = sdb__node_status(replica->node)->term;
-    struct net_link *at = replica->queue.next;
-    size_t bytes = 0, count = 0;
+    struct group_batch *batch = &replica->batch;
+    struct net_link *at = batch->pending.next;
+    size_t bytes = 0;
 
+    TRY(sdb__group_rows(replica, &store->rows));
     TRY(sdb__group_store_begin(store));
-    if (replica->batch_term != term) replica->inherited_sequence = store->state.sequence;
-    store->inherited_sequence = replica->inherited_sequence;
-    store->term = replica->batch_term = term;
-    replica->has_waiters = false;
-    while (at != &replica->queue && bytes < BATCH_BYTES && store->rows_examined < PAGE_ROWS) {
+    if (batch->inherited_term != batch->term) batch->inherited_sequence = store->state.sequence;
+    batch->inherited_term = batch->term;
+    store->inherited_sequence = batch->inherited_sequence;
+    while (at != &batch->pending && bytes < BATCH_BYTES && store->rows_examined < PAGE_ROWS) {
         struct request *request = request_of(at);
         /* A mark's entry has nothing else, so that an archive can tell that the group is idle. */
         const bool is_alone = request->message.type == SHARD_MARK && request->message.number;
 
-        if (is_alone && !link_is_alone(&replica->batch)) break;
+        if (is_alone && !link_is_alone(&batch->members)) break;
         const sdb_status status = run_request(replica, store, request);
 
         at = at->next;
-        replica->has_waiters |= status == SDB_END;
+        batch->has_waiters |= status == SDB_END;
         if (status == SDB_END) continue;
         TRY(status);
         link_remove(&request->link);
-        link_append(&replica->batch, &request->link);
+        link_append(&batch->members, &request->link);
         bytes += request->size + request->reply.buffer.size + store->intent.buffer.size;
-        if (is_alone || ++count == replica->repeated_count) break;
+        if (is_alone) break;
     }
-    replica->has_work = at != &replica->queue;
+    batch->is_full = at != &batch->pending;
     return SDB_OK;
 }
+
+/* Returns SDB_END if all requests go on waiting. */
+static sdb_status run_group_batch(void *context, sdb_txn *txn)
+{
+    struct group_replica *replica = context;
+    const struct group_batch *batch = &replica->batch;
+    struct group_store store = {.txn = txn, .catalog = batch->catalog, .group = replica->group,
+                                .term = batch->term};
+    const sdb_status status = sdb__group_store_end(&store, run_requests(replica, &store));
+
+    if (status == SDB_NOMEM) return FAIL(SDB_READONLY, "its leader is out of memory");
+    if (status != SDB_OK) return SDB_READONLY; /* nothing is in doubt, even after SDB_IO */
+    return link_is_alone(&batch->members) ? SDB_END : SDB_OK;
+}
+
+/* ---- On the loop ---- */
 
 /* A batch must see every earlier one, so none runs while one that timed out may still commit. */
 static sdb_status check_nothing_pending(struct group_replica *replica)
@@ -143,19 +171,57 @@ static sdb_status check_nothing_pending(struct group_replica *replica)
     return replica->is_in_doubt ? FAIL(SDB_BUSY, "no quorum has confirmed a write") : SDB_OK;
 }
 
-static void end_batch(void *context, sdb_status status)
+/* The requests that have not run follow the second phases that have arrived meanwhile. */
+static void requeue_pending(struct group_replica *replica)
+{
+    struct net_link *place = replica->queue.next;
+
+    while (place != &replica->queue && is_second_phase(&request_of(place)->message))
+        place = place->next;
+    for (struct net_link *link; (link = link_pop(&replica->batch.pending)) != NULL;)
+        link_append(place, link);
+}
+
+/* After a failure, the callers of the requests that have not run look for a leader again. */
+static void end_batch(struct group_replica *replica, sdb_status status)
+{
+    struct group_batch *batch = &replica->batch;
+
+    if (status != SDB_OK) answer_all(replica, &batch->pending, SDB_READONLY);
+    replica->has_waiters = batch->has_waiters;
+    replica->has_work |= batch->is_full || (batch->has_waiters && !link_is_alone(&replica->queue));
+    requeue_pending(replica);
+    sdb__shard_catalog_free(batch->catalog);
+    batch->catalog = NULL;
+    answer_all(replica, &batch->members, status);
+    if (replica->has_work || check_leader(replica) != SDB_OK) sdb__group_wake(replica);
+}
+
+static void after_confirmation(void *context, sdb_status status)
 {
     struct group_replica *replica = context;
 
-    if (status == SDB_OK && replica->is_confirming &&
-        sdb__node_status(replica->node)->term != replica->batch_term)
+    if (status == SDB_OK && sdb__node_status(replica->node)->term != replica->batch.term)
         status = FAIL(SDB_READONLY, "its leader has changed");
-    if (status != SDB_OK) {
-        replica->is_in_doubt = !replica->is_confirming && sdb__outcome_is_unknown(status);
-        status = replica->is_in_doubt ? SDB_IN_DOUBT : SDB_READONLY;
+    end_batch(replica, status == SDB_OK ? SDB_OK : SDB_READONLY);
+}
+
+static void after_batch_commit(void *context, sdb_status status)
+{
+    struct group_replica *replica = context;
+    struct group_batch *batch = &replica->batch;
+
+    if (status == SDB_OK || (status == SDB_END && link_is_alone(&batch->members))) {
+        end_batch(replica, SDB_OK);
+    } else if (status != SDB_END) {
+        replica->is_in_doubt = sdb__outcome_is_unknown(status);
+        end_batch(replica, replica->is_in_doubt ? SDB_IN_DOUBT : SDB_READONLY);
+    } else if (replica->is_stopped) {
+        end_batch(replica, check_leader(replica));
+    } else {
+        batch->wait.done = after_confirmation;
+        sdb__node_read_barrier(replica->node, &batch->wait);
     }
-    answer_all(replica, &replica->batch, status);
-    if (replica->has_work) sdb__group_wake(replica);
 }
 
 static void choose_batch_time(struct group_replica *replica)
@@ -164,146 +230,44 @@ static void choose_batch_time(struct group_replica *replica)
     sdb_replication_info info = {.size = sizeof info};
 
     sdb_replication_stat(replication, &info);
-    replica->applied_index = info.applied.index;
-    sdb__replication_set_time(replication, sdb__shard_advance_clock(replica->host, info.time_ms),
-                              true);
+    replica->batch.applied_index = info.applied.index;
+    replica->batch.clock_ms = sdb__shard_advance_clock(replica->host, info.time_ms);
+    sdb__replication_set_time(replication, replica->batch.clock_ms, true);
 }
 
-static void requeue_batch(struct group_replica *replica)
+static void start_batch(struct group_replica *replica)
 {
-    struct net_link *front = replica->queue.next;
-    size_t count = 0;
+    struct group_batch *batch = &replica->batch;
+    const struct node_status *node = sdb__node_status(replica->node);
+    bool asks_status = false;
 
-    for (struct net_link *link; (link = link_pop(&replica->batch)) != NULL; count++) {
-        writer_reset(&request_of(link)->reply);
-        link_append(front, link);
+    assert(link_is_alone(&batch->pending) && link_is_alone(&batch->members));
+    for (struct net_link *link; (link = link_pop(&replica->queue)) != NULL;) {
+        asks_status |= request_of(link)->message.type == SHARD_STATUS;
+        link_append(&batch->pending, link);
     }
-    if (count) replica->repeated_count = count;
-}
-
-struct dry_batch {
-    sdb_db *db;
-    struct group_store store;
-    struct text_writer catalog, requests;
-};
-
-static sdb_status run_dry_requests(struct group_store *store, sdb_slice requests)
-{
-    struct field_reader in = {.rest = requests};
-    size_t bytes = 0;
-
-    TRY(sdb__group_store_begin(store));
-    while (in.rest.size && bytes < BATCH_BYTES && store->rows_examined < PAGE_ROWS) {
-        uint64_t first_sequence = sdb__shard_read_number(&in, UINT64_MAX);
-        const sdb_slice request = sdb__shard_read_bytes(&in, in.rest.size);
-        struct shard_message message;
-        sdb_status status;
-
-        assert(!in.failed);
-        (void)sdb__shard_read_message(request, &message);
-        status = sdb__group_store_run(store, &message, &first_sequence);
-        if (status != SDB_END) TRY(status);
-        bytes += store->results.buffer.size + store->intent.buffer.size;
-    }
-    return SDB_OK;
-}
-
-static void run_dry_batch(void *context)
-{
-    struct dry_batch *dry = context;
-    struct group_store *store = &dry->store;
-
-    if (sdb__shard_catalog_decode(dry->catalog.allocator, written_bytes(&dry->catalog),
-                                  &store->catalog) != SDB_OK)
-        return;
-    if (sdb_txn_begin(dry->db, SDB_TXN_WRITE, &store->txn) == SDB_OK) {
-        (void)sdb__group_store_end(store, run_dry_requests(store, written_bytes(&dry->requests)));
-        sdb_txn_abort(store->txn);
-    }
-    sdb__shard_catalog_free(store->catalog);
-}
-
-static void free_dry_batch(void *context)
-{
-    struct dry_batch *dry = context;
-    const sdb_allocator *allocator = dry->catalog.allocator;
-
-    writer_done(&dry->catalog);
-    writer_done(&dry->requests);
-    sdb__mem_free(allocator, dry);
-}
-
-/* Without memory, it leaves that to the next attempt. */
-static void offer_dry_batch(struct group_replica *replica, const struct group_store *store)
-{
-    const sdb_allocator *allocator = replica->host->allocator;
-    struct dry_batch *dry = sdb__mem_alloc(allocator, sizeof *dry);
-
-    if (!dry) return;
-    *dry = (struct dry_batch){replica->db,
-                              {.rows = store->rows, .group = store->group, .term = store->term},
-                              .catalog.allocator = allocator, .requests.allocator = allocator};
-    sdb__shard_catalog_encode(store->catalog, &dry->catalog);
-    for (struct net_link *at = replica->batch.next; at != &replica->batch; at = at->next) {
-        const struct request *request = request_of(at);
-
-        sdb__shard_write_number(&dry->requests, request->first_sequence);
-        sdb__shard_write_bytes(&dry->requests, (sdb_slice){request->bytes, request->size});
-    }
-    if (dry->catalog.failed || dry->requests.failed) free_dry_batch(dry);
-    else sdb__dry_run_offer((struct dry_run){run_dry_batch, free_dry_batch, dry});
-}
-
-/* Sets *out_commit to the result of sdb__node_commit, if the batch gets that far. */
-static sdb_status propose_batch(struct group_replica *replica, struct group_store *store,
-                                sdb_status *out_commit)
-{
-    sdb_status status;
-
-    TRY(sdb_txn_begin(replica->db, SDB_TXN_WRITE, &store->txn));
+    batch->catalog = replica->host->catalog;
+    batch->catalog->shares++;
+    batch->now_ns = host_now_ns(replica->host);
+    batch->term = node->term;
+    batch->cluster_id = node->cluster_id;
+    batch->is_settled = asks_status && sdb__group_is_settled(replica);
+    batch->has_waiters = batch->is_full = replica->has_work = false;
     choose_batch_time(replica);
-    status = sdb__group_store_end(store, run_requests(replica, store));
-    if (status != SDB_OK || link_is_alone(&replica->batch) || replica->host->attempt.has_refused) {
-        sdb_txn_abort(store->txn);
-        if (sdb__dry_run_is_due()) offer_dry_batch(replica, store);
-        return status == SDB_NOMEM ? FAIL(status, "its leader is out of memory") : status;
-    }
-    replica->batch_wait = (struct node_wait){.done = end_batch, .context = replica};
-    *out_commit = sdb__node_commit(replica->node, store->txn, &replica->batch_wait);
-    replica->is_confirming = *out_commit == SDB_END;
-    return SDB_OK;
-}
-
-static sdb_status start_batch(struct group_replica *replica)
-{
-    struct group_store store = {.catalog = sdb__shard_host_catalog(replica->host),
-                                .group = replica->group};
-    sdb_status status, commit = SDB_OK;
-
-    TRY(check_leader(replica));
-    TRY(check_nothing_pending(replica));
-    TRY(sdb__group_rows(replica, &store.rows));
-    sdb__group_reads_try(&replica->batch_reads);
-    status = propose_batch(replica, &store, &commit);
-    if (sdb__group_reads_postpone(&replica->batch_reads)) {
-        requeue_batch(replica);
-        return SDB_OK;
-    }
-    replica->repeated_count = 0;
-    if (commit == SDB_END) sdb__node_read_barrier(replica->node, &replica->batch_wait);
-    else if (commit != SDB_OK) end_batch(replica, commit);
-    return status;
+    batch->wait = (struct node_wait){.done = after_batch_commit, .context = replica};
+    sdb__node_commit(replica->node, run_group_batch, &batch->wait);
 }
 
 static void run_queue(void *context)
 {
     struct group_replica *replica = context;
 
-    if (!link_is_alone(&replica->batch) || link_is_alone(&replica->queue) ||
-        group_reads_are_waiting(&replica->batch_reads) || start_batch(replica) == SDB_OK)
-        return;
-    answer_all(replica, &replica->batch, SDB_READONLY);
-    answer_all(replica, &replica->queue, SDB_READONLY);
+    if (replica->batch.catalog || link_is_alone(&replica->queue)) return;
+    (void)sdb__shard_host_catalog(replica->host);
+    if (check_leader(replica) == SDB_OK && check_nothing_pending(replica) == SDB_OK)
+        start_batch(replica);
+    else
+        answer_all(replica, &replica->queue, SDB_READONLY);
 }
 
 void sdb__group_wake(struct group_replica *replica)
@@ -330,8 +294,8 @@ static void answer_export(struct group_replica *replica, const struct peer_node 
 sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_node *from,
                              const struct shard_message *message, sdb_slice bytes)
 {
-    const bool is_second_phase = message->type >= SHARD_COMMIT && message->type <= SHARD_FORGET;
-    const size_t share = is_second_phase ? 2 : 1; /* waiters must not keep out what they wait for */
+    const bool goes_first = is_second_phase(message);
+    const size_t share = goes_first ? 2 : 1; /* waiters must not keep out what they wait for */
     struct request *request;
 
     TRY(check_leader(replica));
@@ -346,19 +310,21 @@ sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_no
     request = sdb__mem_alloc(replica->host->allocator, sizeof *request + bytes.size);
     if (!request) return FAIL(SDB_NOMEM, "its leader is out of memory");
     *request = (struct request){.from = *from, .arrived_ns = host_now_ns(replica->host),
-                                .first_sequence = UINT64_MAX, .size = bytes.size};
+                                .first_sequence = UINT64_MAX, .size = bytes.size,
+                                .reply.allocator = replica->host->allocator};
     memcpy(request->bytes, bytes.data, bytes.size);
     (void)sdb__shard_read_message((sdb_slice){request->bytes, bytes.size}, &request->message);
     replica->queued_count++;
     replica->queued_bytes += bytes.size;
-    link_append(is_second_phase ? replica->queue.next : &replica->queue, &request->link);
-    if (!is_second_phase || replica->has_waiters) sdb__group_wake(replica);
+    link_append(goes_first ? replica->queue.next : &replica->queue, &request->link);
+    if (!goes_first || replica->has_waiters) sdb__group_wake(replica);
     return SDB_OK;
 }
 
 void sdb__group_batch_init(struct group_replica *replica)
 {
     link_init(&replica->queue);
-    link_init(&replica->batch);
+    link_init(&replica->batch.pending);
+    link_init(&replica->batch.members);
     replica->batch_task = (struct net_task){.run = run_queue, .context = replica};
 }

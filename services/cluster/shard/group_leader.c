@@ -98,46 +98,85 @@ static void on_collected(void *host, const struct shard_message *reply)
     if (replica && reply->status == SDB_OK) replica->collected_epoch = reply->epoch;
 }
 
-static sdb_status sweep(struct group_replica *replica, sdb_keyspace *rows, uint64_t sequence)
+static void note_unfinished(void *out, struct txn_id id, sdb_slice groups)
 {
-    struct shard_host *host = replica->host;
-    const struct shard_message collect = {.type = SHARD_COLLECT, .group = replica->group};
+    sdb__shard_write_number(out, id.time);
+    sdb__shard_write_number(out, id.random);
+    sdb__shard_write_bytes(out, groups);
+}
+
+/* On the read worker. */
+static sdb_status run_survey(void *context)
+{
+    struct group_replica *replica = context;
+    struct group_survey *survey = &replica->survey;
+    sdb_keyspace *rows = NULL;
     sdb_txn *txn = NULL;
     sdb_status status;
 
-    sdb__group_reads_try(&replica->tick_reads);
-    status = sdb_txn_begin(replica->db, SDB_TXN_READ, &txn);
-    if (status == SDB_OK)
-        status = sdb__group_find_unfinished(txn, rows, replica->swept_sequence,
-                                            sdb__shard_commit_recover, host);
+    TRY(sdb__group_rows(replica, &rows));
+    TRY(sdb__group_read_state(rows, &survey->state));
+    if (!survey->sweeps) return SDB_OK;
+    TRY(sdb_txn_begin(replica->db, SDB_TXN_READ, &txn));
+    status = sdb__group_find_unfinished(txn, rows, replica->swept_sequence, note_unfinished,
+                                        &survey->unfinished);
     sdb_txn_abort(txn);
-    if (sdb__group_reads_postpone(&replica->tick_reads)) return SDB_OK;
+    return survey->unfinished.failed ? SDB_NOMEM : status;
+}
+
+static sdb_status sweep(struct group_replica *replica)
+{
+    struct shard_host *host = replica->host;
+    const struct shard_message collect = {.type = SHARD_COLLECT, .group = replica->group};
+    struct field_reader in = {.rest = written_bytes(&replica->survey.unfinished)};
+
+    while (in.rest.size && !in.failed) {
+        struct txn_id id;
+
+        id.time = sdb__shard_read_number(&in, UINT64_MAX);
+        id.random = sdb__shard_read_number(&in, UINT64_MAX);
+        const sdb_slice groups = sdb__shard_read_bytes(&in, SDB_SHARD_MAX_GROUPS);
+
+        if (!in.failed) sdb__shard_commit_recover(host, id, groups);
+    }
     replica->sweep_ns = host_now_ns(host) + host_election_ns(host);
-    replica->swept_sequence = sequence;
-    if (status != SDB_OK || replica->collected_epoch >= host->catalog->epoch ||
+    replica->swept_sequence = replica->survey.state.sequence;
+    if (replica->collected_epoch >= host->catalog->epoch ||
         host->catalog->last_keyspace == host->catalog->keyspace_count)
-        return status;
+        return SDB_OK;
     return sdb__shard_call(host, collect, replica->sweep_ns, on_collected, host);
 }
 
-static sdb_status lead(struct group_replica *replica)
+/* After a failure, it still recovers the transactions that the survey has found. */
+static void after_survey(void *context, sdb_status status)
 {
-    const struct shard_host *host = replica->host;
-    const bool is_due = host_now_ns(host) >= replica->sweep_ns;
-    struct group_state_row state;
-    sdb_keyspace *rows = NULL;
-    sdb_status status;
+    struct group_replica *replica = context;
+    const struct group_survey *survey = &replica->survey;
+    struct shard_host *host = replica->host;
 
-    if (group_reads_are_waiting(&replica->tick_reads)) return SDB_OK;
-    TRY(sdb__group_rows(replica, &rows));
-    sdb__group_reads_try(&replica->tick_reads);
-    status = sdb__group_read_state(rows, &state);
-    if (sdb__group_reads_postpone(&replica->tick_reads)) return SDB_OK; /* until the next tick */
-    TRY(status);
+    if (replica->is_stopped || host->is_draining) return;
+    const struct node_status *node = sdb__node_status(replica->node);
+
+    if (!node->is_writable || node->term != survey->term) return;
+    if (status != SDB_OK) sdb__shard_warn(host, replica->group, "cannot recover transactions");
     /* A new leader waits for one sweep, because the preferred node may be shutting down. */
-    if (!replica->is_changing && host->is_current && state.epoch <= host->catalog->epoch)
-        adjust_members(replica, is_due && replica->sweep_ns);
-    return is_due ? sweep(replica, rows, state.sequence) : SDB_OK;
+    if (!replica->is_changing && host->is_current && survey->state.epoch <= host->catalog->epoch)
+        adjust_members(replica, survey->sweeps && replica->sweep_ns);
+    if (survey->sweeps && sweep(replica) != SDB_OK)
+        sdb__shard_warn(host, replica->group, "cannot delete the rows of a dropped keyspace");
+}
+
+static void start_group_survey(struct group_replica *replica)
+{
+    struct group_survey *survey = &replica->survey;
+
+    if (survey->job.is_active || sdb__node_is_applying_large(replica->node)) return;
+    writer_reset(&survey->unfinished);
+    survey->term = sdb__node_status(replica->node)->term;
+    survey->sweeps = host_now_ns(replica->host) >= replica->sweep_ns;
+    survey->state = (struct group_state_row){.epoch = UINT64_MAX}; /* if it cannot be read */
+    survey->job = (struct node_job){run_survey, after_survey, .context = replica};
+    sdb__node_worker_submit(&replica->host->read_worker, &survey->job);
 }
 
 void sdb__group_leader_tick(struct group_replica *replica)
@@ -145,8 +184,7 @@ void sdb__group_leader_tick(struct group_replica *replica)
     if (!sdb__node_status(replica->node)->is_writable) {
         replica->sweep_ns = 0;
     } else if (!replica->host->is_draining) {
-        if (!sdb__node_is_applying_large(replica->node) && lead(replica) != SDB_OK)
-            sdb__shard_warn(replica->host, replica->group, "cannot recover transactions");
+        start_group_survey(replica);
     } else if (!replica->is_changing && !replica->has_handed_over) {
         replica->has_handed_over = true;
         sdb__node_transfer(replica->node, 0, begin_change(replica));

@@ -103,8 +103,6 @@ void sdb__group_replica_stop(struct group_replica *replica)
 {
     replica->is_stopped = true;
     sdb__node_begin_stop(replica->node);
-    sdb__timer_stop(replica->host->loop, &replica->batch_reads.pause);
-    sdb__timer_stop(replica->host->loop, &replica->tick_reads.pause);
     sdb__loop_undefer(replica->host->loop, &replica->batch_task);
     sdb__group_wake(replica);
 }
@@ -114,8 +112,7 @@ void sdb__group_replica_free(struct group_replica *replica)
     struct shard_host *host = replica->host;
 
     host->slots[replica->group].replica = NULL;
-    sdb__group_reads_done(&replica->batch_reads);
-    sdb__group_reads_done(&replica->tick_reads);
+    writer_done(&replica->survey.unfinished);
     sdb__node_free(replica->node);
     if (replica->db && sdb_close(replica->db) != SDB_OK)
         sdb__shard_warn(host, replica->group, "cannot close the replica");
@@ -231,14 +228,15 @@ static sdb_status start_replica(struct shard_host *host, uint32_t group, sdb_db 
     struct file_work *work = &host->file_work;
 
     if (!replica) {
-        ASIDE(sdb_close(db));
+        work->db = db;
+        work->job.run = close_files;
+        sdb__node_worker_submit(&host->file_worker, &work->job);
         return FAIL(SDB_NOMEM, "out of memory");
     }
     *replica = (struct group_replica){.host = host, .group = group, .db = db, .is_stopped = true};
     host->slots[group].replica = replica;
     sdb__group_batch_init(replica);
-    sdb__group_reads_init(&replica->batch_reads, host, db, on_changed, replica);
-    sdb__group_reads_init(&replica->tick_reads, host, db, on_changed, replica);
+    replica->survey.unfinished.allocator = host->allocator;
     if (host->is_draining) return SDB_END;
     describe_new_member(work, replica);
     work->job = (struct node_job){open_member_node, after_member_open, .context = host};
@@ -280,7 +278,7 @@ void sdb__group_supervise(struct shard_host *host, uint32_t number)
         work.job = (struct node_job){close_member_node, after_member_close, .context = host};
         work.replica = replica;
     } else if (replica) {
-        if (replica->batch_reads.missing || replica->tick_reads.missing) return;
+        if (replica->survey.job.is_active) return;
         work.job.run = close_files;
         work.must_delete = replica->is_obsolete;
         work.db = replica->db;

@@ -4,9 +4,9 @@
 #define SDB_SERVICES_CLUSTER_SHARD_HOST_STATE_H
 
 #include <inttypes.h>
+#include <stdatomic.h>
 
 #include "engine/base/status.h"
-#include "index/kv/read/loop_read.h"
 #include "services/cluster/node/node_worker.h"
 #include "services/cluster/shard/group_files.h"
 #include "services/cluster/shard/group_store.h"
@@ -14,14 +14,24 @@
 
 enum { CALL_BUCKETS = 256 };
 
-/* Work on a database that is repeated until it no longer needs the disk or the commit lock. */
-struct group_reads {
-    struct shard_host *host;
-    sdb_db *db;
-    struct held_reads held;
-    struct held_read *missing; /* that the worker is fetching */
-    struct node_job fetch;
-    struct net_timer pause; /* its callback also follows a fetch */
+/* The batch in flight. The group's apply worker owns it until `wait` is done. */
+struct group_batch {
+    struct node_wait wait;
+    struct shard_catalog *catalog;    /* a share of the host's; NULL while there is no batch */
+    struct net_link pending, members; /* requests that it may still run; those that it has run */
+    uint64_t now_ns, clock_ms, term, cluster_id, applied_index; /* as of its start */
+    bool is_settled;
+    bool has_waiters, is_full;
+    uint64_t inherited_term, inherited_sequence; /* kept for the next batch */
+};
+
+/* What the leader reads in each tick. The read worker owns it while `job` is active. */
+struct group_survey {
+    struct node_job job;
+    uint64_t term;
+    bool sweeps;
+    struct group_state_row state;
+    struct text_writer unfinished; /* the ids and groups of the transactions to recover */
 };
 
 /* This node's member of one group. */
@@ -34,18 +44,14 @@ struct group_replica {
     bool is_closed;   /* its node has stopped entirely, and can be freed */
     bool is_obsolete; /* its files are to be deleted */
 
-    struct net_link queue, batch; /* requests that have not run; those that wait for the quorum */
-    size_t queued_count, queued_bytes;
+    struct net_link queue;             /* requests that are not in the batch */
+    size_t queued_count, queued_bytes; /* including the batch */
     bool has_work, has_waiters;
-    bool is_confirming; /* the batch changed nothing, and waits for a read barrier */
-    bool is_in_doubt;   /* a commit has timed out, and may still be pending */
-    uint64_t batch_term, inherited_sequence;
-    uint64_t applied_index; /* before the batch */
+    bool is_in_doubt; /* a commit has timed out, and may still be pending */
     struct net_task batch_task;
-    struct node_wait batch_wait;
-    struct group_reads batch_reads, tick_reads;
-    size_t repeated_count; /* requests of a batch that was postponed, or 0 */
+    struct group_batch batch;
 
+    struct group_survey survey;
     struct node_wait change_wait; /* a removal or a transfer */
     bool is_changing, has_handed_over;
     uint64_t sweep_ns, swept_sequence, collected_epoch;
@@ -66,9 +72,10 @@ struct group_slot {
 enum move_step { MOVE_ASK_CURSOR, MOVE_COPY, MOVE_ASK_OWNER, MOVE_CLEAN_OTHER, MOVE_CLEAN_OWNER };
 
 struct shard_controller {
-    bool is_calling, is_committing;
+    bool is_calling;
     struct node_wait commit;
-    struct group_reads reads;
+    struct shard_catalog *edited; /* NULL unless the main node is committing it, and owns it */
+    uint64_t edited_epoch;        /* the one that it replaces */
     struct adoption *adoption; /* from its start until its catalog has been committed, or NULL */
     uint32_t keyspace, shard; /* the ids of the shard that it works on, or last worked on */
     bool has_failed;          /* another shard gets the next turn */
@@ -106,6 +113,15 @@ struct file_work {
     struct net_address seeds[NODE_MAX_SEEDS];
 };
 
+/* Passes catalogs from the threads that load them to the loop. */
+struct catalog_loader {
+    pthread_mutex_t lock; /* held during a load, and never by the loop */
+    uint64_t epoch;       /* of the last catalog that was loaded */
+    _Atomic(struct shard_catalog *) loaded; /* that the loop has not taken yet, or NULL */
+    _Atomic sdb_status status;              /* of the last load */
+    struct node_job retry;
+};
+
 struct shard_host {
     struct shard_host_options options;
     const struct node_options *main; /* of the main node */
@@ -117,10 +133,8 @@ struct shard_host {
     struct net_timer tick;
     size_t tick_count;
 
-    sdb_keyspace *store; /* NULL until the main database has a catalog */
     struct shard_catalog *catalog;
-    struct group_reads catalog_reads;
-    uint64_t refused_epoch; /* of a catalog that cannot be read */
+    struct catalog_loader loader;
     struct node_wait barrier;
     bool is_catching_up;
     bool is_current; /* the catalog is at least as new as at any time before the start */
@@ -131,7 +145,6 @@ struct shard_host {
     uint64_t clock_ms; /* no earlier than any commit that this node has heard of */
     struct node_worker read_worker, file_worker;
     struct file_work file_work;
-    struct no_wait attempt;
     struct shard_stats stats;
     struct shard_controller controller;
     struct shard_links links;
@@ -180,8 +193,6 @@ static inline bool replica_is_recognized(const struct group_replica *replica)
 void sdb__shard_catch_up(struct shard_host *host);
 /* Starts the workers' threads, which a cluster without shards lacks. Fails with SDB_NOMEM. */
 sdb_status sdb__shard_start_threads(struct shard_host *host);
-/* Makes host->catalog the applied one. Returns SDB_END if that would wait: call it again later. */
-sdb_status sdb__shard_read_catalog(struct shard_host *host);
 /* Moves the hybrid clock to the wall clock, or to a later `time_ms`, and returns it. */
 uint64_t sdb__shard_advance_clock(struct shard_host *host, uint64_t time_ms);
 /* Logs sdb_errmsg() after `what`. */
@@ -230,19 +241,13 @@ void sdb__group_supervise(struct shard_host *host, uint32_t number);
 void sdb__group_replica_stop(struct group_replica *replica);
 void sdb__group_replica_free(struct group_replica *replica);
 
-/* group_reads.c */
-void sdb__group_reads_init(struct group_reads *reads, struct shard_host *host, sdb_db *db,
-                           void (*resume)(void *context), void *context);
-void sdb__group_reads_done(struct group_reads *reads);
-/* Begins an attempt, in which a read or a commit fails instead of waiting. Calls do not nest. */
-void sdb__group_reads_try(struct group_reads *reads);
-/* Ends it. Returns true if it was void; `resume` is called when it can be repeated. */
-bool sdb__group_reads_postpone(struct group_reads *reads);
-
-static inline bool group_reads_are_waiting(const struct group_reads *reads)
-{
-    return reads->missing || reads->pause.active;
-}
+/* host_catalog.c */
+/* Takes over a committed catalog, and makes it host->catalog unless that is as new. */
+void sdb__shard_take_catalog(struct shard_host *host, struct shard_catalog *catalog);
+/* Updates host->catalog. Fails if the applied one cannot be read, or the host has stopped. */
+sdb_status sdb__shard_check_catalog(struct shard_host *host);
+/* Repeats a load that has failed. */
+void sdb__shard_retry_catalog(struct shard_host *host);
 
 /* group_batch.c */
 void sdb__group_batch_init(struct group_replica *replica);
@@ -291,8 +296,6 @@ struct shard_catalog *sdb__shard_adopt(struct shard_host *host);
 void sdb__shard_adoption_free(struct shard_host *host);
 
 /* shard_controller.c */
-/* Goes on after a read or an edit of the catalog was postponed. */
-void sdb__shard_controller_resume(void *host);
 void sdb__shard_controller_tick(struct shard_host *host);
 
 #endif

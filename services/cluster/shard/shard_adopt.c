@@ -40,13 +40,24 @@ struct adoption {
     struct adopted_group groups[SDB_SHARD_MAX_GROUPS + 1];
 };
 
+bool sdb__shard_is_foreign(const struct shard_catalog *catalog, uint64_t cluster_id,
+                           const struct node_member *members, size_t count)
+{
+    if (!catalog->group_count || catalog->owner == cluster_id) return false;
+    for (uint32_t g = 1; g <= catalog->group_count; g++)
+        for (size_t i = 0; i < count; i++)
+            if (group_position(&catalog->groups[g], members[i].peer.id) <
+                catalog->groups[g].node_count)
+                return false;
+    return true;
+}
+
 bool sdb__shard_is_inherited(const struct shard_catalog *catalog, struct raft_node *node)
 {
-    if (!catalog->group_count || catalog->owner == sdb__node_status(node)->cluster_id) return false;
-    for (uint32_t g = 1; g <= catalog->group_count; g++)
-        for (uint32_t i = 0; i < catalog->groups[g].node_count; i++)
-            if (sdb__node_member(node, catalog->groups[g].nodes[i])) return false;
-    return true;
+    size_t count;
+    const struct node_member *members = sdb__node_members(node, &count);
+
+    return sdb__shard_is_foreign(catalog, sdb__node_status(node)->cluster_id, members, count);
 }
 
 /* ---- Opening ---- */
@@ -370,16 +381,11 @@ static void after_adoption(void *context, sdb_status status)
 static sdb_status start_adoption(struct shard_host *host)
 {
     struct adoption *adoption = sdb__mem_zalloc(host->allocator, 1, sizeof *adoption);
-    struct text_writer copy = {.allocator = host->allocator};
     sdb_status status = SDB_NOMEM;
 
     for (uint32_t g = 1; g <= host->catalog->group_count; g++) assert(!host->slots[g].replica);
     host->controller.adoption = adoption;
-    sdb__shard_catalog_encode(host->catalog, &copy);
-    if (adoption && !copy.failed)
-        status = sdb__shard_catalog_decode(host->allocator, written_bytes(&copy),
-                                           &adoption->catalog);
-    writer_done(&copy);
+    if (adoption) status = sdb__shard_catalog_copy(host->catalog, &adoption->catalog);
     if (status != SDB_OK) return status == SDB_NOMEM ? FAIL(status, "out of memory") : status;
     TRY(sdb__shard_start_threads(host));
     adoption->host = host;

@@ -133,9 +133,27 @@ sdb_status sdb__shard_catalog_decode(const sdb_allocator *allocator, sdb_slice b
     return status;
 }
 
+sdb_status sdb__shard_catalog_copy(const struct shard_catalog *catalog,
+                                   struct shard_catalog **out_copy)
+{
+    struct text_writer bytes = {.allocator = catalog->allocator};
+    sdb_status status = SDB_NOMEM;
+
+    sdb__shard_catalog_encode(catalog, &bytes);
+    if (!bytes.failed)
+        status = sdb__shard_catalog_decode(catalog->allocator, written_bytes(&bytes), out_copy);
+    if (status == SDB_OK) (*out_copy)->owner = catalog->owner;
+    writer_done(&bytes);
+    return status;
+}
+
 void sdb__shard_catalog_free(struct shard_catalog *catalog)
 {
     if (!catalog) return;
+    if (catalog->shares) {
+        catalog->shares--;
+        return;
+    }
     for (uint32_t i = 0; i < catalog->keyspace_count; i++)
         sdb__shard_map_done(&catalog->keyspaces[i].map);
     sdb__mem_free(catalog->allocator, catalog);
@@ -177,13 +195,14 @@ sdb_status sdb__shard_catalog_store(struct shard_catalog *catalog, sdb_txn *txn,
     return sdb_put(txn, store, EPOCH_KEY, (sdb_slice){epoch, sizeof epoch});
 }
 
-uint64_t sdb__shard_catalog_epoch(sdb_keyspace *store)
+sdb_status sdb__shard_catalog_epoch(sdb_keyspace *store, uint64_t *out_epoch)
 {
-    uint8_t bytes[sizeof(uint64_t)] = {0};
+    uint8_t bytes[sizeof *out_epoch] = {0};
     size_t size;
+    const sdb_status status = sdb_get_copy(store, EPOCH_KEY, bytes, sizeof bytes, &size);
 
-    if (sdb_get_copy(store, EPOCH_KEY, bytes, sizeof bytes, &size) != SDB_OK) return 0;
-    return get_u64(bytes);
+    *out_epoch = get_u64(bytes);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
 struct sharded_keyspace *sdb__shard_keyspace(struct shard_catalog *catalog, uint32_t id)

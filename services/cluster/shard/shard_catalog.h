@@ -48,6 +48,8 @@ struct shard_catalog {
     uint64_t epoch;    /* 0 before the first change */
     uint64_t id;       /* the cluster id at the first change; it names the folders of replicas */
     uint64_t owner;    /* the cluster whose members the groups list: `id`, or a later one */
+    uint64_t time_ms;  /* not stored: that of the last commit when a host loaded it, or 0 */
+    size_t shares;     /* not stored: its owners beyond the first, which all are on one thread */
     uint32_t replicas; /* that a group should have */
     uint32_t group_count, keyspace_count, last_keyspace;
     struct shard_group groups[SDB_SHARD_MAX_GROUPS + 1]; /* from index 1 */
@@ -85,7 +87,10 @@ static inline bool group_is_lost(const struct shard_group *group)
 sdb_status sdb__shard_catalog_decode(const sdb_allocator *allocator, sdb_slice bytes,
                                      struct shard_catalog **out_catalog);
 void sdb__shard_catalog_encode(const struct shard_catalog *catalog, struct text_writer *out);
-void sdb__shard_catalog_free(struct shard_catalog *catalog); /* NULL is allowed */
+sdb_status sdb__shard_catalog_copy(const struct shard_catalog *catalog,
+                                   struct shard_catalog **out_copy);
+/* Gives up one share, or frees it if it has none. NULL is allowed. */
+void sdb__shard_catalog_free(struct shard_catalog *catalog);
 
 /* `store` is SHARDS_KEYSPACE. */
 sdb_status sdb__shard_catalog_load(const sdb_allocator *allocator, sdb_txn *txn,
@@ -94,7 +99,7 @@ sdb_status sdb__shard_catalog_load(const sdb_allocator *allocator, sdb_txn *txn,
 sdb_status sdb__shard_catalog_store(struct shard_catalog *catalog, sdb_txn *txn,
                                     sdb_keyspace *store, size_t max_bytes);
 /* The committed epoch, or 0. It is much cheaper than a load. */
-uint64_t sdb__shard_catalog_epoch(sdb_keyspace *store);
+sdb_status sdb__shard_catalog_epoch(sdb_keyspace *store, uint64_t *out_epoch);
 
 /* These return NULL if there is no such keyspace or shard. */
 struct sharded_keyspace *sdb__shard_keyspace(struct shard_catalog *catalog, uint32_t id);
@@ -107,6 +112,9 @@ size_t sdb__shard_catalog_pending(const struct shard_catalog *catalog);
 
 /* shard_adopt.c: whether the groups are still those of a cluster that this one has replaced. */
 bool sdb__shard_is_inherited(const struct shard_catalog *catalog, struct raft_node *main_node);
+/* The same on any thread, with a copy of the cluster's members. */
+bool sdb__shard_is_foreign(const struct shard_catalog *catalog, uint64_t cluster_id,
+                           const struct node_member *members, size_t count);
 
 /* shard_admin.c: the edits. They fail with a message for the user. */
 

@@ -10,6 +10,8 @@
  * The shard changes its group between FROZEN and CLEANING. The controller has no durable state of
  * its own. Each edit is based on replies from one epoch, and commits only if that is still current.
  */
+#include <assert.h>
+
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/shard/host_state.h"
 
@@ -25,50 +27,57 @@ static void advance(struct shard_host *host);
 
 /* ---- Edits ---- */
 
+/* On the main node's apply worker. An edit that is still pending makes the commit conflict. */
+static sdb_status store_edit(void *context, sdb_txn *txn)
+{
+    const struct shard_host *host = context;
+    sdb_keyspace *store = NULL;
+    uint64_t epoch = 0;
+
+    TRY(sdb_keyspace_open(host->main->db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &store));
+    TRY(sdb__shard_catalog_epoch(store, &epoch));
+    if (epoch != host->controller.edited_epoch)
+        return FAIL(SDB_CONFLICT, "the shard catalog has changed");
+    return sdb__shard_catalog_store(host->controller.edited, txn, store, CONTROLLER_MAX_BYTES);
+}
+
 static void on_committed(void *context, sdb_status status)
 {
     struct shard_host *host = context;
+    struct shard_catalog *edited = host->controller.edited;
 
-    host->controller.is_committing = false;
-    if (status == SDB_OK) advance(host);
-}
-
-static void propose_edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
-{
-    struct shard_controller *controller = &host->controller;
-    struct shard_catalog *catalog = NULL, *changed = NULL;
-    sdb_txn *txn = NULL;
-
-    if (sdb_txn_begin(host->main->db, SDB_TXN_WRITE, &txn) != SDB_OK) return;
-    sdb__replication_set_time(sdb_replication_of(host->main->db),
-                              sdb__shard_advance_clock(host, 0), false);
-    controller->commit = (struct node_wait){.done = on_committed, .context = host};
-    if (sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog) == SDB_OK &&
-        catalog->epoch == epoch)
-        changed = change(host, catalog);
-    if (changed &&
-        sdb__shard_catalog_store(changed, txn, host->store, CONTROLLER_MAX_BYTES) == SDB_OK)
-        controller->is_committing =
-            sdb__node_commit(host->options.main_node, txn, &controller->commit) == SDB_OK;
-    else
-        sdb_txn_abort(txn);
-    sdb__shard_catalog_free(catalog);
+    host->controller.edited = NULL;
+    if (status != SDB_OK) {
+        sdb__shard_catalog_free(edited);
+        return;
+    }
+    sdb__shard_take_catalog(host, edited);
+    advance(host);
 }
 
 /* Returns whether a commit has started. If not, the controller comes to the same edit again. */
 static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
 {
     struct shard_controller *controller = &host->controller;
-    const uint64_t moves = host->stats.moves;
+    struct shard_catalog *catalog = NULL, *changed;
 
-    if (host->is_stopped || !host->store || sdb__node_is_applying_large(host->options.main_node) ||
-        group_reads_are_waiting(&controller->reads))
+    assert(!controller->edited);
+    if (sdb__shard_check_catalog(host) != SDB_OK || host->catalog->epoch != epoch ||
+        !sdb__node_status(host->options.main_node)->is_writable ||
+        sdb__shard_catalog_copy(host->catalog, &catalog) != SDB_OK)
         return false;
-    sdb__group_reads_try(&controller->reads);
-    propose_edit(host, epoch, change);
-    (void)sdb__group_reads_postpone(&controller->reads);
-    if (!controller->is_committing) host->stats.moves = moves;
-    return controller->is_committing;
+    changed = change(host, catalog);
+    if (changed != catalog) {
+        sdb__shard_catalog_free(catalog);
+        if (!changed || sdb__shard_catalog_copy(changed, &catalog) != SDB_OK) return false;
+    }
+    controller->edited = catalog;
+    controller->edited_epoch = epoch;
+    controller->commit = (struct node_wait){.done = on_committed, .context = host};
+    sdb__replication_set_time(sdb_replication_of(host->main->db),
+                              sdb__shard_advance_clock(host, 0), false);
+    sdb__node_commit(host->options.main_node, store_edit, &controller->commit);
+    return true;
 }
 
 static struct shard *current_shard(const struct shard_host *host, struct shard_catalog *catalog)
@@ -305,7 +314,7 @@ static void continue_move(struct shard_host *host, const struct shard *shard)
 
 static bool is_in_charge(const struct shard_host *host)
 {
-    return !host->is_stopped && !host->controller.is_committing &&
+    return !host->is_stopped && !host->controller.edited &&
            sdb__node_status(host->options.main_node)->is_writable;
 }
 
@@ -316,9 +325,6 @@ static void advance(struct shard_host *host)
 
     if (!is_in_charge(host) || host->controller.is_calling) return;
     epoch = sdb__shard_host_catalog(host)->epoch;
-    if (group_reads_are_waiting(&host->catalog_reads) ||
-        group_reads_are_waiting(&host->controller.reads))
-        return;
     if (sdb__shard_is_inherited(host->catalog, host->options.main_node)) {
         if (host->is_current &&
             sdb__shard_eligible_nodes(host->options.main_node).ids[0] == host->id)
@@ -330,12 +336,6 @@ static void advance(struct shard_host *host)
     shard = choose_shard(host);
     if (shard && shard->phase == SHARD_QUEUED) (void)edit(host, epoch, next_phase);
     else if (shard) continue_move(host, shard);
-}
-
-void sdb__shard_controller_resume(void *host)
-{
-    (void)sdb__shard_host_catalog(host);
-    advance(host);
 }
 
 void sdb__shard_controller_tick(struct shard_host *host)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* shard_host.c: starts and stops a host, runs its tick, and keeps its copy of the catalog. */
+/* shard_host.c: starts and stops a host, and runs its tick. */
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
-#include "index/kv/core/replicating.h"
 #include "index/kv/replication/replication_time.h"
 #include "services/cluster/shard/host_state.h"
 
@@ -32,85 +31,13 @@ sdb_status sdb__shard_start_threads(struct shard_host *host)
     return sdb__node_worker_start_thread(&host->file_worker, "sdb-shard-files");
 }
 
-static sdb_status reload_catalog(struct shard_host *host)
-{
-    sdb_replication_info info = {.size = sizeof info};
-    struct shard_catalog *catalog = NULL;
-    sdb_txn *txn = NULL;
-    sdb_status status;
-
-    TRY(sdb_txn_begin(host->main->db, SDB_TXN_READ, &txn));
-    status = sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog);
-    sdb_txn_abort(txn);
-    TRY(status);
-    status = sdb__replication_read_stored(host->main->db, &info);
-    (void)sdb__shard_advance_clock(host, info.time_ms);
-    sdb__shard_catalog_free(status == SDB_OK ? host->catalog : catalog);
-    if (status == SDB_OK) host->catalog = catalog;
-    return status;
-}
-
-static sdb_status reload_if_newer(struct shard_host *host, uint64_t *out_epoch)
-{
-    sdb_status status = SDB_OK;
-
-    if (!host->store)
-        ASIDE(status = sdb_keyspace_open(host->main->db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST,
-                                         &host->store));
-    if (status == SDB_NOTFOUND) return SDB_OK;
-    if (status != SDB_OK) return FAIL(status, "cannot open the keyspace " SHARDS_KEYSPACE);
-    *out_epoch = sdb__shard_catalog_epoch(host->store);
-    if (!*out_epoch) host->store = NULL; /* a snapshot may have replaced the keyspace */
-    return *out_epoch > host->catalog->epoch ? reload_catalog(host) : SDB_OK;
-}
-
-/* Returns SDB_END instead of waiting. In an attempt of the caller, that attempt is then void. */
-static sdb_status refresh_catalog(struct shard_host *host, uint64_t *out_epoch)
-{
-    struct no_wait *outer = sdb__no_wait_set(NULL);
-    sdb_status status;
-
-    if (outer) {
-        (void)sdb__no_wait_set(outer);
-        status = reload_if_newer(host, out_epoch);
-        return outer->has_refused ? SDB_END : status;
-    }
-    if (group_reads_are_waiting(&host->catalog_reads)) return SDB_END;
-    sdb__group_reads_try(&host->catalog_reads);
-    status = reload_if_newer(host, out_epoch);
-    return sdb__group_reads_postpone(&host->catalog_reads) ? SDB_END : status;
-}
-
-sdb_status sdb__shard_read_catalog(struct shard_host *host)
-{
-    uint64_t epoch = 0;
-
-    if (host->is_stopped) return FAIL(SDB_CANCELLED, "the server is shutting down");
-    host->store = NULL;
-    return refresh_catalog(host, &epoch);
-}
-
-/* An old catalog is safe, because each group checks a request against its own. */
-struct shard_catalog *sdb__shard_host_catalog(struct shard_host *host)
-{
-    uint64_t epoch = 0;
-
-    if (host->is_stopped || sdb__node_is_applying_large(host->options.main_node))
-        return host->catalog;
-    if (refresh_catalog(host, &epoch) < SDB_OK && epoch != host->refused_epoch) {
-        host->refused_epoch = epoch;
-        sdb__shard_warn(host, 0, "cannot read the shard catalog");
-    }
-    return host->catalog;
-}
-
 static void on_caught_up(void *context, sdb_status status)
 {
     struct shard_host *host = context;
 
     host->is_catching_up = false;
     if (status != SDB_OK || host->is_stopped || host->is_current) return;
-    host->is_current = sdb__shard_read_catalog(host) == SDB_OK && host->store;
+    host->is_current = sdb__shard_check_catalog(host) == SDB_OK && host->catalog->epoch;
 }
 
 void sdb__shard_catch_up(struct shard_host *host)
@@ -129,6 +56,7 @@ static void tick(void *context)
     bool is_changing = false;
 
     host->tick_count++;
+    sdb__shard_retry_catalog(host);
     if (count && !host->is_current) sdb__shard_catch_up(host);
     for (uint32_t group = 1; group <= count && !host->is_draining && !is_inherited; group++)
         sdb__group_supervise(host, group);
@@ -168,9 +96,9 @@ sdb_status sdb__shard_host_open(const struct shard_host_options *options,
     host->tick = (struct net_timer){.run = tick, .context = host};
     sdb__node_worker_init(&host->read_worker, host->loop, 0);
     sdb__node_worker_init(&host->file_worker, host->loop, 0);
-    sdb__group_reads_init(&host->catalog_reads, host, main->db, sdb__shard_controller_resume, host);
-    sdb__group_reads_init(&host->controller.reads, host, main->db, sdb__shard_controller_resume,
-                          host);
+    (void)pthread_mutex_init(&host->loader.lock, NULL);
+    sdb__shard_host_reload(host);
+    sdb__node_observe_applies(options->main_node, sdb__shard_host_reload, host);
     sdb__shard_calls_open(host);
     sdb__shard_relay_open(host);
     sdb__group_channels_open(host);
@@ -191,8 +119,6 @@ void sdb__shard_host_stop(struct shard_host *host)
     if (!host || host->is_stopped) return;
     host->is_stopped = true;
     sdb__timer_stop(host->loop, &host->tick);
-    sdb__timer_stop(host->loop, &host->catalog_reads.pause);
-    sdb__timer_stop(host->loop, &host->controller.reads.pause);
     for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
         if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
     sdb__node_worker_stop(&host->read_worker);
@@ -213,8 +139,8 @@ void sdb__shard_host_free(struct shard_host *host)
     if (host->file_work.db && sdb_close(host->file_work.db) != SDB_OK)
         sdb__shard_warn(host, host->file_work.files.group, "cannot close the replica");
     sdb__shard_adoption_free(host);
-    sdb__group_reads_done(&host->catalog_reads);
-    sdb__group_reads_done(&host->controller.reads);
+    (void)pthread_mutex_destroy(&host->loader.lock);
+    sdb__shard_catalog_free(atomic_load(&host->loader.loaded));
     sdb__shard_catalog_free(host->catalog);
     sdb__mem_free(host->allocator, host);
 }

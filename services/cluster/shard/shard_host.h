@@ -31,21 +31,23 @@ struct shard_stats {
     uint64_t single_commits, cross_commits, retries, recoveries, moves, moved_rows, moved_bytes;
 };
 
-/* Fails with SDB_NOMEM. */
+/* Reads the catalog. Call it before the loop runs the main node. Fails with SDB_NOMEM. */
 sdb_status sdb__shard_host_open(const struct shard_host_options *options,
                                 struct shard_host **out_host);
 /* Hands over the groups that this node leads, and then calls `done`. */
 void sdb__shard_host_drain(struct shard_host *host, void (*done)(void *context));
 /* Before sdb__node_stop of the main node. Requests in progress fail inside this call. */
 void sdb__shard_host_stop(struct shard_host *host);
-/* After sdb__loop_free. Both accept NULL. */
+/* After sdb__node_stop of the main node and sdb__loop_free. Both accept NULL. */
 void sdb__shard_host_free(struct shard_host *host);
 
 /*
- * This node's latest catalog, or an earlier one while reading it would wait; an attempt of the
- * caller is then void. Do not change it. It is valid until the next call in this header.
+ * This node's latest catalog; after a read barrier, it is as current as the main database. Do not
+ * change it. It is valid until the next call in this header.
  */
 struct shard_catalog *sdb__shard_host_catalog(struct shard_host *host);
+/* Not on the loop. Lets that function return a catalog that has just been committed. */
+void sdb__shard_host_reload(void *host);
 struct shard_stats sdb__shard_host_stats(const struct shard_host *host);
 /* Whether this node is taking over the groups of a backup or of a lost cluster. */
 bool sdb__shard_host_is_adopting(const struct shard_host *host);

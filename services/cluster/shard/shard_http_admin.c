@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shard_http_admin.c: the routes under /v1/shards, and those among them that edit the catalog. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/txn_hook.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/json_schema.h"
 #include "services/core/write_batch.h"
@@ -15,7 +17,8 @@ struct edit {
     sdb_txn *txn;
     sdb_keyspace *store;
     struct shard_catalog *catalog;
-    struct node_set nodes;
+    struct member_snapshot cluster;
+    const char *created; /* the name of a new keyspace, or "" */
     struct arena arena;
     struct json_field fields[MAX_FIELDS];
     uint32_t shard; /* for the reply, or 0 */
@@ -40,15 +43,25 @@ static sdb_status find_keyspace(const struct edit *edit, struct sharded_keyspace
 static sdb_status grow(struct edit *edit)
 {
     struct shard_catalog *catalog = edit->catalog;
-    uint64_t groups = catalog->group_count ? catalog->group_count : edit->nodes.count, replicas = 0;
+    uint64_t groups = catalog->group_count ? catalog->group_count : edit->cluster.eligible.count;
+    uint64_t replicas = 0;
 
     TRY(sdb__field_number(&edit->fields[0], 1, SDB_SHARD_MAX_GROUPS, &groups));
     TRY(sdb__field_number(&edit->fields[1], 1, GROUP_MAX_REPLICAS, &replicas));
-    if (replicas > edit->nodes.count)
+    if (replicas > edit->cluster.eligible.count)
         return FAIL(SDB_INVALID, "%" PRIu64 " replicas need as many nodes, but the cluster has %zu",
-                    replicas, edit->nodes.count);
+                    replicas, edit->cluster.eligible.count);
     if (replicas) catalog->replicas = (uint32_t)replicas;
-    return sdb__shard_add_groups(catalog, &edit->nodes, (uint32_t)groups);
+    return sdb__shard_add_groups(catalog, &edit->cluster.eligible, (uint32_t)groups);
+}
+
+static sdb_status check_no_local_keyspace(const sdb_server *server, const char *name)
+{
+    sdb_keyspace *local = NULL;
+
+    if (sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &local) == SDB_NOTFOUND)
+        return SDB_OK;
+    return FAIL(SDB_EXISTS, "the keyspace %s exists, and only a new one can be sharded", name);
 }
 
 static sdb_status create_keyspace(struct edit *edit)
@@ -57,7 +70,6 @@ static sdb_status create_keyspace(struct edit *edit)
     const uint32_t old_replicas = edit->catalog->group_count ? edit->catalog->replicas : 0;
     sdb_shard_strategy strategy = SDB_SHARD_HASH;
     char row[SHARDED_ROW_MAX];
-    sdb_keyspace *local = NULL;
     uint64_t shards = 0;
 
     TRY(sdb__field_text(&edit->fields[2], &edit->arena, &strategy_name));
@@ -71,9 +83,8 @@ static sdb_status create_keyspace(struct edit *edit)
                     "that with a rebalance", old_replicas);
     if (strlen(name) != edit->request->captures[0].size) name = "";
     TRY(sdb__shard_add_keyspace(edit->catalog, name, strategy, (uint32_t)shards));
-    if (sdb_keyspace_open(edit->request->server->db, name, SDB_KEYSPACE_MUST_EXIST, &local) !=
-        SDB_NOTFOUND)
-        return FAIL(SDB_EXISTS, "the keyspace %s exists, and only a new one can be sharded", name);
+    TRY(check_no_local_keyspace(edit->request->server, name));
+    edit->created = name;
     return sdb_put(edit->txn, edit->store, sdb__sharded_name_row(name, row), (sdb_slice){"", 0});
 }
 
@@ -85,7 +96,7 @@ static sdb_status drop_keyspace(struct edit *edit)
     TRY(find_keyspace(edit, &keyspace));
     TRY(sdb_del(edit->txn, edit->store, sdb__sharded_name_row(keyspace->name, row)));
     sdb__shard_drop_keyspace(edit->catalog, keyspace);
-    (void)sdb__shard_repair(edit->catalog, &edit->nodes);
+    (void)sdb__shard_repair(edit->catalog, &edit->cluster.eligible);
     return SDB_OK;
 }
 
@@ -140,7 +151,6 @@ static sdb_status move_shard(struct edit *edit)
 
 static sdb_status place_group(struct edit *edit)
 {
-    struct raft_node *node = edit->request->server->node;
     const sdb_slice text = edit->request->captures[0];
     struct json_steps item = {.of = edit->fields[0].value};
     struct node_set chosen = {0};
@@ -152,11 +162,13 @@ static sdb_status place_group(struct edit *edit)
     if (!item.of.from || *item.of.from != '[')
         return FAIL(SDB_INVALID, "\"nodes\" must be an array of member ids or addresses");
     for (; chosen.count <= GROUP_MAX_REPLICAS && sdb__json_next(&item); chosen.count++) {
+        const struct node_member *member = NULL;
         const char *name = "";
 
         TRY(sdb__field_text(&(struct json_field){"nodes", item.value}, &edit->arena, &name));
-        TRY(sdb__cluster_find_member(node, name, &chosen.ids[chosen.count]));
-        if (sdb__node_member(node, chosen.ids[chosen.count])->is_permanent_learner)
+        TRY(sdb__cluster_find_member(edit->cluster.members, edit->cluster.count, name, &member));
+        chosen.ids[chosen.count] = member->peer.id;
+        if (member->is_permanent_learner)
             return FAIL(SDB_INVALID, "%.80s is a learner, and cannot have replicas", name);
     }
     return sdb__shard_place(&edit->catalog->groups[group], &chosen);
@@ -166,13 +178,50 @@ static sdb_status rebalance(struct edit *edit)
 {
     if (!edit->catalog->group_count) return FAIL(SDB_INVALID, "no keyspace is sharded yet");
     TRY(grow(edit));
-    return sdb__shard_rebalance(edit->catalog, &edit->nodes);
+    return sdb__shard_rebalance(edit->catalog, &edit->cluster.eligible);
+}
+
+/* Follows an edit to the end of its batch. */
+struct edit_hook {
+    struct txn_hook hook;
+    struct shard_service *service;
+    char created[SDB_KEYSPACE_NAME_MAX + 1];
+};
+
+/*
+ * A later write of the batch does not see the edit, and may have created a local keyspace of the
+ * same name. The two then run again, one by one. The reload precedes the reply, so that the
+ * client's next request finds the new catalog.
+ */
+static sdb_status on_edit_event(struct txn_hook *hook, enum txn_hook_event event)
+{
+    struct edit_hook *own = NET_CONTAINER(hook, struct edit_hook, hook);
+    const sdb_server *server = own->service->server;
+
+    if (event == TXN_BEFORE_COMMIT && *own->created)
+        return check_no_local_keyspace(server, own->created);
+    if (event == TXN_COMMITTED) sdb__shard_host_reload(own->service->host);
+    if (event == TXN_COMMITTED || event == TXN_ABORTED) sdb__mem_free(server->allocator, own);
+    return SDB_OK;
+}
+
+static sdb_status add_edit_hook(const struct edit *edit)
+{
+    struct edit_hook *own = sdb__mem_alloc(edit->request->server->allocator, sizeof *own);
+
+    if (!own) return SDB_NOMEM;
+    *own = (struct edit_hook){{.owner = own, .notify = on_edit_event},
+                              .service = edit->request->state};
+    (void)snprintf(own->created, sizeof own->created, "%s", edit->created);
+    sdb__txn_hook_add(edit->txn, &own->hook);
+    return SDB_OK;
 }
 
 static sdb_status run_edit(struct edit *edit, struct text_writer *out)
 {
     const struct edit_type *type = edit->request->route->argument;
     const struct http_request *http = edit->request->http;
+    const struct member_snapshot *cluster = &edit->cluster;
     sdb_server *server = edit->request->server;
     size_t count = 0;
 
@@ -181,23 +230,28 @@ static sdb_status run_edit(struct edit *edit, struct text_writer *out)
     TRY(sdb__fields_of_body(http->body, http->body_size, edit->fields, count));
     TRY(sdb__write_keyspace(server, SHARDS_KEYSPACE, &edit->store));
     TRY(sdb__shard_catalog_load(server->allocator, edit->txn, edit->store, &edit->catalog));
-    if (!edit->catalog->id) edit->catalog->id = sdb__node_status(server->node)->cluster_id;
-    if (sdb__shard_is_inherited(edit->catalog, server->node))
+    if (!edit->catalog->id) edit->catalog->id = cluster->cluster_id;
+    if (sdb__shard_is_foreign(edit->catalog, cluster->cluster_id, cluster->members, cluster->count))
         return FAIL(SDB_BUSY, "the first node has not yet taken over the shard groups");
     TRY(type->apply(edit));
     TRY(sdb__shard_catalog_store(edit->catalog, edit->txn, edit->store, CATALOG_MAX_BYTES));
     write_text(out, "{");
     if (edit->shard) sdb__write_format(out, "\"shard\":%u,", edit->shard);
     sdb__write_format(out, "\"pending\":%zu}\n", sdb__shard_catalog_pending(edit->catalog));
-    return SDB_OK;
+    return add_edit_hook(edit);
 }
 
 static sdb_status edit_catalog(struct api_request *request, sdb_txn *txn, struct text_writer *out)
 {
-    struct edit edit = {.request = request, .txn = txn, .arena.allocator = out->allocator,
-                        .nodes = sdb__shard_eligible_nodes(request->server->node)};
-    const sdb_status status = run_edit(&edit, out);
+    struct shard_service *service = request->state;
+    struct edit edit = {.request = request, .txn = txn, .created = "",
+                        .arena.allocator = out->allocator};
+    sdb_status status;
 
+    (void)pthread_mutex_lock(&service->lock);
+    edit.cluster = service->cluster;
+    (void)pthread_mutex_unlock(&service->lock);
+    status = run_edit(&edit, out);
     sdb__shard_catalog_free(edit.catalog);
     sdb__arena_done(&edit.arena);
     return status;
@@ -205,6 +259,17 @@ static sdb_status edit_catalog(struct api_request *request, sdb_txn *txn, struct
 
 static void handle_edit(struct api_request *request)
 {
+    struct shard_service *service = request->state;
+    struct member_snapshot *cluster = &service->cluster;
+    struct raft_node *node = request->server->node;
+
+    (void)pthread_mutex_lock(&service->lock);
+    const struct node_member *members = sdb__node_members(node, &cluster->count);
+
+    memcpy(cluster->members, members, cluster->count * sizeof *members);
+    cluster->cluster_id = sdb__node_status(node)->cluster_id;
+    cluster->eligible = sdb__shard_eligible_nodes(node);
+    (void)pthread_mutex_unlock(&service->lock);
     sdb__api_write(request, edit_catalog, NULL);
 }
 

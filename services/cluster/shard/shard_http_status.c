@@ -126,10 +126,8 @@ static void on_status(void *context, const struct shard_message *status)
     if (!--survey->calls) reply(survey);
 }
 
-static void start_survey(void *context)
+void sdb__shard_http_status(struct api_request *request)
 {
-    struct api_request *request = context;
-    const struct shard_catalog *catalog = sdb__shard_http_catalog(request, start_survey, request);
     const sdb_server *server = request->server;
     const uint64_t wait_ns =
         NET_MS * SURVEY_HEARTBEATS * sdb__node_options(server->node)->heartbeat_ms;
@@ -138,8 +136,7 @@ static void start_survey(void *context)
     struct shard_message question = {.type = SHARD_STATUS};
     struct survey *survey;
 
-    if (!catalog) return;
-    question.group = catalog->group_count;
+    question.group = sdb__shard_host_catalog(host)->group_count;
     survey = sdb__mem_zalloc(server->allocator, 1, sizeof *survey);
     if (!survey) {
         sdb__api_fail(request, SDB_NOMEM);
@@ -149,9 +146,4 @@ static void start_survey(void *context)
     for (; question.group; question.group--)
         survey->calls += sdb__shard_call(host, question, deadline_ns, on_status, survey) == SDB_OK;
     if (!survey->calls) reply(survey);
-}
-
-void sdb__shard_http_status(struct api_request *request)
-{
-    start_survey(request);
 }

@@ -258,8 +258,9 @@ void sdb__shard_http_key(struct api_request *request, uint32_t keyspace)
     if (status != SDB_OK) sdb__api_fail(request, status);
 }
 
-static sdb_status start_transaction(struct api_request *request, struct shard_catalog *catalog)
+static sdb_status start_transaction(struct api_request *request)
 {
+    struct shard_catalog *catalog = sdb__shard_host_catalog(host_of(request));
     struct arena arena = {.allocator = request->server->allocator};
     struct shard_op *ops = NULL;
     size_t count = 0;
@@ -271,25 +272,15 @@ static sdb_status start_transaction(struct api_request *request, struct shard_ca
     return status;
 }
 
-static void start_or_fail(void *request)
+static void after_barrier(void *request, sdb_status status)
 {
-    struct shard_catalog *catalog = sdb__shard_http_catalog(request, start_or_fail, request);
-    const sdb_status status = catalog ? start_transaction(request, catalog) : SDB_OK;
-
+    if (status == SDB_OK) status = start_transaction(request);
     if (status != SDB_OK) sdb__api_fail(request, status);
 }
 
-static void after_barrier(void *request, sdb_status status)
+void sdb__shard_http_transaction(struct api_request *request)
 {
-    if (status == SDB_OK) start_or_fail(request);
-    else sdb__api_fail(request, status);
-}
-
-static void start_or_catch_up(void *context)
-{
-    struct api_request *request = context;
-    struct shard_catalog *catalog = sdb__shard_http_catalog(request, start_or_catch_up, request);
-    const sdb_status status = catalog ? start_transaction(request, catalog) : SDB_OK;
+    const sdb_status status = start_transaction(request);
 
     if (status == SDB_NOTFOUND) { /* the keyspace may be newer than this node's catalog */
         request->wait = (struct durable_wait){.done = after_barrier, .context = request};
@@ -297,9 +288,4 @@ static void start_or_catch_up(void *context)
     } else if (status != SDB_OK) {
         sdb__api_fail(request, status);
     }
-}
-
-void sdb__shard_http_transaction(struct api_request *request)
-{
-    start_or_catch_up(request);
 }

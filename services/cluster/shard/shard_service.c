@@ -5,7 +5,6 @@
 #include "engine/base/status.h"
 #include "services/core/fence.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/core/metrics.h"
 #include "services/core/readiness.h"
 #include "services/core/settings.h"
@@ -18,29 +17,12 @@ static const struct setting settings[] = {
     {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL},
 };
 
-struct shard_catalog *sdb__shard_http_catalog(struct api_request *request,
-                                              void (*retry)(void *context), void *context)
-{
-    struct shard_catalog *catalog;
-
-    sdb__reads_try(request->server, &request->route); /* `request` owns the handler's reads */
-    catalog = sdb__shard_host_catalog(host_of(request));
-    return sdb__reads_postpone(request->server, retry, context) ? NULL : catalog;
-}
-
-static void dispatch_again(void *request)
-{
-    sdb__api_dispatch(request);
-}
-
 static bool intercept(void *context, struct api_request *request)
 {
-    struct shard_catalog *catalog = sdb__shard_http_catalog(request, dispatch_again, request);
-    const struct sharded_keyspace *keyspace;
+    const struct shard_service *service = context;
+    const struct sharded_keyspace *keyspace =
+        sdb__shard_keyspace_named(sdb__shard_host_catalog(service->host), request->captures[0]);
 
-    (void)context;
-    if (!catalog) return true;
-    keyspace = sdb__shard_keyspace_named(catalog, request->captures[0]);
     if (!keyspace) return false;
     if (sdb__fence_is_requested(request->http) && request->route->role >= SDB_ROLE_WRITE)
         sdb__api_fail(request, FAIL(SDB_INVALID, "a write to a sharded keyspace cannot be fenced"));
@@ -68,7 +50,6 @@ static sdb_status check_removal(void *context, uint64_t member)
     const struct shard_catalog *catalog = sdb__shard_host_catalog(service->host);
     struct raft_node *node = service->server->node;
 
-    if (sdb__reads_are_void()) return FAIL(SDB_BUSY, "the shard catalog is being read");
     for (uint32_t g = 1; g <= catalog->group_count && is_reachable(node, member); g++) {
         const struct shard_group *group = &catalog->groups[g];
         uint32_t others = 0;
@@ -117,11 +98,12 @@ static sdb_status start(sdb_server *server, void **out_state)
         .cache_bytes = sdb__setting_number(server, "shard.cache"), .context = service};
 
     if (!service) return SDB_NOMEM;
-    *service = (struct shard_service){server, NULL, {intercept, check_removal, service}};
+    *service = (struct shard_service){server, .hooks = {intercept, check_removal, service}};
     if (sdb__shard_host_open(&options, &service->host) != SDB_OK) {
         sdb__mem_free(server->allocator, service);
         return SDB_NOMEM;
     }
+    (void)pthread_mutex_init(&service->lock, NULL);
     server->sharding = &service->hooks;
     sdb__readiness_add(server, why_shards_are_unready, service->host);
     *out_state = service;
@@ -175,6 +157,7 @@ static void free_service(void *state)
     struct shard_service *service = state;
 
     sdb__shard_host_free(service->host);
+    (void)pthread_mutex_destroy(&service->lock);
     sdb__mem_free(service->server->allocator, service);
 }
 

@@ -3,6 +3,8 @@
 #ifndef SDB_SERVICES_CLUSTER_SHARD_SHARD_SERVICE_H
 #define SDB_SERVICES_CLUSTER_SHARD_SHARD_SERVICE_H
 
+#include <pthread.h>
+
 #include "engine/text/json_fields.h"
 #include "services/cluster/shard/shard_host.h"
 #include "services/core/api.h"
@@ -15,21 +17,26 @@ sdb_status sdb__shard_field_bytes(const struct json_field fields[2], struct aren
 
 /* The rest is private to services/cluster/shard. */
 
+/* What an edit of the catalog needs of the main node, which only the loop may use. */
+struct member_snapshot {
+    uint64_t cluster_id;
+    struct node_set eligible;
+    size_t count;
+    struct node_member members[NODE_MAX_MEMBERS];
+};
+
 struct shard_service {
     sdb_server *server;
     struct shard_host *host;
     struct sharding_hooks hooks;
+    pthread_mutex_t lock;           /* held to copy the next field */
+    struct member_snapshot cluster; /* as of the latest request for an edit */
 };
 
 static inline struct shard_host *host_of(const struct api_request *request)
 {
     return ((struct shard_service *)request->server->sharding->context)->host;
 }
-
-/* shard_service.c */
-/* The applied catalog. Returns NULL if reading it would wait, and then calls `retry` later. */
-struct shard_catalog *sdb__shard_http_catalog(struct api_request *request,
-                                              void (*retry)(void *context), void *context);
 
 /* shard_http_admin.c */
 extern const struct route sdb__shard_routes[];

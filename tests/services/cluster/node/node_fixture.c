@@ -248,22 +248,26 @@ static uint8_t *new_value(unsigned key, size_t size)
     return value;
 }
 
+static sdb_status run_put(void *context, sdb_txn *txn)
+{
+    const struct outcome *put = context;
+    uint8_t *value = new_value(put->key, put->size);
+    const sdb_status status =
+        sdb_put(txn, host_keyspace(put->host), (sdb_slice){&put->key, sizeof put->key},
+                (sdb_slice){value, put->size});
+
+    free(value);
+    return status;
+}
+
 void host_begin_put(struct host *host, unsigned key, size_t size, struct outcome *outcome)
 {
     struct node_wait *wait = outcome_begin(outcome);
-    uint8_t *value = new_value(key, size);
-    sdb_txn *txn = NULL;
-    sdb_status status = sdb_txn_begin(host->db, SDB_TXN_WRITE, &txn);
 
-    if (status == SDB_OK)
-        status = sdb_put(txn, host_keyspace(host), (sdb_slice){&key, sizeof key},
-                         (sdb_slice){value, size});
-    if (status == SDB_OK)
-        status = sdb__node_commit(host->node, txn, wait);
-    else
-        sdb_txn_abort(txn);
-    if (status != SDB_OK) end_outcome(outcome, status);
-    free(value);
+    outcome->host = host;
+    outcome->key = key;
+    outcome->size = size;
+    sdb__node_commit(host->node, run_put, wait);
 }
 
 sdb_status host_put(struct host *host, unsigned key, size_t size)

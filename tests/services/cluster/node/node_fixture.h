@@ -37,6 +37,9 @@ struct outcome {
     bool is_done;
     sdb_status status;
     char error[300];
+    struct host *host; /* the rest is for host_begin_put */
+    unsigned key;
+    size_t size;
 };
 
 extern struct net_sim *network;

@@ -3,24 +3,39 @@
 #include "services/cluster/node/requests.h"
 #include "tests/services/cluster/node/node_cases.h"
 
+struct keyed_request {
+    struct outcome outcome;
+    struct host *host;
+    const char *key;
+    unsigned result;
+    bool is_replayed;
+};
+
+static sdb_status run_keyed_request(void *context, sdb_txn *txn)
+{
+    struct keyed_request *call = context;
+    struct request_table *table = sdb__node_requests(call->host->node);
+    sdb_slice found;
+
+    call->is_replayed = sdb__request_load(table, txn, kv_slice(call->key), 1, &found) == SDB_OK;
+    if (!call->is_replayed)
+        return sdb__request_record(table, txn, kv_slice(call->key), 1,
+                                   (sdb_slice){&call->result, sizeof call->result},
+                                   sdb__loop_unix_ns(call->host->loop) / NET_MS);
+    memcpy(&call->result, found.data, sizeof call->result);
+    return SDB_OK;
+}
+
 /* Commits `result` under the key, unless it is there. Returns the first result in any case. */
 static unsigned request(struct host *host, const char *key, unsigned result)
 {
-    struct request_table *table = sdb__node_requests(host->node);
-    sdb_txn *txn = kv_begin(host->db, SDB_TXN_WRITE);
-    struct outcome outcome;
-    sdb_slice found;
+    struct keyed_request call = {.host = host, .key = key, .result = result};
 
-    if (sdb__request_load(table, txn, kv_slice(key), 1, &found) == SDB_OK) {
-        memcpy(&result, found.data, sizeof result);
-        sdb_txn_abort(txn);
-        return result;
-    }
-    OK(sdb__request_record(table, txn, kv_slice(key), 1, (sdb_slice){&result, sizeof result},
-                           sdb__loop_unix_ns(host->loop) / NET_MS));
-    OK(sdb__node_commit(host->node, txn, outcome_begin(&outcome)));
-    OK(outcome_await(&outcome));
-    return result;
+    sdb__node_commit(host->node, run_keyed_request, outcome_begin(&call.outcome));
+    const sdb_status status = outcome_await(&call.outcome);
+
+    IS(status, call.is_replayed ? SDB_END : SDB_OK);
+    return call.result;
 }
 
 START_TEST(a_retry_gets_the_first_result_from_a_member_that_came_by_snapshot)

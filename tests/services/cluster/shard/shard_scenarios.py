@@ -228,6 +228,18 @@ def check_file_commands(path):
         assert result.returncode == 1 and "is sharded" in result.stderr, result
 
 
+def check_creation_race(leader):
+    """A write that meets the sharding of its new keyspace is not hidden by that."""
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        for name in (f"raced{i}" for i in range(10)):
+            # The next two gather behind this write, and so tend to share a batch.
+            pool.submit(expect, 204, [leader], "PUT", "/v1/kv/ahead/key", b"")
+            creation = pool.submit(send, [leader], "PUT", f"{KEYSPACES}/{name}", {"shards": 1})
+            pool.submit(expect, 204, [leader], "PUT", f"/v1/kv/{name}/key", b"value").result()
+            assert creation.result().status in (200, 409), creation.result()
+            assert expect(200, [leader], "GET", f"/v1/kv/{name}/key").body == b"value"
+
+
 def service(rounds):
     with Cluster(SDB, has_proxies=True) as cluster:
         for name, shards in (("hash", 6), ("range", 1), ("directory", 1)):
@@ -239,6 +251,7 @@ def service(rounds):
             check_file_commands(path)
         check_requests(cluster.nodes)
         check_bank(cluster, int(rounds))
+        check_creation_race(cluster.leader())
 
 
 def replica_counts(nodes):

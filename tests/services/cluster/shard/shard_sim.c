@@ -163,39 +163,45 @@ static struct machine *main_leader(struct shard_sim *sim)
     return NULL;
 }
 
-static void on_edited(void *sim, sdb_status status)
+static void on_edited(void *context, sdb_status status)
 {
-    ((struct shard_sim *)sim)->edit_status = status;
+    struct shard_sim *sim = context;
+
+    sim->edit_status = status;
+    sdb__shard_catalog_free(sim->edited);
+    sim->edited = NULL;
 }
 
-static sdb_status edit_in(struct machine *leader, sdb_txn *txn, sim_edit_fn *edit)
+static sdb_status store_edited(void *context, sdb_txn *txn)
 {
-    const struct node_set nodes = sdb__shard_eligible_nodes(leader->host.node);
-    struct shard_catalog *catalog = NULL;
+    const struct shard_sim *sim = context;
     sdb_keyspace *store = NULL;
-    sdb_status status;
+    uint64_t epoch = 0;
 
-    TRY(sdb_keyspace_open(leader->host.db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &store));
-    TRY(sdb__shard_catalog_load(&sdb__mem_default, txn, store, &catalog));
-    status = edit ? edit(leader->sim, catalog, &nodes) : SDB_OK;
-    if (status == SDB_OK) status = sdb__shard_catalog_store(catalog, txn, store, CATALOG_MAX_BYTES);
-    sdb__shard_catalog_free(catalog);
-    return status;
+    TRY(sdb_keyspace_open(sim->edited_db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &store));
+    TRY(sdb__shard_catalog_epoch(store, &epoch));
+    if (epoch != sim->edited->epoch) return SDB_CONFLICT;
+    return sdb__shard_catalog_store(sim->edited, txn, store, CATALOG_MAX_BYTES);
 }
 
 bool shard_sim_try_edit(struct shard_sim *sim, sim_edit_fn *edit)
 {
     struct machine *leader = main_leader(sim);
-    sdb_txn *txn = NULL;
 
     if (!leader || sim->edit_status == SDB_END ||
-        sdb_txn_begin(leader->host.db, SDB_TXN_WRITE, &txn) != SDB_OK)
+        sdb__shard_catalog_copy(sdb__shard_host_catalog(leader->shards), &sim->edited) != SDB_OK)
         return false;
+    const struct node_set nodes = sdb__shard_eligible_nodes(leader->host.node);
+
+    if (edit && edit(sim, sim->edited, &nodes) != SDB_OK) {
+        on_edited(sim, sim->edit_status);
+        return false;
+    }
+    sim->edited_db = leader->host.db;
+    sim->edit_status = SDB_END;
     sim->edit_wait = (struct node_wait){.done = on_edited, .context = sim};
-    if (edit_in(leader, txn, edit) != SDB_OK) sdb_txn_abort(txn);
-    else if (sdb__node_commit(leader->host.node, txn, &sim->edit_wait) == SDB_OK)
-        sim->edit_status = SDB_END;
-    return sim->edit_status == SDB_END;
+    sdb__node_commit(leader->host.node, store_edited, &sim->edit_wait);
+    return true;
 }
 
 /* Whether it has the final catalog, exactly its replicas, and leads exactly its groups. */
@@ -225,7 +231,7 @@ void shard_sim_settle(struct shard_sim *sim, sim_edit_fn *edit)
         has_started |= shard_sim_try_edit(sim, edit);
     while (settled < sim->count && shard_sim_step(sim, deadline_ms, "groups and moves")) {
         const struct machine *leader = main_leader(sim);
-        const bool is_known = leader && sdb__shard_read_catalog(leader->shards) == SDB_OK;
+        const bool is_known = leader && sdb__shard_check_catalog(leader->shards) == SDB_OK;
         const uint64_t epoch = is_known ? leader->shards->catalog->epoch : UINT64_MAX;
 
         settled = 0;

@@ -29,6 +29,8 @@ struct shard_sim {
     struct shard_stats ended; /* of hosts that have stopped */
 
     struct node_wait edit_wait;
+    struct shard_catalog *edited;
+    sdb_db *edited_db;
     sdb_status edit_status; /* SDB_END while one is in progress */
 };
 

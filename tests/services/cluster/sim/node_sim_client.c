@@ -83,16 +83,19 @@ static void on_commit(void *context, sdb_status status)
 {
     struct attempt *attempt = context;
 
-    if (status != SDB_IN_DOUBT)
+    if (status == SDB_EXISTS)
+        status = SDB_OK;
+    else if (status != SDB_IN_DOUBT)
         note_outcome(attempt->host->sim, attempt->number,
                      status == SDB_OK ? SEEN_COMMITTED : REPORTED_FAILED);
     finish(attempt, status);
 }
 
 /* Returns SDB_EXISTS if an earlier attempt has committed. */
-static sdb_status prepare_write(struct attempt *attempt, sdb_txn *txn)
+static sdb_status prepare_write(void *context, sdb_txn *txn)
 {
     static uint8_t value[LARGE_VALUE_BYTES];
+    struct attempt *attempt = context;
     struct sim_host *host = attempt->host;
     struct sim_run *run = host->sim->run;
     struct request_table *table = sdb__node_requests(host->node);
@@ -122,20 +125,11 @@ static sdb_status prepare_write(struct attempt *attempt, sdb_txn *txn)
 static void start_write(struct attempt *attempt)
 {
     struct sim_host *host = attempt->host;
-    sdb_txn *txn = NULL;
-    sdb_status status = sdb_txn_begin(host->db, SDB_TXN_WRITE, &txn);
 
     attempt->number = (uint32_t)host->sim->attempts.size;
     if (sdb__buffer_append(&sdb__mem_default, &host->sim->attempts, "", 1) != SDB_OK) abort();
-    if (status == SDB_OK) status = prepare_write(attempt, txn);
-    if (status != SDB_OK) {
-        sdb_txn_abort(txn);
-        finish(attempt, status == SDB_EXISTS ? SDB_OK : status);
-        return;
-    }
     attempt->wait = (struct node_wait){.done = on_commit, .context = attempt};
-    status = sdb__node_commit(host->node, txn, &attempt->wait);
-    if (status != SDB_OK) on_commit(attempt, status);
+    sdb__node_commit(host->node, prepare_write, &attempt->wait);
 }
 
 static void start_attempt(void *context)
