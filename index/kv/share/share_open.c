@@ -200,7 +200,8 @@ static sdb_status check_succession(const sdb_db *db, const struct member *member
 
 /*
  * SDB_END if another handle was first. Where there are no sockets, threads or locks to be had, the
- * handle opens the file as one that does not share it, and later openers are told so.
+ * handle opens the file as one that does not share it, and later openers are told so. A guest that
+ * takes over fails instead, because it would lock the other guests out for good.
  */
 static sdb_status become_host(sdb_db *db, struct guest *guest)
 {
@@ -220,7 +221,10 @@ static sdb_status become_host(sdb_db *db, struct guest *guest)
         return sdb__share_archive_for_shipper(db);
     }
     sdb__file_lock_vacate(fd);
-    if (error != EAGAIN) return sdb__db_lock_file(db);
+    if (error == ENOMEM && guest->db != db)
+        return FAIL(SDB_NOMEM, "cannot take over %s: no memory or thread is left", db->path);
+    if (error != EAGAIN)
+        return guest->db == db ? sdb__db_lock_file(db) : sdb__posix_fail("share", db->path, error);
     drop_host(db);
     if (sdb__file_lock_is_foreign(fd, lock_type)) TRY(sdb__db_lock_file(db)); /* names the holder */
     sdb__file_lock_vacate(fd);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "index/kv/share/share_host.h"
 #include "tests/engine/sim/workload/nemesis.h"
 
 #define BASE_BACKUP_PATH "/backup/base"
@@ -58,6 +59,15 @@ static void probe(struct client *client)
     }
 }
 
+/* A process that could not start a thread opens the file unshared, and would lock others out. */
+static bool close_if_unshared(struct client *client)
+{
+    if (!client->db->host || client->db->host->has_place || sdb_share_is_guest(client->db))
+        return false;
+    close_client(client);
+    return true;
+}
+
 static void *run_client(void *context)
 {
     const struct launch *launch = context;
@@ -73,7 +83,7 @@ static void *run_client(void *context)
         flags |= SDB_OPEN_BECOME_OWNER;
         world->faults |= FAULT_PROCESS;
     }
-    if (open_client(client, flags) == SDB_OK) {
+    if (open_client(client, flags) == SDB_OK && !close_if_unshared(client)) {
         client_work(client);
         if (world->phase == PHASE_PROBE) probe(client);
         self->is_idle = true;
