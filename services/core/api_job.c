@@ -352,8 +352,6 @@ static bool must_reroute(const struct running_job *running)
 
 static void reply_to_job(struct running_job *running)
 {
-    if (running->status == SDB_END && running->job.before_reply)
-        running->job.before_reply(&running->job);
     running->request->revoked = NULL;
     if (running->status == SDB_END)
         reply_with_success(running);

@@ -37,9 +37,7 @@ struct api_job {
     const char *content_encoding; /* of a reply that is not streamed */
     bool has_committed;    /* outside `connection`: the reply waits until that is durable */
     const char *prepare_id; /* sdb__api_job_transaction prepares under it, and does not commit */
-    /* Runs on the loop before a successful reply. */
-    void (*before_reply)(struct api_job *job);
-    /* The same, but the reply waits until wait->done is called, which may be at once. */
+    /* Runs on the loop before a successful reply, which then waits for wait->done. */
     void (*delay_reply)(struct api_job *job, struct durable_wait *wait);
     char error_members[64]; /* added to an error object; starts with a comma */
 };
