@@ -137,17 +137,21 @@ static bool drop_first(struct fanout *fanout, bool is_forced)
     return true;
 }
 
-sdb_status sdb__fanout_admit(struct fanout *fanout, size_t size)
+sdb_status sdb__fanout_check_room(const struct fanout *fanout, size_t size, bool is_full)
 {
     if (size > fanout->max_bytes)
         return FAIL(SDB_LIMIT, "a message of %zu bytes exceeds gossip.pubsub_buffer (%zu bytes)",
                     size, fanout->max_bytes);
+    if (!is_full) return SDB_OK;
+    return FAIL(SDB_BUSY, "another node is behind by gossip.pubsub_buffer (%zu bytes); the message "
+                "was not published, try again", fanout->max_bytes);
+}
+
+sdb_status sdb__fanout_admit(struct fanout *fanout, size_t size)
+{
+    TRY(sdb__fanout_check_room(fanout, size, false));
     while (fanout->stats.buffered_bytes + size > fanout->max_bytes)
-        if (!drop_first(fanout, false))
-            return FAIL(SDB_BUSY,
-                        "another node is behind by gossip.pubsub_buffer (%zu bytes); the message "
-                        "was not published, try again",
-                        fanout->max_bytes);
+        TRY(sdb__fanout_check_room(fanout, size, !drop_first(fanout, false)));
     return SDB_OK;
 }
 

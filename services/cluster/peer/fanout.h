@@ -48,6 +48,8 @@ sdb_status sdb__fanout_set_targets(struct fanout *fanout, const struct peer_node
  * fit, or with SDB_BUSY while a working target is too far behind.
  */
 sdb_status sdb__fanout_admit(struct fanout *fanout, size_t size);
+/* Any thread. The same results, for a caller that has asked earlier whether the buffer is full. */
+sdb_status sdb__fanout_check_room(const struct fanout *fanout, size_t size, bool is_full);
 /*
  * Copies a message. It is not passed to this node's own receiver. One that was admitted earlier, or
  * by another node, may overfill the buffer; at twice its size, the oldest messages are given up.
