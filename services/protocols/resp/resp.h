@@ -12,6 +12,7 @@
 #include "services/core/api.h"
 #include "services/core/durable.h"
 #include "services/core/metrics.h"
+#include "services/core/reads.h"
 #include "services/core/topics.h"
 #include "services/core/wakeup.h"
 #include "services/core/write_batch.h"
@@ -26,10 +27,8 @@ enum {
     RESP_NAME_MAX = 1024,         /* of a channel, a pattern or a client */
     RESP_SUBSCRIPTIONS_MAX = 10000, /* channels, and also watched keys, of one connection */
     RESP_PATTERNS_MAX = 1000,     /* of the whole server, because PUBLISH tries each */
-    RESP_COMMAND_SLOTS = 1024,
-    RESP_LOOP_WORK = 4 * 1024 * 1024, /* bytes that one callback or write may count or match */
-    RESP_LOOP_ARGS = 8192,            /* a command with more runs on a worker */
-    RESP_LOOP_BLOCK_BYTES = 256 * 1024, /* so does a larger MULTI block */
+    RESP_CACHED_VALUE_MAX = 4096, /* that the loop reads itself */
+    RESP_SCRATCH_KEPT_BYTES = 1024 * 1024, /* of each buffer, between commands */
     RESP_BATCH_REPLY_BYTES = 256 * 1024 /* no more pipelined commands join a transaction */
 };
 
@@ -41,12 +40,10 @@ enum {
 #define RESP_BAD_EXPIRY "ERR invalid expire time in '%s' command"
 #define RESP_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
 
-/* A command on the event loop returns this to start again on a worker. */
-#define RESP_TOO_LONG SDB_TIMEOUT
-
 extern const struct service sdb__service_resp;
 
 struct resp_blocked; /* resp_blocking.c */
+struct resp_read;    /* resp_read.h */
 struct resp_scans;   /* resp_scan.c */
 struct resp_write;   /* resp_write.c */
 
@@ -63,20 +60,19 @@ struct resp_connection {
     bool is_resp3;
 
     struct resp_progress progress;
-    size_t unbatched; /* so many of the next commands get a transaction each */
-    size_t prepaid;   /* so many are being repeated, and have counted against the rate already */
     struct net_timer timer;
     bool is_waiting, is_quitting, has_hung_up;
     struct resp_blocked *blocked;
     struct resp_write *write; /* in flight, or the rest of it while the output is full */
+    struct resp_read *read;   /* likewise */
 
     /* In a cluster, a read must have arrived before the last read barrier began. */
     struct durable_wait barrier;
     size_t confirmed_bytes; /* of the unconsumed input */
     bool has_barrier_failed, reads_stale;
 
-    bool in_multi, multi_failed, watch_failed, queued_writes, queued_pubsub;
-    bool watch_in_doubt; /* a long write that changes a watched key is being committed */
+    bool in_multi, multi_failed, queued_writes;
+    atomic_bool watch_failed; /* the writer sets it too */
     size_t queued_count;
     struct buffer queued;  /* the requests since MULTI */
     struct buffer watches; /* what the watched keys held (resp_multi.c) */
@@ -87,14 +83,21 @@ struct resp_connection {
 struct resp_upkeep {
     struct net_timer timer;
     uint64_t due_ms, sweep_ms; /* of the timer; the earliest time of the next sweep */
+    bool is_busy;              /* the survey or the write has the fields below */
+    struct server_read survey;
     struct server_write write;
+    struct resp_service *context; /* of the survey; it has the eviction table */
     struct buffer messages;
-    /* As in struct resp_service, but of the writes that have ended. */
-    bool must_remeasure;
-    uint64_t next_expiry_ms;
-    struct buffer changed;
-    bool is_busy, is_behind, is_stopped;
+    bool has_more, is_behind;
     sdb_status last_status;
+};
+
+/* resp_blocking.c: the read that finds the blocked commands that have data. */
+struct resp_poll {
+    struct server_read read;
+    struct resp_service *context;
+    struct resp_blocked *first;
+    bool is_due; /* again, when this one ends */
 };
 
 /* The state of the loop that INFO reports. */
@@ -104,62 +107,64 @@ struct resp_stats {
     bool has_used_bytes;
 };
 
+/* The service, which belongs to the loop, or a context for another thread (resp_context.c). */
 struct resp_service {
     sdb_server *server;
-    struct resp_service *origin; /* of a copy for a worker (resp_scratch.c); otherwise NULL */
-    struct net_listener *listener;
-    struct resp_connection *connections;
-    uint64_t last_id, started_ns;
+    struct resp_service *origin; /* of a context; otherwise NULL */
 
     const char *keyspace; /* the name of database 0 */
     size_t max_request, max_backlog, script_memory;
     uint64_t timeout_ns, script_timeout_ns;
     bool chunks_strings;
-    struct resp_config config;
 
-    const struct resp_command *commands[RESP_COMMAND_SLOTS]; /* a hash table */
-    struct topics channels, patterns;
-    struct resp_snapshot *snapshot; /* of those two, or NULL */
-    struct topics watched; /* named by the digest of a keyspace and a key */
-    const struct resp_service *committing; /* the run that has set `watch_in_doubt`, or NULL */
-    struct buffer touched; /* such digests of the keys that the running write has changed */
-    bool defers_watchers;  /* the loop collects those too, if they are watched */
-    struct resp_scans *scans; /* workers use those of the origin */
-    pthread_mutex_t scans_lock;
-    struct resp_scripts *scripts;
+    /* Only in the service. */
+    struct net_listener *listener;
+    struct resp_connection *connections;
+    uint64_t last_id, started_ns;
+    struct resp_service *writer; /* the context of all writes */
+    struct resp_read *idle_reads;
+    size_t idle_read_count;
     struct resp_tracking *tracking; /* NULL unless a connection tracks */
-    struct resp_eviction *eviction; /* NULL unless this is the leader, and has a size limit */
-    bool is_full;
-    atomic_uint_fast64_t long_scripts, script_kills;
     struct resp_upkeep upkeep;
-
-    /* Only in a copy for a worker. */
-    struct resp_stats stats;
-    sdb_table *snapshot_index; /* the snapshot's channels by name; NULL before the first lookup */
-    size_t unadmitted_bytes;   /* for sdb__resp_admit_messages */
-    struct buffer invalidated; /* changed keys, for sdb__tracking_adopt_changes */
-    uint64_t snapshot_ms;      /* when the run began; 0 on the loop */
-    uint64_t valid_until_ms;   /* the first expiry of a key that a write has found; 0 if unused */
-    uint64_t first_extended_ms; /* the same of one whose life an exclusive run has extended */
-    unsigned listed_strings;    /* whose expiry a guest has asked the owner for */
-    bool is_touched_incomplete, has_created_keyspace, has_killed_script;
-
-    /* What running writes leave for sdb__resp_after_write. */
-    bool may_unblock, is_config_stale, must_remeasure;
-    bool is_config_unread; /* `config` is out of date, because reading it would have waited */
-    uint64_t next_expiry_ms;
-    struct buffer changed; /* keys, for the size limit */
-
     struct net_link blocked; /* the commands that wait for data, oldest first */
     struct net_timer block_timer;
+    struct resp_poll poll;
     struct wakeup wakeup;
 
-    /* Scratch space for the connection that is being served. */
-    struct resp_connection stand_in; /* the connection that the commands of a write see */
+    /* Contexts use these of their origin. No thread calls the database while it has a lock. */
+    pthread_mutex_t topics_lock; /* only the loop changes these two, so it reads them without */
+    struct topics channels, patterns;
+    pthread_mutex_t watched_lock;
+    struct topics watched; /* named by the digest of a keyspace and a key */
+    pthread_mutex_t scans_lock;
+    struct resp_scans *scans;
+    atomic_uint_fast64_t long_scripts, script_kills;
+
+    struct resp_config config; /* the writer and the upkeep each read it; the service has a copy */
+
+    /* The loop passes these to contexts. */
+    struct resp_stats stats; /* the service keeps only the size of the data here */
+    bool is_full, is_fanout_full, has_trackers, is_config_stale;
+
+    /* Writes leave these for sdb__resp_after_write, which passes some on to the upkeep. */
+    bool may_unblock, has_set_config, must_remeasure;
+    uint64_t next_expiry_ms;
+    uint64_t script_flushes;   /* a Lua state from before the last one is replaced */
+    struct buffer changed;     /* keys, for the size limit */
+    struct buffer invalidated; /* keys, for tracking */
+
+    /* Only in a context. */
+    struct resp_eviction *eviction; /* of the upkeep, on a leader that has a size limit */
+    struct resp_scripts *scripts;
+    struct resp_connection stand_in; /* the connection that its commands see */
+    uint64_t snapshot_ms;            /* when the call began; streams expire by this time */
+    struct buffer touched;           /* digests of the keys that the running write has changed */
+    bool is_touched_incomplete, has_killed_script;
+
+    /* Scratch space for the running command. */
     struct resp_request request;
     struct resp_reply reply;
     struct buffer key, value, name, bound, split_bound, held_key, scan_start;
-    uint64_t work; /* towards RESP_LOOP_WORK */
     struct resp_rank_cache *ranks; /* may be NULL */
     struct arena arena; /* until the command ends */
     uint64_t random;
@@ -178,7 +183,7 @@ struct resp_call {
     size_t count;
 
     unsigned txn_flags;
-    sdb_txn *txn; /* of the write batch; for reads, begun at first use */
+    sdb_txn *txn; /* of the write batch or the read; if NULL, begun at first use */
     struct resp_held *held; /* may be NULL */
     uint64_t scan_author;   /* marks the cursors that it creates; 0 before the first */
 
@@ -219,7 +224,6 @@ enum {
     RESP_INSPECTS = 1 << 16,   /* it reports the server's state; a script cannot call it */
     /* It uses only the list or set in args[1], which may therefore be held (resp_store.h). */
     RESP_JOINS = 1 << 17,
-    RESP_USES_PUBSUB = 1 << 18, /* on a worker, it needs a snapshot of the subscriptions */
     RESP_MEMBER_WRITE = RESP_WRITE | RESP_JOINS,
     RESP_BLOCKING_POP = RESP_WRITE | RESP_MAY_BLOCK
 };
@@ -262,10 +266,14 @@ static inline bool resp_may_manage(const struct resp_connection *c,
            c->credential.token_id == other->credential.token_id;
 }
 
-/* UINT64_MAX on a worker. */
-static inline uint64_t resp_work_left(const struct resp_call *call)
+static inline const char *resp_space_of(const struct resp_connection *c)
 {
-    return call->service->origin ? UINT64_MAX : RESP_LOOP_WORK - call->service->work;
+    return c->space ? c->space : c->service->keyspace;
+}
+
+static inline sdb_slice resp_bytes_of(const struct buffer *buffer)
+{
+    return (sdb_slice){buffer->data, buffer->size};
 }
 
 static inline void resp_expect_expiry(struct resp_service *service, uint64_t expiry_ms)
@@ -282,38 +290,43 @@ static inline bool resp_arity_fits(const struct resp_command *command, size_t co
 
 /* A wait has ended: frees the connection if it has closed, and otherwise lets it go on. */
 void sdb__resp_wake(struct resp_connection *connection);
+/* Queues the reply unless the connection has closed. If the reply is incomplete, it must close. */
+void sdb__resp_send_reply(struct resp_connection *connection, const struct resp_reply *reply);
 
 /* Fails unless the keyspace of database 0 has a usable name. */
 sdb_status sdb__resp_check_keyspace(const struct resp_service *service);
 
-/* resp_scratch.c */
+/* resp_context.c */
 
 void sdb__resp_init_scratch(struct resp_service *service);
 /* Frees the scratch buffers that are larger than `max_size`, and with 0 all scratch memory. */
 void sdb__resp_trim_scratch(struct resp_service *service, size_t max_size);
-/* Returns a service for commands on a worker, or NULL without memory. */
-struct resp_service *sdb__resp_detach(struct resp_service *service);
-/* On the loop: hands its results to the original, and frees it. NULL is allowed. */
-void sdb__resp_rejoin(struct resp_service *detached);
-/* resp_stream_keys.c: fixes the time by which the streams of a detached run expire. */
-void sdb__resp_freeze_time(struct resp_service *detached);
+/* Returns NULL without memory. */
+struct resp_service *sdb__resp_new_context(struct resp_service *service);
+/* NULL is allowed. */
+void sdb__resp_free_context(struct resp_service *context);
+/* On the loop, while the context is idle: copies what INFO and PUBLISH need. */
+void sdb__resp_update_context(struct resp_service *context);
+/* Returns a call without a selected keyspace. `txn` is the write batch's, or NULL for a read. */
+struct resp_call sdb__resp_begin_call(struct resp_service *context, sdb_txn *txn);
+/* Each write calls these: in its `prepare`, at the start of its `run`, and in its `done`. */
+void sdb__resp_before_write(struct resp_service *service);
+sdb_status sdb__resp_begin_write(struct resp_call *call);
+void sdb__resp_after_write(struct resp_service *service);
 
 /* resp_upkeep.c */
 
 void sdb__resp_start_upkeep(struct resp_service *service);
-void sdb__resp_stop_upkeep(struct resp_service *service);
+/* Has the upkeep run by this Unix time, or after its present step. */
+void sdb__resp_schedule_upkeep(struct resp_service *service, uint64_t due_ms);
 void sdb__resp_follow_leadership(void *state, bool is_leader);
-/* After the outcome of a write that ran on this node. */
-void sdb__resp_after_write(struct resp_service *service);
-/* Reads the configuration if it is unread. Fails only in an attempt that is void. */
-sdb_status sdb__resp_refresh_config(struct resp_service *service);
 
 /* resp_commands.c */
 
-void sdb__resp_index_commands(struct resp_service *service);
+/* Builds the process's table of commands, unless it exists. */
+void sdb__resp_index_commands(void);
 /* Finds the command, or its subcommand. Returns NULL for an unknown name. */
-const struct resp_command *sdb__resp_resolve(const struct resp_service *service,
-                                             const sdb_slice *args, size_t count);
+const struct resp_command *sdb__resp_resolve(const sdb_slice *args, size_t count);
 sdb_status sdb__resp_wrong_arity(struct resp_call *call);
 sdb_status sdb__resp_unknown_subcommand(struct resp_call *call);
 
@@ -324,11 +337,18 @@ sdb_status sdb__resp_unknown_subcommand(struct resp_call *call);
  * bytes consumed, which are 0 if the first request is incomplete or waits for a read barrier.
  */
 size_t sdb__resp_run(struct resp_connection *connection, const uint8_t *data, size_t size);
-/* Calls `fn` in a read transaction. On failure, nothing is added to the reply. */
-sdb_status sdb__resp_read(struct resp_call *call, sdb_status (*fn)(struct resp_call *call));
 void sdb__resp_truncate_reply(struct resp_reply *reply, size_t size);
 /* Adds the error reply for a call that has just failed to the service's reply. */
 sdb_status sdb__resp_reply_failure(struct resp_service *service, sdb_status status);
+
+/* resp_cached.c */
+
+/*
+ * On the loop: copies the value if the parsed command is a GET. SDB_NOTFOUND: the key is missing.
+ * SDB_BUSY: it is another command, or a reader must run it.
+ */
+sdb_status sdb__resp_get_cached(struct resp_call *call, char value[RESP_CACHED_VALUE_MAX],
+                                size_t *out_size);
 
 /* resp_scope.c */
 
@@ -370,8 +390,8 @@ void sdb__resp_drop_write(struct resp_connection *connection);
 
 /* Whether the parsed command asks to wait. Inside MULTI, it runs without waiting. */
 bool sdb__resp_blocks(struct resp_call *call);
-/* Runs such a command. Without a reply, the connection waits. */
-sdb_status sdb__resp_start_blocking(struct resp_call *call);
+/* Starts such a command. The connection waits for its reply. */
+sdb_status sdb__resp_start_blocking(struct resp_call *call, sdb_slice command);
 /* Returns true if this reply is to be dropped. Otherwise the connection is no longer blocked. */
 bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply);
 /* Ends a wait as if it had timed out. It may call sdb__resp_wake. */
@@ -393,17 +413,14 @@ void sdb__resp_discard(struct resp_connection *connection);
 sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches);
 /* Notes a change of a key, for WATCH, for tracking and for the size limit. */
 void sdb__resp_touch(struct resp_call *call, sdb_slice key);
-/* On the loop, before a worker's write commits: marks the watchers of the keys that it changed. */
-sdb_status sdb__resp_doubt_watchers(const struct resp_service *detached);
-/* Fails the watchers with that mark, or only removes it. */
-void sdb__resp_settle_watchers(struct resp_service *service, bool may_have_committed);
-/* After a run on the loop: fails the watchers of the keys in `touched`. */
-void sdb__resp_fail_watchers(const struct resp_service *service);
+/* At the end of a successful run: fails the watchers of its keys, except for `own` connection. */
+sdb_status sdb__resp_fail_watchers(const struct resp_service *writer,
+                                   const struct resp_connection *own);
 
 /* resp_pubsub.c */
 
-/* On the loop: fails if the other nodes cannot take what a worker has published. */
-sdb_status sdb__resp_admit_messages(const struct resp_service *detached);
+/* Ends all subscriptions of the connection. */
+void sdb__resp_unsubscribe_all(struct resp_connection *connection);
 /* Adds a message on the channel `prefix` + `name` to those of the running transaction. */
 sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix, sdb_slice name,
                                  sdb_slice payload);
@@ -460,7 +477,7 @@ struct resp_connection *sdb__resp_find_connection(const struct resp_service *ser
 
 /* admin/resp_info.c */
 
-/* For a detached service, these are its origin's at the time when it left the loop. */
+/* For a context, these are its origin's at the last sdb__resp_update_context. */
 struct resp_stats sdb__resp_stats(const struct resp_service *service);
 
 /* script/script_state.c */

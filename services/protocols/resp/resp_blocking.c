@@ -5,12 +5,13 @@
  * A blocked connection keeps a copy of its command, and tries it again after commits, for as long
  * as the reply would be null. It waits on its own node. A command that writes goes to the leader as
  * an ordinary write: once at first, and then only when this node has something that it could take.
- * Connections are tried in the order in which they blocked.
+ *
+ * One read, the poll, predicts for all blocked commands whether they would get data. Those that
+ * would are then tried, in the order in which they blocked.
  */
 #include "index/model/model.h"
 #include "services/core/leadership.h"
-#include "services/core/loop_reads.h"
-#include "services/protocols/resp/resp_slow_read.h"
+#include "services/protocols/resp/resp_read.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* Replicated commits send no signal, so a follower looks for them more often. */
@@ -22,9 +23,14 @@ struct resp_blocked {
     struct net_link link;
     struct resp_connection *connection;
     struct net_timer timeout;
-    bool is_over;          /* the next null reply is final */
-    bool is_on_worker;     /* an attempt of XREAD */
-    uint64_t tried_commit; /* the last commit before the last attempt */
+    bool writes;
+    bool is_over;   /* the next null reply is final */
+    bool is_polled; /* the poll has the fields below */
+
+    struct resp_blocked *next_polled;
+    bool is_ready;
+    uint64_t tried_commit; /* the last commit before the last prediction */
+    char space[RESP_SPACE_NAME_MAX + 1];
     size_t size;
     uint8_t command[];
 };
@@ -65,7 +71,6 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
     struct resp_service *service = connection->service;
 
     if (!blocked) return false;
-    blocked->is_on_worker = false;
     if (!blocked->is_over && is_null_reply(reply)) return true;
     link_remove(&blocked->link);
     sdb__timer_stop(service->server->loop, &blocked->timeout);
@@ -77,7 +82,7 @@ bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice repl
 
 static bool has_running_attempt(const struct resp_connection *connection)
 {
-    return connection->write || connection->blocked->is_on_worker;
+    return connection->write || connection->read || connection->blocked->is_polled;
 }
 
 void sdb__resp_unblock(struct resp_connection *connection)
@@ -103,6 +108,8 @@ void sdb__resp_time_out(struct resp_connection *connection)
     sdb__timer_start(connection->service->server->loop, &connection->blocked->timeout, 0);
 }
 
+/* ---- the poll ----------------------------------------------------------------------------- */
+
 /* Replies with null if the pop would. */
 static sdb_status predict_pop(struct resp_call *call)
 {
@@ -119,67 +126,52 @@ static sdb_status predict_pop(struct resp_call *call)
     return sdb__reply_null_array(call->reply);
 }
 
-/* Writes the command itself as the reply. */
-static sdb_status echo_command(struct resp_call *call)
+/* After a failure, the attempt reports it. */
+static bool may_get_data(struct resp_call *call, const struct resp_blocked *blocked)
 {
-    if (resp_is_stream_command(call->command)) return sdb__xread_pin_ids(call);
-    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, call->count));
-    for (size_t i = 0; i < call->count; i++) TRY(sdb__reply_bulk(call->reply, call->args[i]));
+    sdb_status status;
+
+    sdb__resp_truncate_reply(call->reply, 0);
+    sdb__resp_use_space(call, blocked->space);
+    status = sdb__resp_load_command(call, (sdb_slice){blocked->command, blocked->size}, 0);
+    if (status != SDB_OK) return true;
+    status = resp_is_stream_command(call->command) ? sdb__xread_predict(call) : predict_pop(call);
+    return status != SDB_OK || !is_null_reply(resp_bytes_of(&call->reply->bytes));
+}
+
+static sdb_status poll_blocked(void *context)
+{
+    const struct resp_poll *poll = &((struct resp_service *)context)->poll;
+    struct resp_call call = sdb__resp_begin_call(poll->context, NULL);
+    uint64_t commit;
+
+    TRY(sdb_txn_begin(poll->context->server->db, SDB_TXN_READ, &call.txn));
+    commit = sdb__model_snapshot(call.txn);
+    for (struct resp_blocked *blocked = poll->first; blocked; blocked = blocked->next_polled) {
+        blocked->is_ready = blocked->tried_commit != commit && may_get_data(&call, blocked);
+        blocked->tried_commit = commit;
+    }
+    sdb_txn_abort(call.txn);
+    sdb__resp_trim_scratch(poll->context, RESP_SCRATCH_KEPT_BYTES);
     return SDB_OK;
 }
 
-static sdb_slice reply_of(const struct resp_service *service)
+/* Ends the connection's wait with the error of a call that has just failed. */
+static void fail_blocked(struct resp_connection *c, sdb_status status)
 {
-    return (sdb_slice){service->reply.bytes.data, service->reply.bytes.size};
-}
-
-/* Leaves the reply in the service's buffer, or starts a write or a long read. */
-static sdb_status attempt(struct resp_connection *c, bool is_first)
-{
-    struct resp_service *service = c->service;
-    const sdb_slice command = {c->blocked->command, c->blocked->size};
-    struct resp_call call = {.service = service, .connection = c, .reply = &service->reply};
-
-    sdb__resp_truncate_reply(call.reply, 0);
-    call.reply->is_resp3 = c->is_resp3;
-    TRY(sdb__resp_load_command(&call, command, 0));
-    if (!(call.command->flags & RESP_WRITE)) {
-        const sdb_status status = sdb__resp_read(&call, call.command->run);
-
-        if (status == RESP_TOO_LONG && !sdb__reads_are_void()) {
-            TRY(sdb__resp_read_for_blocked(c, command));
-            c->blocked->is_on_worker = true;
-            return SDB_OK;
-        }
-        if (status != SDB_OK) sdb__resp_offer_dry_run(c, (sdb_slice){NULL, 0}, command);
-        return status;
-    }
-    if (!is_first)
-        TRY(sdb__resp_read(&call, resp_is_stream_command(call.command) ? sdb__xread_predict
-                                                                       : predict_pop));
-    return is_null_reply(reply_of(service)) ? SDB_OK : sdb__resp_start_write(c, command, false);
-}
-
-/* Returns true if the service's buffer has the final reply. */
-static bool is_answered(struct resp_connection *c, bool is_first)
-{
-    sdb_server *server = c->service->server;
-    sdb_status status;
-
-    if (!is_first) sdb__reads_try(server, c); /* the first is part of the command's own attempt */
-    status = attempt(c, is_first);
-    if (!is_first && sdb__reads_postpone_timer(server, &c->service->block_timer)) {
-        sdb__resp_truncate_reply(&c->service->reply, 0);
-        c->blocked->tried_commit = 0;
-        return false;
-    }
-    if (status != SDB_OK) {
-        sdb__resp_truncate_reply(&c->service->reply, 0);
-        (void)sdb__resp_reply_failure(c->service, status);
-    }
-    if (!has_running_attempt(c) && !sdb__resp_keeps_blocking(c, reply_of(c->service))) return true;
     sdb__resp_truncate_reply(&c->service->reply, 0);
-    return false;
+    (void)sdb__resp_reply_failure(c->service, status);
+    (void)sdb__resp_keeps_blocking(c, RESP_EMPTY);
+    sdb__resp_send_reply(c, &c->service->reply);
+    sdb__resp_wake(c);
+}
+
+static sdb_status start_attempt(struct resp_connection *c)
+{
+    const sdb_slice command = {c->blocked->command, c->blocked->size};
+
+    return c->blocked->writes ? sdb__resp_start_write(c, command, false)
+                              : sdb__resp_read_commands(c, command);
 }
 
 static void start_polling(struct resp_service *service)
@@ -190,56 +182,114 @@ static void start_polling(struct resp_service *service)
         sdb__timer_start(service->server->loop, &service->block_timer, ms * NET_MS);
 }
 
+static void after_poll(void *context, sdb_status poll_status)
+{
+    struct resp_service *service = context;
+
+    for (struct resp_blocked *blocked = service->poll.first, *next; blocked; blocked = next) {
+        struct resp_connection *c = blocked->connection;
+        sdb_status status = SDB_OK;
+
+        next = blocked->next_polled;
+        blocked->is_polled = false;
+        if (blocked->is_over) sdb__resp_unblock(c);
+        else if (blocked->is_ready || poll_status != SDB_OK) status = start_attempt(c);
+        if (status != SDB_OK) fail_blocked(c, status);
+    }
+    if (service->poll.is_due) sdb__timer_start(service->server->loop, &service->block_timer, 0);
+    else start_polling(service);
+}
+
 void sdb__resp_retry_blocked(void *context)
 {
     struct resp_service *service = context;
-    uint64_t commit = 0; /* after a failure, each attempt reports it */
-    sdb_txn *txn;
+    struct resp_poll *poll = &service->poll;
+    struct resp_blocked **last = &poll->first;
 
-    if (!service->blocked_count.value) return;
-    sdb__reads_try(service->server, &service->block_timer);
-    if (sdb_txn_begin(service->server->db, SDB_TXN_READ, &txn) == SDB_OK) {
-        commit = sdb__model_snapshot(txn);
-        sdb_txn_abort(txn);
-    }
-    if (sdb__reads_postpone_timer(service->server, &service->block_timer)) return;
-    for (struct net_link *at = service->blocked.next, *next; at != &service->blocked; at = next) {
+    poll->is_due = read_is_running(&poll->read);
+    if (poll->is_due) return;
+    for (struct net_link *at = service->blocked.next; at != &service->blocked; at = at->next) {
         struct resp_blocked *blocked = NET_CONTAINER(at, struct resp_blocked, link);
-        struct resp_connection *c = blocked->connection;
 
-        next = at->next;
-        if (has_running_attempt(c) || (commit && blocked->tried_commit == commit)) continue;
-        blocked->tried_commit = commit;
-        if (!is_answered(c, false)) continue;
-        if (service->reply.status != SDB_OK) c->is_quitting = true;
-        else sdb__stream_write(c->stream, service->reply.bytes.data, service->reply.bytes.size);
-        sdb__resp_wake(c);
+        if (has_running_attempt(blocked->connection)) continue; /* its end starts a poll */
+        blocked->is_polled = true;
+        *last = blocked;
+        last = &blocked->next_polled;
     }
-    start_polling(service);
+    *last = NULL;
+    if (!poll->first) return;
+    poll->read = (struct server_read){.run = poll_blocked, .done = after_poll, .context = service};
+    sdb__read_submit(service->server, &poll->read);
 }
 
-sdb_status sdb__resp_start_blocking(struct resp_call *call)
+/* ---- starting ----------------------------------------------------------------------------- */
+
+/* Blocks the connection in the parsed command, without trying it. */
+static sdb_status add_blocked(struct resp_call *call, sdb_slice command)
 {
     struct resp_connection *c = call->connection;
     struct resp_service *service = call->service;
-    struct resp_blocked *blocked;
+    struct resp_blocked *blocked =
+        sdb__mem_alloc(service->server->allocator, sizeof *blocked + command.size);
+    const char *space = resp_space_of(c);
     uint64_t timeout_ms = 0;
 
-    (void)asks_to_block(call, &timeout_ms);
-    TRY(sdb__resp_read(call, echo_command));
-    blocked = sdb__mem_alloc(service->server->allocator, sizeof *blocked + call->reply->bytes.size);
     if (!blocked) return FAIL(SDB_NOMEM, "out of memory for a blocked command");
-    *blocked = (struct resp_blocked){.connection = c, .size = call->reply->bytes.size,
-                                     .timeout = {.run = on_block_timeout, .context = c}};
-    memcpy(blocked->command, call->reply->bytes.data, blocked->size);
+    (void)asks_to_block(call, &timeout_ms);
+    *blocked = (struct resp_blocked){
+        .connection = c, .timeout = {.run = on_block_timeout, .context = c},
+        .writes = call->command->flags & RESP_WRITE, .is_over = c->has_hung_up,
+        .tried_commit = UINT64_MAX, .size = command.size};
+    memcpy(blocked->space, space, strlen(space) + 1);
+    memcpy(blocked->command, command.data, command.size);
     link_append(&service->blocked, &blocked->link);
     metric_add(&service->blocked_count, 1);
     c->blocked = blocked;
     if (timeout_ms && timeout_ms < LONGEST_TIMEOUT_MS)
         sdb__timer_start(service->server->loop, &blocked->timeout, timeout_ms * NET_MS);
-    if (is_answered(c, true)) return SDB_OK;
-    c->is_waiting = true;
-    c->confirmed_bytes = 0;
-    start_polling(service);
     return SDB_OK;
+}
+
+static sdb_status pin_stream_ids(struct resp_read *read, struct resp_call *call)
+{
+    TRY(sdb__resp_load_command(call, resp_bytes_of(&read->commands), 0));
+    return sdb__xread_pin_ids(call);
+}
+
+/* The reply is the XREAD itself, with an id in place of each "$". */
+static void block_in_xread(struct resp_read *read, sdb_status status)
+{
+    struct resp_connection *c = read->connection;
+    struct resp_call call = {.service = c->service, .connection = c, .reply = &c->service->reply};
+    const sdb_slice command = resp_bytes_of(&read->context->reply.bytes);
+
+    if (status == SDB_OK && (!c->stream || c->is_quitting)) {
+        sdb__resp_truncate_reply(&read->context->reply, 0);
+        (void)sdb__reply_null_array(&read->context->reply);
+        status = SDB_END;
+    }
+    if (status != SDB_OK) {
+        sdb__resp_finish_read(read, status);
+        return;
+    }
+    status = sdb__resp_load_command(&call, command, 0);
+    if (status == SDB_OK) status = add_blocked(&call, command);
+    sdb__resp_drop_read(c);
+    if (status == SDB_OK) status = start_attempt(c);
+    if (status != SDB_OK) fail_blocked(c, status);
+}
+
+sdb_status sdb__resp_start_blocking(struct resp_call *call, sdb_slice command)
+{
+    static const struct resp_read_steps steps = {pin_stream_ids, block_in_xread};
+    struct resp_connection *c = call->connection;
+    sdb_status status;
+
+    c->confirmed_bytes = 0;
+    if (!(call->command->flags & RESP_WRITE))
+        return sdb__resp_start_read(c, &steps, command, RESP_EMPTY);
+    TRY(add_blocked(call, command));
+    status = start_attempt(c);
+    if (status != SDB_OK) (void)sdb__resp_keeps_blocking(c, RESP_EMPTY);
+    return status;
 }

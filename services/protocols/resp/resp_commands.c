@@ -21,7 +21,9 @@ static const struct resp_command *const groups[] = {
     sdb__resp_client_commands,   sdb__resp_tracking_commands,    table_commands,
     NULL};
 
-enum { COMMAND_NAME_MAX = 32 };
+enum { COMMAND_NAME_MAX = 32, COMMAND_SLOTS = 1024 };
+
+static const struct resp_command *command_slots[COMMAND_SLOTS]; /* a hash table */
 
 static size_t first_slot(sdb_slice name)
 {
@@ -29,30 +31,37 @@ static size_t first_slot(sdb_slice name)
     size_t hash = 0;
 
     for (size_t i = 0; i < name.size; i++) hash = hash * 31 + (bytes[i] | 0x20U); /* any case */
-    return hash % RESP_COMMAND_SLOTS;
+    return hash % COMMAND_SLOTS;
 }
 
-void sdb__resp_index_commands(struct resp_service *service)
+static void fill_command_slots(void)
 {
     for (size_t i = 0; groups[i]; i++) {
         for (const struct resp_command *command = groups[i]; command->name; command++) {
             size_t slot = first_slot((sdb_slice){command->name, strlen(command->name)});
 
-            while (service->commands[slot]) slot = (slot + 1) % RESP_COMMAND_SLOTS;
-            service->commands[slot] = command;
+            while (command_slots[slot]) slot = (slot + 1) % COMMAND_SLOTS;
+            command_slots[slot] = command;
         }
     }
 }
 
-static const struct resp_command *find_command(const struct resp_service *service, sdb_slice name)
+void sdb__resp_index_commands(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void)pthread_once(&once, fill_command_slots);
+}
+
+static const struct resp_command *find_command(sdb_slice name)
 {
     size_t slot;
 
     if (name.size > COMMAND_NAME_MAX) return NULL;
     slot = first_slot(name);
-    while (service->commands[slot] && !sdb__resp_is_word(name, service->commands[slot]->name))
-        slot = (slot + 1) % RESP_COMMAND_SLOTS;
-    return service->commands[slot];
+    while (command_slots[slot] && !sdb__resp_is_word(name, command_slots[slot]->name))
+        slot = (slot + 1) % COMMAND_SLOTS;
+    return command_slots[slot];
 }
 
 static bool is_subcommand_entry(const struct resp_command *command)
@@ -60,10 +69,9 @@ static bool is_subcommand_entry(const struct resp_command *command)
     return strchr(command->name, '|') != NULL;
 }
 
-const struct resp_command *sdb__resp_resolve(const struct resp_service *service,
-                                             const sdb_slice *args, size_t count)
+const struct resp_command *sdb__resp_resolve(const sdb_slice *args, size_t count)
 {
-    const struct resp_command *command = find_command(service, args[0]), *subcommand;
+    const struct resp_command *command = find_command(args[0]), *subcommand;
     char name[COMMAND_NAME_MAX];
 
     if (!command || is_subcommand_entry(command)) return NULL;
@@ -73,7 +81,7 @@ const struct resp_command *sdb__resp_resolve(const struct resp_service *service,
     memcpy(name, args[0].data, args[0].size);
     name[args[0].size] = '|';
     memcpy(name + args[0].size + 1, args[1].data, args[1].size);
-    subcommand = find_command(service, (sdb_slice){name, args[0].size + 1 + args[1].size});
+    subcommand = find_command((sdb_slice){name, args[0].size + 1 + args[1].size});
     return subcommand ? subcommand : command;
 }
 
@@ -128,7 +136,7 @@ static sdb_status reply_keys_of(struct resp_call *call)
 
     named.args += 2;
     named.count -= 2;
-    named.command = sdb__resp_resolve(call->service, named.args, named.count);
+    named.command = sdb__resp_resolve(named.args, named.count);
     if (!named.command) return sdb__reply_error(call->reply, "ERR Invalid command specified");
     if (!resp_arity_fits(named.command, named.count) || !sdb__resp_find_keys(&named, &keys))
         return sdb__reply_error(call->reply, "ERR Invalid arguments specified for command");
@@ -149,7 +157,7 @@ static sdb_status run_command(struct resp_call *call)
     if (is_info && call->count > 2) {
         TRY(sdb__reply_begin(call->reply, RESP_ARRAY, call->count - 2));
         for (size_t i = 2; i < call->count; i++)
-            TRY(describe(call->reply, find_command(call->service, call->args[i])));
+            TRY(describe(call->reply, find_command(call->args[i])));
         return SDB_OK;
     }
     if (!is_info && !is_list && (call->count != 2 || !resp_arg_is(call, 1, "count")))

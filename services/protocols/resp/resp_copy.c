@@ -10,7 +10,6 @@ struct prefix_copy {
     sdb_keyspace *from, *to;
     sdb_slice old_prefix, new_prefix;
     uint64_t expiry_ms;
-    bool is_stream; /* its size with groups and pending entries is not known in advance */
 };
 
 static sdb_status copy_entry(struct resp_call *call, const struct prefix_copy *copy, sdb_slice key,
@@ -19,7 +18,6 @@ static sdb_status copy_entry(struct resp_call *call, const struct prefix_copy *c
     struct buffer *name = &call->service->name;
     sdb_slice prefix = copy->new_prefix;
 
-    if (copy->is_stream) TRY(sdb__string_check_work(call, STREAM_ENTRY_WORK + value.size));
     TRY(sdb__resp_keep(call, &call->service->value, &value));
     TRY(sdb__resp_keep(call, name, &prefix));
     if (sdb__buffer_append(call->service->server->allocator, name,
@@ -62,9 +60,6 @@ static sdb_status copy_members(struct resp_call *call, struct resp_entry entry, 
     struct prefix_copy copy = {.from = call->keyspaces[RESP_PRIVATE],
                                .expiry_ms = entry.id ? 0 : entry.expiry_ms};
 
-    /* The limit on pages would move a large copy to a worker only after very many members. */
-    if (entry.type != RESP_STRING)
-        TRY(sdb__string_check_work(call, entry.count * (RESP_LOOP_WORK / RESP_LOOP_ARGS)));
     TRY(member_prefix(call, &entry, &copy.old_prefix));
     sdb__resp_use_space(call, space);
     TRY(sdb__resp_open_to_write(call, RESP_PRIVATE, &copy.to));
@@ -82,7 +77,7 @@ static sdb_status copy_stream(struct resp_call *call, const struct resp_entry *e
 {
     struct topic_key old_prefix, new_prefix;
     struct topic_log from, to;
-    struct prefix_copy copy = {.is_stream = true};
+    struct prefix_copy copy = {0};
 
     TRY(sdb__xstream_open(call, entry->key, &from));
     sdb__resp_use_space(call, space);

@@ -7,21 +7,19 @@
  * The cache is rebuilt by a scan when a server becomes the leader, and after a flush. While writes
  * are refused, the scan is repeated, because keys can also expire or be deleted unnoticed.
  *
- * Changed keys are measured in rounds: each takes all that have gathered, and may need many steps.
+ * The table belongs to the upkeep. Others note the keys that they change or read in a list, which
+ * each survey takes whole: a u8 with the database and WAS_READ, the size as a u32, and the key.
  */
 #include "services/protocols/resp/resp_eviction.h"
 
-#include <assert.h>
 #include <sdb/cache.h>
 
 #include "engine/base/clock.h"
-#include "services/core/jobs.h"
 #include "services/protocols/resp/resp_store.h"
 
-enum { KEYS_PER_STEP = 256, CHANGE_HEAD = 5 };
-/* A step grows with the backlog, so that long writes cannot outrun the steps without bound. */
-enum { CHANGES_PER_STEP = 1024, BACKLOG_BYTES_PER_EXTRA_CHANGE = 4096 };
-enum { CATCH_UP_ROUNDS = 8 }; /* after these, the limit is enforced despite a backlog */
+enum { KEYS_PER_STEP = 256, CHANGE_HEAD = 5, WAS_READ = 0x80 };
+/* Reads start a survey at the first size of the list, and are no longer noted at the second. */
+enum { READS_DUE_BYTES = 256 * 1024, READS_MAX_BYTES = 16 * 1024 * 1024 };
 /* Between repeated scans, the pause is this many times as long as a scan, and a second more. */
 enum { RESCAN_PAUSE_FACTOR = 10 };
 
@@ -41,13 +39,6 @@ struct resp_eviction {
     struct sized_key *victims, **last_victim;
     unsigned deleted; /* of the first victims, by the write in flight */
     bool is_stopping;
-    struct job disposal;
-
-    struct buffer round;  /* taken from upkeep.changed */
-    size_t measured;      /* bytes of it */
-    size_t loop_changes;  /* made on the loop; they extend a step, so they leave no backlog */
-    uint64_t rounds;      /* since the backlog was last empty */
-    uint64_t known_bytes; /* in use at that time */
 
     /* Where the scan goes on. */
     int database;
@@ -80,40 +71,19 @@ static void forget_victim(struct resp_eviction *eviction)
     sdb__mem_free(eviction->allocator, key);
 }
 
-static void free_sized_keys(void *context)
+void sdb__eviction_stop(struct resp_service *survey)
 {
-    struct resp_eviction *eviction = context;
+    struct resp_eviction *eviction = survey->eviction;
 
+    survey->is_full = false;
+    survey->eviction = NULL;
+    survey->changed.size = 0;
+    if (!eviction) return;
     eviction->is_stopping = true;
     sdb_cache_free(eviction->cache);
     while (eviction->victims) forget_victim(eviction);
-}
-
-static void free_eviction(void *context)
-{
-    struct resp_eviction *eviction = context;
-
-    sdb__buffer_done(eviction->allocator, &eviction->round);
     sdb__buffer_done(eviction->allocator, &eviction->from);
     sdb__mem_free(eviction->allocator, eviction);
-}
-
-void sdb__eviction_stop(struct resp_service *service)
-{
-    struct resp_eviction *eviction = service->eviction;
-
-    service->is_full = false;
-    service->eviction = NULL;
-    sdb__buffer_done(service->server->allocator, &service->upkeep.changed);
-    if (!eviction) return;
-    if (service->upkeep.is_stopped) {
-        free_sized_keys(eviction);
-        free_eviction(eviction);
-        return;
-    }
-    eviction->disposal =
-        (struct job){.run = free_sized_keys, .done = free_eviction, .context = eviction};
-    sdb__job_continue(service->server, &eviction->disposal);
 }
 
 static sdb_status start_eviction(struct resp_service *service)
@@ -143,33 +113,46 @@ static uint64_t cache_id(int database, sdb_slice key)
     return sdb__digest(key.data, key.size, (uint64_t)database);
 }
 
-void sdb__eviction_note_change(struct resp_call *call, sdb_slice key)
+/* Returns false without memory. */
+static bool note_key_use(struct resp_call *call, sdb_slice key, int flag)
 {
     struct resp_service *service = call->service;
     const int database = sdb__resp_database_number(service, call->space);
     const size_t size = service->changed.size + CHANGE_HEAD + key.size;
     uint8_t *to;
 
-    if (database < 0) return;
-    if (sdb__buffer_reserve(service->server->allocator, &service->changed, size) != SDB_OK) {
-        service->must_remeasure = true;
-        return;
-    }
+    if (database < 0) return true;
+    if (sdb__buffer_reserve(service->server->allocator, &service->changed, size) != SDB_OK)
+        return false;
     to = service->changed.data + service->changed.size;
-    to[0] = (uint8_t)database;
+    to[0] = (uint8_t)(database | flag);
     put_u32(to + 1, (uint32_t)key.size);
     if (key.size) memcpy(to + CHANGE_HEAD, key.data, key.size);
     service->changed.size = size;
-    if (service->eviction) service->eviction->loop_changes++;
+    return true;
+}
+
+void sdb__eviction_note_change(struct resp_call *call, sdb_slice key)
+{
+    if (!note_key_use(call, key, 0)) call->service->must_remeasure = true;
 }
 
 void sdb__eviction_note_read(struct resp_call *call, sdb_slice key)
 {
-    sdb_cache *cache = call->service->eviction->cache;
-    const uint64_t id = cache_id(sdb__resp_database_number(call->service, call->space), key);
-    sdb_cached *cached = sdb_cache_pin(cache, (sdb_slice){&id, sizeof id});
+    struct resp_service *service = call->service;
 
-    if (cached) sdb_cache_unpin(cache, cached);
+    if (service->changed.size < READS_MAX_BYTES) (void)note_key_use(call, key, WAS_READ);
+    if (service->changed.size >= READS_DUE_BYTES) sdb__resp_schedule_upkeep(service, 0);
+}
+
+/* Marks a key as used. Returns whether the cache has it. */
+static bool use_sized_key(const struct resp_eviction *eviction, int database, sdb_slice key)
+{
+    const uint64_t id = cache_id(database, key);
+    sdb_cached *cached = sdb_cache_pin(eviction->cache, (sdb_slice){&id, sizeof id});
+
+    if (cached) sdb_cache_unpin(eviction->cache, cached);
+    return cached != NULL;
 }
 
 /* The database must be selected. */
@@ -204,45 +187,24 @@ static sdb_status measure_key(struct resp_call *call, int database, sdb_slice na
     return status;
 }
 
-/* Starts the next round if needed. Returns false if all changes have been measured. */
-static bool find_next_change(struct resp_eviction *eviction, struct buffer *changed)
+static sdb_status measure_changed(struct resp_call *call, const struct resp_eviction *eviction)
 {
-    const struct buffer last = eviction->round;
+    const struct buffer *changed = &call->service->changed;
 
-    assert(eviction->measured <= last.size);
-    if (eviction->measured < last.size) return true;
-    eviction->round = *changed;
-    eviction->measured = 0;
-    eviction->rounds = changed->size ? eviction->rounds + 1 : 0;
-    *changed = last;
-    changed->size = 0;
-    return eviction->rounds != 0;
-}
-
-static sdb_status measure_changed(struct resp_call *call, struct resp_eviction *eviction)
-{
-    struct buffer *changed = &call->service->upkeep.changed;
-    const size_t backlog = eviction->round.size - eviction->measured + changed->size;
-    size_t budget = CHANGES_PER_STEP + backlog / BACKLOG_BYTES_PER_EXTRA_CHANGE;
-
-    while (find_next_change(eviction, changed) && budget) {
-        const uint8_t *change = eviction->round.data + eviction->measured;
+    for (size_t at = 0; at < changed->size;) {
+        const uint8_t *change = changed->data + at;
         const sdb_slice key = {change + CHANGE_HEAD, get_u32(change + 1)};
 
+        at += CHANGE_HEAD + key.size;
+        if (change[0] & WAS_READ) {
+            (void)use_sized_key(eviction, change[0] - WAS_READ, key);
+            continue;
+        }
         if (sdb__resp_database_number(call->service, call->space) != change[0])
             sdb__resp_use_database(call, change[0]);
         TRY(measure_key(call, change[0], key));
-        eviction->measured += CHANGE_HEAD + key.size;
-        if (eviction->loop_changes) eviction->loop_changes--;
-        else budget--;
     }
     return SDB_OK;
-}
-
-/* Whether the backlog may still show that a victim was rewritten, or that there is room. */
-static bool is_catching_up(const struct resp_eviction *eviction)
-{
-    return eviction->rounds && eviction->rounds <= CATCH_UP_ROUNDS;
 }
 
 static sdb_status measure_visited(struct resp_call *call, sdb_slice name, sdb_slice value,
@@ -278,22 +240,20 @@ static sdb_status measure_unknown(struct resp_call *call, struct resp_eviction *
     return SDB_OK;
 }
 
-bool sdb__eviction_used_bytes(const struct resp_service *service, uint64_t *out_bytes)
+bool sdb__eviction_used_bytes(const struct resp_service *survey, uint64_t *out_bytes)
 {
     sdb_cache_stats stats = {.size = sizeof stats};
 
-    if (service->eviction) sdb_cache_stat(service->eviction->cache, &stats);
+    if (survey->eviction) sdb_cache_stat(survey->eviction->cache, &stats);
     *out_bytes = stats.bytes;
-    return service->eviction != NULL;
+    return survey->eviction != NULL;
 }
 
-/* Whether a flush or a new configuration has made the sizes and the victims void. */
-static bool is_outdated(const struct resp_service *service)
+/* Whether a context knows of a flush or a configuration that makes the sizes and victims void. */
+static bool is_outdated(const struct resp_eviction *eviction, const struct resp_service *context)
 {
-    const struct resp_config *used = &service->eviction->config;
-
-    return service->upkeep.must_remeasure || used->max_bytes != service->config.max_bytes ||
-           used->policy != service->config.policy;
+    return context->must_remeasure || eviction->config.max_bytes != context->config.max_bytes ||
+           eviction->config.policy != context->config.policy;
 }
 
 static sdb_status repeat_scan(struct resp_service *service)
@@ -311,16 +271,17 @@ sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
     struct resp_eviction *eviction = service->eviction;
     uint64_t bytes, now_ns = sdb__clock_now_ns();
 
-    if (!config->max_bytes || (eviction && is_outdated(service))) sdb__eviction_stop(service);
+    if (!config->max_bytes || (eviction && is_outdated(eviction, service)))
+        sdb__eviction_stop(service);
     else if (eviction && service->is_full && eviction->rescan_ns && now_ns > eviction->rescan_ns)
         TRY(repeat_scan(service));
-    service->upkeep.must_remeasure = false;
+    service->must_remeasure = false;
     if (!config->max_bytes) return SDB_OK;
     if (!service->eviction) TRY(start_eviction(service));
     eviction = service->eviction;
     TRY(measure_changed(call, eviction));
     TRY(measure_unknown(call, eviction));
-    *has_more |= eviction->rounds || eviction->database < RESP_DATABASES;
+    *has_more |= eviction->database < RESP_DATABASES;
     if (eviction->database == RESP_DATABASES && !eviction->rescan_ns) {
         now_ns = sdb__clock_now_ns();
         eviction->rescan_ns =
@@ -330,49 +291,45 @@ sdb_status sdb__eviction_update(struct resp_call *call, bool *has_more)
     (void)sdb__eviction_used_bytes(service, &bytes);
     service->is_full =
         config->policy == RESP_NO_EVICTION && (eviction->was_full || bytes > config->max_bytes);
-    if (!eviction->rounds) eviction->known_bytes = bytes;
-    if (is_catching_up(eviction) && bytes < eviction->known_bytes) service->is_full = false;
     return SDB_OK;
 }
 
 /* ---- evicting ----------------------------------------------------------------------------- */
 
-bool sdb__eviction_has_victims(const struct resp_service *service)
+bool sdb__eviction_has_victims(const struct resp_service *survey)
 {
-    return service->eviction && service->eviction->victims && !is_catching_up(service->eviction);
+    return survey->eviction && survey->eviction->victims;
 }
 
-sdb_status sdb__eviction_delete_victims(struct resp_call *call)
+sdb_status sdb__eviction_delete_victims(struct resp_call *call, const struct resp_service *survey)
 {
-    struct resp_eviction *eviction = call->service->eviction;
+    struct resp_eviction *eviction = survey->eviction;
 
     if (!eviction) return SDB_OK;
     eviction->deleted = 0;
-    if (is_catching_up(eviction)) return SDB_OK;
-    TRY(sdb__resp_refresh_config(call->service));
-    if (call->service->is_config_stale || is_outdated(call->service)) return SDB_OK;
+    if (call->service->has_set_config || is_outdated(eviction, call->service) ||
+        is_outdated(eviction, survey))
+        return SDB_OK;
     for (const struct sized_key *key = eviction->victims;
          key && eviction->deleted < 16 * KEYS_PER_STEP; key = key->next_victim) {
         const sdb_slice name = {key->name, key->size};
-        const uint64_t id = cache_id(key->database, name);
-        sdb_cached *rewritten = sdb_cache_pin(eviction->cache, (sdb_slice){&id, sizeof id});
+        const bool is_rewritten = use_sized_key(eviction, key->database, name);
         bool existed = false;
 
         sdb__resp_use_database(call, key->database);
-        if (rewritten) sdb_cache_unpin(eviction->cache, rewritten);
-        else TRY(sdb__resp_delete(call, name, &existed));
+        if (!is_rewritten) TRY(sdb__resp_delete(call, name, &existed));
         if (existed) TRY(sdb__resp_notify(call, 'e', "evicted", name));
         eviction->deleted++;
     }
     return SDB_OK;
 }
 
-void sdb__eviction_commit(struct resp_service *service)
+void sdb__eviction_commit(const struct resp_service *survey)
 {
-    struct resp_eviction *eviction = service->eviction;
+    struct resp_eviction *eviction = survey->eviction;
 
     for (; eviction && eviction->deleted; eviction->deleted--) {
         forget_victim(eviction);
-        metric_add(&service->evicted_count, 1);
+        metric_add(&survey->origin->evicted_count, 1);
     }
 }

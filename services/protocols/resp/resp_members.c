@@ -64,15 +64,11 @@ sdb_status sdb__member_get(struct resp_call *call, const struct resp_entry *entr
     return SDB_OK;
 }
 
-/*
- * Ids follow the clock, so that WATCH can tell a key from its namesake before a FLUSHDB. Long
- * writes have their own counter, so they do not conflict with each small one that creates a key.
- */
+/* Ids follow the clock, so that WATCH can tell a key from its namesake before a FLUSHDB. */
 sdb_status sdb__member_new_id(struct resp_call *call, struct resp_entry *entry)
 {
-    const bool is_long = call->service->origin != NULL;
-    const sdb_slice key = {(char[]){RESP_TAG_LAST_ID, 1}, is_long ? 2 : 1};
-    uint64_t id = sdb__clock_unix_ms() << 16 | (uint64_t)is_long << 62;
+    const sdb_slice key = {&(char){RESP_TAG_LAST_ID}, 1};
+    uint64_t id = sdb__clock_unix_ms() << 16;
     sdb_keyspace *keyspace;
     sdb_status status;
     sdb_slice last;

@@ -4,40 +4,26 @@
  *
  * A MULTI block is kept as the bytes of its requests, and EXEC runs them in one transaction.
  *
- * WATCH holds no snapshot open. A Redis write to a watched key marks its watchers directly. Changes
- * from other interfaces or nodes, and expiry, are found by EXEC: it compares each key with a digest
- * taken by WATCH, in a serializable transaction. Such a change is missed only if it restored the
- * same value.
+ * WATCH holds no snapshot open. The writer marks the watchers of the keys that a Redis write has
+ * changed, before it runs the next write. Changes from other interfaces or nodes, and expiry, are
+ * found by EXEC: it compares each key with a digest taken by WATCH, in a serializable transaction.
+ * Such a change is missed only if it restored the same value.
  */
 #include <assert.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
-#include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp_eviction.h"
-#include "services/protocols/resp/resp_slow_read.h"
+#include "services/protocols/resp/resp_read.h"
 #include "services/protocols/resp/resp_store.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 /* In connection->watches: digest u64, keyspace size u8, key size u32, the keyspace, the key. */
 enum { WATCH_HEAD = 13 };
-enum { WATCH_FILTER_SLOTS = 32768 };
 
 static uint64_t key_id(const struct resp_call *call, sdb_slice key)
 {
     return sdb__digest(key.data, key.size, sdb__digest(call->space, strlen(call->space), 0));
-}
-
-static void fail_watchers_of(const struct resp_service *service, sdb_slice id, bool is_certain)
-{
-    const struct topic *watchers = sdb__topics_find(&service->watched, id);
-
-    for (struct subscription *s = watchers ? watchers->first : NULL; s; s = s->next_in_topic) {
-        struct resp_connection *c = s->subscriber->context;
-
-        if (is_certain) c->watch_failed = true;
-        else c->watch_in_doubt = true;
-    }
 }
 
 void sdb__resp_touch(struct resp_call *call, sdb_slice key)
@@ -45,55 +31,37 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key)
     struct resp_service *service = call->service;
     uint64_t id;
 
+    if (!service->origin) return; /* an import has no clients */
     if (service->config.max_bytes) sdb__eviction_note_change(call, key);
-    if (service->tracking || service->origin) sdb__tracking_note_change(call, key);
-    if (!service->watched.count && !service->origin) return;
+    if (service->has_trackers) sdb__tracking_note_change(call, key);
     id = key_id(call, key);
-    if (!service->origin && !sdb__topics_find(&service->watched, (sdb_slice){&id, sizeof id}))
-        return;
-    if ((service->origin || service->defers_watchers) &&
-        sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id) == SDB_OK)
-        return;
-    if (service->origin) service->is_touched_incomplete = true;
-    else fail_watchers_of(service, (sdb_slice){&id, sizeof id}, true);
+    if (sdb__buffer_append(service->server->allocator, &service->touched, &id, sizeof id) != SDB_OK)
+        service->is_touched_incomplete = true;
 }
 
-void sdb__resp_fail_watchers(const struct resp_service *service)
+/* It takes the lock for each key, so that a large write does not hold up the loop. */
+sdb_status sdb__resp_fail_watchers(const struct resp_service *writer,
+                                   const struct resp_connection *own)
 {
-    for (size_t at = 0; at < service->touched.size; at += sizeof(uint64_t))
-        fail_watchers_of(service, (sdb_slice){service->touched.data + at, sizeof(uint64_t)}, true);
-}
+    struct resp_service *service = writer->origin;
+    bool has_watchers = true;
 
-void sdb__resp_settle_watchers(struct resp_service *service, bool may_have_committed)
-{
-    if (!service->committing) return;
-    service->committing = NULL;
-    for (struct resp_connection *c = service->connections; c; c = c->next) {
-        if (c->watch_in_doubt && may_have_committed) c->watch_failed = true;
-        c->watch_in_doubt = false;
-    }
-}
-
-/* Unless very many keys are watched, a filter spares most changes their hash lookup. */
-sdb_status sdb__resp_doubt_watchers(const struct resp_service *detached)
-{
-    const struct buffer *ids = &detached->touched;
-    const struct topics *watched = &detached->origin->watched;
-    const bool is_filtered = watched->count < WATCH_FILTER_SLOTS;
-    bool filter[WATCH_FILTER_SLOTS] = {false};
-
-    assert(ids->size % sizeof(uint64_t) == 0);
-    if (!watched->count) return SDB_OK;
-    if (detached->is_touched_incomplete)
+    if (writer->is_touched_incomplete)
         return FAIL(SDB_NOMEM, "out of memory for the list of changed keys");
-    for (const struct topic *topic = watched->first; is_filtered && topic; topic = topic->next)
-        filter[get_u64(topic->name.data) % WATCH_FILTER_SLOTS] = true;
-    for (size_t at = 0; at < ids->size; at += sizeof(uint64_t))
-        if (!is_filtered || filter[get_u64(ids->data + at) % WATCH_FILTER_SLOTS])
-            fail_watchers_of(detached->origin, (sdb_slice){ids->data + at, sizeof(uint64_t)},
-                             false);
-    assert(!detached->origin->committing);
-    detached->origin->committing = detached;
+    for (size_t at = 0; at < writer->touched.size && has_watchers; at += sizeof(uint64_t)) {
+        const sdb_slice id = {writer->touched.data + at, sizeof(uint64_t)};
+        const struct topic *topic;
+
+        pthread_mutex_lock(&service->watched_lock);
+        has_watchers = service->watched.count != 0;
+        topic = has_watchers ? sdb__topics_find(&service->watched, id) : NULL;
+        for (struct subscription *s = topic ? topic->first : NULL; s; s = s->next_in_topic) {
+            struct resp_connection *c = s->subscriber->context;
+
+            if (c != own) c->watch_failed = true;
+        }
+        pthread_mutex_unlock(&service->watched_lock);
+    }
     return SDB_OK;
 }
 
@@ -116,9 +84,13 @@ static sdb_status state_digest(struct resp_call *call, sdb_slice key, uint64_t *
 
 static void unwatch(struct resp_connection *c)
 {
-    sdb__topics_unsubscribe_all(&c->service->watched, &c->watched);
+    if (c->watched.count) {
+        pthread_mutex_lock(&c->service->watched_lock);
+        sdb__topics_unsubscribe_all(&c->service->watched, &c->watched);
+        pthread_mutex_unlock(&c->service->watched_lock);
+    }
     sdb__buffer_done(c->service->server->allocator, &c->watches);
-    c->watch_failed = c->watch_in_doubt = false;
+    c->watch_failed = false;
 }
 
 void sdb__resp_discard(struct resp_connection *connection)
@@ -126,16 +98,17 @@ void sdb__resp_discard(struct resp_connection *connection)
     unwatch(connection);
     sdb__buffer_done(connection->service->server->allocator, &connection->queued);
     connection->queued_count = 0;
-    connection->in_multi = connection->multi_failed = connection->queued_pubsub = false;
+    connection->in_multi = connection->multi_failed = false;
 }
 
-static void append_watch(struct buffer *watches, const char *space, sdb_slice key, uint64_t digest)
+/* Its digest is 0 until a reader has computed it. */
+static void append_watch(struct buffer *watches, const char *space, sdb_slice key)
 {
     const size_t space_size = strlen(space);
     uint8_t *to = watches->data + watches->size;
 
     assert(to && watches->size + WATCH_HEAD + space_size + key.size <= watches->capacity);
-    put_u64(to, digest);
+    put_u64(to, 0);
     to[8] = (uint8_t)space_size;
     put_u32(to + 9, (uint32_t)key.size);
     memcpy(mempcpy(to + WATCH_HEAD, space, space_size), key.data, key.size);
@@ -148,47 +121,59 @@ static sdb_status add_watch(struct resp_call *call, sdb_slice key)
     struct resp_service *service = call->service;
     size_t space_size = strlen(call->space);
     size_t size = c->watches.size + WATCH_HEAD + space_size + key.size;
-    uint64_t id = key_id(call, key), digest;
+    uint64_t id = key_id(call, key);
     sdb_slice name = {&id, sizeof id};
+    sdb_status status;
 
     if (sdb__topics_subscription(&service->watched, name, &c->watched)) return SDB_OK;
     if (c->watched.count == RESP_SUBSCRIPTIONS_MAX || size > service->max_request)
         return FAIL(SDB_LIMIT, "a connection can watch %d keys, of resp.max_request bytes in all",
                     RESP_SUBSCRIPTIONS_MAX);
-    TRY(state_digest(call, key, &digest));
     if (sdb__buffer_reserve(service->server->allocator, &c->watches, size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a watched key");
-    TRY(sdb__topics_subscribe(&service->watched, name, &c->watched));
-    append_watch(&c->watches, call->space, key, digest);
-    return SDB_OK;
+    pthread_mutex_lock(&service->watched_lock);
+    status = sdb__topics_subscribe(&service->watched, name, &c->watched);
+    pthread_mutex_unlock(&service->watched_lock);
+    if (status == SDB_OK) append_watch(&c->watches, call->space, key);
+    return status;
 }
 
-/* For the keys from args[first] on. */
-static void offer_watch_dry_run(const struct resp_call *call, size_t first)
+/* The keys of one WATCH are all in the selected keyspace. */
+static sdb_status compute_digests(struct resp_read *read, struct resp_call *call)
 {
-    const sdb_allocator *allocator = call->service->server->allocator;
-    struct buffer watches = {0};
+    for (size_t at = 0; at < read->watches.size;) {
+        uint8_t *watch = read->watches.data + at;
+        const sdb_slice key = {watch + WATCH_HEAD + watch[8], get_u32(watch + 9)};
+        uint64_t digest = 0;
 
-    for (size_t i = first; i < call->count && i < first + RESP_SUBSCRIPTIONS_MAX; i++) {
-        const size_t size = watches.size + WATCH_HEAD + strlen(call->space) + call->args[i].size;
-
-        if (sdb__buffer_reserve(allocator, &watches, size) != SDB_OK) break;
-        append_watch(&watches, call->space, call->args[i], 0);
-    }
-    sdb__resp_offer_dry_run(call->connection, (sdb_slice){watches.data, watches.size},
-                            (sdb_slice){NULL, 0});
-    sdb__buffer_done(allocator, &watches);
-}
-
-static sdb_status add_watches(struct resp_call *call)
-{
-    for (size_t i = 1; i < call->count; i++) {
-        const sdb_status status = add_watch(call, call->args[i]);
-
-        if (status != SDB_OK && sdb__dry_run_is_due()) offer_watch_dry_run(call, i);
-        TRY(status);
+        TRY(state_digest(call, key, &digest));
+        put_u64(watch, digest);
+        at += WATCH_HEAD + (size_t)watch[8] + key.size;
     }
     return sdb__reply_simple(call->reply, "OK");
+}
+
+static void store_digests(struct resp_read *read, sdb_status status)
+{
+    struct resp_connection *c = read->connection;
+    const size_t size = read->watches.size;
+
+    if (status != SDB_OK) c->watch_failed = true;
+    else if (c->watches.size) /* a connection that is closing has none */
+        memcpy(c->watches.data + c->watches.size - size, read->watches.data, size);
+    sdb__resp_finish_read(read, status);
+}
+
+static sdb_status start_watching(struct resp_call *call)
+{
+    static const struct resp_read_steps steps = {compute_digests, store_digests};
+    struct resp_connection *c = call->connection;
+    const size_t start = c->watches.size;
+
+    for (size_t i = 1; i < call->count; i++) TRY(add_watch(call, call->args[i]));
+    if (c->watches.size == start) return sdb__reply_simple(call->reply, "OK");
+    return sdb__resp_start_read(c, &steps, RESP_EMPTY,
+                                (sdb_slice){c->watches.data + start, c->watches.size - start});
 }
 
 static sdb_status run_watch(struct resp_call *call)
@@ -197,9 +182,9 @@ static sdb_status run_watch(struct resp_call *call)
 
     if (call->connection->in_multi)
         return sdb__reply_error(call->reply, "ERR WATCH inside MULTI is not allowed");
-    status = sdb__resp_read(call, add_watches);
+    status = start_watching(call);
     /* A key that could not be watched must not let EXEC succeed. */
-    if (status != SDB_OK && !sdb__reads_are_void()) call->connection->watch_failed = true;
+    if (status != SDB_OK) call->connection->watch_failed = true;
     return status;
 }
 
@@ -231,18 +216,37 @@ sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches)
         TRY(state_digest(call, (sdb_slice){watch + WATCH_HEAD + watch[8], get_u32(watch + 9)},
                          &digest));
         at += WATCH_HEAD + (size_t)watch[8] + get_u32(watch + 9);
-        if (digest != get_u64(watch) && !sdb__in_dry_run() &&
-            !MUTANT(resp_watch_ignores_other_writers))
-            status = SDB_END;
+        if (digest != get_u64(watch) && !MUTANT(resp_watch_ignores_other_writers)) status = SDB_END;
     }
     sdb__resp_use_space(call, selected);
     call->has_selected = false;
     return status;
 }
 
+static sdb_status run_read_block(struct resp_read *read, struct resp_call *call)
+{
+    return sdb__resp_run_block(call, resp_bytes_of(&read->watches), resp_bytes_of(&read->commands));
+}
+
+/* The reader compares only values, so it misses a watched key that was changed and restored. */
+static void after_read_block(struct resp_read *read, sdb_status status)
+{
+    struct resp_service *context = read->context;
+
+    if (read->connection->watch_failed) {
+        context->messages.size = 0;
+        read->selection.has_selected = false;
+        sdb__resp_truncate_reply(&context->reply, 0);
+        (void)sdb__reply_null_array(&context->reply);
+    }
+    sdb__resp_discard(read->connection);
+    sdb__resp_finish_read(read, status);
+}
+
 /* A block that has to wait is discarded when it has been answered. */
 static sdb_status run_exec(struct resp_call *call)
 {
+    static const struct resp_read_steps steps = {run_read_block, after_read_block};
     struct resp_connection *c = call->connection;
     sdb_status status;
 
@@ -251,10 +255,11 @@ static sdb_status run_exec(struct resp_call *call)
         status = sdb__reply_error(call->reply,
                                   "EXECABORT Transaction discarded because of previous errors.");
     else if (c->watch_failed) status = sdb__reply_null_array(call->reply);
-    else if (c->queued_writes)
-        status = sdb__resp_start_write(c, (sdb_slice){c->queued.data, c->queued.size}, true);
-    else status = sdb__resp_read_block_or_postpone(call);
-    if (!c->is_waiting && !sdb__reads_are_void()) sdb__resp_discard(c);
+    else if (c->queued_writes) status = sdb__resp_start_write(c, resp_bytes_of(&c->queued), true);
+    else
+        status = sdb__resp_start_read(c, &steps, resp_bytes_of(&c->queued),
+                                      resp_bytes_of(&c->watches));
+    if (!c->is_waiting) sdb__resp_discard(c);
     return status;
 }
 
@@ -274,7 +279,6 @@ sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_
         return status;
     }
     c->queued_count++;
-    if (call->command->flags & RESP_USES_PUBSUB) c->queued_pubsub = true;
     if (call->command->flags & (RESP_WRITE | RESP_SCRIPT)) c->queued_writes = true;
     return sdb__reply_simple(call->reply, "QUEUED");
 }

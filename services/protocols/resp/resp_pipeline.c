@@ -26,7 +26,7 @@ sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, si
 
     if (status == SDB_NOMEM) return status;
     if (status == SDB_OK && request->count)
-        command = sdb__resp_resolve(call->service, request->args, request->count);
+        command = sdb__resp_resolve(request->args, request->count);
     if (!command || command->flags & RESP_SESSION || !resp_arity_fits(command, request->count))
         return FAIL(SDB_INVALID, "a queued command is malformed, or unknown to the leader");
     call->args = request->args;
@@ -43,8 +43,6 @@ static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t
 {
     sdb_status status;
 
-    if (call->count > RESP_LOOP_ARGS && !call->service->origin)
-        return FAIL(RESP_TOO_LONG, "the command takes long");
     call->has_joined = false;
     status = call->command->run(call);
     if (status == SDB_OK) status = sdb__resp_join_appends(call, commands, at, count);
@@ -122,8 +120,7 @@ sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, si
         is_run = call->command->flags & RESP_JOINS && start >= singly_until;
         status = is_run ? run_on_held_key(call, &pipeline) : run_loaded(call, &pipeline, &joined);
         if (status == SDB_OK) continue;
-        if (status == SDB_CONFLICT || status == SDB_READONLY || status == RESP_TOO_LONG ||
-            !savepoint || joined)
+        if (status == SDB_CONFLICT || status == SDB_READONLY || !savepoint || joined)
             return status;
         call->service->messages.size = published;
         call->service->touched.size = touched;

@@ -8,7 +8,6 @@
  */
 #include "engine/base/bytes.h"
 #include "services/core/log.h"
-#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { BY_PATTERN = 1 };
@@ -24,6 +23,51 @@ static struct topics *topics_of(struct resp_call *call)
 static struct subscriber *subscriber_of(struct resp_call *call)
 {
     return call->command->variant ? &call->connection->patterns : &call->connection->channels;
+}
+
+/* Returns the service that has the subscriptions. */
+static struct resp_service *lock_topics(struct resp_service *service)
+{
+    struct resp_service *owner = service->origin ? service->origin : service;
+
+    pthread_mutex_lock(&owner->topics_lock);
+    return owner;
+}
+
+static void unlock_topics(struct resp_service *owner)
+{
+    pthread_mutex_unlock(&owner->topics_lock);
+}
+
+static void end_subscription(struct resp_call *call, struct subscription *subscription)
+{
+    struct resp_service *owner = lock_topics(call->service);
+
+    sdb__topics_unsubscribe(topics_of(call), subscription);
+    unlock_topics(owner);
+}
+
+void sdb__resp_unsubscribe_all(struct resp_connection *connection)
+{
+    struct resp_service *owner;
+
+    if (!resp_subscription_count(connection)) return;
+    owner = lock_topics(connection->service);
+    sdb__topics_unsubscribe_all(&owner->channels, &connection->channels);
+    sdb__topics_unsubscribe_all(&owner->patterns, &connection->patterns);
+    unlock_topics(owner);
+}
+
+static size_t count_subscribers(struct resp_service *service, sdb_slice channel, bool by_patterns)
+{
+    struct resp_service *owner = lock_topics(service);
+    const struct topic *topic = sdb__topics_find(&owner->channels, channel);
+    size_t count = topic ? topic->count : 0;
+
+    for (topic = by_patterns ? owner->patterns.first : NULL; topic; topic = topic->next)
+        if (sdb__resp_glob_matches(topic->name, channel)) count += topic->count;
+    unlock_topics(owner);
+    return count;
 }
 
 static sdb_status confirm(struct resp_call *call, const sdb_slice *name, size_t count)
@@ -54,10 +98,11 @@ static sdb_status run_subscribe(struct resp_call *call)
         return FAIL(SDB_LIMIT, "a connection can have %d subscriptions", RESP_SUBSCRIPTIONS_MAX);
     if (call->command->variant && topics->count + new_topics > RESP_PATTERNS_MAX)
         return FAIL(SDB_LIMIT, "the server can have %d patterns", RESP_PATTERNS_MAX);
-    sdb__resp_drop_snapshot(call->service);
     for (size_t i = 1; i < call->count; i++) {
+        struct resp_service *owner = lock_topics(call->service);
         sdb_status status = sdb__topics_subscribe(topics, call->args[i], subscriber_of(call));
 
+        unlock_topics(owner);
         if (status == SDB_OK) status = confirm(call, &call->args[i], resp_subscription_count(c));
         /* The client could not tell which of its subscriptions were made. */
         if (status != SDB_OK) c->is_quitting = true;
@@ -74,15 +119,14 @@ static sdb_status run_unsubscribe(struct resp_call *call)
 
     if (call->count == 1 && !subscriber->count)
         return confirm(call, NULL, resp_subscription_count(c));
-    sdb__resp_drop_snapshot(call->service);
     while (call->count == 1 && subscriber->first) {
         (void)confirm(call, &subscriber->first->topic->name, resp_subscription_count(c) - 1);
-        sdb__topics_unsubscribe(topics, subscriber->first);
+        end_subscription(call, subscriber->first);
     }
     for (size_t i = 1; i < call->count; i++) {
         struct subscription *found = sdb__topics_subscription(topics, call->args[i], subscriber);
 
-        if (found) sdb__topics_unsubscribe(topics, found);
+        if (found) end_subscription(call, found);
         (void)confirm(call, &call->args[i], resp_subscription_count(c));
     }
     return call->reply->status;
@@ -94,9 +138,6 @@ sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix,
     uint8_t head[MESSAGE_HEAD];
     const sdb_slice parts[] = {{head, sizeof head}, prefix, name, payload};
 
-    if (!service->origin && !service->server->fanout && !service->channels.count &&
-        !service->patterns.count)
-        return SDB_OK;
     if (service->messages.size + name.size + payload.size > MESSAGES_MAX)
         return FAIL(SDB_LIMIT, "the messages of one transaction exceed 1 GiB");
     put_u32(head, (uint32_t)(prefix.size + name.size));
@@ -108,40 +149,19 @@ sdb_status sdb__resp_add_message(struct resp_service *service, sdb_slice prefix,
     return SDB_OK;
 }
 
-sdb_status sdb__resp_admit_messages(const struct resp_service *detached)
-{
-    struct fanout *fanout = detached->server->fanout;
-
-    if (!fanout || !detached->unadmitted_bytes) return SDB_OK;
-    return sdb__fanout_admit(fanout, detached->unadmitted_bytes);
-}
-
-/* Counts the work of matching `name` with each topic of a list. */
-static sdb_status check_match_work(const struct resp_call *call, const struct topic *list,
-                                   sdb_slice name)
-{
-    uint64_t bytes = 0;
-
-    for (; list; list = list->next) bytes += list->name.size;
-    return sdb__string_check_work(call, bytes * name.size / RESP_GLOB_BLOCK);
-}
-
 static sdb_status run_publish(struct resp_call *call)
 {
     struct resp_service *service = call->service;
     sdb_slice channel = call->args[1], payload = call->args[2];
     const size_t size = service->messages.size + channel.size + payload.size;
-    size_t count;
+    struct fanout *fanout = service->server->fanout;
 
     TRY(check_name(channel));
-    TRY(check_match_work(call, sdb__resp_first_pattern(service), channel));
-    if (service->origin) service->unadmitted_bytes = size;
-    else if (service->server->fanout) TRY(sdb__fanout_admit(service->server->fanout, size));
-    TRY(sdb__resp_count_subscribers(service, channel, &count));
-    for (const struct topic *t = sdb__resp_first_pattern(service); t; t = t->next)
-        if (sdb__resp_glob_matches(t->name, channel)) count += t->count;
+    if (fanout)
+        TRY(service->origin ? sdb__fanout_check_room(fanout, size, service->is_fanout_full)
+                            : sdb__fanout_admit(fanout, size));
     TRY(sdb__resp_add_message(service, (sdb_slice){"", 0}, channel, payload));
-    return sdb__reply_integer(call->reply, (int64_t)count);
+    return sdb__reply_integer(call->reply, (int64_t)count_subscribers(service, channel, true));
 }
 
 /* Encodes a message once for all subscribers that speak one protocol. Returns NULL on failure. */
@@ -222,16 +242,36 @@ void sdb__resp_deliver(struct resp_service *service, sdb_slice messages)
     }
 }
 
+/* Adds each name after its size, a size_t. They are matched later, without the lock. */
+static sdb_status copy_channel_names(struct resp_service *service, struct buffer *to)
+{
+    const sdb_allocator *allocator = service->server->allocator;
+    struct resp_service *owner = lock_topics(service);
+    const struct topic *t = owner->channels.first;
+
+    while (t && sdb__buffer_append(allocator, to, &t->name.size, sizeof t->name.size) == SDB_OK &&
+           sdb__buffer_append(allocator, to, t->name.data, t->name.size) == SDB_OK)
+        t = t->next;
+    unlock_topics(owner);
+    return t ? FAIL(SDB_NOMEM, "out of memory for the names of the channels") : SDB_OK;
+}
+
 static sdb_status list_channels(struct resp_call *call, sdb_slice pattern)
 {
     struct resp_reply *reply = call->reply;
+    struct buffer *names = &call->service->value;
     size_t start = reply->bytes.size, count = 0;
 
     TRY(check_name(pattern));
-    TRY(check_match_work(call, sdb__resp_first_channel(call->service), pattern));
-    for (const struct topic *t = sdb__resp_first_channel(call->service); t; t = t->next) {
-        if (!sdb__resp_glob_matches(pattern, t->name)) continue;
-        TRY(sdb__reply_bulk(reply, t->name));
+    names->size = 0;
+    TRY(copy_channel_names(call->service, names));
+    for (size_t at = 0; at < names->size;) {
+        sdb_slice name = {names->data + at + sizeof(size_t), 0};
+
+        memcpy(&name.size, names->data + at, sizeof name.size);
+        at += sizeof name.size + name.size;
+        if (!sdb__resp_glob_matches(pattern, name)) continue;
+        TRY(sdb__reply_bulk(reply, name));
         count++;
     }
     return sdb__reply_end(reply, RESP_ARRAY, count, start);
@@ -246,9 +286,8 @@ static sdb_status run_pubsub(struct resp_call *call)
     if (!sdb__resp_is_word(call->args[1], "numsub")) return sdb__resp_unknown_subcommand(call);
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2 * (call->count - 2)));
     for (size_t i = 2; i < call->count; i++) {
-        size_t count;
+        const size_t count = count_subscribers(call->service, call->args[i], false);
 
-        TRY(sdb__resp_count_subscribers(call->service, call->args[i], &count));
         TRY(sdb__reply_bulk(call->reply, call->args[i]));
         TRY(sdb__reply_integer(call->reply, (int64_t)count));
     }
@@ -259,8 +298,8 @@ enum { SUBSCRIPTION = RESP_SESSION | RESP_SUBSCRIBED };
 
 const struct resp_command sdb__resp_pubsub_commands[] = {
     {"psubscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
-    {"publish", run_publish, 3, RESP_PUBLISH | RESP_USES_PUBSUB, 0, 0, 0, 0},
-    {"pubsub", run_pubsub, -2, RESP_INSPECTS | RESP_USES_PUBSUB, 0, 0, 0, 0},
+    {"publish", run_publish, 3, RESP_PUBLISH, 0, 0, 0, 0},
+    {"pubsub", run_pubsub, -2, RESP_INSPECTS, 0, 0, 0, 0},
     {"punsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, BY_PATTERN},
     {"subscribe", run_subscribe, -2, SUBSCRIPTION, 0, 0, 0, 0},
     {"unsubscribe", run_unsubscribe, -1, SUBSCRIPTION, 0, 0, 0, 0},

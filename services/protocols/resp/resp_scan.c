@@ -8,10 +8,9 @@
  * call. When all slots are taken, the CLOCK policy evicts a scan that has not advanced lately, and
  * its cursor becomes an error. Cursors are below 2^53, for JavaScript clients.
  *
- * The loop and the workers share the slots under a lock, so a scan works on a copy of its position.
+ * All contexts share the slots under a lock, so a scan works on a copy of its position.
  */
 #include "engine/base/clock.h"
-#include "engine/pager/held_reads.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum {
@@ -163,7 +162,6 @@ static sdb_status save_position(struct resp_call *call, const struct scan *scan,
 
     *out_cursor = 0;
     if (walked != SDB_END) TRY(walked);
-    if (sdb__in_dry_run()) return SDB_OK;
     owner = lock_scans(call->service);
     if (walked == SDB_END) status = fill_slot(owner, call, scan, out_cursor);
     if (scan->draws_one && owner->scans) owner->scans->random_cursor = *out_cursor;
@@ -186,8 +184,7 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
     struct scan *scan = context;
     char score[RESP_DOUBLE_MAX];
     struct resp_entry entry;
-    uint64_t expiry_ms = 0, steps;
-    bool matches;
+    uint64_t expiry_ms = 0;
 
     if (!scan->budget) {
         call->service->value.size = 0;
@@ -197,10 +194,7 @@ static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value,
         return SDB_END;
     }
     scan->budget--;
-    matches = sdb__resp_glob_try(scan->pattern, name, resp_work_left(call), &steps);
-    if (steps) TRY(sdb__string_check_work(call, steps));
-    if (!matches) return SDB_OK;
-    if (scan->type == RESP_STRING) TRY(sdb__resp_note_listed(call, name));
+    if (!sdb__resp_glob_matches(scan->pattern, name)) return SDB_OK;
     if (scan->type > RESP_STRING || scan->counts_expiring) {
         TRY(sdb__resp_find(call, name, &entry));
         if (entry.type == RESP_NONE || walk_type_of(&entry) != scan->type ||
@@ -342,15 +336,14 @@ static sdb_status run_keys(struct resp_call *call)
 
 static sdb_status run_dbsize(struct resp_call *call)
 {
-    const bool visits_strings = call->service->valid_until_ms != 0; /* for their expiries */
     struct scan scan = scan_of((sdb_slice){"*", 1}, UINT64_MAX);
     sdb_keyspace *strings;
     uint64_t count = 0;
 
     TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
-    if (strings && !visits_strings) TRY(sdb_count(call->txn, strings, NULL, &count));
+    if (strings) TRY(sdb_count(call->txn, strings, NULL, &count));
     scan.only_counts = true;
-    scan.start = &(struct position){.type = visits_strings ? RESP_STRING : RESP_HASH};
+    scan.start = &(struct position){.type = RESP_HASH};
     TRY(walk_keys(call, &scan));
     return sdb__reply_integer(call->reply, (int64_t)(count + scan.count));
 }

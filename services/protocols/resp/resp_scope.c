@@ -100,7 +100,8 @@ sdb_status sdb__resp_check_scope(struct resp_call *call)
     /* The commands of a block are checked as they are queued, against the present keyspace. */
     if (strcmp(name, "select") == 0)
         return c->in_multi ? FAIL(SDB_DENIED, "a scoped token cannot SELECT inside MULTI") : SDB_OK;
-    TRY(sdb__auth_scope(call->service->server, c->credential, &scope));
+    TRY((call->service->origin ? sdb__auth_scope : sdb__auth_cached_scope)(call->service->server,
+                                                                           c->credential, &scope));
     if (sdb__words_contain("dbsize flushdb randomkey", name))
         return check_scoped_key(call, &scope, (sdb_slice){"", 0});
     if (strcmp(name, "keys") == 0)

@@ -2,17 +2,16 @@
 /*
  * resp_service.c: the listener and the connections of the Redis service.
  *
- * A connection stops reading while its output is full, and while it waits for a write, a read
- * barrier or data to pop. In a cluster the service runs even without a listener, for the writes
- * of other nodes.
+ * A connection stops reading while its output is full, and while it waits for a write, a read, a
+ * barrier, a token or data to pop. In a cluster the service runs even without a listener, for the
+ * writes of other nodes.
  */
 #include "services/core/leadership.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/protocols/resp/resp_eviction.h"
+#include "services/protocols/resp/resp_read.h"
 #include "services/protocols/resp/resp_tracking.h"
-
-enum { SCRATCH_KEPT_BYTES = 1024 * 1024 };
 
 static const struct setting settings[] = {
     {"resp.listen", SETTING_TEXT, "", "The HOST:PORT of the Redis protocol; empty means off.", 0, 0,
@@ -38,6 +37,7 @@ static const struct setting settings[] = {
 static void free_connection(struct resp_connection *c)
 {
     sdb__resp_drop_write(c);
+    sdb__resp_drop_read(c);
     sdb__mem_free(c->service->server->allocator, c);
 }
 
@@ -70,6 +70,7 @@ static void on_drained(void *context)
 
     if (c->is_waiting || c->is_quitting) return;
     if (c->write) sdb__resp_continue_write(c);
+    else if (c->read) sdb__resp_continue_read(c);
     else sdb__stream_resume(c->stream);
 }
 
@@ -86,10 +87,18 @@ static void update_timer(struct resp_connection *c, bool has_advanced, bool is_i
     }
 }
 
+void sdb__resp_send_reply(struct resp_connection *connection, const struct resp_reply *reply)
+{
+    /* Without a reply, the client would take the next one for it. */
+    if (reply->status != SDB_OK) connection->is_quitting = true;
+    else if (connection->stream && reply->bytes.size)
+        sdb__stream_write(connection->stream, reply->bytes.data, reply->bytes.size);
+}
+
 void sdb__resp_wake(struct resp_connection *connection)
 {
     connection->is_waiting = false;
-    sdb__resp_trim_scratch(connection->service, SCRATCH_KEPT_BYTES);
+    sdb__resp_trim_scratch(connection->service, RESP_SCRATCH_KEPT_BYTES);
     if (!connection->stream) {
         free_connection(connection);
     } else if (sdb__stream_is_open(connection->stream)) {
@@ -112,7 +121,7 @@ static size_t on_data(void *context, uint8_t *data, size_t size)
         is_incomplete = !used;
         at += used;
     }
-    sdb__resp_trim_scratch(c->service, SCRATCH_KEPT_BYTES);
+    sdb__resp_trim_scratch(c->service, RESP_SCRATCH_KEPT_BYTES);
     if (!sdb__stream_is_open(c->stream)) return size;
     update_timer(c, at > 0, is_incomplete && !c->is_waiting);
     update_stream(c);
@@ -219,7 +228,11 @@ static void free_service(void *state)
     sdb__topics_done(&service->channels);
     sdb__topics_done(&service->patterns);
     sdb__topics_done(&service->watched);
-    sdb__eviction_stop(service);
+    if (service->upkeep.context) sdb__eviction_stop(service->upkeep.context);
+    sdb__resp_free_context(service->upkeep.context);
+    sdb__resp_free_context(service->poll.context);
+    sdb__resp_free_context(service->writer);
+    sdb__resp_free_idle_reads(service);
     sdb__resp_trim_scratch(service, 0);
     sdb__mem_free(service->server->allocator, service);
 }
@@ -249,6 +262,17 @@ static sdb_status open_listener(struct resp_service *service)
     return sdb__listener_open(server->loop, &options, &service->listener);
 }
 
+static sdb_status create_contexts(struct resp_service *service)
+{
+    service->topics_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    service->watched_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    service->writer = sdb__resp_new_context(service);
+    service->upkeep.context = sdb__resp_new_context(service);
+    service->poll.context = sdb__resp_new_context(service);
+    if (service->writer && service->upkeep.context && service->poll.context) return SDB_OK;
+    return FAIL(SDB_NOMEM, "out of memory for the Redis service");
+}
+
 static sdb_status start(sdb_server *server, void **out_state)
 {
     struct resp_service *service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
@@ -266,7 +290,8 @@ static sdb_status start(sdb_server *server, void **out_state)
     service->chunks_strings = sdb__setting_number(server, "resp.chunk_strings");
     service->reply.max_size = sdb__setting_number(server, "resp.max_reply");
     sdb__resp_init_scratch(service);
-    status = open_listener(service);
+    status = create_contexts(service);
+    if (status == SDB_OK) status = open_listener(service);
     if (status != SDB_OK) {
         free_service(service);
         return status;
@@ -319,7 +344,7 @@ static void stop(void *state)
         sdb__stream_abort(c->stream);
         sdb__resp_unblock(c);
     }
-    sdb__resp_stop_upkeep(service);
+    sdb__timer_stop(service->server->loop, &service->upkeep.timer);
     sdb__wakeup_stop(&service->wakeup);
     sdb__timer_stop(service->server->loop, &service->block_timer);
 }

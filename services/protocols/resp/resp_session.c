@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
-#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 void sdb__resp_clear_session(struct resp_connection *connection)
@@ -12,9 +11,7 @@ void sdb__resp_clear_session(struct resp_connection *connection)
 
     sdb__resp_discard(connection);
     sdb__tracking_end(connection);
-    if (resp_subscription_count(connection)) sdb__resp_drop_snapshot(service);
-    sdb__topics_unsubscribe_all(&service->channels, &connection->channels);
-    sdb__topics_unsubscribe_all(&service->patterns, &connection->patterns);
+    sdb__resp_unsubscribe_all(connection);
     sdb__mem_free(service->server->allocator, connection->name);
     sdb__mem_free(service->server->allocator, connection->space);
     connection->name = connection->space = NULL;
@@ -160,32 +157,6 @@ static sdb_status run_read_mode(struct resp_call *call)
     return sdb__reply_simple(call->reply, "OK");
 }
 
-/* SDB_END: the token was refused, and the reply says so. */
-static sdb_status authenticate(struct resp_call *call, sdb_slice token)
-{
-    struct resp_connection *c = call->connection;
-    struct credential credential;
-    sdb_status status = sdb__auth_check(call->service->server, token,
-                                        sdb__stream_peer(c->stream), &credential, NULL /* TEMPORARY */);
-
-    if (status == SDB_OK) c->credential = credential;
-    if (status != SDB_DENIED) return status;
-    TRY(sdb__reply_error(call->reply,
-                         "WRONGPASS invalid username-password pair or user is disabled."));
-    return SDB_END;
-}
-
-/* The password is a token. A user name is ignored. */
-static sdb_status run_auth(struct resp_call *call)
-{
-    sdb_status status;
-
-    if (call->count > 3) return sdb__reply_error(call->reply, RESP_SYNTAX_ERROR);
-    status = authenticate(call, call->args[call->count - 1]);
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    return sdb__reply_simple(call->reply, "OK");
-}
-
 /* SDB_END: the name was refused, and the reply says so. */
 static sdb_status set_name(struct resp_call *call, sdb_slice name)
 {
@@ -227,12 +198,92 @@ static sdb_status reply_hello(struct resp_call *call)
     return sdb__reply_begin(reply, RESP_ARRAY, 0);
 }
 
-static sdb_status run_hello(struct resp_call *call)
+/* An AUTH or HELLO, which may have to wait until its token has been checked. */
+struct resp_login {
+    struct durable_wait wait;
+    struct resp_connection *connection;
+    int64_t version; /* 0 for AUTH */
+    bool has_name;
+    size_t name_size;
+    char name[RESP_NAME_MAX + 1]; /* a longer one is cut, and still refused */
+};
+
+/* `status` is that of the token's check. */
+static sdb_status reply_login(struct resp_call *call, const struct resp_login *login,
+                              sdb_status status)
 {
     struct resp_connection *c = call->connection;
-    const sdb_slice *token = NULL, *name = NULL;
-    int64_t version = c->is_resp3 ? 3 : 2;
+
+    if (status == SDB_DENIED)
+        return sdb__reply_error(call->reply,
+                                "WRONGPASS invalid username-password pair or user is disabled.");
+    TRY(status);
+    if (!login->version) return sdb__reply_simple(call->reply, "OK");
+    if (c->credential.role == SDB_ROLE_NONE)
+        return sdb__reply_error(call->reply, "NOAUTH HELLO must be called with the client already "
+                                "authenticated, or with AUTH <user> <token>");
+    if (login->has_name) status = set_name(call, (sdb_slice){login->name, login->name_size});
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    call->reply->is_resp3 = c->is_resp3 = login->version == 3;
+    return reply_hello(call);
+}
+
+static void after_token_check(void *context, sdb_status status)
+{
+    struct resp_login *login = context;
+    struct resp_connection *c = login->connection;
+    struct resp_service *service = c->service;
+    struct resp_call call = {.service = service, .connection = c, .reply = &service->reply};
+
+    if (c->stream) {
+        if (status == SDB_OK) sdb__timer_stop(service->server->loop, &c->timer);
+        sdb__resp_truncate_reply(call.reply, 0);
+        call.reply->is_resp3 = c->is_resp3;
+        status = reply_login(&call, login, status);
+        if (status != SDB_OK) (void)sdb__resp_reply_failure(service, status);
+        sdb__resp_send_reply(c, call.reply);
+    }
+    sdb__mem_free(service->server->allocator, login);
+    sdb__resp_wake(c);
+}
+
+/* `token` and `name` may be NULL. */
+static sdb_status log_in(struct resp_call *call, int64_t version, const sdb_slice *token,
+                         const sdb_slice *name)
+{
+    sdb_server *server = call->service->server;
+    struct resp_connection *c = call->connection;
+    struct resp_login *login = sdb__mem_alloc(server->allocator, sizeof *login);
     sdb_status status = SDB_OK;
+
+    if (!login) return FAIL(SDB_NOMEM, "out of memory for a command");
+    *login = (struct resp_login){.wait = {.done = after_token_check, .context = login},
+                                 .connection = c, .version = version, .has_name = name != NULL};
+    if (name && name->size) {
+        login->name_size = name->size < sizeof login->name ? name->size : sizeof login->name;
+        memcpy(login->name, name->data, login->name_size);
+    }
+    if (token)
+        status = sdb__auth_check(server, *token, sdb__stream_peer(c->stream), &c->credential,
+                                 &login->wait);
+    c->is_waiting = status == AUTH_PENDING;
+    if (c->is_waiting) return SDB_OK;
+    status = reply_login(call, login, status);
+    sdb__mem_free(server->allocator, login);
+    return status;
+}
+
+/* The password is a token. A user name is ignored. */
+static sdb_status run_auth(struct resp_call *call)
+{
+    if (call->count > 3) return sdb__reply_error(call->reply, RESP_SYNTAX_ERROR);
+    return log_in(call, 0, &call->args[call->count - 1], NULL);
+}
+
+static sdb_status run_hello(struct resp_call *call)
+{
+    const sdb_slice *token = NULL, *name = NULL;
+    int64_t version = call->connection->is_resp3 ? 3 : 2;
 
     if (call->count > 1 && !sdb__resp_parse_integer(call->args[1], &version))
         return sdb__reply_error(call->reply,
@@ -246,14 +297,7 @@ static sdb_status run_hello(struct resp_call *call)
             name = &call->args[++i];
         else return sdb__reply_error(call->reply, "ERR Syntax error in HELLO option");
     }
-    if (token) status = authenticate(call, *token);
-    if (status == SDB_OK && c->credential.role == SDB_ROLE_NONE)
-        return sdb__reply_error(call->reply, "NOAUTH HELLO must be called with the client already "
-                                "authenticated, or with AUTH <user> <token>");
-    if (status == SDB_OK && name) status = set_name(call, *name);
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    call->reply->is_resp3 = c->is_resp3 = version == 3;
-    return reply_hello(call);
+    return log_in(call, version, token, name);
 }
 
 static bool is_subcommand(const struct resp_call *call, const char *name, size_t count)

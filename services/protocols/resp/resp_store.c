@@ -6,26 +6,12 @@
 
 #include "engine/base/clock.h"
 #include "index/kv/core/above.h"
-#include "index/kv/extras/txn_inspect.h"
 #include "index/kv/read/keyspace_lookup.h"
-#include "index/kv/share/guest_loop.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_rank_cache.h"
 #include "services/protocols/resp/resp_stream.h"
 
-enum { RANGE_DELETE_FIELDS = 256, GUEST_LISTED_STRINGS = 4096 };
-
-/* Off the loop, a thread may wait for the commit that creates it. */
-sdb_status sdb__resp_create_keyspace(struct resp_call *call, const char *name)
-{
-    sdb_server *server = call->service->server;
-    sdb_keyspace *keyspace;
-
-    TRY(call->service->origin || !server->loop ? sdb_keyspace_open(server->db, name, 0, &keyspace)
-                                               : sdb__write_keyspace(server, name, &keyspace));
-    if (call->service->origin) call->service->has_created_keyspace = true;
-    return FAIL(SDB_CONFLICT, "the keyspace was created during the transaction");
-}
+enum { RANGE_DELETE_FIELDS = 256 };
 
 static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, bool creates)
 {
@@ -40,7 +26,7 @@ static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, boo
     }
     call->keyspaces[part] = NULL;
     TRY(sdb__keyspace_check_local(server, call->space));
-    if (creates) return sdb__resp_create_keyspace(call, name);
+    if (creates) return sdb__write_keyspace(server, name, &call->keyspaces[part]);
     if (part == RESP_PRIVATE) return sdb__keyspace_lookup(server->db, name, &call->keyspaces[part]);
     return sdb_keyspace_open(server->db, name, SDB_KEYSPACE_MUST_EXIST, &call->keyspaces[part]);
 }
@@ -64,7 +50,11 @@ sdb_status sdb__resp_open_to_write(struct resp_call *call, enum resp_part part,
                                    sdb_keyspace **out_keyspace)
 {
     TRY(sdb__resp_open(call, part, out_keyspace));
-    return *out_keyspace ? SDB_OK : open_keyspace(call, part, true);
+    if (*out_keyspace) return SDB_OK;
+    assert(call->txn);
+    TRY(open_keyspace(call, part, true));
+    *out_keyspace = call->keyspaces[part];
+    return SDB_OK;
 }
 
 sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspace **out_keyspace)
@@ -76,7 +66,7 @@ sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspa
         return call->txn ? SDB_OK : sdb_txn_begin(server->db, call->txn_flags, &call->txn);
     *out_keyspace = NULL;
     if (status != SDB_NOTFOUND) return status;
-    return writes ? sdb__resp_create_keyspace(call, RESP_SHARED_KEYSPACE) : SDB_OK;
+    return writes ? sdb__write_keyspace(server, RESP_SHARED_KEYSPACE, out_keyspace) : SDB_OK;
 }
 
 sdb_status sdb__resp_private_key(struct resp_call *call, enum resp_tag tag, sdb_slice key,
@@ -111,47 +101,6 @@ sdb_status sdb__resp_keep(struct resp_call *call, struct buffer *scratch, sdb_sl
 
 /* ---- finding keys ------------------------------------------------------------------------- */
 
-static sdb_status look_up_validity(struct resp_call *call, enum resp_part part, sdb_slice key)
-{
-    uint64_t expiry_ms;
-
-    if (!call->service->valid_until_ms) return SDB_OK;
-    TRY(sdb__txn_snapshot_expiry(call->txn, call->keyspaces[part], key, &expiry_ms));
-    resp_limit_validity(call->service, expiry_ms);
-    return SDB_OK;
-}
-
-/* After a point read, whose reply has told a guest the expiry. */
-static sdb_status note_found(struct resp_call *call, enum resp_part part, sdb_slice key)
-{
-    if (!call->service->valid_until_ms || sdb__guest_tracks_expiries(call->txn)) return SDB_OK;
-    return look_up_validity(call, part, key);
-}
-
-/* Each costs a guest a request, so after many it assumes that one has expired. */
-sdb_status sdb__resp_note_listed(struct resp_call *call, sdb_slice key)
-{
-    struct resp_service *service = call->service;
-
-    if (!service->valid_until_ms) return SDB_OK;
-    if (!sdb__guest_tracks_expiries(call->txn) || ++service->listed_strings <= GUEST_LISTED_STRINGS)
-        return look_up_validity(call, RESP_STRINGS, key);
-    resp_limit_validity(service, service->snapshot_ms);
-    return SDB_OK;
-}
-
-/* True in an exclusive run that has found an earlier expiry than any that it has extended. */
-static bool may_revive_keys(const struct resp_service *service)
-{
-    return service->first_extended_ms > service->valid_until_ms;
-}
-
-static void note_new_expiry(struct resp_service *service, uint64_t old_ms, uint64_t new_ms)
-{
-    if (old_ms && old_ms < service->first_extended_ms && (!new_ms || new_ms > old_ms))
-        service->first_extended_ms = old_ms;
-}
-
 /* Reads an entry of the private keyspace. One whose key would be too long is not found. */
 static sdb_status get_private(struct resp_call *call, enum resp_tag tag, sdb_slice key,
                               sdb_slice *out_value)
@@ -161,8 +110,7 @@ static sdb_status get_private(struct resp_call *call, enum resp_tag tag, sdb_sli
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
     TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
-    TRY(sdb_get(call->txn, keyspace, key, out_value));
-    return note_found(call, RESP_PRIVATE, key);
+    return sdb_get(call->txn, keyspace, key, out_value);
 }
 
 static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_slice key)
@@ -172,8 +120,7 @@ static sdb_status delete_private(struct resp_call *call, enum resp_tag tag, sdb_
     TRY(sdb__resp_open(call, RESP_PRIVATE, &keyspace));
     if (!keyspace || key.size >= SDB_KEY_MAX) return SDB_NOTFOUND;
     TRY(sdb__resp_private_key(call, tag, key, RESP_EMPTY, &key));
-    TRY(sdb_del(call->txn, keyspace, key));
-    return note_found(call, RESP_PRIVATE, key);
+    return sdb_del(call->txn, keyspace, key);
 }
 
 sdb_status sdb__resp_find_header(struct resp_call *call, sdb_slice key,
@@ -217,8 +164,7 @@ static sdb_status look_up_key(struct resp_call *call, sdb_slice key, bool reads_
                      : sdb__get_part(call->txn, strings, key, 0, 0, &entry->value, &large);
     if (status == SDB_OK) {
         entry->count = large.size ? large.size : entry->value.size;
-        return large.size ? look_up_validity(call, RESP_STRINGS, key)
-                          : note_found(call, RESP_STRINGS, key);
+        return SDB_OK;
     }
     if (status != SDB_NOTFOUND) return status;
     TRY(sdb__resp_find_header(call, key, entry));
@@ -378,12 +324,6 @@ sdb_status sdb__resp_put_string(struct resp_call *call, sdb_slice key, sdb_slice
 
     TRY(resp_check_room(call));
     TRY(sdb__resp_open_to_write(call, RESP_STRINGS, &strings));
-    if (may_revive_keys(call->service)) {
-        uint64_t old_ms;
-
-        TRY(sdb__txn_snapshot_expiry(call->txn, strings, key, &old_ms));
-        note_new_expiry(call->service, old_ms, expiry_ms);
-    }
     TRY(expiry_ms == RESP_DEFAULT_EXPIRY
             ? sdb_put(call->txn, strings, key, value)
             : sdb_put_expiring(call->txn, strings, key, value, expiry_ms));
@@ -403,7 +343,6 @@ sdb_status sdb__resp_delete(struct resp_call *call, sdb_slice key, bool *out_exi
     TRY(sdb__xstream_delete(call, key, out_existed));
     if (strings) statuses[0] = sdb_del(call->txn, strings, key);
     if (statuses[0] < 0) return statuses[0];
-    if (statuses[0] == SDB_OK) TRY(note_found(call, RESP_STRINGS, key));
     statuses[1] = delete_private(call, RESP_TAG_LIMITER, key);
     if (statuses[1] < 0) return statuses[1];
     *out_existed |= statuses[0] == SDB_OK || statuses[1] == SDB_OK;
@@ -471,12 +410,6 @@ sdb_status sdb__resp_set_expiry(struct resp_call *call, struct resp_entry *entry
     sdb_keyspace *strings;
     bool was_hidden;
 
-    if (may_revive_keys(call->service)) {
-        uint64_t old_ms;
-
-        TRY(sdb__resp_get_expiry(call, entry, &old_ms));
-        note_new_expiry(call->service, old_ms, expiry_ms);
-    }
     if (resp_is_plain_string(entry)) TRY(sdb__string_prefer_chunks(call, entry));
     if (!resp_is_plain_string(entry)) return relabel_any(call, entry, entry->key, expiry_ms);
     TRY(sdb__resp_open_to_write(call, RESP_STRINGS, &strings));

@@ -32,11 +32,9 @@ static inline bool resp_is_plain_string(const struct resp_entry *entry)
 
 /* ---- resp_store.c ------------------------------------------------------------------------- */
 
-/* Creates a keyspace, or has it created, and returns SDB_CONFLICT to start over. */
-sdb_status sdb__resp_create_keyspace(struct resp_call *call, const char *name);
 /* Sets *out_keyspace to NULL if the keyspace does not exist. Begins call->txn if it does. */
 sdb_status sdb__resp_open(struct resp_call *call, enum resp_part part, sdb_keyspace **out_keyspace);
-/* For a change. It creates a missing keyspace and returns SDB_CONFLICT, to start over. */
+/* For a change. It creates a missing keyspace, in a commit of its own. */
 sdb_status sdb__resp_open_to_write(struct resp_call *call, enum resp_part part,
                                    sdb_keyspace **out_keyspace);
 /* Either of those for the keyspace of the scripts and the configuration. */
@@ -46,8 +44,6 @@ sdb_status sdb__resp_open_shared(struct resp_call *call, bool writes, sdb_keyspa
 sdb_status sdb__resp_private_key(struct resp_call *call, enum resp_tag tag, sdb_slice key,
                                  sdb_slice field, sdb_slice *out_key);
 
-/* In a long write, calls resp_limit_validity for a string that a scan has found. */
-sdb_status sdb__resp_note_listed(struct resp_call *call, sdb_slice key);
 sdb_status sdb__resp_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry);
 /* The same, but leaves the value of a long plain string unread and empty. */
 sdb_status sdb__resp_find(struct resp_call *call, sdb_slice key, struct resp_entry *out_entry);
@@ -166,8 +162,6 @@ sdb_status sdb__hash_give_id(struct resp_call *call, struct resp_entry *hash);
 
 /* ---- resp_string_parts.c ------------------------------------------------------------------ */
 
-/* Counts bytes of work. RESP_TOO_LONG: they would hold up the loop, and can move to a worker. */
-sdb_status sdb__string_check_work(const struct resp_call *call, uint64_t bytes);
 /* Reads bytes within a string, which are valid until the next read or change. */
 sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *string,
                             uint64_t offset, size_t size, sdb_slice *out_part);
@@ -239,14 +233,5 @@ sdb_status sdb__lazy_free_step(struct resp_call *call);
 /* The bytes of a key and its contents; estimated for a hash without an id. */
 sdb_status sdb__resp_measure(struct resp_call *call, const struct resp_entry *entry,
                              uint64_t *out_bytes);
-
-/*
- * Expiry causes no conflict in the engine. But during a long write, others may find a key
- * expired, and the write must then not commit what it has derived from that key.
- */
-static inline void resp_limit_validity(struct resp_service *service, uint64_t expiry_ms)
-{
-    if (expiry_ms && expiry_ms < service->valid_until_ms) service->valid_until_ms = expiry_ms;
-}
 
 #endif

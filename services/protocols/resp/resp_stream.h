@@ -23,6 +23,9 @@ bool sdb__xstream_names_topic(const struct resp_call *call, sdb_slice key, sdb_s
 sdb_status sdb__xstream_open(struct resp_call *call, sdb_slice key, struct topic_log *out_log);
 /* Creates the stream that sdb__xstream_open did not find. */
 sdb_status sdb__xstream_create(struct resp_call *call, sdb_slice key, struct topic_log *log);
+/* Builds the key of a stream's record in `name`. `key` has at most TOPIC_PART_MAX bytes. */
+sdb_slice sdb__xstream_name_key(struct topic_key *name, const struct resp_call *call,
+                                sdb_slice key);
 
 /* For the commands on keys of any type. The first changes `entry` only if it finds a stream. */
 sdb_status sdb__xstream_lookup(struct resp_call *call, sdb_slice key, struct resp_entry *entry);
@@ -59,16 +62,6 @@ struct entry_range {
     uint64_t limit;
     bool is_reverse;
 };
-
-/* The work of visiting an entry, apart from its bytes. */
-enum { STREAM_ENTRY_WORK = RESP_LOOP_WORK / RESP_LOOP_ARGS };
-
-/* Counts the work for `count` entries of average size, as sdb__string_check_work does. */
-sdb_status sdb__xstream_check_work(const struct resp_call *call, const struct topic_log *log,
-                                   uint64_t count);
-/* Lowers `limit` to the smallest count that would fail that check. */
-uint64_t sdb__xstream_limit_work(const struct resp_call *call, const struct topic_log *log,
-                                 uint64_t limit);
 
 /* Writes the entries without an array header. The limit must not be 0. */
 sdb_status sdb__xstream_write_range(struct resp_reply *reply, const struct topic_log *log,

@@ -7,25 +7,6 @@
 
 enum { APPROXIMATE_TRIM_LIMIT = 10000 };
 
-static uint64_t average_entry_work(const struct topic_log *log)
-{
-    return STREAM_ENTRY_WORK + (log->head.messages ? log->head.bytes / log->head.messages : 0);
-}
-
-sdb_status sdb__xstream_check_work(const struct resp_call *call, const struct topic_log *log,
-                                   uint64_t count)
-{
-    return sdb__string_check_work(call, count * average_entry_work(log));
-}
-
-uint64_t sdb__xstream_limit_work(const struct resp_call *call, const struct topic_log *log,
-                                 uint64_t limit)
-{
-    const uint64_t too_many = resp_work_left(call) / average_entry_work(log) + 1;
-
-    return limit < too_many ? limit : too_many;
-}
-
 /* ---- adding and trimming ------------------------------------------------------------------ */
 
 struct add_options {
@@ -95,18 +76,12 @@ static sdb_status settle_limit(struct resp_call *call, struct add_options *optio
     return SDB_OK;
 }
 
-/* The first entry is not counted as work, so appends to a capped stream stay on the loop. */
-static sdb_status trim_stream(const struct resp_call *call, struct topic_log *log,
-                              const struct add_options *options)
+static sdb_status trim_stream(struct topic_log *log, const struct add_options *options)
 {
-    const uint64_t length = log->head.messages, entry_work = average_entry_work(log);
-    uint64_t budget;
+    uint64_t budget = options->limit;
 
-    assert(options->limit);
-    budget = 1 + sdb__xstream_limit_work(call, log, options->limit - 1);
-    TRY(sdb__topic_trim(log, options->rule, &budget));
-    if (log->head.messages == length) return SDB_OK;
-    return sdb__string_check_work(call, (length - log->head.messages - 1) * entry_work);
+    assert(budget);
+    return sdb__topic_trim(log, options->rule, &budget);
 }
 
 enum id_form { ID_AUTOMATIC, ID_WITHOUT_SEQUENCE, ID_COMPLETE };
@@ -175,7 +150,7 @@ static sdb_status xadd(struct resp_call *call)
     TRY(sdb__topic_append(log, id, call->args + at, (call->count - at) / 2,
                           &call->service->value));
     length = log->head.messages;
-    if (options.has_rule) TRY(trim_stream(call, log, &options));
+    if (options.has_rule) TRY(trim_stream(log, &options));
     TRY(sdb__topic_clean_after_append(log, 1));
     TRY(sdb__topic_save_head(log));
     sdb__resp_touch(call, key);
@@ -211,7 +186,7 @@ static sdb_status xtrim(struct resp_call *call)
     TRY(settle_limit(call, &options, true));
     TRY(sdb__xstream_open(call, call->args[1], &log));
     length = log.head.messages;
-    TRY(trim_stream(call, &log, &options));
+    TRY(trim_stream(&log, &options));
     return reply_deleted(call, &log, length);
 }
 

@@ -1,15 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_stream_keys.c: maps Redis keys to topics, and renames, expires, lists and deletes them. */
-#include "index/kv/core/database.h"
 #include "services/protocols/resp/resp_stream.h"
 
 /* It is fixed, so that streams keep their place if the setting resp.keyspace changes. */
 #define SHARED_SPACE "redis"
-
-void sdb__resp_freeze_time(struct resp_service *detached)
-{
-    detached->snapshot_ms = sdb__db_now_ms(detached->server->db);
-}
 
 static sdb_status open_topics(struct resp_call *call)
 {
@@ -25,7 +19,7 @@ static sdb_status open_topics(struct resp_call *call)
     return SDB_OK;
 }
 
-static sdb_slice name_key(struct topic_key *name, const struct resp_call *call, sdb_slice key)
+sdb_slice sdb__xstream_name_key(struct topic_key *name, const struct resp_call *call, sdb_slice key)
 {
     return sdb__topic_name_key(name, strcmp(call->space, SHARED_SPACE) ? call->space : "", key);
 }
@@ -37,10 +31,8 @@ static sdb_status find_topic(struct resp_call *call, sdb_slice key, struct topic
     *out_log = (struct topic_log){.store = &call->topics};
     TRY(open_topics(call));
     if (!call->topics.keyspace || key.size > TOPIC_PART_MAX) return SDB_OK;
-    TRY(topic_errors_only(
-        sdb__topic_lookup(&call->topics, name_key(&name, call, key), &out_log->topic)));
-    if (out_log->topic.id) resp_limit_validity(call->service, out_log->topic.expiry_ms);
-    return SDB_OK;
+    return topic_errors_only(
+        sdb__topic_lookup(&call->topics, sdb__xstream_name_key(&name, call, key), &out_log->topic));
 }
 
 /* TOPIC/N is a partition of a topic that has several. */
@@ -99,12 +91,17 @@ static sdb_status save_topic(struct resp_call *call, sdb_slice key, struct topic
     if (key.size > TOPIC_PART_MAX)
         return FAIL(SDB_LIMIT, "the key of a stream may have at most %d bytes", TOPIC_PART_MAX);
     sdb__resp_touch(call, key);
-    return sdb__topic_save(&call->topics, name_key(&name, call, key), topic);
+    return sdb__topic_save(&call->topics, sdb__xstream_name_key(&name, call, key), topic);
 }
 
 sdb_status sdb__xstream_create(struct resp_call *call, sdb_slice key, struct topic_log *log)
 {
-    if (!call->topics.keyspace) return sdb__resp_create_keyspace(call, TOPIC_KEYSPACE);
+    if (!call->topics.keyspace) {
+        TRY(sdb__write_keyspace(call->service->server, TOPIC_KEYSPACE, &call->topics.keyspace));
+        call->has_topics = false;
+        TRY(open_topics(call));
+        if (!call->topics.keyspace) return FAIL(SDB_CONFLICT, "the keyspace was dropped");
+    }
     log->topic = (struct topic_record){
         .partitions = 1, .max_message_bytes = SDB_TOPIC_MESSAGE_MAX, .is_redis_key = true};
     return save_topic(call, key, &log->topic);
@@ -146,8 +143,10 @@ sdb_status sdb__xstream_move(struct resp_call *call, sdb_slice from, sdb_slice t
         return FAIL(SDB_INVALID, "a topic named '%.*s' exists", QUOTE(to));
     TRY(find_topic(call, from, &log));
     if (compare_bytes(from.data, from.size, to.data, to.size)) {
-        TRY(sdb__topic_unlink(&call->topics, name_key(&name, call, from), log.topic.id));
-        TRY(sdb__topic_remove(&call->topics, name_key(&name, call, to))); /* an expired one */
+        TRY(sdb__topic_unlink(&call->topics, sdb__xstream_name_key(&name, call, from),
+                              log.topic.id));
+        /* The new name may belong to an expired stream. */
+        TRY(sdb__topic_remove(&call->topics, sdb__xstream_name_key(&name, call, to)));
         sdb__resp_touch(call, from);
     }
     log.topic.expiry_ms = expiry_ms;
@@ -164,7 +163,7 @@ sdb_status sdb__xstream_delete(struct resp_call *call, sdb_slice key, bool *exis
     TRY(find_topic(call, key, &log));
     if (!log.topic.is_redis_key) return SDB_OK;
     *existed = true;
-    return sdb__topic_remove(&call->topics, name_key(&name, call, key));
+    return sdb__topic_remove(&call->topics, sdb__xstream_name_key(&name, call, key));
 }
 
 struct key_walk {
@@ -188,8 +187,8 @@ sdb_status sdb__xstream_walk_keys(struct resp_call *call, const struct resp_walk
     struct topic_key prefix, from;
 
     TRY(open_topics(call));
-    return sdb__topic_scan(&call->topics, name_key(&prefix, call, walk->prefix),
-                           name_key(&from, call, walk->from), visit_key,
+    return sdb__topic_scan(&call->topics, sdb__xstream_name_key(&prefix, call, walk->prefix),
+                           sdb__xstream_name_key(&from, call, walk->from), visit_key,
                            &(struct key_walk){call, walk});
 }
 

@@ -98,7 +98,6 @@ static sdb_status deliver_new(void *context, const struct topic_entry *entry)
     struct resp_reply *reply = read->call->reply;
     struct pending_entry pending;
 
-    TRY(sdb__xstream_check_work(read->call, &group->log, 1));
     TRY(sdb__reply_entry(reply, entry));
     group->record.last_id = entry->id;
     group->record.offset = entry->offset + 1;
@@ -145,10 +144,8 @@ static sdb_status write_entries(struct stream_read *read)
     read->count = 0;
     read->start = read->call->reply->bytes.size;
     if (!read->names) {
-        range.limit = sdb__xstream_limit_work(read->call, &group->log, range.limit);
         if (has_range)
             TRY(sdb__xstream_write_range(read->call->reply, &group->log, range, &read->count));
-        TRY(sdb__xstream_check_work(read->call, &group->log, read->count));
         return read->count ? SDB_OK : SDB_END;
     }
     if (read->wants_new) TRY(sdb__xgroup_find_new(group));
@@ -251,7 +248,9 @@ sdb_status sdb__xread_predict(struct resp_call *call)
     for (size_t i = read.keys_at; i < read.ids_at; i++) {
         sdb_status status = select_stream(&read, i);
 
-        if (status == SDB_OK) status = sdb__xgroup_find_new(&group);
+        if (status == SDB_OK && read.names) status = sdb__xgroup_find_new(&group);
+        else if (status == SDB_OK && !entry_id_less(read.after, group.log.head.last_id))
+            status = SDB_END;
         if (status != SDB_END) return topic_errors_only(status);
     }
     return sdb__reply_null_array(call->reply);

@@ -214,7 +214,6 @@ sdb_status sdb__xgroup_walk_pending(struct stream_group *group, struct entry_ran
         struct pending_entry pending;
 
         status = next_pending(cursor, range.is_reverse, lower.size, &pending);
-        if (status == SDB_OK) status = sdb__xstream_check_work(group->call, &group->log, 1);
         if (status != SDB_OK) break;
         if (consumer && compare_bytes(consumer->data, consumer->size, pending.consumer.data,
                                       pending.consumer.size))

@@ -48,16 +48,6 @@ static sdb_status reserve_value(struct resp_call *call, size_t size, uint8_t **o
     return status == SDB_OK ? SDB_OK : FAIL(SDB_NOMEM, "out of memory for a value");
 }
 
-sdb_status sdb__string_check_work(const struct resp_call *call, uint64_t bytes)
-{
-    const uint64_t left = resp_work_left(call);
-
-    assert(call->service->work <= RESP_LOOP_WORK);
-    if (bytes > left) return FAIL(RESP_TOO_LONG, "the command takes long");
-    if (left != UINT64_MAX) call->service->work += bytes;
-    return SDB_OK;
-}
-
 sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *string,
                             uint64_t offset, size_t size, sdb_slice *out_part)
 {
@@ -76,7 +66,6 @@ sdb_status sdb__string_read(struct resp_call *call, const struct resp_entry *str
     if (size > call->reply->max_size)
         return FAIL(SDB_LIMIT, "the string is larger than resp.max_reply (%zu bytes)",
                     call->reply->max_size);
-    TRY(sdb__string_check_work(call, size));
     TRY(reserve_value(call, size, &to));
     for (size_t done = 0, part; done < size; done += part, offset += part) {
         part = size_in_chunk(offset, size - done);

@@ -11,12 +11,20 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key);
 void sdb__tracking_note_long_read(struct resp_call *call);
 /* For each command of such a connection, after its keys. */
 void sdb__tracking_note_command(struct resp_call *call);
-/* For a change that is about to be committed. On the loop, it needs service->tracking. */
+/* On the writer, for a change that is about to be committed. */
 void sdb__tracking_note_change(struct resp_call *call, sdb_slice key);
-/* On the loop: invalidates the keys that a worker has noted. */
-void sdb__tracking_adopt_changes(const struct resp_service *detached);
-/* Needs service->tracking. */
-void sdb__tracking_poll(struct resp_service *service);
+/* After a write: invalidates the keys that the writer has noted. It needs service->tracking. */
+void sdb__tracking_adopt_changes(struct resp_service *service);
+
+/*
+ * The expiry of a noted key must be looked up before its command runs, because afterwards an
+ * expired key looks like a missing one. The loop takes the keys, a reader adds their expiries, and
+ * the loop then starts their timers and frees the buffer.
+ */
+bool sdb__tracking_has_new_keys(const struct resp_connection *connection);
+struct buffer sdb__tracking_take_new_keys(struct resp_connection *connection);
+void sdb__tracking_look_up(struct resp_call *call, const struct buffer *keys);
+void sdb__tracking_watch_expiries(struct resp_connection *connection, struct buffer *keys);
 
 /* Sends the invalidations that waited for a reply. */
 void sdb__tracking_flush(struct resp_connection *connection);

@@ -2,37 +2,42 @@
 /*
  * resp_upkeep.c: the background work of the Redis service.
  *
- * A timer reloads the configuration. On the leader it also updates the size limit and looks for
- * expired keys, and then removes those and the limit's victims in a write of bounded size.
- * That write also takes one step of deleting the members of large keys (resp_lazy_free.c).
+ * Its two steps never overlap. The survey, on a reader, reloads the configuration. On the leader it
+ * also updates the size limit and looks for expired keys. A write of bounded size then removes
+ * those and the limit's victims, and takes one step of deleting the members of large keys
+ * (resp_lazy_free.c).
  */
 #include "engine/base/clock.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
-#include "services/core/loop_reads.h"
 #include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
-#include "services/protocols/resp/resp_tracking.h"
 
 enum { IDLE_MS = 1000, SWEEP_PAUSE_MS = 20, SWEPT_KEYS_MAX = 500 };
 
-static struct resp_call upkeep_call(struct resp_service *service, sdb_txn *txn)
-{
-    return (struct resp_call){.service = service, .connection = &service->stand_in,
-                              .reply = &service->reply, .txn = txn,
-                              .txn_flags = txn ? SDB_TXN_WRITE : SDB_TXN_READ};
-}
-
-static void schedule_upkeep(struct resp_service *service, uint64_t due_ms)
+void sdb__resp_schedule_upkeep(struct resp_service *service, uint64_t due_ms)
 {
     struct resp_upkeep *upkeep = &service->upkeep;
-    const uint64_t now_ms = sdb__clock_unix_ms();
+    uint64_t now_ms;
 
-    if (upkeep->is_stopped || upkeep->is_busy || (upkeep->timer.active && upkeep->due_ms <= due_ms))
+    if (service->server->is_draining || (upkeep->timer.active && upkeep->due_ms <= due_ms)) return;
+    if (upkeep->is_busy) {
+        if (due_ms < upkeep->due_ms) upkeep->due_ms = due_ms;
         return;
+    }
+    now_ms = sdb__clock_unix_ms();
     upkeep->due_ms = due_ms < now_ms + IDLE_MS ? due_ms : now_ms + IDLE_MS;
     sdb__timer_start(service->server->loop, &upkeep->timer,
                      upkeep->due_ms > now_ms ? (upkeep->due_ms - now_ms) * NET_MS : 0);
+}
+
+/* The next survey is due at this time, or earlier if that was asked for meanwhile. */
+static void rest_upkeep(struct resp_service *service, uint64_t due_ms)
+{
+    struct resp_upkeep *upkeep = &service->upkeep;
+
+    upkeep->is_busy = false;
+    sdb__resp_schedule_upkeep(service, due_ms < upkeep->due_ms ? due_ms : upkeep->due_ms);
 }
 
 /* Selects the next keyspace that has a private one. `name` is empty at first. SDB_END: none. */
@@ -51,46 +56,40 @@ static sdb_status next_space(struct resp_call *call, char name[SDB_KEYSPACE_NAME
     }
 }
 
-/* The timer must not see these before their commit, or it would measure the old data. */
-static void take_effects(struct resp_service *service)
-{
-    struct resp_upkeep *upkeep = &service->upkeep;
-
-    upkeep->must_remeasure |= service->must_remeasure ||
-                              sdb__buffer_append(service->server->allocator, &upkeep->changed,
-                                                 service->changed.data, service->changed.size);
-    if (service->next_expiry_ms < upkeep->next_expiry_ms)
-        upkeep->next_expiry_ms = service->next_expiry_ms;
-    service->must_remeasure = false;
-    service->next_expiry_ms = UINT64_MAX;
-    service->changed.size = 0;
-}
-
 /* ---- the write ---------------------------------------------------------------------------- */
+
+static void prepare_removal(void *context)
+{
+    struct resp_service *service = context;
+
+    sdb__resp_before_write(service);
+    service->upkeep.context->must_remeasure |= service->must_remeasure;
+}
 
 static sdb_status remove_due_keys(void *context, sdb_txn *txn)
 {
     struct resp_service *service = context;
-    struct resp_call call = upkeep_call(service, txn);
+    struct resp_call call = sdb__resp_begin_call(service->writer, txn);
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
     unsigned budget = SWEPT_KEYS_MAX;
     bool has_freed = false;
     sdb_status status;
     sdb_slice messages;
 
-    service->messages.size = 0;
+    TRY(sdb__resp_begin_write(&call));
     while ((status = next_space(&call, name)) == SDB_OK) {
         TRY(sdb__expiry_sweep(&call, &budget));
-        if (has_freed || service->server->is_draining) continue;
+        if (has_freed) continue;
         status = sdb__lazy_free_step(&call);
         if (status != SDB_OK && status != SDB_END) return status;
         has_freed = status == SDB_OK;
     }
     if (status != SDB_END) return status;
-    TRY(sdb__eviction_delete_victims(&call));
+    TRY(sdb__eviction_delete_victims(&call, service->upkeep.context));
     service->upkeep.is_behind = !budget || has_freed;
-    messages = (sdb_slice){service->messages.data, service->messages.size};
-    return sdb__resp_keep(&call, &service->upkeep.messages, &messages);
+    messages = resp_bytes_of(&service->writer->messages);
+    TRY(sdb__resp_keep(&call, &service->upkeep.messages, &messages));
+    return sdb__resp_fail_watchers(service->writer, NULL);
 }
 
 static void after_removal(void *context, sdb_status status)
@@ -99,21 +98,21 @@ static void after_removal(void *context, sdb_status status)
     struct resp_upkeep *upkeep = &service->upkeep;
     const uint64_t now_ms = sdb__clock_unix_ms();
 
-    upkeep->is_busy = false;
     upkeep->sweep_ms = upkeep->is_behind ? 0 : now_ms + SWEEP_PAUSE_MS;
     if (status == SDB_OK) {
-        sdb__eviction_commit(service);
+        sdb__eviction_commit(upkeep->context);
         sdb__resp_deliver(service, (sdb_slice){upkeep->messages.data, upkeep->messages.size});
-    } else if (status != SDB_READONLY && !upkeep->is_stopped) {
+    } else if (status != SDB_READONLY && !service->server->is_draining) {
         SERVER_LOG(service->server, LEVEL_WARN, "cannot remove expired or evicted Redis keys",
                    LOG_TEXT("error", sdb_errmsg()));
     }
     sdb__buffer_done(service->server->allocator, &upkeep->messages);
-    take_effects(service);
-    schedule_upkeep(service, status == SDB_OK ? 0 : UINT64_MAX);
+    sdb__resp_after_write(service);
+    if (status != SDB_OK) upkeep->due_ms = UINT64_MAX; /* its own changes must not repeat it */
+    rest_upkeep(service, status == SDB_OK ? 0 : UINT64_MAX);
 }
 
-/* ---- the timer ---------------------------------------------------------------------------- */
+/* ---- the survey --------------------------------------------------------------------------- */
 
 static sdb_status find_next_expiry(struct resp_call *call)
 {
@@ -126,73 +125,74 @@ static sdb_status find_next_expiry(struct resp_call *call)
         if (due_ms < next_ms) next_ms = due_ms;
     }
     if (status != SDB_END) return status;
-    call->service->upkeep.next_expiry_ms = next_ms;
+    call->service->next_expiry_ms = next_ms;
     return SDB_OK;
 }
 
-static sdb_status reload_config(struct resp_call *call)
+static sdb_status survey_keys(struct resp_call *call, bool *has_more)
 {
+    struct resp_service *context = call->service;
     struct resp_config config;
 
     TRY(sdb__resp_read_config(call, &config));
-    call->service->config = config;
-    call->service->is_config_unread = false;
-    return SDB_OK;
-}
-
-/* The timer reports any other failure, and writes go on, so that CONFIG SET can repair it. */
-sdb_status sdb__resp_refresh_config(struct resp_service *service)
-{
-    if (!service->is_config_unread) return SDB_OK;
-    struct resp_call call = upkeep_call(service, NULL);
-
-    ASIDE(reload_config(&call));
-    sdb_txn_abort(call.txn);
-    service->is_config_unread = sdb__reads_are_void();
-    return service->is_config_unread ? FAIL(SDB_BUSY, "the configuration is being read") : SDB_OK;
-}
-
-static sdb_status survey(struct resp_call *call, bool *has_more)
-{
-    TRY(reload_config(call));
-    if (!sdb__server_is_leader(call->service->server)) {
-        sdb__eviction_stop(call->service);
-        call->service->upkeep.next_expiry_ms = UINT64_MAX;
+    context->config = config;
+    if (!sdb__server_is_leader(context->server)) {
+        sdb__eviction_stop(context);
         return SDB_OK;
     }
     TRY(find_next_expiry(call));
     return sdb__eviction_update(call, has_more);
 }
 
-static void run_upkeep(void *context)
+static sdb_status run_survey(void *context)
+{
+    struct resp_upkeep *upkeep = &((struct resp_service *)context)->upkeep;
+    struct resp_call call = sdb__resp_begin_call(upkeep->context, NULL);
+    sdb_status status;
+
+    upkeep->has_more = false;
+    upkeep->context->next_expiry_ms = UINT64_MAX;
+    status = survey_keys(&call, &upkeep->has_more);
+    sdb_txn_abort(call.txn);
+    if (status != SDB_OK && upkeep->context->changed.size) upkeep->context->must_remeasure = true;
+    sdb__buffer_done(call.service->server->allocator, &upkeep->context->changed);
+    return status;
+}
+
+static void after_survey(void *context, sdb_status status)
 {
     struct resp_service *service = context;
     struct resp_upkeep *upkeep = &service->upkeep;
-    struct resp_call call = upkeep_call(service, NULL);
-    bool has_more = false, is_refused;
-    sdb_status status;
-    uint64_t due_ms;
+    const struct resp_service *survey = upkeep->context;
+    const uint64_t due_ms =
+        survey->next_expiry_ms > upkeep->sweep_ms ? survey->next_expiry_ms : upkeep->sweep_ms;
 
-    upkeep->is_busy = false;
-    if (upkeep->is_stopped) return;
-    sdb__reads_begin(service->server, 0);
-    sdb__reads_resume(service->server, service);
-    status = survey(&call, &has_more);
-    is_refused = sdb__reads_end(service->server) != READS_DONE;
-    sdb_txn_abort(call.txn);
-    due_ms = upkeep->next_expiry_ms > upkeep->sweep_ms ? upkeep->next_expiry_ms : upkeep->sweep_ms;
-    if (is_refused) {
-        upkeep->is_busy = sdb__reads_retry(service->server, run_upkeep, service) == SDB_OK;
-    } else if (status != SDB_OK) {
-        if (status != upkeep->last_status)
-            SERVER_LOG(service->server, LEVEL_WARN, "cannot maintain the Redis keys",
-                       LOG_TEXT("error", sdb_errmsg()));
-    } else if (due_ms <= sdb__clock_unix_ms() || sdb__eviction_has_victims(service)) {
-        upkeep->is_busy = true;
-        sdb__write_submit(service->server, &upkeep->write);
-    }
+    if (status != SDB_OK && status != upkeep->last_status)
+        SERVER_LOG(service->server, LEVEL_WARN, "cannot maintain the Redis keys",
+                   LOG_TEXT("error", sdb_errmsg()));
     upkeep->last_status = status;
-    schedule_upkeep(service, status != SDB_OK ? UINT64_MAX : has_more ? 0 : due_ms);
+    service->is_full = survey->is_full;
+    service->stats.has_used_bytes = sdb__eviction_used_bytes(survey, &service->stats.used_bytes);
+    if (!resp_config_equals(&service->config, &survey->config)) service->is_config_stale = true;
+    service->config = survey->config;
+    if (status != SDB_OK || service->server->is_draining) rest_upkeep(service, UINT64_MAX);
+    else if (due_ms <= sdb__clock_unix_ms() || sdb__eviction_has_victims(survey))
+        sdb__write_submit(service->server, &upkeep->write);
+    else rest_upkeep(service, upkeep->has_more ? 0 : due_ms);
+}
+
+static void start_survey(void *context)
+{
+    struct resp_service *service = context;
+    struct resp_upkeep *upkeep = &service->upkeep;
+
+    upkeep->is_busy = true;
+    upkeep->due_ms = UINT64_MAX;
+    upkeep->context->changed = service->changed;
+    upkeep->context->must_remeasure |= service->must_remeasure;
+    service->changed = (struct buffer){0};
+    service->must_remeasure = false;
+    sdb__read_submit(service->server, &upkeep->survey);
 }
 
 void sdb__resp_follow_leadership(void *state, bool is_leader)
@@ -201,44 +201,17 @@ void sdb__resp_follow_leadership(void *state, bool is_leader)
 
     (void)is_leader;
     service->is_config_stale = service->must_remeasure = true;
-    sdb__resp_after_write(service);
-}
-
-void sdb__resp_after_write(struct resp_service *service)
-{
-    struct resp_upkeep *upkeep = &service->upkeep;
-
-    if (upkeep->is_stopped) return;
-    take_effects(service);
-    /* If the read would wait, the timer or the next write repeats it. */
-    if (service->is_config_stale) {
-        service->is_config_unread = true;
-        sdb__reads_try(service->server, &service->is_config_unread);
-        ASIDE(sdb__resp_refresh_config(service));
-        sdb__reads_finish(service->server);
-        service->is_config_stale = false;
-        schedule_upkeep(service, 0);
-    }
-    if (service->may_unblock && service->blocked_count.value)
-        sdb__timer_start(service->server->loop, &service->block_timer, 0);
-    service->may_unblock = false;
-    if (service->tracking) sdb__tracking_poll(service);
-    schedule_upkeep(service,
-                    upkeep->changed.size || upkeep->must_remeasure ? 0 : upkeep->next_expiry_ms);
+    sdb__resp_schedule_upkeep(service, 0);
 }
 
 void sdb__resp_start_upkeep(struct resp_service *service)
 {
-    service->upkeep = (struct resp_upkeep){
-        .next_expiry_ms = UINT64_MAX,
-        .timer = {.run = run_upkeep, .context = service},
-        .write = {.run = remove_due_keys, .done = after_removal, .context = service}};
-    sdb__resp_follow_leadership(service, false);
-    ASIDE(sdb__resp_refresh_config(service)); /* there are no clients yet, so it may wait */
-}
+    struct resp_upkeep *upkeep = &service->upkeep;
 
-void sdb__resp_stop_upkeep(struct resp_service *service)
-{
-    service->upkeep.is_stopped = true;
-    sdb__timer_stop(service->server->loop, &service->upkeep.timer);
+    upkeep->timer = (struct net_timer){.run = start_survey, .context = service};
+    upkeep->survey =
+        (struct server_read){.run = run_survey, .done = after_survey, .context = service};
+    upkeep->write = (struct server_write){.prepare = prepare_removal, .run = remove_due_keys,
+                                          .done = after_removal, .context = service};
+    sdb__resp_follow_leadership(service, false);
 }

@@ -17,22 +17,15 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
-#include "index/kv/core/database.h"
-#include "index/kv/core/above.h"
-#include "index/kv/share/guest_loop.h"
 #include "services/core/leadership.h"
-#include "services/core/loop_reads.h"
-#include "services/protocols/resp/resp_eviction.h"
-#include "services/protocols/resp/resp_snapshot.h"
+#include "services/protocols/resp/resp_read.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 #define PEER_PATH "/peer/resp"
 
 enum { MESSAGE_VERSION = 1, SCOPED_VERSION = 2, MESSAGE_HEAD = 7, TOKEN_ID_SIZE = 8 };
 enum { RESULT_HEAD = 13 };
-enum { BYTES_PER_CREATION = 8 }; /* of commands; only a script can create keyspaces with fewer */
 enum { IS_RESP3 = 1, IS_BLOCK = 2 };
-enum { REVIVING_RUNS_MAX = 2 }; /* that are discarded; other keys may expire during every run */
 
 struct resp_write {
     struct resp_service *service;
@@ -41,12 +34,9 @@ struct resp_write {
     struct server_write local;
     struct leader_call remote;
 
-    struct resp_service *detached; /* if it runs on a worker */
     struct credential credential;
     sdb_slice watches, commands; /* in `message` */
-    bool has_lost_watch;
-    bool has_changes; /* in its last run on a worker */
-    unsigned reviving_runs;
+    bool has_killed_script; /* so it must not run again */
     struct buffer result;
     size_t size;
     uint8_t message[];
@@ -56,7 +46,6 @@ static void free_write(struct resp_write *write)
 {
     const sdb_allocator *allocator = write->service->server->allocator;
 
-    sdb__resp_rejoin(write->detached);
     sdb__buffer_done(allocator, &write->result);
     sdb__mem_free(allocator, write);
 }
@@ -87,7 +76,7 @@ static sdb_status locate_parts(struct resp_write *write)
     return SDB_OK;
 }
 
-/* ---- in the transaction ------------------------------------------------------------------- */
+/* ---- on the writer ------------------------------------------------------------------------ */
 
 static sdb_status set_result(struct resp_write *write, sdb_status status, size_t used,
                              const char *space, sdb_slice text)
@@ -109,165 +98,49 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
     return SDB_OK;
 }
 
-/* On the loop, before each run, because other writes may have passed since the last one. */
-static void note_lost_watch(struct resp_write *write)
+static sdb_status run_write_commands(struct resp_write *write, struct resp_call *call)
 {
-    write->has_lost_watch = write->connection && write->connection->watch_failed;
-}
-
-/* A block's own changes mark its watched keys too, which must not fail its next run. */
-static void unmark_own_watches(const struct resp_write *write)
-{
-    if (write->connection && (write->message[1] & IS_BLOCK))
-        write->connection->watch_failed = write->has_lost_watch;
-}
-
-static sdb_status run_write_block(struct resp_write *write, struct resp_call *call)
-{
-    if (!write->detached) {
-        if (write->commands.size > RESP_LOOP_BLOCK_BYTES)
-            return FAIL(RESP_TOO_LONG, "the block takes long");
-        note_lost_watch(write);
-    }
-    if (write->has_lost_watch) return sdb__reply_null_array(call->reply);
-    return sdb__resp_run_block(call, write->watches, write->commands);
-}
-
-static sdb_status run_write_commands(struct resp_write *write, sdb_txn *txn)
-{
-    struct resp_service *service = write->detached ? write->detached : write->service;
-    struct resp_reply *reply = &service->reply;
-    struct resp_call call = {.service = service, .connection = &service->stand_in, .reply = reply,
-                             .txn_flags = SDB_TXN_WRITE, .txn = txn};
+    struct resp_service *writer = call->service;
+    const bool is_block = write->message[1] & IS_BLOCK;
     size_t used = write->commands.size;
 
-    TRY(sdb__resp_refresh_config(service));
-    memcpy(call.space, write->message + MESSAGE_HEAD, write->message[2]);
-    sdb__resp_truncate_reply(reply, 0);
-    reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
-    service->stand_in.credential = write->credential;
-    service->messages.size = 0;
-    service->work = 0;
-    if (write->message[1] & IS_BLOCK) TRY(run_write_block(write, &call));
-    else TRY(sdb__resp_run_pipeline(&call, write->commands, &used));
-    if (write->detached) write->has_changes = sdb__txn_has_changed(txn);
-    TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
-                   (sdb_slice){reply->bytes.data, reply->bytes.size}));
-    put_u32(write->result.data + 9, (uint32_t)service->messages.size);
-    if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
-                           service->messages.size) != SDB_OK)
+    TRY(sdb__resp_begin_write(call));
+    memcpy(call->space, write->message + MESSAGE_HEAD, write->message[2]);
+    call->reply->is_resp3 = writer->stand_in.is_resp3 = write->message[1] & IS_RESP3;
+    writer->stand_in.credential = write->credential;
+    if (!is_block) TRY(sdb__resp_run_pipeline(call, write->commands, &used));
+    else if (write->connection && write->connection->watch_failed)
+        TRY(sdb__reply_null_array(call->reply));
+    else TRY(sdb__resp_run_block(call, write->watches, write->commands));
+    TRY(set_result(write, SDB_OK, used, call->has_selected ? call->space : "",
+                   resp_bytes_of(&call->reply->bytes)));
+    put_u32(write->result.data + 9, (uint32_t)writer->messages.size);
+    if (sdb__buffer_append(writer->server->allocator, &write->result, writer->messages.data,
+                           writer->messages.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a message");
-    return SDB_OK;
+    /* A block's own changes must not fail it if its batch runs again. */
+    return sdb__resp_fail_watchers(writer, is_block ? write->connection : NULL);
 }
 
-static sdb_status run_detached_write(struct resp_write *write, sdb_txn *txn)
-{
-    sdb_status status;
-
-    write->detached->valid_until_ms = UINT64_MAX;
-    write->detached->first_extended_ms = true ? UINT64_MAX : 0;
-    sdb__guest_track_expiries(&write->detached->valid_until_ms);
-    status = run_write_commands(write, txn);
-    sdb__guest_track_expiries(NULL);
-    return status;
-}
-
-/* A run that is undone, for example to move to a worker, fails no watcher. */
 static sdb_status run_write(void *context, sdb_txn *txn)
 {
     struct resp_write *write = context;
-    struct resp_service *service = write->service;
+    struct resp_service *writer = write->service->writer;
+    struct resp_call call = sdb__resp_begin_call(writer, txn);
     sdb_status status;
 
-    if (write->detached) return run_detached_write(write, txn);
-    if (!service->watched.count) return run_write_commands(write, txn);
-    note_lost_watch(write); /* also if the run fails before its block begins */
-    service->defers_watchers = true;
-    status = run_write_commands(write, txn);
-    service->defers_watchers = false;
-    if (status == SDB_OK && !sdb__reads_are_void()) sdb__resp_fail_watchers(service);
-    service->touched.size = 0;
-    unmark_own_watches(write);
+    if (write->has_killed_script)
+        return FAIL(SDB_CANCELLED, "a script was killed, and the commands that were pipelined with "
+                                   "it have changed nothing");
+    status = run_write_commands(write, &call);
+    write->has_killed_script = writer->has_killed_script;
+    sdb__resp_trim_scratch(writer, RESP_SCRATCH_KEPT_BYTES);
     return status;
 }
 
-__attribute__((unused)) static sdb_status detach_write(void *context)
+static void prepare_resp_write(void *context)
 {
-    struct resp_write *write = context;
-
-    sdb__resp_settle_watchers(write->service, false); /* no commit is in flight */
-    if (write->detached && write->detached->has_killed_script)
-        return FAIL(SDB_CANCELLED, "a script was killed, and the commands that were pipelined with "
-                                   "it have changed nothing");
-    note_lost_watch(write);
-    if (write->detached && write->detached->has_created_keyspace &&
-        write->reviving_runs < write->commands.size / BYTES_PER_CREATION)
-        write->reviving_runs++;
-    sdb__resp_rejoin(write->detached); /* of a run that conflicted */
-    write->detached = sdb__resp_detach(write->service);
-    if (!write->detached) return FAIL(SDB_NOMEM, "out of memory for a command");
-    sdb__resp_freeze_time(write->detached);
-    return sdb__resp_take_snapshot(write->detached);
-}
-
-static bool has_current_config(const struct resp_service *detached)
-{
-    const struct resp_service *origin = detached->origin;
-
-    return !origin->is_config_unread && origin->config.max_bytes == detached->config.max_bytes &&
-           origin->config.policy == detached->config.policy &&
-           strcmp(origin->config.events, detached->config.events) == 0;
-}
-
-/* For a run that other writes have overtaken: checks the inputs that its commit does not. */
-static bool is_run_outdated(const struct resp_write *write)
-{
-    const struct resp_service *detached = write->detached;
-
-    /* Without changes it is ordered before those writes, but its messages would follow theirs. */
-    if (!write->has_changes) return detached->messages.size != 0;
-    if ((write->message[1] & IS_BLOCK) && write->connection && write->connection->watch_failed)
-        return true;
-    return !has_current_config(detached) || (write->service->is_full && !detached->is_full);
-}
-
-/* Readers in any process may have seen the key expire, even while other writes had to wait. */
-static sdb_status check_expiries(struct resp_write *write)
-{
-    const uint64_t now_ms = sdb__db_now_ms(write->service->server->db);
-
-    if (!write->has_changes || now_ms < write->detached->valid_until_ms) return SDB_OK;
-    if (true) {
-        if (now_ms < write->detached->first_extended_ms ||
-            write->reviving_runs == REVIVING_RUNS_MAX)
-            return SDB_OK;
-        write->reviving_runs++;
-    }
-    return FAIL(SDB_CONFLICT, "a key has expired during the write");
-}
-
-__attribute__((unused)) static sdb_status accept_detached_run(void *context)
-{
-    struct resp_write *write = context;
-
-    if (false && is_run_outdated(write))
-        return FAIL(SDB_CONFLICT, "another write has changed what this one depends on");
-    TRY(check_expiries(write));
-    TRY(sdb__resp_admit_messages(write->detached));
-    sdb__tracking_adopt_changes(write->detached);
-    return sdb__resp_doubt_watchers(write->detached);
-}
-
-static void end_local_run(struct resp_write *write, sdb_status status)
-{
-    struct resp_service *service = write->service;
-
-    if (write->detached && write->detached == service->committing)
-        sdb__resp_settle_watchers(service, status == SDB_OK || sdb__outcome_is_unknown(status));
-    write->reviving_runs = 0;
-    sdb__resp_rejoin(write->detached);
-    write->detached = NULL;
-    ASIDE((sdb__resp_after_write(service), SDB_OK));
+    sdb__resp_before_write(((struct resp_write *)context)->service);
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */
@@ -354,7 +227,7 @@ static void after_local_write(void *context, sdb_status status)
     struct resp_write *write = context;
     sdb_server *server = write->service->server;
 
-    end_local_run(write, status);
+    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
     if (status == SDB_READONLY && sdb__server_forwards(server)) {
         write->remote.body = (sdb_slice){write->message, write->size};
         status = sdb__leader_call(server, &write->remote);
@@ -377,6 +250,7 @@ void sdb__resp_continue_write(struct resp_connection *connection)
 {
     connection->is_waiting = true;
     connection->write->remote.deadline_ns = 0;
+    connection->write->has_killed_script = false;
     sdb__write_submit(connection->service->server, &connection->write->local);
 }
 
@@ -394,16 +268,38 @@ static struct resp_write *new_write(struct resp_service *service, size_t size,
     if (!write) return NULL;
     *write = (struct resp_write){
         .service = service,
-        .local = {.run = run_write, .done = done, .context = write},
+        .local = {.prepare = prepare_resp_write, .run = run_write, .done = done, .context = write},
         .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
         .size = size};
     return write;
 }
 
+static void write_after_lookups(struct resp_read *read, sdb_status status)
+{
+    struct resp_connection *c = read->connection;
+
+    (void)status; /* keys that it could not look up have been invalidated */
+    sdb__resp_drop_read(c);
+    sdb__resp_continue_write(c);
+}
+
+/* The write may run on another node, so tracking looks up the keys that it reads before. */
+static sdb_status submit_first(struct resp_connection *c)
+{
+    static const struct resp_read_steps lookups = {NULL, write_after_lookups};
+    const sdb_slice none = {NULL, 0};
+    sdb_status status = SDB_OK;
+
+    if (sdb__tracking_has_new_keys(c)) status = sdb__resp_start_read(c, &lookups, none, none);
+    else sdb__resp_continue_write(c);
+    if (status != SDB_OK) sdb__resp_drop_write(c);
+    return status;
+}
+
 sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice commands,
                                  bool is_block)
 {
-    const char *space = connection->space ? connection->space : connection->service->keyspace;
+    const char *space = resp_space_of(connection);
     const size_t space_size = strlen(space), watches_size = is_block ? connection->watches.size : 0;
     const size_t token_size = connection->credential.is_scoped ? TOKEN_ID_SIZE : 0;
     struct resp_write *write = new_write(
@@ -428,18 +324,15 @@ sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice c
     write->connection = connection;
     connection->write = write;
     connection->confirmed_bytes = 0; /* later reads must see this write */
-    sdb__resp_continue_write(connection);
-    return SDB_OK;
+    return submit_first(connection);
 }
 
 /* ---- on the leader, for another node ------------------------------------------------------ */
 
-static void reply_to_peer(void *context, sdb_status status)
+static void reply_to_peer(struct resp_write *write, sdb_status status)
 {
-    struct resp_write *write = context;
     const char *message = sdb_errmsg();
 
-    end_local_run(write, status);
     if (status == SDB_READONLY)
         sdb__api_reroute(write->request);
     else if (status != SDB_OK &&
@@ -450,10 +343,18 @@ static void reply_to_peer(void *context, sdb_status status)
     free_write(write);
 }
 
+static void after_peer_write(void *context, sdb_status status)
+{
+    struct resp_write *write = context;
+
+    ASIDE((sdb__resp_after_write(write->service), SDB_OK));
+    reply_to_peer(write, status);
+}
+
 static void write_for_peer(struct api_request *request)
 {
     const struct http_request *http = request->http;
-    struct resp_write *write = new_write(request->state, http->body_size, reply_to_peer);
+    struct resp_write *write = new_write(request->state, http->body_size, after_peer_write);
     sdb_status status;
 
     if (!write) {

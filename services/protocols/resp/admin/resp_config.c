@@ -113,7 +113,7 @@ static sdb_status config_set(struct resp_call *call)
             TRY(sdb_put(call->txn, shared, parameter_key(i, key), call->args[at + 1]));
         }
     }
-    call->service->is_config_stale = true;
+    call->service->has_set_config = true;
     return sdb__reply_simple(call->reply, "OK");
 }
 

@@ -2,8 +2,8 @@
 /*
  * resp_feed.c: follows a change stream without making the event loop wait.
  *
- * The loop reads a short backlog if the system has cached it. A worker reads the rest. It also
- * opens and closes the stream, which takes the checkpoint and commit locks and may delete files.
+ * A reader collects the Redis keys of the changes. It also opens and closes the stream, which takes
+ * the checkpoint and commit locks and may delete files.
  *
  * A commit can be durable before it is visible. Its changes are held back until then, because a
  * client that reacts to them would still read the old data.
@@ -11,17 +11,15 @@
 #include "services/protocols/resp/admin/resp_feed.h"
 
 #include <assert.h>
+#include <sdb/changes.h>
 #include <stdio.h>
 
-#include "index/kv/read/loop_read.h"
 #include "index/model/model.h"
-#include "services/core/jobs.h"
-#include "services/core/loop_reads.h"
+#include "services/kinds/redis_format.h"
 
-enum { FEED_POLL_MS = 10, PARTS_PER_POLL = 256 };
+enum { FEED_POLL_MS = 10, PARTS_PER_POLL = 256, KEY_BYTES_PER_POLL = 256 * 1024 };
 
 #define KEPT_LOG_BYTES (UINT64_C(64) << 20)
-#define LOOP_LOG_BYTES (UINT64_C(1) << 20)
 
 struct resp_feed {
     sdb_server *server;
@@ -29,52 +27,101 @@ struct resp_feed {
     void *context;
     struct net_timer timer;
     struct buffer waiters; /* pointers to connections */
-    bool is_open, has_gap, is_busy, is_closed;
-    bool has_part;           /* `part` has been read, but not reported */
-    uint64_t visible_commit; /* when it was last looked up */
+    bool is_open, has_gap, is_closed;
+    bool is_busy; /* the read is running, or its result is being reported */
 
-    /* While `is_busy`, these belong to the job. */
-    struct job job;
+    /* While the read runs, these belong to it. */
+    struct server_read read;
     sdb_changes *changes;
     sdb_committed part;
-    sdb_status status;
-    char error[256];
+    bool has_part;           /* `part` has been read, but not collected */
+    uint64_t visible_commit; /* when it was last looked up */
+    struct buffer keys;
+    bool changes_all;
 };
 
-/* ---- on a worker -------------------------------------------------------------------------- */
+/* ---- on a reader -------------------------------------------------------------------------- */
 
-static void close_feed_stream(void *context)
+static sdb_status close_feed_stream(void *context)
 {
     struct resp_feed *feed = context;
 
     sdb_changes_close(feed->changes);
     feed->changes = NULL;
+    feed->has_part = false;
+    feed->visible_commit = 0;
+    return SDB_OK;
 }
 
-static void open_feed_stream(void *context)
+static sdb_status open_feed_stream(void *context)
 {
     struct resp_feed *feed = context;
 
-    close_feed_stream(feed);
-    feed->status = sdb_changes_open(feed->server->db, 0, KEPT_LOG_BYTES, &feed->changes);
-    if (feed->status != SDB_OK) (void)snprintf(feed->error, sizeof feed->error, "%s", sdb_errmsg());
+    TRY(close_feed_stream(feed));
+    return sdb_changes_open(feed->server->db, 0, KEPT_LOG_BYTES, &feed->changes);
 }
 
-static void read_feed_part(void *context)
+static void collect_change(struct resp_feed *feed, const sdb_change *change)
+{
+    const size_t prefix = strlen(RESP_PRIVATE_PREFIX);
+    const char *space = change->keyspace_name, *key = change->key.data;
+    const bool is_private = strncmp(space, RESP_PRIVATE_PREFIX, prefix) == 0;
+    const int tag = change->key.size ? *key : 0;
+    const sdb_allocator *allocator = feed->server->allocator;
+
+    if (!is_private && !sdb__keyspace_is_public(space)) return;
+    if (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
+        change->kind == SDB_CHANGE_MERGE) {
+        if (!is_private)
+            feed->changes_all |= !resp_append_key(allocator, &feed->keys, space, change->key);
+        else if (tag == RESP_TAG_HEADER)
+            feed->changes_all |= !resp_append_key(allocator, &feed->keys, space + prefix,
+                                                  (sdb_slice){key + 1, change->key.size - 1});
+    } else if (change->kind != SDB_CHANGE_KEYSPACE_MAKE &&
+               change->kind != SDB_CHANGE_KEYSPACE_TTL &&
+               !(is_private && (tag == RESP_TAG_MEMBER || tag == RESP_TAG_FIELD))) {
+        feed->changes_all = true;
+    }
+}
+
+/* SDB_TIMEOUT: new transactions do not see the part's commit yet. */
+static sdb_status check_part_visible(struct resp_feed *feed)
+{
+    sdb_txn *txn = NULL;
+    sdb_status status;
+
+    if (feed->part.commit <= feed->visible_commit) return SDB_OK;
+    status = sdb_txn_begin(feed->server->db, SDB_TXN_READ, &txn);
+    if (status != SDB_OK) return status == SDB_BUSY ? SDB_TIMEOUT : status;
+    feed->visible_commit = sdb__model_snapshot(txn);
+    sdb_txn_abort(txn);
+    return feed->part.commit <= feed->visible_commit ? SDB_OK : SDB_TIMEOUT;
+}
+
+/* SDB_OK: there may be more. SDB_TIMEOUT: there is no more for now. */
+static sdb_status read_feed_parts(void *context)
 {
     struct resp_feed *feed = context;
 
-    feed->status = sdb_changes_next_part(feed->changes, 0, &feed->part);
+    for (int i = 0; i < PARTS_PER_POLL && feed->keys.size < KEY_BYTES_PER_POLL; i++) {
+        if (!feed->has_part) TRY(sdb_changes_next_part(feed->changes, 0, &feed->part));
+        feed->has_part = true;
+        TRY(check_part_visible(feed));
+        feed->has_part = false;
+        for (size_t k = 0; k < feed->part.count; k++) collect_change(feed, &feed->part.changes[k]);
+    }
+    return SDB_OK;
 }
 
 /* ---- on the loop -------------------------------------------------------------------------- */
 
-static void start_feed_job(struct resp_feed *feed, void (*run)(void *), void (*done)(void *))
+static void start_feed_read(struct resp_feed *feed, sdb_status (*run)(void *),
+                            void (*done)(void *, sdb_status))
 {
     assert(!feed->is_busy);
     feed->is_busy = true;
-    feed->job = (struct job){.run = run, .done = done, .context = feed};
-    sdb__job_continue(feed->server, &feed->job);
+    feed->read = (struct server_read){.run = run, .done = done, .context = feed};
+    sdb__read_submit(feed->server, &feed->read);
 }
 
 static void wake_feed_waiters(struct resp_feed *feed, const char *error)
@@ -90,10 +137,12 @@ static void wake_feed_waiters(struct resp_feed *feed, const char *error)
     sdb__buffer_done(feed->server->allocator, &waiters);
 }
 
-static void free_feed(void *context)
+static void free_feed(void *context, sdb_status status)
 {
     struct resp_feed *feed = context;
 
+    (void)status;
+    sdb__buffer_done(feed->server->allocator, &feed->keys);
     wake_feed_waiters(feed, "tracking has ended");
     sdb__mem_free(feed->server->allocator, feed);
 }
@@ -103,97 +152,55 @@ void sdb__resp_feed_close(struct resp_feed *feed)
     if (!feed) return;
     feed->is_closed = true;
     sdb__timer_stop(feed->server->loop, &feed->timer);
-    if (!feed->is_busy) start_feed_job(feed, close_feed_stream, free_feed);
+    if (!feed->is_busy) start_feed_read(feed, close_feed_stream, free_feed);
 }
 
 /* `status` is that of the last call on the stream. After a failure, the next poll reopens it. */
-static void finish_feed_poll(struct resp_feed *feed, sdb_status status)
+static void finish_feed_read(void *context, sdb_status status)
 {
+    struct resp_feed *feed = context;
+
+    feed->is_busy = false;
+    if (feed->is_closed) {
+        sdb__resp_feed_close(feed);
+        return;
+    }
     if (status != SDB_OK && status != SDB_TIMEOUT) {
         feed->is_open = false;
-        feed->has_gap = true;
-        feed->handler->changed(feed->context, NULL);
+        feed->has_gap = feed->changes_all = true;
     }
+    for (size_t at = 0; at < feed->keys.size;) {
+        const char *space = resp_next_text(&feed->keys, &at).data;
+
+        feed->handler->changed(feed->context, space, resp_next_text(&feed->keys, &at));
+    }
+    if (feed->changes_all) feed->handler->changed(feed->context, NULL, (sdb_slice){NULL, 0});
+    feed->changes_all = false;
+    sdb__buffer_done(feed->server->allocator, &feed->keys);
     feed->handler->polled(feed->context);
     sdb__timer_start(feed->server->loop, &feed->timer,
                      status == SDB_OK ? 0 : FEED_POLL_MS * NET_MS);
 }
 
-static void finish_feed_job(struct resp_feed *feed)
-{
-    feed->is_busy = false;
-    if (feed->is_closed) sdb__resp_feed_close(feed);
-    else finish_feed_poll(feed, feed->status);
-}
-
-static void after_feed_open(void *context)
+static void after_feed_open(void *context, sdb_status status)
 {
     struct resp_feed *feed = context;
+    char error[256];
 
-    feed->is_open = feed->status == SDB_OK;
-    feed->visible_commit = 0;
+    (void)snprintf(error, sizeof error, "%s", sdb_errmsg());
+    feed->is_open = status == SDB_OK;
     /* A key may have been read, and changed again, while there was no stream. */
-    if (feed->is_open && feed->has_gap && !feed->is_closed)
-        feed->handler->changed(feed->context, NULL);
-    wake_feed_waiters(feed, feed->is_open ? NULL : feed->error);
-    finish_feed_job(feed);
-}
-
-/* Returns SDB_TIMEOUT, and keeps the part, if new transactions do not see its commit yet. */
-static sdb_status report_if_visible(struct resp_feed *feed)
-{
-    sdb_status status = SDB_OK;
-
-    if (feed->part.commit > feed->visible_commit) {
-        sdb_txn *txn = NULL;
-
-        sdb__reads_try(feed->server, feed);
-        ASIDE(status = sdb_txn_begin(feed->server->db, SDB_TXN_READ, &txn));
-        if (status == SDB_OK) feed->visible_commit = sdb__model_snapshot(txn);
-        sdb_txn_abort(txn);
-        if (status == SDB_OK ? feed->part.commit > feed->visible_commit
-                             : status == SDB_BUSY || sdb__reads_are_void())
-            status = SDB_TIMEOUT;
-        (void)sdb__reads_postpone_timer(feed->server, &feed->timer); /* the next poll repeats it */
-    }
-    feed->has_part = status == SDB_TIMEOUT;
-    if (status == SDB_OK) feed->handler->changed(feed->context, &feed->part);
-    return status;
-}
-
-static void after_feed_read(void *context)
-{
-    struct resp_feed *feed = context;
-
-    if (feed->status == SDB_OK && !feed->is_closed) feed->status = report_if_visible(feed);
-    finish_feed_job(feed);
+    feed->changes_all = feed->has_gap;
+    wake_feed_waiters(feed, feed->is_open ? NULL : error);
+    finish_feed_read(feed, status);
 }
 
 void sdb__resp_feed_poll(struct resp_feed *feed)
 {
-    sdb_status status = SDB_OK;
-
     assert(!feed->is_closed);
     if (feed->is_busy) return;
-    if (!feed->is_open) {
-        start_feed_job(feed, open_feed_stream, after_feed_open);
-        return;
-    }
-    for (int i = 0; i < PARTS_PER_POLL && status == SDB_OK; i++) {
-        if (!feed->has_part) {
-            sdb__reads_try(feed->server, NULL); /* a guest asks its owner for the log's end */
-            ASIDE(status = sdb__changes_next_cached(feed->changes, LOOP_LOG_BYTES, &feed->part));
-            sdb__reads_finish(feed->server);
-        }
-        if (status == SDB_OK) status = report_if_visible(feed);
-    }
-    if (status != SDB_BUSY) {
-        finish_feed_poll(feed, status);
-        return;
-    }
-    feed->handler->polled(feed->context);
-    sdb__reads_count_postponed(feed->server);
-    start_feed_job(feed, read_feed_part, after_feed_read);
+    if (feed->is_open) start_feed_read(feed, read_feed_parts, finish_feed_read);
+    else start_feed_read(feed, open_feed_stream, after_feed_open);
 }
 
 static void on_feed_timer(void *feed)

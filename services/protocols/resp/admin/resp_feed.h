@@ -3,15 +3,51 @@
 #ifndef SDB_SERVICES_PROTOCOLS_RESP_ADMIN_RESP_FEED_H
 #define SDB_SERVICES_PROTOCOLS_RESP_ADMIN_RESP_FEED_H
 
-#include <sdb/changes.h>
-
+#include "engine/base/bytes.h"
 #include "services/protocols/resp/resp.h"
+
+/* In a list of texts, each follows its size as a u32. A text without data has this size. */
+#define RESP_NO_TEXT UINT32_MAX
+
+static inline bool resp_append_text(const sdb_allocator *allocator, struct buffer *to,
+                                    sdb_slice text)
+{
+    uint8_t size[4];
+
+    put_u32(size, text.data ? (uint32_t)text.size : RESP_NO_TEXT);
+    return sdb__buffer_reserve(allocator, to, to->size + sizeof size + text.size) == SDB_OK &&
+           sdb__buffer_append(allocator, to, size, sizeof size) == SDB_OK &&
+           (!text.data || sdb__buffer_append(allocator, to, text.data, text.size) == SDB_OK);
+}
+
+/* Adds two texts, or none: the keyspace with its NUL, and the key. */
+static inline bool resp_append_key(const sdb_allocator *allocator, struct buffer *to,
+                                   const char *space, sdb_slice key)
+{
+    const size_t size = to->size;
+
+    if (resp_append_text(allocator, to, (sdb_slice){space, strlen(space) + 1}) &&
+        resp_append_text(allocator, to, key.size ? key : (sdb_slice){"", 0}))
+        return true;
+    to->size = size;
+    return false;
+}
+
+static inline sdb_slice resp_next_text(const struct buffer *texts, size_t *at)
+{
+    const uint32_t size = get_u32(texts->data + *at);
+    const sdb_slice text = {size == RESP_NO_TEXT ? NULL : texts->data + *at + 4,
+                            size == RESP_NO_TEXT ? 0 : size};
+
+    *at += 4 + text.size;
+    return text;
+}
 
 struct resp_feed;
 
 struct resp_feed_handler {
-    /* `part` is NULL if changes were missed. Neither this nor `polled` may close the feed. */
-    void (*changed)(void *context, const sdb_committed *part);
+    /* `space` is NULL if any key may have changed. Neither this nor `polled` may close the feed. */
+    void (*changed)(void *context, const char *space, sdb_slice key);
     void (*polled)(void *context);
     /* Ends a wait, also after the feed was closed. `error` is NULL if the stream has opened. */
     void (*opened)(struct resp_connection *connection, const char *error);
@@ -24,7 +60,7 @@ struct resp_feed *sdb__resp_feed_open(sdb_server *server, const struct resp_feed
 void sdb__resp_feed_close(struct resp_feed *feed);
 /* Unless the stream is open, sets connection->is_waiting, and calls `opened` later. */
 sdb_status sdb__resp_feed_await(struct resp_feed *feed, struct resp_connection *connection);
-/* Reports the changes that can be read without waiting. The others follow. */
+/* Starts to read the latest changes, which a timer also does. */
 void sdb__resp_feed_poll(struct resp_feed *feed);
 
 #endif

@@ -7,17 +7,14 @@
 
 #include "engine/text/text_writer.h"
 #include "services/core/leadership.h"
-#include "services/protocols/resp/resp_eviction.h"
 #include "services/protocols/resp/resp_store.h"
 
 typedef sdb_status section_fn(struct resp_call *call, struct text_writer *out);
 
 struct resp_stats sdb__resp_stats(const struct resp_service *service)
 {
-    struct resp_stats stats;
-
     if (service->origin) return service->stats;
-    stats = (struct resp_stats){
+    return (struct resp_stats){
         .uptime_ns = sdb__loop_now_ns(service->server->loop) - service->started_ns,
         .clients = (uint64_t)service->connection_count.value,
         .max_clients = service->server->max_connections,
@@ -26,9 +23,9 @@ struct resp_stats sdb__resp_stats(const struct resp_service *service)
         .total_commands = (uint64_t)service->command_count.value,
         .evicted_keys = (uint64_t)service->evicted_count.value,
         .channels = service->channels.count,
-        .patterns = service->patterns.count};
-    stats.has_used_bytes = sdb__eviction_used_bytes(service, &stats.used_bytes);
-    return stats;
+        .patterns = service->patterns.count,
+        .used_bytes = service->stats.used_bytes,
+        .has_used_bytes = service->stats.has_used_bytes};
 }
 
 static void write_fact(struct text_writer *out, const char *name, uint64_t value)
@@ -96,17 +93,18 @@ static uint64_t resident_bytes(void)
 
 static sdb_status write_memory(struct resp_call *call, struct text_writer *out)
 {
-    const struct resp_config *config = &call->service->config;
     const uint64_t resident = resident_bytes();
     const struct resp_stats stats = sdb__resp_stats(call->service);
     struct rusage usage = {0};
+    struct resp_config config;
 
+    TRY(sdb__resp_read_config(call, &config));
     (void)getrusage(RUSAGE_SELF, &usage);
     write_size(out, "used_memory", stats.has_used_bytes ? stats.used_bytes : resident);
     write_size(out, "used_memory_rss", resident);
     write_size(out, "used_memory_peak", (uint64_t)usage.ru_maxrss * 1024);
-    write_size(out, "maxmemory", config->max_bytes);
-    sdb__write_format(out, "maxmemory_policy:%s\r\n", resp_policy_name(config->policy));
+    write_size(out, "maxmemory", config.max_bytes);
+    sdb__write_format(out, "maxmemory_policy:%s\r\n", resp_policy_name(config.policy));
     return SDB_OK;
 }
 

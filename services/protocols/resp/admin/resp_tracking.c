@@ -8,17 +8,15 @@
  */
 #include "services/protocols/resp/resp_tracking.h"
 
-#include <assert.h>
 
 #include "engine/base/clock.h"
-#include "services/core/loop_reads.h"
 #include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { TRACKED_KEYS_MAX = 1000000, PREFIXES_MAX = 64, NOTED_BYTES_MAX = 1024 * 1024 };
 enum { OPT_IN = 1 << 0, OPT_OUT = 1 << 1, BROADCAST = 1 << 2, NO_LOOP = 1 << 3 };
 
-#define ALL_KEYS UINT32_MAX /* as the size of a pending key */
+#define UNTRACKABLE UINT64_MAX /* as the expiry of a new key */
 
 struct resp_tracking {
     struct resp_service *service;
@@ -35,7 +33,8 @@ struct resp_tracker {
     unsigned options;
     bool is_exception; /* CLIENT CACHING applies to this command */
     uint64_t redirect_id;
-    struct buffer prefixes, pending; /* each text follows its size as a u32 */
+    struct buffer prefixes, pending; /* lists of texts */
+    struct buffer new_keys;          /* each an expiry as a u64, a keyspace and a key */
 };
 
 /* A subscriber without a context. */
@@ -44,27 +43,8 @@ struct expiry_watch {
     struct net_link link;
     struct resp_tracking *tracking;
     struct net_timer timer;
+    uint64_t expiry_ms;
 };
-
-static bool append_text(const sdb_allocator *allocator, struct buffer *to, sdb_slice text)
-{
-    uint8_t size[4];
-
-    put_u32(size, text.data ? (uint32_t)text.size : ALL_KEYS);
-    return sdb__buffer_reserve(allocator, to, to->size + sizeof size + text.size) == SDB_OK &&
-           sdb__buffer_append(allocator, to, size, sizeof size) == SDB_OK &&
-           (!text.data || sdb__buffer_append(allocator, to, text.data, text.size) == SDB_OK);
-}
-
-static sdb_slice next_text(const struct buffer *texts, size_t *at)
-{
-    const uint32_t size = get_u32(texts->data + *at);
-    const sdb_slice text = {size == ALL_KEYS ? NULL : texts->data + *at + 4,
-                            size == ALL_KEYS ? 0 : size};
-
-    *at += 4 + text.size;
-    return text;
-}
 
 /* ---- sending ------------------------------------------------------------------------------ */
 
@@ -86,7 +66,7 @@ void sdb__tracking_flush(struct resp_connection *connection)
     struct resp_connection *target = connection;
 
     if (!tracker || !tracker->pending.size || connection->in_multi || connection->write ||
-        (connection->is_waiting && !connection->blocked))
+        connection->read || (connection->is_waiting && !connection->blocked))
         return;
     if (tracker->redirect_id) target = sdb__resp_find_connection(service, tracker->redirect_id);
     reply.is_resp3 = (target ? target : connection)->is_resp3;
@@ -97,7 +77,7 @@ void sdb__tracking_flush(struct resp_connection *connection)
         (void)sdb__reply_integer(&reply, (int64_t)tracker->redirect_id);
     } else if (target && (reply.is_resp3 || resp_subscription_count(target))) {
         for (size_t at = 0; at < tracker->pending.size;)
-            encode_invalidation(&reply, next_text(&tracker->pending, &at));
+            encode_invalidation(&reply, resp_next_text(&tracker->pending, &at));
     }
     if (reply.status != SDB_OK ||
         (reply.bytes.size && sdb__stream_queued(target->stream) > service->max_backlog))
@@ -114,7 +94,7 @@ static void queue_invalidation(struct resp_tracker *tracker, sdb_slice key)
     const struct resp_service *service = tracker->connection->service;
 
     if (tracker->pending.size > service->max_backlog ||
-        !append_text(service->server->allocator, &tracker->pending, key))
+        !resp_append_text(service->server->allocator, &tracker->pending, key))
         sdb__stream_abort(tracker->connection->stream);
 }
 
@@ -190,7 +170,7 @@ static bool wants_broadcast(const struct resp_tracker *tracker, const char *spac
     const struct resp_connection *c = tracker->connection;
 
     for (size_t at = 0; at < tracker->prefixes.size;) {
-        const sdb_slice prefix = next_text(&tracker->prefixes, &at);
+        const sdb_slice prefix = resp_next_text(&tracker->prefixes, &at);
 
         if (prefix.size <= key.size && resp_is_same(prefix, (sdb_slice){key.data, prefix.size}))
             return sdb__resp_database_number(c->service, space) >= 0 ||
@@ -215,56 +195,28 @@ static void report_key(struct resp_tracking *tracking, const char *space, sdb_sl
 /* The change stream reports every key again, but only when its commit is durable. */
 void sdb__tracking_note_change(struct resp_call *call, sdb_slice key)
 {
-    const sdb_allocator *allocator = call->service->server->allocator;
     struct buffer *noted = &call->service->invalidated;
-    const size_t size = noted->size;
 
-    if (!call->service->origin) {
-        invalidate_key(call->service->tracking, call->space, key);
-    } else if (size < NOTED_BYTES_MAX) {
-        const sdb_slice space = {call->space, strlen(call->space) + 1};
-
-        if (!append_text(allocator, noted, space) || !append_text(allocator, noted, key))
-            noted->size = size;
-    }
+    if (noted->size < NOTED_BYTES_MAX)
+        (void)resp_append_key(call->service->server->allocator, noted, call->space, key);
 }
 
-void sdb__tracking_adopt_changes(const struct resp_service *detached)
+void sdb__tracking_adopt_changes(struct resp_service *service)
 {
-    struct resp_tracking *tracking = detached->origin->tracking;
+    const struct buffer *noted = &service->writer->invalidated;
 
-    for (size_t at = 0; tracking && at < detached->invalidated.size;) {
-        const char *space = next_text(&detached->invalidated, &at).data;
+    for (size_t at = 0; at < noted->size;) {
+        const char *space = resp_next_text(noted, &at).data;
 
-        assert(space);
-        invalidate_key(tracking, space, next_text(&detached->invalidated, &at));
+        invalidate_key(service->tracking, space, resp_next_text(noted, &at));
     }
+    sdb__resp_feed_poll(service->tracking->feed);
 }
 
-static void report_change(struct resp_tracking *tracking, const sdb_change *change)
+static void report_change(void *tracking, const char *space, sdb_slice key)
 {
-    const size_t prefix = strlen(RESP_PRIVATE_PREFIX);
-    const char *space = change->keyspace_name, *key = change->key.data;
-    const bool is_private = strncmp(space, RESP_PRIVATE_PREFIX, prefix) == 0;
-    const int tag = change->key.size ? *key : 0;
-
-    if (!is_private && !sdb__keyspace_is_public(space)) return;
-    if (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL ||
-        change->kind == SDB_CHANGE_MERGE) {
-        if (!is_private) report_key(tracking, space, change->key);
-        else if (tag == RESP_TAG_HEADER)
-            report_key(tracking, space + prefix, (sdb_slice){key + 1, change->key.size - 1});
-    } else if (change->kind != SDB_CHANGE_KEYSPACE_MAKE &&
-               change->kind != SDB_CHANGE_KEYSPACE_TTL &&
-               !(is_private && (tag == RESP_TAG_MEMBER || tag == RESP_TAG_FIELD))) {
-        invalidate_all(tracking);
-    }
-}
-
-static void report_part(void *tracking, const sdb_committed *part)
-{
-    if (!part) invalidate_all(tracking);
-    for (size_t i = 0; part && i < part->count; i++) report_change(tracking, &part->changes[i]);
+    if (space) report_key(tracking, space, key);
+    else invalidate_all(tracking);
 }
 
 static void flush_trackers(void *context)
@@ -273,11 +225,6 @@ static void flush_trackers(void *context)
 
     for (struct net_link *at = tracking->trackers.next; at != &tracking->trackers; at = at->next)
         sdb__tracking_flush(NET_CONTAINER(at, struct resp_tracker, link)->connection);
-}
-
-void sdb__tracking_poll(struct resp_service *service)
-{
-    sdb__resp_feed_poll(service->tracking->feed);
 }
 
 /* ---- reads -------------------------------------------------------------------------------- */
@@ -290,28 +237,29 @@ static void on_key_expired(void *context)
     report_key(watch->tracking, topic->name.data, key_of_topic(topic));
 }
 
-static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space, sdb_slice key,
-                               sdb_slice name)
+static bool has_earlier_timer(const struct topic *topic, uint64_t expiry_ms)
 {
-    struct resp_call call = {.service = tracking->service, .txn_flags = SDB_TXN_READ};
+    for (struct subscription *s = topic ? topic->first : NULL; s; s = s->next_in_topic)
+        if (!s->subscriber->context &&
+            NET_CONTAINER(s->subscriber, struct expiry_watch, subscriber)->expiry_ms <= expiry_ms)
+            return true;
+    return false;
+}
+
+static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space, sdb_slice key,
+                               uint64_t expiry_ms)
+{
     const uint64_t now_ms = sdb__clock_unix_ms(), longest_ms = UINT64_C(1) << 40;
     struct expiry_watch *watch;
-    struct resp_entry entry;
-    uint64_t expiry_ms = 0;
     sdb_status status;
+    sdb_slice name;
 
-    sdb__resp_use_space(&call, space);
-    sdb__reads_try(tracking->service->server, NULL);
-    status = sdb__resp_find(&call, key, &entry);
-    if (status == SDB_OK) status = sdb__resp_get_expiry(&call, &entry, &expiry_ms);
-    sdb_txn_abort(call.txn);
-    if (sdb__reads_are_void()) status = SDB_BUSY;
-    sdb__reads_finish(tracking->service->server);
-    if (status == SDB_OK && entry.type == RESP_STREAM) return SDB_END;
-    if (status != SDB_OK || !expiry_ms || expiry_ms > now_ms + longest_ms) return status;
+    if (!expiry_ms || expiry_ms > now_ms + longest_ms) return SDB_OK;
+    if (!name_topic(tracking, space, key, &name)) return SDB_NOMEM;
+    if (has_earlier_timer(sdb__topics_find(&tracking->keys, name), expiry_ms)) return SDB_OK;
     watch = sdb__mem_alloc(tracking->keys.allocator, sizeof *watch);
     if (!watch) return SDB_NOMEM;
-    *watch = (struct expiry_watch){.tracking = tracking,
+    *watch = (struct expiry_watch){.tracking = tracking, .expiry_ms = expiry_ms,
                                    .timer = {.run = on_key_expired, .context = watch}};
     link_append(&tracking->expiries, &watch->link);
     status = sdb__topics_subscribe(&tracking->keys, name, &watch->subscriber);
@@ -319,6 +267,71 @@ static sdb_status watch_expiry(struct resp_tracking *tracking, const char *space
     else sdb__timer_start(tracking->service->server->loop, &watch->timer,
                           (expiry_ms > now_ms ? expiry_ms - now_ms + 1 : 1) * NET_MS);
     return status;
+}
+
+bool sdb__tracking_has_new_keys(const struct resp_connection *connection)
+{
+    return connection->tracker && connection->tracker->new_keys.size;
+}
+
+struct buffer sdb__tracking_take_new_keys(struct resp_connection *connection)
+{
+    const struct buffer keys = connection->tracker->new_keys;
+
+    if (!keys.size) return (struct buffer){0};
+    connection->tracker->new_keys = (struct buffer){0};
+    return keys;
+}
+
+void sdb__tracking_look_up(struct resp_call *call, const struct buffer *keys)
+{
+    for (size_t at = 0; at < keys->size;) {
+        uint8_t *result = keys->data + at;
+        struct resp_entry entry;
+        uint64_t expiry_ms = 0;
+        const char *space;
+
+        at += sizeof expiry_ms;
+        space = resp_next_text(keys, &at).data;
+        if (strcmp(space, call->space) != 0) sdb__resp_use_space(call, space);
+        if (sdb__resp_find(call, resp_next_text(keys, &at), &entry) != SDB_OK ||
+            entry.type == RESP_STREAM ||
+            (entry.type != RESP_NONE && sdb__resp_get_expiry(call, &entry, &expiry_ms) != SDB_OK))
+            expiry_ms = UNTRACKABLE;
+        put_u64(result, expiry_ms);
+    }
+}
+
+void sdb__tracking_watch_expiries(struct resp_connection *connection, struct buffer *keys)
+{
+    for (size_t at = 0; connection->tracker && at < keys->size;) {
+        const uint64_t expiry_ms = get_u64(keys->data + at);
+        const char *space;
+        sdb_slice key;
+
+        at += sizeof expiry_ms;
+        space = resp_next_text(keys, &at).data;
+        key = resp_next_text(keys, &at);
+        if (expiry_ms == UNTRACKABLE ||
+            watch_expiry(connection->service->tracking, space, key, expiry_ms) != SDB_OK)
+            queue_invalidation(connection->tracker, key);
+    }
+    sdb__buffer_done(connection->service->server->allocator, keys);
+}
+
+static bool add_new_key(struct resp_call *call, sdb_slice key)
+{
+    const sdb_allocator *allocator = call->service->server->allocator;
+    struct buffer *keys = &call->connection->tracker->new_keys;
+    const uint64_t unknown = UNTRACKABLE;
+    const size_t size = keys->size;
+
+    if (size < NOTED_BYTES_MAX &&
+        sdb__buffer_append(allocator, keys, &unknown, sizeof unknown) == SDB_OK &&
+        resp_append_key(allocator, keys, call->space, key))
+        return true;
+    keys->size = size;
+    return false;
 }
 
 static bool caches_reply(const struct resp_tracker *tracker)
@@ -334,7 +347,7 @@ void sdb__tracking_note_long_read(struct resp_call *call)
     if (caches_reply(tracker)) queue_invalidation(tracker, (sdb_slice){NULL, 0});
 }
 
-/* What cannot be tracked, such as a stream or a cold key, is invalidated right after its reply. */
+/* What cannot be tracked, such as a stream, is invalidated right after its reply. */
 void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
 {
     struct resp_tracking *tracking = call->service->tracking;
@@ -346,10 +359,9 @@ void sdb__tracking_note_read(struct resp_call *call, sdb_slice key)
     if (tracker->options & BROADCAST && !wants_broadcast(tracker, call->space, key)) return;
     if (tracking->keys.count >= TRACKED_KEYS_MAX)
         invalidate_topic(tracking, tracking->keys.first, false);
-    if (resp_is_stream_command(call->command) || !name_topic(tracking, call->space, key, &name))
+    if (resp_is_stream_command(call->command) || !name_topic(tracking, call->space, key, &name) ||
+        !add_new_key(call, key))
         status = SDB_END;
-    if (status == SDB_OK && !sdb__topics_find(&tracking->keys, name))
-        status = watch_expiry(tracking, call->space, key, name);
     if (status == SDB_OK && !(tracker->options & BROADCAST))
         status = sdb__topics_subscribe(&tracking->keys, name, &tracker->keys);
     if (status != SDB_OK) queue_invalidation(tracker, key);
@@ -390,6 +402,7 @@ void sdb__tracking_end(struct resp_connection *connection)
         link_remove(&tracker->link);
         sdb__buffer_done(allocator, &tracker->prefixes);
         sdb__buffer_done(allocator, &tracker->pending);
+        sdb__buffer_done(allocator, &tracker->new_keys);
         sdb__mem_free(allocator, tracker);
     }
     connection->tracker = NULL;
@@ -404,15 +417,15 @@ static void confirm_tracking(struct resp_connection *c, const char *error)
     if (error) sdb__tracking_end(c);
     sdb__resp_truncate_reply(reply, 0);
     (void)(error ? sdb__reply_error(reply, "ERR %s", error) : sdb__reply_simple(reply, "OK"));
-    if (reply->status != SDB_OK) c->is_quitting = true;
-    else if (c->stream) sdb__stream_write(c->stream, reply->bytes.data, reply->bytes.size);
+    sdb__resp_send_reply(c, reply);
     sdb__resp_wake(c);
 }
 
 /* After a failure, the caller ends the connection's tracking. */
 static sdb_status start_tracker(struct resp_connection *c)
 {
-    static const struct resp_feed_handler handler = {report_part, flush_trackers, confirm_tracking};
+    static const struct resp_feed_handler handler = {report_change, flush_trackers,
+                                                     confirm_tracking};
     struct resp_service *service = c->service;
     const sdb_allocator *allocator = service->server->allocator;
     struct resp_tracking *tracking = service->tracking;
@@ -457,7 +470,7 @@ static sdb_status read_tracking_options(struct resp_call *call, struct resp_trac
         } else if (++prefixes > PREFIXES_MAX || call->args[++i].size > RESP_NAME_MAX) {
             return REFUSE(call, "ERR a client can track %d prefixes of %d bytes", PREFIXES_MAX,
                           RESP_NAME_MAX);
-        } else if (!append_text(allocator, &wanted->prefixes, call->args[i])) {
+        } else if (!resp_append_text(allocator, &wanted->prefixes, call->args[i])) {
             return FAIL(SDB_NOMEM, "out of memory for tracking");
         }
     }
@@ -468,7 +481,7 @@ static sdb_status read_tracking_options(struct resp_call *call, struct resp_trac
     if (wanted->options & BROADCAST && call->connection->credential.is_scoped)
         return REFUSE(call, "NOPERM a scoped token cannot use BCAST");
     if (wanted->options & BROADCAST && !prefixes &&
-        !append_text(allocator, &wanted->prefixes, RESP_EMPTY))
+        !resp_append_text(allocator, &wanted->prefixes, RESP_EMPTY))
         return FAIL(SDB_NOMEM, "out of memory for tracking");
     return SDB_OK;
 }

@@ -35,7 +35,7 @@ sdb_status sdb__import_run(struct redis_import *import, const sdb_slice *args, s
     sdb__resp_truncate_reply(call->reply, 0);
     call->args = args;
     call->count = count;
-    call->command = sdb__resp_resolve(call->service, args, count);
+    call->command = sdb__resp_resolve(args, count);
     if (!resp_arity_fits(call->command, count))
         return FAIL(SDB_INVALID, "the Redis server has sent an unexpected reply");
     TRY(call->command->run(call));
@@ -350,7 +350,6 @@ static sdb_status list_databases(struct redis_import *import, struct import_plan
     return SDB_OK;
 }
 
-/* A transaction sees only the keyspaces that exist when it begins. */
 static sdb_status create_keyspaces(struct redis_import *import, const struct import_plan *plan)
 {
     sdb_keyspace *keyspace;

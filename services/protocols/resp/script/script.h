@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * script.h: the Lua interpreter of a Redis service.
+ * script.h: the Lua interpreter of a context.
  *
- * Scripts share one Lua state, but cannot change anything in it that outlasts them. A limit or a
- * storage error aborts a script in a way that it cannot catch. Lua raises errors with longjmp, so
+ * Its scripts share one Lua state, but cannot change anything in it that outlasts them. A limit or
+ * a storage error aborts a script in a way that it cannot catch. Lua raises errors with longjmp, so
  * every call that may allocate is made under lua_cpcall, and holds no other resource.
  */
 #ifndef SDB_SERVICES_PROTOCOLS_RESP_SCRIPT_SCRIPT_H
@@ -23,11 +23,13 @@ struct resp_scripts {
     int globals, sandbox; /* references: the table of the globals, and its read-only view */
     int cache;            /* a reference to the compiled scripts, by their SHA-1 */
     unsigned cached;
+    uint64_t flushes;   /* the context's script_flushes when the state was created */
     int check_interval; /* of the time, in instructions; less if the state has had large values */
 
     /* Of the running script. */
     struct resp_call *call;
-    uint64_t deadline_ns, random, kills;
+    uint64_t start_ns, random, kills;
+    bool is_long; /* SCRIPT KILL applies to it */
     unsigned steps;
     bool is_readonly, reads_resp3;
     bool is_in_cjson; /* which leaks its buffer if an allocation fails */

@@ -264,7 +264,7 @@ static sdb_status run_script_flush(struct resp_call *call)
         return sdb__reply_error(call->reply, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     TRY(sdb__resp_open_shared(call, false, &shared));
     if (shared) TRY(sdb_del_range(call->txn, shared, &all));
-    sdb__resp_free_scripts(call->service);
+    call->service->script_flushes++;
     return sdb__reply_simple(call->reply, "OK");
 }
 

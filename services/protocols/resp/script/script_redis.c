@@ -187,7 +187,7 @@ static int call_command(lua_State *lua, bool raises)
     sdb__script_check_limits(lua);
     call->args = args;
     call->count = (size_t)count;
-    call->command = count && is_valid ? sdb__resp_resolve(call->service, args, call->count) : NULL;
+    call->command = count && is_valid ? sdb__resp_resolve(args, call->count) : NULL;
     call->reply->is_resp3 = scripts->reads_resp3;
     if (!count)
         status = REFUSE(call, "ERR Please specify at least one argument for this redis lib call");

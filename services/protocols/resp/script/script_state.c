@@ -11,8 +11,10 @@ enum { INSTRUCTIONS_PER_CHECK = 1000, INSTRUCTIONS_PER_STEP = 4, CHECK_INTERVAL_
 /* One instruction can read all of a value. Those between two checks read at most about so much. */
 enum { BYTES_PER_CHECK = 256 << 20, LARGE_BYTES = BYTES_PER_CHECK / INSTRUCTIONS_PER_CHECK };
 
-/* After this time, a script on the event loop starts again on a worker. */
-#define LOOP_TIME_NS (25 * NET_MS)
+enum { READER_KEPT_BYTES = 2 << 20 }; /* many readers can each have a state */
+
+/* SCRIPT KILL spares the scripts that have run for less. */
+#define LONG_SCRIPT_NS (25 * NET_MS)
 
 static void on_instructions(lua_State *lua, lua_Debug *debug);
 
@@ -32,18 +34,30 @@ int sdb__script_abort(lua_State *lua, sdb_status status)
     return lua_error(lua);
 }
 
-static sdb_status check_time(const struct resp_scripts *scripts)
+static bool is_script_killed(struct resp_scripts *scripts, uint64_t elapsed_ns)
+{
+    struct resp_service *origin = scripts->service->origin;
+
+    if (!origin || elapsed_ns < LONG_SCRIPT_NS) return false;
+    if (!scripts->is_long) {
+        scripts->is_long = true;
+        scripts->kills = atomic_load(&origin->script_kills);
+        atomic_fetch_add(&origin->long_scripts, 1);
+    }
+    return sdb__jobs_cancelled(origin->server) ||
+           atomic_load(&origin->script_kills) != scripts->kills;
+}
+
+static sdb_status check_time(struct resp_scripts *scripts)
 {
     struct resp_service *service = scripts->service;
-    const bool is_late = sdb__clock_now_ns() > scripts->deadline_ns;
+    const uint64_t elapsed_ns = sdb__clock_now_ns() - scripts->start_ns;
 
-    if (!service->origin) return is_late ? FAIL(RESP_TOO_LONG, "the script takes long") : SDB_OK;
-    if (sdb__jobs_cancelled(service->server) ||
-        atomic_load(&service->origin->script_kills) != scripts->kills) {
+    if (is_script_killed(scripts, elapsed_ns)) {
         service->has_killed_script = true;
         return FAIL(SDB_CANCELLED, "the script was killed, and has changed nothing");
     }
-    if (!is_late) return SDB_OK;
+    if (elapsed_ns <= service->script_timeout_ns) return SDB_OK;
     return FAIL(SDB_LIMIT, "the script ran longer than resp.script_timeout (%llu ms), and has "
                 "changed nothing", (unsigned long long)(service->script_timeout_ns / NET_MS));
 }
@@ -123,10 +137,12 @@ sdb_status sdb__script_open(struct resp_service *service)
 {
     struct resp_scripts *scripts = service->scripts;
 
-    if (scripts) return SDB_OK;
+    if (scripts && scripts->flushes == service->script_flushes) return SDB_OK;
+    sdb__resp_free_scripts(service);
     scripts = service->scripts = sdb__mem_zalloc(service->server->allocator, 1, sizeof *scripts);
     if (scripts) {
         scripts->service = service;
+        scripts->flushes = service->script_flushes;
         scripts->check_interval = INSTRUCTIONS_PER_CHECK;
         scripts->lua = lua_newstate(allocate_for_lua, scripts);
         if (scripts->lua && lua_cpcall(scripts->lua, sdb__script_build_sandbox, NULL) == 0)
@@ -147,12 +163,7 @@ sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *c
     scripts = service->scripts;
     scripts->call = call;
     scripts->random = random_next(&service->random);
-    scripts->deadline_ns =
-        sdb__clock_now_ns() + (service->origin ? service->script_timeout_ns : LOOP_TIME_NS);
-    if (service->origin) {
-        scripts->kills = atomic_load(&service->origin->script_kills);
-        atomic_fetch_add(&service->origin->long_scripts, 1);
-    }
+    scripts->start_ns = sdb__clock_now_ns();
     (void)lua_sethook(scripts->lua, on_instructions, LUA_MASKCOUNT, scripts->check_interval);
     locale = c_locale_enter();
     if (lua_cpcall(scripts->lua, fn, context) != 0)
@@ -160,13 +171,15 @@ sdb_status sdb__script_protect(struct resp_call *call, lua_CFunction fn, void *c
                                              ? lua_tostring(scripts->lua, -1)
                                              : "the script has failed");
     c_locale_leave(locale);
-    if (service->origin) atomic_fetch_sub(&service->origin->long_scripts, 1);
+    if (scripts->is_long) atomic_fetch_sub(&service->origin->long_scripts, 1);
+    scripts->is_long = false;
     if (scripts->failure != SDB_OK) status = FAIL(scripts->failure, "%s", scripts->message);
     lua_settop(scripts->lua, 0);
     scripts->call = NULL;
     scripts->failure = SDB_OK;
     /* Garbage must not count toward the limit of the next script, nor slow it down. */
     if (scripts->bytes > service->script_memory / 8 ||
+        (scripts->bytes > READER_KEPT_BYTES && !(call->txn_flags & SDB_TXN_WRITE)) ||
         scripts->check_interval < INSTRUCTIONS_PER_CHECK / 8)
         sdb__resp_free_scripts(service);
     return status;

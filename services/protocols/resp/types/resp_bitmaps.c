@@ -227,9 +227,6 @@ static sdb_status scan_bits(struct resp_call *call, const struct resp_entry *str
     sdb_slice block;
 
     *out = counts ? 0 : span.end;
-    /* Chunks are counted as they are read. */
-    if (!string->id && end > span.first / 8)
-        TRY(sdb__string_check_work(call, end - span.first / 8));
     for (uint64_t at = span.first / 8; at < end;) {
         /* A plain string is read whole, however little of it is wanted. */
         TRY(sdb__string_read(call, string, at,
@@ -318,7 +315,6 @@ static sdb_status bitop(struct resp_call *call)
         TRY(sdb__resp_open_key(call, call->args[i], RESP_STRING, &string));
         if (string.count > size) size = string.count;
     }
-    TRY(sdb__string_check_work(call, (uint64_t)size * (call->count - 3)));
     TRY(sdb__resp_alloc(call, size, 1, &result));
     memset(result, operation == BITS_AND || operation == BITS_NOT ? 0xff : 0, size);
     for (size_t i = 3; i < call->count; i++) {

@@ -60,13 +60,11 @@ static void try_commands(struct resp_service *service, sdb_txn *txn, sdb_slice i
                              .space = "redis"};
     sdb_status status = SDB_OK;
 
-    service->work = 0;
     for (size_t at = 0; status == SDB_OK && at < input.size; at += service->request.size) {
         if (sdb__resp_load_command(&call, input, at) != SDB_OK || *call.command->name != 'x') break;
         sdb__resp_truncate_reply(call.reply, 0);
         status = call.command->run(&call);
-        require(status == SDB_LIMIT || status == RESP_TOO_LONG ||
-                (status == SDB_OK && call.reply->bytes.size));
+        require(status == SDB_LIMIT || (status == SDB_OK && call.reply->bytes.size));
     }
 }
 
@@ -81,7 +79,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!server.db) {
         require(sdb_open(":memory:", NULL, &server.db) == SDB_OK);
         require(sdb_topic_create(server.db, NULL, "t", NULL) == SDB_OK);
-        sdb__resp_index_commands(&service);
+        sdb__resp_index_commands();
     }
     require(sdb_txn_begin(server.db, SDB_TXN_WRITE, &txn) == SDB_OK);
     try_records(input);

@@ -58,12 +58,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size && memmem(data, size, "log", 3)) return 0;
     require(sdb_open(":memory:", NULL, &server.db) == SDB_OK);
     service = (struct resp_service){.server = &server, .keyspace = "redis", .max_request = 1 << 16,
-                                    .script_memory = 1 << 22, .reply = {.max_size = 1 << 20}};
+                                    .script_timeout_ns = 25 * NET_MS, .script_memory = 1 << 22,
+                                    .reply = {.max_size = 1 << 20}};
     sdb__resp_init_scratch(&service);
     while (sdb__resp_parse(&service.request, &progress, data, size, size) == SDB_OK) {
         const struct resp_request *request = &service.request;
         const struct resp_command *command =
-            request->count ? sdb__resp_resolve(&service, request->args, request->count) : NULL;
+            request->count ? sdb__resp_resolve(request->args, request->count) : NULL;
 
         service.reply.is_resp3 = size % 2;
         if (command && command->flags & (RESP_READ | RESP_WRITE) &&

@@ -9,7 +9,6 @@ import os
 import socket
 import subprocess
 import sys
-import urllib.request
 
 import redis
 
@@ -133,13 +132,13 @@ def check_lazy_free() -> None:
         server.process.kill()
     with serve("--no-auth") as (_, port):
         client = connect(port)
-        # Two lists of one element, and the last ids of short and of long writes.
-        wait_for(lambda: private_entries() == 6, "the removal to resume")
+        # Two lists of one element, and the last id.
+        wait_for(lambda: private_entries() == 5, "the removal to resume")
         names = [f"list{i}" for i in range(17)]  # one more than can wait
         for name in names:
             client.call("RPUSH", name, *range(8192))
         assert client.call("DEL", *names) == len(names)
-        wait_for(lambda: private_entries() == 6, "the removal of the lists")
+        wait_for(lambda: private_entries() == 5, "the removal of the lists")
         assert [client.call("LPOP", key) for key in ("before", "set")] == ["b", "a"]
 
 
@@ -273,44 +272,37 @@ def check_full():
 
 
 def check_long_streams() -> None:
-    with serve("--no-auth", "--durability", "everysec") as (server, port):
+    with serve("--no-auth", "--durability", "everysec") as (_, port):
         client, reader, size = connect(port), connect(port), 9000
         ids = [f"1-{i}" for i in range(size)]
         entries = [[entry_id, ["f", "v"]] for entry_id in ids]
 
-        def postponed() -> int:
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            with opener.open(f"http://{server.address}/metrics") as reply:
-                return int(reply.read().split(b"\nsdb_postponed_reads_total ")[1].split()[0])
-
-        def check_leaves_loop(command: str, reply: object) -> None:
-            before = postponed()
+        def check_reply(command: str, reply: object) -> None:
             assert client.call(*command.split()) == reply, command
-            assert postponed() > before, command
 
         client.send(*(["XADD", "x", entry_id, "f", "v"] for entry_id in ids))
         assert [client.read() for _ in ids] == ids
         for trim, reply, left in (("XTRIM y MAXLEN 1", size - 1, entries[-1:]),
                                   ("XTRIM y MAXLEN ~ 1 LIMIT 8500", 8500, entries[8500:]),
                                   ("XADD y MINID 2 2-0 f v", "2-0", [["2-0", ["f", "v"]]])):
-            check_leaves_loop("COPY x y REPLACE", 1)
-            check_leaves_loop(trim, reply)
+            check_reply("COPY x y REPLACE", 1)
+            check_reply(trim, reply)
             assert client.call("XRANGE", "y", "-", "+") == left
             # Each stream also has a name and a head, and one record holds the last id.
             assert int(sdb("test.sdb", "count sdb/topics1").stdout) == size + len(left) + 5
-        check_leaves_loop("XREAD BLOCK 1 STREAMS x 0", [["x", entries]])
+        check_reply("XREAD BLOCK 1 STREAMS x 0", [["x", entries]])
         block(reader, client, "XREAD", "BLOCK", 0, "STREAMS", "z", 0)
         assert client.call("COPY", "x", "z") == 1 and reader.read() == [["z", entries]]
         reader.send(["XREAD", "BLOCK", 0, "STREAMS", "z", 0])
         reader.socket.shutdown(socket.SHUT_RDWR)
         client.call("XGROUP", "CREATE", "x", "g", 0)
-        check_leaves_loop("XREADGROUP GROUP g a BLOCK 0 STREAMS x >", [["x", entries]])
-        check_leaves_loop("XREADGROUP GROUP g a STREAMS x 0", [["x", entries]])
-        check_leaves_loop(f"XAUTOCLAIM x g b 0 0 COUNT {size} JUSTID", ["0-0", ids, []])
+        check_reply("XREADGROUP GROUP g a BLOCK 0 STREAMS x >", [["x", entries]])
+        check_reply("XREADGROUP GROUP g a STREAMS x 0", [["x", entries]])
+        check_reply(f"XAUTOCLAIM x g b 0 0 COUNT {size} JUSTID", ["0-0", ids, []])
         assert {item[3] for item in client.call("XPENDING", "x", "g", "-", "+", size)} == {2}
-        check_leaves_loop("XTRIM x MAXLEN 0", size)
-        check_leaves_loop("COPY x pending", 1)
-        check_leaves_loop("XGROUP DELCONSUMER pending g b", size)
+        check_reply("XTRIM x MAXLEN 0", size)
+        check_reply("COPY x pending", 1)
+        check_reply("XGROUP DELCONSUMER pending g b", size)
         wait_for(lambda: not info(client, "blocked_clients"), "the closed reader to be dropped")
 
 
@@ -389,6 +381,35 @@ def check_tracking():
         reader.call("GET", "chosen")
         writer.call("MSET", "skipped", 1, "chosen", 1)
         assert listener.read() == ["message", "__redis__:invalidate", ["chosen"]]
+
+
+def check_tracked_expiry() -> None:
+    """No commit reports these expiries, because the keys were set before tracking began."""
+    with serve("--no-auth") as (_, port):
+        listener, reader = connect(port), connect(port)
+        for key in "read", "written":
+            reader.call("SET", key, 1, "PX", 1500)
+        reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
+        listener.call("SUBSCRIBE", "__redis__:invalidate")
+        cached = {"read": reader.call("GET", "read")}
+        reader.send(["MULTI"], ["INCR", "n"], ["GET", "written"], ["EXEC"])
+        cached["written"] = [reader.read() for _ in range(4)][-1][1]
+        while any(cached.values()):
+            cached[listener.read()[2][0]] = None
+
+
+def check_pipelined_reads() -> None:
+    with serve("--no-auth", "--set", "resp.max_reply=1MiB") as (_, port):
+        client, values = connect(port), [str(i) * 100000 for i in range(4)]
+        client.call("RPUSH", "list", *values)
+        client.call("SET", "huge", "x" * 2000000)
+        for _ in range(20):
+            client.send(*(["LINDEX", "list", i] for i in range(4)), ["GET", "huge"],
+                        ["LLEN", "list"], ["PING"])
+        for _ in range(20):
+            assert [client.read() for _ in values] == values
+            assert b"resp.max_reply" in client.input.readline()
+            assert [client.read(), client.read()] == [4, "PONG"]
 
 
 def check_clients():
@@ -524,6 +545,11 @@ def check_scripts():
         assert client.call("EVAL", "return bit.tohex(1, -2^31)", 0) == "00000001"
         assert_undone(client, "pcall(string.rep, 'x', 2^30)", "resp.script_memory")
         assert client.call("EVALSHA", sha, 1, "n") == 1
+        sha = client.call("SCRIPT", "LOAD", "return 5")
+        assert client.call("EVALSHA_RO", sha, 0) == client.call("EVALSHA", sha, 0) == 5
+        client.call("SCRIPT", "FLUSH")
+        for name in "EVALSHA_RO", "EVALSHA":
+            assert "NOSCRIPT" in refusal(client, name, sha, 0)
         client.send(["EVAL", "redis.call('del', 'n') while true do end", 0])
 
         def kill():
@@ -533,7 +559,7 @@ def check_scripts():
             except RedisError as error:
                 assert str(error).startswith("NOTBUSY")
 
-        wait_for(kill, "the script to leave the event loop")
+        wait_for(kill, "the script to run long enough")
         assert "killed" in refusal(client, "PING") and other.call("GET", "n") == "1"
         assert other.call("EVAL", "local t = redis.call('time')[1] redis.call('rpush', 'new', 1) "
                           "while redis.call('time')[1] - t < 2 do end return 7", 0) == 7

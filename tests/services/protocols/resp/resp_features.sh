@@ -18,11 +18,13 @@ python_check "each new consumer of a stream is reported once" $script consumer_e
 python_check "LTRIM keeps the size of a list exact" $script trimmed_size
 python_check "the size limit evicts or refuses" $script eviction
 python_check "a full database refuses all new data, until there is room" $script full
-python_check "long stream commands run on a worker" $script long_streams
-python_check "long bitmaps are read on a worker" $script long_bitmaps
+python_check "commands on long streams are complete" $script long_streams
+python_check "so are those on long bitmaps" $script long_bitmaps
 python_check "resp.chunk_strings moves long strings into chunks" $script chunked_strings
 python_check "SORT and tracking keep to a token's scope" $script scope
 python_check "tracking invalidates after every kind of change" $script tracking
+python_check "and when a key that was read expires" $script tracked_expiry
+python_check "large and failing reads keep their places in a pipeline" $script pipelined_reads
 python_check "clients can list and close connections" $script clients
 python_check "a read replica does not call itself a master" $script replica
 python_check "SQL reads the keys, also in a copy" $script sql
