@@ -134,6 +134,7 @@ struct resp_service {
     /* Contexts use these of their origin. No thread calls the database while it has a lock. */
     pthread_mutex_t topics_lock; /* only the loop changes these two, so it reads them without */
     struct topics channels, patterns;
+    struct resp_snapshot *snapshot; /* of those two, or NULL; a context has the one it uses */
     pthread_mutex_t watched_lock;
     struct topics watched; /* named by the digest of a keyspace and a key */
     pthread_mutex_t scans_lock;

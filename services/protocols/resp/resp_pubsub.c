@@ -8,6 +8,7 @@
  */
 #include "engine/base/bytes.h"
 #include "services/core/log.h"
+#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_store.h"
 
 enum { BY_PATTERN = 1 };
@@ -25,49 +26,37 @@ static struct subscriber *subscriber_of(struct resp_call *call)
     return call->command->variant ? &call->connection->patterns : &call->connection->channels;
 }
 
-/* Returns the service that has the subscriptions. */
-static struct resp_service *lock_topics(struct resp_service *service)
-{
-    struct resp_service *owner = service->origin ? service->origin : service;
-
-    pthread_mutex_lock(&owner->topics_lock);
-    return owner;
-}
-
-static void unlock_topics(struct resp_service *owner)
-{
-    pthread_mutex_unlock(&owner->topics_lock);
-}
-
 static void end_subscription(struct resp_call *call, struct subscription *subscription)
 {
-    struct resp_service *owner = lock_topics(call->service);
-
+    sdb__resp_change_subscriptions(call->service);
     sdb__topics_unsubscribe(topics_of(call), subscription);
-    unlock_topics(owner);
+    sdb__resp_unlock_subscriptions(call->service);
 }
 
 void sdb__resp_unsubscribe_all(struct resp_connection *connection)
 {
-    struct resp_service *owner;
+    struct resp_service *service = connection->service;
 
     if (!resp_subscription_count(connection)) return;
-    owner = lock_topics(connection->service);
-    sdb__topics_unsubscribe_all(&owner->channels, &connection->channels);
-    sdb__topics_unsubscribe_all(&owner->patterns, &connection->patterns);
-    unlock_topics(owner);
+    sdb__resp_change_subscriptions(service);
+    sdb__topics_unsubscribe_all(&service->channels, &connection->channels);
+    sdb__topics_unsubscribe_all(&service->patterns, &connection->patterns);
+    sdb__resp_unlock_subscriptions(service);
 }
 
-static size_t count_subscribers(struct resp_service *service, sdb_slice channel, bool by_patterns)
+static sdb_status reply_subscribers(struct resp_call *call, sdb_slice channel, bool by_patterns)
 {
-    struct resp_service *owner = lock_topics(service);
-    const struct topic *topic = sdb__topics_find(&owner->channels, channel);
-    size_t count = topic ? topic->count : 0;
+    struct resp_subscriptions all;
+    const struct topic *topic;
+    size_t count;
 
-    for (topic = by_patterns ? owner->patterns.first : NULL; topic; topic = topic->next)
+    TRY(sdb__resp_read_subscriptions(call->service, &all));
+    topic = sdb__topics_find(all.channels, channel);
+    count = topic ? topic->count : 0;
+    for (topic = by_patterns ? all.patterns->first : NULL; topic; topic = topic->next)
         if (sdb__resp_glob_matches(topic->name, channel)) count += topic->count;
-    unlock_topics(owner);
-    return count;
+    sdb__resp_unlock_subscriptions(call->service);
+    return sdb__reply_integer(call->reply, (int64_t)count);
 }
 
 static sdb_status confirm(struct resp_call *call, const sdb_slice *name, size_t count)
@@ -99,10 +88,11 @@ static sdb_status run_subscribe(struct resp_call *call)
     if (call->command->variant && topics->count + new_topics > RESP_PATTERNS_MAX)
         return FAIL(SDB_LIMIT, "the server can have %d patterns", RESP_PATTERNS_MAX);
     for (size_t i = 1; i < call->count; i++) {
-        struct resp_service *owner = lock_topics(call->service);
-        sdb_status status = sdb__topics_subscribe(topics, call->args[i], subscriber_of(call));
+        sdb_status status;
 
-        unlock_topics(owner);
+        sdb__resp_change_subscriptions(call->service);
+        status = sdb__topics_subscribe(topics, call->args[i], subscriber_of(call));
+        sdb__resp_unlock_subscriptions(call->service);
         if (status == SDB_OK) status = confirm(call, &call->args[i], resp_subscription_count(c));
         /* The client could not tell which of its subscriptions were made. */
         if (status != SDB_OK) c->is_quitting = true;
@@ -161,7 +151,7 @@ static sdb_status run_publish(struct resp_call *call)
         TRY(service->origin ? sdb__fanout_check_room(fanout, size, service->is_fanout_full)
                             : sdb__fanout_admit(fanout, size));
     TRY(sdb__resp_add_message(service, (sdb_slice){"", 0}, channel, payload));
-    return sdb__reply_integer(call->reply, (int64_t)count_subscribers(service, channel, true));
+    return reply_subscribers(call, channel, true);
 }
 
 /* Encodes a message once for all subscribers that speak one protocol. Returns NULL on failure. */
@@ -246,13 +236,15 @@ void sdb__resp_deliver(struct resp_service *service, sdb_slice messages)
 static sdb_status copy_channel_names(struct resp_service *service, struct buffer *to)
 {
     const sdb_allocator *allocator = service->server->allocator;
-    struct resp_service *owner = lock_topics(service);
-    const struct topic *t = owner->channels.first;
+    struct resp_subscriptions all;
+    const struct topic *t;
 
+    TRY(sdb__resp_read_subscriptions(service, &all));
+    t = all.channels->first;
     while (t && sdb__buffer_append(allocator, to, &t->name.size, sizeof t->name.size) == SDB_OK &&
            sdb__buffer_append(allocator, to, t->name.data, t->name.size) == SDB_OK)
         t = t->next;
-    unlock_topics(owner);
+    sdb__resp_unlock_subscriptions(service);
     return t ? FAIL(SDB_NOMEM, "out of memory for the names of the channels") : SDB_OK;
 }
 
@@ -277,19 +269,27 @@ static sdb_status list_channels(struct resp_call *call, sdb_slice pattern)
     return sdb__reply_end(reply, RESP_ARRAY, count, start);
 }
 
+static sdb_status count_patterns(struct resp_call *call)
+{
+    struct resp_subscriptions all;
+    size_t count;
+
+    TRY(sdb__resp_read_subscriptions(call->service, &all));
+    count = all.patterns->count;
+    sdb__resp_unlock_subscriptions(call->service);
+    return sdb__reply_integer(call->reply, (int64_t)count);
+}
+
 static sdb_status run_pubsub(struct resp_call *call)
 {
     if (call->count <= 3 && sdb__resp_is_word(call->args[1], "channels"))
         return list_channels(call, call->count == 3 ? call->args[2] : (sdb_slice){"*", 1});
-    if (call->count == 2 && sdb__resp_is_word(call->args[1], "numpat"))
-        return sdb__reply_integer(call->reply, (int64_t)sdb__resp_stats(call->service).patterns);
+    if (call->count == 2 && sdb__resp_is_word(call->args[1], "numpat")) return count_patterns(call);
     if (!sdb__resp_is_word(call->args[1], "numsub")) return sdb__resp_unknown_subcommand(call);
     TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2 * (call->count - 2)));
     for (size_t i = 2; i < call->count; i++) {
-        const size_t count = count_subscribers(call->service, call->args[i], false);
-
         TRY(sdb__reply_bulk(call->reply, call->args[i]));
-        TRY(sdb__reply_integer(call->reply, (int64_t)count));
+        TRY(reply_subscribers(call, call->args[i], false));
     }
     return SDB_OK;
 }

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 
+#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 enum { READ_ATTEMPTS = 100, IDLE_READS_MAX = 64, IDLE_BUFFER_BYTES = 128 * 1024 };
@@ -32,6 +33,7 @@ static sdb_status attempt_read(struct resp_read *read)
     if (status == SDB_OK) status = call.reply->status;
     if (status == SDB_OK && call.has_selected) read->selection = resp_selection_of(&call);
     sdb_txn_abort(call.txn);
+    sdb__resp_drop_snapshot(context);
     /* A keyspace that is created or dropped during the transaction reports SDB_NOTFOUND. */
     return status == SDB_NOTFOUND ? FAIL(SDB_CONFLICT, "the keyspace was dropped") : status;
 }

@@ -19,6 +19,7 @@
 #include "engine/base/bytes.h"
 #include "services/core/leadership.h"
 #include "services/protocols/resp/resp_read.h"
+#include "services/protocols/resp/resp_snapshot.h"
 #include "services/protocols/resp/resp_tracking.h"
 
 #define PEER_PATH "/peer/resp"
@@ -134,6 +135,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
                                    "it have changed nothing");
     status = run_write_commands(write, &call);
     write->has_killed_script = writer->has_killed_script;
+    sdb__resp_drop_snapshot(writer);
     sdb__resp_trim_scratch(writer, RESP_SCRATCH_KEPT_BYTES);
     return status;
 }
