@@ -268,7 +268,7 @@ def leaving_the_loop(server: Server) -> Iterator[None]:
 
 
 def long_block() -> None:
-    count = ("BITCOUNT", "bits")  # 3 MB: one may run on the loop, but not two
+    count = ("BITCOUNT", "bits")  # 3 MB
     with serve(SDB) as server:
         redis, other = Redis(server), Redis(server)
         fill(redis)
@@ -298,7 +298,7 @@ def long_block() -> None:
 
 
 def long_commands(redis: Redis) -> list[tuple]:
-    """Returns two reads that move a block to a worker."""
+    """Returns two reads that make a block long."""
     redis("SETBIT", "bits", 24000000, 1)
     return [("BITCOUNT", "bits")] * 2
 
@@ -361,7 +361,7 @@ def long_watched_write() -> None:
         watcher("WATCH", "w")
         bystander("WATCH", "bits")
         redis("WATCH", "x")
-        others = [Redis(server) for _ in range(4)]  # with more keys than the server filters
+        others = [Redis(server) for _ in range(4)]
         for number, other in enumerate(others):
             other("WATCH", *range(number, 36000, 4))
         assert run_block(redis, ("MSET", "w", 1, "x", 1, "y", 1, "z", "z" * 300000)) == ["OK"]
@@ -382,8 +382,7 @@ def many_arguments() -> None:
                 assert redis.pipeline([("STRLEN", "k"), (*command, *keys), ("HLEN", "h")]) == [
                     1, reply, 1]
         assert run_block(redis, ("PING",)) is None
-        with leaving_the_loop(server):
-            assert run_block(redis, *[("INCR", "n" * 1000)] * 300) == list(range(1, 301))
+        assert run_block(redis, *[("INCR", "n" * 1000)] * 300) == list(range(1, 301))
         redis("CLIENT", "TRACKING", "ON", "REDIRECT", listener("CLIENT", "ID"))
         listener("SUBSCRIBE", "__redis__:invalidate")
         assert redis("EXISTS", *keys) == 9000
@@ -393,7 +392,7 @@ def many_arguments() -> None:
 
 def many_new_keyspaces() -> None:
     commands = [words for i in range(110) for words in (("SELECT", f"s{i}"), ("INCR", "n"))]
-    with serve(SDB, "--durability=everysec") as server, leaving_the_loop(server):
+    with serve(SDB, "--durability=everysec") as server:
         replies = run_block(Redis(server), *commands, ("SET", "k", "v" * 300000))
         assert replies == ["OK", 1] * 110 + ["OK"]
 
@@ -404,9 +403,8 @@ def many_patterns() -> None:
     with serve(SDB) as server:
         redis, listener = Redis(server), Redis(server)
         listener.pipeline([("PSUBSCRIBE", pattern) for pattern in [*patterns, "short"]])
-        with leaving_the_loop(server):
-            assert redis.pipeline([("PUBLISH", "short", 1), ("PUBLISH", channel, 2),
-                                   ("PUBLISH", "short", 3)]) == [1, 1, 1]
+        assert redis.pipeline([("PUBLISH", "short", 1), ("PUBLISH", channel, 2),
+                               ("PUBLISH", "short", 3)]) == [1, 1, 1]
         assert [listener.read()[1:] for _ in range(3)] == [
             ["short", "short", "1"], [patterns[7], channel, "2"], ["short", "short", "3"]]
         listener.pipeline([("SUBSCRIBE", f"{channel[:-1]}{i}") for i in range(400)])

@@ -28,15 +28,15 @@ fi
 python_check "commits on the loop are neither lost nor repeated" $script quick_commits
 python_check "a long Redis read runs on a worker" $script long_read
 python_check "so does a long read-only MULTI block" $script long_block
-python_check "PUBLISH, PUBSUB and INFO reply on a worker as on the loop" $script long_pubsub
+python_check "PUBLISH, PUBSUB and INFO reply alike in short and long blocks" $script long_pubsub
 python_check "a long block sees one state of the subscriptions" $script changing_subscriptions
 python_check "WATCH notices a long write that stores the same value" $script long_watched_write
 python_check "a command with many arguments runs on a worker" $script many_arguments
-python_check "so does PUBLISH with many long patterns" $script many_patterns
+python_check "PUBLISH and PUBSUB match many long patterns" $script many_patterns
 python_check "a large block can create many keyspaces" $script many_new_keyspaces
 if grep -q "define HAVE_LUA 1" "$build/config.h"; then
     python_check "a long script gets the result of PUBLISH" $script long_script
-    python_check "a script's cursor survives its move to a worker" $script script_with_cursor
+    python_check "a script continues a client's scan" $script script_with_cursor
 fi
 python_check "a worker matches a costly pattern, and its cursor stays valid" $script long_scan
 python_check "a worker reads a large commit for CLIENT TRACKING" $script long_tracking
