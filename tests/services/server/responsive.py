@@ -336,7 +336,7 @@ def long_watched_write() -> None:
         watcher("WATCH", "w")
         bystander("WATCH", "bits")
         redis("WATCH", "x")
-        others = [Redis(server) for _ in range(4)]  # with more keys than the server filters
+        others = [Redis(server) for _ in range(4)]
         for number, other in enumerate(others):
             other("WATCH", *range(number, 36000, 4))
         assert run_block(redis, ("MSET", "w", 1, "x", 1, "y", 1, "z", "z" * 300000)) == ["OK"]

@@ -1,112 +1,113 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resp_snapshot.c: immutable copies of the subscriptions, for PUBLISH and PUBSUB on workers.
+ * resp_snapshot.c: copy-on-write snapshots of the subscriptions, for blocks and scripts.
  *
- * A script can use the result of PUBLISH, so the loop cannot fill it in afterwards. Workers share
- * one snapshot until a subscription changes. The loop only copies names and counts; a worker that
- * looks up a channel builds its own hash table.
+ * A snapshot stands for the loop's own tables until the loop is about to change them. Only then
+ * does it get a copy of the names and counts, so a short block almost never causes one.
  */
 #include "services/protocols/resp/resp_snapshot.h"
 
 #include <assert.h>
 
+/* Under topics_lock. */
 struct resp_snapshot {
-    size_t references; /* changed only on the loop */
+    size_t references; /* of contexts */
+    sdb_status status; /* of copying */
     struct arena arena;
-    struct topic *channels, *patterns;
+    struct topics channels, patterns;
 };
 
-static bool copy_topics(struct arena *arena, const struct topics *topics, struct topic **link)
+static struct resp_service *owner_of_subscriptions(struct resp_service *service)
 {
-    for (const struct topic *topic = topics->first; topic; topic = topic->next) {
+    return service->origin ? service->origin : service;
+}
+
+static sdb_status copy_topics(struct arena *arena, const struct topics *from, struct topics *to)
+{
+    struct topic **link = &to->first;
+
+    TRY(sdb_table_new(arena->allocator, &to->by_name));
+    for (const struct topic *topic = from->first; topic; topic = topic->next) {
         struct topic *copy = sdb__arena_alloc(arena, sizeof *copy + topic->name.size);
 
-        if (!copy) return false;
+        if (!copy) return SDB_NOMEM;
         *copy = (struct topic){.name = {copy + 1, topic->name.size}, .count = topic->count};
         memcpy(copy + 1, topic->name.data, topic->name.size);
+        TRY(sdb_table_put(to->by_name, copy->name, copy, NULL));
         *link = copy;
         link = &copy->next;
     }
-    return true;
-}
-
-static bool create_snapshot(struct resp_service *service)
-{
-    const sdb_allocator *allocator = service->server->allocator;
-    struct resp_snapshot *snapshot = sdb__mem_alloc(allocator, sizeof *snapshot);
-
-    if (!snapshot) return false;
-    *snapshot = (struct resp_snapshot){.references = 1, .arena = {.allocator = allocator}};
-    service->snapshot = snapshot;
-    if (copy_topics(&snapshot->arena, &service->channels, &snapshot->channels) &&
-        copy_topics(&snapshot->arena, &service->patterns, &snapshot->patterns))
-        return true;
-    sdb__resp_drop_snapshot(service);
-    return false;
-}
-
-sdb_status sdb__resp_take_snapshot(struct resp_service *detached)
-{
-    struct resp_service *origin = detached->origin;
-
-    assert(origin);
-    sdb__resp_drop_snapshot(detached);
-    if (!origin->snapshot && !create_snapshot(origin))
-        return FAIL(SDB_NOMEM, "out of memory for a copy of the subscriptions");
-    detached->snapshot = origin->snapshot;
-    detached->snapshot->references++;
+    to->count = from->count;
     return SDB_OK;
 }
 
-void sdb__resp_drop_snapshot(struct resp_service *service)
+void sdb__resp_change_subscriptions(struct resp_service *service)
 {
-    struct resp_snapshot *snapshot = service->snapshot;
+    struct resp_snapshot *snapshot;
+
+    assert(!service->origin);
+    pthread_mutex_lock(&service->topics_lock);
+    snapshot = service->snapshot;
+    if (!snapshot) return;
+    service->snapshot = NULL;
+    snapshot->status = copy_topics(&snapshot->arena, &service->channels, &snapshot->channels);
+    if (snapshot->status == SDB_OK)
+        snapshot->status = copy_topics(&snapshot->arena, &service->patterns, &snapshot->patterns);
+}
+
+static void take_snapshot(struct resp_service *context)
+{
+    struct resp_service *owner = context->origin;
+    const sdb_allocator *allocator = owner->server->allocator;
+
+    if (!owner->snapshot) owner->snapshot = sdb__mem_zalloc(allocator, 1, sizeof *owner->snapshot);
+    if (!owner->snapshot) return;
+    context->snapshot = owner->snapshot;
+    context->snapshot->arena.allocator = allocator;
+    context->snapshot->references++;
+}
+
+sdb_status sdb__resp_read_subscriptions(struct resp_service *service,
+                                        struct resp_subscriptions *out_subscriptions)
+{
+    struct resp_service *owner = owner_of_subscriptions(service);
+    const struct resp_snapshot *snapshot;
+
+    pthread_mutex_lock(&owner->topics_lock);
+    *out_subscriptions = (struct resp_subscriptions){&owner->channels, &owner->patterns};
+    if (service == owner) return SDB_OK;
+    if (!service->snapshot) take_snapshot(service);
+    snapshot = service->snapshot;
+    if (!snapshot || snapshot->status != SDB_OK) {
+        pthread_mutex_unlock(&owner->topics_lock);
+        return FAIL(SDB_NOMEM, "out of memory for a copy of the subscriptions");
+    }
+    if (snapshot != owner->snapshot)
+        *out_subscriptions = (struct resp_subscriptions){&snapshot->channels, &snapshot->patterns};
+    return SDB_OK;
+}
+
+void sdb__resp_unlock_subscriptions(struct resp_service *service)
+{
+    pthread_mutex_unlock(&owner_of_subscriptions(service)->topics_lock);
+}
+
+void sdb__resp_drop_snapshot(struct resp_service *context)
+{
+    struct resp_service *owner = context->origin;
+    struct resp_snapshot *snapshot = context->snapshot;
+    bool is_last;
 
     if (!snapshot) return;
+    context->snapshot = NULL;
+    pthread_mutex_lock(&owner->topics_lock);
     assert(snapshot->references);
-    sdb_table_free(service->snapshot_index);
-    service->snapshot_index = NULL;
-    service->snapshot = NULL;
-    if (--snapshot->references) return;
+    is_last = --snapshot->references == 0;
+    if (is_last && owner->snapshot == snapshot) owner->snapshot = NULL;
+    pthread_mutex_unlock(&owner->topics_lock);
+    if (!is_last) return;
+    sdb_table_free(snapshot->channels.by_name);
+    sdb_table_free(snapshot->patterns.by_name);
     sdb__arena_done(&snapshot->arena);
-    sdb__mem_free(service->server->allocator, snapshot);
-}
-
-const struct topic *sdb__resp_first_channel(const struct resp_service *service)
-{
-    assert(!service->origin || service->snapshot);
-    return service->origin ? service->snapshot->channels : service->channels.first;
-}
-
-const struct topic *sdb__resp_first_pattern(const struct resp_service *service)
-{
-    assert(!service->origin || service->snapshot);
-    return service->origin ? service->snapshot->patterns : service->patterns.first;
-}
-
-static sdb_status index_channels(struct resp_service *detached)
-{
-    sdb_table *index;
-
-    assert(detached->snapshot);
-    TRY(sdb_table_new(detached->server->allocator, &index));
-    for (struct topic *topic = detached->snapshot->channels; topic; topic = topic->next) {
-        if (sdb_table_put(index, topic->name, topic, NULL) == SDB_OK) continue;
-        sdb_table_free(index);
-        return FAIL(SDB_NOMEM, "out of memory for an index of the channels");
-    }
-    detached->snapshot_index = index;
-    return SDB_OK;
-}
-
-sdb_status sdb__resp_count_subscribers(struct resp_service *service, sdb_slice channel,
-                                       size_t *out_count)
-{
-    const struct topic *topic;
-
-    if (service->origin && !service->snapshot_index) TRY(index_channels(service));
-    topic = service->origin ? sdb_table_get(service->snapshot_index, channel)
-                            : sdb__topics_find(&service->channels, channel);
-    *out_count = topic ? topic->count : 0;
-    return SDB_OK;
+    sdb__mem_free(owner->server->allocator, snapshot);
 }
