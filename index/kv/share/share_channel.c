@@ -58,7 +58,6 @@ static int map(struct channel *channel, int memory, unsigned side)
     channel->mailbox = mailbox;
     channel->side = side;
     channel->has_lost_peer = false;
-    channel->late_bytes = 0;
     channel->sent = channel->received = channel->misses = channel->skipped = 0;
     return fcntl(channel->socket.fd, F_SETFL, 0) == 0 ? 0 : errno; /* waits block from now on */
 }

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "index/kv/share/share_host.h"
 #include "tests/engine/sim/workload/nemesis.h"
+#include "tests/engine/sim/workload/unshared.h"
 
 #define BASE_BACKUP_PATH "/backup/base"
 #define PROBE_NS (60 * SIM_SECOND)
@@ -62,8 +62,7 @@ static void probe(struct client *client)
 /* A process that could not start a thread opens the file unshared, and would lock others out. */
 static bool close_if_unshared(struct client *client)
 {
-    if (!client->db->host || client->db->host->has_place || sdb_share_is_guest(client->db))
-        return false;
+    if (!has_opened_unshared(client->db)) return false;
     close_client(client);
     return true;
 }
