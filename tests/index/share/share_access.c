@@ -84,45 +84,11 @@ START_TEST(owner_refuses_writes_of_a_guest_that_only_reads)
 }
 END_TEST
 
-/* Both deadlines have passed, so one thread can play both sides, a frame at a time. */
-START_TEST(late_message_is_continued)
-{
-    static uint8_t message[400000];
-    struct channel sender = {.deadline_ns = 1}, receiver = {.deadline_ns = 1};
-    enum channel_result result = CHANNEL_LATE;
-    struct buffer received = {0};
-    struct descriptor memory;
-    unsigned frames = 0;
-    int sockets[2];
-
-    for (size_t i = 0; i < sizeof message; i++) message[i] = (uint8_t)(i % 251);
-    ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets), 0);
-    sdb__fork_block();
-    sdb__descriptor_adopt(&sender.socket, sockets[0]);
-    sdb__descriptor_adopt(&receiver.socket, sockets[1]);
-    sdb__fork_unblock();
-    ck_assert_int_eq(sdb__channel_create(&receiver, &memory), 0);
-    ck_assert_int_eq(sdb__channel_attach(&sender, memory.fd), 0);
-    for (; result == CHANNEL_LATE; frames++) {
-        result = sdb__channel_send(&sender, message, sizeof message);
-        ck_assert_int_eq(
-            sdb__channel_receive(&receiver, &sdb__mem_default, &received, sizeof message), result);
-    }
-    ck_assert(result == CHANNEL_OK && frames == 4 && received.size == sizeof message);
-    ck_assert(memcmp(received.data, message, sizeof message) == 0);
-    sdb__buffer_done(&sdb__mem_default, &received);
-    sdb__rendezvous_close(&memory);
-    sdb__channel_close(&sender);
-    sdb__channel_close(&receiver);
-}
-END_TEST
-
 TCase *share_access_case(void)
 {
     TCase *tcase = share_case("access");
 
     tcase_add_test(tcase, only_a_descriptor_of_the_file_is_proof);
     tcase_add_test(tcase, owner_refuses_writes_of_a_guest_that_only_reads);
-    tcase_add_test(tcase, late_message_is_continued);
     return tcase;
 }

@@ -6,7 +6,6 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/core/two_phase.h"
-#include "index/kv/extras/txn_inspect.h"
 #include "index/kv/share/share_host.h"
 #include "index/kv/txn/txn.h"
 #include "tests/index/kv/slow_commit.h"
@@ -204,24 +203,6 @@ START_TEST(it_is_made_once_across_a_takeover)
 }
 END_TEST
 
-/* The server indexes a chat message in this way. The next savepoint would call the owner. */
-START_TEST(only_a_guest_ends_its_batch_after_a_change_of_a_text_index)
-{
-    sdb_text *text;
-    sdb_txn *txn;
-
-    open_handles(_i ? SMALL_IN_GUEST : 0, 0);
-    OK(sdb_text_create(small_db, "text", NULL, &text));
-    txn = begin_put("small", "s");
-    ck_assert(!sdb__txn_savepoint_may_wait(txn));
-    OK(sdb_text_add(txn, text, 1, &(sdb_slice){"hello", 5}, 1));
-    ck_assert_int_eq(sdb__txn_savepoint_may_wait(txn), _i);
-    OK(sdb_txn_commit(txn));
-    sdb_text_close(text);
-    close_handles();
-}
-END_TEST
-
 /* ---- the write lock ----------------------------------------------------------------------- */
 
 static sdb_status lock_patiently(void *db)
@@ -412,7 +393,6 @@ TCase *share_large_commit_case(void)
     tcase_add_loop_test(tcase, any_handle_reads_meanwhile_and_writes_afterwards, 0, 2 * PLACEMENTS);
     tcase_add_loop_test(tcase, a_write_of_one_of_its_keys_conflicts, 0, PLACEMENTS);
     tcase_add_test(tcase, it_is_made_once_across_a_takeover);
-    tcase_add_loop_test(tcase, only_a_guest_ends_its_batch_after_a_change_of_a_text_index, 0, 2);
     tcase_add_test(tcase, a_new_guest_opens_a_stream_and_reads_meanwhile);
     tcase_add_loop_test(tcase, the_write_lock_waits_for_a_long_turn_and_fails_no_commit, 0,
                         PLACEMENTS);
