@@ -17,7 +17,6 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>

@@ -28,7 +28,6 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 
-
 /* Waits a little, and longer each time: first in place, then for other threads, then asleep. */
 static void wait_round(unsigned *round)
 {

@@ -60,8 +60,7 @@ static sdb_status need_writer(sdb_txn *txn, const sdb_text *text, struct inv_wri
         return FAIL(SDB_NOMEM, "out of memory changing a full-text index");
     }
     *attached = (struct attached_writer){
-        {.owner = text->index.keyspace, .notify = notify, .has_buffer = true}, text->allocator,
-        *out};
+        {.owner = text->index.keyspace, .notify = notify}, text->allocator, *out};
     sdb__txn_hook_add(txn, &attached->hook);
     return SDB_OK;
 }

@@ -25,7 +25,6 @@ struct txn_hook {
     /* The result counts only for the two BEFORE events. */
     sdb_status (*notify)(struct txn_hook *hook, enum txn_hook_event event);
     struct txn_hook *next; /* private */
-    bool has_buffer; /* a savepoint makes it read and write */
 };
 
 /* Attaches a hook, which the caller owns. One that is added during an event misses that event. */

@@ -113,7 +113,6 @@ static sdb_status route_commit(sdb_db *db, struct commit_options *options)
     return status;
 }
 
-/* A logged commit must be applied, so its reads wait for the disk on any thread. */
 sdb_status sdb__commit_with(sdb_db *db, struct commit_options *options)
 {
     assert(sdb__thread_may_wait());
