@@ -107,7 +107,7 @@ sdb_status sdb__database_check(sdb_server *server)
     struct readiness *readiness = &server->parts->readiness;
 
     TRY(sdb__db_alive(server->db));
-    if (db_is_guest(server->db) && !read_is_running(&readiness->owner_probe)) {
+    if (sdb__share_needs_owner(server->db) && !read_is_running(&readiness->owner_probe)) {
         readiness->owner_probe =
             (struct server_read){.run = probe_owner, .done = after_owner_probe, .context = server};
         sdb__read_submit(server, &readiness->owner_probe);

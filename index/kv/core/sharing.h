@@ -39,6 +39,8 @@ static inline bool db_is_guest(sdb_db *db)
 {
     return db->host ? sdb__share_notice(db) : db->guest != NULL;
 }
+/* The same for an event loop: it leaves the change, which waits for threads, to the next call. */
+bool sdb__share_needs_owner(const sdb_db *db);
 /* A snapshot from before that keeps reading the old engine, which lacks later keyspaces. */
 static inline bool reads_as_guest(const sdb_keyspace *keyspace, const struct snapshot *snapshot)
 {

@@ -10,7 +10,7 @@
 sdb_status sdb__keyspace_cached(sdb_db *db, const char *name, sdb_keyspace **out_keyspace)
 {
     TRY(sdb__db_alive(db));
-    if (db_is_guest(db)) return SDB_BUSY;
+    if (sdb__share_needs_owner(db)) return SDB_BUSY;
     *out_keyspace = sdb__keyspace_by_name(db, name);
     return *out_keyspace ? SDB_OK : SDB_NOTFOUND;
 }
@@ -44,7 +44,7 @@ sdb_status sdb__get_cached(sdb_keyspace *keyspace, sdb_slice key, void *buffer, 
     uint64_t missing_page;
 
     TRY(sdb__db_alive(db));
-    if (db_is_guest(db) || keyspace->lsm) return SDB_BUSY;
+    if (sdb__share_needs_owner(db) || keyspace->lsm) return SDB_BUSY;
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
     if (atomic_load(&keyspace->dropped) ||
         sdb__btree_get_step(&keyspace->tree, c.key, copy_unversioned, &c, &missing_page, &status) !=

@@ -125,21 +125,31 @@ static void retire(sdb_db *db)
     (void)pthread_mutex_unlock(&host->retire_mutex);
 }
 
-/* Retiring waits for the engine's threads, and they may be waiting for the step lock. */
-static APART void retire_if_possible(sdb_db *db)
+static inline bool is_retirement_due(const sdb_db *db)
 {
     struct host *host = db->host;
 
-    if (host->standby && host->has_place && !db->dead && host->state != HOST_STARTING &&
-        sdb__host_is_outdated(host) && !sdb__worker_is_engine_thread() &&
-        !maintenance_in_step(&db->maintenance))
-        retire(db);
+    return (host->is_reader || lease_is_revoked(&db->io->lease)) && host->standby &&
+           host->has_place && !db->dead && host->state != HOST_STARTING &&
+           sdb__host_is_outdated(host);
+}
+
+/* Retiring waits for the engine's threads, and they may be waiting for the step lock. */
+static APART void retire_if_possible(sdb_db *db)
+{
+    if (!sdb__worker_is_engine_thread() && !maintenance_in_step(&db->maintenance)) retire(db);
 }
 
 bool sdb__share_notice(sdb_db *db)
 {
-    if (db->host->is_reader || lease_is_revoked(&db->io->lease)) retire_if_possible(db);
+    if (is_retirement_due(db)) retire_if_possible(db);
     return db->guest != NULL;
+}
+
+bool sdb__share_needs_owner(const sdb_db *db)
+{
+    /* In this order, because retiring sets `guest` before it gives up the place. */
+    return (db->host && is_retirement_due(db)) || db->guest;
 }
 
 bool sdb__share_is_deposed(const sdb_db *db)
