@@ -60,6 +60,8 @@ void sdb__loop_relock(struct net_poller *poller)
     }
     become(loop, poller);
     loop->in_turn = true;
+    /* The last turn serves a program that has stopped, and whose callbacks may now wait. */
+    if (loop->are_threads_stopping) (void)sdb__thread_forbid_waits(false);
 }
 
 struct net_poller *sdb__loop_choose_poller(struct net_loop *loop)
