@@ -473,6 +473,7 @@ void sdb__api_job_handle(struct api_request *request)
                                     .length = HTTP_UNKNOWN_LENGTH};
     running->request = request;
     running->type = type;
+    if (request->is_revoked) running->interruption = REVOKED; /* since its handler was called */
     running->task = (struct job){.run = run_step, .done = after_step, .context = running};
     running->step_start_ns = sdb__clock_now_ns();
     status = sdb__job_submit(server, &running->task);

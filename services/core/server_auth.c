@@ -40,6 +40,7 @@ struct pending_check {
     struct server_read read;
     struct durable_wait barrier; /* its `done` is set once it has been used */
     struct token_record record;
+    uint64_t revocations; /* when the read was submitted */
 };
 
 /* ---- presented tokens --------------------------------------------------------------------- */
@@ -153,6 +154,12 @@ static sdb_status read_claimed_record(void *context)
     return read_record(check->server, check->claim.id, &check->record);
 }
 
+static void submit_check(struct pending_check *check)
+{
+    check->revocations = check->server->parts->auth.revocations;
+    sdb__read_submit(check->server, &check->read);
+}
+
 static void finish_check(struct pending_check *check, sdb_status status)
 {
     struct durable_wait *wait = check->wait;
@@ -165,7 +172,7 @@ static void read_after_barrier(void *context, sdb_status status)
 {
     struct pending_check *check = context;
 
-    if (status == SDB_OK) sdb__read_submit(check->server, &check->read);
+    if (status == SDB_OK) submit_check(check);
     else finish_check(check, FAIL(SDB_BUSY, AUTH_NO_QUORUM));
 }
 
@@ -179,6 +186,8 @@ static void after_record(void *context, sdb_status status)
         !sdb__server_is_leader(server) && sdb__server_needs_barrier(server)) {
         check->barrier = (struct durable_wait){.done = read_after_barrier, .context = check};
         sdb__read_barrier(server, &check->barrier);
+    } else if (status == SDB_OK && check->revocations != server->parts->auth.revocations) {
+        submit_check(check); /* if it was this token's, the client has missed the announcement */
     } else {
         finish_check(check, judge(server, &check->claim, status, &check->record));
     }
@@ -199,7 +208,7 @@ static sdb_status check_claim(sdb_server *server, const struct token_claim *clai
     *check = (struct pending_check){
         .server = server, .claim = *claim, .wait = wait,
         .read = {.run = read_claimed_record, .done = after_record, .context = check}};
-    sdb__read_submit(server, &check->read);
+    submit_check(check);
     return AUTH_PENDING;
 }
 
@@ -328,6 +337,7 @@ void sdb__auth_note_revoked(sdb_server *server, const char *id)
     void *token;
 
     if (server->parts->has_stopped) return;
+    server->parts->auth.revocations++;
     while (sdb_table_next(server->parts->auth.presented, &walk, NULL, &token))
         if (strcmp(((struct presented_token *)token)->id_text, id) == 0)
             drop_revoked(server, token);

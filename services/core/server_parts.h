@@ -49,6 +49,7 @@ struct authenticator {
     struct server_read sweep;
     uint64_t *swept_ids; /* before the read those to check, and after it those that are gone */
     size_t swept_count;
+    uint64_t revocations; /* calls of sdb__auth_note_revoked */
     struct metric failures;
     bool is_creating_token;
     sdb_status creation_status;
