@@ -7,6 +7,14 @@
 #include "engine/base/status.h"
 #include "services/core/server_parts.h"
 
+enum { SPARE_READS = 1024 }; /* beyond one for each connection */
+
+sdb_status sdb__read_check_room(const sdb_server *server)
+{
+    if (server->parts->readers.count < server->max_connections + SPARE_READS) return SDB_OK;
+    return FAIL(SDB_BUSY, "the server is busy: too many reads wait for the database");
+}
+
 static void run_read(void *context)
 {
     struct server_read *read = context;

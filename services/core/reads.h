@@ -35,6 +35,12 @@ struct server_read {
  */
 void sdb__read_submit(sdb_server *server, struct server_read *read);
 
+/*
+ * Call it before a read for an unknown client. SDB_BUSY: too many reads wait. max_connections does
+ * not limit them, because a read outlives its connection.
+ */
+sdb_status sdb__read_check_room(const sdb_server *server);
+
 /* True from the submission until the last `done` begins. */
 static inline bool read_is_running(const struct server_read *read)
 {

@@ -394,12 +394,14 @@ static void check_credentials(struct api_request *request)
     request->credential = auth_anonymous(request->server);
     if (needs_token && request->server->requires_auth) {
         authenticate(request);
-    } else if (!needs_token && request->route->admit) {
+    } else if (needs_token || !request->route->admit) {
+        admit_request(request);
+    } else if (sdb__read_check_room(request->server) != SDB_OK) {
+        sdb__api_fail(request, SDB_BUSY);
+    } else {
         request->read = (struct server_read){
             .run = ask_service, .done = after_service_check, .context = request};
         sdb__read_submit(request->server, &request->read);
-    } else {
-        admit_request(request);
     }
 }
 

@@ -203,6 +203,7 @@ static sdb_status check_claim(sdb_server *server, const struct token_claim *clai
     format_id(claim->id, digits);
     if (sdb__token_find_cached(server->db, digits, &record) == SDB_OK)
         return judge(server, claim, SDB_OK, &record);
+    if (claim->has_secret) TRY(sdb__read_check_room(server));
     check = sdb__mem_alloc(server->allocator, sizeof *check);
     if (!check) return FAIL(SDB_NOMEM, "out of memory");
     *check = (struct pending_check){
