@@ -54,8 +54,14 @@ static void free_closed_feed(void *context)
     sdb__mem_free(allocator, feed);
 }
 
+/* Only open streams need a job, so refused requests cannot fill the workers' queue. */
 static void free_feed(sdb_server *server, struct feed *feed)
 {
+    if (!feed->reader.changes) {
+        close_feed(feed);
+        free_closed_feed(feed);
+        return;
+    }
     feed->closing = (struct job){.run = close_feed, .done = free_closed_feed, .context = feed};
     sdb__job_continue(server, &feed->closing);
 }
