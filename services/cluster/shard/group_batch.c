@@ -70,10 +70,15 @@ static bool is_second_phase(const struct shard_message *message)
     return message->type >= SHARD_COMMIT && message->type <= SHARD_FORGET;
 }
 
+/*
+ * A message of a later term changes the role and the term at once, but `is_writable` only in the
+ * node's next step. A batch that began in between would pass its confirmation with stale rows.
+ */
 static sdb_status check_leader(const struct group_replica *replica)
 {
-    if (!replica->is_stopped && sdb__node_status(replica->node)->is_writable &&
-        replica_is_recognized(replica))
+    const struct node_status *node = replica->is_stopped ? NULL : sdb__node_status(replica->node);
+
+    if (node && node->is_writable && node->role == NODE_LEADER && replica_is_recognized(replica))
         return SDB_OK;
     return FAIL(SDB_READONLY, "it has no leader");
 }
