@@ -55,6 +55,16 @@ static void on_committed(void *context, sdb_status status)
     advance(host);
 }
 
+/* The host takes the edited catalog without its commit's time, so the clock must cover that. */
+static void choose_edit_time(struct shard_host *host)
+{
+    sdb_replication *replication = sdb_replication_of(host->main->db);
+    sdb_replication_info info = {.size = sizeof info};
+
+    sdb_replication_stat(replication, &info);
+    sdb__replication_set_time(replication, sdb__shard_advance_clock(host, info.time_ms), false);
+}
+
 /* Returns whether a commit has started. If not, the controller comes to the same edit again. */
 static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
 {
@@ -74,8 +84,7 @@ static bool edit(struct shard_host *host, uint64_t epoch, edit_fn *change)
     controller->edited = catalog;
     controller->edited_epoch = epoch;
     controller->commit = (struct node_wait){.done = on_committed, .context = host};
-    sdb__replication_set_time(sdb_replication_of(host->main->db),
-                              sdb__shard_advance_clock(host, 0), false);
+    choose_edit_time(host);
     sdb__node_commit(host->options.main_node, store_edit, &controller->commit);
     return true;
 }
