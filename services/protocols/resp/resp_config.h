@@ -23,9 +23,14 @@ static inline bool resp_reports(const struct resp_config *config, char letter)
     return config->events[0] && strchr(config->events, letter);
 }
 
+static inline bool resp_has_same_limit(const struct resp_config *a, const struct resp_config *b)
+{
+    return a->max_bytes == b->max_bytes && a->policy == b->policy;
+}
+
 static inline bool resp_config_equals(const struct resp_config *a, const struct resp_config *b)
 {
-    return a->max_bytes == b->max_bytes && a->policy == b->policy && !strcmp(a->events, b->events);
+    return resp_has_same_limit(a, b) && !strcmp(a->events, b->events);
 }
 
 static inline const char *resp_policy_name(enum resp_policy policy)

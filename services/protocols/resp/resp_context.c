@@ -129,6 +129,7 @@ void sdb__resp_after_write(struct resp_service *service)
                                (has_changes && sdb__buffer_append(allocator, &service->changed,
                                                                   writer->changed.data,
                                                                   writer->changed.size) != SDB_OK);
+    if (service->must_remeasure) service->is_full = false;
     if (service->tracking) sdb__tracking_adopt_changes(service);
     if (writer->may_unblock && service->blocked_count.value)
         sdb__timer_start(service->server->loop, &service->block_timer, 0);

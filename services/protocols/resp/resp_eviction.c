@@ -252,8 +252,7 @@ bool sdb__eviction_used_bytes(const struct resp_service *survey, uint64_t *out_b
 /* Whether a context knows of a flush or a configuration that makes the sizes and victims void. */
 static bool is_outdated(const struct resp_eviction *eviction, const struct resp_service *context)
 {
-    return context->must_remeasure || eviction->config.max_bytes != context->config.max_bytes ||
-           eviction->config.policy != context->config.policy;
+    return context->must_remeasure || !resp_has_same_limit(&eviction->config, &context->config);
 }
 
 static sdb_status repeat_scan(struct resp_service *service)
@@ -307,9 +306,7 @@ sdb_status sdb__eviction_delete_victims(struct resp_call *call, const struct res
 
     if (!eviction) return SDB_OK;
     eviction->deleted = 0;
-    if (call->service->has_set_config || is_outdated(eviction, call->service) ||
-        is_outdated(eviction, survey))
-        return SDB_OK;
+    if (is_outdated(eviction, call->service) || is_outdated(eviction, survey)) return SDB_OK;
     for (const struct sized_key *key = eviction->victims;
          key && eviction->deleted < 16 * KEYS_PER_STEP; key = key->next_victim) {
         const sdb_slice name = {key->name, key->size};

@@ -5,10 +5,11 @@
 
 #include "services/protocols/resp/resp.h"
 
-/* For a change that adds data. */
+/* For a change that adds data. A flush or a new limit voids the last measurement. */
 static inline sdb_status resp_check_room(const struct resp_call *call)
 {
-    if (!call->service->is_full || sdb__resp_database_number(call->service, call->space) < 0)
+    if (!call->service->is_full || call->service->must_remeasure ||
+        sdb__resp_database_number(call->service, call->space) < 0)
         return SDB_OK;
     return FAIL(SDB_NOMEM, "command not allowed when used memory > 'maxmemory'.");
 }

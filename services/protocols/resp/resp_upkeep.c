@@ -171,7 +171,7 @@ static void after_survey(void *context, sdb_status status)
         SERVER_LOG(service->server, LEVEL_WARN, "cannot maintain the Redis keys",
                    LOG_TEXT("error", sdb_errmsg()));
     upkeep->last_status = status;
-    service->is_full = survey->is_full;
+    service->is_full = survey->is_full && !service->must_remeasure;
     service->stats.has_used_bytes = sdb__eviction_used_bytes(survey, &service->stats.used_bytes);
     if (!resp_config_equals(&service->config, &survey->config)) service->is_config_stale = true;
     service->config = survey->config;

@@ -89,7 +89,8 @@ sdb_status sdb__resp_read_config(struct resp_call *call, struct resp_config *out
 
 static sdb_status config_set(struct resp_call *call)
 {
-    struct resp_config checked;
+    struct resp_service *service = call->service;
+    struct resp_config checked = service->config;
     char key[CONFIG_TEXT_MAX];
     sdb_keyspace *shared;
 
@@ -113,7 +114,8 @@ static sdb_status config_set(struct resp_call *call)
             TRY(sdb_put(call->txn, shared, parameter_key(i, key), call->args[at + 1]));
         }
     }
-    call->service->has_set_config = true;
+    service->has_set_config = true;
+    service->must_remeasure |= !resp_has_same_limit(&checked, &service->config);
     return sdb__reply_simple(call->reply, "OK");
 }
 

@@ -269,6 +269,11 @@ def check_full():
         assert client.call("SELECT", "users") and accepts_data() and client.call("SELECT", 0)
         server.request("DELETE", "/v1/kv/redis/large")
         wait_for(accepts_data, "the deletion to be noticed")
+        for remedy in ["FLUSHALL"], ["CONFIG", "SET", "maxmemory", 0]:
+            client.call("SET", "large", "x" * 20000)
+            wait_for(lambda: not accepts_data(), "a refusal")
+            client.send(remedy, ["SET", "more", 1])
+            assert [client.read(), client.read(), accepts_data()] == ["OK"] * 3
 
 
 def check_long_streams() -> None:
