@@ -403,6 +403,27 @@ def check_tracked_expiry() -> None:
             cached[listener.read()[2][0]] = None
 
 
+def check_repeated_gets() -> None:
+    """These keys are in cached pages, so the event loop answers some of the commands itself."""
+    with serve("--no-auth") as (_, port):
+        client = connect(port)
+        values = {"empty": "", "short": "v", "long": "x" * 5000, "missing": None}
+        assert client.call("GET", "short") is None  # no keyspace exists yet
+        client.call("MSET", "empty", "", "short", "v", "long", values["long"])
+        client.call("RPUSH", "list", 1)
+        client.call("XADD", "stream", "*", "f", "v")
+        client.send(*(["GET", key] for key in [*values] * 2))
+        assert [client.read() for _ in range(2 * len(values))] == [*values.values()] * 2
+        for key in "list", "stream":
+            assert refusal(client, "GET", key).startswith("WRONGTYPE")
+        client.send(["GET", "short"], ["SELECT", 1], ["GET", "short"], ["GET", "stream"],
+                    ["SELECT", 0], ["GET", "short"])
+        assert [client.read() for _ in range(6)] == ["v", "OK", None, None, "OK", "v"]
+        client.call("PEXPIRE", "short", 50)
+        wait_for(lambda: not client.call("EXISTS", "short"), "the key to expire")
+        assert client.call("GET", "short") is None
+
+
 def check_pipelined_reads() -> None:
     with serve("--no-auth", "--set", "resp.max_reply=1MiB") as (_, port):
         client, values = connect(port), [str(i) * 100000 for i in range(4)]

@@ -24,6 +24,7 @@ python_check "resp.chunk_strings moves long strings into chunks" $script chunked
 python_check "SORT and tracking keep to a token's scope" $script scope
 python_check "tracking invalidates after every kind of change" $script tracking
 python_check "and when a key that was read expires" $script tracked_expiry
+python_check "a cached GET respects types, databases and expiry" $script repeated_gets
 python_check "large and failing reads keep their places in a pipeline" $script pipelined_reads
 python_check "clients can list and close connections" $script clients
 python_check "a read replica does not call itself a master" $script replica
