@@ -37,7 +37,7 @@ sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, si
 
 /*
  * Runs the loaded command, which ends at offset *at, and perhaps some that follow. A keyspace that
- * is created or dropped during the transaction reports SDB_NOTFOUND.
+ * is dropped during the transaction reports SDB_NOTFOUND.
  */
 static sdb_status run_command(struct resp_call *call, sdb_slice commands, size_t *at, size_t *count)
 {

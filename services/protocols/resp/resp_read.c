@@ -34,7 +34,7 @@ static sdb_status attempt_read(struct resp_read *read)
     if (status == SDB_OK && call.has_selected) read->selection = resp_selection_of(&call);
     sdb_txn_abort(call.txn);
     sdb__resp_drop_snapshot(context);
-    /* A keyspace that is created or dropped during the transaction reports SDB_NOTFOUND. */
+    /* A keyspace that is dropped during the transaction reports SDB_NOTFOUND. */
     return status == SDB_NOTFOUND ? FAIL(SDB_CONFLICT, "the keyspace was dropped") : status;
 }
 

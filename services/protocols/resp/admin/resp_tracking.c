@@ -8,7 +8,6 @@
  */
 #include "services/protocols/resp/resp_tracking.h"
 
-
 #include "engine/base/clock.h"
 #include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
