@@ -269,6 +269,11 @@ def check_full():
         assert client.call("SELECT", "users") and accepts_data() and client.call("SELECT", 0)
         server.request("DELETE", "/v1/kv/redis/large")
         wait_for(accepts_data, "the deletion to be noticed")
+        for remedy in ["FLUSHALL"], ["CONFIG", "SET", "maxmemory", 0]:
+            client.call("SET", "large", "x" * 20000)
+            wait_for(lambda: not accepts_data(), "a refusal")
+            client.send(remedy, ["SET", "more", 1])
+            assert [client.read(), client.read(), accepts_data()] == ["OK"] * 3
 
 
 def check_long_streams() -> None:
@@ -396,6 +401,27 @@ def check_tracked_expiry() -> None:
         cached["written"] = [reader.read() for _ in range(4)][-1][1]
         while any(cached.values()):
             cached[listener.read()[2][0]] = None
+
+
+def check_repeated_gets() -> None:
+    """These keys are in cached pages, so the event loop answers some of the commands itself."""
+    with serve("--no-auth") as (_, port):
+        client = connect(port)
+        values = {"empty": "", "short": "v", "long": "x" * 5000, "missing": None}
+        assert client.call("GET", "short") is None  # no keyspace exists yet
+        client.call("MSET", "empty", "", "short", "v", "long", values["long"])
+        client.call("RPUSH", "list", 1)
+        client.call("XADD", "stream", "*", "f", "v")
+        client.send(*(["GET", key] for key in [*values] * 2))
+        assert [client.read() for _ in range(2 * len(values))] == [*values.values()] * 2
+        for key in "list", "stream":
+            assert refusal(client, "GET", key).startswith("WRONGTYPE")
+        client.send(["GET", "short"], ["SELECT", 1], ["GET", "short"], ["GET", "stream"],
+                    ["SELECT", 0], ["GET", "short"])
+        assert [client.read() for _ in range(6)] == ["v", "OK", None, None, "OK", "v"]
+        client.call("PEXPIRE", "short", 50)
+        wait_for(lambda: not client.call("EXISTS", "short"), "the key to expire")
+        assert client.call("GET", "short") is None
 
 
 def check_pipelined_reads() -> None:
