@@ -48,8 +48,10 @@ static void after_poll_read(void *context, sdb_status status)
 {
     struct refresher *refresher = context;
 
-    if (status == SDB_OK && refresher->before) sdb__refresher_run(refresher->before, &refresher->before_wait);
-    else finish_poll(refresher, status);
+    if (status == SDB_OK && refresher->before)
+        sdb__refresher_run(refresher->before, &refresher->before_wait);
+    else
+        finish_poll(refresher, status);
 }
 
 static void on_poll_timer(void *refresher)
@@ -57,8 +59,8 @@ static void on_poll_timer(void *refresher)
     sdb__refresher_run(refresher, NULL);
 }
 
-void sdb__refresher_start(sdb_server *server, struct refresher *refresher, const struct refresher_type *type,
-                       void *context)
+void sdb__refresher_start(sdb_server *server, struct refresher *refresher,
+                          const struct refresher_type *type, void *context)
 {
     *refresher = (struct refresher){
         .server = server, .type = type, .context = context, .is_started = true,

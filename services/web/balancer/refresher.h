@@ -11,8 +11,8 @@ struct refresher_type {
     void (*prepare)(void *context);    /* optional; on the loop */
     sdb_status (*read)(void *context); /* on a reader; SDB_END if nothing has changed */
     /*
-     * On the loop, with that result, or with SDB_CANCELLED if the refresher has stopped. Returns the
-     * nanoseconds until the next poll, or NET_FOREVER.
+     * On the loop, with that result, or with SDB_CANCELLED if the refresher has stopped. Returns
+     * the nanoseconds until the next poll, or NET_FOREVER.
      */
     uint64_t (*apply)(void *context, sdb_status status);
 };
@@ -33,8 +33,8 @@ struct refresher {
     struct net_timer timer;
 };
 
-void sdb__refresher_start(sdb_server *server, struct refresher *refresher, const struct refresher_type *type,
-                       void *context);
+void sdb__refresher_start(sdb_server *server, struct refresher *refresher,
+                          const struct refresher_type *type, void *context);
 /* For service.start and service.listening, which may read: polls on this thread. */
 void sdb__refresher_run_here(struct refresher *refresher);
 /*
