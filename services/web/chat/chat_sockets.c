@@ -23,6 +23,7 @@ struct chat_socket {
     struct chat_presence *user;
     struct websocket *ws; /* NULL once it has closed */
     struct subscriber watched;
+    bool is_confirmed;     /* by a check of its login; it gets no event that was queued earlier */
     uint64_t typing_id;    /* the conversation of its last typing notice */
     size_t tasks;          /* it is freed after the last */
     struct chat_name name; /* these two are constant, so a reader may use them */
@@ -69,6 +70,7 @@ void sdb__chat_push(struct chat *chat, const char *name, struct ws_broadcast *fr
     const struct chat_presence *user = find_user(chat, name);
 
     for (size_t i = 0; user && i < user->count; i++) {
+        if (!user->sockets[i]->is_confirmed) continue;
         if (frame) metric_add(&chat->frames, sdb__ws_broadcast_send(frame, user->sockets[i]->ws));
         else sdb__ws_abort(user->sockets[i]->ws);
     }
@@ -78,7 +80,8 @@ void sdb__chat_push_text(struct chat *chat, const char *name, sdb_slice text)
 {
     const struct chat_presence *user = find_user(chat, name);
 
-    for (size_t i = 0; user && i < user->count; i++) send_text(user->sockets[i], text);
+    for (size_t i = 0; user && i < user->count; i++)
+        if (user->sockets[i]->is_confirmed) send_text(user->sockets[i], text);
 }
 
 void sdb__chat_close_sockets(struct chat *chat, int code, const char *reason)
@@ -144,6 +147,7 @@ static void close_unless_logged_in(const struct chat_socket *socket, sdb_status 
 
 static void after_socket_login(const struct socket_task *own, sdb_status status)
 {
+    own->socket->is_confirmed = status == SDB_OK;
     close_unless_logged_in(own->socket, status);
 }
 
