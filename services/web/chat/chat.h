@@ -188,8 +188,6 @@ void sdb__chat_handle(struct api_request *request);
  */
 void sdb__chat_read(struct api_request *request, chat_step *step,
                     void (*done)(struct chat_call *call, sdb_status status));
-/* The checks before a step. */
-sdb_status sdb__chat_authorize(struct chat_call *call);
 /* Loads a conversation. SDB_NOTFOUND if the user is not in it, exactly as if it did not exist. */
 sdb_status sdb__chat_enter(struct chat_call *call, uint64_t id);
 /* Queues an event, and copies its frame. */

@@ -45,7 +45,8 @@ sdb_status sdb__chat_enter(struct chat_call *call, uint64_t id)
     return sdb__chat_load(&call->store, KEY_CONVERSATION(id), &call->conversation);
 }
 
-sdb_status sdb__chat_authorize(struct chat_call *call)
+/* The checks before a step. */
+static sdb_status authorize_chat_call(struct chat_call *call)
 {
     const struct api_request *request = call->request;
     sdb_status status;
@@ -70,7 +71,7 @@ static sdb_status authorize_and_read(struct chat_call *call, chat_step *step)
 {
     sdb_status status = sdb__chat_store_begin(call->chat->server->db, &call->store);
 
-    if (status == SDB_OK) status = sdb__chat_authorize(call);
+    if (status == SDB_OK) status = authorize_chat_call(call);
     if (status == SDB_OK && step) status = step(call);
     sdb__chat_store_end(&call->store);
     return status;
@@ -208,7 +209,7 @@ static sdb_status run_step(struct chat_call *call, chat_step *step)
     call->http_status = 0;
     call->sends_message = false;
     sdb__arena_reset(&call->store.arena);
-    TRY(sdb__chat_authorize(call));
+    TRY(authorize_chat_call(call));
     TRY(step(call));
     return call->out.failed ? SDB_NOMEM : SDB_OK;
 }
