@@ -68,7 +68,7 @@ void sdb__outbound_free(struct outbound *outbound);
 /* Replaces the system's resolver, before the first lookup. */
 void sdb__outbound_set_resolver(struct outbound *outbound, outbound_resolver *resolver);
 
-/* Fails with SDB_DENIED if the host is an IP address, or localhost, that is not allowed. */
+/* Any thread. Fails with SDB_DENIED for an IP address, or localhost, that is not allowed. */
 sdb_status sdb__outbound_precheck(const struct outbound *outbound, const char *host, uint16_t port);
 /* The same, and returns the addresses. There are none if the host needs a lookup. */
 sdb_status sdb__outbound_fixed_addresses(const struct outbound *outbound, const char *host,

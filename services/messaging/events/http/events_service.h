@@ -11,7 +11,7 @@
 #include "services/core/metrics.h"
 #include "services/core/wakeup.h"
 #include "services/messaging/events/sql/projection.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 enum { EVENTS_DEFAULT_PAGE = 100, EVENTS_MAX_PAGE = 1000 };
 

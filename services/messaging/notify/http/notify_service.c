@@ -19,7 +19,7 @@
 #include "services/core/wakeup.h"
 #include "services/messaging/notify/http/notify_gate.h"
 #include "services/messaging/notify/http/notify_providers.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 #include "services/messaging/queue/http/dispatcher.h"
 
 enum { CONNECTIONS = 8, POLL_MS = 1000, MAX_INTERRUPTIONS = 100 };

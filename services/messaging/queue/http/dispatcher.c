@@ -22,7 +22,7 @@
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/wakeup.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 #include "services/messaging/queue/http/queue_push.h"
 
 enum { RENEWALS_PER_LEASE = 3 };

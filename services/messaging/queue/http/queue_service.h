@@ -9,7 +9,7 @@
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
 #include "services/core/write_batch.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 extern const struct service sdb__service_queues;
 extern const struct route sdb__queue_routes[];

@@ -10,7 +10,7 @@
 #include "services/core/metrics.h"
 #include "services/core/outbound.h"
 #include "services/core/write_batch.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 extern const struct service sdb__service_saga;
 extern const struct route sdb__saga_routes[];

@@ -11,7 +11,7 @@
 #include "services/core/metrics.h"
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 extern const struct service sdb__service_scheduler;
 extern const struct route sdb__scheduler_routes[];

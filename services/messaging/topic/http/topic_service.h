@@ -11,7 +11,7 @@
 #include "services/core/outbound.h"
 #include "services/core/wakeup.h"
 #include "services/core/write_batch.h"
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 enum { TOPIC_DEFAULT_PAGE = 100, TOPIC_WAIT_MAX_MS = 60000 };
 

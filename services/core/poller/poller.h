@@ -6,8 +6,8 @@
  * its owner calls sdb__poller_finish or sdb__poller_fail, so it may include a write. A wake-up
  * during a round leads to another round, and so is never lost.
  */
-#ifndef SDB_SERVICES_MESSAGING_POLLER_POLLER_H
-#define SDB_SERVICES_MESSAGING_POLLER_POLLER_H
+#ifndef SDB_SERVICES_CORE_POLLER_POLLER_H
+#define SDB_SERVICES_CORE_POLLER_POLLER_H
 
 #include "services/core/reads.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* poller.c: the timer that starts the rounds of a poller. It runs only between them. */
-#include "services/messaging/poller/poller.h"
+#include "services/core/poller/poller.h"
 
 #include <assert.h>
 
