@@ -2,8 +2,8 @@
 /*
  * objects_service.c: settings, metrics and background maintenance of the object store.
  *
- * At each tick of a chore on the leader, a worker runs it if it is due. A database without objects
- * costs one keyspace lookup a tick.
+ * The leader runs each chore on a worker when it is due. A database without objects costs one
+ * keyspace lookup a tick.
  */
 #include "services/objects/http/objects_service.h"
 
@@ -37,8 +37,8 @@ struct chore {
     sdb_objects_task totals;
     char error[400]; /* of the last run */
 
-    struct job job; /* the worker owns the rest while `is_running` */
-    bool is_due;    /* set at first if it was requested, and otherwise found out by the worker */
+    struct server_read check; /* whether it is due */
+    struct job job;           /* the worker owns the rest while `is_running` */
     sdb_objects_task task;
     sdb_status status;
     char message[400];
@@ -151,16 +151,19 @@ static void record_shard_errors(struct objects_service *service)
         service->recorded_errors = errors;
 }
 
-/* The time of the last scrub is in the database, so that restarts do not postpone the next. */
-static bool is_due(const struct chore *chore)
+/*
+ * SDB_END if it is not due. The time of the last scrub is in the database, so that restarts do not
+ * postpone the next.
+ */
+static sdb_status check_chore(void *context)
 {
-    const struct objects_service *service = chore->service;
-    sdb_db *db = service->server->db;
+    const struct chore *chore = context;
+    sdb_db *db = chore->service->server->db;
     sdb_keyspace *keyspace;
 
-    if (chore->is_due || !service->has_stored_drives) return true;
-    if (sdb_keyspace_open(db, OBJ_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace)) return false;
-    return chore->kind != SCRUB || sdb__obj_is_scrub_due(db, chore->interval_ms);
+    if (!chore->service->has_stored_drives) return SDB_OK;
+    TRY(sdb_keyspace_open(db, OBJ_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    return chore->kind != SCRUB || sdb__obj_is_scrub_due(db, chore->interval_ms) ? SDB_OK : SDB_END;
 }
 
 static void run_chore(void *context)
@@ -169,8 +172,6 @@ static void run_chore(void *context)
         sdb_objects_apply_lifecycle, sdb_objects_collect, sdb_objects_scrub};
     struct chore *chore = context;
 
-    chore->is_due = is_due(chore);
-    if (!chore->is_due) return;
     chore->task.degraded_blobs = chore->task.lost_blobs = 0;
     if (chore->kind == COLLECT) record_shard_errors(chore->service);
     chore->status = store_drives(chore->service);
@@ -211,18 +212,28 @@ static void after_chore(void *context)
     struct chore *chore = context;
 
     chore->is_running = false;
-    if (chore->is_due) report_chore(chore);
+    report_chore(chore);
     schedule(chore);
+}
+
+static void after_chore_check(void *context, sdb_status status)
+{
+    struct chore *chore = context;
+
+    chore->is_running = status == SDB_OK && chore->service->is_active;
+    if (chore->is_running) sdb__job_continue(chore->service->server, &chore->job);
+    else schedule(chore);
 }
 
 static void on_tick(void *context)
 {
     struct chore *chore = context;
+    const bool is_requested = chore->is_requested;
 
-    chore->is_due = chore->is_requested;
     chore->is_requested = false;
     chore->is_running = true;
-    sdb__job_continue(chore->service->server, &chore->job);
+    if (is_requested) sdb__job_continue(chore->service->server, &chore->job);
+    else sdb__read_submit(chore->service->server, &chore->check);
 }
 
 static void on_leadership(void *state, bool is_leader)
@@ -371,6 +382,7 @@ static sdb_status start_service(sdb_server *server, void **out_state)
 
         *chore = (struct chore){
             service, kind, intervals[kind], .timer = {.run = on_tick, .context = chore},
+            .check = {.run = check_chore, .done = after_chore_check, .context = chore},
             .job = {.run = run_chore, .done = after_chore, .context = chore},
             .task = {sizeof chore->task, .grace_ms = sdb__setting_number(server, "objects.grace"),
                      .progress = should_stop, .context = service}};

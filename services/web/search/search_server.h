@@ -34,6 +34,7 @@ struct search_server {
     struct crawler *crawler;
     const char *first_crawl; /* the options for search.source, until that has started */
     uint64_t wait_ms;
+    struct server_read check; /* whether there is anything to crawl */
     struct job job;
     struct net_timer timer;
     struct wakeup wakeup;

@@ -89,17 +89,6 @@ static void run_round(void *context)
 
 /* ---- on the loop -------------------------------------------------------------------------- */
 
-static void wake(void *context)
-{
-    struct search_server *service = context;
-
-    service->was_woken = service->is_running;
-    if (service->is_running || !may_crawl(service)) return;
-    service->is_running = sdb__job_submit(service->server, &service->job) == SDB_OK;
-    if (!service->is_running)
-        sdb__timer_start(service->server->loop, &service->timer, RETRY_MS * NET_MS);
-}
-
 static void after_round(void *context)
 {
     struct search_server *service = context;
@@ -108,6 +97,38 @@ static void after_round(void *context)
     service->is_running = false;
     if (wait_ms != CRAWL_IDLE && may_crawl(service))
         sdb__timer_start(service->server->loop, &service->timer, wait_ms * NET_MS);
+}
+
+/* On a reader, so that a server without an index takes no worker from its clients. */
+static sdb_status find_any_index(void *context)
+{
+    const struct search_server *service = context;
+    char name[SEARCH_NAME_MAX + 1] = "";
+
+    return service->first_crawl ? SDB_OK : sdb__site_next_index(service->server->db, name);
+}
+
+static void start_round(void *context, sdb_status status)
+{
+    struct search_server *service = context;
+
+    if (status != SDB_END && may_crawl(service) &&
+        sdb__job_submit(service->server, &service->job) == SDB_OK)
+        return;
+    service->wait_ms = status == SDB_END ? CRAWL_IDLE : RETRY_MS;
+    after_round(service);
+}
+
+static void wake(void *context)
+{
+    struct search_server *service = context;
+
+    service->was_woken = service->is_running;
+    if (service->is_running || !may_crawl(service)) return;
+    service->is_running = true;
+    service->check =
+        (struct server_read){.run = find_any_index, .done = start_round, .context = service};
+    sdb__read_submit(service->server, &service->check);
 }
 
 static void on_leadership(void *state, bool is_leader)

@@ -147,6 +147,7 @@ def tracked_key() -> None:
         reader.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"))
         listener.call("SUBSCRIBE", "__redis__:invalidate")
         assert reader.call("GET", key) == key * 100
+        admin.redis().call("APPEND", key, "!")
         assert listener.read() == ["message", "__redis__:invalidate", [key]]
 
 
