@@ -111,7 +111,7 @@ void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread)
 static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
 {
     struct database *d = &sql->databases[place];
-    const uint64_t commits = sdb__db_sql_commits(d->db) - d->own_commits;
+    const uint64_t commits = sdb__db_data_version(d->db) - d->own_commits;
     sdb_txn *txn = sql->txns[place];
     uint64_t version;
 

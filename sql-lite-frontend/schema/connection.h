@@ -213,13 +213,13 @@ static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
  */
 static inline void database_see(struct database *d)
 {
-    d->seen_commits = sdb__db_sql_commits(d->db) - d->own_commits;
+    d->seen_commits = sdb__db_data_version(d->db) - d->own_commits;
 }
 
 /* The connection has committed a change to it. */
 static inline void database_count(struct database *d)
 {
-    sdb__db_count_sql_commit(d->db);
+    sdb__db_raise_data_version(d->db);
     d->own_commits++;
 }
 

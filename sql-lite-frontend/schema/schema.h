@@ -270,7 +270,7 @@ struct database {
     bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
     uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */
-    uint64_t own_commits;  /* of sdb__db_sql_commits: the connection's */
+    uint64_t own_commits;  /* of sdb__db_data_version: the connection's */
     uint64_t seen_commits; /* the others, when its last transaction began: PRAGMA data_version */
     uint64_t epoch;        /* sdb__txn_epoch of that transaction */
     /* The rest is for sdb/locking.h. */

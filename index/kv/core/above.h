@@ -17,9 +17,9 @@ const char *sdb__db_path(const sdb_db *db); /* sdb_path */
 bool sdb__db_is_unused(const sdb_db *db);
 /* Whether another process or node may write to the database too. */
 bool sdb__db_has_other_writers(sdb_db *db);
-/* Counts an SQL commit that has changed something; how many there were. */
-void sdb__db_count_sql_commit(sdb_db *db);
-uint64_t sdb__db_sql_commits(const sdb_db *db);
+/* A counter by which the users of a handle tell each other of their changes. */
+void sdb__db_raise_data_version(sdb_db *db);
+uint64_t sdb__db_data_version(const sdb_db *db);
 /* A number above `after`, and above all that this has given since the database was opened. */
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
 
@@ -167,7 +167,7 @@ SDB_MUST_USE sdb_status sdb__txn_renew(sdb_txn *txn);
 uint64_t sdb__txn_written_bytes(const sdb_txn *txn); /* of all its operations */
 /* A number that readers of a database have in common who see the same commits; 0: it may write. */
 uint64_t sdb__txn_sight(const sdb_txn *txn);
-/* In a guest, what it adds to sdb__db_sql_commits for the other processes; otherwise 0. */
+/* In a guest, what it adds to sdb__db_data_version for the other processes; otherwise 0. */
 uint64_t sdb__txn_foreign_commits(const sdb_txn *txn);
 /* A number that changes with the owner of a shared database or the role of a replicated one. */
 uint64_t sdb__txn_epoch(const sdb_txn *txn);

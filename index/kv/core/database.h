@@ -307,8 +307,8 @@ struct sdb_db {
     struct maintenance maintenance;
     struct turns turns;
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
-    _Atomic uint64_t sql_commits;     /* sdb__db_count_sql_commit */
-    _Atomic uint64_t sql_schema;      /* sdb__db_next_schema */
+    _Atomic uint64_t data_version;    /* sdb__db_raise_data_version */
+    _Atomic uint64_t last_schema;     /* sdb__db_next_schema */
     _Atomic unsigned numbering;       /* open transactions that have taken numbers (numbers.c) */
     _Atomic uint64_t numbered;        /* who sees this commit sees what those left that ended */
 

@@ -669,12 +669,12 @@ bool sdb__db_has_other_writers(sdb_db *db)
     return db_is_guest(db) || db_is_replicated(db) || (db->host && sdb__host_has_writers(db->host));
 }
 
-void sdb__db_count_sql_commit(sdb_db *db)
+void sdb__db_raise_data_version(sdb_db *db)
 {
-    atomic_fetch_add_explicit(&db->sql_commits, 1, memory_order_release);
+    atomic_fetch_add_explicit(&db->data_version, 1, memory_order_release);
 }
 
-uint64_t sdb__db_sql_commits(const sdb_db *db)
+uint64_t sdb__db_data_version(const sdb_db *db)
 {
-    return atomic_load_explicit(&db->sql_commits, memory_order_acquire);
+    return atomic_load_explicit(&db->data_version, memory_order_acquire);
 }

@@ -192,7 +192,7 @@ sdb_status sdb__prepared_encode(struct prepared_txn *p, const sdb_txn *txn)
     sdb__wire_put(&out, p->info.bytes);
     sdb__wire_put(&out, p->chunks);
     sdb__wire_put(&out, p->checksum);
-    sdb__wire_put(&out, atomic_load(&db->sql_schema));
+    sdb__wire_put(&out, atomic_load(&db->last_schema));
     sdb__wire_put(&out, p->has_fence);
     for (size_t i = 0; i < p->keyspace_count; i++) put_keyspace(&out, db, &p->keyspaces[i]);
     sdb__wire_put(&out, 0);

@@ -287,7 +287,7 @@ sdb_status sdb__phase_end(sdb_txn *txn, const struct phase_request *request,
         /* The caller's own transaction ends here, and with it the write lock of a shared file. */
         if (db->host) sdb__host_committed(db->host, txn->session);
     } else if (request->phase == PHASE_COMMIT) { /* the changes are new to every connection */
-        sdb__db_count_sql_commit(db);
+        sdb__db_raise_data_version(db);
         if (db->host) {
             atomic_fetch_add(db->host->commits, 1);
             atomic_fetch_add(&db->host->guest_commits, 1);

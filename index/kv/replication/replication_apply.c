@@ -52,7 +52,7 @@ static void tell_upper_layers(sdb_db *db, const struct stage *stage, bool is_ste
 {
     if (stage->has_drops) sdb__maintenance_clear(&db->maintenance);
     if (is_step) return;
-    sdb__db_count_sql_commit(db);
+    sdb__db_raise_data_version(db);
     if (db->host) sdb__host_committed(db->host, NULL);
 }
 

@@ -187,7 +187,7 @@ void sdb__share_recovered(sdb_db *db)
     board->logged = commit;
     board->last_txn = commit;
     board->last_counted = commit;
-    db->sql_schema = board->schema;
+    db->last_schema = board->schema;
     /* Without writers, no transaction has numbers of an earlier owner. */
     if (!sdb__host_has_writers(db->host) || MUTANT(counters_forgotten)) {
         for (unsigned i = 0; i < BOARD_MODELS && board->models[i].keyspace; i++)

@@ -14,7 +14,7 @@ static void count_commit(struct session *session)
     atomic_fetch_add(host->commits, 1);
     (void)pthread_mutex_unlock(&host->mutex);
     atomic_fetch_add(&host->guest_commits, 1);
-    atomic_fetch_add(&host->db->sql_commits, 1); /* for PRAGMA data_version */
+    atomic_fetch_add(&host->db->data_version, 1); /* for PRAGMA data_version */
 }
 
 void sdb__host_committed(struct host *host, struct session *session)

@@ -56,7 +56,7 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
 {
-    uint64_t last = atomic_load(&db->sql_schema), next;
+    uint64_t last = atomic_load(&db->last_schema), next;
     sdb_status status;
 
     if (db_is_guest(db)) {
@@ -66,7 +66,7 @@ uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
     }
     do
         next = (last > after ? last : after) + 1;
-    while (!atomic_compare_exchange_weak(&db->sql_schema, &last, next));
+    while (!atomic_compare_exchange_weak(&db->last_schema, &last, next));
     if (db->host) sdb__host_note_schema(db->host, next);
     return next;
 }
