@@ -451,13 +451,13 @@ static void after_step(void *context)
     }
 }
 
-void sdb__api_job_handle(struct api_request *request)
+static void start_api_job(struct api_request *request, bool is_urgent)
 {
     const struct api_job_type *type = request->route->argument;
     sdb_server *server = request->server;
     struct running_job *running =
         sdb__mem_zalloc(server->allocator, 1, sizeof *running + type->data_size);
-    sdb_status status;
+    sdb_status status = SDB_OK;
 
     if (!running) {
         sdb__api_fail(request, SDB_NOMEM);
@@ -476,7 +476,8 @@ void sdb__api_job_handle(struct api_request *request)
     if (request->is_revoked) running->interruption = REVOKED; /* since its handler was called */
     running->task = (struct job){.run = run_step, .done = after_step, .context = running};
     running->step_start_ns = sdb__clock_now_ns();
-    status = sdb__job_submit(server, &running->task);
+    if (is_urgent) sdb__job_queue(&server->parts->readers, &running->task);
+    else status = sdb__job_submit(server, &running->task);
     if (status != SDB_OK) {
         sdb__mem_free(server->allocator, running);
         sdb__api_fail(request, status);
@@ -485,4 +486,14 @@ void sdb__api_job_handle(struct api_request *request)
     request->user = running;
     request->revoked = on_revoked;
     sdb__http_watch(request->http, on_http_event);
+}
+
+void sdb__api_job_handle(struct api_request *request)
+{
+    start_api_job(request, false);
+}
+
+void sdb__api_job_handle_urgently(struct api_request *request)
+{
+    start_api_job(request, true);
 }

@@ -53,6 +53,8 @@ struct api_job_type {
 
 /* A route handler. The route's `argument` is the api_job_type, and `reply` has the content type. */
 void sdb__api_job_handle(struct api_request *request);
+/* The same for one short step that must not queue behind clients' work: it borrows a reader. */
+void sdb__api_job_handle_urgently(struct api_request *request);
 
 /* The rest is for steps. */
 

@@ -73,6 +73,7 @@ struct resp_connection {
 
     bool in_multi, multi_failed, queued_writes;
     atomic_bool watch_failed; /* the writer sets it too */
+    atomic_bool is_revoked;   /* its token is; the writer reads it */
     size_t queued_count;
     struct buffer queued;  /* the requests since MULTI */
     struct buffer watches; /* what the watched keys held (resp_multi.c) */
@@ -158,6 +159,7 @@ struct resp_service {
     struct resp_eviction *eviction; /* of the upkeep, on a leader that has a size limit */
     struct resp_scripts *scripts;
     struct resp_connection stand_in; /* the connection that its commands see */
+    const struct resp_connection *sender; /* of the running write, if it is on this node */
     uint64_t snapshot_ms;            /* when the call began; streams expire by this time */
     struct buffer touched;           /* digests of the keys that the running write has changed */
     bool is_touched_incomplete, has_killed_script;

@@ -7,7 +7,11 @@
  * its key, so that the header and the rank nodes are read and written once. If it fails, it is
  * undone, and its commands run one by one.
  */
+#include "engine/base/clock.h"
 #include "services/protocols/resp/resp_store.h"
+
+/* Time stands still in a transaction, so after this long the next command gets another one. */
+#define PIPELINE_NS (25 * NET_MS)
 
 struct pipeline {
     sdb_slice commands;
@@ -104,9 +108,10 @@ static sdb_status run_on_held_key(struct resp_call *call, struct pipeline *pipel
 sdb_status sdb__resp_run_pipeline(struct resp_call *call, sdb_slice commands, size_t *out_used)
 {
     struct pipeline pipeline = {.commands = commands};
+    const uint64_t end_ns = sdb__clock_now_ns() + PIPELINE_NS;
     size_t singly_until = 0;
 
-    while (goes_on(call, &pipeline)) {
+    while (goes_on(call, &pipeline) && (!pipeline.at || sdb__clock_now_ns() < end_ns)) {
         const size_t reply_size = call->reply->bytes.size, published = call->service->messages.size;
         const size_t start = pipeline.at, touched = call->service->touched.size;
         size_t joined = 0;

@@ -321,8 +321,11 @@ static void revoked(void *state, uint64_t token_id)
 {
     struct resp_service *service = state;
 
-    for (struct resp_connection *c = service->connections; c; c = c->next)
-        if (c->credential.token_id == token_id) quit(c, NULL);
+    for (struct resp_connection *c = service->connections; c; c = c->next) {
+        if (c->credential.token_id != token_id) continue;
+        c->is_revoked = true;
+        quit(c, NULL);
+    }
 }
 
 static void drain(void *state)

@@ -12,7 +12,8 @@
  *
  * The message of a scoped token has version 2, and its watches begin with the token's id as a u64.
  * A result with a failed status has the error message in place of the replies. Pipelined commands
- * stop when their replies are large, and the rest is submitted when the client has read them.
+ * stop when their replies are large or they have taken long, and the rest is submitted when the
+ * client has read the replies.
  */
 #include <stdio.h>
 
@@ -133,7 +134,11 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     if (write->has_killed_script)
         return FAIL(SDB_CANCELLED, "a script was killed, and the commands that were pipelined with "
                                    "it have changed nothing");
+    if (write->connection && write->connection->is_revoked)
+        return FAIL(SDB_DENIED, "the token was revoked");
+    writer->sender = write->connection;
     status = run_write_commands(write, &call);
+    writer->sender = NULL;
     write->has_killed_script = writer->has_killed_script;
     sdb__resp_drop_snapshot(writer);
     sdb__resp_trim_scratch(writer, RESP_SCRATCH_KEPT_BYTES);

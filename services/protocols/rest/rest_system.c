@@ -228,31 +228,36 @@ static void release_token(struct api_job *job)
     OPENSSL_cleanse(((struct new_token *)job->data)->text, SDB_TOKEN_TEXT);
 }
 
-static sdb_status delete_token(struct api_request *request, sdb_txn *txn, struct text_writer *out)
+static sdb_status delete_token(struct api_job *job)
 {
-    const sdb_slice id = request->captures[0];
+    const sdb_slice id = job->request->captures[0];
 
-    (void)out;
-    return sdb__token_remove(request->server->db, txn, id.size == TOKEN_ID_DIGITS ? id.data : "");
+    return sdb__token_remove(job->server->db, job->txn, id.size == TOKEN_ID_DIGITS ? id.data : "");
 }
 
-static void after_revocation(struct api_request *request)
+static void after_revocation(struct api_job *job, struct durable_wait *wait)
 {
-    SERVER_LOG(request->server, LEVEL_INFO, "revoked a token",
-               LOG_TEXT("id", request->captures[0].data));
-    sdb__auth_note_revoked(request->server, request->captures[0].data);
-    sdb__auth_sweep(request->server);
+    const char *id = job->request->captures[0].data;
+
+    if (!job->is_replayed)
+        SERVER_LOG(job->server, LEVEL_INFO, "revoked a token", LOG_TEXT("id", id));
+    sdb__auth_note_revoked(job->server, id);
+    sdb__auth_sweep(job->server);
+    wait->done(wait->context, SDB_OK);
 }
 
-/* It needs no worker, so it succeeds while the token's own queries occupy every worker. */
-static void revoke_token(struct api_request *request)
+/* It is urgent, because the token's own work may occupy the writer and every worker. */
+static sdb_status step_revoke_token(struct api_job *job)
 {
-    sdb__api_write(request, delete_token, after_revocation);
+    TRY(sdb__api_job_transaction(job, true, delete_token));
+    job->delay_reply = after_revocation;
+    return SDB_END;
 }
 
 /* ---- routes ------------------------------------------------------------------------------- */
 
 static const struct api_job_type list_job = {step_list_tokens, NULL, sizeof(size_t), false};
+static const struct api_job_type revoke_job = {step_revoke_token, NULL, 0, false};
 static const struct api_job_type create_job = {step_create_token, release_token,
                                                sizeof(struct new_token), false};
 
@@ -307,7 +312,7 @@ static const struct route routes[] = {
      .status = 201,
      .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"token\":{\"type\":\"string\"},"
                              "\"id\":{\"type\":\"string\"}," TOKEN_MEMBERS "}}"}},
-    {"DELETE", "/v1/tokens/{id}", SDB_ROLE_ADMIN, ROUTE_WRITE_BATCH, revoke_token, NULL,
+    {"DELETE", "/v1/tokens/{id}", SDB_ROLE_ADMIN, 0, sdb__api_job_handle_urgently, &revoke_job,
      .summary = "Revoke a token, and end its connections and queries", .status = 204},
     {.method = NULL},
 };

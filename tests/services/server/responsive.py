@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from cluster_harness import wait_for
 from sdb_server import Server, preload, serve
 
 SDB = sys.argv[1]
@@ -392,6 +393,30 @@ def long_script() -> None:
         listener("SUBSCRIBE", "news")
         assert redis("EVAL", slow + "return 10 + redis.call('PUBLISH', 'news', 'x')", 0) == 11
         assert listener.read() == ["message", "news", "x"]
+
+
+def spinning(seconds: float) -> tuple:
+    now = "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end"
+    return ("EVAL", f"{now} local stop = now() + {seconds} while now() < stop do end", 0)
+
+
+def expiry_after_script() -> None:
+    with serve(SDB) as server:
+        assert Redis(server).pipeline([("SET", "k", "a", "PX", 50), spinning(0.1), ("GET", "k"),
+                                       ("SET", "k", "b", "NX")]) == ["OK", None, None, "OK"]
+
+
+def revoked_script() -> None:
+    with serve(SDB, "--set=resp.script_timeout=10m") as server:
+        user = copy.copy(server)
+        token = server.request("POST", "/v1/tokens", {"name": "user", "role": "write"})
+        user.token = token["token"]
+        redis = Redis(user)
+        redis.send([("EVAL", "redis.log(redis.LOG_WARNING, 'began') redis.call('INCR', 'n') "
+                             "while true do end", 0), ("INCR", "n")])
+        wait_for(lambda: "began" in Path("server.log").read_text(), "the script")
+        server.request("DELETE", f"/v1/tokens/{token['id']}")
+        assert Redis(server)("INCR", "n") == 1
 
 
 def script_with_cursor() -> None:

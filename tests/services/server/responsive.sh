@@ -37,6 +37,8 @@ python_check "PUBLISH with many long patterns" $script many_patterns
 python_check "a large block can create many keyspaces" $script many_new_keyspaces
 if grep -q "define HAVE_LUA 1" "$build/config.h"; then
     python_check "a long script gets the result of PUBLISH" $script long_script
+    python_check "a key expires for the commands behind a long script" $script expiry_after_script
+    python_check "revoking a token ends its script, and does not wait for it" $script revoked_script
     python_check "a script can continue a client's cursor" $script script_with_cursor
 fi
 python_check "a cursor stays valid after a costly pattern" $script long_scan

@@ -36,6 +36,7 @@ int sdb__script_abort(lua_State *lua, sdb_status status)
 
 static bool is_script_killed(struct resp_scripts *scripts, uint64_t elapsed_ns)
 {
+    const struct resp_connection *sender = scripts->service->sender;
     struct resp_service *origin = scripts->service->origin;
 
     if (!origin || elapsed_ns < LONG_SCRIPT_NS) return false;
@@ -44,7 +45,7 @@ static bool is_script_killed(struct resp_scripts *scripts, uint64_t elapsed_ns)
         scripts->kills = atomic_load(&origin->script_kills);
         atomic_fetch_add(&origin->long_scripts, 1);
     }
-    return sdb__jobs_cancelled(origin->server) ||
+    return sdb__jobs_cancelled(origin->server) || (sender && sender->is_revoked) ||
            atomic_load(&origin->script_kills) != scripts->kills;
 }
 
