@@ -77,8 +77,10 @@ static void compare_with_model(const struct follower *f)
     }
     for (unsigned i = 0; i < f->model->key_count; i++) {
         const struct entry got = entries[i], expected = version->entries[i];
+        /* An installed snapshot omits a value with the same bytes, which may lack the id. */
+        const bool may_be_omitted = reads_may_lag && got.size < sizeof got.id && expected.id;
 
-        if ((got.size == expected.size && (!got.id || got.id == expected.id)) ||
+        if ((got.size == expected.size && (!got.id || got.id == expected.id || may_be_omitted)) ||
             (got.expiry_ms && got.expiry_ms <= sim_unix_ms() && !expected.id) ||
             (expected.expiry_ms && expected.expiry_ms <= sim_unix_ms()))
             continue;
