@@ -8,6 +8,8 @@
  */
 #include "services/protocols/resp/resp_tracking.h"
 
+#include <assert.h>
+
 #include "engine/base/clock.h"
 #include "services/protocols/resp/admin/resp_feed.h"
 #include "services/protocols/resp/resp_store.h"
@@ -292,6 +294,7 @@ void sdb__tracking_look_up(struct resp_call *call, const struct buffer *keys)
 
         at += sizeof expiry_ms;
         space = resp_next_text(keys, &at).data;
+        assert(space);
         if (strcmp(space, call->space) != 0) sdb__resp_use_space(call, space);
         if (sdb__resp_find(call, resp_next_text(keys, &at), &entry) != SDB_OK ||
             entry.type == RESP_STREAM ||
@@ -310,6 +313,7 @@ void sdb__tracking_watch_expiries(struct resp_connection *connection, struct buf
 
         at += sizeof expiry_ms;
         space = resp_next_text(keys, &at).data;
+        assert(space);
         key = resp_next_text(keys, &at);
         if (expiry_ms == UNTRACKABLE ||
             watch_expiry(connection->service->tracking, space, key, expiry_ms) != SDB_OK)
