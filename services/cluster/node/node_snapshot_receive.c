@@ -65,7 +65,10 @@ static sdb_status install(void *context)
     sdb_status status = SDB_OK;
     sdb_position position;
 
-    if (receiver->transfer && is_needed(node)) status = sdb_transfer_install(receiver->transfer);
+    if (receiver->transfer && is_needed(node)) {
+        status = sdb_transfer_install(receiver->transfer);
+        receiver->has_installed |= status == SDB_OK;
+    }
     close_transfer(receiver);
     TRY(status);
     if (node->apply.observer) node->apply.observer(node->apply.observer_context);
@@ -182,7 +185,8 @@ void sdb__node_on_snapshot_offer(struct raft_node *node, const struct peer_node 
     receiver->from = *from;
     receiver->table = *message->table;
     receiver->index = index;
-    receiver->is_forced = node_core(node).compacted_index == 0;
+    /* The core ignores a snapshot whose term has ended during the transfer. */
+    receiver->is_forced = node_core(node).compacted_index == 0 && !receiver->has_installed;
     if (receiver->id == message->id && receiver->bytes == message->offset) {
         on_stored(node, SDB_OK);
         return;

@@ -152,6 +152,7 @@ struct snapshot_source {
 
 struct snapshot_receiver {
     struct node_job job; /* opens, writes or installs, and owns the fields up to `is_forced` */
+    bool has_installed; /* since the node was opened */
     sdb_transfer *transfer;
     uint64_t id, bytes, offset;
     struct buffer chunk;
