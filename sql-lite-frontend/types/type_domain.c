@@ -49,7 +49,8 @@ void sdb__domain_pass_on(struct expr *x)
         for (const struct item *i = x->list.first; i; i = i->next)
             if (sdb__choice_returns(x, position++)) flags |= i->expr->strict.flags;
         x->strict.flags |= flags & TYPE_DOMAINS;
-    } else if (sdb__expr_calls(x, " min max any_value arg_min arg_max first last lag lead "
+    } else if (x->list.first &&
+               sdb__expr_calls(x, " min max any_value arg_min arg_max first last lag lead "
                                   "first_value last_value nth_value nullif ")) {
         x->strict.flags |= x->list.first->expr->strict.flags & TYPE_DOMAINS;
     }
