@@ -64,7 +64,7 @@ struct resp_connection {
     bool is_waiting, is_quitting, has_hung_up;
     struct resp_blocked *blocked;
     struct resp_write *write; /* in flight, or the rest of it while the output is full */
-    struct resp_read *read;   /* likewise */
+    struct resp_read *read;   /* in flight, or the rest of it while the output is full */
 
     /* In a cluster, a read must have arrived before the last read barrier began. */
     struct durable_wait barrier;

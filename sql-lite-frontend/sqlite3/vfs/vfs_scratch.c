@@ -8,8 +8,8 @@
  *
  * The connection works on a temporary copy, which is written back through the VFS on close. Until
  * that has succeeded, the *marker* NAME-sdbcopy in the VFS holds the path of the copy, and the copy
- * is kept. Every open is refused while there is a marker. So nobody reads or overwrites a file that
- * lacks commits or is half written: not a second connection, and not one after a crash.
+ * is kept. Every open is refused while there is a marker. So no other connection, even after a
+ * crash, reads or overwrites a file that lacks commits or is half written.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -70,7 +70,7 @@ static void prepare_calls(void *context)
 {
     struct saga_service *service = context;
 
-    drop_claims(service); /* of an earlier run */
+    drop_claims(service); /* a write that is retried has left its claims */
     service->may_claim = !service->is_deposed && !service->server->is_draining;
     service->has_outcomes = false;
     service->room = service->max_calls;

@@ -98,7 +98,7 @@ static sdb_status check_part_visible(struct resp_feed *feed)
     return feed->part.commit <= feed->visible_commit ? SDB_OK : SDB_TIMEOUT;
 }
 
-/* SDB_OK: there may be more. SDB_TIMEOUT: there is no more for now. */
+/* Returns SDB_OK at the limit of one poll, and SDB_TIMEOUT if no part can be read yet. */
 static sdb_status read_feed_parts(void *context)
 {
     struct resp_feed *feed = context;
