@@ -72,8 +72,11 @@ static sdb_status try_as_step(struct model *model, model_work_fn work, void *con
     sdb__maintenance_begin_step(m);
     status = step_locked(model, work, context);
     sdb__maintenance_end_step(m);
-    if (status != SDB_NOTFOUND) return status;
-    /* A drop can commit during the step, also in another process, and leaves nothing to do. */
+    if (status != SDB_NOTFOUND && status != SDB_CORRUPT) return status;
+    /*
+     * A drop can commit before the step's snapshot, also in another process, and leaves nothing to
+     * do. Every read then returns SDB_NOTFOUND, which a model takes for damage if it needs the key.
+     */
     TRY(sdb__guest_refresh(model->db));
     return sdb__model_is_dropped(model) ? SDB_OK : status;
 }
