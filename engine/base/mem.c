@@ -32,6 +32,17 @@ struct arena_block {
     alignas(16) unsigned char data[];
 };
 
+/* Huge pages make the first use of new memory several times cheaper, and random reads too. */
+static APART void *resize_huge(void *memory, size_t size)
+{
+    char *result = realloc(memory, size);
+    /* All its pages: a mapping that is advised in part is split, and realloc would copy it. */
+    const size_t before = (uintptr_t)result % (size_t)sysconf(_SC_PAGESIZE);
+
+    if (result) (void)madvise(result - before, before + size, MADV_HUGEPAGE);
+    return result;
+}
+
 static void *resize_malloc(void *context, void *memory, size_t size)
 {
     (void)context;
@@ -39,6 +50,7 @@ static void *resize_malloc(void *context, void *memory, size_t size)
         free(memory);
         return NULL;
     }
+    if (size >= HUGE_LEAST) return resize_huge(memory, size);
     return memory ? realloc(memory, size) : malloc(size);
 }
 
@@ -76,26 +88,12 @@ void sdb__mem_free(const sdb_allocator *a, void *memory)
     if (memory) (void)a->resize(a->context, memory, 0);
 }
 
-/* Tells the system of the whole pages within some memory; not of what others have given. */
-static void advise(const sdb_allocator *a, void *memory, size_t size, int advice)
+void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
 {
     size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = (0 - (uintptr_t)memory) % page;
 
     if (a->resize == resize_malloc && memory && size >= skip + page)
-        (void)madvise((char *)memory + skip, (size - skip) / page * page, advice);
-}
-
-void *sdb__mem_alloc_huge(const sdb_allocator *a, size_t size)
-{
-    void *memory = sdb__mem_alloc(a, size);
-
-    if (size >= HUGE_LEAST) advise(a, memory, size, MADV_HUGEPAGE);
-    return memory;
-}
-
-void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
-{
-    advise(a, memory, size, MADV_DONTNEED);
+        (void)madvise((char *)memory + skip, (size - skip) / page * page, MADV_DONTNEED);
     sdb__mem_free(a, memory);
 }
 

@@ -22,8 +22,6 @@ void *sdb__mem_alloc(const sdb_allocator *a, size_t size);
 void *sdb__mem_zalloc(const sdb_allocator *a, size_t count, size_t size);
 /* As realloc; on failure NULL, and `memory` is still owned by the caller. */
 void *sdb__mem_resize(const sdb_allocator *a, void *memory, size_t size);
-/* As sdb__mem_alloc, of megabytes that will be read at random: in huge pages, if there are any. */
-void *sdb__mem_alloc_huge(const sdb_allocator *a, size_t size);
 void sdb__mem_free(const sdb_allocator *a, void *memory);
 /*
  * The same of `size` bytes that a budget has counted: their pages go back to the system at once,

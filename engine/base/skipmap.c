@@ -65,7 +65,7 @@ static const struct skip_node *node_of(const sdb_skiplist_entry *entry)
 
 static struct chunk *make_chunk(const sdb_skiplist *l, size_t capacity, size_t used)
 {
-    struct chunk *chunk = sdb__mem_alloc_huge(l->allocator, sizeof *chunk + capacity);
+    struct chunk *chunk = sdb__mem_alloc(l->allocator, sizeof *chunk + capacity);
 
     if (!chunk) return NULL;
     chunk->capacity = capacity;

@@ -27,7 +27,7 @@ static struct pool_block *new_block(struct memory_pool *pool, size_t size)
     struct pool_block *block;
 
     if (size > SIZE_MAX / 2 || !reserve(pool, size)) return NULL;
-    block = sdb__mem_alloc_huge(pool->parent, sizeof *block + size);
+    block = sdb__mem_alloc(pool->parent, sizeof *block + size);
     (void)pthread_mutex_lock(&pool->lock);
     if (block) {
         *block = (struct pool_block){.next = pool->blocks, .link = &pool->blocks, .size = size};

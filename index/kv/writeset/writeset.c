@@ -30,6 +30,8 @@
 
 enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024, CHUNK_SLACK = 8 };
 enum { CHUNK_SHARE = 64 }; /* of the memory limit, which is checked only when a chunk is full */
+/* Many large values share chunks that get huge pages (mem.c). These are checked by count, too. */
+enum { CHUNK_HUGE = 4 * 1024 * 1024, HUGE_SHARE = 16, HUGE_OP_MIN = 4096, OPS_PER_CHECK = 4096 };
 
 void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed)
 {
@@ -149,12 +151,17 @@ static sdb_status make_room(struct write_set *w, size_t size)
     size_t capacity = w->last ? w->last->capacity * 2 : CHUNK_FIRST;
     struct write_chunk *chunk;
 
-    if (has_room(w, size)) return SDB_OK;
+    if (has_room(w, size) && (w->last->capacity != CHUNK_HUGE || w->count % OPS_PER_CHECK))
+        return SDB_OK;
     if (w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes) {
         TRY(sdb__writes_spill(w));
         return make_room(w, size);
     }
+    if (has_room(w, size)) return SDB_OK;
     if (capacity > CHUNK_MOST) capacity = CHUNK_MOST;
+    if (w->indexed && size >= HUGE_OP_MIN && w->chunk_bytes >= CHUNK_HUGE / 2 &&
+        w->limit_bytes / HUGE_SHARE >= CHUNK_HUGE)
+        capacity = CHUNK_HUGE;
     if (capacity < size) capacity = size;
     chunk = sdb__mem_alloc(w->allocator, sizeof *chunk + capacity);
     if (!chunk) return SDB_NOMEM;
@@ -391,7 +398,7 @@ static __attribute__((noinline)) sdb_status add_op(struct write_set *w, const st
 
     if (w->indexed && (op->code != OP_DEL || !MUTANT(write_bound_misses_delete)))
         write_bounds_add(&w->bounds, op->keyspace, op->key);
-    if (!has_room(w, size)) TRY(make_room(w, size));
+    if (!has_room(w, size) || w->count % OPS_PER_CHECK == 0) TRY(make_room(w, size));
     if (w->indexed && !waits) {
         TRY(index_all(w, UINT64_MAX));
         TRY(prepare_index(w, op, &place));
