@@ -2,16 +2,16 @@
 /*
  * budget.c: how many frames there may be, beside what else counts as the cache.
  *
- * Idea: the page map grows with the database, and others borrow memory. For that, frames are
+ * Idea: the page map and the cached extents grow, and others borrow memory. For that, frames are
  *   *retired*: their memory goes back to the system. They are those at the arena's end, whatever
  *   they hold: a gap in a huge page breaks it up, and the system fills the gap to make it whole.
  *
  *     arena   ████·███·████████│······█·······     █ a page   · free, or retired
  *                    frame_limit      in use just then: it goes later
  *
- * Invariants: I1 frame_limit frames, what is kept about them, the page map, the state words in use
- *   and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are left. I2
- *   no frame below the limit is retired, and none from there on is free.
+ * Invariants: I1 frame_limit frames, what is kept about them, the page map, the state words in use,
+ *   extent_bytes and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are
+ *   left. I2 no frame below the limit is retired, and none from there on is free.
  *   I3 after the system has refused memory, the limit is at most frames_ready until a later
  *   attempt succeeds. I1 is suspended while dirty pages cannot be written and leave no frame.
  * Costs: a pass over the free frames when the limit falls, which it does in steps of a thousandth.
@@ -34,7 +34,7 @@ void sdb__pool_measure_locked(struct pager *p)
 
 uint32_t sdb__pool_limit_locked(const struct pager *p, uint64_t other_bytes)
 {
-    uint64_t other = other_bytes + p->lent_bytes;
+    uint64_t other = other_bytes + p->lent_bytes + p->extent_bytes;
     uint64_t left = other < p->budget_bytes ? p->budget_bytes - other : 0;
     uint64_t fitting = left / frame_cost(p);
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;
@@ -112,10 +112,32 @@ static void retry_starved(struct pager *p)
     p->is_starved = p->frames_ready == ready && ready < p->frame_count;
 }
 
+/*
+ * Cached extents may take half of the budget, and more while the pages leave it unused. Their share
+ * shrinks in steps, because each change of the frame limit costs a pass over the frames.
+ */
+static void fit_extents(struct pager *p)
+{
+    enum { SHRINK_STEPS = 64 };
+    const uint64_t other = p->other_bytes + p->lent_bytes + POOL_FRAMES_LEAST * frame_cost(p);
+    const uint64_t available = other < p->budget_bytes ? p->budget_bytes - other : 0;
+    const uint64_t pages = (frames_live(p) - frames_free(p)) * frame_cost(p) + available / 16;
+    const uint64_t limit = pages < available / 2 ? available - pages : available / 2;
+    uint64_t bytes;
+
+    sdb__extent_cache_trim(p, limit);
+    bytes = atomic_load_explicit(&p->extents.bytes, memory_order_relaxed);
+    if (bytes > p->extent_bytes || p->extent_bytes > limit || !bytes ||
+        p->extent_bytes - bytes > available / SHRINK_STEPS)
+        p->extent_bytes = bytes;
+}
+
 void sdb__pool_fit_locked(struct pager *p)
 {
     uint32_t limit;
 
+    if (p->extent_bytes || atomic_load_explicit(&p->extents.bytes, memory_order_relaxed))
+        fit_extents(p);
     if (p->is_starved && ++p->starved_requests % AGAIN_AFTER == 0) retry_starved(p);
     limit = sdb__pool_limit_locked(p, atomic_load_explicit(&p->other_bytes, memory_order_relaxed));
     if (limit == p->frame_limit && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;

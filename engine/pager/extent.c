@@ -9,7 +9,7 @@
  *   only by release or discard, or by the map when an adopted one is dropped.
  * Costs: one write or read of the whole length, in pieces of EXTENT_PIECE that are in flight
  * together.
- * Not here: caching (the reader owns the memory), compression.
+ * Not here: caching (extent_cache.c), compression.
  */
 #include "engine/pager/pool.h"
 
@@ -30,6 +30,11 @@ static _Thread_local unsigned thread_io_flags;
 void sdb__pager_extents_uncached(bool is_on)
 {
     thread_io_flags = is_on ? IO_UNCACHED : 0;
+}
+
+bool sdb__pager_extents_are_uncached(void)
+{
+    return thread_io_flags != 0;
 }
 
 /* Moves a run of bytes between memory and file. */
@@ -166,7 +171,10 @@ sdb_status sdb__pager_extent_detach(struct pager *p, uint64_t id, uint64_t size,
                                   sizeof *p->map.dropped.places);
     if (status == SDB_OK)
         status = sdb__map_set(&p->map, id, (struct map_entry){0, 0}, p->map.epoch, true);
-    if (status == SDB_OK) sdb__pool_give_id_locked(p, id);
+    if (status == SDB_OK) {
+        sdb__extent_cache_forget(p, id);
+        sdb__pool_give_id_locked(p, id);
+    }
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_extent = extent;
     return status;

@@ -152,13 +152,19 @@ sdb_status sdb__pool_extend_locked(struct pager *p)
     return SDB_OK;
 }
 
+static void set_budget(struct pager *p, uint64_t bytes)
+{
+    p->budget_bytes = bytes;
+    atomic_store(&p->extents.entry_bytes_max, bytes / 4);
+}
+
 sdb_status sdb__pool_init(struct pager *p)
 {
     const uint32_t count = frames_for(p, p->options.cache_bytes);
     const uint32_t most = frames_for(p, p->options.cache_most_bytes);
 
     p->frames_most = most > count ? most : count;
-    p->budget_bytes = p->options.cache_bytes;
+    set_budget(p, p->options.cache_bytes);
     p->frame_count = p->frame_limit = p->live = p->missed_count = count;
     return sdb__pool_extend_locked(p);
 }
@@ -195,7 +201,7 @@ sdb_status sdb__pager_grow(struct pager *p, uint64_t cache_bytes)
     (void)pthread_mutex_lock(&p->pool_lock);
     if (bytes > p->budget_bytes) {
         p->frame_count = frames_for(p, bytes);
-        p->budget_bytes = bytes;
+        set_budget(p, bytes);
         sdb__pool_fit_locked(p);
     }
     (void)pthread_mutex_unlock(&p->pool_lock);

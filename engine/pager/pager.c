@@ -32,6 +32,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     (void)pthread_mutex_init(&p->pool_lock, NULL);
     (void)pthread_mutex_init(&p->map_lock, NULL);
     (void)pthread_mutex_init(&p->queue_lock, NULL);
+    sdb__extent_cache_init(&p->extents);
     status = sdb__map_init(&p->map, p->allocator, page_size);
     p->map.has_seals = sdb__io_cipher(options->file) != NULL;
     if (status == SDB_OK) status = sdb__pool_reach_words(p, PAGE_NONE + 1);
@@ -86,12 +87,14 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
     sdb_status status;
 
     TRY(sdb__io_queue_new(options->io, 1, &queue));
+    status = sdb__superblock_read(queue, options->file, &pair);
     /*
      * A process that died may have written the newest superblock and not synced it: then what it
-     * supersedes is still needed. After the read, the sync would also write the new access time.
+     * supersedes is still needed. Of two equal ones, the first was synced before the second.
      */
-    status = options->readonly ? SDB_OK : sdb__io_sync(queue, options->file);
-    if (status == SDB_OK) status = sdb__superblock_read(queue, options->file, &pair);
+    if (status == SDB_OK && !options->readonly &&
+        (pair.status[pair.newest ^ 1] != SDB_OK || pair.slot[0].sequence != pair.slot[1].sequence))
+        status = sdb__io_sync(queue, options->file);
     newest = &pair.slot[status == SDB_OK ? pair.newest : 0];
     if (status == SDB_OK) status = pager_new(options, newest->page_size, &p);
     if (status == SDB_OK)
@@ -184,6 +187,7 @@ void sdb__pager_close(struct pager *p)
     sdb__pack_rooms_done(&p->rooms);
     sdb__mem_free(p->allocator, p->free_ids);
     sdb__change_buffer_done(p);
+    sdb__extent_cache_done(p);
     sdb__pool_done(p);
     sdb__map_done(&p->map);
     (void)pthread_mutex_destroy(&p->queue_lock);
@@ -342,11 +346,12 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
     s.pages = p->next_id - 1 - p->free_id_count - s.extents; /* new ones have no place yet */
     (void)pthread_mutex_unlock(&p->map_lock);
     (void)pthread_mutex_lock(&p->pool_lock);
-    s.cache_bytes = (uint64_t)(frames_live(p) - frames_free(p)) * p->at.page_size;
+    s.cache_bytes = (uint64_t)(frames_live(p) - frames_free(p)) * p->at.page_size +
+                    atomic_load(&p->extents.bytes);
     s.cache_other_bytes = atomic_load(&p->other_bytes);
     frames = sdb__pool_limit_locked(p, s.cache_other_bytes); /* they return when one is needed */
     if (frames < frames_live(p)) frames = frames_live(p);
-    s.cache_limit_bytes = frames * p->at.page_size;
+    s.cache_limit_bytes = frames * p->at.page_size + p->extent_bytes;
     s.cache_other_bytes += frames * (frame_cost(p) - p->at.page_size);
     (void)pthread_mutex_unlock(&p->pool_lock);
     s.dirty_pages = atomic_load(&p->dirty_count);

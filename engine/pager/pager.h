@@ -5,8 +5,8 @@
  * Words. A *page* is page_size bytes with an id that never changes. A *frame* is memory that holds
  * a page. A *place* is a run of blocks in the file where a page's bytes stand; the *page map* tells
  * for each id its place and the checksum of what stands there. An *extent* is a run of bytes of any
- * length, with an id and a map entry like a page, but written once and read whole; it never lives
- * in a frame. A *checkpoint* is the state of all pages at one instant, on disk, found from a
+ * length, with an id and a map entry like a page, but written once; it is cached apart from the
+ * frames. A *checkpoint* is the state of all pages at one instant, on disk, found from a
  * superblock.
  *
  * Promises
@@ -20,7 +20,7 @@
  *   P3 Between the cut and the end of a checkpoint pages may change: the first change after the cut
  *   writes
  *      the page's old image first.
- *   P4 Memory for frames, page map and state words stays within the cache size, whatever is asked,
+ *   P4 Memory for frames, cached extents, page map and state words stays within the cache size,
  *      but for POOL_FRAMES_LEAST frames. A checkpoint may copy changed chunks of the map meanwhile.
  *
  * Latches. A page is used under its latch: shared (many, reading) or exclusive (one, changing).
@@ -205,8 +205,9 @@ SDB_MUST_USE sdb_status sdb__pager_extent_read(struct pager *pager, const struct
  */
 SDB_MUST_USE sdb_status sdb__pager_extent_peek(struct pager *pager, const struct extent *extent,
                                                uint64_t offset, size_t size, void *memory);
-/* While this is on, the calling thread reads and writes extents with IO_UNCACHED. */
+/* While this is on, the calling thread's extents stay out of this cache and the kernel's. */
 void sdb__pager_extents_uncached(bool is_on);
+bool sdb__pager_extents_are_uncached(void);
 
 /* ---- checkpoints -------------------------------------------------------------------------- */
 

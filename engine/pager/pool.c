@@ -438,6 +438,7 @@ static sdb_status evict_locked(struct pager *p)
     size_t count = find_victims(p, victims, p->frames_used < 8 * POOL_BATCH ? 2 : POOL_BATCH);
     sdb_status status = empty_locked(p, victims, count);
 
+    sdb__extent_cache_age(p, count * p->at.page_size);
     if (status == SDB_OK || p->free_count || MUTANT(clean_pages_stay_on_a_full_disk)) return status;
     evict_clean(p);
     if (!p->free_count) sdb__pool_overdraw_locked(p);

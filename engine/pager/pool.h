@@ -17,6 +17,7 @@
 #include <stddef.h>
 
 #include "engine/base/policy.h"
+#include "engine/pager/extent_cache.h"
 #include "engine/pager/kept.h"
 #include "engine/pager/map.h"
 #include "engine/pager/pager.h"
@@ -93,6 +94,7 @@ struct pager {
     _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
     uint64_t budget_bytes;    /* options.cache_bytes, or what it has grown to */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
+    uint64_t extent_bytes;    /* of the budget: at least what `extents` holds */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
     struct policy *policy;  /* of the frames that are not free */
     uint32_t unfolded;      /* victims since the policy last took the counters over */
@@ -133,6 +135,7 @@ struct pager {
     _Atomic uint64_t synced; /* `written` when the last checkpoint began to sync */
     _Atomic uint32_t fetching; /* frames of fetches that have begun and not ended */
     struct counters counters[POOL_SHARDS];
+    struct extent_cache extents;
 };
 
 static_assert(offsetof(struct pager, at) == 0, "a pager begins with it");

@@ -11,8 +11,8 @@
  *
  * Invariants: I1 latches are shared, and taken downwards; a node stays latched while what is below
  *   it is looked at, so nothing on the way can end.
- * Costs: at most LEAVES leaves below each node of the edges, and what leads to them: reads that do
- *   not grow with the range. Keys in layers below LAYERS_FOLLOWED others count as one a layer.
+ * Costs: at most `leaves` leaves below each node of the edges, and what leads to them: reads that
+ *   do not grow with the range. Keys in layers below LAYERS_FOLLOWED others count as one a layer.
  * Source: Knuth, Estimating the efficiency of backtrack programs, 1975.
  * Not here: counts kept in inner nodes (each change would have to change all pages above it).
  */
@@ -22,11 +22,12 @@
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
-enum { LEAVES = 64, LEAVES_IN_LAYER = 4, LAYERS_FOLLOWED = 4 };
+enum { LEAVES_IN_LAYER = 4, LAYERS_FOLLOWED = 4 };
 
 struct counting {
     const struct btree *tree;
     uint64_t random;
+    unsigned leaves;
     unsigned layers; /* latched: those that a path has gone into */
 };
 
@@ -141,7 +142,7 @@ static sdb_status count_range(struct counting *c, const struct page *page,
     if (lower) from = sdb__node_route(n, *lower, false) + 1;
     if (upper) to = sdb__node_route(n, *upper, true);
     if (lower && upper && to < from) return count_edge(c, page, to, lower, upper, sum);
-    if (from < to) TRY(count_children(c, page, from, to, LEAVES, sum));
+    if (from < to) TRY(count_children(c, page, from, to, c->leaves, sum));
     if (lower) TRY(count_edge(c, page, from - 1, lower, NULL, sum));
     return upper ? count_edge(c, page, to, NULL, upper, sum) : SDB_OK;
 }
@@ -203,12 +204,12 @@ static sdb_status count_layer(struct counting *c, unsigned depth, const struct b
 }
 
 sdb_status sdb__btree_estimate(const struct btree *tree, struct bytes lower,
-                               const struct bytes *upper, uint64_t *out_count)
+                               const struct bytes *upper, unsigned leaves, uint64_t *out_count)
 {
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
     unsigned low = layers_of(key_most, lower), high = upper ? layers_of(key_most, *upper) : 0;
     unsigned common = common_layers(key_most, lower, upper);
-    struct counting c = {tree, 1, 0};
+    struct counting c = {tree, 1, leaves, 0};
     double sum = 0;
 
     *out_count = 0;

@@ -43,6 +43,8 @@ SDB_MUST_USE sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durabilit
 SDB_MUST_USE sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes);
 /* A number that is another one once anything has been committed to the keyspace's database. */
 uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace);
+/* sdb_count_approx of all keys, from a smaller sample. */
+SDB_MUST_USE sdb_status sdb__count_roughly(sdb_keyspace *keyspace, uint64_t *out_count);
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);
 

@@ -552,6 +552,8 @@ struct passed_over {
 /* Has pages written anew; may change `ids`. Takes commit_lock. `passed` NULL: damage ends it. */
 SDB_MUST_USE sdb_status sdb__db_move_pages(sdb_db *db, uint64_t *ids, size_t count,
                                            struct passed_over *passed);
+/* Shortens the file if most of its free space is what this handle's spills have left. */
+SDB_MUST_USE sdb_status sdb__vacuum_spill_space(sdb_db *db);
 
 /* ---- txn.c ---- */
 /* Frees the transactions kept for reuse. */

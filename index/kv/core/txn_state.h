@@ -3,6 +3,7 @@
 #ifndef SDB_INDEX_KV_CORE_TXN_STATE_H
 #define SDB_INDEX_KV_CORE_TXN_STATE_H
 
+#include "engine/pager/extent_cache.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_hook.h"
 
@@ -18,6 +19,26 @@ struct remote_txn {
     bool has_prepared, is_replicated; /* the database, when it began */
 };
 
+/* The memory of a value that was read: a copy, or else a large value pinned in the cache. */
+struct read_value {
+    struct buffer copy;
+    struct cached_extent *pinned;
+};
+
+static inline struct bytes read_value_bytes(const struct read_value *value)
+{
+    return value->pinned ? (struct bytes){value->pinned->data, value->pinned->size}
+                         : (struct bytes){value->copy.data, value->copy.size};
+}
+
+/* Releases the pin, and frees the copy's memory if it has more than `kept_bytes`. */
+static inline void read_value_release(const sdb_allocator *allocator, struct read_value *value,
+                                      size_t kept_bytes)
+{
+    extent_unpin(allocator, &value->pinned);
+    if (value->copy.capacity > kept_bytes) sdb__buffer_done(allocator, &value->copy);
+}
+
 struct sdb_txn {
     sdb_db *db;
     unsigned flags;
@@ -28,14 +49,14 @@ struct sdb_txn {
     uint64_t own_ms;          /* the time for own values, if the snapshot has none; 0: not yet */
     struct write_set writes;  /* unindexed for a batch */
     struct read_set reads;    /* kept in a transaction that may write and read */
-    struct buffer value;      /* what the last sdb_get lent out */
+    struct read_value value;  /* what the last sdb_get lent out */
     sdb_durability durability;
     struct sdb_cursor *cursors; /* open ones */
     struct sdb_cursor *spare;   /* a closed one, for the next to open */
     struct sdb_txn *next_idle;
     sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
     bool numbers;             /* it has taken some (numbers.c) */
-    struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
+    struct read_value before; /* `value` of the sdb_get before: the next one's key may lie there */
     struct txn_hook *hooks;
     struct gaps *snapshot_gaps; /* ranges in which the snapshot has no entry (writeset/gaps.h) */
     struct remote_txn remote;

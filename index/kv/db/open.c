@@ -525,6 +525,7 @@ static sdb_status close_cleanly(sdb_db *db)
     kept = sdb__lsm_keep_all_figures(db);
     (void)pthread_mutex_unlock(&db->commit_lock);
     TRY(kept);
+    TRY(sdb__vacuum_spill_space(db));
     TRY(sdb__db_checkpoint(db, true));
     TRY(archived);
     sdb__streams_retain(db, db->wal_folder, db->log_id);

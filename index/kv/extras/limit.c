@@ -91,7 +91,7 @@ static sdb_status ask(sdb_txn *txn, void *context)
     struct asking *a = context;
     const sdb_allocator *allocator = a->keyspace->db->allocator;
     uint8_t *memory = sdb__mem_zalloc(allocator, 1, HEAD + 2 * log_size(a->rate));
-    struct buffer lent = sdb__txn_lend(txn);
+    struct read_value lent = sdb__txn_lend(txn);
     sdb_status status = memory ? ask_with(txn, a, memory) : SDB_NOMEM;
 
     sdb__txn_lent(txn, lent);

@@ -14,9 +14,12 @@
 #include "index/kv/core/range.h"
 #include "index/kv/core/sharing.h"
 
+enum { SAMPLE_LEAVES = 64, ROUGH_SAMPLE_LEAVES = 4 };
+
 struct estimate {
     struct bytes lower;
     const struct bytes *upper;
+    unsigned leaves;
     uint64_t count;
 };
 
@@ -25,7 +28,7 @@ static sdb_status add_tree(void *context, const struct btree *tree)
     struct estimate *e = context;
     uint64_t count;
 
-    TRY(sdb__btree_estimate(tree, e->lower, e->upper, &count));
+    TRY(sdb__btree_estimate(tree, e->lower, e->upper, e->leaves, &count));
     e->count += count;
     return SDB_OK;
 }
@@ -35,10 +38,11 @@ uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace)
     return atomic_load_explicit(&keyspace->db->commits, memory_order_relaxed);
 }
 
-sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)
+static sdb_status estimate_count(sdb_keyspace *keyspace, const sdb_range *range, unsigned leaves,
+                                 uint64_t *out_count)
 {
     struct bounds bounds = {0};
-    struct estimate e = {.count = 0};
+    struct estimate e = {.leaves = leaves};
     struct bytes upper;
     sdb_status status;
 
@@ -56,4 +60,14 @@ sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint
     TRY(sdb__keyspace_alive(keyspace)); /* perhaps it was dropped meanwhile */
     if (status == SDB_OK) *out_count = e.count;
     return status;
+}
+
+sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)
+{
+    return estimate_count(keyspace, range, SAMPLE_LEAVES, out_count);
+}
+
+sdb_status sdb__count_roughly(sdb_keyspace *keyspace, uint64_t *out_count)
+{
+    return estimate_count(keyspace, NULL, ROUGH_SAMPLE_LEAVES, out_count);
 }

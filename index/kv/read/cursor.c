@@ -111,7 +111,7 @@ void sdb__cursor_free(sdb_cursor *c)
     sdb__scan_done(&c->scan);
     sdb__buffer_done(allocator, &c->key);
     sdb__buffer_done(allocator, &c->previous);
-    sdb__buffer_done(allocator, &c->value);
+    read_value_release(allocator, &c->value, 0);
     sdb__buffer_done(allocator, &c->target);
     sdb__buffer_done(allocator, &c->own.copy);
     sdb__dead_run_done(&c->run, allocator);
@@ -131,7 +131,8 @@ void sdb_cursor_close(sdb_cursor *c)
     else if (c->txn)
         c->txn->cursors = c->after;
     sdb__scan_rest(&c->scan);
-    if (c->txn && !c->txn->spare && c->value.capacity <= SPARE_VALUE_MOST)
+    read_value_release(allocator_of(c), &c->value, SPARE_VALUE_MOST);
+    if (c->txn && !c->txn->spare)
         c->txn->spare = c;
     else
         sdb__cursor_free(c);
@@ -168,15 +169,17 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
 
         value = op->value;
         if (c->txn->writes.pager && op->code != OP_MERGE && out_value) {
-            TRY(set_buffer(c, &c->value, value)); /* it may be spilled before the next move */
-            value = view(&c->value);
+            TRY(set_buffer(c, &c->value.copy, value)); /* it may be spilled before the next move */
+            value = view(&c->value.copy);
         }
         TRY(set_buffer(c, &c->previous, key));
         c->key = c->previous;
         c->previous = position;
         key = view(&c->key);
     } else if (out_value) {
-        TRY(sdb__scan_value(&c->scan, c->omits_large ? NULL : &c->value, &value));
+        extent_unpin(allocator_of(c), &c->value.pinned);
+        TRY(c->omits_large ? sdb__scan_value(&c->scan, NULL, &value)
+                           : sdb__scan_pin_value(&c->scan, &c->value, &value));
     }
     c->on_scan = !op;
     c->where = AT_ENTRY;
@@ -225,10 +228,10 @@ static sdb_status merge_here(sdb_cursor *c, struct kv_op *op, bool has_base)
     struct bytes base;
 
     if (op->code != OP_MERGE || cursor_is_outside(c, op->key)) return SDB_OK;
-    if (has_base) TRY(sdb__scan_value(&c->scan, &c->value, &base));
+    if (has_base) TRY(sdb__scan_value(&c->scan, &c->value.copy, &base));
     TRY(sdb__merge_own(c->txn, c->keyspace, op->key,
-                       has_base ? &base : NULL, &c->value, NULL));
-    op->value = view(&c->value);
+                       has_base ? &base : NULL, &c->value.copy, NULL));
+    op->value = view(&c->value.copy);
     return SDB_OK;
 }
 

@@ -21,7 +21,7 @@ struct sdb_cursor {
     enum where where;
     struct buffer key;      /* the position, when it is not the scan's */
     struct buffer previous; /* `key` before it last came to an own entry */
-    struct buffer value;    /* a large value */
+    struct read_value value; /* a large value, or an own one */
     struct buffer target;   /* what is being sought */
     struct bounds bounds;
     struct write_lookahead own; /* the transaction's next entry in the direction of the scan */

@@ -6,7 +6,7 @@
  * the snapshot sees is copied out then. Only a large value is read later, and an open snapshot
  * keeps it from going away.
  * Invariants: I1 a large value is read only under a snapshot that was open when it was found.
- * Costs: one descent and one copy of the value. Not here: reading without a copy.
+ * Costs: one descent, and one copy of a small value. A large one is pinned in the cache.
  */
 #include <assert.h>
 #include <string.h>
@@ -22,6 +22,11 @@
 #include "index/kv/core/sharing.h"
 #include "index/kv/read/read.h"
 
+struct value_range {
+    uint64_t offset;
+    size_t size;
+};
+
 struct reading {
     sdb_db *db;
     uint32_t keyspace;
@@ -32,8 +37,12 @@ struct reading {
     const struct btree_value *current; /* the tree's; NULL: none */
     struct buffer *value;
     struct copying *copy; /* not NULL: where it goes instead */
+    bool pins;            /* a large value goes to `cached` instead */
     bool is_extent, found;
-    struct extent extent;
+    const struct value_range *range; /* of a large value; NULL: all of it */
+    struct cached_extent *cached;    /* pinned, if the cache has that */
+    struct extent extent;            /* not set if all of it is cached and wanted */
+    uint64_t extent_id; /* PAGE_NONE for an old version */
     /* of an LSM keyspace */
     const struct lsm_table *top; /* while it is asked */
     uint64_t before; /* not 0: trees frozen before that commit may know more */
@@ -57,6 +66,20 @@ static sdb_status copy_out(struct reading *r, const void *data, size_t size)
     return sdb__buffer_append(r->db->allocator, r->value, data, size);
 }
 
+static sdb_status find_extent(struct reading *r, const struct btree_value *value)
+{
+    struct pager *pager = r->db->pager;
+
+    r->extent_id = value->extent;
+    if (r->range && r->range->size)
+        r->cached =
+            sdb__extent_cache_find_range(pager, value->extent, r->range->offset, r->range->size);
+    else if (r->value && !r->range)
+        r->cached = sdb__extent_cache_find(pager, value->extent);
+    if (r->cached && !r->range) return SDB_OK;
+    return sdb__pager_extent_find(pager, value->extent, value->size, &r->extent);
+}
+
 /* Takes the version if there is one, otherwise the tree's value. */
 static sdb_status take_version(void *context, struct bytes key, const struct version *version)
 {
@@ -74,10 +97,11 @@ static sdb_status take_version(void *context, struct bytes key, const struct ver
         if (version->kind == VERSION_ABSENT) return SDB_OK;
         if (version->kind == VERSION_INLINE) return copy_out(r, version->data, version->size);
         r->extent = version->extent;
+        r->extent_id = PAGE_NONE;
     } else {
         if (!current) return SDB_OK;
         if (!current->is_extent) return copy_out(r, current->data.data, current->data.size);
-        TRY(sdb__pager_extent_find(r->db->pager, current->extent, current->size, &r->extent));
+        TRY(find_extent(r, current));
     }
     r->is_extent = r->found = true;
     return SDB_OK;
@@ -89,31 +113,41 @@ static sdb_status take_value(void *context, const struct btree_value *value)
 
     r->current = value;
     r->found = r->is_extent = false; /* of an earlier call, in vain */
+    extent_unpin(r->db->allocator, &r->cached);
     if (!r->snapshot) return take_version(r, r->key, NULL);
     return sdb__versions_read(&r->db->versions, r->keyspace, r->key, r->snapshot->commit,
                               take_version, r);
 }
 
-/* Reads the extent that was found; if it is not what it was, a vacuum may have moved it. */
-static sdb_status read_extent(sdb_keyspace *keyspace, struct bytes key, struct reading *r)
+static sdb_status load_extent(struct reading *r)
 {
-    struct pager *pager = keyspace->db->pager;
-    uint64_t place;
-    sdb_status status;
+    const size_t size = (size_t)r->extent.size;
 
-    do {
-        place = r->extent.place;
-        TRY(sdb__buffer_reserve(keyspace->db->allocator, r->value, (size_t)r->extent.size));
-        status = sdb__pager_extent_read(pager, &r->extent, r->value->data);
-        if (status == SDB_OK) r->value->size = (size_t)r->extent.size;
-        if (status == SDB_CORRUPT) TRY(sdb__btree_get(&keyspace->tree, key, take_value, r));
-        if (status == SDB_CORRUPT && !(r->found && r->is_extent))
+    if (r->pins)
+        return sdb__extent_cache_load(r->db->pager, r->extent_id, &r->extent, 0, size, &r->cached);
+    TRY(sdb__buffer_reserve(r->db->allocator, r->value, size));
+    TRY(sdb__pager_extent_read(r->db->pager, &r->extent, r->value->data));
+    r->value->size = size;
+    return SDB_OK;
+}
+
+/* Reads the extent that was found; if it is not what it was, a vacuum may have moved it. */
+static sdb_status read_extent(sdb_keyspace *keyspace, struct reading *r)
+{
+    while (!r->cached) {
+        const uint64_t place = r->extent.place;
+        const sdb_status status = load_extent(r);
+
+        if (status != SDB_CORRUPT) return status;
+        TRY(sdb__btree_get(&keyspace->tree, r->key, take_value, r));
+        if (!r->found || !r->is_extent)
             return FAIL(SDB_CORRUPT,
                         "%s: a large value disappeared while being read: run sdb check, then "
                         "restore a backup",
                         keyspace->db->path);
-    } while (status == SDB_CORRUPT && r->extent.place != place);
-    return status;
+        if (!r->cached && r->extent.place == place) return status;
+    }
+    return r->pins ? SDB_OK : copy_out(r, r->cached->data, r->cached->size);
 }
 
 /* The same of a tree that does not change any more. */
@@ -179,34 +213,62 @@ sdb_status sdb__read_shadowed(sdb_keyspace *keyspace, struct bytes key,
     return status == SDB_OK && !r.found ? SDB_NOTFOUND : status;
 }
 
+/* Finds r->key. *keyspace becomes the one that has it: an LSM keyspace keeps large values apart. */
+static inline sdb_status locate(sdb_keyspace **keyspace, struct reading *r)
+{
+    struct lsm *lsm = (*keyspace)->lsm;
+
+    r->keyspace = (*keyspace)->tree.id;
+    if (lsm) {
+        TRY(search(lsm, r));
+        if (r->found || !atomic_load(&lsm->has_large)) return r->found ? SDB_OK : SDB_NOTFOUND;
+        *keyspace = lsm->large;
+        r->keyspace = lsm->large->tree.id;
+    }
+    TRY(sdb__btree_get(&(*keyspace)->tree, r->key, take_value, r));
+    return r->found ? SDB_OK : SDB_NOTFOUND;
+}
+
 sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
                            const struct snapshot *snapshot, uint64_t now_ms, struct buffer *value,
                            uint64_t *out_expiry)
 {
-    struct reading r = {.db = keyspace->db, .keyspace = keyspace->tree.id, .key = key,
-                        .snapshot = snapshot, .now_ms = now_ms, .value = value};
-    struct lsm *lsm = keyspace->lsm;
+    struct reading r = {.db = keyspace->db, .key = key, .snapshot = snapshot, .now_ms = now_ms,
+                        .value = value};
     struct snapshot own;
     sdb_status status;
 
     if (reads_as_guest(keyspace, snapshot))
         return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
-    status = lsm ? search(lsm, &r) : sdb__btree_get(&keyspace->tree, key, take_value, &r);
-    if (status == SDB_OK && lsm && !r.found && atomic_load(&lsm->has_large))
-        return sdb__read_entry(lsm->large, key, snapshot, now_ms, value, out_expiry);
-
-    /* once more, with something to hold it */
-    if (status == SDB_OK && r.is_extent && !snapshot && value) {
-        sdb__snapshot_open(keyspace->db, &own);
+    status = locate(&keyspace, &r);
+    if (status == SDB_OK && r.is_extent && value && !snapshot && !r.cached) {
+        sdb__snapshot_open(keyspace->db, &own); /* once more, with something to hold it (I1) */
         status = sdb__read_entry(keyspace, key, &own, now_ms, value, out_expiry);
         sdb__snapshot_close(keyspace->db, &own);
         return status;
     }
-    if (status != SDB_OK) return status;
-    if (!r.found) return SDB_NOTFOUND;
-    if (out_expiry) *out_expiry = r.expiry;
-    if (!r.is_extent || !value) return SDB_OK;
-    return read_extent(keyspace, key, &r);
+    if (status == SDB_OK && r.is_extent && value) status = read_extent(keyspace, &r);
+    if (status == SDB_OK && out_expiry) *out_expiry = r.expiry;
+    extent_unpin(r.db->allocator, &r.cached);
+    return status;
+}
+
+sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
+                            const struct snapshot *snapshot, struct read_value *value,
+                            uint64_t *out_expiry)
+{
+    struct reading r = {.db = keyspace->db, .key = key, .snapshot = snapshot,
+                        .now_ms = snapshot->now_ms, .value = &value->copy, .pins = true};
+    sdb_status status;
+
+    assert(!value->pinned);
+    if (reads_as_guest(keyspace, snapshot))
+        return sdb__guest_read(keyspace, key, snapshot, &value->copy, out_expiry);
+    status = locate(&keyspace, &r);
+    if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
+    if (status == SDB_OK && out_expiry) *out_expiry = r.expiry;
+    value->pinned = r.cached;
+    return status;
 }
 
 sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes key,
@@ -244,26 +306,35 @@ static sdb_status get_merged(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes 
                              uint64_t *out_expiry)
 {
     uint32_t id = keyspace->tree.id;
+    struct buffer *value = &txn->value.copy;
     sdb_status status = SDB_NOTFOUND;
     struct bytes base;
     bool needs;
 
     TRY(sdb__merge_needs_base(&txn->writes, id, key, &needs));
     if (needs) {
-        status = sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, &txn->value,
+        status = sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value,
                                  out_expiry);
         if (status < SDB_OK) return status;
         reads_add_key(&txn->reads, id, key);
     }
-    base = (struct bytes){txn->value.data, txn->value.size};
-    return sdb__merge_own(txn, keyspace, key, status == SDB_OK ? &base : NULL, &txn->value,
-                          out_expiry);
+    base = view(value);
+    return sdb__merge_own(txn, keyspace, key, status == SDB_OK ? &base : NULL, value, out_expiry);
+}
+
+/* Frees txn->value for the next read. The last value stays, because the key may lie in it. */
+static inline void rotate_values(sdb_txn *txn)
+{
+    const struct read_value last = txn->value;
+
+    txn->value = txn->before;
+    txn->before = last;
+    extent_unpin(txn->db->allocator, &txn->value.pinned);
 }
 
 sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice *out_value,
                         uint64_t *out_expiry)
 {
-    struct buffer lent = txn->value; /* the key may lie in it */
     struct kv_op op;
     sdb_status status = SDB_END;
 
@@ -273,24 +344,22 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
         TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
         status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
     }
-    txn->value = txn->before;
-    txn->before = lent;
+    rotate_values(txn);
     if (status != SDB_END) {
         TRY(status);
         if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
         if (op.code == OP_MERGE)
             TRY(get_merged(txn, keyspace, bytes_of(key), &op.time));
         else if (txn->writes.pager) /* it may be spilled while it is lent out */
-            TRY(sdb__buffer_set(txn->db->allocator, &txn->value, op.value));
-        if (op.code == OP_MERGE || txn->writes.pager) op.value = view(&txn->value);
+            TRY(sdb__buffer_set(txn->db->allocator, &txn->value.copy, op.value));
+        if (op.code == OP_MERGE || txn->writes.pager) op.value = view(&txn->value.copy);
         *out_value = slice_of(op.value);
         if (out_expiry) *out_expiry = op.time;
         return SDB_OK;
     }
-    status = sdb__read_entry(keyspace, bytes_of(key), &txn->snapshot, txn->snapshot.now_ms,
-                             &txn->value, out_expiry);
+    status = sdb__read_pinned(keyspace, bytes_of(key), &txn->snapshot, &txn->value, out_expiry);
     if (status >= SDB_OK) reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
-    if (status == SDB_OK) *out_value = (sdb_slice){txn->value.data, txn->value.size};
+    if (status == SDB_OK) *out_value = slice_of(read_value_bytes(&txn->value));
     return status;
 }
 
@@ -299,20 +368,6 @@ sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
     if (!txn || !keyspace || !out_value)
         return FAIL(SDB_INVALID, "sdb_get: an argument is NULL");
     return sdb__txn_get(txn, keyspace, key, out_value, NULL);
-}
-
-/* Looks for a committed value: a small one goes to txn->value, and a large one is only located. */
-static APART sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key,
-                               struct reading *r)
-{
-    struct lsm *lsm = keyspace->lsm;
-
-    *r = (struct reading){.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
-                          .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
-                          .value = &txn->value};
-    TRY(lsm ? search(lsm, r) : sdb__btree_get(&keyspace->tree, key, take_value, r));
-    return lsm && !r->found && atomic_load(&lsm->has_large) ? locate(txn, lsm->large, key, r)
-                                                            : SDB_OK;
 }
 
 sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
@@ -336,25 +391,36 @@ sdb_status sdb__read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
                           size_t size, sdb_slice *out_part, struct large_value *out_value)
 {
     const size_t lead = offset % IO_BLOCK; /* direct I/O needs aligned offsets */
-    uint64_t place = 0;
-    struct reading r;
+    struct read_value *value = &txn->value;
+    struct value_range range = {offset, size};
+    struct reading r = {.db = txn->db, .key = bytes_of(key), .snapshot = &txn->snapshot,
+                        .now_ms = txn->snapshot.now_ms, .value = &value->copy, .range = &range};
 
-    for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
-        TRY(locate(txn, keyspace, bytes_of(key), &r));
-        if (!r.is_extent) {
-            *out_part = slice_of(view(&txn->value));
-            *out_value = (struct large_value){0, r.expiry}; /* see REQUEST_PART */
-            return r.found ? SDB_OK : SDB_NOTFOUND;
+    rotate_values(txn);
+    /* until the extent has stayed in place during a read: a vacuum may move it */
+    for (uint64_t place = 0;; place = r.extent.place) {
+        sdb_keyspace *holder = keyspace;
+        const sdb_status status = locate(&holder, &r);
+
+        if (r.cached || r.extent.place != place) {
+            extent_unpin(r.db->allocator, &value->pinned);
+            value->pinned = r.cached;
+            r.cached = NULL;
         }
-        if (r.extent.place == place || !size) break;
-        if (offset >= r.extent.size) return FAIL(SDB_INVALID, "the offset is beyond the value");
-        place = r.extent.place;
-        if (size > r.extent.size - offset) size = (size_t)(r.extent.size - offset);
-        TRY(sdb__buffer_reserve(txn->db->allocator, &txn->before, lead + size));
-        TRY(sdb__pager_extent_peek(txn->db->pager, &r.extent, offset - lead, lead + size,
-                                   txn->before.data));
+        if (status != SDB_OK || !r.is_extent) {
+            *out_part = slice_of(view(&value->copy));
+            *out_value = (struct large_value){0, r.expiry}; /* see REQUEST_PART */
+            return status;
+        }
+        if (size && offset >= r.extent.size)
+            return FAIL(SDB_INVALID, "the offset is beyond the value");
+        if (size && size > r.extent.size - offset) size = (size_t)(r.extent.size - offset);
+        if (value->pinned || !size) break;
+        TRY(sdb__extent_cache_load(r.db->pager, r.extent_id, &r.extent, offset - lead, lead + size,
+                                   &value->pinned));
     }
-    *out_part = (sdb_slice){size ? txn->before.data + lead : NULL, size};
+    *out_part = (sdb_slice){size ? value->pinned->data + (offset - value->pinned->offset) : NULL,
+                            size};
     *out_value = (struct large_value){r.extent.size, r.extent.checksum};
     return SDB_OK;
 }
@@ -394,23 +460,24 @@ sdb_status sdb__copy_value(void *context, const struct btree_value *value)
                               sdb__copy_version, c);
 }
 
-/* A large value, by way of memory of our own, and with a snapshot to hold it. */
+/* A large value, with a snapshot to hold it. */
 static sdb_status copy_large(struct copying *c)
 {
     sdb_db *db = c->keyspace->db;
-    struct buffer value = {0};
+    struct read_value value = {0};
     struct snapshot snapshot;
     sdb_status status;
 
     sdb__snapshot_open(db, &snapshot);
-    status = sdb__read_committed(c->keyspace, c->key, &snapshot, &value);
+    status = sdb__read_pinned(c->keyspace, c->key, &snapshot, &value, NULL);
     sdb__snapshot_close(db, &snapshot);
     if (status == SDB_OK) {
-        c->size = value.size;
-        if (c->size && c->size <= c->capacity) memcpy(c->to, value.data, c->size);
+        const struct bytes found = read_value_bytes(&value);
+
+        copy_inline(c, found.data, found.size);
     }
     c->found = status != SDB_NOTFOUND;
-    sdb__buffer_done(db->allocator, &value);
+    read_value_release(db->allocator, &value, 0);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
@@ -516,12 +583,15 @@ static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace,
 {
     struct reading r = {.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
                         .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
-                        .value = &txn->value};
+                        .value = &txn->value.copy, .pins = true};
+    sdb_status status = sdb__btree_get_expected(&keyspace->tree, place, key, take_value, &r);
 
-    TRY(sdb__btree_get_expected(&keyspace->tree, place, key, take_value, &r));
-    if (r.is_extent) TRY(read_extent(keyspace, key, &r));
+    if (status == SDB_OK && r.is_extent) status = read_extent(keyspace, &r);
+    extent_unpin(r.db->allocator, &txn->value.pinned);
+    txn->value.pinned = r.cached;
+    TRY(status);
     if (!MUTANT(expected_key_not_noted)) reads_add_key(&txn->reads, keyspace->tree.id, key);
-    *out_value = slice_of(view(&txn->value));
+    *out_value = slice_of(read_value_bytes(&txn->value));
     return r.found ? SDB_OK : SDB_NOTFOUND;
 }
 

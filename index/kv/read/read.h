@@ -34,6 +34,11 @@ SDB_MUST_USE sdb_status sdb__read_committed(sdb_keyspace *keyspace, struct bytes
                                             const struct snapshot *snapshot,
                                             struct buffer *value);
 
+/* The same, but a large value is read into the cache and pinned there. `value` has no pin yet. */
+SDB_MUST_USE sdb_status sdb__read_pinned(sdb_keyspace *keyspace, struct bytes key,
+                                         const struct snapshot *snapshot, struct read_value *value,
+                                         uint64_t *out_expiry);
+
 /* sdb_get, and (NULL: not asked) the value's expiry, 0 for none. */
 SDB_MUST_USE sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                      sdb_slice *out_value, uint64_t *out_expiry);
@@ -42,16 +47,16 @@ SDB_MUST_USE sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_s
  * Sets aside the value that sdb_get has lent to the program, while others are read for something
  * else; and gives it back.
  */
-static inline struct buffer sdb__txn_lend(sdb_txn *txn)
+static inline struct read_value sdb__txn_lend(sdb_txn *txn)
 {
-    struct buffer lent = txn->value;
+    const struct read_value lent = txn->value;
 
-    txn->value = (struct buffer){NULL, 0, 0};
+    txn->value = (struct read_value){0};
     return lent;
 }
-static inline void sdb__txn_lent(sdb_txn *txn, struct buffer lent)
+static inline void sdb__txn_lent(sdb_txn *txn, struct read_value lent)
 {
-    sdb__buffer_done(txn->db->allocator, &txn->value);
+    read_value_release(txn->db->allocator, &txn->value, 0);
     txn->value = lent;
 }
 

@@ -83,12 +83,6 @@ void sdb__scan_table(struct scan *scan, enum scan_kind kind, const struct lsm_ta
     scan->frozen_at = &table->frozen_at;
 }
 
-/* Is it the scans of several trees that are asked? */
-static inline bool is_stacked(const struct scan *scan)
-{
-    return scan->keyspace->lsm && scan->kind == SCAN_WHOLE;
-}
-
 void sdb__scan_limit(struct scan *scan, const struct bytes *lower, const struct bytes *upper)
 {
     scan->has_lower = lower != NULL;
@@ -231,6 +225,7 @@ static sdb_status load(struct scan *scan, struct btree_place place, bool before,
     scan->walk.start = place.key;
     if (side == START_AFTER_PREFIX && place.key.size) scan->walk.start.size--;
     scan->prefetch_left = 0;
+    scan->extent_stamp = sdb__extent_cache_stamp(scan->tree->pager);
     scan->walk.side = side;
     scan->walk.backward = before;
     if (!MUTANT(scan_led_by_an_old_place)) scan->at = UINT_MAX; /* it has passed nothing here */
@@ -549,7 +544,7 @@ static void start_batches(struct scan *scan)
 
 static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 {
-    if (is_stacked(scan)) return sdb__lsm_scan_seek(scan, key, behind);
+    if (scan_is_stacked(scan)) return sdb__lsm_scan_seek(scan, key, behind);
     sdb__btree_ahead_begin(scan->tree, scan->has_upper ? &scan->upper : NULL,
                            &scan->ahead);
     start_batches(scan);
@@ -560,7 +555,7 @@ static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 
 static sdb_status seek_backward(struct scan *scan, const struct bytes *key)
 {
-    if (is_stacked(scan)) return sdb__lsm_scan_seek_before(scan, key);
+    if (scan_is_stacked(scan)) return sdb__lsm_scan_seek_before(scan, key);
     sdb__btree_ahead_begin(scan->tree, scan->has_lower ? &scan->lower : NULL,
                            &scan->ahead);
     start_batches(scan);
@@ -576,7 +571,7 @@ static sdb_status seek_backward(struct scan *scan, const struct bytes *key)
 
 sdb_status sdb__scan_resume(struct scan *scan, bool backward)
 {
-    if (is_stacked(scan)) return sdb__lsm_scan_next(scan);
+    if (scan_is_stacked(scan)) return sdb__lsm_scan_next(scan);
     return backward ? move_backward(scan) : move_forward(scan);
 }
 
@@ -648,49 +643,4 @@ enum scan_word sdb__scan_says(struct scan *scan, uint64_t *out_before)
     if (v) return v->is_gone ? SCAN_DELETED : SCAN_VALUE;
     payload = node_payload(scan->leaf.node, scan->at, &kind);
     return has_expired(scan, node_take_expiry(&kind, &payload)) ? SCAN_DELETED : SCAN_VALUE;
-}
-
-size_t sdb__scan_weight(const struct scan *scan)
-{
-    enum node_kind kind;
-
-    if (is_stacked(scan)) scan = sdb__lsm_scan_at(scan);
-    if (scan->from_version) return scan->from_version->value.size;
-    return node_payload(scan->leaf.node, scan->at, &kind).size;
-}
-
-sdb_status sdb__scan_value(struct scan *scan, struct buffer *large, struct bytes *out_value)
-{
-    const struct scan_version *v = scan->from_version;
-    struct bytes key = {scan->key.data, scan->key.size};
-    enum node_kind kind;
-
-    if (scan->remote) return sdb__guest_value(scan, large, out_value);
-    if (is_stacked(scan)) return sdb__scan_value(sdb__lsm_scan_at(scan), large, out_value);
-    *out_value = (struct bytes){NULL, 0};
-    if (v && v->kind == VERSION_INLINE) {
-        *out_value = v->value;
-        return SDB_OK;
-    }
-    if (!v) {
-        struct bytes payload = node_payload(scan->leaf.node, scan->at, &kind);
-
-        (void)node_take_expiry(&kind, &payload);
-        if (kind == NODE_INLINE) {
-            *out_value = payload;
-            return SDB_OK;
-        }
-        if (!large) return SDB_OK;
-        /*
-         * The extent may have another owner by now; the snapshot's own value is found by its key.
-         */
-        TRY(sdb__read_committed(scan->keyspace, key, scan->snapshot, large));
-    } else {
-        if (!large) return SDB_OK;
-        TRY(sdb__buffer_reserve(allocator_of(scan), large, (size_t)v->extent.size));
-        TRY(sdb__pager_extent_read(scan->keyspace->db->pager, &v->extent, large->data));
-        large->size = (size_t)v->extent.size;
-    }
-    *out_value = (struct bytes){large->data, large->size};
-    return SDB_OK;
 }

@@ -40,6 +40,7 @@ struct scan {
     bool omits_large; /* the owner sends empty values for large ones */
     struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
+    uint64_t extent_stamp; /* sdb__extent_cache_stamp before the leaf was copied */
     struct btree_ahead ahead;
     const uint8_t *prefetch; /* the frame that holds the next leaf; only a hint, never read */
     size_t prefetch_left;    /* bytes at its start that are still to be prefetched */
@@ -70,6 +71,12 @@ struct scan {
     const struct scan_version *from_version; /* NULL: it is the leaf's slot `at` */
     unsigned at;
 };
+
+/* Whether the scan merges the scans of several trees. */
+static inline bool scan_is_stacked(const struct scan *scan)
+{
+    return scan->keyspace->lsm && scan->kind == SCAN_WHOLE;
+}
 
 /* The `size` bytes that were written to `previous` become the entry's key. */
 static inline void scan_take_key(struct scan *scan, size_t size)
@@ -152,6 +159,10 @@ size_t sdb__scan_weight(const struct scan *scan);
 /* The entry's value; a large one is read into `large`, or is empty if that is NULL. Borrowed. */
 SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
                                         struct bytes *out_value);
+/* The same, but a large value is read into the cache and pinned there. `large` has no pin yet. */
+struct read_value;
+SDB_MUST_USE sdb_status sdb__scan_pin_value(struct scan *scan, struct read_value *large,
+                                            struct bytes *out_value);
 
 /* ---- between scan.c, lsm_scan.c and scan_gaps.c --------------------------------------------- */
 

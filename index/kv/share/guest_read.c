@@ -87,11 +87,12 @@ sdb_status sdb__guest_read_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice 
     sdb__wire_put(call.out, size);
     status = sdb__call_run(&call);
     if (status == SDB_OK) {
+        extent_unpin(txn->db->allocator, &txn->value.pinned);
         out_value->size = sdb__wire_get(&call.in, UINT64_MAX);
         out_value->checksum = sdb__wire_get(&call.in, UINT64_MAX);
-        status = sdb__buffer_set(txn->db->allocator, &txn->value,
+        status = sdb__buffer_set(txn->db->allocator, &txn->value.copy,
                                  sdb__wire_get_bytes(&call.in, SDB_VALUE_MAX));
-        *out_part = slice_of(view(&txn->value));
+        *out_part = slice_of(view(&txn->value.copy));
     }
     return sdb__call_end(&call, status);
 }

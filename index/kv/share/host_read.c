@@ -177,7 +177,8 @@ sdb_status sdb__serve_get(struct request *r)
         return get_in(r->served->txn, r, keyspace, key, wants_value ? &r->served->value : NULL);
     TRY(sdb_txn_begin(r->db, SDB_TXN_READ, &txn));
     status = flush_commit(r->session->host, txn->snapshot.commit);
-    if (status == SDB_OK) status = get_in(txn, r, keyspace, key, wants_value ? &txn->value : NULL);
+    if (status == SDB_OK)
+        status = get_in(txn, r, keyspace, key, wants_value ? &txn->value.copy : NULL);
     sdb_txn_abort(txn);
     return status;
 }

@@ -105,7 +105,7 @@ sdb_status sdb_put_expiring(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
 sdb_status sdb_expiry_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                           uint64_t *out_expiry_ms)
 {
-    struct buffer lent;
+    struct read_value lent;
     sdb_slice value;
     sdb_status status;
 

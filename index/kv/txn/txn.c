@@ -48,7 +48,7 @@
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
-enum { IDLE_MOST = 16, RUN_TIMEOUT_MS = 10000 };
+enum { IDLE_MOST = 16, IDLE_VALUE_BYTES = 65536, RUN_TIMEOUT_MS = 10000 };
 enum { RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
 
 static void txn_free(sdb_txn *txn)
@@ -56,8 +56,8 @@ static void txn_free(sdb_txn *txn)
     sdb__cursor_free(txn->spare);
     sdb__writes_done(&txn->writes);
     sdb__reads_done(&txn->reads);
-    sdb__buffer_done(txn->db->allocator, &txn->value);
-    sdb__buffer_done(txn->db->allocator, &txn->before);
+    read_value_release(txn->db->allocator, &txn->value, 0);
+    read_value_release(txn->db->allocator, &txn->before, 0);
     sdb__mem_free(txn->db->allocator, txn);
 }
 
@@ -127,8 +127,8 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active || txn->reads.sees) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
-    if (txn->value.capacity > 65536) sdb__buffer_done(db->allocator, &txn->value);
-    if (txn->before.capacity > 65536) sdb__buffer_done(db->allocator, &txn->before);
+    read_value_release(db->allocator, &txn->value, IDLE_VALUE_BYTES);
+    read_value_release(db->allocator, &txn->before, IDLE_VALUE_BYTES);
     (void)pthread_mutex_lock(&db->snapshot_lock);
     if (txn->has_snapshot) limit = sdb__snapshot_close_locked(db, &txn->snapshot);
     if (txn->numbers) sdb__numbers_end_locked(txn);

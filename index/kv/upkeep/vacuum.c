@@ -172,11 +172,36 @@ static sdb_status fill_gaps(struct vacuum *v, bool *out_tight)
     }
 }
 
+static void begin_moving(struct vacuum *v)
+{
+    uint64_t used;
+
+    sdb__pager_layout(v->db->pager, &v->begun_end, &used);
+    v->begun_free = v->begun_end - used;
+    v->steps = 64 + (unsigned)(v->begun_end / (v->db->options.cache_bytes / 4 / SPACE_BLOCK)) * 4;
+}
+
+sdb_status sdb__vacuum_spill_space(sdb_db *db)
+{
+    const uint64_t spilled = atomic_load(&db->spilled_bytes) / SPACE_BLOCK;
+    struct vacuum v = {.db = db};
+    bool tight = false;
+
+    if (!spilled || db->options.flags & SDB_OPEN_KEEP_SPACE) return SDB_OK;
+    TRY(sdb__db_checkpoint(db, false));
+    begin_moving(&v);
+    if (v.begun_free > 2 * spilled) return SDB_OK; /* the cost is bounded by that of the spills */
+    /* If the gaps were just too small, the first pass has left a few pages at the very end. */
+    for (int pass = 0; pass < 2 && !tight; pass++) ASIDE(fill_gaps(&v, &tight));
+    return sdb__db_alive(db);
+}
+
 static sdb_status run(struct vacuum *v)
 {
     uint64_t end, used;
     bool tight;
 
+    begin_moving(v);
     TRY(fill_gaps(v, &tight));
     sdb__pager_layout(v->db->pager, &end, &used);
     for (unsigned i = 0; !tight && i < WINDOWS && v->steps; i++) {
@@ -204,7 +229,7 @@ static sdb_status repack(struct vacuum *v)
 sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)
 {
     struct vacuum v = {.db = db, .progress = progress, .context = context};
-    uint64_t used, holes;
+    uint64_t holes;
 
     if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
     TRY(sdb__db_alive(db));
@@ -215,9 +240,6 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     TRY(sdb__db_checkpoint(db, false));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
     TRY(repack(&v));
-    sdb__pager_layout(db->pager, &v.begun_end, &used);
-    v.begun_free = v.begun_end - used;
-    v.steps = 64 + (unsigned)(v.begun_end / (db->options.cache_bytes / 4 / SPACE_BLOCK)) * 4;
     TRY(run(&v));
     if (v.is_short_of_room)
         return FAIL(SDB_FULL, "%s: free space was given back, but the disk had no room to repack "

@@ -360,7 +360,7 @@ static void expect_estimate(struct grove *g, size_t from, size_t to, double most
     double error;
 
     if (to < g->count) upper = (struct bytes){g->entries[to].key, g->entries[to].key_size};
-    OK(sdb__btree_estimate(&g->tree, lower, to < g->count ? &upper : NULL, &count));
+    OK(sdb__btree_estimate(&g->tree, lower, to < g->count ? &upper : NULL, 64, &count));
     error = (double)count / (double)(to - from) - 1;
     ck_assert_msg(error <= most && error >= -most, "%llu instead of %zu", (unsigned long long)count,
                   to - from);
@@ -423,7 +423,7 @@ START_TEST(estimates_go_through_layers)
         size_t at = random_below(&seed, g.count);
         uint64_t count;
 
-        OK(sdb__btree_estimate(&g.tree, lower, n % 5 ? &upper : NULL, &count));
+        OK(sdb__btree_estimate(&g.tree, lower, n % 5 ? &upper : NULL, 64, &count));
         ck_assert_uint_le(count, 100 * g.count);
         if (at + 1 < g.count) expect_estimate(&g, at, at + 1, 0);
     }
@@ -450,7 +450,7 @@ START_TEST(a_layer_counts_as_what_it_holds)
         key[299] = (uint8_t)(n % 3);
         OK(grove_put(&g, (struct bytes){key, sizeof key}, 5, false));
     }
-    OK(sdb__btree_estimate(&g.tree, (struct bytes){NULL, 0}, NULL, &count));
+    OK(sdb__btree_estimate(&g.tree, (struct bytes){NULL, 0}, NULL, 64, &count));
     ck_assert_uint_eq(count, 30);
     grove_done(&g);
     rig_done(&rig);

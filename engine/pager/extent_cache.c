@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * extent_cache.c: a sharded hash table of extents by id, with CLOCK eviction over its buckets.
+ *
+ * Invariants: I1 an entry that can be found has the bytes of the extent that its id names: it is
+ *   added and forgotten under map_lock. I2 an id has at most RANGES_MAX entries.
+ */
+#include "engine/pager/extent_cache.h"
+
+#include "engine/base/invariant.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/pager/pool.h"
+
+/* These suffice for the small columns on both sides of a large one, and for their checksums. */
+enum { RANGES_MAX = 4, RANGE_BYTES_MAX = 16384 };
+enum { FIRST_BUCKETS = 16 };
+
+static struct extent_shard *shard_of(struct pager *p, uint64_t id)
+{
+    return &p->extents.shards[id % EXTENT_SHARDS];
+}
+
+static struct cached_extent **bucket_of(const struct extent_shard *shard, uint64_t id)
+{
+    return &shard->buckets[id / EXTENT_SHARDS & (shard->bucket_count - 1)];
+}
+
+/* It includes the entry's share of the buckets, of which there are up to twice as many. */
+static uint64_t entry_cost(const struct cached_extent *entry)
+{
+    return sizeof *entry + 2 * sizeof(struct cached_extent *) + entry->size;
+}
+
+void sdb__extent_cache_init(struct extent_cache *cache)
+{
+    for (unsigned i = 0; i < EXTENT_SHARDS; i++)
+        (void)pthread_mutex_init(&cache->shards[i].lock, NULL);
+}
+
+static void unlink_entry(struct pager *p, struct extent_shard *shard, struct cached_extent **link)
+{
+    struct cached_extent *entry = *link;
+
+    *link = entry->next;
+    shard->entry_count--;
+    atomic_fetch_sub_explicit(&p->extents.bytes, entry_cost(entry), memory_order_relaxed);
+    extent_unpin(p->allocator, &entry);
+}
+
+void sdb__extent_cache_done(struct pager *p)
+{
+    for (unsigned i = 0; i < EXTENT_SHARDS; i++) {
+        struct extent_shard *shard = &p->extents.shards[i];
+
+        for (uint32_t k = 0; k < shard->bucket_count; k++)
+            while (shard->buckets[k]) unlink_entry(p, shard, &shard->buckets[k]);
+        sdb__mem_free(p->allocator, shard->buckets);
+        (void)pthread_mutex_destroy(&shard->lock);
+    }
+}
+
+/* ---- finding -------------------------------------------------------------------------------- */
+
+static bool contains(const struct cached_extent *entry, uint64_t offset, uint64_t end)
+{
+    return entry->is_whole || (entry->offset <= offset && end <= entry->offset + entry->size);
+}
+
+struct cached_extent *sdb__extent_cache_find_range(struct pager *p, uint64_t id, uint64_t offset,
+                                                   size_t size)
+{
+    struct extent_shard *shard = shard_of(p, id);
+    struct cached_extent *entry;
+
+    (void)pthread_mutex_lock(&shard->lock);
+    entry = shard->buckets ? *bucket_of(shard, id) : NULL;
+    while (entry && (entry->id != id || !contains(entry, offset, offset + size)))
+        entry = entry->next;
+    if (entry) {
+        entry->was_used = true;
+        atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
+    }
+    (void)pthread_mutex_unlock(&shard->lock);
+    return entry;
+}
+
+struct cached_extent *sdb__extent_cache_find(struct pager *p, uint64_t id)
+{
+    return sdb__extent_cache_find_range(p, id, 0, SIZE_MAX);
+}
+
+uint64_t sdb__extent_cache_stamp(const struct pager *p)
+{
+    return atomic_load(&p->extents.stamp);
+}
+
+/* ---- adding and removing -------------------------------------------------------------------- */
+
+/* Removes the entries of an id, except its `kept` newest ranges. */
+static void remove_entries(struct pager *p, struct extent_shard *shard, uint64_t id, unsigned kept)
+{
+    for (struct cached_extent **link = bucket_of(shard, id); *link;) {
+        if ((*link)->id == id && !kept) {
+            unlink_entry(p, shard, link);
+            continue;
+        }
+        kept -= (*link)->id == id;
+        link = &(*link)->next;
+    }
+}
+
+void sdb__extent_cache_forget(struct pager *p, uint64_t id)
+{
+    struct extent_shard *shard = shard_of(p, id);
+
+    ASSERT_HELD(&p->map_lock);
+    (void)pthread_mutex_lock(&shard->lock);
+    if (shard->entry_count && !MUTANT(replaced_value_stays_cached)) remove_entries(p, shard, id, 0);
+    (void)pthread_mutex_unlock(&shard->lock);
+}
+
+/* Doubles the buckets. Without memory, their chains just grow. */
+static void grow_buckets(struct pager *p, struct extent_shard *shard)
+{
+    struct cached_extent **old = shard->buckets, **buckets;
+    const uint32_t old_count = shard->bucket_count, count = old ? 2 * old_count : FIRST_BUCKETS;
+
+    ASIDE(buckets = sdb__mem_zalloc(p->allocator, count, sizeof(struct cached_extent *)));
+    if (!buckets) return;
+    shard->buckets = buckets;
+    shard->bucket_count = count;
+    for (uint32_t i = 0; old && i < old_count; i++) {
+        for (struct cached_extent *entry = old[i], *next; entry; entry = next) {
+            next = entry->next;
+            entry->next = *bucket_of(shard, entry->id);
+            *bucket_of(shard, entry->id) = entry;
+        }
+    }
+    sdb__mem_free(p->allocator, old);
+}
+
+static void link_entry(struct pager *p, struct cached_extent *entry)
+{
+    struct extent_shard *shard = shard_of(p, entry->id);
+
+    ASSERT_HELD(&p->map_lock);
+    (void)pthread_mutex_lock(&shard->lock);
+    if (shard->entry_count >= shard->bucket_count) grow_buckets(p, shard);
+    if (shard->buckets) {
+        remove_entries(p, shard, entry->id, entry->is_whole ? 0 : RANGES_MAX - 1);
+        entry->stamp = atomic_fetch_add(&p->extents.stamp, 1) + 1;
+        atomic_fetch_add_explicit(&entry->references, 1, memory_order_relaxed);
+        entry->next = *bucket_of(shard, entry->id);
+        *bucket_of(shard, entry->id) = entry;
+        shard->entry_count++;
+        atomic_fetch_add_explicit(&p->extents.bytes, entry_cost(entry), memory_order_relaxed);
+    }
+    (void)pthread_mutex_unlock(&shard->lock);
+}
+
+static void add_entry(struct pager *p, const struct extent *extent, struct cached_extent *entry)
+{
+    struct map_entry current;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    current = sdb__map_get(&p->map, entry->id);
+    if ((current.place == extent->place && current.checksum == extent->checksum) ||
+        MUTANT(replaced_value_gets_cached))
+        link_entry(p, entry);
+    (void)pthread_mutex_unlock(&p->map_lock);
+    (void)pthread_mutex_lock(&p->pool_lock);
+    sdb__pool_fit_locked(p);
+    (void)pthread_mutex_unlock(&p->pool_lock);
+}
+
+sdb_status sdb__extent_cache_load(struct pager *p, uint64_t id, const struct extent *extent,
+                                  uint64_t offset, size_t size, struct cached_extent **out_entry)
+{
+    struct cached_extent *entry = sdb__mem_alloc(p->allocator, sizeof *entry + size);
+    sdb_status status;
+
+    assert(offset % SPACE_BLOCK == 0 && offset + size <= extent->size);
+    if (!entry) return SDB_NOMEM;
+    *entry = (struct cached_extent){.id = (uint32_t)id, .offset = (uint32_t)offset,
+                                    .size = (uint32_t)size, .references = 1,
+                                    .is_whole = size == extent->size};
+    status = entry->is_whole ? sdb__pager_extent_read(p, extent, entry->data)
+                             : sdb__pager_extent_peek(p, extent, offset, size, entry->data);
+    if (status != SDB_OK) {
+        sdb__mem_free(p->allocator, entry);
+        return status;
+    }
+    if (id != PAGE_NONE && !sdb__pager_extents_are_uncached() &&
+        size <= (entry->is_whole ? atomic_load(&p->extents.entry_bytes_max) : RANGE_BYTES_MAX))
+        add_entry(p, extent, entry);
+    *out_entry = entry;
+    return SDB_OK;
+}
+
+/* ---- evicting ------------------------------------------------------------------------------- */
+
+/*
+ * Advances the clock by one bucket, and returns the bytes that it has passed. Entries that were
+ * used since its last visit stay, unless `evicts_all`.
+ */
+static uint64_t sweep_bucket(struct pager *p, bool evicts_all)
+{
+    struct extent_shard *shard = &p->extents.shards[p->extents.hand++ % EXTENT_SHARDS];
+    uint64_t passed = 0;
+
+    ASSERT_HELD(&p->pool_lock);
+    (void)pthread_mutex_lock(&shard->lock);
+    if (shard->entry_count) {
+        struct cached_extent **link;
+
+        do link = &shard->buckets[shard->hand++ & (shard->bucket_count - 1)];
+        while (!*link);
+        while (*link) {
+            passed += entry_cost(*link);
+            if (evicts_all || !(*link)->was_used) {
+                unlink_entry(p, shard, link);
+                continue;
+            }
+            (*link)->was_used = false;
+            link = &(*link)->next;
+        }
+    }
+    (void)pthread_mutex_unlock(&shard->lock);
+    return passed;
+}
+
+void sdb__extent_cache_trim(struct pager *p, uint64_t limit_bytes)
+{
+    uint64_t passed = 0, bytes;
+
+    /* Readers could mark entries as fast as the clock clears them, so it gives up on marks. */
+    while ((bytes = atomic_load_explicit(&p->extents.bytes, memory_order_relaxed)) > limit_bytes)
+        passed += sweep_bucket(p, passed > 2 * bytes);
+}
+
+void sdb__extent_cache_age(struct pager *p, uint64_t bytes)
+{
+    struct extent_cache *cache = &p->extents;
+
+    cache->aging_bytes += (int64_t)bytes;
+    while (cache->aging_bytes > 0 && atomic_load_explicit(&cache->bytes, memory_order_relaxed))
+        cache->aging_bytes -= (int64_t)sweep_bucket(p, false);
+    if (cache->aging_bytes > 0) cache->aging_bytes = 0;
+}
