@@ -4,21 +4,7 @@
 #define SDB_ENGINE_TEXT_ASCII_TEXT_H
 
 #include "engine/base/ascii.h"
-
-enum { ASCII_INTEGER_MAX = 20 };
-
-/* Writes at most ASCII_INTEGER_MAX characters that end before `end`. Returns their start. */
-static inline char *ascii_format_integer(int64_t value, char *end)
-{
-    uint64_t rest = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
-
-    do {
-        *--end = (char)('0' + rest % 10);
-        rest /= 10;
-    } while (rest);
-    if (value < 0) *--end = '-';
-    return end;
-}
+#include "engine/value/digits.h"
 
 /* Reads a decimal number below 2^63 and advances *text. Returns false if there is none. */
 static inline bool ascii_read_number(const char **text, uint64_t *out_number)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * json.h: JSON as text: what is a value, and where one is that a path means ($.a."b c"[2][#-1]).
+ * json.h: JSON as text: what is a value, and the steps of a path ($.a."b c"[2][#-1]).
  *
  * Nothing is built of a document: whoever looks for something reads over what is before it.
  */
@@ -40,18 +40,6 @@ size_t sdb__json_unescape(struct json string, uint8_t *to);
 
 /* How a byte is written in a string. Returns the size: 0: as it is. */
 unsigned sdb__json_escape(uint8_t byte, char to[6]);
-
-enum json_found { JSON_FOUND, JSON_MISSING, JSON_WRONG_PATH };
-
-/* What a path leads to. */
-struct json_place {
-    struct json value;       /* FOUND */
-    struct json inside;      /* the array or object that it is, or could be, in */
-    const char *rest, *end;  /* MISSING: the steps that lead nowhere */
-    bool can_add;            /* MISSING: the first of them could be made */
-};
-enum json_found sdb__json_find(struct json document, const char *path, size_t size,
-                               struct json_place *out);
 
 /* A step of a path: a name, or a number. */
 struct json_step {

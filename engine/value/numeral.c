@@ -3,9 +3,8 @@
  * numeral.c: numbers as people write them.
  *
  * Idea: up to 19 digits are an integer, and within 10^±22 one multiplication by an exact power of
- * ten gives the nearest double (Clinger 1990). What is longer goes to the C library, without its
- * point: a program's locale may have a comma there. The other way round, a real that needs no
- * exponent to speak of times a power of five is exact in 128 bits, and so are its digits.
+ * ten gives the nearest double (Clinger 1990). Other numbers go to digits.h, and the few that it
+ * leaves to the C library, without their point: a program's locale may have a comma there.
  */
 #include <math.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/value/digits.h"
 #include "engine/value/value.h"
 
 enum { EXACT_DIGITS = 19, EXACT_POWER = 22, LONGEST = 800 };
@@ -105,7 +105,8 @@ static double make_real(const struct digits *d, const uint8_t *text, size_t size
     if (!d->mantissa || power < -400) return 0;
     if (power > 400) return HUGE_VAL;
     if (d->dropped || d->mantissa >= UINT64_C(1) << 53 || abs(power) > EXACT_POWER)
-        return read_long(text, size, d->exponent);
+        return !d->dropped && sdb__digits_to_double(d->mantissa, power, &r)
+                   ? r : read_long(text, size, d->exponent);
     return power < 0 ? r / powers[-power] : r * powers[power];
 }
 
@@ -146,43 +147,14 @@ enum numeral sdb__numeral_read(const void *text, size_t size, struct value *out)
 
 enum { DIGITS = 15 };
 
-/* r ≥ 0 as a whole number of DIGITS digits, the first of which stands for 10^*out_power; or 0. */
-static uint64_t round_quickly(double r, int *out_power)
-{
-#ifdef __SIZEOF_INT128__
-    __extension__ typedef unsigned __int128 wide;
-    const uint64_t limit = UINT64_C(1000000000000000);
-    int binary, power = DIGITS - 1, shift;
-    wide product, half;
-    uint64_t whole;
-
-    if (!(r >= 1e-7 && r < 1e15)) return 0;
-    product = (uint64_t)(frexp(r, &binary) * 0x1p53);
-    for (shift = 53 - binary; product >> shift < limit / 10; shift--, power--) product *= 5;
-    whole = (uint64_t)(product >> shift);
-    half = (wide)1 << (shift - 1);
-    whole += (product & (2 * half - 1)) + (whole & 1) > half; /* of two, to the even one */
-    *out_power = power + (whole == limit);
-    return whole == limit ? whole / 10 : whole;
-#else
-    (void)r;
-    (void)out_power;
-    return 0;
-#endif
-}
-
 /* The first digits of r ≥ 0, rounded; returns the power of ten that the very first stands for. */
 static int find_digits(double r, char digits[DIGITS])
 {
-    int count = DIGITS, power;
-    uint64_t whole = round_quickly(r, &power);
     char text[40];
     const char *e;
+    int power;
 
-    if (whole) {
-        for (; count--; whole /= 10) digits[count] = (char)('0' + whole % 10);
-        return power;
-    }
+    if (sdb__digits_of_double(r, DIGITS, digits, &power)) return power;
     (void)c_snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
     for (e = text; *e != 'e'; e++)
         if (is_digit((uint8_t)*e)) *digits++ = *e;
@@ -203,7 +175,12 @@ size_t sdb__numeral_write(char to[NUMERAL_MOST], double r)
         to[at++] = '.';
         if (count == 1) to[at++] = '0';
         for (int i = 1; i < count; i++) to[at++] = digits[i];
-        at += snprintf(to + at, (size_t)(NUMERAL_MOST - at), "e%+03d", power);
+        to[at++] = 'e';
+        to[at++] = power < 0 ? '-' : '+';
+        to[at] = '0';
+        at += abs(power) < 100 ? 2 : 3;
+        (void)ascii_format_integer(abs(power), to + at);
+        to[at] = '\0';
         return (size_t)at;
     }
     for (int i = power < 0 ? power : 0; i < count || i <= power + 1; i++) { /* 0.015, 1500.0 */

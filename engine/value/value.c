@@ -5,14 +5,13 @@
  */
 #include "engine/value/value.h"
 
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
+#include "engine/value/digits.h"
 
 /* The integer that a real number is, if it is one: values at the ends of the range are left. */
 static bool is_whole(double r, int64_t *out)
@@ -81,7 +80,7 @@ int sdb__value_truth(const struct value *v)
 
 sdb_status sdb__value_to_text(struct arena *arena, const struct value *v, struct value *out)
 {
-    char room[NUMERAL_MOST];
+    char room[NUMERAL_MOST], *text = room;
     size_t size;
     void *data;
 
@@ -90,11 +89,12 @@ sdb_status sdb__value_to_text(struct arena *arena, const struct value *v, struct
         if (v->type == VALUE_BLOB) out->type = VALUE_TEXT;
         return SDB_OK;
     }
-    size = v->type == VALUE_REAL ? sdb__numeral_write(room, v->r)
-                                 : (size_t)snprintf(room, sizeof room, "%" PRId64, v->i);
+    if (v->type == VALUE_INT) text = ascii_format_integer(v->i, room + sizeof room);
+    size = v->type == VALUE_INT ? (size_t)(room + sizeof room - text)
+                                : sdb__numeral_write(room, v->r);
     data = sdb__arena_alloc(arena, size);
     if (!data) return SDB_NOMEM;
-    *out = value_text(memcpy(data, room, size), size);
+    *out = value_text(memcpy(data, text, size), size);
     return SDB_OK;
 }
 

@@ -26,7 +26,7 @@ void sdb__twin_init(struct twin *t, const struct run *of)
     t->run.memory = 0;
     t->run.is_twin = true;
     t->run.parallels = NULL;
-    t->run.geo_cache = t->run.call_cache = NULL;
+    run_forget_caches(&t->run);
     memset(t->run.txns, 0, sizeof t->run.txns);
     for (unsigned i = 0; i < DATABASES_MOST && t->parse.status == SDB_OK; i++)
         if (of->txns[i]) t->parse.status = sdb__txn_twin(of->txns[i], &t->run.txns[i]);

@@ -72,6 +72,7 @@ struct run {
     bool is_twin;                 /* it is one of those who help (twin.h) */
     struct run_cache *geo_cache;  /* of the ST_ functions; NULL: none yet */
     struct run_cache *call_cache; /* patterns and time zones (call_cache.h), likewise */
+    struct run_cache *json_cache; /* parsed texts (json_document.c), likewise */
 };
 
 /* Each parameter has a plain value and a typed one (types/type_param.h). */
@@ -83,11 +84,18 @@ static inline bool run_is_parameter(const struct run *run, const struct value *v
     return (uintptr_t)value - (uintptr_t)run->params < run_param_slots(run) * sizeof *run->params;
 }
 
+/* For a copy of a run, which gets caches of its own. */
+static inline void run_forget_caches(struct run *run)
+{
+    run->geo_cache = run->call_cache = run->json_cache = NULL;
+}
+
 static inline void run_free_caches(struct run *run)
 {
     if (run->geo_cache) run->geo_cache->free(run->geo_cache);
     if (run->call_cache) run->call_cache->free(run->call_cache);
-    run->geo_cache = run->call_cache = NULL;
+    if (run->json_cache) run->json_cache->free(run->json_cache);
+    run_forget_caches(run);
 }
 
 /* Somebody has asked the statement to end, or its time is over. */

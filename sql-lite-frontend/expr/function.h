@@ -103,8 +103,19 @@ struct grown {
 SDB_MUST_USE sdb_status sdb__grown_widen(const struct call *call, struct grown *g, size_t size,
                                          uint32_t most);
 /* Appends. SDB_LIMIT: there is no room, and it would be longer than a value may. */
-SDB_MUST_USE sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data,
-                                       size_t size);
+SDB_MUST_USE static inline sdb_status sdb__grown_add(const struct call *call, struct grown *g,
+                                                     const void *data, size_t size)
+{
+    if (g->size + size > g->capacity) {
+        const sdb_status status =
+            sdb__grown_widen(call, g, g->size + size, call->run->limits[SDB_LIMIT_VALUE_BYTES]);
+
+        if (status != SDB_OK) return status;
+    }
+    if (size) memcpy(g->data + g->size, data, size);
+    g->size += size;
+    return SDB_OK;
+}
 
 /* A value in an aggregate's state. A new one reuses the memory if that is large enough. */
 struct kept_value {
@@ -151,24 +162,9 @@ bool sdb__function_is_pattern(const struct function *function);
 /* What all begins with that matches, which is no number then; size 0: that cannot be told. */
 struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run);
 
-/* ---- JSON (func_json.c) ------------------------------------------------------------------- */
-
-/* A piece of a document, as a value of SQL; what json_type calls it. */
-SDB_MUST_USE sdb_status sdb__json_value(const struct call *call, struct json piece,
-                                        struct value *out);
-const char *sdb__json_type(struct json piece);
-/* Appends a text as a string, with its quotes. */
+/* Appends a text as a JSON string, with its quotes (func/jsonb_write.c). */
 SDB_MUST_USE sdb_status sdb__json_string(const struct call *call, struct grown *g, const void *data,
                                          size_t size);
-/* Appends a piece of a document, without the whitespace between values. */
-SDB_MUST_USE sdb_status sdb__json_append(const struct call *call, struct grown *g,
-                                         struct json piece);
-/* Appends `target` with the merge patch `with` applied (func_json_patch.c). */
-SDB_MUST_USE sdb_status sdb__json_patch(const struct call *call, struct grown *g,
-                                        struct json target, struct json with);
-/* The document, or what the second argument leads to in it. END: nothing. */
-SDB_MUST_USE sdb_status sdb__json_argument(const struct call *call, const struct value *const *args,
-                                           unsigned count, struct json *piece);
 
 /* Each ends with one without a name. */
 extern const struct function sdb__functions_core[];
@@ -177,6 +173,8 @@ extern const struct function sdb__functions_encode[];
 extern const struct function sdb__functions_decimal[];
 extern const struct function sdb__functions_format[];
 extern const struct function sdb__functions_json[];
+extern const struct function sdb__functions_json_build[];
+extern const struct function sdb__functions_json_edit[];
 extern const struct function sdb__functions_json_text[];
 extern const struct function sdb__functions_math[];
 extern const struct function sdb__functions_time[];

@@ -270,15 +270,6 @@ sdb_status sdb__grown_widen(const struct call *call, struct grown *g, size_t siz
     return SDB_OK;
 }
 
-sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data, size_t size)
-{
-    if (g->size + size > g->capacity)
-        TRY(sdb__grown_widen(call, g, g->size + size, call->run->limits[SDB_LIMIT_VALUE_BYTES]));
-    if (size) memcpy(g->data + g->size, data, size);
-    g->size += size;
-    return SDB_OK;
-}
-
 sdb_status sdb__kept_value_set(const struct call *call, struct kept_value *kept,
                                const struct value *v)
 {
@@ -292,7 +283,8 @@ sdb_status sdb__kept_value_set(const struct call *call, struct kept_value *kept,
 
 static const struct function *const core_lists[] = {
     sdb__functions_core, sdb__functions_text, sdb__functions_encode, sdb__functions_format,
-    sdb__functions_json, sdb__functions_json_text, sdb__functions_math, sdb__functions_decimal,
+    sdb__functions_json, sdb__functions_json_build, sdb__functions_json_edit,
+    sdb__functions_json_text, sdb__functions_math, sdb__functions_decimal,
     sdb__functions_time, sdb__functions_aggregate, sdb__functions_percentile, sdb__functions_id,
     sdb__functions_traits, sdb__functions_verify};
 

@@ -13,6 +13,7 @@
 
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/value/digits.h"
 #include "sql-lite-frontend/expr/function.h"
 
 /* A larger width or precision acts like this one: both exceed the length limit of a value. */
@@ -56,7 +57,7 @@ static struct conversion read_conversion(const char **at, const char *end, struc
 {
     struct conversion c = {.precision = -1};
 
-    for (; *at < end && strchr("-+ 0#,!", **at) && **at; ++*at) {
+    for (; *at < end && **at <= '0' && **at != '.' && strchr("-+ 0#,!", **at) && **at; ++*at) {
         c.left |= **at == '-';
         c.plus = **at == '+' || (c.plus && **at != ' '); /* the last of the two counts */
         c.blank |= **at == ' ';
@@ -84,19 +85,19 @@ static struct conversion read_conversion(const char **at, const char *end, struc
 
 struct output {
     const struct call *call;
-    struct buffer buffer;
+    struct grown buffer;
 };
 
 static sdb_status put(struct output *o, const void *data, size_t size)
 {
-    TRY(run_judge_size(o->call->run, o->buffer.size + size));
-    return size ? sdb__buffer_append(o->call->run->allocator, &o->buffer, data, size) : SDB_OK;
+    return sdb__grown_add(o->call, &o->buffer, data, size);
 }
 
 static sdb_status fill(struct output *o, char with, size_t count)
 {
     char some[64];
 
+    if (!count) return SDB_OK;
     TRY(run_judge_size(o->call->run, o->buffer.size + count));
     memset(some, with, sizeof some);
     for (; count > sizeof some; count -= sizeof some) TRY(put(o, some, sizeof some));
@@ -131,10 +132,24 @@ static const char *ordinal_suffix(uint64_t u)
     return suffixes[u % 10 > 3 || u / 10 % 10 == 1 ? 0 : u % 10];
 }
 
+/* Writes digits that end before `end`, and returns their start. */
+static char *write_unsigned(uint64_t u, char letter, char *end)
+{
+    const unsigned bits = letter == 'o' ? 3 : (letter | 0x20) == 'x' ? 4 : 0;
+    const char *digits = letter == 'X' ? "0123456789ABCDEF" : "0123456789abcdef";
+
+    do {
+        *--end = digits[bits ? u % (1u << bits) : u % 10];
+        u = bits ? u >> bits : u / 10;
+    } while (u);
+    return end;
+}
+
 static sdb_status put_integer(struct output *o, const struct conversion *c, int64_t i)
 {
-    char digits[32], room[80 + 2 * PRECISION_MOST], *text = room;
-    const bool is_signed = strchr("dir", c->letter);
+    char number[32], *const digits_end = number + 24, *digits;
+    char room[80 + 2 * PRECISION_MOST], *text = room;
+    const bool is_signed = c->letter == 'd' || c->letter == 'i' || c->letter == 'r';
     uint64_t u = i < 0 && is_signed ? 0 - (uint64_t)i : (uint64_t)i;
     size_t size = 0, head, count, least = c->precision > 0 ? (size_t)c->precision : 0;
 
@@ -145,15 +160,14 @@ static sdb_status put_integer(struct output *o, const struct conversion *c, int6
         if (c->letter != 'o') text[size++] = c->letter;
     }
     head = size;
-    count = (size_t)snprintf(digits, sizeof digits,
-                             c->letter == 'x' ? "%llx" : c->letter == 'X' ? "%llX"
-                             : c->letter == 'o' ? "%llo" : "%llu", (unsigned long long)u);
+    digits = write_unsigned(u, c->letter, digits_end);
+    count = (size_t)(digits_end - digits);
     if (c->zero) { /* as many digits as the width; 0x stands before them */
         size_t sign = is_signed ? head : 0;
 
         if ((size_t)c->width > sign + least) least = (size_t)c->width - sign;
     }
-    if (c->letter == 'r') count += (size_t)snprintf(digits + count, 3, "%s", ordinal_suffix(u));
+    if (c->letter == 'r') count += (size_t)snprintf(digits_end, 3, "%s", ordinal_suffix(u));
     if (least > PRECISION_MOST) {
         TRY(reserve(o, least, head + least / 3, &text));
         memcpy(text, room, head);
@@ -208,7 +222,7 @@ static bool is_between(double r, int precision, bool has_exponent)
     return text[size - MORE] == '5' && strspn(text + size - MORE + 1, "0") == MORE - 1;
 }
 
-enum { DIGITS_MOST = 16 }; /* of a number that mean something: behind them SQLite writes zeros */
+enum { DIGITS_MOST = DOUBLE_DIGITS_MAX }; /* that mean something: after them SQLite writes zeros */
 
 /* The first digit that is not 0, and how many there are from it on. */
 static char *find_digits(char *text, int *out_count)
@@ -320,18 +334,35 @@ static sdb_status put_digits(struct output *o, const struct conversion *c, char 
         text = longer;
         size += zeros;
     }
-    return put_wide(o, c, text, size, size, size && strchr("+- ", text[0]) ? 1 : 0);
+    return put_wide(o, c, text, size, size, size && text[0] <= '-' ? 1 : 0); /* a sign */
+}
+
+/* For ties, and for the flags # and !. */
+static size_t write_by_libc(char *text, size_t room, const struct conversion *c, int precision,
+                            double r)
+{
+    size_t size;
+    int digits;
+
+    if (is_between(r, precision - (precision && strchr("gG", c->letter)), c->letter != 'f'))
+        r = nextafter(r, r < 0 ? -DBL_MAX : DBL_MAX);
+    size = write_real(text, room, c, precision, r);
+    (void)find_digits(text, &digits);
+    if (!digits && c->alternate && c->letter == 'f' && !c->plus && !c->blank) /* no "-0.0" */
+        size = write_real(text, room, c, precision, 0);
+    if (c->characters) return shorten(text, size);
+    return digits > DIGITS_MOST ? write_rounded(text, size, room, c, precision, r) : size;
 }
 
 static sdb_status put_real(struct output *o, struct conversion *c, double r)
 {
     char text[ENDLESS_POWER + 20 + PRECISION_MOST];
     const bool is_finite = isfinite(r);
-    int digits, precision;
-    size_t size;
+    size_t size, sign;
+    int precision;
 
     if (r == 0) r = 0; /* without a sign */
-    if (is_finite && strchr("gG", c->letter) && c->precision > DIGITS_MOST && !c->characters)
+    if (is_finite && c->precision > DIGITS_MOST && strchr("gG", c->letter) && !c->characters)
         settle_long_general(c, r);
     precision = c->precision > PRECISION_MOST ? PRECISION_MOST : c->precision;
     if (precision < 0) precision = 6;
@@ -341,16 +372,11 @@ static sdb_status put_real(struct output *o, struct conversion *c, double r)
         size = (size_t)snprintf(text, sizeof text, "%sInf", r < 0 ? "-" : c->plus ? "+" : "");
         return put_wide(o, c, text, size, size, size == 4);
     }
-    if (is_between(r, precision - (precision && strchr("gG", c->letter)), c->letter != 'f'))
-        r = nextafter(r, r < 0 ? -DBL_MAX : DBL_MAX);
-    size = write_real(text, sizeof text, c, precision, r);
-    (void)find_digits(text, &digits);
-    if (!digits && c->alternate && c->letter == 'f' && !c->plus && !c->blank) /* no "-0.0" */
-        size = write_real(text, sizeof text, c, precision, 0);
-    if (c->characters)
-        size = shorten(text, size);
-    else if (digits > DIGITS_MOST)
-        size = write_rounded(text, size, sizeof text, c, precision, r);
+    text[0] = r < 0 ? '-' : c->plus ? '+' : ' ';
+    sign = r < 0 || c->plus || c->blank;
+    size = c->alternate || c->characters
+               ? 0 : sdb__digits_format(text + sign, fabs(r), c->letter, precision);
+    size = size ? sign + size : write_by_libc(text, sizeof text, c, precision, r);
     if (c->commas && !memchr(text, 'e', size) && !memchr(text, 'E', size))
         size = part_thousands(text, size);
     return put_digits(o, c, text, size);
@@ -412,7 +438,7 @@ static sdb_status put_text(struct output *o, struct conversion *c, const struct 
     c->zero = false;
     TRY(sdb__value_to_text(o->call->arena, arg, &text));
     if (c->letter != 'c') text = text_to_nul(text);
-    if (strchr("qQw", c->letter)) return put_quoted(o, c, text);
+    if ((c->letter | 0x20) == 'q' || c->letter == 'w') return put_quoted(o, c, text);
     if (text.type == VALUE_NULL) text = value_text("", 0);
     if (c->letter == 'c') { /* the first character, `precision` times */
         size_t times = c->precision > 1 ? (size_t)c->precision : 1;
@@ -477,8 +503,6 @@ static sdb_status f_format(const struct call *call, const struct value *const *a
     if (form.type == VALUE_NULL || !form.size) return SDB_OK; /* as others have it */
     status = write_all(&o, &form, &rest);
     *out = value_text(o.buffer.data ? o.buffer.data : (const uint8_t *)"", o.buffer.size);
-    if (status == SDB_OK) status = sdb__value_keep(call->arena, out);
-    sdb__buffer_done(call->run->allocator, &o.buffer);
     return status;
 }
 

@@ -14,6 +14,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/value/digits.h"
 #include "engine/text/calendar.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/token.h"
@@ -444,46 +445,83 @@ static int iso_week(int64_t days, int *out_year)
     return (int)((days_of(p.year, p.month, p.day) - days_of(p.year, 1, 1)) / 7) + 1;
 }
 
-/* One letter behind a percent sign. Returns its size; -1: there is no such letter. */
-static int format_one(char to[32], char letter, const struct moment *m)
+/* As %0*d or, if `pad` is a space, %*d. Returns the size. */
+static int put_padded(char *to, int64_t number, int width, char pad)
 {
-    const struct parts p = parts_as_written(m);
-    const int64_t ms = m->ms, days = (ms >= 0 ? ms : ms - DAY_MS + 1) / DAY_MS;
-    int year = (int)p.year, of_year = (int)(days_of(year, p.month, p.day) - days_of(year, 1, 1)),
-        hour = (p.hour + 11) % 12 + 1;
+    char room[ASCII_INTEGER_MAX], *const end = room + sizeof room;
+    const char *from = ascii_format_integer(number, end);
+    int size = 0;
+
+    if (number < 0) to[size++] = *from++;
+    while (size + (end - from) < width) to[size++] = pad;
+    while (from < end) to[size++] = *from++;
+    return size;
+}
+
+static int put_two(char *to, char before, int number)
+{
+    const int size = before != 0;
+
+    *to = before;
+    return size + put_padded(to + size, number, 2, '0');
+}
+
+/* The letters that depend on the day of the week or of the year. */
+static int format_calendar(char to[32], char letter, int64_t ms, const struct parts *p)
+{
+    const int64_t days = (ms >= 0 ? ms : ms - DAY_MS + 1) / DAY_MS;
+    const int of_year = (int)(days_of(p->year, p->month, p->day) - days_of(p->year, 1, 1));
     int week_day = (int)(((ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1) % 7), iso;
 
     switch (letter) {
-    case 'd': return snprintf(to, 32, "%02d", p.day);
-    case 'e': return snprintf(to, 32, "%2d", p.day);
-    case 'f': return snprintf(to, 32, "%02d.%03d", p.ms / 1000, p.ms % 1000);
-    case 'F': return snprintf(to, 32, "%04d-%02d-%02d", year, p.month, p.day);
-    case 'G': (void)iso_week(days, &iso); return snprintf(to, 32, "%04d", iso);
-    case 'g': (void)iso_week(days, &iso); return snprintf(to, 32, "%02d", iso % 100);
-    case 'H': return snprintf(to, 32, "%02d", p.hour);
-    case 'I': return snprintf(to, 32, "%02d", hour);
-    case 'j': return snprintf(to, 32, "%03d", of_year + 1);
-    case 'J': return c_snprintf(to, 32, "%.16g", julian_of(ms));
-    case 'k': return snprintf(to, 32, "%2d", p.hour);
-    case 'l': return snprintf(to, 32, "%2d", hour);
-    case 'm': return snprintf(to, 32, "%02d", p.month);
-    case 'M': return snprintf(to, 32, "%02d", p.minute);
-    case 'p': return snprintf(to, 32, "%s", p.hour < 12 ? "AM" : "PM");
-    case 'P': return snprintf(to, 32, "%s", p.hour < 12 ? "am" : "pm");
-    case 'R': return snprintf(to, 32, "%02d:%02d", p.hour, p.minute);
-    case 's':
-        if (m->parts) return c_snprintf(to, 32, "%.3f", (double)ms / 1000);
-        return snprintf(to, 32, "%lld", (long long)((ms >= 0 ? ms : ms - 999) / 1000));
-    case 'S': return snprintf(to, 32, "%02d", p.ms / 1000);
-    case 'T': return snprintf(to, 32, "%02d:%02d:%02d", p.hour, p.minute, p.ms / 1000);
-    case 'u': return snprintf(to, 32, "%d", week_day ? week_day : 7);
-    case 'U': return snprintf(to, 32, "%02d", (of_year + 7 - week_day) / 7);
-    case 'V': return snprintf(to, 32, "%02d", iso_week(days, &iso));
-    case 'w': return snprintf(to, 32, "%d", week_day);
-    case 'W': return snprintf(to, 32, "%02d", (of_year + 7 - (week_day + 6) % 7) / 7);
-    case 'Y': return snprintf(to, 32, "%s%04d", year < 0 ? "-" : "", year < 0 ? -year : year);
-    case '%': return snprintf(to, 32, "%%");
+    case 'G': (void)iso_week(days, &iso); return put_padded(to, iso, 4, '0');
+    case 'g': (void)iso_week(days, &iso); return put_two(to, 0, iso % 100);
+    case 'j': return put_padded(to, of_year + 1, 3, '0');
+    case 'u': return put_padded(to, week_day ? week_day : 7, 1, '0');
+    case 'U': return put_two(to, 0, (of_year + 7 - week_day) / 7);
+    case 'V': return put_two(to, 0, iso_week(days, &iso));
+    case 'w': return put_padded(to, week_day, 1, '0');
+    case 'W': return put_two(to, 0, (of_year + 7 - (week_day + 6) % 7) / 7);
     default: return -1;
+    }
+}
+
+/* One letter behind a percent sign. Returns its size; -1: there is no such letter. */
+static int format_one(char to[32], char letter, const struct moment *m, const struct parts *p)
+{
+    int size;
+
+    switch (letter) {
+    case 'd': return put_two(to, 0, p->day);
+    case 'e': return put_padded(to, p->day, 2, ' ');
+    case 'f':
+        size = put_two(to, 0, p->ms / 1000);
+        to[size++] = '.';
+        return size + put_padded(to + size, p->ms % 1000, 3, '0');
+    case 'F':
+        size = put_padded(to, p->year, 4, '0');
+        size += put_two(to + size, '-', p->month);
+        return size + put_two(to + size, '-', p->day);
+    case 'H': return put_two(to, 0, p->hour);
+    case 'I': return put_two(to, 0, (p->hour + 11) % 12 + 1);
+    case 'J': return c_snprintf(to, 32, "%.16g", julian_of(m->ms));
+    case 'k': return put_padded(to, p->hour, 2, ' ');
+    case 'l': return put_padded(to, (p->hour + 11) % 12 + 1, 2, ' ');
+    case 'm': return put_two(to, 0, p->month);
+    case 'M': return put_two(to, 0, p->minute);
+    case 'p': return snprintf(to, 32, "%s", p->hour < 12 ? "AM" : "PM");
+    case 'P': return snprintf(to, 32, "%s", p->hour < 12 ? "am" : "pm");
+    case 'R': case 'T':
+        size = put_two(to, 0, p->hour);
+        size += put_two(to + size, ':', p->minute);
+        return letter == 'R' ? size : size + put_two(to + size, ':', p->ms / 1000);
+    case 's':
+        if (m->parts) return c_snprintf(to, 32, "%.3f", (double)m->ms / 1000);
+        return put_padded(to, (m->ms >= 0 ? m->ms : m->ms - 999) / 1000, 1, '0');
+    case 'S': return put_two(to, 0, p->ms / 1000);
+    case 'Y': return put_padded(to, p->year, 4 + (p->year < 0), '0');
+    case '%': *to = '%'; return 1;
+    default: return format_calendar(to, letter, m->ms, p);
     }
 }
 
@@ -491,7 +529,8 @@ static int format_one(char to[32], char letter, const struct moment *m)
 static sdb_status format(const struct call *call, const char *form, size_t size,
                          const struct moment *m, struct value *out)
 {
-    char *data = sdb__arena_alloc(call->arena, 32 * size + 1);
+    char *data = sdb__arena_alloc(call->arena, 16 * size + 1); /* 32 for a conversion */
+    const struct parts parts = parts_as_written(m);
     size_t to = 0;
 
     if (!data) return SDB_NOMEM;
@@ -502,7 +541,7 @@ static sdb_status format(const struct call *call, const char *form, size_t size,
             data[to++] = form[i];
             continue;
         }
-        more = ++i < size ? format_one(data + to, form[i], m) : -1;
+        more = ++i < size ? format_one(data + to, form[i], m, &parts) : -1;
         if (more < 0) return SDB_OK;
         to += (size_t)more;
     }

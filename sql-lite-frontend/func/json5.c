@@ -4,7 +4,7 @@
  *
  * Idea: one pass, which copies what is JSON already and writes the rest anew. A function that is
  *   false has left `at` where the text is wrong, or has set `status`.
- * Costs: some ns a byte: text that is JSON to the letter does not come here (func_json.c).
+ * Costs: some ns a byte: text that is JSON to the letter does not come here.
  */
 #include "sql-lite-frontend/func/json5.h"
 

@@ -1,194 +1,191 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * jsonb.c
- *
- * Functions of JSON work on its text (json.h): a blob is read into text, and written of it.
- * Not here: changing a blob where it lies.
- */
+/* jsonb.c: reading JSONB as text and as SQL values. */
 #include "sql-lite-frontend/func/jsonb.h"
 
-#include <string.h>
-
 #include "engine/base/status.h"
+#include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
 
-enum {
-    B_NULL,
-    B_TRUE,
-    B_FALSE,
-    B_INT,
-    B_INT5,
-    B_FLOAT,
-    B_FLOAT5,
-    B_TEXT,
-    B_TEXTJ,
-    B_TEXT5,
-    B_TEXTRAW,
-    B_ARRAY,
-    B_OBJECT,
-    KINDS
-};
-
-struct element {
-    unsigned kind;
-    const uint8_t *body, *end;
-};
-
-/* The value at `at`, which ends by `end`. */
-static bool read_head(const uint8_t *at, const uint8_t *end, struct element *out)
+sdb_status sdb__json_malformed(void)
 {
-    const uint8_t *from = at;
-    uint64_t size;
-    unsigned more;
-
-    if (at >= end) return false;
-    size = *at >> 4;
-    out->kind = *at++ & 15;
-    more = size < 12 ? 0 : 1u << (size - 12);
-    if ((size_t)(end - at) < more) return false;
-    if (more) size = 0;
-    for (; more; more--) size = size << 8 | *at++;
-    if (size > (uint64_t)(end - at)) return false;
-    out->body = at;
-    out->end = at + size;
-    return out->kind < KINDS && (out->kind > B_FALSE || out->body == from + 1);
+    return FAIL(SDB_INVALID, "malformed JSON");
 }
 
-bool sdb__jsonb_looks_like(const void *data, size_t size)
+static bool is_string(const struct jsonb *e)
 {
-    const uint8_t *at = data;
-    struct element e;
-
-    return size && read_head(at, at + size, &e) && e.end == at + size;
+    return e->kind >= JSONB_TEXT && e->kind <= JSONB_TEXT_RAW;
 }
 
-/* ---- reading ------------------------------------------------------------------------------ */
-
-/* A number or a string, which are checked: whoever made the blob may have been wrong. */
-static sdb_status read_scalar(const struct call *call, const struct element *e, struct grown *out)
+static bool has_no_escapes(const struct jsonb *e)
 {
-    size_t size = (size_t)(e->end - e->body), from = out->size, wrong = JSON5_GOOD;
-    bool is_text = e->kind >= B_TEXT;
-    struct grown quoted = {0};
-    struct json piece;
-    uint8_t first;
-
-    if (e->kind == B_TEXTRAW) return sdb__json_string(call, out, e->body, size);
-    if (is_text) TRY(sdb__grown_add(call, &quoted, "\"", 1));
-    TRY(sdb__grown_add(call, &quoted, e->body, size));
-    if (is_text) TRY(sdb__grown_add(call, &quoted, "\"", 1));
-    if (e->kind == B_INT5 || e->kind == B_FLOAT5 || e->kind == B_TEXT5)
-        TRY(sdb__json5_read(call, quoted.data, quoted.size, out, &wrong));
-    else
-        TRY(sdb__grown_add(call, out, quoted.data, quoted.size));
-    if (wrong != JSON5_GOOD || out->size == from ||
-        !sdb__json_whole(out->data + from, out->size - from, &piece))
-        return SDB_CORRUPT;
-    first = out->data[from];
-    return (is_text ? first == '"' : first == '-' || (first >= '0' && first <= '9')) ? SDB_OK
-                                                                                     : SDB_CORRUPT;
+    return json_plain_end(e->body, e->end, false) == e->end;
 }
 
-static sdb_status read_element(const struct call *call, const struct element *e, int depth,
-                               struct grown *out)
+/* Whether the body of a number or string can stand in JSON text as it is. */
+static bool is_strict(const struct jsonb *e)
 {
-    static const char *const words[] = {"null", "true", "false"};
     const uint8_t *at = e->body;
-    bool object = e->kind == B_OBJECT;
-    struct element part;
 
-    if (e->kind <= B_FALSE)
-        return sdb__grown_add(call, out, words[e->kind], strlen(words[e->kind]));
-    if (e->kind < B_ARRAY) return read_scalar(call, e, out);
-    if (depth >= DEPTH_JSON) return SDB_CORRUPT;
-    TRY(sdb__grown_add(call, out, object ? "{" : "[", 1));
-    for (unsigned i = 0; at < e->end; i++, at = part.end) {
-        bool name = object && i % 2 == 0;
+    if (!is_string(e)) return json_take_number(&at, e->end) && at == e->end;
+    if (e->kind == JSONB_TEXT_RAW) return has_no_escapes(e);
+    while ((at = json_plain_end(at, e->end, false)) < e->end)
+        if (!json_take(&at, e->end, '\\') || json_take_escape(&at, e->end) < 0) return false;
+    return true;
+}
 
-        if (!read_head(at, e->end, &part)) return SDB_CORRUPT;
-        if (name && (part.kind < B_TEXT || part.kind > B_TEXTRAW)) return SDB_CORRUPT;
-        if (name && part.end == e->end) return SDB_CORRUPT; /* it has no value */
-        if (i) TRY(sdb__grown_add(call, out, object && !name ? ":" : ",", 1));
-        TRY(read_element(call, &part, depth + 1, out));
+static bool is_real(const uint8_t *at, const uint8_t *end)
+{
+    while (at < end && (ascii_is_digit(*at) || *at == '-')) at++;
+    return at < end;
+}
+
+bool sdb__jsonb_is_canonical(const struct jsonb *e, int depth)
+{
+    uint8_t header[JSONB_HEADER_MAX];
+    struct jsonb_members members = jsonb_members_of(e);
+    sdb_status status = SDB_INVALID;
+
+    if (jsonb_put_header(header, e->kind, jsonb_body_size(e)) != e->body - e->from) return false;
+    switch (e->kind) {
+    case JSONB_NULL: case JSONB_TRUE: case JSONB_FALSE: return e->body == e->end;
+    case JSONB_INT: case JSONB_FLOAT:
+        return is_strict(e) && is_real(e->body, e->end) == (e->kind == JSONB_FLOAT);
+    case JSONB_TEXT: return has_no_escapes(e);
+    case JSONB_TEXT_ESCAPED: return is_strict(e) && !has_no_escapes(e);
+    case JSONB_ARRAY: case JSONB_OBJECT: break;
+    default: return false;
     }
-    return sdb__grown_add(call, out, object ? "}" : "]", 1);
+    while (depth < DEPTH_JSON && (status = jsonb_next(&members)) == SDB_OK)
+        if ((members.is_object && !sdb__jsonb_is_canonical(&members.key, depth)) ||
+            !sdb__jsonb_is_canonical(&members.value, depth + 1))
+            return false;
+    return status == SDB_END;
 }
 
-sdb_status sdb__jsonb_read(const struct call *call, const void *data, size_t size,
-                           struct grown *out)
-{
-    struct element e;
+/* ---- as text -------------------------------------------------------------------------------- */
 
-    if (!size || !read_head(data, (const uint8_t *)data + size, &e) ||
-        e.end != (const uint8_t *)data + size)
-        return SDB_CORRUPT;
-    return read_element(call, &e, 0, out);
+static inline sdb_status append_body(const struct call *call, const struct jsonb *e,
+                                     struct grown *out)
+{
+    if (!is_string(e)) return sdb__grown_add(call, out, e->body, jsonb_body_size(e));
+    TRY(sdb__grown_add(call, out, "\"", 1));
+    TRY(sdb__grown_add(call, out, e->body, jsonb_body_size(e)));
+    return sdb__grown_add(call, out, "\"", 1);
 }
 
-/* ---- writing ------------------------------------------------------------------------------ */
-
-/* Puts the head before a body, which is all that was written behind `from`. */
-static sdb_status put_head(const struct call *call, struct grown *g, size_t from, unsigned kind)
+static sdb_status render_json5(const struct call *call, const struct jsonb *e, struct grown *out)
 {
-    static const uint8_t room[8] = {0};
-    size_t size = g->size - from, more = size < 12 ? 0 : size < 256 ? 1 : size < 65536 ? 2 : 4;
-    uint8_t *head;
+    const size_t from = out->size;
+    struct grown source = {0};
+    uint8_t first;
+    size_t wrong;
 
-    TRY(sdb__grown_add(call, g, room, more + 1));
-    head = g->data + from;
-    memmove(head + more + 1, head, size);
-    *head = (uint8_t)(kind | (more ? (more == 4 ? 14 : 11 + more) : size) << 4);
-    for (size_t i = more; i; i--, size >>= 8) head[i] = (uint8_t)size;
+    TRY(append_body(call, e, &source));
+    TRY(sdb__json5_read(call, source.data, source.size, out, &wrong));
+    if (wrong != JSON5_GOOD) return sdb__json_malformed();
+    first = out->data[from];
+    return (is_string(e) ? first == '"' : first == '-' || ascii_is_digit(first))
+               ? SDB_OK : sdb__json_malformed();
+}
+
+static inline sdb_status render_scalar(const struct call *call, const struct jsonb *e,
+                                       struct grown *out)
+{
+    switch (e->kind) {
+    case JSONB_NULL: return sdb__grown_add(call, out, "null", 4);
+    case JSONB_TRUE: return sdb__grown_add(call, out, "true", 4);
+    case JSONB_FALSE: return sdb__grown_add(call, out, "false", 5);
+    case JSONB_INT5: case JSONB_FLOAT5: case JSONB_TEXT5: return render_json5(call, e, out);
+    case JSONB_TEXT_RAW: return sdb__json_string(call, out, e->body, jsonb_body_size(e));
+    default: return is_strict(e) ? append_body(call, e, out) : sdb__json_malformed();
+    }
+}
+
+sdb_status sdb__jsonb_render(const struct call *call, const struct jsonb *e, int depth,
+                             struct grown *out)
+{
+    struct jsonb_members members = jsonb_members_of(e);
+    sdb_status status;
+
+    if (!jsonb_is_nested(e)) return render_scalar(call, e, out);
+    if (depth >= DEPTH_JSON) return sdb__json_malformed();
+    TRY(sdb__grown_add(call, out, members.is_object ? "{" : "[", 1));
+    while ((status = jsonb_next(&members)) == SDB_OK) {
+        if (members.is_object) {
+            TRY(render_scalar(call, &members.key, out));
+            TRY(sdb__grown_add(call, out, ":", 1));
+        }
+        TRY(jsonb_is_nested(&members.value)
+                ? sdb__jsonb_render(call, &members.value, depth + 1, out)
+                : render_scalar(call, &members.value, out));
+        if (members.at < members.end) TRY(sdb__grown_add(call, out, ",", 1));
+    }
+    return status == SDB_END ? sdb__grown_add(call, out, members.is_object ? "}" : "]", 1) : status;
+}
+
+sdb_status sdb__jsonb_to_text(const struct call *call, const struct jsonb *e, int depth,
+                              struct value *out)
+{
+    const uint32_t limit = call->run->limits[SDB_LIMIT_VALUE_BYTES];
+    struct grown g = {0};
+
+    if (jsonb_size(e) <= limit) TRY(sdb__grown_widen(call, &g, jsonb_size(e), limit));
+    TRY(sdb__jsonb_render(call, e, depth, &g));
+    *out = json_text_of(&g);
     return SDB_OK;
 }
 
-static sdb_status write_scalar(const struct call *call, struct grown *g, struct json piece)
-{
-    unsigned kind = B_INT;
-    size_t from = g->size;
+/* ---- as SQL values -------------------------------------------------------------------------- */
 
-    switch (*piece.from) {
-    case 'n': return put_head(call, g, from, B_NULL);
-    case 't': return put_head(call, g, from, B_TRUE);
-    case 'f': return put_head(call, g, from, B_FALSE);
-    case '"':
-        piece.from++;
-        piece.to--;
-        kind = memchr(piece.from, '\\', (size_t)(piece.to - piece.from)) ? B_TEXTJ : B_TEXT;
-        break;
-    default:
-        if (*sdb__json_type(piece) == 'r') kind = B_FLOAT;
-    }
-    TRY(sdb__grown_add(call, g, piece.from, (size_t)(piece.to - piece.from)));
-    return put_head(call, g, from, kind);
-}
-
-/* The value at *at, which goes behind it, and blanks, commas and colons behind that. */
-static sdb_status write_value(const struct call *call, struct grown *g, const uint8_t **at,
-                              const uint8_t *end)
-{
-    size_t from = g->size;
-    bool object = **at == '{';
-    struct json piece;
-
-    if (!object && **at != '[') {
-        (void)sdb__json_read(at, end, &piece);
-        return write_scalar(call, g, piece);
-    }
-    for (++*at;;) {
-        while (**at <= ' ' || **at == ',' || **at == ':') ++*at;
-        if (**at == ']' || **at == '}') break;
-        TRY(write_value(call, g, at, end));
-    }
-    ++*at;
-    return put_head(call, g, from, object ? B_OBJECT : B_ARRAY);
-}
-
-sdb_status sdb__jsonb_write(const struct call *call, struct json piece, struct value *out)
+sdb_status sdb__jsonb_string(const struct call *call, const struct jsonb *e, struct value *out)
 {
     struct grown g = {0};
 
-    TRY(write_value(call, &g, &piece.from, piece.to));
-    *out = value_blob(g.data, g.size);
+    *out = value_text(e->body, jsonb_body_size(e));
+    if (e->kind == JSONB_TEXT_RAW || has_no_escapes(e)) return SDB_OK;
+    TRY(render_scalar(call, e, &g));
+    *out = value_text(g.data, sdb__json_unescape((struct json){g.data, g.data + g.size}, g.data));
+    return SDB_OK;
+}
+
+/* A number as JSON text. */
+static sdb_status number_text(const struct call *call, const struct jsonb *e, struct value *out)
+{
+    *out = value_text(e->body, jsonb_body_size(e));
+    return is_strict(e) ? SDB_OK : sdb__jsonb_to_text(call, e, 0, out);
+}
+
+sdb_status sdb__jsonb_value(const struct call *call, const struct jsonb *e, struct value *out)
+{
+    struct value text;
+
+    if (jsonb_is_nested(e)) return sdb__jsonb_to_text(call, e, 0, out);
+    if (e->kind <= JSONB_FALSE) {
+        *out = e->kind == JSONB_NULL ? value_null() : value_int(e->kind == JSONB_TRUE);
+        return SDB_OK;
+    }
+    if (is_string(e)) {
+        TRY(sdb__jsonb_string(call, e, out));
+        return out->data == e->body ? sdb__value_keep(call->arena, out) : SDB_OK;
+    }
+    TRY(number_text(call, e, &text));
+    (void)sdb__numeral_read(text.data, text.size, out);
+    return SDB_OK;
+}
+
+sdb_status sdb__jsonb_type(const struct call *call, const struct jsonb *e, struct value *out)
+{
+    static const char *const words[] = {"null", "true", "false"};
+    const char *name;
+
+    if (e->kind <= JSONB_FALSE) {
+        name = words[e->kind];
+    } else if (e->kind >= JSONB_TEXT) {
+        name = is_string(e) ? "text" : e->kind == JSONB_ARRAY ? "array" : "object";
+    } else {
+        TRY(number_text(call, e, out));
+        name = is_real(out->data, out->data + out->size) ? "real" : "integer";
+    }
+    *out = value_text(name, strlen(name));
     return SDB_OK;
 }

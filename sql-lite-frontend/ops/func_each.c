@@ -4,13 +4,8 @@
  *
  * `id` numbers values and the names of members in the order of the text, from 0 for the document.
  */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "engine/base/status.h"
-#include "engine/text/json.h"
-#include "sql-lite-frontend/func/jsonb.h"
+#include "sql-lite-frontend/func/json_document.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 struct listing {
@@ -26,119 +21,112 @@ struct place {
     int64_t parent;               /* -1: nothing */
 };
 
-/* How many ids a value takes. */
-static int64_t count_ids(struct json piece)
+/* Advances the next id past a value. */
+static sdb_status skip_ids(struct listing *l, const struct jsonb *e, int depth)
 {
-    struct json_steps steps = {.of = piece};
-    int64_t count = 1;
+    struct jsonb_members members = jsonb_members_of(e);
+    sdb_status status;
 
-    if (*piece.from != '{' && *piece.from != '[') return count;
-    while (sdb__json_next(&steps)) count += count_ids(steps.value) + (*piece.from == '{');
-    return count;
+    l->next++;
+    if (!jsonb_is_nested(e)) return SDB_OK;
+    if (depth >= DEPTH_JSON) return sdb__json_malformed();
+    while ((status = jsonb_next(&members)) == SDB_OK) {
+        l->next += members.is_object;
+        TRY(skip_ids(l, &members.value, depth + 1));
+    }
+    return json_result(status);
 }
 
-/* The id of a value within another. */
-static int64_t id_of(struct json document, const uint8_t *wanted)
+/* Advances the next id to a value that a path has found in `e`, and sets its key. */
+static sdb_status descend(struct listing *l, struct jsonb e, const uint8_t *wanted,
+                          struct value *out_key)
 {
-    struct json_steps steps = {.of = document};
-    int64_t id = 1;
+    while (e.from != wanted) {
+        struct jsonb_members members = jsonb_members_of(&e);
 
-    if (document.from == wanted) return 0;
-    while (sdb__json_next(&steps)) {
-        id += *document.from == '{';
-        if (wanted < steps.value.to) return id + id_of(steps.value, wanted);
-        id += count_ids(steps.value);
+        l->next++;
+        for (*out_key = value_int(0);; out_key->i++) {
+            TRY(jsonb_next(&members));
+            l->next += members.is_object;
+            if (wanted < members.value.end) break;
+            TRY(skip_ids(l, &members.value, 0));
+        }
+        if (members.is_object) TRY(sdb__jsonb_value(&l->call, &members.key, out_key));
+        e = members.value;
     }
-    return id;
-}
-
-static bool is_plain_name(struct json key)
-{
-    for (const uint8_t *at = key.from + 1; at < key.to - 1; at++) {
-        bool letter = (*at | 0x20) >= 'a' && (*at | 0x20) <= 'z';
-
-        if (!letter && (at == key.from + 1 || *at < '0' || *at > '9')) return false;
-    }
-    return key.to - key.from > 2;
-}
-
-/* path.name, path."a name" or path[number] */
-static sdb_status full_path(struct listing *l, const struct value *path, const struct json *key,
-                            int64_t number, struct value *out)
-{
-    struct grown g = {0};
-    char room[32];
-    bool plain;
-
-    TRY(sdb__grown_add(&l->call, &g, path->data, path->size));
-    if (key) {
-        plain = is_plain_name(*key);
-        TRY(sdb__grown_add(&l->call, &g, ".", 1));
-        TRY(sdb__grown_add(&l->call, &g, key->from + plain,
-                           (size_t)(key->to - key->from) - 2 * (size_t)plain));
-    } else {
-        TRY(sdb__grown_add(&l->call, &g, room,
-                           (size_t)snprintf(room, sizeof room, "[%" PRId64 "]", number)));
-    }
-    *out = value_text(g.data, g.size);
     return SDB_OK;
 }
 
-static sdb_status list_members(struct listing *l, struct json piece, const struct value *path,
+static bool is_plain_name(const struct jsonb *key)
+{
+    for (const uint8_t *at = key->body; at < key->end; at++) {
+        bool letter = (*at | 0x20) >= 'a' && (*at | 0x20) <= 'z';
+
+        if (!letter && (at == key->body || *at < '0' || *at > '9')) return false;
+    }
+    return key->body < key->end;
+}
+
+/* Sets place->full to path.name, path."a name" or path[number]. */
+static sdb_status full_path(struct listing *l, const struct jsonb *key, struct place *place)
+{
+    struct grown g = {0};
+    struct value number;
+
+    TRY(sdb__grown_add(&l->call, &g, place->path.data, place->path.size));
+    TRY(sdb__grown_add(&l->call, &g, key ? "." : "[", 1));
+    if (key) {
+        TRY(is_plain_name(key) ? sdb__grown_add(&l->call, &g, key->body, jsonb_body_size(key))
+                               : sdb__jsonb_render(&l->call, key, 0, &g));
+    } else {
+        TRY(sdb__value_to_text(l->call.arena, &place->key, &number));
+        TRY(sdb__grown_add(&l->call, &g, number.data, number.size));
+        TRY(sdb__grown_add(&l->call, &g, "]", 1));
+    }
+    place->full = value_text(g.data, g.size);
+    return SDB_OK;
+}
+
+static sdb_status list_members(struct listing *l, const struct jsonb *e, const struct value *path,
                                int64_t parent);
 
 /* Adds a value's row; then, if it was asked for, all that stands in it. */
-static sdb_status list_one(struct listing *l, struct json piece, const struct place *place)
+static sdb_status list_one(struct listing *l, const struct jsonb *e, const struct place *place)
 {
-    bool nested = *piece.from == '{' || *piece.from == '[';
-    int64_t id = l->next;
-    struct value value = value_null();
-    const char *type = sdb__json_type(piece);
+    const bool nested = jsonb_is_nested(e);
+    const int64_t id = l->next;
+    struct grown blob = {0};
+    struct value value, type;
 
-    TRY(nested && l->binary ? sdb__jsonb_write(&l->call, piece, &value)
-                            : sdb__json_value(&l->call, piece, &value));
+    /* Both conversions limit the depth, and so this recursion. */
+    TRY(nested && l->binary ? sdb__jsonb_append(&l->call, &blob, e)
+                            : sdb__jsonb_value(&l->call, e, &value));
+    if (blob.size) value = value_blob(blob.data, blob.size);
+    TRY(sdb__jsonb_type(&l->call, e, &type));
     TRY(sdb__rowset_copy(l->rows, l->call.run, (const struct value[]){
-        place->key, value, value_text(type, strlen(type)), nested ? value_null() : value,
+        place->key, value, type, nested ? value_null() : value,
         value_int(id), place->parent < 0 ? value_null() : value_int(place->parent), place->full,
         place->path, value_int((int64_t)l->rows->count)}));
-    if (!l->deep || !nested) {
-        l->next += count_ids(piece);
-        return SDB_OK;
-    }
+    if (!l->deep || !nested) return skip_ids(l, e, 0);
     l->next++;
-    return list_members(l, piece, &place->full, id);
+    return list_members(l, e, &place->full, id);
 }
 
-static sdb_status list_members(struct listing *l, struct json piece, const struct value *path,
+static sdb_status list_members(struct listing *l, const struct jsonb *e, const struct value *path,
                                int64_t parent)
 {
-    struct json_steps steps = {.of = piece};
-    bool object = *piece.from == '{';
+    struct jsonb_members members = jsonb_members_of(e);
+    sdb_status status;
 
-    for (int64_t number = 0; sdb__json_next(&steps); number++) {
+    for (int64_t number = 0; (status = jsonb_next(&members)) == SDB_OK; number++) {
         struct place place = {.path = *path, .parent = parent, .key = value_int(number)};
 
-        if (object) TRY(sdb__json_value(&l->call, steps.key, &place.key));
-        TRY(full_path(l, path, object ? &steps.key : NULL, number, &place.full));
-        l->next += object;
-        TRY(list_one(l, steps.value, &place));
+        if (members.is_object) TRY(sdb__jsonb_string(&l->call, &members.key, &place.key));
+        TRY(full_path(l, members.is_object ? &members.key : NULL, &place));
+        l->next += members.is_object;
+        TRY(list_one(l, &members.value, &place));
     }
-    return SDB_OK;
-}
-
-/* The key of a value within another; nothing for that one itself. */
-static sdb_status key_of(struct listing *l, struct json within, const uint8_t *wanted,
-                         struct value *out)
-{
-    struct json_steps steps = {.of = within};
-
-    for (int64_t number = 0; within.from != wanted && sdb__json_next(&steps); number++) {
-        if (wanted >= steps.value.to) continue;
-        if (wanted != steps.value.from) return key_of(l, steps.value, wanted, out);
-        *out = value_int(number);
-        return *within.from == '{' ? sdb__json_value(&l->call, steps.key, out) : SDB_OK;
-    }
-    return SDB_OK;
+    return json_result(status);
 }
 
 /* The size of a path without its last step. */
@@ -160,31 +148,25 @@ static uint32_t size_above(const struct value *path)
     return size;
 }
 
+/* SDB_END: there is no such value. */
 static sdb_status list_all(struct listing *l, const struct value *const *args, unsigned count)
 {
     struct place place = {.key = value_null(), .path = value_text("$", 1), .parent = -1};
-    struct value text;
-    const struct value *const own[] = {&text, count > 1 ? args[1] : NULL};
-    struct json document, piece;
-    sdb_status status;
+    struct jsonb_place found;
+    struct jsonb document;
 
-    status = sdb__json_argument(&l->call, args, 1, &document);
-    piece = document;
-    if (status == SDB_OK && count > 1) { /* in the same text, or places could not be compared */
-        text = value_text(document.from, (size_t)(document.to - document.from));
-        status = sdb__json_argument(&l->call, own, count, &piece);
-    }
-    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    TRY(sdb__json_document(&l->call, args[0], &document));
     if (count > 1) TRY(sdb__value_to_text(l->call.arena, args[1], &place.path));
+    TRY(sdb__jsonb_find(&l->call, &document, &place.path, NULL, &found));
+    TRY(descend(l, document, found.value.from, &place.key));
     place.full = place.path;
-    if (l->deep) {
+    if (l->deep)
         place.path.size = size_above(&place.full);
-        TRY(key_of(l, document, piece.from, &place.key));
-    }
-    l->next = id_of(document, piece.from);
-    if (l->deep || (*piece.from != '{' && *piece.from != '[')) return list_one(l, piece, &place);
+    else
+        place.key = value_null();
+    if (l->deep || !jsonb_is_nested(&found.value)) return list_one(l, &found.value, &place);
     l->next++;
-    return list_members(l, piece, &place.path, -1);
+    return list_members(l, &found.value, &place.path, -1);
 }
 
 sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct value *const *args,
@@ -193,7 +175,7 @@ sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct val
     struct arena arena = {.allocator = run->allocator};
     struct listing l = {{run, &arena, 0, NULL}, rows, flags & JSON_EACH_DEEP,
                         flags & JSON_EACH_BINARY, 0};
-    sdb_status status = list_all(&l, args, count);
+    sdb_status status = json_result(list_all(&l, args, count));
 
     sdb__arena_done(&arena);
     return status;

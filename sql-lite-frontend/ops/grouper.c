@@ -35,7 +35,7 @@ static sdb_status init_grouper(struct grouper *g, struct run *run, const struct 
     g->plan = plan;
     g->run = run;
     g->run_copy = *run;
-    g->run_copy.geo_cache = g->run_copy.call_cache = NULL;
+    run_forget_caches(&g->run_copy);
     g->budget = budget;
     g->can_combine = true;
     sdb__memory_pool_init(&g->pool, run->allocator,

@@ -32,9 +32,15 @@ static void try_one(sdb_sql *sql, const uint8_t *data, size_t size, bool blob)
                      "AND json_valid(jsonb(?1), 8) AND json(json_pretty(?1)) = json(?1)");
     sdb_stmt *wrong = prepare(sql, "SELECT json_error_position(?1) > 0 OR typeof(?1) = 'blob'");
     sdb_stmt *tree = prepare(sql, "SELECT count(*) > 0 FROM json_tree(?1)");
-    sdb_stmt *const all[] = {good, wrong, tree};
+    /* These may fail on any input, but a document that is valid stays so. */
+    sdb_stmt *edit = prepare(
+        sql, "SELECT json_valid(jsonb_set(?1, '$.a.b', 1, '$[0][#]', 'x'), 12) + "
+             "json_valid(jsonb_remove(?1, '$.a', '$[#-1]'), 12) + "
+             "json_valid(jsonb_patch(?1, ?1), 12) = 3 OR NOT json_valid(?1, 10), "
+             "?1 ->> '$.a[1]', ?1 -> '$[0].a', json_array_length(?1)");
+    sdb_stmt *const all[] = {good, wrong, tree, edit};
 
-    for (int i = 0; i < 3; i++)
+    for (int i = 0; i < 4; i++)
         if ((blob ? sdb_stmt_bind_blob(all[i], 1, data, size)
                   : sdb_stmt_bind_text(all[i], 1, (const char *)data, size)) != SDB_OK)
             abort();
@@ -43,7 +49,8 @@ static void try_one(sdb_sql *sql, const uint8_t *data, size_t size, bool blob)
     } else if (!holds(wrong)) {
         abort();
     }
-    for (int i = 0; i < 3; i++) sdb_stmt_free(all[i]);
+    if (sdb_stmt_step(edit) == SDB_OK && sdb_stmt_int(edit, 0) != 1) abort();
+    for (int i = 0; i < 4; i++) sdb_stmt_free(all[i]);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/text/json.h"
+#include "engine/text/json_fields.h"
 #include "index/geo/geometry/geo_text.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -67,13 +67,11 @@ static bool contains(const uint8_t *from, const uint8_t *to, const char *word)
 /* Understands names such as "EPSG:3857", "urn:ogc:def:crs:EPSG::3857" and "…:CRS84". */
 static sdb_status read_crs(struct geo_reader *r, struct json crs, uint32_t *srid)
 {
-    static const char path[] = "$.properties.name";
-    struct json_place name;
+    const struct json name = json_member(json_member(crs, "properties"), "name");
 
     if (!crs.from || *crs.from == 'n') return SDB_OK;
-    if (sdb__json_find(crs, path, sizeof path - 1, &name) == JSON_FOUND &&
-        *name.value.from == '"') {
-        const uint8_t *from = name.value.from, *end = name.value.to - 1, *digits = end;
+    if (name.from && *name.from == '"') {
+        const uint8_t *from = name.from, *end = name.to - 1, *digits = end;
 
         *srid = GEO_SRID_WGS84;
         if (contains(from, end, "CRS84")) return SDB_OK;

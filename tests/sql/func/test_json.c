@@ -196,6 +196,27 @@ START_TEST(what_a_query_in_from_has_made_is_text)
 }
 END_TEST
 
+START_TEST(an_edit_resizes_every_ancestor)
+{
+    /* The sizes cross the limits of one-, two-, three- and five-byte headers, both ways. */
+    DO("CREATE TABLE sizes AS SELECT printf('%.*c', value, 'x') AS s FROM json_each("
+       "'[1, 5, 12, 240, 250, 256, 65520, 65530, 65536]')");
+    GIVES("SELECT count(*), min(json_valid(d, 8)), min(json(d) = json_object('a', json_array(1, "
+          "json_object('b', new)), 'z', 2)) FROM (SELECT n.s AS new, jsonb_set(jsonb_object('a', "
+          "json_array(1, json_object('b', o.s)), 'z', 2), '$.a[1].b', n.s) AS d "
+          "FROM sizes o, sizes n)", "81|1|1");
+}
+END_TEST
+
+START_TEST(each_row_and_column_has_its_own_document)
+{
+    GIVES("SELECT sum(a ->> 'n'), sum(b ->> 'n'), sum(a ->> 'n' * (b ->> 'n')), "
+          "sum(json_set(a, '$.n', 0) ->> 'n' + (a ->> 'n')) FROM (SELECT "
+          "printf('{\"n\":%4d}', value) AS a, printf('{\"n\":%4d}', value % 2) AS b "
+          "FROM generate_series(1, 1000) LIMIT -1)", "500500|500|250000|500500");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -216,6 +237,8 @@ int main(void)
     tcase_add_test(cases, arguments_are_hidden_columns);
     tcase_add_test(cases, a_tree_begins_with_the_key_and_path_of_its_root);
     tcase_add_test(cases, what_a_query_in_from_has_made_is_text);
+    tcase_add_test(cases, an_edit_resizes_every_ancestor);
+    tcase_add_test(cases, each_row_and_column_has_its_own_document);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
