@@ -21,10 +21,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/api/use_guard.h"
-
-enum { TEXT_MOST = 8192 };
 
 static void drop_plan(void *context, void *value)
 {
@@ -49,7 +47,8 @@ static void forget_old(struct sdb_sql *sql)
 
 static bool is_wanted(const struct sdb_sql *sql, size_t size)
 {
-    return size <= TEXT_MOST && !sql->depth && (!sql->guard.fn || sdb__use_guard_caches_plans(sql));
+    return size <= PLAN_TEXT_MAX && !sql->depth &&
+           (!sql->guard.fn || sdb__use_guard_caches_plans(sql));
 }
 
 /* ---- taking --------------------------------------------------------------------------------- */

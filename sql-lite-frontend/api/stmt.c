@@ -27,6 +27,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 
+enum { SCRIPT_PREFIX = PLAN_TEXT_MAX, SPARE_ARENA_MAX = 32 * 1024 };
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
 /* ---- preparing ---------------------------------------------------------------------------- */
@@ -44,11 +45,33 @@ static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
     return SDB_OK;
 }
 
+/*
+ * Parses the first statement of a text that is too long to look for its NUL each time. A prefix
+ * that ends with a semicolon is enough, unless that is in a string, a comment or a trigger.
+ */
+static sdb_status parse_prefix(struct sdb_stmt *s, const char *text, uint32_t most_bytes,
+                               size_t *out_size)
+{
+    for (size_t size = SCRIPT_PREFIX;; size += strnlen(text + size, 3 * size)) {
+        sdb_status status;
+
+        if (size > SCRIPT_PREFIX || !memchr(text, ';', size)) {
+            size += strcspn(text + size, ";");
+            size += text[size] == ';';
+        }
+        if (!text[size]) return stmt_parse(s, text, size, most_bytes, out_size);
+        status = stmt_parse(s, text, size, most_bytes, out_size);
+        if (status == SDB_NOMEM || (status == SDB_OK && s->parse.last.size)) return status;
+        sdb__arena_reset(&s->arena);
+    }
+}
+
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
     struct sdb_sql *sql = s->sql;
     uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
-    sdb_status status = stmt_parse(s, text, size, most_bytes, out_size);
+    sdb_status status = size == SDB_SQL_WHOLE ? parse_prefix(s, text, most_bytes, out_size)
+                                              : stmt_parse(s, text, size, most_bytes, out_size);
 
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,
@@ -76,12 +99,17 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
     TRY(session_check_process(sql));
-    if (size == SDB_SQL_WHOLE) size = strlen(text);
+    if (size == SDB_SQL_WHOLE && (language || strnlen(text, SCRIPT_PREFIX + 1) <= SCRIPT_PREFIX))
+        size = strlen(text);
     sql->wrong_at = SDB_SQL_WHOLE;
     status = language ? SDB_NOTFOUND : sdb__plans_take(sql, text, size, &s);
     if (status < SDB_OK) return status;
     if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
+    if (status == SDB_NOTFOUND) {
+        s->arena = sql->spare_arena;
+        sql->spare_arena = (struct arena){0};
+    }
     s->sql = sql;
     s->language = language;
     s->options = options;
@@ -123,10 +151,14 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt)
     struct sdb_sql *sql = stmt->sql;
 
     sdb__stmt_unplan(stmt);
-    sdb__arena_done(&stmt->arena);
     sdb__arena_done(&stmt->first_arena);
     sdb__arena_done(&stmt->texts);
     sdb__params_done(stmt);
+    sdb__arena_reset(&stmt->arena);
+    if (sql->spare_arena.head || stmt->arena.used_bytes > SPARE_ARENA_MAX)
+        sdb__arena_done(&stmt->arena);
+    else
+        sql->spare_arena = stmt->arena;
     sdb__mem_free(sql->allocator, stmt->text);
     if (stmt->owns_options) sdb__mem_free(sql->allocator, stmt->options);
     sdb__mem_free(sql->allocator, stmt);
@@ -378,6 +410,7 @@ static sdb_status write_within(struct sdb_stmt *s)
     }
     status = write(s);
     sdb__ops_close(s->planner.ops);
+    if (is_definition(s)) s->sql->last_changer = NULL;
     if (stays(s, status)) {
         sdb__txns_release(s->run.txns, savepoints);
         sdb__methods_end_statement(s->sql, true);

@@ -5,6 +5,8 @@
 
 #include "sql-lite-frontend/api/session.h"
 
+enum { PLAN_TEXT_MAX = 8192 }; /* the plan of a longer statement is not cached */
+
 static inline bool is_definition(const struct sdb_stmt *s)
 {
     return s->parse.statement->kind >= STATEMENT_CREATE_TABLE &&

@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
@@ -100,17 +101,36 @@ static void take_row(struct writer *w, const struct value *row)
 }
 
 /*
- * Called before each row is written. Have others written since the last one: triggers, foreign
- * keys, functions? Then nothing is as it was.
+ * Notes that `c` writes now. Returns whether it was also the last to write its table.
+ *
+ * Tables remember their last writer and highest rowid for an epoch. A new one begins with a changer
+ * that may write behind their backs: for an engine, for AUTOINCREMENT, or with an older schema.
  */
-static void look_around(struct changer *c)
+static bool take_turn(struct changer *c)
 {
     struct sdb_sql *sql = c->writer->eval.run->sql;
+    struct table *table = c->writer->table;
+    bool was_last;
 
-    if (sql->last_changer == c) return;
-    sql->last_changer = c;
-    c->writer->knows_last = false;
-    c->is_stale = true;
+    if (sql->last_changer == c && c->has_written) return true;
+    if (!sql->last_changer || table->spec || table->autoincrement || c->schema != sql->schema)
+        sql->changer_epoch++;
+    if (table->changer_epoch != sql->changer_epoch) {
+        table->changer_epoch = sql->changer_epoch;
+        table->last_changer = NULL;
+        table->knows_last = false;
+    }
+    was_last = c->has_written &&
+               (table->last_changer == c || MUTANT(other_writer_of_table_missed));
+    sql->last_changer = table->last_changer = c;
+    c->has_written = true;
+    return was_last;
+}
+
+/* Called before each row is written: triggers, foreign keys or functions may have changed rows. */
+static void look_around(struct changer *c)
+{
+    if (!take_turn(c)) c->is_stale = true;
 }
 
 /* Has the writer hold a row that was read, as it is by now. */
@@ -400,6 +420,7 @@ static sdb_status delete_all(struct changer *c)
     if (table->spec) return sdb__engine_truncate(c->writer);
     TRY(sdb_count(txn, table->keyspace, NULL, &count));
     sdb__blobs_expire(run->sql, table, NULL);
+    c->writer->table->knows_last = false;
     TRY(sdb_del_range(txn, table->keyspace, NULL));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(i->spec ? sdb__method_clear(run->sql, i) : sdb_del_range(txn, i->keyspace, NULL));
@@ -428,11 +449,10 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 static sdb_status run_all(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
-    bool again = run->sql->last_changer == changer;
+    bool again = take_turn(changer);
 
     run->changes = changer->upserted = 0;
     changer->epoch = run->runs;
-    run->sql->last_changer = changer;
     changer->is_stale = false;
     again = again && changer->kind == STATEMENT_INSERT && !changer->writer->table->spec;
     TRY(sdb__writer_begin(changer->writer, again));

@@ -21,6 +21,8 @@ struct changer {
     struct value *old;      /* the row as it was, for them; then its number */
     bool is_joined;         /* UPDATE … FROM: a row may come up several times */
     bool is_stale;          /* others have written since the rows were read */
+    bool has_written;       /* false: last_changer may be an earlier one at the same address */
+    const struct schema *schema; /* that it was planned with; only compared */
     struct select *outer;   /* of a trigger whose step this is */
     struct cells *cells;
     uint64_t epoch;         /* run.runs when this execution began; triggers advance that */
@@ -73,5 +75,9 @@ SDB_MUST_USE sdb_status sdb__bulk_drain(struct changer *changer);
 void sdb__type_checks_plan(const struct changer *c);
 /* Sets sql->loads_dump if the PRAGMA is the first line of a dump. */
 void sdb__type_checks_note_pragma(struct sdb_sql *sql, const char *pragma);
+
+/* Whether the plan has to read a column of the row as it was; the last one is the rowid. */
+bool sdb__change_needs_old_value(const struct changer *c, const struct change *change,
+                                 unsigned column);
 
 #endif

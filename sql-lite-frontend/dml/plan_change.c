@@ -82,20 +82,6 @@ static bool shares_rows(const struct table *table)
     return method && method->shares_rows;
 }
 
-/* Columns of a virtual table may be costly, so they are read only if the change needs them. */
-static bool needs_old_value(const struct changer *c, const struct change *change, unsigned column)
-{
-    const struct table *table = c->writer->table;
-
-    if (!table->spec || column == table->column_count) return true;
-    if (table->without_rowid && table->columns[column].is_key) return true;
-    if (table->computes_hidden && table->columns[column].is_hidden) return false;
-    if (table_has_engine(table))
-        return c->kind != STATEMENT_DELETE || change->returning.count || table->triggers ||
-               table->references || c->writer->eval.run->sql->hooks.before_row;
-    return c->kind == STATEMENT_UPDATE ? !c->writer->assigned[column] : change->returning.count;
-}
-
 /* Columns of the table as they are, and the row's number, as a result's first ones. */
 static void add_old_row(struct resolver *r, struct select *core, const struct source *source,
                         const struct changer *c, const struct change *change)
@@ -103,7 +89,7 @@ static void add_old_row(struct resolver *r, struct select *core, const struct so
     for (unsigned i = 0; i <= c->writer->table->column_count; i++) {
         struct expr *x = sdb__parse_alloc(r->p, sizeof *x);
 
-        if (i < source->column_count && needs_old_value(c, change, i)) {
+        if (i < source->column_count && sdb__change_needs_old_value(c, change, i)) {
             x->kind = EXPR_COLUMN;
             x->source = source->number;
             x->column = (int)i;
@@ -626,6 +612,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
 
     if (!c || !names) return NULL;
     c->kind = statement->kind;
+    c->schema = planner->schema;
     c->outer = outer;
     c->cells = cells;
     c->pins_ctes = change->with && has_late_subquery(change);

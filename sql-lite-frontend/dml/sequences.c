@@ -127,7 +127,8 @@ static sdb_status read_sequence(struct writer *w)
     tracking = sdb__model_untracked_begin(writer_txn(w));
     status = find_sequence_row(w);
     sdb__model_untracked_end(writer_txn(w), tracking);
-    if (status == SDB_OK && w->sequence > w->last_number) w->last_number = w->sequence;
+    if (status == SDB_OK && w->sequence > w->table->last_number)
+        w->table->last_number = w->sequence;
     w->creates_sequence = status == SDB_END || w->sequence_row == sequence_slot(w);
     if (status == SDB_END) return place_sequence_row(w);
     if (status != SDB_OK || !w->merges_sequence || w->creates_sequence) return status;
@@ -159,25 +160,25 @@ static sdb_status write_sequence(struct writer *w, int64_t number)
 static sdb_status find_last(struct writer *w)
 {
     sdb_cursor *cursor;
-    sdb_slice key, value;
+    sdb_slice key;
     sdb_status status;
 
     TRY(sdb_cursor_open(writer_txn(w), w->table->keyspace, NULL, &cursor));
-    status = sdb_cursor_last(cursor, &key, &value);
-    w->last_number = status == SDB_OK && key.size == ROW_NUMBER_SIZE ? get_row_number(key.data) : 0;
+    status = sdb_cursor_last(cursor, &key, NULL);
+    w->table->last_number =
+        status == SDB_OK && key.size == ROW_NUMBER_SIZE ? get_row_number(key.data) : 0;
     sdb_cursor_close(cursor);
     if (status < SDB_OK) return status;
     if (w->table->autoincrement) TRY(read_sequence(w));
-    w->knows_last = true;
+    w->table->knows_last = true;
     return SDB_OK;
 }
 
 sdb_status sdb__writer_begin(struct writer *w, bool again)
 {
-    w->knows_last = w->knows_last && again;
     w->has_replaced = w->goes_on = false;
     /* who goes on has numbers that rise, as a rule: then nobody need look whether one is taken */
-    return again && !w->knows_last && !w->table->without_rowid ? find_last(w) : SDB_OK;
+    return again && !w->table->knows_last && !w->table->without_rowid ? find_last(w) : SDB_OK;
 }
 
 /* Has a row that number? */
@@ -210,10 +211,10 @@ static sdb_status free_number(struct writer *w, int64_t *out)
 /* A number that no row has. */
 static sdb_status next_number(struct writer *w, int64_t *out)
 {
-    if (!w->knows_last) TRY(find_last(w));
-    if (w->last_number == INT64_MAX) return free_number(w, out);
-    *out = sdb__number_next(writer_txn(w), w->table->keyspace,
-                            w->last_number < 0 && w->table->autoincrement ? 0 : w->last_number);
+    if (!w->table->knows_last) TRY(find_last(w));
+    if (w->table->last_number == INT64_MAX) return free_number(w, out);
+    *out = w->table->last_number < 0 && w->table->autoincrement ? 0 : w->table->last_number;
+    *out = sdb__number_next(writer_txn(w), w->table->keyspace, *out);
     return SDB_OK;
 }
 
@@ -234,17 +235,18 @@ sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken)
     TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, given));
     if (given->type != VALUE_INT) return sdb__number_mismatch(w);
     *out = given->i;
-    if (w->goes_on && !w->knows_last) TRY(find_last(w));
+    if (w->goes_on && !w->table->knows_last) TRY(find_last(w));
     w->goes_on = true;
-    if (*out < 0 && !w->last_number) w->knows_last = false; /* that may be of an empty table */
-    return w->knows_last && *out > w->last_number ? SDB_OK : is_taken(w, *out, out_taken);
+    if (*out < 0 && !w->table->last_number) w->table->knows_last = false; /* it may be empty */
+    if (w->table->knows_last && *out > w->table->last_number) return SDB_OK;
+    return is_taken(w, *out, out_taken);
 }
 
 sdb_status sdb__number_use(struct writer *w, int64_t number)
 {
-    if (!w->knows_last) TRY(find_last(w));
+    if (!w->table->knows_last) TRY(find_last(w));
     if (number <= w->sequence) return SDB_OK;
-    if (number > w->last_number) w->last_number = number;
+    if (number > w->table->last_number) w->table->last_number = number;
     w->sequence = number;
     return write_sequence(w, number);
 }

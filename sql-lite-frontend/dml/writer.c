@@ -130,7 +130,6 @@ void sdb__writer_done(struct writer *w)
     sdb__buffer_done(a, &w->entry);
     sdb__buffer_done(a, &w->old_key);
     sdb__buffer_done(a, &w->other_key);
-    w->knows_last = false;
 }
 
 sdb_status sdb__writer_standard(struct writer *w)
@@ -466,7 +465,7 @@ static sdb_status put_row(struct writer *w, int64_t number)
         TRY(sdb__entry_has(w, i, at, &has));
         if (has) TRY(sdb__entry_put(w, i, w->row, number, key));
     }
-    if (w->knows_last && number > w->last_number) w->last_number = number;
+    if (w->table->knows_last && number > w->table->last_number) w->table->last_number = number;
     return SDB_OK;
 }
 
@@ -495,14 +494,15 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
         if (status < SDB_OK) return status;
         taken = status == SDB_OK;
     }
-    is_last = w->knows_last && number >= w->last_number && !w->references && !w->removal;
+    is_last = w->table->knows_last && number >= w->table->last_number && !w->references &&
+              !w->removal;
     status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert);
     if (status == SDB_END) {
         if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
         return *out_written == WRITTEN_IN_THE_WAY ? read_other(w) : SDB_OK;
     }
     TRY(status);
-    if (is_last) w->knows_last = true; /* also if it has replaced the last one */
+    if (is_last) w->table->knows_last = true; /* also if it has replaced the last one */
     TRY(row_hook(w, NULL, w->row));
     TRY(put_row(w, number));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
@@ -517,7 +517,7 @@ sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct valu
     for (const struct index *i = w->table->indexes; i; i = i->next)
         TRY(sdb__entry_del(w, i, old, number, key));
     sdb__blobs_expire(w->eval.run->sql, w->table, &number);
-    if (number == w->last_number) w->knows_last = false;
+    if (number == w->table->last_number) w->table->knows_last = false;
     return sdb__del_known(writer_txn(w), w->table->keyspace, key);
 }
 

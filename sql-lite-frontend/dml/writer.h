@@ -51,8 +51,6 @@ struct writer {
         unsigned at;               /* the index's number */
     } *trials;               /* unique keys, in the order in which they are tried */
     unsigned trial_count;
-    int64_t last_number;     /* the highest there is; valid if knows_last */
-    bool knows_last;
     bool goes_on;            /* the statement has given a row a number, or was asked for one */
     bool has_replaced;       /* it has removed rows that were in the way */
     /* By index, for those with a method; or of a virtual table. NULL: the table has neither. */

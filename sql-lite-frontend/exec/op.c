@@ -324,6 +324,13 @@ static sdb_status project_next(struct op *op, unsigned want)
     return SDB_OK;
 }
 
+static sdb_status project_skip(struct op *op, int64_t *rows)
+{
+    struct op *child = ((struct project_op *)op)->child;
+
+    return child->kind->skip ? child->kind->skip(child, rows) : SDB_OK;
+}
+
 static struct op *project_twin(const struct op *op, struct twin *t)
 {
     const struct project_op *p = (const struct project_op *)op;
@@ -336,7 +343,8 @@ struct op *sdb__op_project(struct planner *planner, struct op *child, struct cod
                            unsigned count)
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next,
-                                         sdb__op_nothing, .twin = project_twin};
+                                         sdb__op_nothing, .twin = project_twin,
+                                         .skip = project_skip};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, false) : NULL;
 
     if (!p) return NULL;
@@ -394,7 +402,9 @@ static sdb_status limit_open(struct op *op)
         l->skip = 0;
     }
     l->child->most = l->left < 0 ? 0 : limit_rows(l);
-    return l->left ? op_open(l->child) : SDB_OK;
+    if (!l->left) return SDB_OK;
+    TRY(op_open(l->child));
+    return l->skip > 0 && l->child->kind->skip ? l->child->kind->skip(l->child, &l->skip) : SDB_OK;
 }
 
 static sdb_status limit_next(struct op *op, unsigned want)

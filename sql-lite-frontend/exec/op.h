@@ -39,6 +39,8 @@ struct op_kind {
     void (*describe)(const struct op *op, struct sql_text *to);
     /* The same once more, for another thread (twin.h); NULL: there can be none. */
     struct op *(*twin)(const struct op *op, struct twin *t);
+    /* Optional. Right after `open`, passes up to *rows rows unread, and subtracts those. */
+    sdb_status (*skip)(struct op *op, int64_t *rows);
 };
 
 /* Operators that EXPLAIN puts under a line of their own: a query within another. */

@@ -17,6 +17,8 @@
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/scan.h"
 
+enum { BATCH_BYTES = 256 * 1024 }; /* of copied texts: more would not stay in the CPU's cache */
+
 /* ---- opening and closing ------------------------------------------------------------------ */
 
 static void scan_close(struct op *op)
@@ -136,9 +138,12 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
     if (!matters) return SDB_OK;
     held = s->cursor && !s->path.index && !path_jumps(&s->path) &&
            sdb__cursor_holds(s->cursor, record);
-    for (unsigned i = 0; i < s->wanted_count && !held; i++)
-        if (value_is_bytes(s->at[i])) TRY(sdb__value_keep(&op->eval.texts, s->at[i]));
-    s->full = s->lent && !held;
+    for (unsigned i = 0; i < s->wanted_count && !held; i++) {
+        if (!value_is_bytes(s->at[i])) continue;
+        TRY(sdb__value_keep(&op->eval.texts, s->at[i]));
+        s->copied += s->at[i]->size;
+    }
+    s->full = (s->lent && !held) || s->copied >= BATCH_BYTES;
     s->lent = s->lent || held;
     return SDB_OK;
 }
@@ -330,6 +335,7 @@ static sdb_status fill(struct scan_op *s)
     sdb__arena_reset(&op->eval.texts);
     if (s->done) return SDB_END;
     s->lent = s->full = s->has_entry = false;
+    s->copied = 0;
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
     s->effort.size += op->count;
@@ -383,6 +389,31 @@ static sdb_status scan_next(struct op *op, unsigned want)
         if (op->count) return SDB_OK;
         TRY(run_check(run)); /* many batches may pass before one row does */
     }
+}
+
+/* Without conditions, each key is a row. */
+static sdb_status scan_skip(struct op *op, int64_t *rows)
+{
+    struct scan_op *s = (struct scan_op *)op;
+
+    if (s->filter_count || s->sieve_count || s->feed || !s->cursor || path_jumps(&s->path))
+        return SDB_OK;
+    while (*rows > 0 && !s->done) {
+        sdb_slice key;
+        const sdb_status status = step(s, &key, NULL);
+        unsigned count = *rows < UINT16_MAX ? (unsigned)*rows : UINT16_MAX;
+
+        s->done = status == SDB_END;
+        if (s->done) break;
+        TRY(status);
+        count = 1 + (count > 1 ? sdb__cursor_skip(s->cursor, count - 1, &key) : 0);
+        *rows -= count;
+        s->given += count;
+        s->effort.size += count;
+        op->eval.run->rows_read += count;
+        TRY(run_check(op->eval.run));
+    }
+    return SDB_OK;
 }
 
 /* ---- making one --------------------------------------------------------------------------- */
@@ -455,7 +486,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
                         struct code **filters, unsigned filter_count)
 {
     static const struct op_kind kind = {.name = "scan", scan_open, scan_next, scan_close,
-                                         scan_describe, sdb__scan_twin};
+                                         scan_describe, sdb__scan_twin, scan_skip};
     const struct table *table = source->table;
     struct scan_op *s = sdb__op_new(planner, &kind, sizeof *s, 0, false);
     const struct outlined *outlined;

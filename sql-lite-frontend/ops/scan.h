@@ -51,6 +51,7 @@ struct scan_op {
     bool has_entry;            /* its first row is of an entry that begins as all others do */
     bool lent;                 /* texts of the batch are the cursor's */
     bool full;                 /* and it is about to let go of them */
+    size_t copied;             /* bytes of its other texts */
     int64_t last;              /* the number of the last row that was read */
     struct effort effort;      /* by rows that were read */
     struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -33,7 +34,7 @@ uint64_t sdb__rows_estimate(struct table *table)
     if (table->asked++ % COUNTED_EACH && table->rows > SMALL) return table->rows;
     table->rows = 1000;
     table->counted = now;
-    ASIDE(sdb_count_approx(table->keyspace, NULL, &table->rows));
+    ASIDE(sdb__count_roughly(table->keyspace, &table->rows));
     return table->rows;
 }
 

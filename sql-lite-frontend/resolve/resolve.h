@@ -164,6 +164,8 @@ void sdb__resolve_apart(struct source *row);
 void sdb__resolve_results(struct resolver *r, struct select *over);
 /* Has rows of VALUES with functions OVER windows be selects of their own (values.c). */
 void sdb__resolve_values(struct resolver *r, struct select *core);
+/* "column1" and so on; NULL: p has failed. */
+const char *sdb__values_column_name(struct parse *p, unsigned number);
 /* What the columns of a select are, and are called (results.c). */
 void sdb__resolve_facts(struct resolver *r, struct select *core);
 /* Gives each column whose name is that of one before it another: name:1 */

@@ -77,10 +77,8 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         const struct fact *from;
 
         if (core->values) {
-            char *name = sdb__parse_array(r->p, 16, 1);
-
-            if (name) (void)snprintf(name, 16, "column%u", count + 1);
-            fact->name = core->value_names ? core->value_names[count] : name;
+            fact->name = core->value_names ? core->value_names[count]
+                                           : sdb__values_column_name(r->p, count + 1);
         } else {
             fact->name = result_name(r, i);
         }

@@ -12,7 +12,7 @@
  *     SELECT * FROM (VALUES (1, 2), (3, 4) UNION ALL SELECT 5, row_number() OVER ()
  *                    UNION ALL VALUES (6, 7))
  */
-#include <stdio.h>
+#include <string.h>
 
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -29,18 +29,27 @@ static bool has_window(const struct rows *row)
     return false;
 }
 
+const char *sdb__values_column_name(struct parse *p, unsigned number)
+{
+    static const char prefix[] = "column";
+    char *name = sdb__parse_array(p, sizeof prefix + 10, 1);
+    char *end = name ? name + sizeof prefix - 1 : NULL;
+
+    if (!name) return NULL;
+    memcpy(name, prefix, sizeof prefix - 1);
+    for (unsigned rest = number; rest; rest /= 10) end++;
+    for (*end = '\0'; number; number /= 10) *--end = (char)('0' + number % 10);
+    return name;
+}
+
 /* SELECT with a row's items, which are called column1 … as those of VALUES are. */
 static void select_row(struct parse *p, struct select *arm, const struct rows *row)
 {
     unsigned number = 0;
 
     arm->result = row->items;
-    for (struct item *i = arm->result.first; i; i = i->next) {
-        char *name = sdb__parse_array(p, 16, 1);
-
-        if (name) (void)snprintf(name, 16, "column%u", ++number);
-        i->name = name;
-    }
+    for (struct item *i = arm->result.first; i; i = i->next)
+        i->name = sdb__values_column_name(p, ++number);
 }
 
 static struct select *next_arm(struct parse *p, const struct select *core, struct select *last)

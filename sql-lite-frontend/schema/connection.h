@@ -115,6 +115,7 @@ struct sdb_sql {
     struct mark *marks;        /* the last first */
     struct loose *loose;
     struct sdb_stmt *stmts;
+    struct arena spare_arena;  /* empty: the last block of a freed statement, for the next one */
     struct sdb_blob *blobs;
     struct plans plans;
     struct doubt *doubts;      /* foreign keys to check when the statement ends */
@@ -146,6 +147,7 @@ struct sdb_sql {
     struct watching *watching; /* whoever renames something that triggers may name */
     int64_t changes, total_changes, last_rowid;
     const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */
+    uint64_t changer_epoch;    /* take_turn in change.c */
     struct bulk_run *bulk;     /* the running sdb__bulk_insert, or NULL */
     struct own_function *functions; /* func_own.c */
     struct collations collations;

@@ -179,6 +179,10 @@ struct table {
     uint64_t rows;            /* about */
     unsigned asked;           /* how often that was looked at behind a commit */
     uint64_t counted;         /* 1 + sdb__keyspace_commits by then; 0: it never was */
+    uint64_t changer_epoch;   /* while it is the connection's, the next three are valid: */
+    const struct changer *last_changer;
+    int64_t last_number;      /* the highest rowid, if knows_last */
+    bool knows_last;
     const struct table_method *method;
     /*
      * A virtual table has a `spec`, and no columns until sdb__method_connect sets `sql`. A table

@@ -203,14 +203,22 @@ int sqlite3_rekey(sqlite3 *db, const void *key, int size)
 
 /* ---- pragmas ------------------------------------------------------------------------------ */
 
+/* The text ends at `end` or, if that is NULL, at its NUL. */
 struct pragma_text {
     const char *at, *end;
 };
 
+/* The byte at an offset, which does not pass the end; 0 there. */
+static inline char peek_text(const struct pragma_text *t, size_t offset)
+{
+    return (char)(t->at + offset == t->end ? 0 : t->at[offset]);
+}
+
 static inline bool starts_with(const struct pragma_text *t, const char *prefix)
 {
     /* Every statement comes here, and nearly all differ in the first byte. */
-    return (size_t)(t->end - t->at) >= strlen(prefix) && (*t->at | 0x20) == (*prefix | 0x20) &&
+    return (peek_text(t, 0) | 0x20) == (*prefix | 0x20) &&
+           (!t->end || (size_t)(t->end - t->at) >= strlen(prefix)) &&
            ascii_ncasecmp(t->at, prefix, strlen(prefix)) == 0;
 }
 
@@ -220,9 +228,9 @@ static void skip_spaces_and_comments(struct pragma_text *t)
         const char *close = starts_with(t, "--") ? "\n" : starts_with(t, "/*") ? "*/" : NULL;
 
         if (close) {
-            for (t->at += 2; t->at < t->end && !starts_with(t, close);) t->at++;
-            if (t->at < t->end) t->at += strlen(close);
-        } else if (t->at < t->end && ascii_is_space(*t->at)) {
+            for (t->at += 2; peek_text(t, 0) && !starts_with(t, close);) t->at++;
+            if (peek_text(t, 0)) t->at += strlen(close);
+        } else if (peek_text(t, 0) && ascii_is_space(*t->at)) {
             t->at++;
         } else {
             return;
@@ -241,7 +249,7 @@ static bool take_token(struct pragma_text *t, const char *token)
 
     skip_spaces_and_comments(t);
     if (!starts_with(t, token)) return false;
-    if (is_name_byte(*token) && t->at + size < t->end && is_name_byte(t->at[size])) return false;
+    if (is_name_byte(*token) && is_name_byte(peek_text(t, size))) return false;
     t->at += size;
     return true;
 }
@@ -255,8 +263,8 @@ static bool take_value(struct pragma_text *t, char *to)
     if (starts_with(t, "'") || starts_with(t, "\"")) quote = *t->at++;
     for (const char *start = t->at;; t->at++) {
         *to = '\0';
-        if (!quote && (t->at == t->end || !is_name_byte(*t->at))) return t->at > start;
-        if (t->at == t->end) return false;
+        if (!quote && !is_name_byte(peek_text(t, 0))) return t->at > start;
+        if (!peek_text(t, 0)) return false;
         if (quote && *t->at == quote && (++t->at == t->end || *t->at != quote)) return true;
         *to++ = *t->at;
     }
@@ -264,7 +272,7 @@ static bool take_value(struct pragma_text *t, char *to)
 
 static bool take_end(struct pragma_text *t)
 {
-    return take_token(t, ";") || t->at == t->end;
+    return take_token(t, ";") || !peek_text(t, 0);
 }
 
 /* Not if the word names an attached database, or if the pragma has no value. */
@@ -283,7 +291,7 @@ static bool take_key_pragma(struct pragma_text *t, const char *name)
 static int take_key(sqlite3 *db, struct pragma_text *t, char **out_key)
 {
     const bool has_parentheses = take_token(t, "(");
-    char *key = calloc((size_t)(t->end - t->at) + 1, 1);
+    char *key = calloc((t->end ? (size_t)(t->end - t->at) : strlen(t->at)) + 1, 1);
 
     if (!key) return shim_note(db, SDB_NOMEM);
     if ((has_parentheses || take_token(t, "=")) && take_value(t, key) &&
@@ -305,7 +313,7 @@ void shim_free_secret(char *text)
 int shim_key_prepare(sqlite3 *db, const char *text, size_t size, const char **out_substitute,
                      size_t *out_size, char **out_new_key)
 {
-    struct pragma_text t = {text, text + size};
+    struct pragma_text t = {text, size == SDB_SQL_WHOLE ? NULL : text + size};
     const bool is_pragma = take_token(&t, "pragma") &&
                            (!take_token(&t, "main") || take_token(&t, "."));
     const bool is_rekey = is_pragma && take_key_pragma(&t, "rekey");
@@ -324,7 +332,7 @@ int shim_key_prepare(sqlite3 *db, const char *text, size_t size, const char **ou
     } else if (db->database->is_placeholder) {
         t.at = text;
         skip_spaces_and_comments(&t);
-        return t.at == t.end ? SQLITE_OK : bridge_check_unlocked(db);
+        return peek_text(&t, 0) ? bridge_check_unlocked(db) : SQLITE_OK;
     }
     *out_size = (size_t)(t.at - text);
     if (key && is_rekey) { /* it takes effect each time the statement runs */

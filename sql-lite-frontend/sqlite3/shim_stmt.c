@@ -91,7 +91,7 @@ static bool ask_for_collation(sqlite3 *db)
 static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **out,
                    const char **tail)
 {
-    size_t used = size;
+    size_t used = 0;
     sdb_stmt *stmt;
     int code;
 
@@ -146,8 +146,10 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
     shim_lock(db);
     was_internal = db->internal;
     db->internal = internal;
-    code = prepare_unless_key(db, text, size < 0 ? strlen(text) : strnlen(text, (size_t)size), out,
-                              tail);
+    /* The end of a script is not looked for with each of its statements. */
+    code = prepare_unless_key(db, text, size < 0 || (size && !text[size - 1])
+                                            ? SDB_SQL_WHOLE : strnlen(text, (size_t)size),
+                              out, tail);
     db->internal = was_internal;
     shim_unlock(db);
     return code;

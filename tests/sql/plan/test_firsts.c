@@ -208,7 +208,7 @@ START_TEST(no_row_is_fetched_behind_a_limit)
 {
     fill();
     ck_assert_int_eq(rows_read("SELECT b FROM # WHERE a > 7 ORDER BY a", " LIMIT 100"), 100);
-    ck_assert_int_eq(rows_read("SELECT b FROM # WHERE a > 7 ORDER BY a", " LIMIT 9 OFFSET 21"), 30);
+    ck_assert_int_eq(rows_read("SELECT b FROM # WHERE a > 7 ORDER BY a", " LIMIT 9 OFFSET 21"), 9);
     ck_assert_int_lt(rows_read("SELECT b FROM # WHERE id % 2", " LIMIT 50"), 55);
 }
 END_TEST

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_skipped_work.c: results stay right where statements avoid parsing, reading or searching. */
+#include <stdio.h>
+
+#include "tests/sql/sql_memory.h"
+
+static void setup(void)
+{
+    open_memory();
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); CREATE INDEX by_a ON t(a);"
+       "INSERT INTO t SELECT value, -value, 'row ' || value FROM generate_series(1, 3000)");
+}
+
+/* ---- scripts ------------------------------------------------------------------------------ */
+
+/* Each of these gives one row to `log`; the long part is at the tilde. */
+static const char *const long_statements[] = {
+    "INSERT INTO log VALUES('~')", "INSERT INTO log /* ~ */ VALUES(1)",
+    "INSERT INTO log -- ~\n VALUES(1)", "INSERT INTO log SELECT 1 AS \"~\"",
+    "INSERT INTO log VALUES(1) /* ~ */", "/* ~ */ ; INSERT INTO log VALUES(1)",
+    ("CREATE TRIGGER x AFTER DELETE ON t BEGIN SELECT 1; /* ~ */ SELECT 2; "
+     "INSERT INTO log VALUES(1); END; DELETE FROM t WHERE id = (SELECT min(id) FROM t);"
+     "DROP TRIGGER x")};
+
+START_TEST(a_statement_of_a_long_script_ends_at_its_semicolon)
+{
+    enum { FILLER_MAX = 40000, ROUNDS = 3 };
+    static const int fillers[] = {1, 8150, 8192, FILLER_MAX};
+    static char script[ROUNDS * (FILLER_MAX + 300)], filler[FILLER_MAX];
+    const char *const text = long_statements[_i], *const tilde = strchr(text, '~');
+
+    DO("CREATE TABLE log(x)");
+    for (size_t k = 0; k < 2 * sizeof fillers / sizeof *fillers; k++) {
+        int size = 0;
+
+        memset(filler, k % 2 ? ';' : 'x', sizeof filler);
+        for (int round = 0; round < ROUNDS; round++)
+            size += snprintf(script + size, sizeof script - (size_t)size, "%.*s%.*s%s;",
+                             (int)(tilde - text), text, fillers[k / 2], filler, tilde + 1);
+        (void)snprintf(script + size, sizeof script - (size_t)size, "SELECT count(*) FROM log");
+        GIVES(script, "3");
+        DO("DELETE FROM log");
+    }
+}
+END_TEST
+
+START_TEST(an_error_in_a_long_script_stops_it_there)
+{
+    static char script[100000];
+    int size = snprintf(script, sizeof script, "DELETE FROM t WHERE id > 1; SELECT FROM t;");
+
+    while ((size_t)size + 20 < sizeof script)
+        size += snprintf(script + size, sizeof script - (size_t)size, "DELETE FROM t;");
+    BALKS(script, "near \"FROM\": syntax error");
+    GIVES("SELECT count(*) FROM t", "1");
+}
+END_TEST
+
+/* ---- OFFSET ------------------------------------------------------------------------------- */
+
+START_TEST(an_offset_passes_exactly_its_rows)
+{
+    static const char *const orders[] = {"id", "id DESC", "a", "a DESC"};
+    static const int offsets[] = {1, 2, 127, 1000, 2997, 2999, 3000, 70000};
+    char query[200], expected[100];
+
+    if (_i) DO("BEGIN; DELETE FROM t WHERE id % 7 = 0; UPDATE t SET b = 0 WHERE id % 5 = 0;"
+               "INSERT INTO t SELECT id + 3000, a - 3000, b FROM t WHERE id < 400");
+    for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
+        for (size_t k = 0; k < sizeof offsets / sizeof *offsets; k++) {
+            (void)snprintf(query, sizeof query, "SELECT id, b FROM t WHERE b NOTNULL ORDER BY %s "
+                           "LIMIT 2 OFFSET %d", orders[i], offsets[k]);
+            (void)snprintf(expected, sizeof expected, "%s", sql_rows(sql, query));
+            (void)snprintf(query, sizeof query, "SELECT id, b FROM t ORDER BY %s LIMIT 2 OFFSET %d",
+                           orders[i], offsets[k]);
+            GIVES(query, expected);
+        }
+    }
+    GIVES("SELECT id FROM t WHERE id BETWEEN 10 AND 13 LIMIT 9 OFFSET 2", "12;13");
+    GIVES("SELECT id FROM t WHERE id BETWEEN 10 AND 13 LIMIT 9 OFFSET 4", "");
+    GIVES("SELECT id FROM t WHERE id = 10 LIMIT 1 OFFSET 1", "");
+}
+END_TEST
+
+/* ---- several writers of one table --------------------------------------------------------- */
+
+START_TEST(a_row_that_a_trigger_has_changed_is_read_again)
+{
+    DO("CREATE TABLE log(x); CREATE TRIGGER x AFTER UPDATE OF a ON t BEGIN "
+       "UPDATE t SET b = 'changed' WHERE id = new.id + 1; INSERT INTO log VALUES(new.id); END;"
+       "UPDATE t SET a = 0 WHERE id < 4");
+    GIVES("SELECT b FROM t WHERE id < 6", "row 1;changed;changed;changed;row 5");
+}
+END_TEST
+
+START_TEST(the_next_rowid_follows_every_writer)
+{
+    static const struct {
+        const char *change, *next;
+    } cases[] = {
+        {"INSERT INTO t(id) VALUES(5000)", "5001"},
+        {"UPDATE t SET id = 4000 WHERE id = 1", "4001"},
+        {"DELETE FROM t WHERE id > 10", "11"},
+        {"DELETE FROM t", "1"},
+        {"REPLACE INTO t(id) VALUES(3001)", "3002"},
+        {"SAVEPOINT s; INSERT INTO t(id) VALUES(5000); ROLLBACK TO s", "3002"},
+        {"CREATE TABLE u(x); INSERT INTO t(id) VALUES(5000); DROP TABLE u", "5001"},
+        {"COMMIT; DELETE FROM t WHERE id > 20; BEGIN", "21"}};
+
+    DO("BEGIN; INSERT INTO t(a) VALUES(0)");
+    DO(cases[_i].change);
+    GIVES("INSERT INTO t(a) VALUES(0); SELECT last_insert_rowid()", cases[_i].next);
+    GIVES("COMMIT; PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+START_TEST(autoincrement_and_sql_share_sqlite_sequence)
+{
+    DO("CREATE TABLE u(id INTEGER PRIMARY KEY AUTOINCREMENT); BEGIN;"
+       "INSERT INTO sqlite_sequence VALUES('x', 1); INSERT INTO u VALUES(NULL);"
+       "INSERT INTO sqlite_sequence VALUES('y', 2);"
+       "UPDATE sqlite_sequence SET seq = 70 WHERE name = 'u'; INSERT INTO u VALUES(NULL); COMMIT");
+    GIVES("SELECT * FROM sqlite_sequence ORDER BY name", "u|71;x|1;y|2");
+}
+END_TEST
+
+/* ---- old values --------------------------------------------------------------------------- */
+
+START_TEST(old_values_are_read_for_all_that_need_them)
+{
+    static const char *const indexes[] = {"", "CREATE INDEX i ON t(b)",
+                                          "CREATE INDEX i ON t(length(b))",
+                                          "CREATE INDEX i ON t(a) WHERE b LIKE '%1'"};
+
+    DO(indexes[_i]);
+    DO("UPDATE t SET b = 'new', a = 1 WHERE id % 3 = 0; UPDATE t SET b = b || '!' WHERE id < 3;"
+       "DELETE FROM t WHERE id > 3");
+    GIVES("SELECT * FROM t; PRAGMA integrity_check", "1|-1|row 1!;2|-2|row 2!;3|1|new;ok");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("skipped_work");
+    TCase *cases = tcase_create("skipped_work");
+
+    tcase_add_checked_fixture(cases, setup, close_memory);
+    tcase_set_timeout(cases, 60);
+    tcase_add_loop_test(cases, a_statement_of_a_long_script_ends_at_its_semicolon, 0,
+                        sizeof long_statements / sizeof *long_statements);
+    tcase_add_test(cases, an_error_in_a_long_script_stops_it_there);
+    tcase_add_loop_test(cases, an_offset_passes_exactly_its_rows, 0, 2);
+    tcase_add_test(cases, a_row_that_a_trigger_has_changed_is_read_again);
+    tcase_add_loop_test(cases, the_next_rowid_follows_every_writer, 0, 8);
+    tcase_add_test(cases, autoincrement_and_sql_share_sqlite_sequence);
+    tcase_add_loop_test(cases, old_values_are_read_for_all_that_need_them, 0, 4);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
