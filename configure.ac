@@ -166,6 +166,8 @@ SDB_OUTPUT_FEATURES
 AS_IF([sdb_has_feature server], [have_server=yes
   AC_DEFINE([WITH_SERVER], [1], [Define to 1 if libsdb-server is built.])])
 AM_CONDITIONAL([WITH_SERVER], [test "$have_server" = yes])
+# The sdb program loads the library on demand. A sanitizer's dlopen() ignores the program's rpath.
+AM_CONDITIONAL([LOADS_SERVER], [test "$have_server$enable_shared$enable_sanitizers" = yesyesno])
 AC_ARG_WITH([javascript], [AS_HELP_STRING([--with-javascript=DIR], [where codemirror (version 5)
   and chart.js (version 3) are, for the web console; the default is /usr/share/javascript])],
   [], [with_javascript=auto])
