@@ -9,7 +9,6 @@
  */
 #include "bench/engine.h"
 
-#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,19 +71,4 @@ const bench_engine_place *bench_engine_find(const char *name, size_t length)
         if (strlen(known) == length && memcmp(known, name, length) == 0) return &bench_engines[i];
     }
     return NULL;
-}
-
-void bench_library_version(void *function, char *out, size_t size)
-{
-    Dl_info info;
-    char *path;
-    const char *version;
-
-    snprintf(out, size, "?");
-    if (dladdr(function, &info) == 0 || info.dli_fname == NULL) return;
-    path = realpath(info.dli_fname, NULL);
-    if (path == NULL) return;
-    version = strstr(path, ".so.");
-    if (version != NULL) snprintf(out, size, "%s", version + 4);
-    free(path);
 }

@@ -22,6 +22,7 @@
 #include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -191,4 +192,15 @@ void bench_measure_filesystem(const char *directory, char *out, size_t size)
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (known[i].magic == (unsigned long)info.f_type) snprintf(out, size, "%s", known[i].name);
     }
+}
+
+static int compare_measurements(const void *a, const void *b)
+{
+    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
+}
+
+double bench_median(double *values, size_t count)
+{
+    qsort(values, count, sizeof *values, compare_measurements);
+    return values[count / 2];
 }

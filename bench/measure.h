@@ -50,6 +50,9 @@ void bench_measure_sync(const char *directory);
  */
 void bench_measure_quiet(unsigned limit_ms);
 
+/* Sorts the values, of which there is at least one, and returns the middle one. */
+double bench_median(double *values, size_t count);
+
 /* Removes the directory and all in it. True when it is gone. */
 bool bench_directory_remove(const char *directory);
 

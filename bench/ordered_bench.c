@@ -198,17 +198,6 @@ static void run_round(const bench_engine *engine, const char *folder, const stru
     if (!bench_directory_remove(folder)) check(bench_fail("cannot remove %s", folder));
 }
 
-static int compare_doubles(const void *a, const void *b)
-{
-    return (*(const double *)a > *(const double *)b) - (*(const double *)a < *(const double *)b);
-}
-
-static double median(double values[ROUNDS])
-{
-    qsort(values, ROUNDS, sizeof *values, compare_doubles);
-    return values[ROUNDS / 2];
-}
-
 static void report(const struct data *data, struct timing timings[ENGINES][PHASES])
 {
     printf("%llu entries, medians of %d rounds. CPU time per operation is in parentheses.\n\n"
@@ -217,11 +206,11 @@ static void report(const struct data *data, struct timing timings[ENGINES][PHASE
     for (unsigned phase = 0; phase < PHASES; phase++) {
         printf("| %s ", phases[phase].name);
         for (unsigned e = 0; e < ENGINES; e++)
-            printf("| %.2fM (%.1f ns) ", median(timings[e][phase].rate) / 1e6,
-                   median(timings[e][phase].cpu_ns));
+            printf("| %.2fM (%.1f ns) ", bench_median(timings[e][phase].rate, ROUNDS) / 1e6,
+                   bench_median(timings[e][phase].cpu_ns, ROUNDS));
         if (ENGINES > 1)
-            printf("| %.2f ", median(timings[0][phase].rate) /
-                                  median(timings[ENGINES - 1][phase].rate));
+            printf("| %.2f ", bench_median(timings[0][phase].rate, ROUNDS) /
+                                  bench_median(timings[ENGINES - 1][phase].rate, ROUNDS));
         else
             printf("| skipped: built without LMDB | ");
         printf("| %.1f |\n", phases[phase].target);
