@@ -8,11 +8,9 @@
  *   the value is still the one that it has read.
  *   A handle of a large row starts *lazy*: it has a read transaction instead of the copy, and reads
  *   only what is asked for. It takes its copy when the row is written or may have been replaced.
- *   A dirty handle that is closed within a transaction may be *parked*: it is stored before the
- *   next statement, unless the same value is opened again first.
  * Invariants: I1 twins, which are handles of the same value, have the same bytes, and are dirty
  *   together. I2 none is dirty when a transaction or savepoint begins or is committed: so what was
- *   written belongs to the present one. I3 a parked handle is the connection's only one.
+ *   written belongs to the present one.
  * Costs: the value in memory; while it is stored, the row twice more.
  */
 #include <string.h>
@@ -44,9 +42,6 @@ struct sdb_blob {
     bool writes, is_expired;
     bool is_dirty;                /* it has what the row has not */
     bool is_doubted;              /* the row, or the schema, may be another one by now */
-    bool is_of_txn;               /* it was loaded in the transaction that is open */
-    bool is_parked;
-    bool is_unqualified;          /* it was opened without the name of a database */
     bool has_lost;                /* it was dirty when it expired, and not by a rollback */
 };
 
@@ -226,7 +221,6 @@ static sdb_status load(struct sdb_blob *b, sdb_txn *const *txns, struct found *f
     TRY(find_column(b, f));
     if (!b->database) TRY(keep_name(b, f->table->schema, &b->database));
     b->keyspace = f->table->keyspace;
-    b->is_of_txn = session_is_open(b->sql);
     status = begin_lazy(b, txns[f->table->database], f);
     if (status != SDB_OK) end_lazy(b);
     if (status != SDB_END && status != SDB_NOTFOUND) return status;
@@ -341,54 +335,6 @@ static sdb_status store(struct sdb_blob *b)
     return status;
 }
 
-static void free_blob(struct sdb_blob *b)
-{
-    sdb__arena_done(&b->names);
-    sdb__buffer_done(b->sql->allocator, &b->value);
-    sdb__mem_free(b->sql->allocator, b);
-}
-
-/* ---- parked handles ----------------------------------------------------------------------- */
-
-/* Whether nothing can see the row before the next statement, and no conflict is possible. */
-static bool may_park(const struct sdb_blob *b)
-{
-    const struct sdb_sql *sql = b->sql;
-
-    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
-        if (s->state == STMT_ROWS) return false;
-    return b->is_dirty && b->writes && b->is_of_txn && session_is_open(sql) && !b->is_doubted &&
-           !sql->running && sql->blobs == b && !b->next && b->value.size >= LARGE_ROW_MIN;
-}
-
-static struct sdb_blob *parked_blob(const struct sdb_sql *sql)
-{
-    return sql->blobs && sql->blobs->is_parked ? sql->blobs : NULL;
-}
-
-static void drop_parked(struct sdb_sql *sql)
-{
-    if (!parked_blob(sql)) return;
-    free_blob(sql->blobs);
-    sql->blobs = NULL;
-}
-
-/* After a failure the handle stays, so the transaction cannot commit without its writes. */
-static sdb_status store_parked(struct sdb_sql *sql)
-{
-    if (parked_blob(sql) && !MUTANT(parked_blob_not_stored)) TRY(visit(sql->blobs, sql->txns, put));
-    drop_parked(sql);
-    return SDB_OK;
-}
-
-static bool is_same_value(const struct sdb_blob *b, const char *database, const char *table,
-                          const char *column, int64_t row)
-{
-    return b->row == row && sdb__name_compare(b->table, table) == 0 &&
-           sdb__name_compare(b->column, column) == 0 &&
-           (database ? sdb__name_compare(b->database, database) == 0 : b->is_unqualified);
-}
-
 /* ---- what the connection tells ------------------------------------------------------------ */
 
 /* Can a statement neither see a handle's row, nor be committed before it? */
@@ -411,10 +357,7 @@ sdb_status sdb__blobs_before(const struct sdb_stmt *s)
     enum statement_kind kind = (enum statement_kind)s->parse.statement->kind;
     bool defines = kind >= STATEMENT_CREATE_TABLE && kind <= STATEMENT_ANALYZE;
 
-    if (kind == STATEMENT_ROLLBACK) return SDB_OK;
-    TRY(store_parked(s->sql));
-    for (struct sdb_blob *b = s->sql->blobs; b; b = b->next) {
-        b->is_of_txn = b->is_of_txn && session_is_open(s->sql);
+    for (struct sdb_blob *b = s->sql->blobs; b && kind != STATEMENT_ROLLBACK; b = b->next) {
         /* These may close a database, or wait for its readers. */
         if (defines || kind == STATEMENT_DETACH || kind == STATEMENT_VACUUM) TRY(materialize(b));
         if (!b->is_dirty) continue;
@@ -428,7 +371,6 @@ sdb_status sdb__blobs_before(const struct sdb_stmt *s)
 
 void sdb__blobs_undo(struct sdb_sql *sql)
 {
-    drop_parked(sql);
     for (struct sdb_blob *b = sql->blobs; b; b = b->next) {
         b->is_expired = b->is_expired || b->is_dirty;
         b->is_dirty = false;
@@ -474,6 +416,13 @@ sdb_status sdb_blob_reopen(sdb_blob *blob, int64_t row)
     return SDB_OK;
 }
 
+static void free_blob(struct sdb_blob *b)
+{
+    sdb__arena_done(&b->names);
+    sdb__buffer_done(b->sql->allocator, &b->value);
+    sdb__mem_free(b->sql->allocator, b);
+}
+
 sdb_status sdb_blob_open(sdb_sql *sql, const char *database, const char *table, const char *column,
                          int64_t row, unsigned flags, sdb_blob **out_blob)
 {
@@ -483,17 +432,10 @@ sdb_status sdb_blob_open(sdb_sql *sql, const char *database, const char *table, 
     if (!sql || !table || !column || !out_blob || flags > SDB_BLOB_WRITE)
         return FAIL(SDB_INVALID, "sdb_blob_open: an argument is NULL or a flag is unknown");
     if (flags) TRY(sdb__session_may_write(sql));
-    b = parked_blob(sql);
-    if (b && flags && is_same_value(b, database, table, column, row)) {
-        b->is_parked = false;
-        *out_blob = b;
-        return SDB_OK;
-    }
-    TRY(store_parked(sql));
     b = sdb__mem_alloc(sql->allocator, sizeof *b);
     if (!b) return SDB_NOMEM;
     *b = (struct sdb_blob){.sql = sql, .next = sql->blobs, .writes = flags == SDB_BLOB_WRITE,
-                           .is_unqualified = !database, .names = {.allocator = sql->allocator}};
+                           .names = {.allocator = sql->allocator}};
     status = keep_name(b, table, &b->table);
     if (status == SDB_OK) status = keep_name(b, column, &b->column);
     if (status == SDB_OK && database) status = keep_name(b, database, &b->database);
@@ -511,8 +453,6 @@ sdb_status sdb_blob_close(sdb_blob *blob)
     sdb_status status;
 
     if (!blob || session_is_inherited(blob->sql)) return SDB_OK;
-    blob->is_parked = may_park(blob);
-    if (blob->is_parked) return SDB_OK;
     status = leave_row(blob);
     for (at = &blob->sql->blobs; *at != blob;) at = &(*at)->next;
     *at = blob->next;

@@ -186,45 +186,6 @@ START_TEST(pieces_cost_no_more_than_the_whole)
 }
 END_TEST
 
-/* Opens the large value of row 3, writes one byte and closes it. Returns the allocations made. */
-static long patch_large(size_t offset, const char *byte)
-{
-    const long before = atomic_load(&ledger.asked);
-
-    OK(OPEN("t", "a", 3, &blob));
-    OK(sdb_blob_write(blob, offset, byte, 1));
-    OK(sdb_blob_close(blob));
-    blob = NULL;
-    return atomic_load(&ledger.asked) - before;
-}
-
-#define START_OF_LARGE "SELECT substr(a, 1, 4) FROM t WHERE id = 3"
-
-START_TEST(a_transaction_stores_many_patches_at_once)
-{
-    OK(sdb_blob_close(blob));
-    DO("INSERT INTO t VALUES(3, printf('%.100000c', '-'), 0); BEGIN");
-    ck_assert_int_gt(patch_large(0, "a"), 0);
-    ck_assert_int_eq(patch_large(1, "b"), 0);
-    GIVES(START_OF_LARGE, "ab--");
-    DO("SAVEPOINT s");
-    (void)patch_large(2, "c");
-    GIVES("ROLLBACK TO s;" START_OF_LARGE, "ab--");
-    (void)patch_large(3, "d");
-    atomic_store(&ledger.left, 0);
-    BALKS("COMMIT", "SDB_NOMEM");
-    atomic_store(&ledger.left, -1);
-    GIVES("COMMIT; BEGIN;" START_OF_LARGE, "ab-d");
-    (void)patch_large(0, "x");
-    GIVES("ROLLBACK; BEGIN;" START_OF_LARGE, "ab-d");
-    (void)patch_large(0, "y");
-    OK(OPEN("t", "b", 1, &blob));
-    OK(sdb_blob_close(blob));
-    GIVES(START_OF_LARGE, "yb-d");
-    (void)patch_large(0, "z"); /* the connection closes with it */
-}
-END_TEST
-
 START_TEST(memory_may_run_out)
 {
     sdb_status status = SDB_NOMEM;
@@ -261,7 +222,6 @@ int main(void)
     tcase_add_test(cases, not_everything_can_be_opened);
     tcase_add_test(cases, each_database_has_its_own);
     tcase_add_test(cases, pieces_cost_no_more_than_the_whole);
-    tcase_add_test(cases, a_transaction_stores_many_patches_at_once);
     tcase_add_test(cases, memory_may_run_out);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

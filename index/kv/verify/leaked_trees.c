@@ -9,6 +9,7 @@
 #include "index/kv/core/leaked_trees.h"
 
 #include "engine/base/status.h"
+#include "engine/pager/stored.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/verify/verify_run.h"
@@ -79,7 +80,9 @@ static sdb_status free_unreached(sdb_db *db, const struct verify_run *run)
             TRY(sdb__pager_page_drop(db->pager, id));
             continue;
         }
-        TRY(sdb__pager_extent_detach(db->pager, id, place_bytes(place), &extent));
+        TRY(sdb__pager_extent_detach(db->pager, id,
+                                     run_capacity(sdb__io_cipher(db->file), place_bytes(place)),
+                                     &extent));
         sdb__pager_extent_release(db->pager, &extent);
     }
     return SDB_OK;

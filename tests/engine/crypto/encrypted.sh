@@ -119,7 +119,8 @@ fi
 export SDB_TEST_ENCRYPTED=1 CRASH_POINTS
 CRASH_POINTS=$(test_count 600 100000)
 ok "the crash simulation passes with encryption on" "$build/tests/crash/crash_explorer"
+ok "leaked trees are freed with encryption on" "$build/tests/index/kv/test_leaked"
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
-    ok "so do the tests of the change buffer" "$build/tests/index/kv/test_change_buffer"
+    ok "the change buffer works with encryption on" "$build/tests/index/kv/test_change_buffer"
 fi
 done_testing
