@@ -255,9 +255,12 @@ static sdb_status acquire_current(sdb_txn *txn, struct model *model, struct grap
                 sdb_keyspace_name(model->keyspace));
 }
 
+/* A counter starts again when the owner or the role changes, until the state is loaded anew. */
 bool sdb__graph_may_have_id(struct graph *graph, enum model_counter counter, uint64_t id)
 {
-    return id != GRAPH_NEW_ID && id <= sdb__model_counter_add(graph->model, counter, 0);
+    return id != GRAPH_NEW_ID && (sdb__model_has_others(graph->model) ||
+                                  id <= sdb__model_counter_add(graph->model, counter, 0) ||
+                                  graph->shared->epoch != sdb__model_epoch(graph->model));
 }
 
 sdb_status sdb__graph_take_ids(struct graph *graph, enum model_counter counter, uint64_t count,
