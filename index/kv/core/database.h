@@ -246,6 +246,7 @@ struct sdb_db {
     uint64_t reap_ms; /* what has expired by then may be going just now; 0: nothing is */
     /* Changed under commit_lock; whoever reads looks without it. */
     _Atomic uint64_t visible;
+    _Atomic bool is_showing;  /* `visible` may be ahead of what the board shows other processes */
     _Atomic uint64_t applying; /* the commit that is, or was last, being applied */
     _Atomic uint64_t applying_keys; /* its keys' bits, of sdb__snapshot_key */
     _Atomic bool quiet;        /* it leaves no versions */

@@ -100,8 +100,8 @@ bool sdb__snapshot_open_at(sdb_db *db, struct snapshot *snapshot, bool has_versi
 SDB_MUST_USE sdb_status sdb__host_before_log(sdb_db *db, const struct write_set *w,
                                              sdb_durability durability, bool is_txn);
 SDB_MUST_USE sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn);
-/* Precedes whatever tells another process of the newest visible commit. */
-void sdb__host_note_visible(sdb_db *db);
+/* Notes a visible commit on the board. That precedes every read which sees it. */
+void sdb__host_show(const sdb_db *db, uint64_t commit);
 /*
  * For any handle that is being opened: the last commit to replay. Beside a stopped owner, that is
  * the last one that it has published, or else reads could go back in time when it continues.

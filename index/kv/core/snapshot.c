@@ -176,15 +176,22 @@ bool sdb__snapshot_apply(sdb_db *db, bool expects_readers, uint64_t keys)
 void sdb__snapshot_publish(sdb_db *db, uint64_t commit)
 {
     assert(commit == db->last_commit && commit >= db->visible); /* I1 */
+    atomic_store_explicit(&db->is_showing, db->host != NULL, memory_order_relaxed);
     atomic_store_explicit(&db->visible, commit, memory_order_release);
+    if (db->host) sdb__host_show(db, commit);
+    atomic_store_explicit(&db->is_showing, false, memory_order_release);
     if (atomic_load_explicit(&db->quiet, memory_order_relaxed)) end_quiet(db);
     if (atomic_load_explicit(&db->versions.count, memory_order_acquire))
         sdb__versions_prune(&db->versions, sdb__snapshot_oldest(db));
 }
 
+/* A process that reads past this one while it is stopped must see what was seen here. */
 uint64_t sdb__snapshot_visible(const sdb_db *db)
 {
-    return atomic_load_explicit(&db->visible, memory_order_acquire);
+    const uint64_t commit = atomic_load_explicit(&db->visible, memory_order_acquire);
+
+    if (atomic_load_explicit(&db->is_showing, memory_order_acquire)) sdb__host_show(db, commit);
+    return commit;
 }
 
 /*

@@ -110,13 +110,12 @@ sdb_status sdb__host_after_log(sdb_db *db, uint64_t lsn)
     return host_is_deposed(db->host) ? sdb__share_fail_deposed(db) : SDB_OK;
 }
 
-void sdb__host_note_visible(sdb_db *db)
+void sdb__host_show(const sdb_db *db, uint64_t commit)
 {
     const struct host *host = db->host;
 
     if (host->board && !host_is_deposed(host))
-        (void)raise_counter(&host->board->seats[host->address.seat].shown,
-                            sdb__snapshot_visible(db) + 1);
+        (void)raise_counter(&host->board->seats[host->address.seat].shown, commit + 1);
 }
 
 uint64_t sdb__share_replay_limit(const sdb_db *db)

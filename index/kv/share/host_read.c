@@ -21,7 +21,6 @@ sdb_status sdb__host_flush_log(sdb_db *db)
     struct wal *wal = atomic_load(&db->wal);
 
     TRY(sdb__db_alive(db));
-    sdb__host_note_visible(db);
     if (wal && sdb__wal_flush(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
     return SDB_OK;
 }

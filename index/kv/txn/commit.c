@@ -336,7 +336,6 @@ static void publish(const struct pipeline *p, sdb_status status)
     if (p->versions != VERSIONS_UNDECIDED) sdb__snapshot_publish(c->db, c->db->last_commit);
     if (status != SDB_OK) return;
     c->options->is_done = true;
-    if (c->db->host) sdb__host_note_visible(c->db);
     if (c->kind->published) c->kind->published(c);
 }
 
