@@ -147,10 +147,21 @@ static void note_finding(void *context, const sdb_finding *finding)
         sim_fail("sdb_recover finds damage in a sound file: %s", finding->message);
 }
 
-static void note_damage(void *context, const char *problem)
+/* A power loss can tear the superblock that is being written; the next checkpoint replaces it. */
+static void note_damage(void *has_torn_superblock, const char *problem)
 {
-    (void)context;
-    sim_fail("sdb_check_file finds damage in a sound file: %s", problem);
+    if (!world->loses_power || !strstr(problem, "the database opens from the other copy"))
+        sim_fail("sdb_check_file finds damage in a sound file: %s", problem);
+    *(bool *)has_torn_superblock = true;
+}
+
+static void check_file(const sdb_options *options)
+{
+    bool has_torn_superblock = false;
+    const sdb_status status =
+        sdb_check_file(DATABASE_PATH, options, note_damage, NULL, &has_torn_superblock, NULL);
+
+    if (status != SDB_CORRUPT || !has_torn_superblock) REQUIRE(status);
 }
 
 static void require_verified(bool is_verified)
@@ -169,8 +180,7 @@ static void *verify_database(void *shared)
     const sdb_restore_options restore = {sizeof restore, ARCHIVE_PATH, .cache_bytes = 1 << 20,
                                          .encryption_key = options.encryption_key};
 
-    if (sim_flag("final_check_file", 30))
-        REQUIRE(sdb_check_file(DATABASE_PATH, &options, note_damage, NULL, NULL, NULL));
+    if (sim_flag("final_check_file", 30)) check_file(&options);
     if (sim_flag("final_read_only", 40))
         require_verified(verify_file("a read-only handle", DATABASE_PATH, SDB_OPEN_READONLY,
                                      next_moment()));
