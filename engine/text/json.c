@@ -187,27 +187,6 @@ bool sdb__json_is_key(struct json key, const char *name, size_t size)
     return size == 0;
 }
 
-bool sdb__json_same_string(struct json a, struct json b)
-{
-    const uint8_t *at = a.from + 1, *other = b.from + 1;
-    uint8_t mine[4], theirs[4];
-    size_t size = 0, used = 0, their_size = 0, their_used = 0;
-
-    for (;;) {
-        if (used == size && at < a.to - 1) {
-            size = unescape_one(&at, a.to - 1, mine);
-            used = 0;
-        }
-        if (their_used == their_size && other < b.to - 1) {
-            their_size = unescape_one(&other, b.to - 1, theirs);
-            their_used = 0;
-        }
-        if (used == size || their_used == their_size)
-            return used == size && their_used == their_size;
-        if (mine[used++] != theirs[their_used++]) return false;
-    }
-}
-
 /* ---- paths -------------------------------------------------------------------------------- */
 
 static bool read_index(const char **at, const char *end, struct json_step *out)

@@ -33,8 +33,6 @@ bool sdb__json_next(struct json_steps *steps);
 
 /* Is a key, in its quotes, this name? */
 bool sdb__json_is_key(struct json key, const char *name, size_t size);
-/* Do two strings, in their quotes, have the same characters? */
-bool sdb__json_same_string(struct json a, struct json b);
 /* The characters of a string, in its quotes; to: room for as many bytes as it has. */
 size_t sdb__json_unescape(struct json string, uint8_t *to);
 

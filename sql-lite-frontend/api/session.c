@@ -237,13 +237,12 @@ void sdb_sql_close(sdb_sql *sql)
         if (!sdb_is_inherited(sql->databases[DATABASE_MAIN].db)) sdb__txns_abort(sql->txns);
         return;
     }
+    assert(!sql->blobs);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
-    assert(!sql->blobs);
     sdb__methods_done(sql); /* which frees statements of its own */
     sdb__plans_done(sql);
     assert(!sql->stmts);
-    sdb__arena_done(&sql->spare_arena);
     sdb__functions_free(sql);
     sdb__arena_done(&sql->collations.arena);
     sdb__samples_free(sql->samples, sql->allocator);

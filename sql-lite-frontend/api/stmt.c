@@ -27,7 +27,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 
-enum { SCRIPT_PREFIX = PLAN_TEXT_MAX, SPARE_ARENA_MAX = 32 * 1024 };
+enum { SCRIPT_PREFIX = PLAN_TEXT_MAX };
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
 /* ---- preparing ---------------------------------------------------------------------------- */
@@ -106,10 +106,6 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     if (status < SDB_OK) return status;
     if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
-    if (status == SDB_NOTFOUND) {
-        s->arena = sql->spare_arena;
-        sql->spare_arena = (struct arena){0};
-    }
     s->sql = sql;
     s->language = language;
     s->options = options;
@@ -151,14 +147,10 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt)
     struct sdb_sql *sql = stmt->sql;
 
     sdb__stmt_unplan(stmt);
+    sdb__arena_done(&stmt->arena);
     sdb__arena_done(&stmt->first_arena);
     sdb__arena_done(&stmt->texts);
     sdb__params_done(stmt);
-    sdb__arena_reset(&stmt->arena);
-    if (sql->spare_arena.head || stmt->arena.used_bytes > SPARE_ARENA_MAX)
-        sdb__arena_done(&stmt->arena);
-    else
-        sql->spare_arena = stmt->arena;
     sdb__mem_free(sql->allocator, stmt->text);
     if (stmt->owns_options) sdb__mem_free(sql->allocator, stmt->options);
     sdb__mem_free(sql->allocator, stmt);

@@ -11,6 +11,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/dml/row_hook.h"
@@ -449,8 +450,13 @@ static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 static sdb_status run_all(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
-    bool again = take_turn(changer);
+    struct table *table = changer->writer->table;
+    const uint64_t rollbacks = sdb__txn_rollbacks(table_txn(run, table));
+    bool again;
 
+    if (table->rollbacks != rollbacks) run->sql->last_changer = NULL; /* through sdb/kv.h */
+    table->rollbacks = rollbacks;
+    again = take_turn(changer);
     run->changes = changer->upserted = 0;
     changer->epoch = run->runs;
     changer->is_stale = false;

@@ -13,7 +13,7 @@
 
 /* ---- the cache of parsed texts -------------------------------------------------------------- */
 
-enum { CACHED_DOCUMENTS = 2 * ROWS, CACHED_BYTES = 4 << 20 };
+enum { CACHED_DOCUMENTS = 2 * ROWS, CACHED_BYTES = 4 << 20, SOLE_DOCUMENT_BYTES = 16 << 20 };
 
 struct parsed_text {
     uint64_t digest;
@@ -72,9 +72,12 @@ static const struct parsed_text *find_parsed(const struct json_cache *cache,
 /* Returns the oldest entry, empty and with room for `size` bytes; NULL without memory. */
 static struct parsed_text *replace_entry(struct json_cache *cache, size_t size, uint64_t digest)
 {
-    struct parsed_text *entry = &cache->entries[cache->next];
+    const unsigned kept = size > SOLE_DOCUMENT_BYTES ? 1 : 2;
+    struct parsed_text *entry;
     sdb_status status;
 
+    if (kept == 1) cache->next = 0;
+    entry = &cache->entries[cache->next];
     if (cache->next == cache->count) cache->entries[cache->count++] = (struct parsed_text){0};
     cache->tags[cache->next] = (uint8_t)digest;
     entry->digest = digest;
@@ -84,8 +87,8 @@ static struct parsed_text *replace_entry(struct json_cache *cache, size_t size, 
     status = sdb__buffer_reserve(cache->allocator, &entry->memory, size);
     cache->bytes += entry->memory.capacity;
     cache->next = (cache->next + 1) % CACHED_DOCUMENTS;
-    /* Large documents make the ring shorter, down to two entries. */
-    while (cache->bytes > CACHED_BYTES && cache->count > cache->next && cache->count > 2 &&
+    /* Large documents make the ring shorter, down to `kept` entries. */
+    while (cache->bytes > CACHED_BYTES && cache->count > cache->next && cache->count > kept &&
            entry != &cache->entries[cache->count - 1]) {
         cache->bytes -= cache->entries[--cache->count].memory.capacity;
         sdb__buffer_done(cache->allocator, &cache->entries[cache->count].memory);

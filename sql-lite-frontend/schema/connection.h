@@ -115,7 +115,6 @@ struct sdb_sql {
     struct mark *marks;        /* the last first */
     struct loose *loose;
     struct sdb_stmt *stmts;
-    struct arena spare_arena;  /* empty: the last block of a freed statement, for the next one */
     struct sdb_blob *blobs;
     struct plans plans;
     struct doubt *doubts;      /* foreign keys to check when the statement ends */

@@ -183,6 +183,7 @@ struct table {
     const struct changer *last_changer;
     int64_t last_number;      /* the highest rowid, if knows_last */
     bool knows_last;
+    uint64_t rollbacks;       /* sdb__txn_rollbacks when its last change began */
     const struct table_method *method;
     /*
      * A virtual table has a `spec`, and no columns until sdb__method_connect sets `sql`. A table

@@ -386,7 +386,8 @@ static int step(sqlite3_stmt *s)
         /* short statements would never ask: they read too few rows */
         if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db))
             return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
-        s->code = start(s, &done);
+        s->code = db->parked_blob ? shim_store_parked_blob(db) : SQLITE_OK;
+        if (s->code == SQLITE_OK) s->code = start(s, &done);
         if (s->code != SQLITE_OK) {
             shim_txn_after(db, false);
             return shim_code(db);

@@ -114,6 +114,18 @@ START_TEST(the_next_rowid_follows_every_writer)
 }
 END_TEST
 
+START_TEST(a_rollback_through_the_key_value_api_restores_rowids)
+{
+    uint64_t savepoint;
+
+    DO("BEGIN");
+    OK(sdb_savepoint_set(sdb_sql_txn(sql), &savepoint));
+    DO("DELETE FROM t WHERE id > 1; INSERT INTO t(a) VALUES(0)");
+    OK(sdb_savepoint_rollback(sdb_sql_txn(sql), savepoint));
+    BALKS("INSERT INTO t(id) VALUES(3)", "UNIQUE constraint failed");
+}
+END_TEST
+
 START_TEST(autoincrement_and_sql_share_sqlite_sequence)
 {
     DO("CREATE TABLE u(id INTEGER PRIMARY KEY AUTOINCREMENT); BEGIN;"
@@ -152,6 +164,7 @@ int main(void)
     tcase_add_loop_test(cases, an_offset_passes_exactly_its_rows, 0, 2);
     tcase_add_test(cases, a_row_that_a_trigger_has_changed_is_read_again);
     tcase_add_loop_test(cases, the_next_rowid_follows_every_writer, 0, 8);
+    tcase_add_test(cases, a_rollback_through_the_key_value_api_restores_rowids);
     tcase_add_test(cases, autoincrement_and_sql_share_sqlite_sequence);
     tcase_add_loop_test(cases, old_values_are_read_for_all_that_need_them, 0, 4);
     suite_add_tcase(suite, cases);

@@ -189,6 +189,8 @@ SDB_MUST_USE sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_o
 SDB_MUST_USE sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again),
                                      void *context, unsigned timeout_ms);
 
+/* A number that changes with each rollback to a savepoint. */
+uint64_t sdb__txn_rollbacks(const sdb_txn *txn);
 /* Gives a savepoint up, and those behind it: what was changed since is kept. */
 void sdb__savepoint_release(sdb_txn *txn, uint64_t savepoint);
 

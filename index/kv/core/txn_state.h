@@ -48,6 +48,7 @@ struct sdb_txn {
     struct snapshot snapshot;
     uint64_t own_ms;          /* the time for own values, if the snapshot has none; 0: not yet */
     struct write_set writes;  /* unindexed for a batch */
+    uint64_t rollbacks;       /* a counter of those to a savepoint */
     struct read_set reads;    /* kept in a transaction that may write and read */
     struct read_value value;  /* what the last sdb_get lent out */
     sdb_durability durability;

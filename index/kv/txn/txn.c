@@ -523,11 +523,17 @@ void sdb__savepoint_release(sdb_txn *txn, uint64_t savepoint)
     sdb__writes_unmark(&txn->writes, savepoint);
 }
 
+uint64_t sdb__txn_rollbacks(const sdb_txn *txn)
+{
+    return txn->rollbacks;
+}
+
 sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 {
     if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
     if (txn->db->inherited) return sdb__db_alive(txn->db);
     TRY(sdb__writes_rollback(&txn->writes, savepoint));
+    txn->rollbacks++;
     if (txn->claims) sdb__claims_end(txn, savepoint, false);
     if (txn->remote.has_claims) /* if this fails, they only last longer */
         ASIDE(sdb__guest_claim(txn, NULL, CLAIM_RELEASE, savepoint));

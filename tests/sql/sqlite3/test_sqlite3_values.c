@@ -296,6 +296,50 @@ START_TEST(keywords_are_listed_and_known_in_any_case)
 }
 END_TEST
 
+/* Writes one byte of the large value through a handle of its own. */
+static void patch_blob(int offset, const char *byte)
+{
+    sqlite3_blob *blob;
+
+    OK(sqlite3_blob_open(db, "main", "t", "a", 1, 1, &blob));
+    OK(sqlite3_blob_write(blob, byte, 1, offset));
+    OK(sqlite3_blob_close(blob));
+}
+
+static void expect_blob_start(const char *expected)
+{
+    sqlite3_stmt *stmt = row_of("SELECT substr(a, 1, 4) FROM t");
+
+    ck_assert_str_eq((const char *)sqlite3_column_text(stmt, 0), expected);
+    OK(sqlite3_finalize(stmt));
+}
+
+START_TEST(closed_blobs_belong_to_their_savepoint)
+{
+    sqlite3_blob *reader;
+    char byte;
+
+    RUN("CREATE TABLE t(a); INSERT INTO t VALUES(printf('%.100000c', '-')); BEGIN");
+    patch_blob(0, "a");
+    patch_blob(1, "b");
+    RUN("SAVEPOINT s");
+    patch_blob(2, "c");
+    OK(sqlite3_blob_open(db, "main", "t", "a", 1, 0, &reader));
+    OK(sqlite3_blob_read(reader, &byte, 1, 2));
+    ck_assert_int_eq(byte, 'c');
+    OK(sqlite3_blob_close(reader));
+    patch_blob(0, "x");
+    RUN("ROLLBACK TO s");
+    patch_blob(3, "d");
+    RUN("COMMIT; BEGIN");
+    expect_blob_start("ab-d");
+    patch_blob(0, "y");
+    RUN("ROLLBACK; BEGIN");
+    expect_blob_start("ab-d");
+    patch_blob(0, "z"); /* the connection closes with it */
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_values");
@@ -305,6 +349,7 @@ int main(void)
     tcase_add_loop_test(cases,
                         a_value_goes_from_one_statement_into_another_and_its_copy_outlives_both, 0,
                         sizeof literals / sizeof *literals);
+    tcase_add_test(cases, closed_blobs_belong_to_their_savepoint);
     tcase_add_test(cases, a_text_becomes_a_number_if_all_of_it_is_one);
     tcase_add_test(cases, sizes_of_64_bits_are_not_cut_to_32);
     tcase_add_test(cases, functions_and_origins_speak_utf_16);
