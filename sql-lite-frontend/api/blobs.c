@@ -348,7 +348,7 @@ static bool is_apart(const struct sdb_stmt *s, const struct sdb_blob *b)
     if (!s->changer) return s->parse.statement->kind == STATEMENT_SELECT;
     changed = s->changer->writer->table;
     /* these run statements within it: what was stored for them would be undone if it fails */
-    if (changed->triggers || s->sql->references || s->sql->functions) return false;
+    if (changed->triggers || changed->spec || s->sql->references || s->sql->functions) return false;
     return session_is_open(s->sql) && changed->keyspace != b->keyspace;
 }
 

@@ -27,7 +27,6 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 
-enum { SCRIPT_PREFIX = PLAN_TEXT_MAX };
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
 /* ---- preparing ---------------------------------------------------------------------------- */
@@ -45,32 +44,11 @@ static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
     return SDB_OK;
 }
 
-/*
- * Parses the first statement of a text that is too long to look for its NUL each time. A prefix
- * that ends with a semicolon is enough, unless that is in a string, a comment or a trigger.
- */
-static sdb_status parse_prefix(struct sdb_stmt *s, const char *text, uint32_t most_bytes,
-                               size_t *out_size)
-{
-    for (size_t size = SCRIPT_PREFIX;; size += strnlen(text + size, 3 * size)) {
-        sdb_status status;
-
-        if (size > SCRIPT_PREFIX || !memchr(text, ';', size)) {
-            size += strcspn(text + size, ";");
-            size += text[size] == ';';
-        }
-        if (!text[size]) return stmt_parse(s, text, size, most_bytes, out_size);
-        status = stmt_parse(s, text, size, most_bytes, out_size);
-        if (status == SDB_NOMEM || (status == SDB_OK && s->parse.last.size)) return status;
-        sdb__arena_reset(&s->arena);
-    }
-}
-
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
     struct sdb_sql *sql = s->sql;
     uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
-    sdb_status status = size == SDB_SQL_WHOLE ? parse_prefix(s, text, most_bytes, out_size)
+    sdb_status status = size == SDB_SQL_WHOLE ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
                                               : stmt_parse(s, text, size, most_bytes, out_size);
 
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
@@ -99,7 +77,7 @@ sdb_status sdb__stmt_prepare(struct sdb_sql *sql, const struct language *languag
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
     TRY(session_check_process(sql));
-    if (size == SDB_SQL_WHOLE && (language || strnlen(text, SCRIPT_PREFIX + 1) <= SCRIPT_PREFIX))
+    if (size == SDB_SQL_WHOLE && (language || strnlen(text, PLAN_TEXT_MAX + 1) <= PLAN_TEXT_MAX))
         size = strlen(text);
     sql->wrong_at = SDB_SQL_WHOLE;
     status = language ? SDB_NOTFOUND : sdb__plans_take(sql, text, size, &s);

@@ -4,15 +4,16 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/schema/connection.h"
 
-/* Whether an UPDATE or DELETE of an ordinary table replaces a value that nothing looks at. */
+/* Whether nothing looks at a value of an ordinary table, and it is not written again either. */
 static bool is_discarded(const struct changer *c, const struct change *change, int column)
 {
     const struct table *table = c->writer->table;
     const struct sdb_sql *sql = c->writer->eval.run->sql;
-    bool is_replaced = c->kind == STATEMENT_DELETE;
+    bool is_replaced = c->kind == STATEMENT_DELETE || c->kind == STATEMENT_CREATE_INDEX;
 
-    if (table->without_rowid || column == table->rowid || table->triggers || sql->references ||
-        sql->hooks.before_row || change->returning.count)
+    if (table->without_rowid || column == table->rowid) return false;
+    if (c->kind != STATEMENT_CREATE_INDEX &&
+        (table->triggers || sql->references || sql->hooks.before_row || change->returning.count))
         return false;
     for (const struct index *i = table->indexes; i && !MUTANT(indexed_value_discarded);
          i = i->next) {

@@ -464,13 +464,18 @@ static void find_parts(struct planner *planner, struct scan_op *s)
     }
 }
 
-/* Whether the query leaves out a column that is declared as a BLOB. */
-static bool skips_blob(const struct source *source)
+/*
+ * Whether the query leaves out a column that may be large. An outline costs a lookup by key a
+ * little even if the row is small, so there only a column that is declared as a BLOB counts.
+ */
+static bool skips_large_column(const struct source *source, const struct path *path)
 {
     for (unsigned i = 0; i < source->table->column_count; i++) {
         const struct column *c = &source->table->columns[i];
 
-        if (c->affinity == AFFINITY_BLOB && *c->type && !source->columns[i].used) return true;
+        if (!source->columns[i].used && (path->one ? c->affinity == AFFINITY_BLOB && *c->type
+                                                   : c->affinity < AFFINITY_NUMERIC))
+            return true;
     }
     return false;
 }
@@ -525,7 +530,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     if (s->path.covers) find_parts(planner, s);
     outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
     s->outlines = outlined || (!s->wanted_count && !path->index) ||
-                  ((!path->index || path->one) && skips_blob(source));
+                  ((!path->index || path->one) && skips_large_column(source, path));
     s->sized = outlined ? outlined->sized : 0;
     s->valued = outlined ? outlined->valued : UINT64_MAX;
     return &s->op;

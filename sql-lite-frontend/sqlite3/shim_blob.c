@@ -3,8 +3,9 @@
  * shim_blob.c: values read and written in parts (sqlite3_blob_open), over sdb/blob.h.
  *
  * Storing a value costs its whole row, and programs open a handle for each piece. So a handle that
- * is closed in a transaction may be *parked*: it stays open underneath until the connection's next
- * use, and serves again if that opens the same value.
+ * is closed in a transaction may be *parked*: it stays open underneath until the next savepoint,
+ * commit or handle, and serves again if that opens the same value. Like any open handle, it is
+ * stored before a statement that could see it.
  *
  * Invariants: I1 a connection with a handle that may write is its database's writer (shim_txn.c):
  *   so nobody has changed the value when it is stored. I2 a parked handle is the only one.
@@ -57,6 +58,17 @@ int shim_store_parked_blob(sqlite3 *db)
                       sqlite3_errstr(code));
 }
 
+void shim_drop_parked_blob(sqlite3 *db)
+{
+    if (db->parked_blob) (void)close_blob(db->parked_blob);
+    db->parked_blob = NULL;
+}
+
+static bool has_expired(const sqlite3_blob *blob)
+{
+    return sdb_blob_read(blob->blob, 0, NULL, 0) != SDB_OK;
+}
+
 /* Nothing may see the row, or wait to hear of its changes, before the next statement. */
 static bool may_park(const sqlite3_blob *blob)
 {
@@ -64,8 +76,7 @@ static bool may_park(const sqlite3_blob *blob)
 
     return blob->place && blob->has_written && sdb_sql_txn(db->sql) && db->blobs == 1 &&
            !db->steps && !shim_is_reading(db) && !db->observers && !db->closing &&
-           sdb_blob_size(blob->blob) >= PARKED_BYTES_MIN &&
-           sdb_blob_read(blob->blob, 0, NULL, 0) == SDB_OK; /* it has not expired */
+           sdb_blob_size(blob->blob) >= PARKED_BYTES_MIN && !has_expired(blob);
 }
 
 static int open_blob(sqlite3 *db, const char *schema, const char *table, const char *column,
@@ -75,7 +86,8 @@ static int open_blob(sqlite3 *db, const char *schema, const char *table, const c
     int code;
 
     if (b->writes) b->place = sqlite3_mprintf("%Q %Q %Q %lld", schema, table, column, row);
-    if (parked && b->place && !db->observers && strcmp(parked->place, b->place) == 0) {
+    if (parked && b->place && !db->observers && strcmp(parked->place, b->place) == 0 &&
+        !has_expired(parked)) {
         b->blob = parked->blob;
         b->has_written = true;
         parked->blob = NULL;

@@ -321,7 +321,11 @@ START_TEST(closed_blobs_belong_to_their_savepoint)
 
     RUN("CREATE TABLE t(a); INSERT INTO t VALUES(printf('%.100000c', '-')); BEGIN");
     patch_blob(0, "a");
+    RUN("CREATE TABLE u(x UNIQUE); UPDATE t SET a = a");
     patch_blob(1, "b");
+    RUN("INSERT INTO u VALUES(1)");
+    ck_assert_int_eq(sqlite3_exec(db, "INSERT INTO u VALUES(1)", NULL, NULL, NULL),
+                     SQLITE_CONSTRAINT);
     RUN("SAVEPOINT s");
     patch_blob(2, "c");
     OK(sqlite3_blob_open(db, "main", "t", "a", 1, 0, &reader));
