@@ -48,8 +48,9 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
 {
     struct sdb_sql *sql = s->sql;
     uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
-    sdb_status status = size == SDB_SQL_WHOLE ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
-                                              : stmt_parse(s, text, size, most_bytes, out_size);
+    sdb_status status = size == SDB_SQL_WHOLE
+                            ? sdb__stmt_parse_prefix(s, text, most_bytes, out_size)
+                            : stmt_parse(s, text, size, most_bytes, out_size);
 
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,

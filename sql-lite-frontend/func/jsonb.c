@@ -6,7 +6,7 @@
 #include "engine/text/json_scan.h"
 #include "sql-lite-frontend/func/json5.h"
 
-sdb_status sdb__json_malformed(void)
+sdb_status (sdb__json_malformed)(void)
 {
     return FAIL(SDB_INVALID, "malformed JSON");
 }

@@ -67,6 +67,9 @@ static inline unsigned jsonb_put_header(uint8_t *to, enum jsonb_kind kind, size_
 }
 
 sdb_status sdb__json_malformed(void); /* SDB_INVALID */
+#ifdef __clang_analyzer__ /* which cannot see the result */
+#define sdb__json_malformed() (sdb__json_malformed(), SDB_INVALID)
+#endif
 
 /* Iterates over an array or object. Start with jsonb_members_of. */
 struct jsonb_members {

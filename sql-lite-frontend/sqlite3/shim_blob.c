@@ -54,8 +54,8 @@ int shim_store_parked_blob(sqlite3 *db)
     if (code == SQLITE_OK) return code;
     /* The program was told that these writes had succeeded, so nothing may commit without them. */
     (void)shim_run_internal(db, NULL, "ROLLBACK");
-    return shim_failf(db, code, "%s while a closed blob was stored; the transaction was rolled back",
-                      sqlite3_errstr(code));
+    return shim_failf(db, code, "%s while a closed blob was stored; the transaction was rolled "
+                      "back", sqlite3_errstr(code));
 }
 
 void shim_drop_parked_blob(sqlite3 *db)

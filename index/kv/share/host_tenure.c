@@ -90,6 +90,15 @@ static void open_spill_pager(struct guest *standby)
     if (!standby->scratch_io) ASIDE(sdb__guest_open_scratch(standby, &standby->spill_pager));
 }
 
+sdb_status sdb__spill_read_extent(struct pager *pager, const struct extent *extent, void *memory)
+{
+    sdb_db *db = sdb__pager_context(pager);
+    const sdb_status status = sdb__pager_extent_read(pager, extent, memory);
+
+    if (status == SDB_CORRUPT && db && db->host) TRY(sdb__db_alive(db));
+    return status;
+}
+
 struct pager *sdb__spill_successor(const struct pager *pager)
 {
     sdb_db *db = sdb__pager_context(pager);

@@ -25,7 +25,7 @@ static sdb_status copy_spilled_extent(struct spill_move *m, struct extent *exten
 
     TRY(sdb__mem_reserve(allocator, &m->copies, &m->capacity, m->count + 1, sizeof *m->copies));
     TRY(sdb__buffer_reserve(allocator, &m->bytes, size));
-    TRY(sdb__pager_extent_read(m->s->pager, extent, m->bytes.data));
+    TRY(sdb__spill_read_extent(m->s->pager, extent, m->bytes.data));
     TRY(sdb__pager_extent_write(m->to, m->bytes.data, size, &m->copies[m->count].copy));
     m->copies[m->count++].original = extent;
     return SDB_OK;

@@ -10,6 +10,9 @@
  * the owner of a shared file (share/host_tenure.c). Otherwise NULL.
  */
 struct pager *sdb__spill_successor(const struct pager *pager);
+/* Reads a spilled extent. The next owner may reuse those of a handle that has failed. */
+SDB_MUST_USE sdb_status sdb__spill_read_extent(struct pager *pager, const struct extent *extent,
+                                               void *memory);
 /*
  * Copies all runs, and the `unfinished` one, to `to`, which becomes s->pager. After a failure
  * nothing has changed.

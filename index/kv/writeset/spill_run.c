@@ -171,9 +171,9 @@ static sdb_status read_block(struct spill *s, const struct spill_block *block,
     buffer->size = 0;
     if (buffer->capacity > KEEP_MOST) sdb__buffer_done(s->allocator, buffer);
     TRY(sdb__buffer_reserve(s->allocator, buffer, size));
-    TRY(sdb__pager_extent_read(s->pager, &block->extent, buffer->data));
+    TRY(sdb__spill_read_extent(s->pager, &block->extent, buffer->data));
     if (block->more.place)
-        TRY(sdb__pager_extent_read(s->pager, &block->more, buffer->data + block->extent.size));
+        TRY(sdb__spill_read_extent(s->pager, &block->more, buffer->data + block->extent.size));
     buffer->size = size;
     return SDB_OK;
 }
