@@ -97,7 +97,8 @@ SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
   $(UTF8PROC_LIBS) $(STEMMER_LIBS) $(ZLIB_LIBS) $(PCRE2_LIBS) $(DL_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
-  GLOSSARY.md LICENSE README.md docs build-aux/aarch64-sysroot.sh \
+  .github/workflows/ci.yml \
+  GLOSSARY.md LICENSE README.md SECURITY.md docs build-aux/aarch64-sysroot.sh \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
