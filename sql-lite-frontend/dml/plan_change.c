@@ -611,10 +611,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     bool good;
 
     if (!c || !names) return NULL;
-    c->kind = statement->kind;
-    c->schema = planner->schema;
-    c->outer = outer;
-    c->cells = cells;
+    *c = (struct changer){.kind = statement->kind, .schema = planner->schema, .outer = outer,
+                          .cells = cells};
     c->pins_ctes = change->with && has_late_subquery(change);
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
