@@ -48,7 +48,7 @@ SDB_MUST_USE sdb_status sdb__stmt_follow_params(struct sdb_stmt *stmt);
 /* Frees the plan and the syntax tree. */
 void sdb__stmt_unplan(struct sdb_stmt *s);
 
-/* The same for a text that ends with a NUL, which is not looked for. */
+/* Parses the first statement of a NUL-terminated text, without measuring the whole text. */
 SDB_MUST_USE sdb_status sdb__stmt_parse_prefix(struct sdb_stmt *s, const char *text,
                                                uint32_t most_bytes, size_t *out_size);
 

@@ -71,8 +71,8 @@ struct run {
     bool drains;                  /* all rows of what is being asked will be read (op_read) */
     bool is_twin;                 /* it is one of those who help (twin.h) */
     struct run_cache *geo_cache;  /* of the ST_ functions; NULL: none yet */
-    struct run_cache *call_cache; /* patterns and time zones (call_cache.h), likewise */
-    struct run_cache *json_cache; /* parsed texts (json_document.c), likewise */
+    struct run_cache *call_cache; /* patterns and time zones (call_cache.h); NULL until first use */
+    struct run_cache *json_cache; /* parsed texts (json_document.c); NULL until first use */
 };
 
 /* Each parameter has a plain value and a typed one (types/type_param.h). */

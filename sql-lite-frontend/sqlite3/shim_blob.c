@@ -7,8 +7,9 @@
  * commit or handle, and serves again if that opens the same value. Like any open handle, it is
  * stored before a statement that could see it.
  *
- * Invariants: I1 a connection with a handle that may write is its database's writer (shim_txn.c):
- *   so nobody has changed the value when it is stored. I2 a parked handle is the only one.
+ * Invariants: I1 a connection with a writable handle holds the database's write lock (shim_txn.c),
+ *   so no other connection can change the value before it is stored. I2 a connection with a parked
+ *   handle has no other open handle.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -255,7 +255,10 @@ static sdb_status acquire_current(sdb_txn *txn, struct model *model, struct grap
                 sdb_keyspace_name(model->keyspace));
 }
 
-/* A counter starts again when the owner or the role changes, until the state is loaded anew. */
+/*
+ * A change of owner or role resets the counter to 0. It is valid again only after the handle has
+ * reloaded the graph's state.
+ */
 bool sdb__graph_may_have_id(struct graph *graph, enum model_counter counter, uint64_t id)
 {
     return id != GRAPH_NEW_ID && (sdb__model_has_others(graph->model) ||
