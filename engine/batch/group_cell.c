@@ -64,8 +64,8 @@ static bool cells_to_words(const struct value *const *cells, struct selection s,
 
         buffer->ints[row] = cell->i;
         buffer->nulls[row] = cell->type == VALUE_NULL;
-        if (SELDOM(cell->type != form.type || cell->size != form.size)) {
-            if (cell->type != VALUE_NULL) return false;
+        if (SELDOM(cell->type != form.type || cell->size != form.size || cell->subtype)) {
+            if (cell->type != VALUE_NULL || cell->subtype) return false;
             has_nulls = true;
         }
     }

@@ -44,9 +44,10 @@ static INLINE struct value cell_of_value(const struct value *v)
     const uint32_t size = v->size;
     uint64_t low = 0, high = 0;
 
+    if (v->subtype) return *v;
     if (v->type == VALUE_NULL) return value_null();
     if (!value_is_bytes(v)) return (struct value){.i = v->i, .type = v->type};
-    if (v->type == VALUE_BLOB || size > CELL_SHORT_MAX || v->subtype) return *v;
+    if (v->type == VALUE_BLOB || size > CELL_SHORT_MAX) return *v;
     if (size >= 8) {
         low = get_u64(data);
         high = (uint64_t)get_u32(data + size - 4) >> (CELL_SHORT_MAX - size) * 8;

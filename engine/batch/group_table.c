@@ -42,7 +42,6 @@ static inline uint64_t slot_tag(const struct group_table *table, uint32_t hash)
 sdb_status sdb__group_table_init(struct group_table *table, const sdb_allocator *a,
                                  const struct group_layout *layout)
 {
-    assert(!layout->keeps_last || layout->key_count == layout->value_count);
     *table = (struct group_table){
         .layout = *layout, .arena = {.allocator = a}, .slot_bits = FIRST_SLOT_BITS,
         .multiplier = 1, .is_ordered = true,
@@ -401,8 +400,8 @@ static bool is_same_spelling(const struct value *a, const struct value *b)
                            : cells_are_identical(a, b);
 }
 
-static sdb_status keep_last_keys(struct group_table *table, const struct group_rows *rows,
-                                 const uint32_t *numbers)
+static sdb_status keep_last_values(struct group_table *table, const struct group_rows *rows,
+                                   const uint32_t *numbers)
 {
     const struct selection s = rows->selection;
 
@@ -412,7 +411,7 @@ static sdb_status keep_last_keys(struct group_table *table, const struct group_r
         if (numbers[s.rows[i]] == GROUP_ABSENT) continue;
         group = group_at(table, numbers[s.rows[i]]);
         group->rank = rows->rank;
-        for (unsigned k = 0; k < table->layout.key_count; k++) {
+        for (unsigned k = 0; k < rows->value_count; k++) {
             const struct value cell = cell_at(&rows->vectors[k], s.rows[i]);
 
             if (is_same_spelling(&cell, &group->values[k])) continue;
@@ -444,7 +443,7 @@ sdb_status sdb__group_table_find(struct group_table *table, const struct group_r
                      ? find_by_runs(table, rows, is_ordered, out_numbers)
                      : find_by_hash(table, rows, rows->selection, out_numbers);
     TRY(status);
-    return table->layout.keeps_last ? keep_last_keys(table, rows, out_numbers) : SDB_OK;
+    return table->layout.keeps_last ? keep_last_values(table, rows, out_numbers) : SDB_OK;
 }
 
 /* ---- merging ------------------------------------------------------------------------------ */

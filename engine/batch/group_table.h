@@ -28,7 +28,7 @@ struct group_layout {
     unsigned value_count;      /* the keys, then values that are kept but not compared */
     const uint8_t *collations; /* of the keys: enum ordered_text */
     size_t state_size;         /* a multiple of 8 */
-    bool keeps_last;           /* of equal keys, the last row's are kept. There are only keys. */
+    bool keeps_last;           /* a group has the values of its last row, not of its first */
 };
 
 struct group_record {

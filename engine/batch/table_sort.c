@@ -97,15 +97,18 @@ static sdb_status encode_entries(const sdb_allocator *a, const struct vector *v,
     return SDB_OK;
 }
 
+/* Whether the entries other than NULL are all blobs, or all text in the BINARY collation. */
 static bool sorts_by_bytes(const struct vector *v, unsigned collation)
 {
-    if (v->type != VECTOR_DICTIONARY || collation != ORDERED_BYTES) return false;
+    unsigned types = 0;
+
+    if (v->type != VECTOR_DICTIONARY) return false;
     for (uint32_t i = 0; i < v->dictionary->count; i++) {
         const struct value *entry = &v->dictionary->entries[i];
 
-        if (entry->type != VALUE_TEXT && (entry->type != VALUE_NULL || entry->size)) return false;
+        if (entry->type != VALUE_NULL || entry->size) types |= 1u << entry->type;
     }
-    return true;
+    return types == 1u << VALUE_BLOB || (types == 1u << VALUE_TEXT && collation == ORDERED_BYTES);
 }
 
 static sdb_status rank_strings(const sdb_allocator *a, sdb_workers *threads,

@@ -129,7 +129,8 @@ static enum vector_type narrowest_type(const struct value *values, struct select
     for (unsigned i = 0; i < s.count; i++) {
         const struct value *v = &values[s.rows[i]];
 
-        types |= 1u << v->type;
+        /* Only tagged values have room for a subtype. */
+        types |= 1u << (v->subtype && v->type != VALUE_TEXT ? VALUE_BLOB : v->type);
         is_exact &= v->type != VALUE_INT || (uint64_t)v->i + limit - 1 < 2 * limit - 1;
     }
     *out_has_nulls = types & 1u << VALUE_NULL;

@@ -387,7 +387,7 @@ SDB_MUST_USE sdb_status sdb__vector_check(struct worker *w);
 void sdb__vector_count_memory(struct execution *e);
 /* Counts the memory, and returns how much of the statement's budget is left. */
 uint64_t sdb__vector_memory_left(struct execution *e);
-/* The status for a failed allocation from a pool: SDB_NOMEM or VECTOR_OVER_BUDGET. */
+/* The status for a failed allocation from a pool: SDB_NOMEM or SDB_LIMIT. */
 sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool *pool);
 
 /* ---- vector_order.c ----------------------------------------------------------------------- */

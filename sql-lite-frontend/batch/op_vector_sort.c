@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * op_vector_sort.c: the operator that sorts a stream, and may compute window functions over it.
+ * op_vector_sort.c: the operator that sorts its input, and may compute window functions over it.
  *
  * Its result is a stream too. Columns are gathered from the unsorted table when they are read. If
  * all rows are in memory or in pages, several threads may read them. Otherwise each slice is one
  * morsel.
  */
 #include "sql-lite-frontend/batch/execution.h"
+#include "sql-lite-frontend/ops/sort_input.h"
 #include "sql-lite-frontend/ops/window_pages.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
@@ -16,6 +17,7 @@ struct vector_sort_op {
     struct sort_plan plan;
     struct window_plan *window; /* NULL: it only sorts */
     unsigned passed;            /* its first columns are the child's; the others are the calls' */
+    const char *purpose;        /* for EXPLAIN */
     struct vector_sorter sorter;
     struct window_results results;
     struct window_split split;
@@ -128,14 +130,18 @@ static sdb_status sort_child(struct vector_sort_op *s)
         .open_reader = sorted_open_reader, .close_reader = sorted_close_reader,
         .seek = sorted_seek,               .next = sorted_next,  .read = sorted_read};
     struct vector_sorter *sorter = &s->sorter;
+    bool has_bad_frame = false;
     uint64_t rows;
 
     if (s->window) {
-        TRY(sdb__window_bind(s->window, &s->base.op.eval));
+        sdb__arena_reset(&s->base.op.eval.texts);
+        has_bad_frame = sdb__window_bind(s->window, &s->base.op.eval) != SDB_OK;
         s->plan.split_count = sdb__window_plan_split(s->window, &s->split);
         s->plan.overlap_rows = s->split.behind + s->split.ahead;
     }
     TRY(sdb__vector_sorter_load(sorter, &s->plan, s->child, s->window ? 0 : s->base.op.most));
+    /* A frame is an error only if there is a row, as in SQLite. */
+    if (has_bad_frame && sorter->rows) TRY(sdb__window_bind(s->window, &s->base.op.eval));
     s->returned = 0;
     if (sorter->needs_pages) {
         assert(s->window);
@@ -170,16 +176,17 @@ static sdb_status vector_sort_open(struct op *op)
 
 static void vector_sort_describe(const struct op *op, struct sql_text *to)
 {
-    sdb__text_add(to, ((const struct vector_sort_op *)op)->window ? "VECTOR SORT FOR WINDOWS"
-                                                                  : "VECTOR SORT FOR ORDER BY");
+    const struct vector_sort_op *s = (const struct vector_sort_op *)op;
+
+    sdb__text_add(to, s->base.root ? "VECTOR SORT FOR " : "SORT FOR ");
+    sdb__text_add(to, s->purpose);
 }
 
 static struct vector_sort_op *new_sort(struct planner *planner, struct op *child,
                                        const struct order *orders, unsigned count, unsigned width)
 {
-    static const struct op_kind kind = {.name = "vector sort", vector_sort_open,
-                                        sdb__stream_next_rows, vector_sort_close,
-                                        vector_sort_describe};
+    static const struct op_kind kind = {.name = "sort", vector_sort_open, sdb__stream_next_rows,
+                                        vector_sort_close, vector_sort_describe};
     struct sort_term *terms = sdb__plan_alloc(planner, count + 1, sizeof *terms);
     struct vector_sort_op *s = terms ? sdb__op_new(planner, &kind, sizeof *s, width, true) : NULL;
 
@@ -199,33 +206,49 @@ static struct vector_sort_op *new_sort(struct planner *planner, struct op *child
     return s;
 }
 
-struct op *sdb__vector_sort(struct planner *planner, struct op *child, const struct order *orders,
-                            unsigned count, unsigned width)
+struct op *sdb__op_sort_for(struct planner *planner, struct op *child, const struct order *orders,
+                            unsigned count, unsigned width, const char *purpose)
 {
-    bool is_typed = child && sdb__op_has_vectors(child);
+    struct order *own = sdb__plan_alloc(planner, count, sizeof *own);
     struct vector_sort_op *s;
 
-    for (unsigned i = 0; i < count; i++) is_typed &= !collation_is_own(orders[i].collation);
-    if (!is_typed && child && sdb__op_has_vectors(child))
-        sdb__vector_explain_rows(planner, "ORDER BY", "a user-defined collation");
-    if (!is_typed) return sdb__op_sort(planner, child, orders, count, 0, width);
-    s = new_sort(planner, child, orders, count, width);
+    if (!own) return NULL;
+    for (unsigned i = 0; i < count; i++) own[i] = orders[i];
+    child = sdb__op_collation_keys(planner, child, own, count);
+    s = child ? new_sort(planner, child, own, count, width) : NULL;
     if (!s) return NULL;
     s->passed = width;
+    s->purpose = purpose;
     sdb__op_name(&s->base.op, child);
     return &s->base.op;
+}
+
+struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
+                        unsigned count, unsigned presorted, unsigned width)
+{
+    struct op *sort;
+
+    if (!presorted) return sdb__op_sort_for(planner, child, orders, count, width, "ORDER BY");
+    child = sdb__op_first_ties(planner, child, orders, presorted);
+    sort = sdb__op_sort_for(planner, child, orders, count, width, "RIGHT PART OF ORDER BY");
+    if (sort) sdb__first_ties_of(child, sort);
+    return sort;
 }
 
 struct op *sdb__op_vector_window(struct planner *planner, struct op *child,
                                  struct window_plan *window)
 {
     const unsigned count = window->partition_count + window->order_count;
-    struct vector_sort_op *s =
-        new_sort(planner, child, window->orders, count, child->width + window->call_count);
+    struct vector_sort_op *s;
 
+    child = sdb__op_collation_keys(planner, child, window->orders, count);
+    s = child ? new_sort(planner, child, window->orders, count, child->width + window->call_count)
+              : NULL;
     if (!s) return NULL;
     s->window = window;
     s->passed = child->width;
+    s->purpose = "WINDOWS";
+    sdb__op_side(&s->base.op, 0, child);
     s->plan.order.partition_count = window->partition_count;
     s->plan.order.peer_count = count;
     s->plan.has_partitions = true;

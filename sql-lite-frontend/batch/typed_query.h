@@ -137,10 +137,7 @@ struct condition {
 struct aggregation {
     struct group_plan plan;
     struct node **values; /* by column of its first channel */
-    bool *is_filter;      /* by the same column: the value is the condition of a FILTER */
-    /* Of grouping sets: whether each set has each key but the last, which is the set's number. */
-    const bool *sets;
-    unsigned set_count;
+    const bool *is_filter; /* by the same column: the value is the condition of a FILTER */
 };
 
 /* Lets only rows pass whose key is in a join index. */
@@ -175,12 +172,17 @@ struct typed_query {
     bool is_distinct_unordered;      /* nor that of the rows of its DISTINCT */
     bool has_row_code;               /* it has a NODE_ROW, which only one thread may compute */
     bool is_volatile;                /* it calls a function that is not deterministic */
-    bool is_repeatable;              /* of a root: it has no side effects before its first row */
     /* Set for each run. */
     struct key_filter *parent_filters; /* from the query that has this one as a child */
 };
 
 static inline uint64_t relation_bit(unsigned relation) { return UINT64_C(1) << relation; }
+
+/* Whether the rows of a query, which may be NULL, have stayed vectors up to an operator. */
+static inline bool is_stream_of(const struct op *op, const struct typed_query *query)
+{
+    return query && op_is_stream(op) && ((const struct stream_op *)op)->root == query;
+}
 
 /* The relation in a set of exactly one; otherwise -1. */
 static inline int only_relation(uint64_t set)
@@ -234,8 +236,6 @@ static inline bool is_join_equality(const struct term *t)
 
 /* The relation whose scan can check a term; -1: there is none. */
 int sdb__vector_local_relation(const struct typed_query *query, const struct term *t);
-/* Lists the stored columns of each relation, once all nodes exist. False: planner->p has failed. */
-bool sdb__vector_plan_storage(struct typed_query *query);
 
 /* Gives an operator `width` columns with room for a batch of rows. False: planner->p has failed. */
 bool sdb__vector_give_columns(struct planner *planner, struct op *op, unsigned width);
@@ -254,14 +254,16 @@ struct op *sdb__vector_project(struct typed_query *root, struct op *input,
 /* ---- ops/op_default_order.c ----------------------------------------------------------------- */
 
 /* The first `width` columns of a stream operator, sorted unless *is_unordered when it is opened. */
-struct op *sdb__vector_default_order(struct typed_query *root, struct op *input,
+struct op *sdb__vector_default_order(struct planner *planner, struct op *input,
                                      const struct order *orders, unsigned count, unsigned width,
                                      const bool *is_unordered);
-/* The same, by the first `count` columns and root->is_unordered. */
-struct op *sdb__vector_order_by_keys(struct typed_query *root, struct op *input,
+/* The same with all columns, by the first `count` and the `is_unordered` of the input's root. */
+struct op *sdb__vector_order_by_keys(struct planner *planner, struct op *input,
                                      const uint8_t *collations, unsigned count);
+/* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
+void sdb__vector_ignore_order(struct op *op);
 
-/* ---- ops/op_vector_set.c, ops/op_vector_union_all.c ----------------------------------------- */
+/* ---- ops/op_hash_group.c, ops/op_union_all.c ------------------------------------------------ */
 
 /*
  * The first row with each value of the first `key_count` columns, in no order. One more column
@@ -269,21 +271,11 @@ struct op *sdb__vector_order_by_keys(struct typed_query *root, struct op *input,
  */
 struct op *sdb__vector_distinct(struct typed_query *root, struct op *input,
                                 const uint8_t *collations, unsigned key_count);
-/* NULL: there are too many sides, or planner->p has failed. */
-struct op *sdb__vector_union_all(struct typed_query *root, struct op *const sides[2]);
-
-/* ---- vector_standby.c --------------------------------------------------------------------- */
-
-/* Tells the operator of a SELECT that its only reader does not depend on the order of its rows. */
-void sdb__vector_ignore_order(struct op *op);
-/*
- * As sdb__vector_finish, for a compound SELECT, whose root has no other query. A UNION ALL has its
- * `sides`, and uses `typed` only when it is opened as a stream.
- */
-struct op *sdb__vector_finish_compound(struct typed_query *root, struct op *typed, struct op *rows,
-                                       struct op *const *sides);
-/* How many SELECTs a typed UNION ALL has; otherwise 1. */
-unsigned sdb__vector_side_count(const struct op *op);
+/* The groups of a plan, whose channel 0 has the columns of `input`, in the order of their keys. */
+struct op *sdb__op_hash_group(struct planner *planner, struct op *input,
+                              const struct group_plan *plan);
+/* The two sides of a UNION ALL that has vectors; NULL for any other operator. */
+struct op *const *sdb__union_all_sides(const struct op *op);
 
 /* ---- op_vector.c -------------------------------------------------------------------------- */
 

@@ -9,26 +9,24 @@
 
 /* A worker's room for the FILTER clauses. */
 struct worker_groups {
-    int64_t zeros[VECTOR_ROWS];
     uint16_t rows[VECTOR_ROWS];
-    uint8_t nulls[][VECTOR_ROWS]; /* by column */
+    int64_t truths[][VECTOR_ROWS]; /* by column */
 };
 
-/* The column of a FILTER is NULL where its condition is not true. */
 static sdb_status compute_filter(struct worker *w, unsigned column, struct vector *out)
 {
     const struct aggregation *a = w->execution->query->aggregation;
     struct selection s = w->batch->selection;
-    uint8_t *nulls;
+    int64_t *truths;
 
     if (!w->groups)
-        w->groups = sdb__mem_zalloc(w->arena.allocator, 1, sizeof *w->groups +
-                                    a->plan.channels->width * sizeof *w->groups->nulls);
+        w->groups = sdb__mem_alloc(w->arena.allocator, sizeof *w->groups +
+                                   a->plan.channels->width * sizeof *w->groups->truths);
     if (!w->groups) return SDB_NOMEM;
     TRY(sdb__vector_filter(w, a->values[column], true, &s, w->groups->rows));
-    nulls = memset(w->groups->nulls[column], 1, VECTOR_ROWS);
-    for (unsigned i = 0; i < s.count; i++) nulls[s.rows[i]] = 0;
-    *out = (struct vector){.type = VECTOR_INT, .ints = w->groups->zeros, .nulls = nulls};
+    truths = memset(w->groups->truths[column], 0, sizeof *w->groups->truths);
+    for (unsigned i = 0; i < s.count; i++) truths[s.rows[i]] = 1;
+    *out = (struct vector){.type = VECTOR_INT, .ints = truths};
     return SDB_OK;
 }
 
@@ -71,7 +69,7 @@ static sdb_status compute_set_column(const void *context, unsigned column, struc
     struct worker_sets *sets = (struct worker_sets *)context;
     const struct aggregation *a = sets->worker->execution->query->aggregation;
     const unsigned terms = a->plan.layout.key_count - 1;
-    const bool is_null = column < terms && !a->sets[(size_t)sets->set * terms + column];
+    const bool is_null = column < terms && !a->plan.sets[(size_t)sets->set * terms + column];
     struct set_column *own = &sets->columns[column];
 
     if (column != terms && !is_null && !own->is_computed) {
@@ -101,28 +99,11 @@ static sdb_status add_to_sets(struct worker *w)
 
     TRY(need_sets(w));
     for (unsigned i = 0; i < a->plan.channels->width; i++) w->sets->columns[i].is_computed = false;
-    for (unsigned set = 0; set < a->set_count; set++) {
+    for (unsigned set = 0; set < a->plan.set_count; set++) {
         TRY(sdb__vector_check(w));
         TRY(add_set(w, set,
                     (struct group_batch){.morsel = w->morsel, .selection = w->batch->selection}));
     }
-    return SDB_OK;
-}
-
-/* A set without keys has a group even if there are no rows. The last channel has no aggregates. */
-static sdb_status add_empty_totals(struct execution *e)
-{
-    const struct aggregation *a = e->query->aggregation;
-    const unsigned terms = a->plan.layout.key_count - 1;
-    const struct group_batch batch = {.channel = a->plan.channel_count - 1,
-                                      .selection = {sdb__vector_all, 1}};
-
-    for (unsigned i = 0; i < e->worker_count; i++)
-        if (e->workers[i]->sets) return SDB_OK;
-    TRY(need_sets(e->workers[0]));
-    for (unsigned set = 0; set < a->set_count; set++)
-        if (!memchr(&a->sets[(size_t)set * terms], true, terms))
-            TRY(add_set(e->workers[0], set, batch));
     return SDB_OK;
 }
 
@@ -142,9 +123,8 @@ sdb_status sdb__vector_aggregate(struct execution *e, struct vector_stream *out)
     TRY(sdb__grouper_new(e->run, &e->query->aggregation->plan, &e->grouper));
     /* The relations are loaded, and the grouper has the rest of the budget. */
     e->is_streaming = true;
-    e->main.sink = e->query->aggregation->set_count ? add_to_sets : add_batch;
+    e->main.sink = e->query->aggregation->plan.set_count ? add_to_sets : add_batch;
     TRY(sdb__vector_run(&e->main));
-    if (e->query->aggregation->set_count) TRY(add_empty_totals(e));
     sdb__vector_end_spills(e);
     sdb__vector_end_workers(e);
     for (unsigned i = 0; i < e->query->from.count; i++) sdb__vector_close_input(e, i);

@@ -124,16 +124,6 @@ static bool calls_volatile(const struct select *core)
     return !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, true);
 }
 
-static bool is_repeatable(const struct select *core)
-{
-    struct select alone = *core;
-
-    alone.before = NULL;
-    /* Such results are computed as the rows are returned. */
-    if (!sdb__vector_feeds_operator(core)) alone.result = alone.order = (struct items){0};
-    return !sdb__expr_has_side_effects(&(struct expr){.kind = EXPR_EXISTS, .select = &alone});
-}
-
 static const char *obstacle_in_select(struct planner *planner, const struct select *core,
                                       struct cells *cells)
 {
@@ -301,8 +291,7 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     struct typed_query *q;
     const char *obstacle;
 
-    if (!sdb__vector_has_source(planner, core) || sdb__vector_is_standby(planner->group))
-        return NULL;
+    if (!sdb__vector_has_source(planner, core)) return NULL;
     obstacle = obstacle_in_select(planner, core, cells);
     if (obstacle) sdb__vector_explain_rows(planner, "SELECT", obstacle);
     if (obstacle || has_own_plan(planner, core)) return NULL;
@@ -313,7 +302,6 @@ struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *
     q->original = core;
     q->is_in_write = may_write(planner);
     q->is_volatile = calls_volatile(core);
-    q->is_repeatable = is_repeatable(core);
     q->from = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
                             .wanted = INFINITY, .resolved = &q->resolved};
     /* The copy is made of the original itself, which is the owner of its aggregate calls. */

@@ -112,10 +112,7 @@ struct op *sdb__vector_project(struct typed_query *root, struct op *input,
     for (unsigned i = 0; i < count; i++) moved[i] = copy_to_stage(q, exprs[i]);
     filter = copy_to_stage(q, filter);
     if (planner->p->status != SDB_OK || !can_compile_all(q, moved, count)) return NULL;
-    for (unsigned i = 0; i < input->width; i++) {
-        input->bindings[i].source = q->relations->source->number;
-        input->bindings[i].column = (int)i;
-    }
+    (void)sdb__op_as_source(input, q->relations->source->number);
     q->op = sdb__op_vector(q);
     if (!q->op || (filter && !set_filter(q, filter)) || !set_outputs(q, moved, count) ||
         !sdb__vector_plan_storage(q))
@@ -199,7 +196,8 @@ static struct op *plan_distinct(struct typed_query *q, struct op *input, const u
     q->is_drained = true;
     list->orders[list->order_count] = (struct order){.column = list->count};
     if (!list->order_count)
-        return sdb__vector_default_order(q, op, list->orders, 1, width, &q->is_distinct_unordered);
+        return sdb__vector_default_order(q->planner, op, list->orders, 1, width,
+                                         &q->is_distinct_unordered);
     list->order_count++;
     return op;
 }
@@ -220,7 +218,7 @@ struct op *sdb__vector_results(struct typed_query *q, struct op *input, const ui
     bool sorts_groups;
     struct op *op;
 
-    if (!op_is_stream(input) || needs_lazy_results(core)) return NULL;
+    if (!is_stream_of(input, q) || needs_lazy_results(core)) return NULL;
     if (!list_results(q, &list)) return NULL;
     sorts_groups = list.order_count && q->aggregation && !core->windowed && !core->distinct;
     if (sorts_groups && !order_by_group_keys(q, input, &list)) return NULL;
@@ -230,6 +228,6 @@ struct op *sdb__vector_results(struct typed_query *q, struct op *input, const ui
     q->is_drained |= list.order_count > 0;
     if (core->distinct) op = plan_distinct(q, op, collations, &list);
     if (list.order_count)
-        op = sdb__vector_sort(q->planner, op, list.orders, list.order_count, core->result.count);
+        op = sdb__op_sort(q->planner, op, list.orders, list.order_count, 0, core->result.count);
     return op;
 }

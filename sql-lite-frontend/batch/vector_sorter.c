@@ -12,6 +12,7 @@ enum {
     SORT_ENTRY_BYTES = 22, /* and for ranking a dictionary entry */
     SEAT_BYTES_MIN = 256 << 10,
     SORTER_SLACK_BYTES = 32 << 20, /* beyond the budget, for buffers and for rows that are large */
+    SORTER_FIXED_BYTES = 64 << 10, /* for the smallest buffers, which are not counted */
     TOP_SPARE_ROWS = 512
 };
 
@@ -91,8 +92,13 @@ sdb_status sdb__sorted_append(const struct sorted_rows *sorted, uint32_t first, 
 
 void sdb__vector_sorter_count(struct vector_sorter *sorter)
 {
-    sorter->run->memory += sorter->pool.used_bytes - sorter->counted;
-    sorter->counted = sorter->pool.used_bytes;
+    const uint64_t used = sorter->pool.used_bytes;
+    uint64_t counted = used > SORTER_FIXED_BYTES ? used - SORTER_FIXED_BYTES : 0;
+
+    /* A sorter that can spill leaves half of the memory to the other operators. */
+    if (sorter->file && counted > sorter->max_bytes / 5 * 4) counted = sorter->max_bytes / 5 * 4;
+    sorter->run->memory += counted - sorter->counted;
+    sorter->counted = counted;
 }
 
 /* The most that a buffer's rows take while they become a table, are sorted, and are used. */
@@ -149,7 +155,8 @@ static sdb_status take_batch(void *context, struct stream_batch *batch)
         if (!seat->is_read[i]) TRY(stream_read(batch, i, &seat->vectors[i]));
     TRY(sdb__row_buffer_append(&seat->buffer, seat->vectors, batch->selection, first, NULL));
     if (sorter->most && seat->buffer.rows >= sorter->most &&
-        (!seat->threshold || seat->buffer.rows - sorter->most >= sorter->most + TOP_SPARE_ROWS))
+        (seat->threshold ? seat->buffer.rows - sorter->most >= sorter->most + TOP_SPARE_ROWS
+                         : seat->rows_read >= ROWS))
         TRY(sdb__top_compact(sorter, batch->seat));
     if (sorter->file && is_seat_full(sorter, &seat->buffer))
         TRY(sdb__sorter_write_run(sorter, batch->seat));
@@ -182,8 +189,8 @@ static sdb_status collect_rows(struct vector_sorter *sorter, const struct vector
         TRY(sdb__spill_file_new(sql->databases[DATABASE_MAIN].db, sql->options.file_bytes,
                                 &sorter->file));
         if (left < UINT64_MAX - SORTER_SLACK_BYTES) sorter->pool.max_bytes += SORTER_SLACK_BYTES;
-    } else if (sorter->most && left < UINT64_MAX - SEAT_BYTES_MIN) {
-        sorter->pool.max_bytes += SEAT_BYTES_MIN;
+    } else if (left < UINT64_MAX - SEAT_BYTES_MIN) {
+        sorter->pool.max_bytes += sorter->most ? SEAT_BYTES_MIN : SORTER_FIXED_BYTES;
     }
     if (sorter->most && plan->order.count && input->source->bounds) {
         TRY(sdb__top_order_morsels(sorter, &morsels));
@@ -235,11 +242,13 @@ sdb_status sdb__vector_sorter_load(struct vector_sorter *sorter, const struct so
     status = sdb__open_stream(child, &input);
     if (status == SDB_OK) status = collect_rows(sorter, &input);
     sorter->input = NULL;
-    op_close(child);
+    close_stream(child);
     if (status != SDB_OK) return status;
     if (!sorter->file && memory_left(sorter) > sorter->pool.max_bytes)
         sorter->pool.max_bytes = memory_left(sorter);
-    return sort_collected(sorter);
+    status = sort_collected(sorter);
+    if (sorter->run->measures && op_is_stream(child)) child->measures.rows += sorter->rows;
+    return status;
 }
 
 void sdb__vector_sorter_done(struct vector_sorter *sorter)

@@ -58,6 +58,19 @@ struct vector_stream sdb__stream_of_rows(struct op *op)
     return (struct vector_stream){&sdb__row_source, op, {.morsel_count = 1}, false};
 }
 
+bool sdb__op_has_vectors(const struct op *op) { return op_is_stream(op) || op->kind->open_stream; }
+
+sdb_status sdb__open_stream(struct op *op, struct vector_stream *out)
+{
+    *out = sdb__stream_of_rows(op);
+    if (op->kind->open_stream) return op->kind->open_stream(op, out);
+    if (!op_is_stream(op)) return SDB_OK;
+    op->most = 0;
+    TRY(op_open(op));
+    *out = ((const struct stream_op *)op)->stream;
+    return SDB_OK;
+}
+
 /* ---- a stream as rows --------------------------------------------------------------------- */
 
 struct stream_cursor {
@@ -82,9 +95,8 @@ void sdb__stream_op_close(struct op *op)
 
 sdb_status sdb__stream_op_end(struct op *op, sdb_status status)
 {
-    if (status == SDB_OK) return SDB_OK;
-    op_close(op);
-    return ((struct stream_op *)op)->root ? status : status_without_standby(status);
+    if (status != SDB_OK) op_close(op);
+    return status;
 }
 
 static sdb_status open_cursor(struct stream_op *s)
@@ -153,11 +165,14 @@ sdb_status sdb__stream_next_rows(struct op *op, unsigned want)
     return sdb__stream_op_end(op, take_rows((struct stream_op *)op, want));
 }
 
-sdb_status sdb__stream_next_vectors(struct op *op, const struct vector **out_columns,
-                                    struct selection *out)
+bool sdb__op_gives_vectors(const struct op *op) { return op_is_stream(op); }
+
+sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
+                                struct selection *out)
 {
     struct stream_op *s = (struct stream_op *)op;
 
+    if (!op_is_stream(op)) return SDB_NOTFOUND;
     TRY(sdb__stream_op_end(op, fill_cursor(s)));
     *out_columns = s->cursor->vectors;
     *out = s->cursor->batch.selection;

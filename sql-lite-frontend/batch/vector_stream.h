@@ -21,17 +21,6 @@
 
 enum { STREAM_SEATS_MAX = 64 };
 
-/*
- * The status of a typed operator whose memory pool has reached the statement's budget. It is the
- * only one after which a standby plan runs. If none can, it becomes SDB_LIMIT.
- */
-#define VECTOR_OVER_BUDGET ((sdb_status)-128)
-
-static inline sdb_status status_without_standby(sdb_status status)
-{
-    return status == VECTOR_OVER_BUDGET ? SDB_LIMIT : status;
-}
-
 struct vector_stream {
     const struct vector_source *source;
     void *scan;
@@ -48,17 +37,14 @@ struct stream_op {
     struct op op;
     struct vector_stream stream;
     struct stream_cursor *cursor; /* NULL: no rows have been asked for */
-    struct typed_query *root;     /* NULL: it has no standby plan */
+    struct typed_query *root;     /* the query whose rows it has; may be NULL */
 };
 
 /* Converts the stream to rows. It closes the operator after the last row or a failure. */
 SDB_MUST_USE sdb_status sdb__stream_next_rows(struct op *op, unsigned want);
-/* The same as vectors, for the rows that have not been returned yet. */
-SDB_MUST_USE sdb_status sdb__stream_next_vectors(struct op *op, const struct vector **out_columns,
-                                                 struct selection *out);
 /* The first thing that the `close` of such an operator does. */
 void sdb__stream_op_close(struct op *op);
-/* Closes the operator unless `status` is SDB_OK, and returns the status for its reader. */
+/* Closes the operator unless `status` is SDB_OK, and returns that status. */
 sdb_status sdb__stream_op_end(struct op *op, sdb_status status);
 
 static inline bool op_is_stream(const struct op *op)
@@ -70,6 +56,12 @@ static inline bool op_is_stream(const struct op *op)
 
 /* Opens any operator as a stream. The caller closes its readers, and then the operator. */
 SDB_MUST_USE sdb_status sdb__open_stream(struct op *op, struct vector_stream *out);
+/* Closes it again. A row operator is left as it is, because it may keep rows for its next use. */
+static inline void close_stream(struct op *op)
+{
+    if (sdb__op_has_vectors(op)) op_close(op);
+}
+
 /* A stream of one morsel, whose `seek` opens the operator and whose batches are its rows. */
 struct vector_stream sdb__stream_of_rows(struct op *op);
 extern const struct vector_source sdb__row_source;

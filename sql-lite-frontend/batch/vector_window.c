@@ -2,8 +2,9 @@
 /* vector_window.c: runs the calls of a window, and computes those that are not aggregates. */
 #include "sql-lite-frontend/batch/vector_window.h"
 
+#include <math.h>
+
 #include "engine/base/status.h"
-#include "sql-lite-frontend/ops/window.h"
 
 enum { WINDOW_TASK_ROWS = 16 * VECTOR_ROWS };
 
@@ -46,7 +47,32 @@ void *sdb__window_new_vector(const struct window_work *work, enum vector_type ty
     return has_nulls && !v->nulls ? NULL : array;
 }
 
+sdb_status sdb__window_positive(const struct value *v, const char *what, int64_t *out)
+{
+    *out = sdb__value_integer(v);
+    return *out > 0 ? SDB_OK : FAIL(SDB_INVALID, "%s must be a positive integer", what);
+}
+
+struct value sdb__window_whole_number(struct value v)
+{
+    struct value number;
+
+    if (v.type == VALUE_TEXT && sdb__numeral_read(v.data, v.size, &number) == NUMERAL_WHOLE)
+        v = number;
+    if (v.type == VALUE_REAL && v.r >= -0x1p63 && v.r < 0x1p63 && v.r == floor(v.r))
+        v = value_int((int64_t)v.r);
+    return v.type == VALUE_INT ? v : value_null();
+}
+
 /* ---- ranking ------------------------------------------------------------------------------ */
+
+int64_t sdb__window_tile(size_t at, size_t count, int64_t tiles)
+{
+    size_t size = count / (uint64_t)tiles, more = count % (uint64_t)tiles;
+
+    if (at < more * (size + 1)) return (int64_t)(at / (size + 1)) + 1;
+    return (int64_t)(more + (at - more * (size + 1)) / size) + 1;
+}
 
 static sdb_status compute_tiles(const struct window_work *work, struct frame_cursor *c)
 {
@@ -147,17 +173,15 @@ static sdb_status compute_nth(const struct window_work *work, struct frame_curso
 
     while (sdb__frames_next(c))
         for (uint32_t i = 0, at = c->first; i < c->count; i++, at++) {
-            uint32_t *pick = &work->result->picks[at];
+            int64_t position;
 
             if (kind == WINDOW_NTH_VALUE) {
                 const struct value which = whole_arg_at(work, at);
 
                 TRY(sdb__window_positive(&which, "second argument to nth_value", &n));
             }
-            *pick = ROW_NONE;
-            if (n <= c->to[i] - c->from[i])
-                *pick = work->sorted->rows[kind == WINDOW_LAST_VALUE ? c->to[i] - 1
-                                                                     : c->from[i] + n - 1];
+            position = sdb__frame_nth(c, i, kind == WINDOW_LAST_VALUE ? -1 : n);
+            work->result->picks[at] = position < 0 ? ROW_NONE : work->sorted->rows[position];
         }
     return SDB_OK;
 }
@@ -248,12 +272,28 @@ void sdb__window_read(const struct window_result *result, uint32_t first, struct
 
 /* ---- all calls ---------------------------------------------------------------------------- */
 
+static sdb_status bind_offset(struct code *code, struct eval *eval, uint8_t unit, const char *which,
+                              struct value *out)
+{
+    const struct value *v;
+
+    if (!code) return SDB_OK;
+    TRY(sdb__code_value(code, eval, &v));
+    *out = *v;
+    TRY(sdb__value_apply(&eval->texts, AFFINITY_NUMERIC, out));
+    if (unit == FRAME_RANGE ? value_is_number(out) && sdb__value_double(out) >= 0
+                            : out->type == VALUE_INT && out->i >= 0)
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "frame %s offset must be a non-negative %s", which,
+                unit == FRAME_RANGE ? "number" : "integer");
+}
+
 sdb_status sdb__window_bind(struct window_plan *plan, struct eval *eval)
 {
     for (struct window_call *call = plan->calls; call < plan->calls + plan->call_count; call++)
         for (unsigned i = 0; i < 2; i++)
-            TRY(sdb__window_offset(call->offset_codes[i], eval, call->offset_unit,
-                                   i ? "ending" : "starting", &call->offsets[i]));
+            TRY(bind_offset(call->offset_codes[i], eval, call->offset_unit,
+                            i ? "ending" : "starting", &call->offsets[i]));
     return SDB_OK;
 }
 

@@ -43,6 +43,7 @@ struct window_call {
     int filter;        /* its column; -1: there is none */
     uint8_t unit;      /* enum frame_unit */
     uint8_t bounds[2]; /* enum bound_kind: where the frame starts and ends */
+    uint8_t exclude;   /* enum frame_exclude */
     uint8_t offset_unit; /* as written, even if the function ignores its frame */
     struct code *offset_codes[2];
     struct value offsets[2]; /* set for each run */
@@ -96,6 +97,18 @@ struct frame_cursor {
     /* By position in the block. */
     uint32_t starts[VECTOR_ROWS], ends[VECTOR_ROWS];
     uint32_t from[VECTOR_ROWS], to[VECTOR_ROWS]; /* the frame; of a ranking function, the peers */
+    uint32_t excluded_from[VECTOR_ROWS], excluded_to[VECTOR_ROWS]; /* only with EXCLUDE */
+};
+
+/*
+ * A frame after EXCLUDE, as three ranges in order: the rows before the excluded ones, the current
+ * row if EXCLUDE TIES keeps it, and the rows after. Without EXCLUDE the first range is the frame.
+ */
+enum { FRAME_PIECES = 3 };
+struct frame_pieces {
+    struct frame_piece {
+        uint32_t from, to;
+    } piece[FRAME_PIECES];
 };
 
 /* Covers the partitions that begin at positions from `first` to before `end`. */
@@ -106,6 +119,10 @@ void sdb__frames_begin_paged(struct frame_cursor *c, const struct window_call *c
                              struct window_pages *pages);
 /* Moves to the next block. False: there is none. */
 bool sdb__frames_next(struct frame_cursor *c);
+/* The frame of row `i` of the block. */
+struct frame_pieces sdb__frame_pieces(const struct frame_cursor *c, uint32_t i);
+/* The position of its row `n`, from 1, or from its end if `n` is negative. -1: there is none. */
+int64_t sdb__frame_nth(const struct frame_cursor *c, uint32_t i, int64_t n);
 
 /* ---- vector_window.c ---------------------------------------------------------------------- */
 
@@ -135,6 +152,13 @@ SDB_MUST_USE sdb_status sdb__window_run(struct window_work *work);
 /* Gives the result an array for a vector of that type, and returns it; NULL: no memory. */
 void *sdb__window_new_vector(const struct window_work *work, enum vector_type type, bool has_nulls);
 
+/* SDB_INVALID, with a message about `what`: the value is not a positive integer. */
+SDB_MUST_USE sdb_status sdb__window_positive(const struct value *v, const char *what, int64_t *out);
+/* The value as an integer if it is a whole number, and otherwise NULL. */
+struct value sdb__window_whole_number(struct value v);
+/* The result of ntile for row `at`, from 0, of `count` rows. */
+int64_t sdb__window_tile(size_t at, size_t count, int64_t tiles);
+
 /* Computes and checks the frame offsets of a run. */
 SDB_MUST_USE sdb_status sdb__window_bind(struct window_plan *plan, struct eval *eval);
 /* Computes all calls for sorter->slice, in the sorter's memory. `split` may be NULL. */
@@ -152,28 +176,6 @@ void sdb__window_read(const struct window_result *result, uint32_t first, struct
 /* Computes a call whose kernel is KERNEL_COUNT or a later one. */
 SDB_MUST_USE sdb_status sdb__window_aggregate(struct window_work *work);
 
-/* An aggregate over a frame, by its own functions or by its moving form. */
-struct tagged_window {
-    const struct window_work *work;
-    struct call call;
-    struct arena arena;
-    const struct moving_aggregate *moving; /* NULL: a sliding frame is recomputed */
-    void *state;
-    size_t state_size;
-    uint32_t from, to;                     /* the rows that the state has */
-    struct window_args args;
-};
-
-/* `t` must not move, and `room` must outlast it. */
-SDB_MUST_USE sdb_status sdb__window_tagged_begin(struct tagged_window *t,
-                                                 const struct window_work *work,
-                                                 struct arena *room);
-/* Computes the result of a frame. Its text is in work->result->texts. */
-SDB_MUST_USE sdb_status sdb__window_tagged_move(struct tagged_window *t, uint32_t from, uint32_t to,
-                                                struct value *out);
-/* Also after a failure. A zeroed one is allowed. */
-void sdb__window_tagged_end(struct tagged_window *t);
-
 /* As window_arg_at, but also for pages. */
 struct value sdb__window_arg(const struct window_work *work, const struct window_arg *arg,
                              uint32_t position, uint8_t text[VECTOR_TEXT_MAX]);
@@ -182,6 +184,25 @@ SDB_MUST_USE sdb_status sdb__window_args_init(struct window_args *args,
 /* Sets the arguments to those of a position. False: the call's FILTER rejects it. */
 bool sdb__window_args_read(struct window_args *args, const struct window_work *work,
                            uint32_t position);
+
+/* ---- ops/window_slide.c ------------------------------------------------------------------- */
+
+struct slider;
+struct moving_aggregate;
+
+/* The form of a built-in aggregate for a moving frame without EXCLUDE; NULL: it has none. */
+const struct moving_aggregate *sdb__moving_form(const struct function *function);
+/* Any aggregate over frames, on the connection's thread. It lives in `room`. */
+SDB_MUST_USE sdb_status sdb__slider_new(const struct window_work *work, struct arena *room,
+                                        struct slider **out);
+/*
+ * Computes the result of row `i` of the cursor's block. Its text is in work->result->texts, which
+ * may be emptied before each block.
+ */
+SDB_MUST_USE sdb_status sdb__slider_move(struct slider *s, const struct frame_cursor *c, uint32_t i,
+                                         struct value *out);
+/* Also after a failure. NULL is allowed. */
+void sdb__slider_end(struct slider *s);
 
 /* ---- vector_window_split.c ---------------------------------------------------------------- */
 
@@ -207,10 +228,12 @@ SDB_MUST_USE sdb_status sdb__window_read_slice(struct window_split *split,
 SDB_MUST_USE sdb_status sdb__window_carry(const struct window_work *work,
                                           struct window_split *split);
 
-/* ---- op_vector_sort.c --------------------------------------------------------------------- */
+/* ---- op_vector_sort.c, ops/op_running.c --------------------------------------------------- */
 
-/* Returns the columns of `child`, and then the calls, in the window's order. */
+/* Returns the columns of `child`, any collation keys, and the calls, in the window's order. */
 struct op *sdb__op_vector_window(struct planner *planner, struct op *child,
                                  struct window_plan *window);
+/* The same without a sort, if the result of each call is known as soon as its row is read. */
+struct op *sdb__op_running(struct planner *planner, struct op *child, const struct window_plan *by);
 
 #endif

@@ -5,14 +5,12 @@
  * Frames move forward, so each row enters and leaves once. A sum is an exact 128-bit integer, in
  * units of the lowest bit that any of its column's numbers has, so removing a row leaves no
  * rounding error. min and max keep a monotonic queue. Other aggregates, and sums of columns that do
- * not fit, run their own functions on tagged values, on the connection's thread.
+ * not fit, run their own functions on tagged values (ops/window_slide.c).
  */
 #include <math.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/func/moving_aggregates.h"
-#include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/ops/window_pages.h"
 
 __extension__ typedef __int128 window_sum;
@@ -332,98 +330,19 @@ bool sdb__window_args_read(struct window_args *args, const struct window_work *w
     return true;
 }
 
-static void restart_tagged(struct tagged_window *t, uint32_t at)
-{
-    if (t->moving && t->moving->done) t->moving->done(&t->call, t->state);
-    memset(t->state, 0, t->state_size);
-    sdb__arena_reset(&t->arena);
-    t->from = t->to = at;
-}
-
-static sdb_status change_tagged(struct tagged_window *t, uint32_t at, int sign)
-{
-    const struct window_call *call = t->work->call;
-
-    if (at % VECTOR_ROWS == 0) TRY(run_check(t->call.run));
-    if (!sdb__window_args_read(&t->args, t->work, at)) return SDB_OK;
-    if (!t->moving)
-        return call->function->step(&t->call, t->state, t->args.pointers, call->arg_count);
-    sdb__arena_reset(&t->arena);
-    return t->moving->change(&t->call, t->state, t->args.pointers, call->arg_count, sign);
-}
-
-/* SDB_END: the moving form has declined a row. */
-static sdb_status move_tagged(struct tagged_window *t, uint32_t from, uint32_t to,
-                              struct value *out)
-{
-    if (from < t->from || to < t->to || from >= t->to || (from > t->from && !t->moving))
-        restart_tagged(t, from);
-    for (; t->from < from; t->from++) TRY(change_tagged(t, t->from, -1));
-    for (; t->to < to; t->to++) TRY(change_tagged(t, t->to, 1));
-    *out = value_null();
-    TRY((t->moving ? t->moving->value : t->call.function->finish)(&t->call, t->state, out));
-    return sdb__value_keep(&t->work->result->texts, out);
-}
-
-sdb_status sdb__window_tagged_move(struct tagged_window *t, uint32_t from, uint32_t to,
-                                   struct value *out)
-{
-    const sdb_status status = move_tagged(t, from, to, out);
-
-    if (status != SDB_END || !t->moving) return status;
-    restart_tagged(t, from);
-    t->moving = NULL;
-    return move_tagged(t, from, to, out);
-}
-
-sdb_status sdb__window_tagged_begin(struct tagged_window *t, const struct window_work *work,
-                                    struct arena *room)
-{
-    const struct window_call *call = work->call;
-    const struct moving_aggregate *moving = sdb__moving_form(call->function);
-
-    *t = (struct tagged_window){.work = work, .arena.allocator = room->allocator,
-                                .state_size = call->function->state};
-    if (moving && (call->bounds[0] != BOUND_FIRST || moving->is_always_faster)) t->moving = moving;
-    if (t->moving && t->moving->state > t->state_size) t->state_size = t->moving->state;
-    t->call = (struct call){work->sorter->run, &t->arena, call->collation, call->function};
-    t->state = sdb__mem_zalloc(room->allocator, 1, t->state_size + 1);
-    return t->state ? sdb__window_args_init(&t->args, call, room) : SDB_NOMEM;
-}
-
-void sdb__window_tagged_end(struct tagged_window *t)
-{
-    if (!t->state) return;
-    restart_tagged(t, 0);
-    sdb__arena_done(&t->arena);
-    sdb__mem_free(t->arena.allocator, t->state);
-}
-
-static sdb_status compute_tagged(struct tagged_window *t, struct frame_cursor *c, struct value *out)
-{
-    while (sdb__frames_next(c))
-        for (uint32_t i = 0, at = c->first; i < c->count; i++, at++) {
-            if (at && c->from[i] == t->from && c->to[i] == t->to)
-                out[at] = out[at - 1];
-            else
-                TRY(sdb__window_tagged_move(t, c->from[i], c->to[i], &out[at]));
-        }
-    return SDB_OK;
-}
-
 static sdb_status run_tagged(struct window_work *work)
 {
     struct arena *room = &work->result->texts;
     struct value *out = sdb__window_new_vector(work, VECTOR_MIXED, false);
-    struct frame_cursor *cursor = sdb__arena_alloc(room, sizeof *cursor);
-    struct tagged_window t;
-    sdb_status status;
+    struct slider *slider = NULL;
+    struct frame_cursor c;
+    sdb_status status = out ? sdb__slider_new(work, room, &slider) : SDB_NOMEM;
 
-    if (!out || !cursor) return SDB_NOMEM;
-    sdb__frames_begin(cursor, work->call, work->sorter, 0, work->sorted->count);
-    status = sdb__window_tagged_begin(&t, work, room);
-    if (status == SDB_OK) status = compute_tagged(&t, cursor, out);
-    sdb__window_tagged_end(&t);
+    sdb__frames_begin(&c, work->call, work->sorter, 0, work->sorted->count);
+    while (status == SDB_OK && sdb__frames_next(&c))
+        for (uint32_t i = 0; i < c.count && status == SDB_OK; i++)
+            status = sdb__slider_move(slider, &c, i, &out[c.first + i]);
+    sdb__slider_end(slider);
     return status;
 }
 

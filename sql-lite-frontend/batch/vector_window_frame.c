@@ -5,7 +5,6 @@
  * The sort has marked where partitions and peer groups begin. The edges of GROUPS and RANGE frames
  * are found by moving them on from those of the row before.
  */
-#include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/ops/window_pages.h"
 
 /* The first position from `at` on that begins a partition, or else the number of rows. */
@@ -68,6 +67,21 @@ void sdb__frames_begin_paged(struct frame_cursor *c, const struct window_call *c
     c->first = c->count = c->limit = c->end = 0;
 }
 
+/* A number plus a RANGE offset, or minus it if `back` is set. */
+static struct value shift_value(const struct value *v, const struct value *offset, bool back)
+{
+    double by = sdb__value_double(offset);
+    int64_t whole;
+
+    if (v->type == VALUE_INT && offset->type == VALUE_INT) {
+        if (back ? __builtin_sub_overflow(v->i, offset->i, &whole)
+                 : __builtin_add_overflow(v->i, offset->i, &whole))
+            return value_real(back ? -1e300 : 1e300); /* beyond all integers */
+        return value_int(whole);
+    }
+    return value_real(sdb__value_double(v) + (back ? -by : by));
+}
+
 /* Whether a row comes before a value of ORDER BY; for the end of a frame, also if it is equal. */
 static bool is_before_edge(const struct frame_cursor *c, uint32_t position,
                            const struct value *edge, bool is_end)
@@ -92,8 +106,7 @@ static uint32_t find_range_edge(struct frame_cursor *c, uint32_t at, bool is_end
     struct value edge;
 
     if (!value_is_number(&own)) return is_end ? c->peers_end : c->peers_start;
-    edge =
-        sdb__window_shifted(&own, &c->call->offsets[is_end], is_preceding != c->term->descending);
+    edge = shift_value(&own, &c->call->offsets[is_end], is_preceding != c->term->descending);
     while (place > c->start && !is_before_edge(c, place - 1, &edge, is_end)) place--;
     while (place < c->end && is_before_edge(c, place, &edge, is_end)) place++;
     return c->edges[is_end].at = place;
@@ -132,7 +145,8 @@ static inline uint32_t find_frame_edge(struct frame_cursor *c, uint32_t at, bool
 
 bool sdb__frames_next(struct frame_cursor *c)
 {
-    const bool has_peers = c->call->unit != FRAME_ROWS;
+    const bool excludes_peers = c->call->exclude && c->call->exclude != EXCLUDE_CURRENT;
+    const bool has_peers = c->call->unit != FRAME_ROWS || excludes_peers;
 
     c->first += c->count;
     c->count = c->limit - c->first < VECTOR_ROWS ? c->limit - c->first : VECTOR_ROWS;
@@ -153,6 +167,42 @@ bool sdb__frames_next(struct frame_cursor *c)
         c->from[i] = find_frame_edge(c, at, false);
         c->to[i] = find_frame_edge(c, at, true);
         if (c->to[i] < c->from[i]) c->to[i] = c->from[i];
+        if (!c->call->exclude) continue;
+        c->excluded_from[i] = excludes_peers ? c->peers_start : at;
+        c->excluded_to[i] = excludes_peers ? c->peers_end : at + 1;
     }
     return c->count > 0;
+}
+
+static uint32_t clamp_to_frame(uint32_t position, struct frame_piece frame)
+{
+    return position < frame.from ? frame.from : position > frame.to ? frame.to : position;
+}
+
+struct frame_pieces sdb__frame_pieces(const struct frame_cursor *c, uint32_t i)
+{
+    const struct frame_piece frame = {c->from[i], c->to[i]};
+    const uint32_t at = c->first + i;
+    struct frame_piece kept = {0, 0};
+
+    if (!c->call->exclude) return (struct frame_pieces){{frame}};
+    if (c->call->exclude == EXCLUDE_TIES)
+        kept = (struct frame_piece){clamp_to_frame(at, frame), clamp_to_frame(at + 1, frame)};
+    return (struct frame_pieces){{{frame.from, clamp_to_frame(c->excluded_from[i], frame)}, kept,
+                                  {clamp_to_frame(c->excluded_to[i], frame), frame.to}}};
+}
+
+int64_t sdb__frame_nth(const struct frame_cursor *c, uint32_t i, int64_t n)
+{
+    const struct frame_pieces frame = sdb__frame_pieces(c, i);
+    int64_t skipped = (n < 0 ? -n : n) - 1;
+
+    for (unsigned k = 0; k < FRAME_PIECES; k++) {
+        const struct frame_piece piece = frame.piece[n < 0 ? FRAME_PIECES - 1 - k : k];
+
+        if (skipped < piece.to - piece.from)
+            return n < 0 ? piece.to - 1 - skipped : piece.from + skipped;
+        skipped -= piece.to - piece.from;
+    }
+    return -1;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vector_window_plan.c: plans the window functions of a typed query.
+ * vector_window_plan.c: plans the window functions of a SELECT.
  *
  * One projection computes the columns that the results read, and all keys and arguments. A chain of
- * sorts follows, with the last window first, as in the row operator: rows that tie keep the order
+ * sorts follows, with the last window first, as in SQLite: rows that tie keep the order
  * of the sort before, and the result has the order of the first window.
  */
 #include "sql-lite-frontend/batch/typed_query.h"
@@ -11,12 +11,13 @@
 #include "sql-lite-frontend/ops/window.h"
 
 struct window_planning {
-    struct typed_query *query;
+    struct planner *planner;
+    struct cells *cells;
     const struct gathering *calls;
     const struct op *input;
     struct expr **exprs; /* the projection */
     unsigned count, passed; /* the first `passed` are read above the windows */
-    unsigned *windows;   /* by call: its window, numbered as the row operator does */
+    unsigned *windows;   /* by call: the number of its window */
     unsigned window_count;
 };
 
@@ -27,48 +28,18 @@ static bool is_builtin(const struct function *function, const char *name)
     return function == sdb__function_find(NULL, name, 1, &exists);
 }
 
-static enum window_kernel kernel_of(const struct function *f)
+static enum window_kernel kernel_of(const struct window_call *call)
 {
+    const struct function *f = call->function;
+
     if (f->window == WINDOW_LAG || f->window == WINDOW_LEAD) return KERNEL_SHIFT;
     if (f->window) return f->window <= WINDOW_NTILE ? KERNEL_RANKING : KERNEL_NTH;
+    if (call->exclude || collation_is_own(call->collation)) return KERNEL_AGGREGATE;
     if (is_builtin(f, "count")) return KERNEL_COUNT;
     if (is_builtin(f, "min") || is_builtin(f, "max")) return KERNEL_EXTREME;
     return is_builtin(f, "sum") || is_builtin(f, "avg") || is_builtin(f, "total") ||
                    is_builtin(f, "decimal_sum")
                ? KERNEL_SUM : KERNEL_AGGREGATE;
-}
-
-static bool has_own_collation(const struct items *list)
-{
-    bool is_written;
-
-    for (const struct item *i = list->first; i; i = i->next)
-        if (collation_is_own(sdb__expr_collation(i->expr, &is_written))) return true;
-    return false;
-}
-
-static bool is_no_column(void *context, struct expr *x)
-{
-    (void)context;
-    return x->kind != EXPR_COLUMN && !x->select;
-}
-
-static bool can_vectorize_call(const struct expr *x)
-{
-    const struct window *w = x->window;
-    const struct function *f = x->function;
-    const bool has_offset = w->from.offset || w->to.offset;
-
-    if (w->exclude || f->drop || x->sorted || x->distinct) return false;
-    if (has_own_collation(&w->partition) || has_own_collation(&w->order) ||
-        has_own_collation(&x->list))
-        return false;
-    /* The row planner reports these errors. */
-    if (!sdb__expr_walk(w->from.offset, is_no_column, NULL) ||
-        !sdb__expr_walk(w->to.offset, is_no_column, NULL) ||
-        (w->unit == FRAME_RANGE && has_offset && w->order.count != 1))
-        return false;
-    return kernel_of(f) != KERNEL_AGGREGATE || w->from.kind == BOUND_FIRST || sdb__moving_form(f);
 }
 
 /* ---- the projection ----------------------------------------------------------------------- */
@@ -128,20 +99,51 @@ static void plan_keys(struct window_planning *p, const struct items *list, struc
                                 i->nulls_last, i->nulls_first};
 }
 
+static bool is_not_of_input(void *context, struct expr *x)
+{
+    const struct op *input = ((const struct window_planning *)context)->input;
+
+    for (unsigned i = 0; x->kind == EXPR_COLUMN && i < input->width; i++)
+        if (input->bindings[i].source == x->source) return false;
+    return true;
+}
+
+/* An offset that reads the row counts as NULL, which is an error if there is a row. */
+static bool plan_frame(struct window_planning *p, const struct window *w, struct window_call *call)
+{
+    const struct scope scope = {NULL, 0, p->cells};
+    struct parse *parse = p->planner->p;
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct expr *offset = i ? w->to.offset : w->from.offset;
+
+        if (!offset) continue;
+        if (!sdb__expr_walk(offset, is_not_of_input, p))
+            offset = sdb__parse_alloc(parse, sizeof *offset);
+        if (parse->status != SDB_OK ||
+            sdb__compile(p->planner, offset, &scope, &call->offset_codes[i]) != SDB_OK)
+            return false;
+        if (w->unit == FRAME_RANGE && w->order.count != 1)
+            sdb__parse_fail(parse, SDB_INVALID, w->at, "RANGE with offset PRECEDING/FOLLOWING "
+                            "requires one ORDER BY expression");
+    }
+    return parse->status == SDB_OK;
+}
+
 static bool plan_call(struct window_planning *p, const struct expr *x, struct window_call *call)
 {
-    struct planner *planner = p->query->planner;
-    const struct scope scope = {NULL, 0, p->query->from.cells};
     const struct window *w = x->window;
-    const struct expr *const offsets[2] = {w->from.offset, w->to.offset};
     bool is_written;
 
     *call = (struct window_call){
-        .function = x->function, .kernel = (uint8_t)kernel_of(x->function), .unit = w->unit,
-        .args = sdb__plan_alloc(planner, x->list.count, sizeof *call->args),
+        .function = x->function, .unit = w->unit, .offset_unit = w->unit, .exclude = w->exclude,
+        .args = sdb__plan_alloc(p->planner, x->list.count, sizeof *call->args),
         .filter = x->filter ? (int)project_once(p, x->filter) : -1,
         .bounds = {w->from.kind, w->to.kind}};
-    if (!call->args) return false;
+    if (!call->args || !plan_frame(p, w, call)) return false;
+    if (x->list.first)
+        call->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &is_written);
+    call->kernel = (uint8_t)kernel_of(call);
     for (const struct item *i = x->list.first; i; i = i->next) {
         const bool is_literal = i->expr->kind == EXPR_VALUE &&
                                 (call->arg_count || call->kernel == KERNEL_RANKING);
@@ -150,15 +152,9 @@ static bool plan_call(struct window_planning *p, const struct expr *x, struct wi
             is_literal ? (struct window_arg){-1, i->expr->value}
                        : (struct window_arg){.column = (int)project_once(p, i->expr)};
     }
-    if (x->list.first)
-        call->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &is_written);
-    for (unsigned i = 0; i < 2; i++)
-        if (offsets[i] &&
-            sdb__compile(planner, offsets[i], &scope, &call->offset_codes[i]) != SDB_OK)
-            return false;
-    call->offset_unit = w->unit;
     if (call->kernel > KERNEL_SHIFT) return true;
     /* These ignore their frame, and only two of them need the peers. */
+    call->exclude = 0;
     call->bounds[0] = call->bounds[1] = BOUND_CURRENT;
     call->unit = x->function->window == WINDOW_PERCENT_RANK ||
                          x->function->window == WINDOW_CUME_DIST
@@ -187,7 +183,7 @@ static void number_windows(struct window_planning *p)
 
 static bool begin_step(struct window_planning *p, const struct window *w, struct window_step *step)
 {
-    struct planner *planner = p->query->planner;
+    struct planner *planner = p->planner;
     struct window_plan *plan = &step->plan;
 
     plan->partition_count = w->partition.count;
@@ -225,61 +221,69 @@ static unsigned plan_window_steps(struct window_planning *p, struct window_step 
     return count;
 }
 
-/* Each sort passes on all columns, and adds those of its calls. */
+/* Each step passes on all columns, and adds those of its calls. */
 static struct op *chain_steps(struct window_planning *p, struct op *op, struct window_step *steps,
-                              unsigned count, int number)
+                              unsigned count, int number, bool is_running)
 {
-    while (count--) {
-        const struct window_step *step = &steps[count];
-        struct op *child = op;
+    while (op && count--) {
+        struct window_step *step = &steps[count];
 
-        op = sdb__op_vector_window(p->query->planner, child, &steps[count].plan);
-        if (!op) return NULL;
-        for (unsigned i = 0; i < op->width; i++) {
-            const bool is_call = i >= child->width;
+        op = is_running ? sdb__op_running(p->planner, op, &step->plan)
+                        : sdb__op_vector_window(p->planner, op, &step->plan);
+        for (unsigned i = 0; op && i < step->plan.call_count; i++) {
+            struct binding *column = &op->bindings[op->width - step->plan.call_count + i];
 
-            op->bindings[i].source = is_call ? number : child->bindings[i].source;
-            op->bindings[i].column =
-                is_call ? (int)step->calls[i - child->width] : child->bindings[i].column;
+            column->source = number;
+            column->column = (int)step->calls[i];
         }
     }
     return op;
 }
 
-struct op *sdb__vector_windows(struct typed_query *q, const struct gathering *g, struct op *input)
+/* Computes p->exprs: on vectors if `typed` is not NULL and can, and otherwise by ordinary code. */
+static struct op *project_input(struct window_planning *p, struct op *input,
+                                struct typed_query *typed)
 {
-    struct planner *planner = q->planner;
-    struct window_planning p = {.query = q, .calls = g, .input = input};
+    const struct scope scope = {input->bindings, input->width, p->cells};
+    struct op *op = typed ? sdb__vector_project(typed, input, p->exprs, p->count, NULL) : NULL;
+    struct code **codes;
+
+    if (op) {
+        typed->is_drained = true;
+        return op;
+    }
+    codes = sdb__plan_alloc(p->planner, p->count, sizeof(struct code *));
+    for (unsigned i = 0; codes && i < p->count; i++)
+        if (sdb__compile(p->planner, p->exprs[i], &scope, &codes[i]) != SDB_OK) return NULL;
+    return p->planner->p->status == SDB_OK ? sdb__op_project(p->planner, input, codes, p->count)
+                                           : NULL;
+}
+
+struct op *sdb__plan_windows(const struct gathering *g, struct op *input, struct cells *cells,
+                             struct typed_query *typed)
+{
+    struct planner *planner = g->planner;
+    struct window_planning p = {.planner = planner, .cells = cells, .calls = g, .input = input};
     struct window_step *steps = sdb__plan_alloc(planner, g->count, sizeof *steps);
+    const bool is_running = sdb__windows_need_no_sort(g);
+    const int number = planner->next_source++;
     size_t most = input->width;
     unsigned step_count;
     struct op *op;
-    int number;
 
-    if (!op_is_stream(input) || !g->count) return NULL;
-    if (sdb__windows_need_no_sort(g)) {
+    if (!g->count) return input;
+    if (typed && is_running)
         sdb__vector_explain_rows(planner, "WINDOW", "all calls can run in input order");
-        return NULL;
-    }
-    for (unsigned i = 0; i < g->count; i++) {
-        const struct expr *x = g->found[i];
-
-        if (!can_vectorize_call(x)) {
-            sdb__vector_explain_rows(planner, "WINDOW", "EXCLUDE, DISTINCT, ORDER BY in a call, or "
-                                     "a function or collation without a typed form");
-            return NULL;
-        }
-        most += x->list.count + 1 + x->window->partition.count + x->window->order.count;
-    }
+    for (struct expr **x = g->found; x < g->found + g->count; x++)
+        most += (*x)->list.count + 1 + (*x)->window->partition.count + (*x)->window->order.count;
     p.exprs = sdb__plan_alloc(planner, most, sizeof(struct expr *));
     p.windows = sdb__plan_alloc(planner, g->count, sizeof *p.windows);
     if (!steps || !p.exprs || !p.windows || !find_passed_columns(&p)) return NULL;
     number_windows(&p);
     step_count = plan_window_steps(&p, steps);
-    op = step_count ? sdb__vector_project(q, input, p.exprs, p.count, NULL) : NULL;
+    if (is_running || !is_stream_of(input, typed)) typed = NULL;
+    op = step_count ? project_input(&p, input, typed) : NULL;
     if (!op) return NULL;
-    q->is_drained = true;
-    number = planner->next_source++;
     for (unsigned i = 0; i < p.count; i++) {
         op->bindings[i].source = i < p.passed ? p.exprs[i]->source : number;
         op->bindings[i].column = i < p.passed ? p.exprs[i]->column : (int)(g->count + i);
@@ -287,5 +291,5 @@ struct op *sdb__vector_windows(struct typed_query *q, const struct gathering *g,
     for (unsigned i = 0; i < g->count; i++)
         *g->found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
                                      .was_computed = true, .at = g->found[i]->at};
-    return chain_steps(&p, op, steps, step_count, number);
+    return chain_steps(&p, op, steps, step_count, number, is_running);
 }

@@ -52,6 +52,7 @@ static enum carry_kind carry_kind_of(const struct window_plan *plan, const struc
     const struct value one = value_int(1);
     bool is_near = call->unit == FRAME_ROWS;
 
+    if (call->exclude || call->function->drop) return CARRY_IMPOSSIBLE;
     if (call->kernel == KERNEL_RANKING)
         return call->function->window <= WINDOW_DENSE_RANK ? CARRY_RANK : CARRY_IMPOSSIBLE;
     if (call->kernel >= KERNEL_COUNT && call->bounds[0] == BOUND_FIRST) {

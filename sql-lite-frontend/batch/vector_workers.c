@@ -12,7 +12,7 @@
 #include "sql-lite-frontend/batch/spilled_rows.h"
 #include "sql-lite-frontend/schema/connection.h"
 
-/* What a pipeline may allocate beyond the budget if it spills, or has no usable standby plan. */
+/* What a pipeline may allocate beyond the budget for its buffers of fixed size. */
 enum { STREAMING_SLACK_BYTES = 32 << 20, JOIN_BUFFER_BYTES = 2 << 20 };
 
 void sdb__vector_count_memory(struct execution *e)
@@ -27,10 +27,7 @@ void sdb__vector_count_memory(struct execution *e)
         e->counted = e->counted > left / 4 + JOIN_BUFFER_BYTES ? e->counted - JOIN_BUFFER_BYTES
                                                                : left / 4;
     run->memory = others + e->counted;
-    /* A quarter is left for the operators above, such as a sort, which can spill. */
-    e->pool.max_bytes = left / 4 * 3;
-    if ((e->is_streaming || e->can_spill || !e->query->root->is_repeatable) &&
-        __builtin_add_overflow(run->memory_most, STREAMING_SLACK_BYTES, &e->pool.max_bytes))
+    if (__builtin_add_overflow(run->memory_most, STREAMING_SLACK_BYTES, &e->pool.max_bytes))
         e->pool.max_bytes = UINT64_MAX;
 }
 
@@ -50,7 +47,7 @@ sdb_status sdb__vector_memory_failure(const struct run *run, struct memory_pool 
     was_exceeded = pool->was_exceeded;
     (void)pthread_mutex_unlock(&pool->lock);
     if (!was_exceeded) return SDB_NOMEM;
-    return FAIL(VECTOR_OVER_BUDGET, "the statement needs more than %llu bytes of memory; raise "
+    return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; raise "
                 "memory_bytes (PRAGMA soft_heap_limit)", (unsigned long long)run->memory_most);
 }
 

@@ -61,6 +61,23 @@ void sdb__op_name(struct op *op, const struct op *child)
     }
 }
 
+struct op *sdb__op_as_source(struct op *op, int source)
+{
+    for (unsigned i = 0; op && i < op->width; i++) {
+        op->bindings[i].source = source;
+        op->bindings[i].column = (int)i;
+    }
+    return op;
+}
+
+struct code *sdb__code_of_column(struct planner *planner, const struct binding *column)
+{
+    struct code *code = sdb__plan_alloc(planner, 1, sizeof *code);
+
+    if (code) *code = (struct code){.out = column->values, .mask = column->mask};
+    return code;
+}
+
 void sdb__op_copy(struct op *op, const struct op *child)
 {
     for (unsigned i = 0; i < child->width; i++) {

@@ -22,6 +22,7 @@
 struct op;
 struct sql_text;
 struct twin;
+struct vector_stream;
 
 /* The one in which a table is read and written, with its indexes. */
 static inline sdb_txn *table_txn(const struct run *run, const struct table *table)
@@ -41,6 +42,8 @@ struct op_kind {
     struct op *(*twin)(const struct op *op, struct twin *t);
     /* Optional. Right after `open`, passes up to *rows rows unread, and subtracts those. */
     sdb_status (*skip)(struct op *op, int64_t *rows);
+    /* Optional, in place of `open`: its rows as vectors (batch/vector_stream.h). */
+    sdb_status (*open_stream)(struct op *op, struct vector_stream *out);
 };
 
 /* Operators that EXPLAIN puts under a line of their own: a query within another. */
@@ -222,6 +225,8 @@ void *sdb__op_new(struct planner *planner, const struct op_kind *kind, size_t si
 void sdb__op_pass(struct op *op, const struct op *child);
 /* Its columns from number `from` on are those of a side of a join. */
 void sdb__op_side(struct op *op, unsigned from, const struct op *side);
+/* Names its columns 0, 1 and so on of a source. Returns `op`, which may be NULL. */
+struct op *sdb__op_as_source(struct op *op, int source);
 /* Its columns are the first ones of its child, copied. */
 void sdb__op_name(struct op *op, const struct op *child);
 /* Its first columns have the child's batch, copied. */
@@ -284,11 +289,16 @@ struct order {
 /* Sorts rows that come by the first `presorted` orders; gives the first `width` columns. */
 struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
                         unsigned count, unsigned presorted, unsigned width);
+/* The same for unsorted rows. EXPLAIN names the `purpose`, which must last. */
+struct op *sdb__op_sort_for(struct planner *planner, struct op *child, const struct order *orders,
+                            unsigned count, unsigned width, const char *purpose);
 /* `in_order`: rows that are equal come one behind the other. */
 struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
                             const uint8_t *collations, bool in_order);
+/* UNION ALL returns one side and then the other. The other kinds return sorted rows. */
 struct op *sdb__op_compound(struct planner *planner, struct op *left, struct op *right,
                             enum compound kind, const uint8_t *collations);
+struct op *sdb__op_union_all(struct planner *planner, struct op *left, struct op *right);
 /*
  * EXCEPT or INTERSECT of sides that come in an order of all their columns, which compares bytes;
  * the left one has each row once. It reads no more of them than it needs.
@@ -323,9 +333,9 @@ struct grouping {
     const bool *sets;    /* as in struct select; then the last key is the number of a set */
     unsigned set_count;
 };
-/* `number`: of the source that the groups are. */
-struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,
-                         int number);
+/* Aggregates an input without keys, or one in which the rows of each group are adjacent. */
+struct op *sdb__op_stream_group(struct planner *planner, struct op *child,
+                                const struct grouping *by);
 
 /* Each row once for each grouping set, whose number is column 0 of source `number`. */
 struct op *sdb__op_rollup(struct planner *planner, struct op *child, unsigned sets, int number);
@@ -397,6 +407,9 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
 /* Codes for a list of expressions; NULL: one of them failed. */
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
                               const struct scope *scope);
+
+/* A code that computes nothing, and has the values of a column. NULL: planning has failed. */
+struct code *sdb__code_of_column(struct planner *planner, const struct binding *column);
 
 /* When a node is run whose arguments are the same for all rows. */
 enum when { WHEN_EACH_ROW, WHEN_EACH_BATCH, WHEN_PLANNED /* at once, if they are constants */ };

@@ -16,9 +16,8 @@ void sdb__ordered_init(struct ordered_calls *o, struct run *run, const struct gr
     sdb__sort_init(&o->keys, run, NULL, 0);
 }
 
-sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run, sdb_slice group,
-                             unsigned function, const struct aggregate *f,
-                             const struct binding *call)
+sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run, unsigned function,
+                             const struct aggregate *f, const struct binding *call)
 {
     struct buffer *key = &o->keys.made;
     uint32_t number = htobe32(function);
@@ -26,7 +25,6 @@ sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run, sdb_slice
     o->keys.orders = f->orders;
     o->keys.order_count = f->order_count;
     key->size = 0;
-    TRY(sdb__buffer_append(run->allocator, key, group.data, group.size));
     TRY(sdb__buffer_append(run->allocator, key, &number, sizeof number));
     TRY(sdb__sort_append(&o->keys, run, call + 1 + f->arg_count, 0));
     if (o->spool.sorter)

@@ -2,8 +2,7 @@
 /*
  * ordered_call.h: functions of many rows that are told of them in an order: f(x ORDER BY y).
  *
- * Idea: the calls of all groups wait, each under a key that memcmp orders: that of its group, the
- *   function's number, its ORDER BY. So once they are sorted they come as groups are given. If
+ * Idea: the calls of one group are sorted by the function's number and then by its ORDER BY. If
  *   memory is short, all of them go through the file (spool.h).
  * Costs: a row's arguments and key, and a sort.
  */
@@ -13,7 +12,7 @@
 #include "sql-lite-frontend/exec/sortkeys.h"
 #include "sql-lite-frontend/exec/spool.h"
 
-/* A call is a row: a number that stands for its group and function, arguments, ORDER BY. */
+/* A call is a row: the number of its function, arguments, ORDER BY. */
 struct ordered_calls {
     struct rowset rows;
     struct sort_keys keys;
@@ -23,8 +22,8 @@ struct ordered_calls {
 };
 
 void sdb__ordered_init(struct ordered_calls *o, struct run *run, const struct grouping *by);
-/* Has a call wait, of `f`, which is function number `function` of the group with that key. */
-SDB_MUST_USE sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run, sdb_slice group,
+/* Has a call wait, of `f`, which is function number `function`. */
+SDB_MUST_USE sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run,
                                           unsigned function, const struct aggregate *f,
                                           const struct binding *call);
 /* No more will come. */

@@ -2,8 +2,8 @@
 /*
  * function_accumulators.h: accumulators that rely on the row-at-a-time aggregate functions.
  *
- * The `detail` of each is a struct function_call. The function must be built in and PURE, because
- * any thread may call it.
+ * The `detail` of each is a struct function_call. The function must be built in, because a state
+ * may be discarded and built again. Unless the plan is serial it must be PURE: any thread calls it.
  */
 #ifndef SDB_SQL_OPS_FUNCTION_ACCUMULATORS_H
 #define SDB_SQL_OPS_FUNCTION_ACCUMULATORS_H

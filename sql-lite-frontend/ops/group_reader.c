@@ -40,7 +40,7 @@ static sdb_status check_reader(const struct group_reader *r)
 {
     if (atomic_load_explicit(&r->grouper->run_copy.watch->interrupted, memory_order_relaxed))
         return FAIL(SDB_CANCELLED, "interrupted");
-    return run_check(&r->updater.run);
+    return run_check(r->updater.run);
 }
 
 static sdb_status add_block(struct group_reader *r, const struct partition_cursor *cursor,
@@ -205,7 +205,7 @@ static sdb_status read_group_column(struct group_reader *r, unsigned column, str
 {
     const struct group_plan *plan = r->grouper->plan;
     const unsigned keys = plan->layout.key_count;
-    const struct accumulator_context context = {&r->texts, &r->updater.run};
+    const struct accumulator_context context = {&r->texts, r->updater.run};
 
     if (column < keys || column >= keys + plan->result_count) {
         const unsigned at = column < keys ? column : column - plan->result_count;
@@ -269,7 +269,7 @@ static void close_group_reader(void *reader)
     struct group_reader *r = reader;
     struct grouper *g = r->grouper;
 
-    run_free_caches(&r->updater.run);
+    run_free_caches(&r->updater.own_run);
     r->next_idle = g->idle_readers;
     g->idle_readers = r;
     g->open_readers--;
@@ -312,6 +312,6 @@ sdb_status sdb__grouper_stream(struct grouper *g, struct vector_stream *out)
     *out = (struct vector_stream){
         .source = &source, .scan = g,
         .info = {g->is_merged ? morsels : UINT64_C(1) << g->hash_bits,
-                 g->plan->layout.key_count ? groups + partitioned : 1, true}};
+                 g->plan->layout.key_count ? groups + partitioned : 1, !g->is_serial}};
     return SDB_OK;
 }

@@ -5,6 +5,7 @@
  * While there are few groups, a batch is split into one selection for each, and summed in
  * registers. Otherwise each row updates its group's state in memory.
  */
+#include "sql-lite-frontend/batch/execution.h"
 #include "sql-lite-frontend/ops/grouper_state.h"
 
 enum { ROWS_PER_FEW_GROUP = 16, CACHED_STATE_BYTES = 256 << 10 };
@@ -18,8 +19,9 @@ sdb_status sdb__updater_init(struct group_updater *u, struct grouper *g)
 {
     unsigned arg_count = 1;
 
-    u->run = g->run_copy;
-    u->run.watch = &u->watch;
+    u->own_run = g->run_copy;
+    u->own_run.watch = &u->watch;
+    u->run = g->is_serial ? g->run : &u->own_run;
     for (unsigned i = 0; i < g->plan->input_count; i++)
         if (arg_count < g->plan->inputs[i].arg_count) arg_count = g->plan->inputs[i].arg_count;
     u->args = sdb__mem_alloc(&g->pool.allocator, arg_count * sizeof *u->args);
@@ -81,7 +83,7 @@ static sdb_status read_args(struct group_updater *u, const struct group_input *i
 {
     if (input->filter != NO_COLUMN) {
         TRY(need_column(columns, (unsigned)input->filter));
-        *s = sdb__vector_drop_nulls(&columns->vectors[input->filter], *s, u->rows);
+        sdb__vector_filter_truth(&columns->vectors[input->filter], true, s, u->rows);
     }
     for (unsigned i = 0; i < input->arg_count && s->count; i++) {
         TRY(need_column(columns, input->args[i]));
@@ -122,7 +124,7 @@ sdb_status sdb__updater_add(struct group_updater *u, const struct group_plan *pl
 
     for (const struct group_input *input = plan->inputs; input < plan->inputs + plan->input_count;
          input++) {
-        struct accumulator_input in = {{&u->table.arena, &u->run}, u->args, rows->selection,
+        struct accumulator_input in = {{&u->table.arena, u->run}, u->args, rows->selection,
                                        rows->rank};
 
         if (input->channel != channel) continue;

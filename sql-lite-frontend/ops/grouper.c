@@ -52,6 +52,7 @@ static sdb_status init_grouper(struct grouper *g, struct run *run, const struct 
         if (!plan->channels[i].source) continue;
         g->sources[i] = sdb__mem_zalloc(run->allocator, 1, sizeof *g);
         if (!g->sources[i]) return SDB_NOMEM;
+        g->sources[i]->is_serial = g->is_serial;
         TRY(init_grouper(g->sources[i], run, plan->channels[i].source, budget));
     }
     return SDB_OK;
@@ -67,6 +68,7 @@ sdb_status sdb__grouper_new(struct run *run, const struct group_plan *plan, stru
     if (!g) return SDB_NOMEM;
     assert(channels > 0);
     for (unsigned i = 0; i < plan->channel_count; i++) channels += plan->channels[i].source != NULL;
+    g->is_serial = plan->is_serial;
     status = init_grouper(g, run, plan, left / 4 * 3 / channels);
     if (status == SDB_OK)
         *out = g;
@@ -82,7 +84,7 @@ void sdb__grouper_free(struct grouper *g)
     for (unsigned i = 0; g->sources && i < g->plan->channel_count; i++)
         sdb__grouper_free(g->sources[i]);
     for (unsigned i = 0; i < STREAM_SEATS_MAX; i++)
-        if (g->seats[i]) run_free_caches(&g->seats[i]->updater.run);
+        if (g->seats[i]) run_free_caches(&g->seats[i]->updater.own_run);
     sdb__spill_file_free(g->file);
     sdb__memory_pool_done(&g->pool);
     g->run->memory -= g->counted;
@@ -115,7 +117,7 @@ static sdb_status new_seat(struct grouper *g, unsigned number)
     entries = seat_share(g) / 16 / sizeof(uint32_t);
     seat->updater.table.cache.max_entries =
         entries < CACHE_ENTRIES_MAX ? entries : CACHE_ENTRIES_MAX;
-    seat->skips_table = !g->can_combine;
+    seat->skips_table = !g->can_combine && !g->is_serial;
     g->seats[number] = seat;
     return SDB_OK;
 }
@@ -151,16 +153,17 @@ static sdb_status feed_source(struct grouper *g, struct group_seat *seat, unsign
 {
     const struct group_channel *channel = &g->plan->channels[number];
     const struct source_rows rows = {&seat->columns, channel->source_columns};
-    const int required[] = {channel->source_filter,
-                            (int)rows.map[channel->source->layout.key_count - 1]};
+    const unsigned last_key = rows.map[channel->source->layout.key_count - 1];
     struct group_batch batch = *seat->columns.batch;
 
-    for (unsigned i = 0; i < 2; i++) {
-        if (required[i] == NO_COLUMN) continue;
-        TRY(need_column(&seat->columns, (unsigned)required[i]));
-        batch.selection = sdb__vector_drop_nulls(&seat->columns.vectors[required[i]],
-                                                 batch.selection, seat->hits);
+    if (channel->source_filter != NO_COLUMN) {
+        TRY(need_column(&seat->columns, (unsigned)channel->source_filter));
+        sdb__vector_filter_truth(&seat->columns.vectors[channel->source_filter], true,
+                                 &batch.selection, seat->hits);
     }
+    TRY(need_column(&seat->columns, last_key));
+    batch.selection =
+        sdb__vector_drop_nulls(&seat->columns.vectors[last_key], batch.selection, seat->hits);
     batch.read = read_source_column;
     batch.context = &rows;
     return sdb__grouper_add(g->sources[number], &batch);
@@ -193,6 +196,11 @@ static void judge_table(struct grouper *g, struct group_seat *seat, unsigned row
     const uint64_t bytes = group_table_bytes(table), limit = seat_share(g) / 4;
 
     if (!table->layout.key_count) return;
+    /* A group in the table must get all its rows, unless states can be combined. */
+    if (!g->can_combine) {
+        table->is_frozen |= g->file && bytes > limit;
+        return;
+    }
     seat->recent_rows += rows;
     seat->recent_hits += hits;
     if (bytes > limit) {
@@ -289,8 +297,38 @@ sdb_status sdb__grouper_drain(struct grouper *g, const struct vector_stream *str
                                                    .width = g->plan->channels[channel].width});
 }
 
+struct empty_total {
+    unsigned set_column;
+    int64_t set;
+};
+
+static sdb_status read_empty_total(const void *context, unsigned column, struct vector *out)
+{
+    static const uint8_t is_null = 1;
+    const struct empty_total *total = context;
+
+    *out = (struct vector){.type = VECTOR_INT, .ints = &total->set,
+                           .nulls = column == total->set_column ? NULL : &is_null};
+    return SDB_OK;
+}
+
+/* A grouping set without keys has a group even if there are no rows. */
+static sdb_status add_empty_totals(struct grouper *g)
+{
+    const struct group_plan *plan = g->plan;
+    struct empty_total total = {plan->layout.key_count - 1, 0};
+
+    for (; total.set < plan->set_count; total.set++)
+        if (!memchr(&plan->sets[total.set * total.set_column], true, total.set_column))
+            TRY(add_group_batch(g, &(struct group_batch){.channel = plan->channel_count - 1,
+                                                         .selection = {sdb__vector_all, 1},
+                                                         read_empty_total, &total}));
+    return SDB_OK;
+}
+
 static sdb_status finish_grouper(struct grouper *g, struct vector_stream *out)
 {
+    if (g->plan->set_count && !g->seat_count) TRY(add_empty_totals(g));
     for (unsigned i = 1; i < g->plan->channel_count; i++) {
         struct vector_stream stream;
 
@@ -308,6 +346,8 @@ static sdb_status finish_grouper(struct grouper *g, struct vector_stream *out)
     /* The readers' tables take up to an eighth of the budget. */
     g->counted = g->pool.used_bytes +
                  (g->pool.used_bytes < g->budget / 8 ? g->pool.used_bytes : g->budget / 8);
+    /* Buffers of fixed size may exceed a small budget, but must not starve the other operators. */
+    if (g->counted > g->budget) g->counted = g->budget;
     g->run->memory += g->counted;
     return SDB_OK;
 }

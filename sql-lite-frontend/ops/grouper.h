@@ -5,8 +5,8 @@
  * Each thread first aggregates into a table of its own. Once that would grow too large, it takes no
  * new groups, and the other rows are partitioned by hash instead. The result is a stream whose
  * morsels are those partitions: a reader aggregates one, and adds the threads' groups in its range.
- * Only rows are spilled, never states. If a state cannot be combined, all rows are partitioned, so
- * that each group gets its rows in their order.
+ * Only rows are spilled, never states. If a state cannot be combined, each group must get its rows
+ * in their order: several threads partition all rows, and a single one those of new groups.
  *
  * Rows enter through channels. Each has its own columns, which begin with the keys, and its own
  * accumulators. The columns of the result are the keys, the results, and the other kept values.
@@ -26,14 +26,14 @@ struct group_input {
     unsigned channel;
     const unsigned *args;
     unsigned arg_count;
-    int filter; /* rows with NULL in this column are not added; or NO_COLUMN */
+    int filter; /* only rows for which this column is true are added; or NO_COLUMN */
 };
 
 struct group_channel {
     unsigned width;
     /*
      * Not NULL: its rows are the result of this plan, whose rows are those of channel 0 with the
-     * columns in `source_columns`. They must not have NULL in its last key, nor in `source_filter`.
+     * columns in `source_columns`. Its last key must not be NULL, and `source_filter` must be true.
      */
     const struct group_plan *source;
     const unsigned *source_columns;
@@ -49,6 +49,14 @@ struct group_plan {
     /* The grouper fills this column of channel 0 with increasing integers; or NO_COLUMN. */
     int position_column;
     bool (*keeps)(const uint8_t *state); /* whether a group is returned; NULL: all are */
+    /*
+     * Of grouping sets: whether each set has each key but the last, which is the set's number. The
+     * last channel then has only the keys, and gets the totals of an empty input.
+     */
+    const bool *sets;
+    unsigned set_count;
+    /* Only the connection's thread adds rows and reads groups, so no states are combined. */
+    bool is_serial;
 };
 
 /* Rows of a channel. Each seat must pass its morsels in increasing order, also across channels. */

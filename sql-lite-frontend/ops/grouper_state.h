@@ -20,7 +20,8 @@ struct group_columns {
 /* A table of groups, and one thread's room for updating their states. */
 struct group_updater {
     struct group_table table;
-    struct run run; /* a copy, for SQL functions */
+    struct run *run; /* for SQL functions: `own_run`, unless the plan is serial */
+    struct run own_run;
     struct watch watch;
     struct vector *args;
     uint32_t numbers[VECTOR_ROWS];
@@ -47,7 +48,7 @@ struct grouper {
     struct spill_file *file;  /* NULL: the database cannot spill */
     uint64_t budget, counted; /* the first is for each channel, over all seats */
     unsigned max_width;
-    bool can_combine;
+    bool can_combine, is_serial; /* the second also if it is the source of a serial one */
     _Atomic unsigned seat_count;
     struct group_seat *seats[STREAM_SEATS_MAX];
     struct grouper **sources; /* by channel */

@@ -14,7 +14,6 @@
 #include "engine/base/status.h"
 #include "engine/text/json.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -151,10 +150,7 @@ struct plan_line *sdb__explain(struct planner *planner, bool measured, unsigned 
         if (i->group) i->group->line = 0;
     }
     for (; ops[count]; count++) {
-        /* A standby plan is shown only if it ran. */
-        const bool is_hidden =
-            sdb__vector_is_standby(ops[count]->group) && !ops[count]->measures.opened;
-        const char *text = is_hidden ? NULL : describe(planner->p, ops[count], measured);
+        const char *text = describe(planner->p, ops[count], measured);
         unsigned parent = text ? line_of(ops[count]->group, lines, out_count) : 0;
 
         if (text)

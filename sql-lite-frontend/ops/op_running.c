@@ -4,18 +4,18 @@
  *
  * Idea: row_number() OVER (), and aggregates over ROWS from the first to the present one, of rows
  *   that are not parted and come in their order, are known as soon as their row is read. So nothing
- *   is kept (op_window.c keeps all), rows come at once, and there may be no end of them.
+ *   is kept (a sort keeps all), rows come at once, and there may be no end of them.
  * Costs: a step for each call and row.
  */
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/ops/window.h"
+#include "sql-lite-frontend/batch/vector_window.h"
 
 struct running_op {
     struct op op;
     struct op *child;
-    const struct windows *by;
+    const struct window_plan *by;
     void **states;       /* of each call's aggregate */
     struct arena arena;  /* what they point to */
     int64_t row;         /* how many there were */
@@ -23,7 +23,7 @@ struct running_op {
 
 static struct call call_of(struct running_op *r, unsigned i)
 {
-    const struct windowed *c = &r->by->calls[i];
+    const struct window_call *c = &r->by->calls[i];
 
     return (struct call){r->op.eval.run, &r->arena, c->collation, c->function};
 }
@@ -52,18 +52,18 @@ static sdb_status running_open(struct op *op)
 /* What a call gives for one row after the other. */
 static sdb_status run_call(struct running_op *r, unsigned number, struct value *out)
 {
-    const struct windowed *c = &r->by->calls[number];
-    struct code *const *codes = r->by->codes;
+    const struct window_call *c = &r->by->calls[number];
+    const struct binding *columns = r->op.bindings;
     const struct call call = call_of(r, number);
     const struct value *args[ARGS_MOST];
-    unsigned own = r->child->width;
 
     for (unsigned row = 0; row < r->op.count; row++) {
         out[row] = value_int(r->row + row + 1);
         if (!c->function->step) continue;
         for (unsigned i = 0; i < c->arg_count; i++)
-            args[i] = code_at(codes[c->first - own + i], row);
-        if (c->filter < 0 || sdb__value_truth(code_at(codes[(unsigned)c->filter - own], row)) == 1)
+            args[i] = c->args[i].column < 0 ? &c->args[i].value
+                                            : &columns[c->args[i].column].values[row];
+        if (c->filter < 0 || sdb__value_truth(&columns[c->filter].values[row]) == 1)
             TRY(c->function->step(&call, r->states[number], args, c->arg_count));
         out[row] = value_null();
         TRY(function_value(c->function)(&call, r->states[number], &out[row]));
@@ -80,16 +80,13 @@ static sdb_status running_next(struct op *op, unsigned want)
     TRY(op_next(r->child, want));
     sdb__arena_reset(&op->eval.texts);
     sdb__op_copy(op, r->child);
-    for (unsigned i = 0; i < r->by->code_count; i++)
-        TRY(code_run(r->by->codes[i], &op->eval, sdb__all_rows, op->count));
     for (unsigned i = 0; i < r->by->call_count; i++)
         TRY(run_call(r, i, op->bindings[own + i].values));
     r->row += op->count;
     return SDB_OK;
 }
 
-struct op *sdb__op_running(struct planner *planner, struct op *child, const struct windows *by,
-                           int number)
+struct op *sdb__op_running(struct planner *planner, struct op *child, const struct window_plan *by)
 {
     static const struct op_kind kind = {.name = "running", running_open, running_next,
                                         running_close};
@@ -98,10 +95,6 @@ struct op *sdb__op_running(struct planner *planner, struct op *child, const stru
 
     if (!r) return NULL;
     sdb__op_side(&r->op, 0, child);
-    for (unsigned i = 0; i < by->call_count; i++) {
-        r->op.bindings[child->width + i].source = number;
-        r->op.bindings[child->width + i].column = (int)i;
-    }
     r->child = child;
     r->by = by;
     r->op.rows = child->rows;

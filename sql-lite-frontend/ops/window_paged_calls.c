@@ -2,7 +2,6 @@
 /* window_paged_calls.c: computes the calls of a window over pages, on tagged values. */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/func/moving_aggregates.h"
-#include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/ops/window_pages.h"
 
 /* The state of a frame keeps this part of the sorter's memory, and thrice that while it grows. */
@@ -14,9 +13,9 @@ struct paged_call {
     struct frame_cursor cursor;
     struct vector_buffer out;
     int64_t rank, tiles;
-    const struct bounded_aggregate *bounded; /* NULL: an aggregate uses `tagged` */
+    const struct bounded_aggregate *bounded; /* NULL: an aggregate uses `slider` */
     struct bounded_frame frame;
-    struct tagged_window tagged;
+    struct slider *slider;
     struct arena arena, scratch;
 };
 
@@ -73,8 +72,7 @@ static sdb_status paged_pick(struct paged_call *p, uint32_t i, struct value *out
     TRY(read_count(p, 1, at, &by));
     if (call->kernel == KERNEL_NTH) {
         TRY(sdb__window_positive(&by, "second argument to nth_value", &n));
-        if (n <= c->to[i] - c->from[i])
-            target = kind == WINDOW_LAST_VALUE ? c->to[i] - 1 : c->from[i] + n - 1;
+        target = sdb__frame_nth(c, i, kind == WINDOW_LAST_VALUE ? -1 : n);
     } else if (by.type == VALUE_INT && by.i > -(int64_t)UINT32_MAX && by.i < UINT32_MAX) {
         target = kind == WINDOW_LAG ? at - by.i : at + by.i;
     }
@@ -90,11 +88,11 @@ static sdb_status paged_aggregate(struct paged_call *p, uint32_t i, struct value
     const uint32_t from = p->cursor.from[i], to = p->cursor.to[i];
     struct bounded_frame *f = &p->frame;
 
+    if (!p->bounded) return sdb__slider_move(p->slider, &p->cursor, i, out);
     if (i && from == p->cursor.from[i - 1] && to == p->cursor.to[i - 1]) {
         *out = p->out.values[i - 1];
         return SDB_OK;
     }
-    if (!p->bounded) return sdb__window_tagged_move(&p->tagged, from, to, out);
     if (from < f->from || to < f->to || from >= f->to) {
         p->bounded->clear(f);
         f->from = f->to = from;
@@ -117,8 +115,8 @@ static sdb_status begin_paged_aggregate(struct paged_call *p)
         p->bounded = &sdb__bounded_merge;
     else if (moving && moving->is_always_faster) /* those are the quantiles */
         p->bounded = &sdb__bounded_quantile;
-    else
-        return sdb__window_tagged_begin(&p->tagged, &p->work, &p->arena);
+    if (call->exclude || collation_is_own(call->collation)) p->bounded = NULL;
+    if (!p->bounded) return sdb__slider_new(&p->work, &p->arena, &p->slider);
     p->frame = (struct bounded_frame){
         .work = &p->work, .call = {sorter->run, &p->scratch, call->collation, call->function},
         .max_bytes = sorter->max_bytes / FRAME_STATE_SHARE + FRAME_STATE_BYTES_MIN,
@@ -164,7 +162,7 @@ static sdb_status compute_paged_call(struct window_pages *pages, const struct wi
     if (call->kernel >= KERNEL_COUNT) status = begin_paged_aggregate(p);
     for (size_t number = 0; number < pages->page_count && status == SDB_OK; number++)
         status = compute_page(p, number, column);
-    sdb__window_tagged_end(&p->tagged);
+    sdb__slider_end(p->slider);
     return status;
 }
 

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * plan_select.c: a SELECT as operators: sources, groups, results, DISTINCT, ORDER BY, LIMIT.
- *
- * Idea: what comes behind groups sees nothing but them. So expressions there are rewritten: what is
- *   a key, an aggregate or a column that is neither becomes a column of the groups' source.
  */
 #include <string.h>
 
@@ -15,7 +12,7 @@
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
-#include "sql-lite-frontend/plan/plan_group_input.h"
+#include "sql-lite-frontend/plan/plan_group.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
@@ -36,252 +33,6 @@ struct code **sdb__plan_codes(struct planner *planner, const struct items *list,
             return NULL;
     }
     return codes;
-}
-
-/* ---- groups ------------------------------------------------------------------------------- */
-
-/* Where columns behind the keys stand until it is known how many of each kind there are. */
-enum { CALL_COLUMN = 1 << 20, BARE_COLUMN = 1 << 21 };
-
-struct groups {
-    struct planner *planner;
-    struct select *core;
-    const struct scope *scope; /* of the rows that are grouped */
-    int number;                /* of the groups' source */
-    int levels;                /* of the source whose column 0 numbers the grouping sets */
-    struct expr **keys;        /* as they were written */
-    const struct expr **key_places;
-    struct expr **calls, **bare;
-    struct grouping by;
-    unsigned call_capacity, bare_capacity;
-};
-
-/* The expression is column number `column` of the groups from now on. */
-static bool become(struct expr *x, const struct groups *g, unsigned column)
-{
-    enum affinity affinity = sdb__expr_affinity(x);
-    bool written;
-    enum ordered_text collation = sdb__expr_collation(x, &written);
-
-    if (written) { /* a COLLATE that was written counts in what is made of it, too */
-        struct expr *below = sdb__parse_alloc(g->planner->p, sizeof *below);
-
-        *below = *x;
-        *x = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)collation, .left = below,
-                           .at = x->at, .name = x->name};
-        x = below;
-    }
-    x->was_computed = !sdb__expr_has_collation(x);
-    x->kind = EXPR_COLUMN;
-    x->source = g->number;
-    x->column = (int)column;
-    x->affinity = (uint8_t)affinity;
-    x->collation = (uint8_t)collation;
-    x->left = x->right = x->filter = NULL;
-    x->list = (struct items){0};
-    x->select = NULL;
-    return true;
-}
-
-static bool is_own(const struct select *core, int source)
-{
-    for (const struct source *s = core->from.first; s; s = s->next)
-        if (s->number == source) return true;
-    return false;
-}
-
-/* GROUPING(key, …) */
-static bool take_grouping(struct groups *g, struct expr *x)
-{
-    struct parse *p = g->planner->p;
-    const unsigned count = g->core->group.count;
-    unsigned *keys = sdb__plan_alloc(g->planner, x->list.count, sizeof *keys), *key = keys;
-    const struct expr *bits;
-
-    for (const struct item *i = x->list.first; keys && i; i = i->next, key++) {
-        while (*key < count && !sdb__expr_same(g->keys[*key], i->expr)) ++*key;
-        if (*key == count)
-            sdb__parse_fail(p, SDB_INVALID, x->at,
-                            "an argument of GROUPING must be a GROUP BY term");
-    }
-    bits = sdb__grouping_bits(p, g->core, keys, x->list.count, g->number, (int)count);
-    if (p->status != SDB_OK) return false; /* what was made may be no tree */
-    *x = *bits;
-    return true;
-}
-
-/* A list that grows in the plan's memory. */
-static struct expr **add_expr(struct planner *planner, struct expr **list, unsigned count,
-                              unsigned *capacity, struct expr *x)
-{
-    struct expr **larger = list;
-
-    if (count == *capacity) {
-        *capacity = *capacity ? 2 * *capacity : 8;
-        larger = sdb__plan_alloc(planner, *capacity, sizeof *larger);
-        if (!larger) return NULL;
-        if (count) memcpy(larger, list, count * sizeof *larger);
-    }
-    larger[count] = sdb__plan_alloc(planner, 1, sizeof *x);
-    if (!larger[count]) return NULL;
-    *larger[count] = *x;
-    return larger;
-}
-
-/* An aggregate: the same one as before, or another. Its place is settled when all are known. */
-static bool take_call(struct groups *g, struct expr *x)
-{
-    unsigned i = 0;
-
-    while (i < g->by.count && !sdb__expr_same(g->calls[i], x)) i++;
-    if (i == g->by.count) {
-        g->calls = add_expr(g->planner, g->calls, i, &g->call_capacity, x);
-        if (!g->calls) return false;
-        g->by.count++;
-    }
-    return become(x, g, CALL_COLUMN + i);
-}
-
-static bool regroup(void *context, struct expr *x)
-{
-    struct groups *g = context;
-    unsigned i;
-
-    if (g->planner->p->status != SDB_OK) return false; /* a list may have been lost */
-    if (x->kind == EXPR_COLUMN && x->source == g->number) return true;
-    if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
-        return take_grouping(g, x);
-    for (i = 0; i < g->core->group.count; i++)
-        if (g->key_places[i] == x || sdb__expr_same(g->keys[i], x)) return become(x, g, i);
-    if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
-    if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;
-    for (i = 0; i < g->by.bare_count && !sdb__expr_same(g->bare[i], x); i++) continue;
-    if (i == g->by.bare_count) {
-        g->bare = add_expr(g->planner, g->bare, i, &g->bare_capacity, x);
-        if (!g->bare) return false;
-        g->by.bare_count++;
-    }
-    return become(x, g, BARE_COLUMN + i);
-}
-
-/* Columns behind the keys have their places now. */
-static bool settle(void *context, struct expr *x)
-{
-    const struct groups *g = context;
-
-    if (x->kind != EXPR_COLUMN || x->source != g->number) return true;
-    if (x->column >= BARE_COLUMN)
-        x->column += (int)(g->by.key_count + g->by.count) - BARE_COLUMN;
-    else if (x->column >= CALL_COLUMN)
-        x->column += (int)g->by.key_count - CALL_COLUMN;
-    return true;
-}
-
-static void rewrite(struct groups *g, expr_fn fn)
-{
-    for (struct item *i = g->core->result.first; i; i = i->next)
-        (void)sdb__expr_walk_deep(i->expr, fn, g);
-    (void)sdb__expr_walk_deep(g->core->having, fn, g);
-    for (struct item *i = g->core->order.first; i; i = i->next)
-        (void)sdb__expr_walk_deep(i->expr, fn, g);
-}
-
-static bool compile_keys(struct groups *g)
-{
-    struct planner *planner = g->planner;
-    const struct items list =
-        g->core->rolled ? sdb__grouping_keys(planner->p, g->core, g->levels) : g->core->group;
-    unsigned at = 0;
-    bool written;
-
-    if (planner->p->status != SDB_OK) return false;
-    g->by.key_count = list.count;
-    g->by.keys = sdb__plan_codes(planner, &list, 0, g->scope);
-    g->by.collations = sdb__plan_alloc(planner, list.count, 1);
-    g->keys = sdb__plan_alloc(planner, list.count, sizeof *g->keys);
-    g->key_places = sdb__plan_alloc(planner, list.count, sizeof *g->key_places);
-    if (!g->by.keys || !g->key_places) return false;
-    for (const struct item *i = g->core->group.first; i; i = i->next, at++) {
-        const struct expr *key = i->expr;
-
-        g->by.collations[at] = (uint8_t)sdb__expr_collation(key, &written);
-        g->key_places[at] = key;
-        g->keys[at] = sdb__expr_copy(planner->p, key);
-    }
-    return planner->p->status == SDB_OK;
-}
-
-/* Notes the ORDER BY of a call. */
-static bool order_call(struct groups *g, const struct expr *x, struct aggregate *a)
-{
-    struct order *orders = sdb__plan_alloc(g->planner, x->sorted, sizeof *orders);
-    unsigned at = 0;
-    bool written;
-
-    if (!orders) return false;
-    a->orders = orders;
-    for (const struct item *i = x->list.first; i; i = i->next, at++) {
-        if (at < a->arg_count) continue;
-        orders[a->order_count] =
-            (struct order){a->order_count, (uint8_t)sdb__expr_collation(i->expr, &written),
-                           i->descending, i->nulls_last, i->nulls_first};
-        a->order_count++;
-    }
-    return true;
-}
-
-static bool compile_calls(struct groups *g)
-{
-    struct planner *planner = g->planner;
-    bool written;
-
-    g->by.aggregates = sdb__plan_alloc(planner, g->by.count, sizeof *g->by.aggregates);
-    g->by.bare = sdb__plan_alloc(planner, g->by.bare_count, sizeof *g->by.bare);
-    if (!g->by.aggregates || !g->by.bare) return false;
-    for (unsigned i = 0; i < g->by.count; i++) {
-        const struct expr *x = g->calls[i];
-        struct aggregate *a = &g->by.aggregates[i];
-
-        *a = (struct aggregate){
-            .function = x->function, .arg_count = expr_arg_count(x), .distinct = x->distinct};
-        a->args = sdb__plan_codes(planner, &x->list, 0, g->scope);
-        if (!a->args) return false;
-        if (x->sorted && strcmp(x->function->name, "min") != 0 && /* which need none */
-            strcmp(x->function->name, "max") != 0 && !order_call(g, x, a))
-            return false;
-        if (x->list.first)
-            a->collation = (uint8_t)sdb__expr_collation(aggregate_compared_arg(x), &written);
-        if (x->filter && sdb__compile(planner, x->filter, g->scope, &a->filter) != SDB_OK)
-            return false;
-    }
-    for (unsigned i = 0; i < g->by.bare_count; i++)
-        if (sdb__compile(planner, g->bare[i], g->scope, &g->by.bare[i]) != SDB_OK) return false;
-    return true;
-}
-
-static struct op *plan_groups(struct planner *planner, struct select *core, struct op *child,
-                              struct cells *cells, struct typed_query *typed)
-{
-    struct op *op = NULL;
-    struct group_exprs exprs;
-    struct scope scope = {.cells = cells};
-    struct groups g = {.planner = planner, .core = core, .scope = &scope,
-                       .by.streams = core->streams,
-                       .by.sets = core->sets, .by.set_count = core->rolled,
-                       .number = planner->next_source++, .levels = planner->next_source++};
-
-    if (core->rolled) child = sdb__op_rollup(planner, child, core->rolled, g.levels);
-    if (!child) return NULL;
-    scope.bindings = child->bindings;
-    scope.count = child->width;
-    if (!compile_keys(&g)) return NULL;
-    rewrite(&g, regroup);
-    rewrite(&g, settle);
-    if (planner->p->status != SDB_OK || !compile_calls(&g)) return NULL;
-    exprs = (struct group_exprs){g.keys, g.calls, g.bare, &g.by, g.number};
-    if (typed) op = sdb__vector_group(typed, &exprs);
-    if (op) return op;
-    return sdb__op_group(planner, sdb__plan_group_input(planner, child, &exprs), &g.by, g.number);
 }
 
 /* ---- results ------------------------------------------------------------------------------ */
@@ -413,8 +164,8 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
          : core->windowed ? sdb__plan_window_input(&calls, cells, &ordered)
                           : plan_rows(planner, core, cells, !out_ordered, &ordered);
     if (!op) return NULL;
-    if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells, typed);
-    if (op && typed) op = sdb__vector_groups_end(typed, op, !stage.plan);
+    if (core->aggregates || core->group.count)
+        op = sdb__plan_groups(planner, core, op, cells, typed, !stage.plan);
     if (op && stage.plan) op = stage.plan(planner, stage.state, op, cells);
     if (stage.plan) ordered = false; /* it sorts the groups its own way */
     if (!op) return NULL;
@@ -426,9 +177,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
         op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
     }
     if (core->windowed) {
-        top = op && typed ? sdb__vector_windows(typed, &calls, op) : NULL;
-        op = top || !op || planner->p->status != SDB_OK ? top
-                                                        : sdb__plan_windows(&calls, op, cells);
+        op = op ? sdb__plan_windows(&calls, op, cells, typed) : NULL;
         if (!op) return NULL;
         scope = (struct scope){op->bindings, op->width, cells};
     }
@@ -455,8 +204,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
 {
     struct typed_query *typed = NULL;
     struct select *copy = NULL;
-    struct op *op, *standby;
-    struct group *group;
+    struct op *op;
 
     if (core->values) return sdb__op_values(planner, core, &(struct scope){NULL, 0, cells});
     op = core->is_asof ? sdb__plan_asof(planner, core, cells) : NULL;
@@ -473,10 +221,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
         return op;
     }
     op = plan_clauses(planner, copy, cells, NULL, typed);
-    group = op ? sdb__vector_begin_standby(planner) : NULL;
-    standby = group ? plan_clauses(planner, core, cells, NULL, NULL) : NULL;
-    sdb__group_end(planner, group);
-    return sdb__vector_finish(typed, op, standby);
+    return op && sdb__vector_plan_storage(typed) ? op : NULL;
 }
 
 /* ---- compounds ---------------------------------------------------------------------------- */
@@ -590,8 +335,7 @@ static struct op *plan_merged(struct planner *planner, struct select *last, stru
     if (!right) return NULL;
     *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
     if (!*out_ordered)
-        return sdb__vector_compound(planner, left, right, last,
-                                    collations_of(planner, last, false));
+        return sdb__op_compound(planner, left, right, how, collations_of(planner, last, false));
     if (!ordered)
         right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
     return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
@@ -616,8 +360,8 @@ static struct op *plan_chain(struct planner *planner, struct select *last, struc
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
     right = plan_side(planner, last, cells, &firsts, NULL);
-    return left ? sdb__vector_compound(planner, left, right, last,
-                                       collations_of(planner, last, false))
+    return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
+                                   collations_of(planner, last, false))
                 : right;
 }
 
@@ -667,11 +411,6 @@ struct op *sdb__plan_select(struct planner *planner, struct select *select, stru
         firsts = (struct firsts){orders, select->order.count, select->limit, select->offset, false};
     if (select->before && select->limit && !orders) limit_arms(select);
     op = plan_chain(planner, select, cells, firsts);
-    if (op && orders) op = sdb__vector_sort(planner, op, orders, select->order.count, op->width);
-    op = sdb__plan_limit(planner, op, select, cells);
-    for (unsigned i = 0; op && i < op->width; i++) {
-        op->bindings[i].source = number;
-        op->bindings[i].column = (int)i;
-    }
-    return op;
+    if (op && orders) op = sdb__op_sort(planner, op, orders, select->order.count, 0, op->width);
+    return sdb__op_as_source(sdb__plan_limit(planner, op, select, cells), number);
 }

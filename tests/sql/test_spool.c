@@ -278,8 +278,7 @@ START_TEST(long_texts_are_sorted_and_grouped)
     ask("SELECT sum(n), count(*) FROM (SELECT count(*) AS n FROM d GROUP BY doc)", 1, true);
     ask("SELECT id, length(doc) FROM d ORDER BY doc", 40, true);
     ask("SELECT count(*) FROM d a JOIN d b ON a.doc = b.doc", 1, true);
-    GIVES_ALSO("SELECT id FROM d ORDER BY substr(doc, 3)", "SDB_LIMIT: an external sort cannot "
-               "order keys whose first 64 KiB are equal; raise memory_bytes");
+    ask("SELECT id FROM d ORDER BY substr(doc, 3)", 40, true);
 }
 END_TEST
 

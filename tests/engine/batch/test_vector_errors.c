@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_vector_errors.c: which errors a typed pipeline raises, and when its standby plan runs. */
+/* test_vector_errors.c: which errors a typed pipeline raises, and when. */
 #include <stdio.h>
 #include <sdb/function.h>
 
 #include "tests/sql/sql_memory.h"
 
-#define RETRY "RETRY WITH ROW OPERATORS"
 
 static long calls;
 
@@ -77,7 +76,7 @@ START_TEST(rows_that_the_query_does_not_need_raise_no_error)
 
         ck_assert_msg(strcmp(text, cases[i][1]) == 0, "%s: %s", cases[i][0], text);
         text = plan_of(cases[i][0]);
-        ck_assert_msg(strstr(text, cases[i][2]) && !strstr(text, RETRY), "%s: %s", cases[i][0],
+        ck_assert_msg(strstr(text, cases[i][2]), "%s: %s", cases[i][0],
                       text);
     }
 }
@@ -117,18 +116,16 @@ END_TEST
 
 #define LARGE_JOIN "FROM f JOIN wide ON wide.id = f.id"
 
-START_TEST(row_operators_take_over_when_the_budget_is_exceeded)
+START_TEST(a_join_has_room_for_its_buffers_beyond_a_small_budget)
 {
     DO("CREATE TABLE wide(id INTEGER PRIMARY KEY, note TEXT);"
        "INSERT INTO wide SELECT value, printf('%0200d', value) FROM generate_series(1, 9000)");
     GIVES("PRAGMA soft_heap_limit = 500000", "500000");
     GIVES("SELECT sum(length(note || v) > 0) " LARGE_JOIN, "9000");
-    ck_assert(strstr(plan_of("SELECT sum(length(note || v) > 0) " LARGE_JOIN), RETRY));
     /* A function that may have side effects is not called twice for a row. */
     calls = 0;
     GIVES("SELECT sum(is_number(note || v)) " LARGE_JOIN, "9000");
     ck_assert_int_eq(calls, 9000);
-    ck_assert(!strstr(plan_of("SELECT sum(is_number(note || v)) " LARGE_JOIN), RETRY));
     BALKS("SELECT length(group_concat(printf('%05000d', id))) FROM f", "SDB_LIMIT");
 }
 END_TEST
@@ -143,7 +140,7 @@ int main(void)
     tcase_add_test(cases, rows_that_the_query_does_not_need_raise_no_error);
     tcase_add_test(cases, a_deferred_error_is_raised_for_a_row_that_is_needed);
     tcase_add_test(cases, a_deferred_error_leaves_the_other_rows_their_results);
-    tcase_add_test(cases, row_operators_take_over_when_the_budget_is_exceeded);
+    tcase_add_test(cases, a_join_has_room_for_its_buffers_beyond_a_small_budget);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

@@ -10,7 +10,7 @@ static void check_plan(sdb_sql *sql, const char *text, const char *line)
 {
     const char *plan = plan_of(sql, "ANALYZE", text);
 
-    ck_assert_msg(strstr(plan, line) && !strstr(plan, "RETRY"), "%s\n%s", text, plan);
+    ck_assert_msg(strstr(plan, line), "%s\n%s", text, plan);
     ck_assert(agrees(sql, text));
 }
 

@@ -19,7 +19,7 @@ static void check_spilled(const char *text, const char *operator)
     const uint64_t before = spilled_bytes();
     const char *plan = plan_of(small, "ANALYZE", text);
 
-    ck_assert_msg(strstr(plan, operator) && !strstr(plan, "RETRY") &&
+    ck_assert_msg(strstr(plan, operator) &&
                       !strstr(plan, "ROW BY ROW SELECT") && !strstr(plan, "ROW BY ROW WINDOW"),
                   "%s\n%s", text, plan);
     ck_assert_msg(spilled_bytes() > before, "%s", text);
@@ -95,7 +95,7 @@ START_TEST(spilled_join_can_stop_early_and_feed_a_write)
 }
 END_TEST
 
-/* The subquery first runs after rows were returned, when it is too late for the standby plan. */
+/* The subquery first runs after rows were returned. */
 START_TEST(spilled_join_leaves_memory_for_a_late_subquery)
 {
 #define LATE "SELECT l.path, o.path, CASE WHEN l.id = 9003 THEN l.id IN (SELECT id FROM log " \
@@ -104,7 +104,7 @@ START_TEST(spilled_join_leaves_memory_for_a_late_subquery)
 
     fill_joined_tables();
     plan = plan_of(small, "ANALYZE", LATE);
-    ck_assert_msg(strstr(plan, "VECTOR HASH JOIN") && !strstr(plan, "RETRY"), "%s", plan);
+    ck_assert_msg(strstr(plan, "VECTOR HASH JOIN"), "%s", plan);
     ck_assert(agrees(small, LATE " ORDER BY 1, 2, 3"));
 }
 END_TEST

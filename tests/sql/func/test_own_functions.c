@@ -191,7 +191,7 @@ START_TEST(each_group_that_was_begun_is_finished_once)
                                       SDB_SQL_WHOLE, &stmt, NULL), SDB_OK);
     ck_assert_int_eq(sdb_stmt_step(stmt), SDB_OK);
     sdb_stmt_free(stmt);
-    ck_assert_int_eq(begun, 1005);
+    ck_assert_int_eq(begun, 6); /* one group at a time, as in SQLite */
     ck_assert_int_eq(finished, begun);
     GIVES("SELECT product(CASE id WHEN 3 THEN 'x' ELSE 1 END) OVER (ORDER BY id) FROM t",
           "SDB_INVALID: product() takes numbers");

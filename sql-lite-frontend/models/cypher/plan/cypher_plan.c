@@ -272,8 +272,7 @@ struct op *sdb__cy_plan_query(struct cy_planner *p, const struct cy_query *query
         struct op *right = plan_branch(p, branch, cells, is_set);
 
         sdb__group_end(p->planner, group);
-        s.op = sdb__cy_add_op(p, sdb__op_compound(p->planner, s.op, right, COMPOUND_UNION_ALL,
-                                                  sdb__cy_new(p->c, right->width, 1)));
+        s.op = sdb__cy_add_op(p, sdb__op_union_all(p->planner, s.op, right));
     }
     if (query->next && !query->is_union_all && s.op->width) remove_duplicates(p, &s, query);
     sdb__group_end(p->planner, outer);

@@ -7,6 +7,7 @@
  * and equivalence, and carries the values beside them.
  */
 #include "sql-lite-frontend/models/cypher/plan/cypher_plan.h"
+#include "sql-lite-frontend/plan/plan_group.h"
 
 bool sdb__cy_ignores_duplicates(const struct cy_clause *clause)
 {
@@ -136,7 +137,7 @@ static void plan_grouping(struct cy_planner *p, struct cy_stream *s, const struc
     by.aggregates = sdb__cy_new(p->c, by.count, sizeof *by.aggregates);
     for (unsigned i = 0; i < by.count; i++)
         by.aggregates[i] = plan_aggregate(p, s, clause->aggregates.at[i]->expr, operands[i]);
-    s->op = sdb__cy_add_op(p, sdb__op_group(p->planner, s->op, &by, 0));
+    s->op = sdb__cy_add_op(p, sdb__plan_grouping(p->planner, s->op, &by, NULL));
     b = s->op->bindings + by.key_count;
     for (unsigned i = 0; i < by.count + values.variables.count; i++) {
         b[i].source = CY_SOURCE;

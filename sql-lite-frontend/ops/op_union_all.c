@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* op_vector_union_all.c: a stream with the morsels of one side, and then those of the other. */
+/*
+ * op_union_all.c: the rows of one side, and then those of the other.
+ *
+ * Read as rows, it opens the second side when the first has ended. Read as a stream, it has the
+ * morsels of both.
+ */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/batch/typed_query.h"
 
@@ -7,8 +12,10 @@
 enum { UNION_SIDES_MAX = 32 };
 
 struct union_op {
-    struct stream_op base;
+    struct op op;
     struct op *sides[2];
+    unsigned side_count; /* with those of the UNION ALLs on its left */
+    unsigned side;       /* whose rows are being read */
     struct vector_stream streams[2];
 };
 
@@ -24,13 +31,13 @@ static void union_close_reader(void *reader)
 
     for (unsigned i = 0; i < 2; i++)
         if (r->readers[i]) r->op->streams[i].source->close_reader(r->readers[i]);
-    sdb__mem_free(r->op->base.op.eval.run->allocator, r);
+    sdb__mem_free(r->op->op.eval.run->allocator, r);
 }
 
 static sdb_status union_open_reader(void *scan, sdb_txn *txn, void **out_reader)
 {
     const struct union_op *u = scan;
-    struct union_reader *r = sdb__mem_zalloc(u->base.op.eval.run->allocator, 1, sizeof *r);
+    struct union_reader *r = sdb__mem_zalloc(u->op.eval.run->allocator, 1, sizeof *r);
     sdb_status status = SDB_OK;
 
     if (!r) return SDB_NOMEM;
@@ -80,14 +87,13 @@ static void union_close(struct op *op)
 {
     struct union_op *u = (struct union_op *)op;
 
-    sdb__stream_op_close(op);
     for (unsigned i = 0; i < 2; i++) {
-        if (u->streams[i].source && sdb__op_has_vectors(u->sides[i])) op_close(u->sides[i]);
+        if (u->streams[i].source) close_stream(u->sides[i]);
         u->streams[i].source = NULL;
     }
 }
 
-static sdb_status union_open(struct op *op)
+static sdb_status union_open_stream(struct op *op, struct vector_stream *out)
 {
     static const struct vector_source source = {
         .bounds = union_bounds, .open_reader = union_open_reader,
@@ -99,7 +105,7 @@ static sdb_status union_open(struct op *op)
     union_close(op);
     for (unsigned i = 0; i < 2; i++)
         TRY(sdb__stream_op_end(op, sdb__open_stream(u->sides[i], &u->streams[i])));
-    u->base.stream = (struct vector_stream){
+    *out = (struct vector_stream){
         .source = &source, .scan = u,
         .info = {s[0].info.morsel_count + s[1].info.morsel_count, s[0].info.rows + s[1].info.rows,
                  s[0].info.is_parallel && s[1].info.is_parallel},
@@ -107,17 +113,51 @@ static sdb_status union_open(struct op *op)
     return SDB_OK;
 }
 
-struct op *sdb__vector_union_all(struct typed_query *root, struct op *const sides[2])
+static sdb_status union_open(struct op *op)
 {
-    static const struct op_kind kind = {.name = "vector union all", union_open,
-                                        sdb__stream_next_rows, union_close};
-    struct union_op *u;
+    struct union_op *u = (struct union_op *)op;
 
-    if (sdb__vector_side_count(sides[0]) >= UNION_SIDES_MAX) return NULL;
-    u = sdb__op_new(root->planner, &kind, sizeof *u, sides[0]->width, true);
+    u->side = 0;
+    return op_open(u->sides[0]);
+}
+
+static sdb_status union_next_rows(struct op *op, unsigned want)
+{
+    struct union_op *u = (struct union_op *)op;
+    sdb_status status = op_next(u->sides[u->side], want);
+
+    if (status == SDB_END && !u->side) {
+        u->side = 1;
+        TRY(op_open(u->sides[1]));
+        status = op_next(u->sides[1], want);
+    }
+    if (status == SDB_OK) sdb__op_copy(op, u->sides[u->side]);
+    return status;
+}
+
+static const struct op_kind union_of_rows = {.name = "union all", union_open, union_next_rows,
+                                             sdb__op_nothing};
+static const struct op_kind union_of_vectors = {.name = "union all", union_open, union_next_rows,
+                                                union_close, .open_stream = union_open_stream};
+
+struct op *const *sdb__union_all_sides(const struct op *op)
+{
+    return op->kind == &union_of_vectors ? ((const struct union_op *)op)->sides : NULL;
+}
+
+struct op *sdb__op_union_all(struct planner *planner, struct op *left, struct op *right)
+{
+    struct union_op *u =
+        left && right ? sdb__op_new(planner, &union_of_rows, sizeof *u, left->width, true) : NULL;
+
     if (!u) return NULL;
-    u->base.root = root;
-    u->sides[0] = sides[0];
-    u->sides[1] = sides[1];
-    return &u->base.op;
+    sdb__op_name(&u->op, left);
+    u->op.rows = left->rows + right->rows;
+    u->sides[0] = left;
+    u->sides[1] = right;
+    u->side_count = 1 + (sdb__union_all_sides(left) ? ((struct union_op *)left)->side_count : 1);
+    if ((sdb__op_has_vectors(left) || sdb__op_has_vectors(right)) &&
+        u->side_count <= UNION_SIDES_MAX)
+        u->op.kind = &union_of_vectors;
+    return &u->op;
 }

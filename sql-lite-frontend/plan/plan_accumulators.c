@@ -1,23 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * plan_vector_group.c: chooses an accumulator for each aggregate call of a typed query.
+ * plan_accumulators.c: plans a hash aggregation, with an accumulator for each call.
  *
  * A call that needs the distinct values of its argument, such as count(DISTINCT x) or mode(x), gets
  * a channel of its own. Its source is a second grouping, by the keys and that argument.
  */
+#include <math.h>
 #include <string.h>
 
 #include "sql-lite-frontend/ops/function_accumulators.h"
-#include "sql-lite-frontend/batch/typed_query.h"
 #include "sql-lite-frontend/func/analytics/moments.h"
-#include "sql-lite-frontend/plan/expr_effects.h"
+#include "sql-lite-frontend/plan/plan_group.h"
+#include "sql-lite-frontend/resolve/resolve.h"
 
 struct aggregate_planner {
-    struct typed_query *query;
-    struct aggregation *aggregation;
-    const struct expr **exprs; /* by column of channel 0 */
-    const struct expr **calls; /* by input */
-    bool needs_order;          /* a result depends on the order of the rows */
+    struct planner *planner;
+    struct hash_aggregation *aggregation;
+    const struct expr **calls; /* by input; NULL without expressions */
 };
 
 static bool is_builtin(const struct aggregate *f, const char *name)
@@ -75,29 +74,29 @@ static bool is_additive(const struct accumulator_kind *kind)
            kind == &sdb__accumulate_decimal_sum;
 }
 
-/* Why row operators must do the grouping; NULL: they need not. */
-static const char *find_obstacle(const struct typed_query *q, const struct group_exprs *e)
+/* Whether a call collects the rows of its group in memory. */
+static bool collects_rows(const struct aggregate *f)
 {
-    const struct grouping *by = e->by;
-    bool can_compare = true;
+    return f->order_count || (f->distinct && !is_extreme(own_kind(f)) && !is_additive(own_kind(f)));
+}
 
-    if (q->has_row_filter) return "a row filter comes first";
-    for (unsigned i = 0; i < by->key_count; i++)
-        can_compare &= sdb__vector_can_evaluate(e->keys[i]);
-    for (unsigned i = 0; i < by->bare_count; i++)
-        can_compare &= sdb__vector_can_evaluate(e->bare[i]);
-    for (unsigned i = 0; i < by->count; i++) {
-        const struct aggregate *f = &by->aggregates[i];
+const char *sdb__hash_aggregation_obstacle(const struct grouping *by, bool is_serial)
+{
+    bool is_collated = false;
 
-        /* Such a function must run on the connection's thread. */
-        if (f->function->drop || f->function->purity != PURE) return "a user-defined aggregate";
+    for (unsigned i = 0; i < by->key_count; i++) is_collated |= collation_is_own(by->collations[i]);
+    for (const struct aggregate *f = by->aggregates; f < by->aggregates + by->count; f++) {
+        if (f->function->drop || (!is_serial && f->function->purity != PURE))
+            return "a user-defined aggregate";
         /* Those columns come from the row that has the minimum or maximum. */
         if (by->bare_count && is_extreme(own_kind(f))) return "bare columns with min or max";
-        for (const struct item *arg = e->calls[i]->list.first; arg; arg = arg->next)
-            can_compare &= sdb__vector_can_evaluate(arg->expr);
-        can_compare &= sdb__vector_can_evaluate(e->calls[i]->filter);
+        /* The groups of a serial table could not spill those rows. */
+        if (is_serial && collects_rows(f)) return "DISTINCT or ORDER BY in a call";
+        is_collated |= collation_is_own(f->collation);
+        for (unsigned i = 0; i < f->order_count; i++)
+            is_collated |= collation_is_own(f->orders[i].collation);
     }
-    return can_compare ? NULL : "a user-defined collation";
+    return is_collated ? "a user-defined collation" : NULL;
 }
 
 /* ---- accumulators that call the function -------------------------------------------------- */
@@ -109,7 +108,7 @@ static bool describe_quantile(const struct expr *call, struct function_call *out
     struct value fraction = value_real(0.5);
     bool exists;
 
-    if (f->arg_count == 2 && sdb__expr_is_literal(call->list.last->expr))
+    if (f->arg_count == 2 && call && sdb__expr_is_literal(call->list.last->expr))
         fraction = sdb__expr_literal(call->list.last->expr);
     else if (f->arg_count != 1)
         return false;
@@ -134,13 +133,13 @@ static bool describe_quantile(const struct expr *call, struct function_call *out
 static bool plan_function(struct aggregate_planner *p, const struct expr *call,
                           const struct aggregate *f, struct accumulator *out)
 {
-    struct function_call *own = sdb__plan_alloc(p->query->planner, 1, sizeof *own);
+    struct function_call *own = sdb__plan_alloc(p->planner, 1, sizeof *own);
 
     if (!own) return false;
     own->aggregate = f;
     if (f->distinct || f->order_count) {
         own->kind = sdb__accumulate_collected;
-        p->needs_order = true;
+        p->aggregation->needs_order = true;
     } else if (f->function->merge == sdb__moments_merge) {
         own->kind = sdb__accumulate_moments;
         own->kind.required_args = f->arg_count;
@@ -150,7 +149,7 @@ static bool plan_function(struct aggregate_planner *p, const struct expr *call,
         own->kind = sdb__accumulate_quantile;
     } else {
         own->kind = sdb__accumulate_steps;
-        p->needs_order = true;
+        p->aggregation->needs_order = true;
     }
     own->kind.size += (f->function->state + 7u) & ~7u;
     out->kind = &own->kind;
@@ -160,31 +159,33 @@ static bool plan_function(struct aggregate_planner *p, const struct expr *call,
 
 /* ---- columns, channels and inputs --------------------------------------------------------- */
 
-static unsigned add_column(struct aggregate_planner *p, const struct expr *x, bool is_filter)
+/* `x` is the expression of `code`, or NULL. */
+static unsigned add_column(struct hash_aggregation *a, const struct expr *x, struct code *code,
+                           bool is_filter)
 {
-    struct aggregation *a = p->aggregation;
     const unsigned column = a->plan.channels->width++;
 
-    p->exprs[column] = x;
-    a->values[column] = x ? sdb__vector_compile(p->query, x) : NULL; /* the number of a set */
+    a->exprs[column] = x;
+    a->codes[column] = code;
     a->is_filter[column] = is_filter;
     return column;
 }
 
-static unsigned find_column(struct aggregate_planner *p, const struct expr *x, bool is_filter)
+static unsigned find_column(struct hash_aggregation *a, const struct expr *x, struct code *code,
+                            bool is_filter)
 {
-    const struct aggregation *a = p->aggregation;
-
     /* The keys of grouping sets become NULL, but not as arguments. */
-    for (unsigned i = a->set_count ? a->plan.layout.key_count : 0; i < a->plan.channels->width; i++)
-        if (a->is_filter[i] == is_filter && sdb__expr_same(p->exprs[i], x)) return i;
-    return add_column(p, x, is_filter);
+    const unsigned first = a->plan.set_count ? a->plan.layout.key_count : 0;
+
+    for (unsigned i = first; x && i < a->plan.channels->width; i++)
+        if (a->is_filter[i] == is_filter && sdb__expr_same(a->exprs[i], x)) return i;
+    return add_column(a, x, code, is_filter);
 }
 
 /* Moves an input to a new channel, whose rows are the distinct pairs of a group and a value. */
 static bool plan_source(struct aggregate_planner *p, struct group_input *input, unsigned *args)
 {
-    struct planner *planner = p->query->planner;
+    struct planner *planner = p->planner;
     struct group_plan *plan = &p->aggregation->plan;
     const unsigned keys = plan->layout.key_count;
     const unsigned is_mode = input->accumulator.kind == &sdb__accumulate_mode;
@@ -221,7 +222,7 @@ static const struct group_input *find_shared_sum(const struct aggregate_planner 
 {
     const struct group_plan *plan = &p->aggregation->plan;
 
-    for (unsigned i = 0; i < plan->input_count; i++)
+    for (unsigned i = 0; call && i < plan->input_count; i++)
         if (is_sum(plan->inputs[i].accumulator.kind) && p->calls[i]->distinct == call->distinct &&
             sdb__expr_same(p->calls[i]->list.first->expr, call->list.first->expr) &&
             sdb__expr_same(p->calls[i]->filter, call->filter))
@@ -236,112 +237,64 @@ static bool plan_call(struct aggregate_planner *p, const struct expr *call,
     const struct accumulator_kind *kind = own_kind(f);
     const struct group_input *shared = NULL;
     struct group_input *input = &plan->inputs[plan->input_count];
-    unsigned *args = sdb__plan_alloc(p->query->planner, call->list.count + 2, sizeof *args);
-    const struct item *arg = call->list.first;
+    unsigned *args = sdb__plan_alloc(p->planner, f->arg_count + f->order_count + 2, sizeof *args);
+    const struct item *arg = call ? call->list.first : NULL;
 
-    if (f->order_count || (f->distinct && !is_extreme(kind) && !is_additive(kind))) kind = NULL;
+    if (collects_rows(f)) kind = NULL;
     if (is_sum(kind)) shared = find_shared_sum(p, call);
     *out = (struct accumulator){kind, f->collation, plan->layout.state_size, NULL};
     if (shared) out->offset = shared->accumulator.offset;
     if (shared) return true;
     if (!args || (!kind && !plan_function(p, call, f, out))) return false;
-    p->needs_order |= kind && !is_extreme(kind) && !is_additive(kind);
+    p->aggregation->needs_order |= kind && !is_extreme(kind) && !is_additive(kind);
     p->calls[plan->input_count++] = call;
     plan->layout.state_size += out->kind->size;
     *input = (struct group_input){*out, 0, args, f->arg_count + f->order_count, NO_COLUMN};
-    for (unsigned i = 0; i < input->arg_count; i++, arg = arg->next)
-        args[i] = find_column(p, arg->expr, false);
-    if (call->filter) input->filter = (int)find_column(p, call->filter, true);
+    for (unsigned i = 0; i < input->arg_count; i++, arg = arg ? arg->next : NULL)
+        args[i] = find_column(p->aggregation, arg ? arg->expr : NULL, f->args[i], false);
+    if (f->filter)
+        input->filter =
+            (int)find_column(p->aggregation, call ? call->filter : NULL, f->filter, true);
     if (kind == &sdb__accumulate_mode || (f->distinct && f->arg_count && is_additive(kind)))
         return plan_source(p, input, args);
     return true;
 }
 
-static bool new_aggregation(struct aggregate_planner *p, const struct group_exprs *e)
+static bool allocate_aggregation(struct aggregate_planner *p, const struct grouping *by)
 {
-    const struct grouping *by = e->by;
-    struct planner *planner = p->query->planner;
-    struct aggregation *a = p->aggregation = sdb__plan_alloc(planner, 1, sizeof *a);
-    size_t columns = by->key_count + by->bare_count;
+    struct planner *planner = p->planner;
+    struct hash_aggregation *a = p->aggregation;
+    const size_t columns = grouping_code_count(by);
 
-    if (!a) return false;
-    a->sets = by->sets;
-    a->set_count = by->set_count;
+    *a = (struct hash_aggregation){.needs_order = by->bare_count > 0};
     a->plan = (struct group_plan){
-        .layout = {by->key_count, (unsigned)columns, by->collations},
+        .layout = {by->key_count, by->key_count + by->bare_count, by->collations},
         .channels = sdb__plan_alloc(planner, by->count + 2, sizeof *a->plan.channels),
         .inputs = sdb__plan_alloc(planner, by->count, sizeof *a->plan.inputs),
         .results = sdb__plan_alloc(planner, by->count, sizeof *a->plan.results),
-        .channel_count = 1, .result_count = by->count, .position_column = NO_COLUMN};
-    for (unsigned i = 0; i < by->count; i++) columns += e->calls[i]->list.count + 1;
-    a->values = sdb__plan_alloc(planner, columns, sizeof(struct node *));
+        .channel_count = 1, .result_count = by->count, .position_column = NO_COLUMN,
+        .sets = by->sets, .set_count = by->set_count};
+    a->exprs = sdb__plan_alloc(planner, columns, sizeof(struct expr *));
+    a->codes = sdb__plan_alloc(planner, columns, sizeof(struct code *));
     a->is_filter = sdb__plan_alloc(planner, columns, sizeof *a->is_filter);
-    p->exprs = sdb__plan_alloc(planner, columns, sizeof(struct expr *));
     p->calls = sdb__plan_alloc(planner, by->count, sizeof(struct expr *));
     return planner->p->status == SDB_OK;
 }
 
-struct op *sdb__vector_group(struct typed_query *q, const struct group_exprs *e)
+bool sdb__plan_hash_aggregation(struct planner *planner, const struct grouping *by,
+                                const struct group_exprs *exprs, struct hash_aggregation *out)
 {
-    const struct grouping *by = e->by;
-    struct aggregate_planner p = {.query = q, .needs_order = by->bare_count > 0};
-    const char *obstacle = find_obstacle(q, e);
+    struct aggregate_planner p = {.planner = planner, .aggregation = out};
 
-    if (obstacle) sdb__vector_explain_rows(q->planner, "GROUP BY", obstacle);
-    if (obstacle || !new_aggregation(&p, e)) return NULL;
-    for (unsigned i = 0; i < by->key_count; i++) (void)add_column(&p, e->keys[i], false);
-    for (unsigned i = 0; i < by->bare_count; i++) (void)add_column(&p, e->bare[i], false);
+    if (!allocate_aggregation(&p, by)) return false;
+    for (unsigned i = 0; i < by->key_count; i++)
+        (void)add_column(out, exprs ? exprs->keys[i] : NULL, by->keys[i], false);
+    for (unsigned i = 0; i < by->bare_count; i++)
+        (void)add_column(out, exprs ? exprs->bare[i] : NULL, by->bare[i], false);
     for (unsigned i = 0; i < by->count; i++)
-        if (!plan_call(&p, e->calls[i], &by->aggregates[i], &p.aggregation->plan.results[i]))
-            return NULL;
-    if (by->set_count) /* for the totals of no rows */
-        p.aggregation->plan.channels[p.aggregation->plan.channel_count++].width = by->key_count;
-    if (!sdb__vector_give_columns(q->planner, q->op, by->key_count + by->count + by->bare_count))
-        return NULL;
-    for (unsigned i = 0; i < q->op->width; i++) {
-        q->op->bindings[i].source = e->number;
-        q->op->bindings[i].column = (int)i;
-    }
-    q->op->rows = by->key_count ? q->op->rows / 10 + 1 : 1;
-    q->aggregation = p.aggregation;
-    for (unsigned i = 0; !p.needs_order && i < q->from.count; i++)
-        if (q->relations[i].rows) sdb__vector_ignore_order(q->relations[i].rows);
-    return q->op;
-}
-
-/* NULL: it cannot be compiled, or the planner has failed. */
-static struct op *plan_having(struct typed_query *q, struct op *groups)
-{
-    const int source = groups->width ? groups->bindings->source : 0;
-    struct expr *columns = sdb__plan_alloc(q->planner, groups->width, sizeof *columns);
-    struct expr **exprs = sdb__plan_alloc(q->planner, groups->width, sizeof(struct expr *));
-    struct op *kept;
-
-    if (!columns || !exprs) return NULL;
-    for (unsigned i = 0; i < groups->width; i++) {
-        columns[i] = (struct expr){.kind = EXPR_COLUMN, .source = source, .column = (int)i};
-        exprs[i] = &columns[i];
-    }
-    kept = sdb__vector_project(q, groups, exprs, groups->width, q->core->having);
-    for (unsigned i = 0; kept && i < kept->width; i++) {
-        kept->bindings[i].source = source;
-        kept->bindings[i].column = (int)i;
-    }
-    return kept;
-}
-
-struct op *sdb__vector_groups_end(struct typed_query *q, struct op *groups, bool takes_having)
-{
-    const struct group_layout *layout = q->aggregation ? &q->aggregation->plan.layout : NULL;
-    struct op *kept;
-
-    if (!layout) return groups;
-    /* A row filter reads only the first groups in key order. */
-    if (q->core->limit && !q->core->order.count && sdb__expr_may_reject(q->core->having))
-        takes_having = false;
-    kept = takes_having && q->core->having ? plan_having(q, groups) : NULL;
-    if (kept) q->core->having = NULL;
-    if (q->planner->p->status != SDB_OK) return NULL;
-    return sdb__vector_order_by_keys(q, kept ? kept : groups, layout->collations,
-                                     layout->key_count);
+        if (!plan_call(&p, exprs ? exprs->calls[i] : NULL, &by->aggregates[i],
+                       &out->plan.results[i]))
+            return false;
+    if (by->set_count) out->plan.channels[out->plan.channel_count++].width = by->key_count;
+    return true;
 }
