@@ -220,7 +220,7 @@ static sdb_status hash_rows(struct group_table *table, const struct vector *vect
 
     for (unsigned i = 0; i < s.count; i++) sums[s.rows[i]] = HASH_SEED;
     for (unsigned key = 0; key < table->layout.key_count; key++) {
-        const struct key_rule rule = {AFFINITY_NONE, table->layout.collations[key]};
+        const struct key_rule rule = {AFFINITY_NONE, table->layout.collations[key], false};
         const struct vector *v = &vectors[key];
         struct selection rest = s;
 

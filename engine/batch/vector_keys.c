@@ -8,6 +8,8 @@
 #include "engine/base/status.h"
 #include "engine/batch/kernels.h"
 
+#define NULL_KEY INT64_C(0x5bd1e9955bd1e995) /* any number that is rare in data */
+
 enum { CACHED_ENTRIES = 4096 }; /* the text of a larger dictionary is prefetched */
 
 struct selection sdb__vector_drop_nulls(const struct vector *v, struct selection s, uint16_t *room)
@@ -103,7 +105,7 @@ static unsigned class_of_ints(const struct vector *v, struct key_rule rule)
     return KEYS_TIMESTAMP + (rule.collation == ORDERED_BYTES ? v->scale : 0u);
 }
 
-sdb_status sdb__vector_keys(const struct vector *v, struct selection s, struct key_rule rule,
+static sdb_status make_keys(const struct vector *v, struct selection s, struct key_rule rule,
                             struct vector_keys *out)
 {
     const bool keeps_numbers = rule.affinity != AFFINITY_TEXT;
@@ -136,5 +138,26 @@ sdb_status sdb__vector_keys(const struct vector *v, struct selection s, struct k
                                           : sdb__vector_get(v, row, date),
                       rule, &out->own_keys[row]));
     }
+    return SDB_OK;
+}
+
+sdb_status sdb__vector_keys(const struct vector *v, struct selection s, struct key_rule rule,
+                            struct vector_keys *out)
+{
+    uint16_t all[VECTOR_ROWS];
+
+    if (!rule.matches_null) return make_keys(v, s, rule, out);
+    memcpy(all, s.rows, s.count * sizeof *all);
+    TRY(make_keys(v, s, rule, out));
+    if (out->selection.count == s.count) return SDB_OK;
+    for (unsigned i = 0, at = 0; i < s.count; i++) {
+        const bool is_null = at == out->selection.count || out->selection.rows[at] != all[i];
+
+        out->own_keys[all[i]] = is_null ? NULL_KEY : out->keys[all[i]];
+        at += !is_null;
+    }
+    out->keys = out->own_keys;
+    out->key_class = KEYS_HASHED;
+    out->selection = (struct selection){memcpy(out->own_rows, all, s.count * sizeof *all), s.count};
     return SDB_OK;
 }

@@ -18,6 +18,7 @@ enum key_class { KEYS_HASHED, KEYS_INT, KEYS_DATE, KEYS_TIMESTAMP /* plus the fo
 struct key_rule {
     uint8_t affinity;  /* enum affinity, applied first */
     uint8_t collation; /* enum ordered_text */
+    bool matches_null; /* as IS does: NULL has a key too */
 };
 
 /* Converts a value as a comparison with that affinity does. Fails only with SDB_NOMEM. */
@@ -32,7 +33,7 @@ SDB_MUST_USE static inline sdb_status convert_for_comparison(struct arena *texts
 /* The keys of one batch. Zero-initialize it, and set the allocator of `texts`. */
 struct vector_keys {
     const int64_t *keys;        /* by position; it may point into the vector */
-    struct selection selection; /* the positions that are not NULL */
+    struct selection selection; /* the positions that have a key */
     uint8_t key_class;          /* enum key_class */
     struct arena texts;
     struct buffer collated;

@@ -70,6 +70,7 @@ struct join_step {
     uint64_t earlier; /* the relations that are joined before it */
     struct join_key probes[JOIN_KEYS_MAX];
     const struct build_side *build; /* of a spilled relation, only its keys are set */
+    const struct range_index *ranges; /* not NULL: it finds the candidates, in place of `build` */
     struct spilled_rows *spilled;   /* the partitions of such a relation; otherwise NULL */
     struct node_list equalities; /* needed only if equal keys do not prove them */
     struct node_list residuals;  /* further conditions of a match */
@@ -358,6 +359,9 @@ static inline uint16_t *batch_room(struct batch *batch)
 SDB_MUST_USE sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
                                                const struct join_key *keys, unsigned count,
                                                struct build_side **out);
+/* Indexes a loaded relation by the keys of its search. */
+SDB_MUST_USE sdb_status sdb__vector_build_ranges(struct execution *e, unsigned relation,
+                                                 const struct range_index **out);
 /* Computes the keys of the current batch into w->keys. */
 SDB_MUST_USE sdb_status sdb__vector_batch_keys(struct worker *w, const struct join_key *keys,
                                                unsigned count);

@@ -226,12 +226,18 @@ struct op *sdb__op_sort_for(struct planner *planner, struct op *child, const str
 struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
                         unsigned count, unsigned presorted, unsigned width)
 {
+    struct order *rest;
     struct op *sort;
 
     if (!presorted) return sdb__op_sort_for(planner, child, orders, count, width, "ORDER BY");
-    child = sdb__op_first_ties(planner, child, orders, presorted);
-    sort = sdb__op_sort_for(planner, child, orders, count, width, "RIGHT PART OF ORDER BY");
-    if (sort) sdb__first_ties_of(child, sort);
+    rest = sdb__plan_alloc(planner, count - presorted + 1, sizeof *rest);
+    child = sdb__op_tie_runs(planner, child, orders, presorted);
+    if (!child) return NULL;
+    rest[0] = (struct order){.column = child->width - 1};
+    for (unsigned i = presorted; i < count; i++) rest[1 + i - presorted] = orders[i];
+    sort = sdb__op_sort_for(planner, child, rest, count - presorted + 1, width,
+                            "RIGHT PART OF ORDER BY");
+    if (sort) sdb__tie_runs_of(child, sort);
     return sort;
 }
 

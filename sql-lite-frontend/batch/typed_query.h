@@ -11,7 +11,7 @@
 
 #include "engine/batch/kernels.h"
 #include "sql-lite-frontend/method/instance.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/plan_search.h"
 #include "sql-lite-frontend/ops/grouper.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 #include "sql-lite-frontend/batch/vector_stream.h"
@@ -36,6 +36,7 @@ struct relation {
     struct typed_query *child; /* which runs that subquery and takes join filters; may be NULL */
     struct node **stored;      /* the columns that are needed after its scan */
     unsigned stored_count;
+    const struct join_search *search; /* if no equality joins it; may be NULL */
     struct op *line;           /* only for EXPLAIN */
 };
 
@@ -116,7 +117,8 @@ struct join_key {
 static inline bool is_same_key(const struct join_key *a, const struct join_key *b)
 {
     return (a->node == b->node || (a->node->slot && a->node->slot == b->node->slot)) &&
-           a->rule.affinity == b->rule.affinity && a->rule.collation == b->rule.collation;
+           a->rule.affinity == b->rule.affinity && a->rule.collation == b->rule.collation &&
+           a->rule.matches_null == b->rule.matches_null;
 }
 
 enum check_timing {
@@ -231,7 +233,8 @@ bool sdb__vector_merge_ranges(struct typed_query *query, struct node *into, stru
 /* Whether a term is an equality between relations, which may serve as the key of a join. */
 static inline bool is_join_equality(const struct term *t)
 {
-    return is_op(t->expr, OP_EQ) && t->sides[0] && t->sides[1] && !(t->sides[0] & t->sides[1]);
+    return (is_op(t->expr, OP_EQ) || is_op(t->expr, OP_IS)) && t->sides[0] && t->sides[1] &&
+           !(t->sides[0] & t->sides[1]);
 }
 
 /* The relation whose scan can check a term; -1: there is none. */

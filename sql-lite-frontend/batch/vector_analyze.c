@@ -4,19 +4,23 @@
  *
  * They run it if FROM has a vector source and only inner and left joins, and if it does not depend
  * on an outer row. A RIGHT JOIN of the first two sources counts as a left join with its sides
- * swapped. Row tables and subqueries may take part, but they are read in full, so large row tables
- * are left to the row planner, which can use their indexes.
+ * swapped. Row tables, subqueries and table functions may take part, but they are read in full. So
+ * if there are large row tables, the join planner's cost for row operators decides.
  */
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/batch/typed_query.h"
+#include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 #include "sql-lite-frontend/plan/window_limit.h"
 
 enum {
     SMALL_ROW_TABLES = 10000, /* so many rows of row tables may always be read */
-    ROW_TABLE_SHARE = 4,      /* and otherwise a quarter of the rows of the vector sources */
     SEARCH_ADVANTAGE = 100    /* a method's own path wins if it reads this much less than a scan */
 };
+
+/* What a row costs in a vector join, in the units of plan_choose.c. */
+#define VECTOR_ROW_COST 0.1
+#define LOADED_ROW_COST 2.0
 
 const struct vector_source *sdb__vector_source_of(const struct planner *planner,
                                                   const struct source *source)
@@ -55,15 +59,6 @@ bool sdb__vector_has_source(const struct planner *planner, const struct select *
     return false;
 }
 
-static bool is_not_outer(void *cells, struct expr *x)
-{
-    if (x->kind != EXPR_COLUMN) return true;
-    for (const struct cells *c = cells; c && c->outside; c = c->outside->cells)
-        for (unsigned i = 0; i < c->outside->count; i++)
-            if (c->outside->bindings[i].source == x->source) return false;
-    return true;
-}
-
 static bool is_not_cte(void *context, struct source *source)
 {
     (void)context;
@@ -77,18 +72,52 @@ static bool has_method_index(const struct table *table)
     return false;
 }
 
-/* These return why row operators run the SELECT, or NULL. */
-static const char *obstacle_in_sources(struct planner *planner, const struct select *core)
+static bool is_cheaper_by_rows(struct planner *planner, const struct select *core,
+                               struct cells *cells)
 {
-    uint64_t vector_rows = 0, other_rows = 0;
+    double reading[RELATIONS_MAX], by_rows, by_vectors = 0;
+    unsigned i = 0;
+
+    if (core->limit && select_keeps_rows(core)) return true; /* row operators can stop early */
+    by_rows = sdb__from_cost(planner, core, cells, reading);
+    for (const struct source *s = core->from.first; by_rows >= 0 && s; s = s->next, i++)
+        by_vectors += sdb__vector_source_of(planner, s) ? from_rows(s) * VECTOR_ROW_COST
+                                                        : reading[i] * LOADED_ROW_COST;
+    return by_rows < by_vectors;
+}
+
+static bool is_not_of_sources(void *core, struct expr *x)
+{
+    for (const struct source *s = ((const struct select *)core)->from.first; s; s = s->next)
+        if (x->kind == EXPR_COLUMN && x->source == s->number) return false;
+    return true;
+}
+
+/* These return why row operators run the SELECT, or NULL. */
+static const char *obstacle_in_call(const struct select *core, const struct source *call)
+{
+    for (const struct item *arg = call->args.first; arg; arg = arg->next)
+        if (!sdb__expr_walk_deep(arg->expr, is_not_of_sources, (void *)core))
+            return "a LATERAL join";
+    return call->function->list != sdb__json_each && !sdb__vector_feeds_operator(core) &&
+                   (core->limit || call->function->own)
+               ? "a table-valued function that may have no end" : NULL;
+}
+
+static const char *obstacle_in_sources(struct planner *planner, const struct select *core,
+                                       struct cells *cells)
+{
+    uint64_t row_table_rows = 0;
 
     for (const struct source *s = core->from.first; s; s = s->next) {
         const bool has_vectors = sdb__vector_source_of(planner, s) != NULL;
+        const char *obstacle = s->is_call ? obstacle_in_call(core, s) : NULL;
 
+        if (obstacle) return obstacle;
         if ((s->join & JOIN_FULL) == JOIN_FULL) return "a FULL JOIN";
         if (s->join & JOIN_RIGHT && s != core->from.first->next)
             return "a RIGHT JOIN after another join";
-        if (s->lateral || s->is_call) return "a LATERAL join or a table-valued function";
+        if (s->lateral) return "a LATERAL join";
         /* A recursion may be endless, if only a LIMIT stops it. */
         if (s->with && (s->with->busy || (s->with->recursive && core->limit)))
             return "a recursive CTE";
@@ -96,10 +125,11 @@ static const char *obstacle_in_sources(struct planner *planner, const struct sel
         /* An access method may need a join condition, such as MATCH, to produce its rows. */
         if (!has_vectors && (s->table->spec || has_method_index(s->table)))
             return "a join with a virtual table or a table with a special index";
-        *(has_vectors ? &vector_rows : &other_rows) += sdb__estimate_rows(s->table);
+        (void)sdb__estimate_rows(s->table);
+        if (!has_vectors) row_table_rows += s->table->rows;
     }
-    return other_rows <= SMALL_ROW_TABLES || other_rows <= vector_rows / ROW_TABLE_SHARE
-               ? NULL : "a join with large row tables";
+    return row_table_rows > SMALL_ROW_TABLES && is_cheaper_by_rows(planner, core, cells)
+               ? "a join with large row tables" : NULL;
 }
 
 static bool may_write(const struct planner *planner)
@@ -135,8 +165,8 @@ static const char *obstacle_in_select(struct planner *planner, const struct sele
     if (core->from.count > RELATIONS_MAX) return "a join of more than 32 tables";
     if (may_write(planner) && !only_inserts(planner) && !core->aggregates && !core->group.count)
         return "part of an UPDATE or DELETE";
-    if (!sdb__expr_walk_deep(&whole, is_not_outer, cells)) return "a correlated subquery";
-    return obstacle_in_sources(planner, core);
+    if (sdb__expr_reads_outer_row(&whole, cells)) return "a correlated subquery";
+    return obstacle_in_sources(planner, core, cells);
 }
 
 bool sdb__vector_feeds_operator(const struct select *core)

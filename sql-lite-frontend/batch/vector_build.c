@@ -94,7 +94,8 @@ static bool add_condition(struct typed_query *q, struct term *t)
         c.timing = CHECK_PREFILTER;
     t->done = c.timing != CHECK_PREFILTER;
     if (is_join_equality(t)) {
-        const struct key_rule rule = {c.node->tagged.affinity, c.node->tagged.collation};
+        const struct key_rule rule = {c.node->tagged.affinity, c.node->tagged.collation,
+                                      is_op(t->expr, OP_IS)};
 
         c.sides[0] = (struct join_key){c.node->args[0], rule};
         c.sides[1] = (struct join_key){c.node->args[1], rule};
@@ -141,12 +142,40 @@ static bool add_row_condition(struct typed_query *q, const struct term *t)
     } else if (is_row_key(t)) {
         const struct expr *left = t->expr->left, *right = t->expr->right;
         const struct key_rule rule = {(uint8_t)sdb__compare_affinity(left, right),
-                                      (uint8_t)sdb__compare_collation(left, right)};
+                                      (uint8_t)sdb__compare_collation(left, right),
+                                      is_op(t->expr, OP_IS)};
 
         c.sides[0] = (struct join_key){sdb__vector_compile(q, left), rule};
         c.sides[1] = (struct join_key){sdb__vector_compile(q, right), rule};
     }
     q->conditions[q->condition_count++] = c;
+    return q->planner->p->status == SDB_OK;
+}
+
+static bool decides_matches(const struct from *f, const struct term *t, unsigned relation,
+                            const void *query)
+{
+    const struct typed_query *q = query;
+
+    (void)f;
+    return !t->done && !is_join_equality(t) && sdb__vector_can_compile(q, t->expr) &&
+           t->only == (q->relations[relation].role == ROLE_INNER ? -1 : (int)relation);
+}
+
+static bool plan_search(struct typed_query *q, unsigned relation)
+{
+    struct join_search found, *search;
+
+    if (!sdb__find_join_search(&q->from, relation, ~relation_bit(relation), decides_matches, q,
+                               &found))
+        return true;
+    q->relations[relation].search = search = sdb__plan_alloc(q->planner, 1, sizeof *search);
+    if (!search) return false;
+    *search = found;
+    for (struct search_key *k = search->keys; k < search->keys + RANGE_KEYS_MAX; k++)
+        if (k->own.expr) k->own.node = sdb__vector_compile(q, k->own.expr);
+    for (struct search_bound *b = search->bounds; b < search->bounds + search->bound_count; b++)
+        b->other.node = sdb__vector_compile(q, b->other.expr);
     return q->planner->p->status == SDB_OK;
 }
 
@@ -258,6 +287,8 @@ struct op *sdb__vector_from(struct typed_query *q)
         rows = fmax(rows,
                     r->vectors ? (double)sdb__estimate_rows(r->source->table) : r->rows->rows);
     }
+    for (unsigned i = 0; i < q->from.count; i++)
+        if (!plan_search(q, i)) return NULL;
     if (!plan_conditions(q)) return NULL;
     q->op = sdb__op_vector(q);
     if (!q->op || !plan_outputs(q)) return NULL;

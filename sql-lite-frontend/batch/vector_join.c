@@ -2,9 +2,10 @@
 /*
  * vector_join.c: the join steps of a pipeline, and the indexes that they probe.
  *
- * A step finds candidates by key, and then checks whatever the keys do not prove. If a row needs at
- * most one match, the step works in place: it narrows the batch and notes the matching row at each
- * position. Otherwise it fills a batch of its own with pairs, and resumes where that became full.
+ * A step finds candidates by key, or in a range index, and then checks whatever the keys do not
+ * prove. If a row needs at most one match, the step works in place: it narrows the batch and notes
+ * the matching row at each position. Otherwise it fills a batch of its own with pairs, and resumes
+ * where that became full.
  */
 #include "sql-lite-frontend/batch/spilled_rows.h"
 
@@ -19,6 +20,8 @@ struct step_state {
     uint16_t found_rows[VECTOR_ROWS], checked_rows[VECTOR_ROWS], parents[VECTOR_ROWS];
     /* By position: its candidates are index->rows[cursors[i]] to before index->rows[ends[i]]. */
     uint32_t cursors[VECTOR_ROWS], ends[VECTOR_ROWS];
+    /* With a range index, cursors[i] is the next candidate, and this finds the rest. */
+    struct range_cursor *searches;
     uint8_t is_matched[VECTOR_ROWS];
     /* By code of one dictionary of probe keys: enum known_match, or the matching row above that. */
     uint32_t *known, codes[VECTOR_ROWS];
@@ -122,6 +125,48 @@ sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
     return SDB_OK;
 }
 
+static sdb_status add_range_keys(struct worker *w, const struct join_search *search,
+                                 struct range_index *index)
+{
+    const struct selection s = w->batch->selection;
+    const uint32_t *rows = w->batch->rows[w->pipeline->relation];
+    uint8_t text[VECTOR_TEXT_MAX];
+    struct vector v;
+
+    for (unsigned key = 0; key < RANGE_KEYS_MAX; key++) {
+        if (!search->keys[key].own.node) continue;
+        TRY(sdb__vector_eval(w, search->keys[key].own.node, s, &v));
+        for (unsigned i = 0; i < s.count; i++)
+            TRY(sdb__range_index_set(index, key, rows[s.rows[i]],
+                                     sdb__vector_get(&v, s.rows[i], text)));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__vector_build_ranges(struct execution *e, unsigned relation,
+                                    const struct range_index **out)
+{
+    const struct join_search *search = e->query->relations[relation].search;
+    const struct pipeline p = sdb__vector_pipeline(e, relation);
+    struct range_index *index = execution_alloc(e, 1, sizeof *index);
+    struct worker *w = e->workers[0];
+    sdb_status status;
+
+    if (!index) return SDB_NOMEM;
+    sdb__range_index_init(index, &e->pool.allocator, e->inputs[relation].table.rows);
+    for (unsigned key = 0; key < RANGE_KEYS_MAX; key++)
+        if (search->keys[key].own.node)
+            TRY(sdb__range_index_add_key(index, key, search->keys[key].rule));
+    TRY(sdb__vector_begin_pipeline(w, &p));
+    for (uint64_t morsel = 0; morsel < p.morsel_count; morsel++) {
+        TRY(sdb__vector_seek(w, morsel));
+        while ((status = sdb__vector_next(w)) == SDB_OK) TRY(add_range_keys(w, search, index));
+        if (status != SDB_END) return status;
+    }
+    *out = index;
+    return sdb__range_index_build(index);
+}
+
 /* ---- probing ------------------------------------------------------------------------------ */
 
 sdb_status sdb__vector_begin_steps(struct worker *w)
@@ -137,6 +182,9 @@ sdb_status sdb__vector_begin_steps(struct worker *w)
         const uint64_t added = relation_bit(step->relation) | (step->expands ? step->earlier : 0);
 
         w->steps[i].input = batch;
+        if (step->ranges && !(w->steps[i].searches = execution_alloc(e, VECTOR_ROWS,
+                                                                     sizeof(struct range_cursor))))
+            return SDB_NOMEM;
         if (step->expands) batch = execution_alloc(e, 1, sizeof *batch);
         if (!batch) return SDB_NOMEM;
         w->steps[i].output = batch;
@@ -158,12 +206,59 @@ static bool needs_check(const struct join_step *step, const struct step_state *s
     return step->residuals.count || !state->is_exact;
 }
 
+/* Bounds that need a later relation are left out. */
+static sdb_status search_ranges(struct worker *w, const struct join_step *step,
+                                struct step_state *state)
+{
+    const struct join_search *search = w->execution->query->relations[step->relation].search;
+    const struct selection s = w->batch->selection;
+    uint8_t text[VECTOR_TEXT_MAX];
+    struct vector v;
+
+    sdb__arena_reset(&w->eval.texts);
+    for (unsigned i = 0; i < s.count; i++)
+        sdb__range_cursor_init(step->ranges, &state->searches[s.rows[i]]);
+    for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
+         b++) {
+        if (b->needs & ~step->earlier) continue;
+        TRY(sdb__vector_eval(w, b->other.node, s, &v));
+        for (unsigned i = 0; i < s.count; i++)
+            TRY(sdb__range_cursor_narrow(step->ranges, &state->searches[s.rows[i]], b->key,
+                                         (enum range_test)b->test,
+                                         sdb__vector_get(&v, s.rows[i], text), &w->eval.texts));
+    }
+    state->is_exact = false;
+    state->found = (struct selection){state->found_rows, 0};
+    for (unsigned i = 0; i < s.count; i++) {
+        const uint16_t row = s.rows[i];
+
+        state->cursors[row] = sdb__range_cursor_next(step->ranges, &state->searches[row]);
+        state->ends[row] = RANGE_END;
+        state->found_rows[state->found.count] = row;
+        state->found.count += state->cursors[row] != RANGE_END;
+    }
+    return SDB_OK;
+}
+
+/* Takes the next candidate of a position, which has one. `listed` is from the hash index. */
+static inline uint32_t take_candidate(const struct join_step *step, struct step_state *state,
+                                      const uint32_t *listed, unsigned position)
+{
+    const uint32_t cursor = state->cursors[position];
+
+    state->cursors[position] =
+        step->ranges ? sdb__range_cursor_next(step->ranges, &state->searches[position])
+                     : cursor + 1;
+    return step->ranges ? cursor : listed[cursor];
+}
+
 /* Finds the candidates of each row of the current batch. w->keys has the rows without NULL keys. */
 static sdb_status probe(struct worker *w, const struct join_step *step, struct step_state *state)
 {
     const struct build_side *b = side_of(w, step);
     const uint32_t *starts = b->index.starts;
 
+    if (step->ranges) return search_ranges(w, step, state);
     TRY(sdb__vector_batch_keys(w, step->probes, b->key_count));
     state->is_exact = w->keys.key_class == b->key_class && b->key_class != KEYS_HASHED;
     state->found.rows = state->found_rows;
@@ -221,7 +316,7 @@ static sdb_status mark_first_matches(struct worker *w, const struct join_step *s
         unsigned count = 0;
 
         for (unsigned i = 0; i < open.count; i++)
-            rows[open.rows[i]] = candidates[state->cursors[open.rows[i]]++];
+            rows[open.rows[i]] = take_candidate(step, state, candidates, open.rows[i]);
         TRY(check(w, step, state, &matched));
         for (unsigned i = 0; i < matched.count; i++) state->is_matched[matched.rows[i]] = 1;
         for (unsigned i = 0; i < open.count; i++) {
@@ -366,14 +461,12 @@ static sdb_status emit_pairs(struct worker *w, const struct join_step *step,
     while (state->at < state->found.count && count < VECTOR_ROWS) {
         const uint16_t parent = state->found_rows[state->at];
         const uint32_t end = state->ends[parent];
-        uint32_t cursor = state->cursors[parent];
 
-        for (; cursor < end && count < VECTOR_ROWS; count++) {
+        for (; state->cursors[parent] < end && count < VECTOR_ROWS; count++) {
             state->parents[count] = parent;
-            rows[count] = candidates[cursor++];
+            rows[count] = take_candidate(step, state, candidates, parent);
         }
-        state->cursors[parent] = cursor;
-        state->at += cursor == end;
+        state->at += state->cursors[parent] == end;
     }
     copy_parents(w, step, state, count);
     matched = state->output->selection;

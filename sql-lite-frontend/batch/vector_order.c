@@ -19,6 +19,14 @@ enum {
     SPILLED_FAN_OUT = 9 /* assumed, so that its step comes late and uses all keys */
 };
 
+/* The side of a condition that is a key of `relation`; -1: it is not an equality of keys. */
+static int build_side_of(const struct condition *c, unsigned relation)
+{
+    for (int side = 0; side < 2 && c->sides[0].node; side++)
+        if (c->sides[side].node->relations == relation_bit(relation)) return side;
+    return -1;
+}
+
 /* ---- key filters -------------------------------------------------------------------------- */
 
 /* Whether a row of `target` is of no use unless the equality finds it a partner in `source`. */
@@ -224,6 +232,51 @@ static sdb_status should_load_driver(struct execution *e, unsigned relation, boo
     return SDB_OK;
 }
 
+/* Whether a relation can be joined to those that are `placed` by a key. */
+static bool has_key_from(const struct typed_query *q, unsigned relation, uint64_t placed)
+{
+    const int owner = q->relations[relation].role == ROLE_INNER ? -1 : (int)relation;
+
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
+        if (c->owner == owner && build_side_of(c, relation) >= 0 &&
+            (c->needs & ~placed) == relation_bit(relation))
+            return true;
+    return false;
+}
+
+/* How many relations a driver reaches by keys. It cannot be probed by a key that reads several. */
+static unsigned count_reached(const struct typed_query *q, unsigned driver)
+{
+    uint64_t placed = relation_bit(driver), before;
+
+    do {
+        before = placed;
+        for (unsigned r = 0; r < q->from.count; r++)
+            if (has_key_from(q, r, placed)) placed |= relation_bit(r);
+    } while (placed != before);
+    return (unsigned)__builtin_popcountll(placed);
+}
+
+/* The inner relations that leave the fewest cross products if they drive the join. */
+static uint64_t find_drivers(const struct typed_query *q, uint64_t inner)
+{
+    uint64_t drivers = 0;
+    unsigned most = 0;
+    bool has_wide_key = false;
+
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++)
+        has_wide_key |= c->sides[0].node && c->owner < 0 &&
+                        (__builtin_popcountll(c->needs) > 2 || c->needs & ~inner);
+    for (unsigned r = 0; has_wide_key && r < q->from.count; r++) {
+        const unsigned reached = inner & relation_bit(r) ? count_reached(q, r) : 0;
+
+        if (reached > most) drivers = 0;
+        if (reached >= most && reached) drivers |= relation_bit(r);
+        if (reached > most) most = reached;
+    }
+    return has_wide_key ? drivers : inner;
+}
+
 /* The relation that has not been read drives the join, or else a spilled one, or the largest. */
 static bool drives_rather(const struct input *a, const struct input *b)
 {
@@ -235,23 +288,24 @@ static bool drives_rather(const struct input *a, const struct input *b)
 static sdb_status load_relations(struct execution *e, unsigned *out_driver)
 {
     const struct typed_query *q = e->query;
-    uint64_t pending = relation_bit(q->from.count) - 1, inner = 0;
+    uint64_t pending = relation_bit(q->from.count) - 1, inner = 0, drivers;
 
     for (unsigned r = 0; r < q->from.count; r++)
         if (q->relations[r].role == ROLE_INNER) inner |= relation_bit(r);
+    drivers = find_drivers(q, inner);
     while (pending && !e->is_empty) {
         bool should_load = true;
         unsigned r;
 
         TRY(find_smallest(e, pending, &r));
-        if ((pending & inner) == relation_bit(r)) TRY(should_load_driver(e, r, &should_load));
+        if ((pending & drivers) == relation_bit(r)) TRY(should_load_driver(e, r, &should_load));
         if (should_load) TRY(load(e, r));
         pending &= ~relation_bit(r);
     }
-    assert(inner);
-    *out_driver = (unsigned)__builtin_ctzll(inner);
+    assert(drivers);
+    *out_driver = (unsigned)__builtin_ctzll(drivers);
     for (unsigned r = 0; r < q->from.count; r++)
-        if (inner & relation_bit(r) && drives_rather(&e->inputs[r], &e->inputs[*out_driver]))
+        if (drivers & relation_bit(r) && drives_rather(&e->inputs[r], &e->inputs[*out_driver]))
             *out_driver = r;
     return SDB_OK;
 }
@@ -275,20 +329,25 @@ static bool joins(const struct execution *e, const struct condition *c, unsigned
     return is_join_filter(c) && c->needs & bit && !(c->needs & ~(placed | bit));
 }
 
-/* The side of such a condition that is a key of `relation`; -1: it is not an equality of keys. */
-static int build_side_of(const struct condition *c, unsigned relation)
-{
-    for (int side = 0; side < 2 && c->sides[0].node; side++)
-        if (c->sides[side].node->relations == relation_bit(relation)) return side;
-    return -1;
-}
-
 /* The best single key of a relation, and the rows that it finds for each probe. */
 struct candidate {
     const struct condition *key; /* NULL: there is none */
     struct build_side *build;
     double fan_out;
+    bool has_search;             /* without a key: a range index can find its rows */
 };
+
+static bool can_search(const struct input *input, uint64_t placed)
+{
+    const struct join_search *search = input->relation->search;
+    unsigned branches = 0;
+
+    if (!search || input->spilled || input->table.rows < RANGE_INDEX_ROWS_MIN) return false;
+    for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
+         b++)
+        if (!(b->needs & ~placed)) branches |= 1u << b->key / 2;
+    return branches == (1u << search->branch_count) - 1;
+}
 
 static sdb_status consider(struct execution *e, unsigned relation, uint64_t placed,
                            struct candidate *out)
@@ -311,8 +370,9 @@ static sdb_status consider(struct execution *e, unsigned relation, uint64_t plac
         TRY(sdb__vector_build_side(e, relation, &c->sides[side], 1, &b));
         fan_out = e->inputs[relation].spilled ? SPILLED_FAN_OUT
                                               : b->index.count / fmax(b->index.distinct, 1);
-        if (!out->key || fan_out < out->fan_out) *out = (struct candidate){c, b, fan_out};
+        if (!out->key || fan_out < out->fan_out) *out = (struct candidate){c, b, fan_out, false};
     }
+    out->has_search = !out->key && can_search(&e->inputs[relation], placed);
     return SDB_OK;
 }
 
@@ -322,7 +382,7 @@ static double rank(const struct input *input, const struct candidate *c)
     const uint8_t role = input->relation->role;
 
     if (isinf(c->fan_out)) return INFINITY;
-    if (!c->key && c->fan_out > 1) return 1e10 * c->fan_out;
+    if (!c->key && c->fan_out > 1) return (c->has_search ? 1e5 : 1e15) * c->fan_out;
     if (role >= ROLE_SEMI && !input->spilled) return 1 + 1e-9 * (role - ROLE_SEMI + 1);
     return role == ROLE_LEFT ? fmax(c->fan_out, 1) + 1e-6 : c->fan_out;
 }
@@ -387,6 +447,7 @@ static sdb_status add_step(struct execution *e, unsigned relation, uint64_t plac
         step->expands = step->role <= ROLE_LEFT;
         return SDB_OK;
     }
+    if (best->has_search) TRY(sdb__vector_build_ranges(e, relation, &step->ranges));
     step->expands = step->role <= ROLE_LEFT && b->index.distinct < b->index.count &&
                     !q->relations[relation].is_decorrelated;
     return sdb__join_index_list(&b->index, &e->pool.allocator, b->rows);

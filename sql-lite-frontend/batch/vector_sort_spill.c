@@ -164,6 +164,7 @@ sdb_status sdb__sorter_plan_slices(struct vector_sorter *sorter)
     uint64_t bytes = 0;
     size_t count = 0;
 
+    sorter->max_bytes = left / 3; /* the operators that read the slices need the rest */
     for (unsigned i = 0; i < sorter->seat_count; i++) count += sorter->seats[i]->block_count;
     blocks = (const struct run_block **)sdb__mem_alloc(&sorter->pool.allocator,
                                                        count * sizeof(struct run_block *));

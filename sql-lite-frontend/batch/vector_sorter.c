@@ -92,11 +92,11 @@ sdb_status sdb__sorted_append(const struct sorted_rows *sorted, uint32_t first, 
 
 void sdb__vector_sorter_count(struct vector_sorter *sorter)
 {
-    const uint64_t used = sorter->pool.used_bytes;
-    uint64_t counted = used > SORTER_FIXED_BYTES ? used - SORTER_FIXED_BYTES : 0;
+    uint64_t counted = sorter->pool.used_bytes;
 
     /* A sorter that can spill leaves half of the memory to the other operators. */
     if (sorter->file && counted > sorter->max_bytes / 5 * 4) counted = sorter->max_bytes / 5 * 4;
+    counted = counted > SORTER_FIXED_BYTES ? counted - SORTER_FIXED_BYTES : 0;
     sorter->run->memory += counted - sorter->counted;
     sorter->counted = counted;
 }

@@ -99,28 +99,14 @@ static bool unnest_in(struct typed_query *q, const struct expr *x, bool is_negat
     return true;
 }
 
-struct renumbering {
-    int from, to;
-};
-
-static bool renumber(void *context, struct expr *x)
-{
-    const struct renumbering *r = context;
-
-    if (x->kind == EXPR_COLUMN && x->source == r->from) x->source = r->to;
-    return true;
-}
-
 static bool unnest_table(struct typed_query *q, struct select *select, enum role role)
 {
     struct source *source = select->from.first;
-    struct renumbering numbers = {source->number, q->planner->next_source++};
     unsigned i;
 
     if (select->from.count != 1 || source->on || !select->where) return false;
     /* An alias of the subquery may have left a copy elsewhere, whose source has this number. */
-    (void)sdb__select_walk(select, NULL, renumber, &numbers);
-    source->number = numbers.to;
+    sdb__select_renumber(select, source, q->planner->next_source++);
     i = add_relation(q, source, role);
     if (sdb__vector_can_compile(q, select->where)) {
         sdb__from_say(&q->from, select->where, (int)i);

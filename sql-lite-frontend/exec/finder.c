@@ -35,7 +35,7 @@ sdb_status sdb__finder_key(struct finder *f, struct eval *e, struct code **codes
     for (unsigned i = 0; i < f->by->count && *out_whole; i++) {
         struct value v = *code_at(codes[i], row);
 
-        *out_whole = v.type != VALUE_NULL;
+        *out_whole = v.type != VALUE_NULL || f->by->matches_null[i];
         TRY(sdb__value_apply(&e->texts, (enum affinity)f->by->affinities[i], &v));
         TRY(collate_key(e->run, &f->key, &v, f->by->collations[i]));
     }

@@ -7,7 +7,7 @@
  *   batch of searches is begun before the first one ends. Other keys are bytes that are the same
  *   where the values are equal.
  * Invariants: I1 a number is found in the table of numbers whatever it was written as (1, 1.0, '1'
- *   beside a column of numbers), and never in the other one. I2 what is nothing is equal to none.
+ *   beside a column of numbers), and never in the other one. I2 NULL matches only by IS.
  * Costs: 32 bytes a number, some 10 ns a search; for other keys their bytes and 16 more, 60 ns.
  */
 #ifndef SDB_SQL_FINDER_H
@@ -21,6 +21,7 @@
 struct hashing {
     struct code **keys, **probes; /* of a row that is kept; of the rows outside */
     uint8_t *collations, *affinities;
+    bool *matches_null; /* by key: it is compared with IS */
     unsigned count;
 };
 
@@ -53,7 +54,7 @@ SDB_MUST_USE sdb_status sdb__finder_add(struct finder *f, struct eval *e, unsign
 /* The first rows that go with rows 0 … count of a batch that `probes` were run for; NO_ROW. */
 SDB_MUST_USE sdb_status sdb__finder_find(struct finder *f, struct eval *e, struct code **probes,
                                          unsigned count, uint32_t *first);
-/* Has the key as bytes in f->key. *out_whole: no part of it is nothing. */
+/* Has the key as bytes in f->key. *out_whole: it can match a row (I2). */
 SDB_MUST_USE sdb_status sdb__finder_key(struct finder *f, struct eval *e, struct code **codes,
                                         unsigned row, bool *out_whole);
 /* Bytes that it holds, and has told the run. */

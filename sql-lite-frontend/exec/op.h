@@ -151,6 +151,7 @@ static inline void rowset_empty(struct rowset *set)
 
 /* Says how much memory is held; SDB_LIMIT if it is too much. */
 SDB_MUST_USE sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes);
+SDB_MUST_USE sdb_status sdb__run_fail_memory(const struct run *run);
 
 /* The first `width` columns of a row of a batch, as a key. */
 SDB_MUST_USE sdb_status sdb__row_key(struct buffer *key, const struct op *from, unsigned width,

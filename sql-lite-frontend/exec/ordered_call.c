@@ -58,13 +58,14 @@ sdb_status sdb__ordered_tell(struct ordered_calls *o, int64_t number, const stru
 {
     const struct value *args[ARGS_MOST];
     sdb_status status = SDB_OK;
-    uint64_t counted = 0; /* what the state grows to */
+    const uint64_t held = call->arena->used_bytes; /* the caller counts these */
+    uint64_t counted = 0;
 
     for (unsigned n = 1; status == SDB_OK && o->next && o->next[0].i == number; n++) {
         for (unsigned k = 0; k < arg_count; k++) args[k] = &o->next[1 + k];
         status = call->function->step(call, state, args, arg_count);
         if (status == SDB_OK && o->spool.sorter)
-            status = sdb__run_hold(call->run, &counted, call->arena->used_bytes);
+            status = sdb__run_hold(call->run, &counted, call->arena->used_bytes - held);
         if (status == SDB_OK && n % ROWS == 0) status = run_check(call->run);
         if (status == SDB_OK) status = go_on(o);
     }

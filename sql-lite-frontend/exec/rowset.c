@@ -11,7 +11,11 @@ sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes)
 {
     run->memory = run->memory - *counted + bytes;
     *counted = bytes;
-    if (run->memory <= run->memory_most) return SDB_OK;
+    return run->memory <= run->memory_most ? SDB_OK : sdb__run_fail_memory(run);
+}
+
+sdb_status sdb__run_fail_memory(const struct run *run)
+{
     return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; sort, group or "
                 "join fewer rows, or raise memory_bytes (PRAGMA soft_heap_limit)",
                 (unsigned long long)run->memory_most);

@@ -167,6 +167,8 @@ struct method_plan {
     uint8_t *affinities;    /* for each of those */
     struct op **lists;      /* by term: the values of one with `wants_list`, which has no operand */
     uint64_t expected;
+    struct code *page_rows; /* not NULL: the LIMIT, without OFFSET, which replaces `expected` */
+    struct code *threshold; /* not NULL: the scan ends after a batch whose last row fails this */
 };
 
 struct op *sdb__op_method(struct planner *planner, const struct source *source,

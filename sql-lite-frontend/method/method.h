@@ -150,6 +150,7 @@ struct method_path {
      * The order is approximate: the first scan->limit rows, or all if that is 0, are sorted, but
      * better ones may be missing. The planner takes such a path only under a LIMIT. If rows can be
      * discarded above the scan, it sets `is_resorted`, and they need only come roughly in order.
+     * That order may then depend on scan->expected, which is the same for every OFFSET.
      */
     bool is_approximate, is_resorted;
 };

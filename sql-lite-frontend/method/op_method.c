@@ -119,6 +119,12 @@ static sdb_status method_open(struct op *op)
                                    .path = &m->plan.path, .needed = m->plan.path.needed,
                                    .limit = m->filter_count ? 0 : op->most,
                                    .expected = op->most ? op->most : m->plan.expected};
+    if (m->plan.page_rows) {
+        const struct value *limit;
+
+        TRY(sdb__code_value(m->plan.page_rows, &m->operands, &limit));
+        if (sdb__value_integer(limit) > 0) m->scan.expected = (uint64_t)sdb__value_integer(limit);
+    }
     TRY(sdb__instance_begin_read(m->opened, m->scan.txn));
     TRY(instance->method->start(instance, &m->scan, &m->cursor));
     m->is_over = false;
@@ -182,6 +188,12 @@ static sdb_status read_batch(struct method_op *m, unsigned want)
         m->rowid_column[row] = value_int(m->rowids[row]);
     memcpy(rows, sdb__all_rows, batch.count * sizeof *rows);
     if (m->stored_count) TRY(fetch_rows(m, rows, &batch.count));
+    if (m->plan.threshold && batch.count) {
+        const uint16_t *last = &rows[batch.count - 1];
+
+        TRY(code_run(m->plan.threshold, &op->eval, last, 1));
+        m->is_over = sdb__value_truth(code_at(m->plan.threshold, *last)) == 0;
+    }
     TRY(codes_filter(m->filters, m->filter_count, &op->eval, rows, &batch.count));
     sdb__op_pack(op, rows, batch.count);
     m->returned += op->count;

@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/method/method_order.h"
 #include "sql-lite-frontend/method/table_method.h"
 
 enum { OFFERS_MAX = 64, ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
@@ -27,6 +28,7 @@ struct offer {
     int only;                  /* as in struct term */
     int number;                /* the method's, for that column */
     bool usable, is_list;
+    bool is_reversed;          /* an order is by a falling function of `expr` */
 };
 
 struct method_choice {
@@ -35,6 +37,7 @@ struct method_choice {
     struct method_plan plan;
     struct offer *offers; /* the terms, then the orders */
     bool uses_terms;
+    const struct expr *limit, *threshold; /* for the codes of the plan; may be NULL */
 };
 
 struct offers {
@@ -190,15 +193,21 @@ static void collect_orders(struct offers *o, const struct select *core)
          i = i->next) {
         struct offer *offer = &o->list[o->terms + o->orders];
         const int number = column_number(o, i->expr);
-        bool written;
+        bool written, is_reversed = false;
+        const struct expr *call = sdb__monotonic_call(i->expr, &is_reversed);
 
         if (sdb__expr_collation(i->expr, &written) != ORDERED_BYTES) return;
-        if (number >= ROWID)
+        if (number >= ROWID) {
             *offer = (struct offer){i->expr, i->expr, -1, number, .usable = true};
-        else if (i->expr->kind != EXPR_CALL || !match_operands(o, i->expr, offer) ||
-                 !offer->usable || !sdb__expr_is_steady(i->expr, true))
+            o->orders++;
+            continue;
+        }
+        if (!call || !match_operands(o, call, offer) || !offer->usable ||
+            !sdb__expr_is_steady(call, true))
             return;
+        offer->is_reversed = is_reversed;
         o->orders++;
+        if (call != i->expr) return; /* rows that tie in the term may differ in the call */
     }
 }
 
@@ -307,7 +316,7 @@ static struct method_choice *new_choice(const struct offers *o, const struct sel
     if (!c || !terms || !offers) return NULL;
     for (unsigned i = 0; i < count; i++) terms[i] = describe_offer(planner, &o->list[i]);
     for (unsigned i = o->terms; order && i < count; i++, order = order->next) {
-        terms[i].descending = order->descending;
+        terms[i].descending = order->descending != o->list[i].is_reversed;
         terms[i].nulls_last = order->descending ? !order->nulls_first : order->nulls_last;
     }
     c->source = source;
@@ -483,14 +492,22 @@ void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choic
     if (is_impossible && !best->is_required) best->cost = IMPOSSIBLE_COST;
 }
 
-/* Does reading an index in order, until a LIMIT is reached, cost less than path `c`? */
-static bool pays_to_sort(const struct from *f, const struct select *core, const struct choice *c,
-                         const struct choice *sorted)
+/*
+ * Does reading an index in order, until a LIMIT is reached, cost less than path `c`? Rows that fail
+ * a `threshold`, which may be NULL, end the scan and do not prolong it.
+ */
+static bool pays_to_sort(const struct from *f, unsigned i, double limit, const struct choice *c,
+                         const struct choice *sorted, struct term *threshold)
 {
-    const double limit = sdb__from_limit(core);
-    const double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield
-                                                                                       : 1);
+    double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield : 1);
 
+    if (threshold) {
+        const double with = sdb__from_left(f, i, NULL);
+
+        threshold->is_implied = true;
+        results *= sdb__from_left(f, i, NULL) / fmax(with, 1e-12);
+        threshold->is_implied = false;
+    }
     return limit > 0 && sorted->cost * fmin(limit / fmax(results, 1), 1) < c->cost;
 }
 
@@ -514,6 +531,8 @@ static unsigned try_order(const struct from *f, const struct select *core, unsig
     const bool is_chosen = c->method && c->method->plan.ref.index == index;
     struct method_choice *m = is_chosen || !c->is_required ? ask(f, i, index, core) : NULL;
     const unsigned sorted = m ? m->plan.path.sorted : 0;
+    struct select page = *core;
+    struct term *threshold = NULL;
     struct choice found;
 
     if (!sorted || m->plan.path.verdict == PATH_NONE || m->plan.path.verdict == PATH_IMPOSSIBLE)
@@ -521,12 +540,22 @@ static unsigned try_order(const struct from *f, const struct select *core, unsig
     if ((sorted < core->order.count || m->plan.path.is_approximate) && sdb__from_limit(core) <= 0)
         return 0;
     if (m->plan.path.is_approximate && feeds_windows(core)) return 0;
-    m->plan.path.is_resorted = m->plan.path.is_approximate &&
-                               (!m->plan.path.has_limit || f->term_count ||
-                                sorted < core->order.count);
+    if (m->plan.path.is_approximate) {
+        const struct offer *first = &m->offers[m->plan.path.term_count];
+
+        /* All pages must come from the same search, so the OFFSET decides nothing. */
+        page.offset = NULL;
+        m->plan.path.is_resorted = !m->plan.path.has_limit || f->term_count || core->offset ||
+                                   sorted < core->order.count;
+        m->limit = sdb__limit_is_fixed(core->limit) ? core->limit : NULL;
+        threshold = sdb__threshold_term(f, i, first->expr, m->plan.path.orders->descending);
+        m->threshold = threshold ? threshold->expr : NULL;
+    }
     found = choice_of(f, i, m);
-    if (!is_chosen && !f->sources[i]->indexed_by && !pays_to_sort(f, core, c, &found)) return 0;
-    m->plan.expected = (uint64_t)fmin(sdb__from_limit(core), UINT32_MAX);
+    if (!is_chosen && !f->sources[i]->indexed_by &&
+        !pays_to_sort(f, i, sdb__from_limit(&page), c, &found, threshold))
+        return 0;
+    m->plan.expected = (uint64_t)fmin(sdb__from_limit(&page), UINT32_MAX);
     *c = found;
     return sorted;
 }
@@ -635,7 +664,7 @@ static void spend_terms(const struct scan_builder *b)
 }
 
 /* The scan for one value of IN checks that value, or the next scan could return a row again. */
-static struct op *build_filtered_scan(const struct scan_builder *b, const struct choice *c)
+static struct op *build_filtered_scan(struct scan_builder *b, const struct choice *c)
 {
     struct from *f = b->from;
     const struct source *source = f->sources[b->source];
@@ -650,6 +679,12 @@ static struct op *build_filtered_scan(const struct scan_builder *b, const struct
         if (sdb__compile(f->planner, b->equations[t], &scope, &filters[count++]) != SDB_OK)
             return NULL;
     }
+    if (b->choice->limit &&
+        sdb__compile(f->planner, b->choice->limit, &scope, &b->plan.page_rows) != SDB_OK)
+        return NULL;
+    if (b->choice->threshold &&
+        sdb__compile(f->planner, b->choice->threshold, &scope, &b->plan.threshold) != SDB_OK)
+        return NULL;
     return sdb__op_method(f->planner, source, &b->plan, filters, count);
 }
 

@@ -8,7 +8,7 @@
 #include "sql-lite-frontend/batch/execution.h"
 #include "sql-lite-frontend/ops/grouper_state.h"
 
-enum { ROWS_PER_FEW_GROUP = 16, CACHED_STATE_BYTES = 256 << 10 };
+enum { ROWS_PER_FEW_GROUP = 16, CACHED_STATE_BYTES = 256 << 10, ARENA_SLACK_BYTES = 1 << 20 };
 
 /* What has been computed for the rows of the current batch. */
 struct batch_progress {
@@ -133,6 +133,10 @@ sdb_status sdb__updater_add(struct group_updater *u, const struct group_plan *pl
         if (in.selection.count)
             TRY(add_input(u, &input->accumulator, &in, rows->selection, &progress));
     }
+    /* The pool's slack is meant for the buffers of threads, not for a state that keeps growing. */
+    if (u->run != &u->own_run && u->table.arena.used_bytes > ARENA_SLACK_BYTES &&
+        u->table.arena.used_bytes - ARENA_SLACK_BYTES > u->run->memory_most)
+        return sdb__run_fail_memory(u->run);
     return SDB_OK;
 }
 

@@ -10,12 +10,16 @@
 
 #include "sql-lite-frontend/exec/finder.h"
 
+struct join_search;
+
 /* The rows of `child`, kept. `cells`: what the child needs of rows outside. */
 struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells *cells);
 /* Of kept rows, only those are given that fit. by may be NULL. */
 void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,
                   unsigned filter_count);
-/* The same, for sdb__keep_find: whoever joins them tells of it. */
+/* Without keys: finds the candidates for its filters in a range index, if it is opened often. */
+void sdb__keep_search(struct op *keep, const struct join_search *search);
+/* The same as sdb__keep_by, for sdb__keep_find: whoever joins them tells of it. */
 void sdb__keep_for_batches(struct op *keep, const struct hashing *by);
 /*
  * Of a query within another, for each row outside: they are read and found by a hash only once it

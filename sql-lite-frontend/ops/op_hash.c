@@ -311,5 +311,6 @@ void sdb__hash_sift(struct op *join, struct op *scan, int column)
     enum affinity affinity = (enum affinity)h->by->affinities[0];
 
     if (affinity == AFFINITY_TEXT || affinity == AFFINITY_REAL) return; /* which change a number */
+    if (h->by->matches_null[0]) return;
     if (sdb__scan_sift(scan, &h->sieve, column)) h->sifted = scan;
 }

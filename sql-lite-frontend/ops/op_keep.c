@@ -16,8 +16,10 @@
 #include "sql-lite-frontend/exec/finder.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/spool.h"
+#include "sql-lite-frontend/plan/plan_search.h"
 
 enum { PASSES = 3 };
+enum { UNINDEXED_OPENS = 16 }; /* so many scans of the rows cost about as much as their sort */
 
 struct keep_op {
     struct op op;
@@ -42,6 +44,12 @@ struct keep_op {
     bool passes;               /* the child's rows are given as they come: */
     bool gave_up;              /* there is no room to keep them */
     bool for_batches;
+    const struct join_search *search; /* NULL: there is none. Its keys read this operator's batch */
+    struct range_index ranges;        /* of the rows in memory */
+    struct range_cursor cursor;
+    uint64_t ranges_counted;
+    unsigned opens;                   /* since the rows were read, up to UNINDEXED_OPENS */
+    bool is_searching;
 };
 
 static sdb_slice found_key(const struct keep_op *k)
@@ -83,7 +91,9 @@ static void forget_rows(struct keep_op *k)
     sdb__rowset_done(&k->rows, run);
     sdb__finder_done(&k->found, run);
     sdb__spool_done(&k->more);
-    k->count = 0;
+    if (k->search) sdb__arena_done(&k->ranges.arena);
+    run->memory -= k->ranges_counted;
+    k->ranges_counted = k->count = k->opens = 0;
 }
 
 static sdb_status read_child(struct keep_op *k)
@@ -130,6 +140,66 @@ static sdb_status ensure_read(struct keep_op *k)
     return k->given ? SDB_OK : SDB_NOMEM;
 }
 
+static void copy_row(struct keep_op *k, size_t number, unsigned to)
+{
+    for (unsigned i = 0; i < k->op.width; i++)
+        k->op.bindings[i].values[to] = k->rows.rows[number][i];
+    if (k->numbers) k->numbers[to].i = (int64_t)number;
+}
+
+static sdb_status index_ranges(struct keep_op *k)
+{
+    const struct search_key *keys = k->search->keys;
+    struct eval *e = &k->op.eval;
+
+    sdb__range_index_init(&k->ranges, e->run->allocator, (uint32_t)k->rows.count);
+    for (unsigned key = 0; key < RANGE_KEYS_MAX; key++)
+        if (keys[key].own.code) TRY(sdb__range_index_add_key(&k->ranges, key, keys[key].rule));
+    for (uint32_t first = 0; first < k->ranges.rows; first += ROWS) {
+        const unsigned count = k->ranges.rows - first < ROWS ? k->ranges.rows - first : ROWS;
+
+        sdb__arena_reset(&e->texts);
+        for (unsigned row = 0; row < count; row++) copy_row(k, first + row, row);
+        for (unsigned key = 0; key < RANGE_KEYS_MAX; key++) {
+            if (!keys[key].own.code) continue;
+            TRY(code_run(keys[key].own.code, e, sdb__all_rows, count));
+            for (unsigned row = 0; row < count; row++)
+                TRY(sdb__range_index_set(&k->ranges, key, first + row,
+                                         *code_at(keys[key].own.code, row)));
+        }
+    }
+    TRY(sdb__range_index_build(&k->ranges));
+    /* The rows took at most half of the memory, and the index must not end the statement. */
+    k->ranges_counted = run_is_tight(e->run) ? 0 : k->ranges.arena.used_bytes / 2;
+    e->run->memory += k->ranges_counted;
+    return SDB_OK;
+}
+
+static sdb_status begin_search(struct keep_op *k)
+{
+    const struct join_search *search = k->search;
+    struct eval *e = &k->op.eval;
+
+    if (k->rows.count < RANGE_INDEX_ROWS_MIN) return SDB_OK;
+    if (k->opens < UNINDEXED_OPENS) {
+        if (++k->opens < UNINDEXED_OPENS) return SDB_OK;
+        TRY(index_ranges(k));
+    }
+    sdb__arena_reset(&e->texts);
+    sdb__range_cursor_init(&k->ranges, &k->cursor);
+    for (const struct search_bound *b = search->bounds; b < search->bounds + search->bound_count;
+         b++) {
+        const struct value *value;
+
+        TRY(sdb__code_value(b->other.code, e, &value));
+        TRY(sdb__range_cursor_narrow(&k->ranges, &k->cursor, b->key, (enum range_test)b->test,
+                                     *value, &e->texts));
+    }
+    k->is_searching = true;
+    k->at = sdb__range_cursor_next(&k->ranges, &k->cursor);
+    return SDB_OK;
+}
+
 static sdb_status keep_open(struct op *op)
 {
     struct keep_op *k = (struct keep_op *)op;
@@ -144,8 +214,8 @@ static sdb_status keep_open(struct op *op)
         return op_open(k->child);
     }
     k->at = 0;
-    k->at_more = k->is_none = false;
-    if (!k->by) return SDB_OK;
+    k->at_more = k->is_none = k->is_searching = false;
+    if (!k->by) return k->search ? begin_search(k) : SDB_OK;
     sdb__arena_reset(&op->eval.texts);
     for (unsigned i = 0; i < k->by->count; i++)
         TRY(code_run(k->by->probes[i], &op->eval, sdb__all_rows, 1));
@@ -173,7 +243,7 @@ static sdb_status pass_rows(struct keep_op *k, unsigned want)
 {
     sdb_status status = op_next(k->child, want);
 
-    if (status == SDB_END) k->passed = PASSES; /* all were read: the next time they are kept */
+    if (status == SDB_END && k->by) k->passed = PASSES; /* all were read: now they are kept */
     if (status == SDB_OK) sdb__op_copy(&k->op, k->child);
     return status;
 }
@@ -184,10 +254,10 @@ static sdb_status take_rows(struct keep_op *k)
     struct op *op = &k->op;
 
     for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
-        for (unsigned i = 0; i < op->width; i++)
-            op->bindings[i].values[op->count] = k->rows.rows[k->at][i];
-        if (k->numbers) k->numbers[op->count].i = (int64_t)k->at;
-        k->at = k->by && !k->rests ? k->found.next[k->at] : k->at + 1;
+        copy_row(k, k->at, op->count);
+        k->at = k->rests || (!k->by && !k->is_searching) ? k->at + 1
+                : k->by                                  ? k->found.next[k->at]
+                        : sdb__range_cursor_next(&k->ranges, &k->cursor);
     }
     return op->count ? SDB_OK : next_more(k);
 }
@@ -316,8 +386,10 @@ static void keep_close(struct op *op)
 
 static void keep_describe(const struct op *op, struct sql_text *to)
 {
-    if (!((const struct keep_op *)op)->for_batches)
-        sdb__text_add(to, ((const struct keep_op *)op)->by ? "HASH FOR JOIN" : "KEEP FOR JOIN");
+    const struct keep_op *k = (const struct keep_op *)op;
+
+    if (!k->for_batches)
+        sdb__text_add(to, k->by ? "HASH FOR JOIN" : k->search ? "SORT FOR JOIN" : "KEEP FOR JOIN");
 }
 
 struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells *cells)
@@ -345,6 +417,11 @@ void sdb__keep_for_batches(struct op *keep, const struct hashing *by)
 
     k->by = k->found.by = by;
     k->for_batches = true;
+}
+
+void sdb__keep_search(struct op *keep, const struct join_search *search)
+{
+    ((struct keep_op *)keep)->search = search;
 }
 
 void sdb__keep_late(struct op *keep, bool often)

@@ -22,7 +22,8 @@ enum {
     SLAB_MAX = 8 << 20,
     ENTRIES_PER_ROW = 16, /* a dictionary with more, for each row of a batch, is not copied */
     COPY_SLACK = 16,      /* a short value is copied as this many bytes */
-    TAG_JSON = 8
+    TAG_JSON = 8, /* added to a type */
+    TAG_WHOLE = 16 /* a data model's own subtype: the bytes begin with the whole struct value */
 };
 
 struct column_header {
@@ -341,6 +342,13 @@ static sdb_status choose_form(struct row_partitions *p, struct staged_column *c,
     return c->source_id == v->dictionary->id ? SDB_OK : copy_dictionary(p, c, v->dictionary);
 }
 
+/* A pointer and a user's subtype do not outlast an operator that stores rows, as in SQLite. */
+static inline uint8_t tag_of(const struct value *v)
+{
+    if (v->subtype > SUBTYPE_USER) return TAG_WHOLE;
+    return (uint8_t)(v->type + (v->subtype == SUBTYPE_JSON ? TAG_JSON : 0));
+}
+
 static sdb_status stage_tagged(struct row_partitions *p, struct staged_column *c,
                                const struct vector *v, struct selection s)
 {
@@ -353,13 +361,15 @@ static sdb_status stage_tagged(struct row_partitions *p, struct staged_column *c
         const bool is_bytes = value_is_bytes(&value);
         const uint32_t size = is_bytes ? value.size : value.type == VALUE_NULL ? 0 : sizeof value.i;
 
+        c->words[at] = (int64_t)p->bytes.size;
+        c->tags[at] = tag_of(&value);
+        if (SELDOM(c->tags[at] == TAG_WHOLE))
+            TRY(sdb__buffer_append(p->arena.allocator, &p->bytes, &value, sizeof value));
         TRY(sdb__buffer_reserve(p->arena.allocator, &p->bytes, p->bytes.size + size + COPY_SLACK));
         if (size)
             memcpy(p->bytes.data + p->bytes.size, is_bytes ? value.data : (void *)&value, size);
-        c->words[at] = (int64_t)p->bytes.size;
-        c->sizes[at] = size;
-        c->tags[at] = (uint8_t)(value.type | (value.subtype == SUBTYPE_JSON ? TAG_JSON : 0));
         p->bytes.size += size;
+        c->sizes[at] = (uint32_t)(p->bytes.size - (size_t)c->words[at]);
     }
     return SDB_OK;
 }
@@ -498,6 +508,11 @@ static const uint8_t *read_tagged(const struct column_header *header, unsigned c
     for (unsigned i = 0; i < count; at += sizes[i++]) {
         struct value *value = &buffer->values[i];
 
+        if (SELDOM(tags[i] == TAG_WHOLE)) {
+            memcpy(value, at, sizeof *value);
+            if (value_is_bytes(value)) value->data = at + sizeof *value;
+            continue;
+        }
         *value = (struct value){.data = at, .size = sizes[i], .type = tags[i] % TAG_JSON,
                                 .subtype = tags[i] & TAG_JSON ? SUBTYPE_JSON : 0};
         if (value_is_bytes(value)) continue;

@@ -13,12 +13,12 @@
 struct op *sdb__op_collation_keys(struct planner *planner, struct op *child, struct order *orders,
                                   unsigned count);
 /*
- * The first sort->most rows of `child`, which is sorted by `orders`, and all that tie with the last
- * of them. It may also return the rest of a batch.
+ * The columns of `child`, and one more that numbers the runs of adjacent rows that tie in `orders`.
+ * It ends with the run that has the last row that its sort will return.
  */
-struct op *sdb__op_first_ties(struct planner *planner, struct op *child, const struct order *orders,
-                              unsigned count);
+struct op *sdb__op_tie_runs(struct planner *planner, struct op *child, const struct order *orders,
+                            unsigned count);
 /* Tells such an operator which sort reads it. */
-void sdb__first_ties_of(struct op *ties, const struct op *sort);
+void sdb__tie_runs_of(struct op *runs, const struct op *sort);
 
 #endif

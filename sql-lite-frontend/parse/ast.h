@@ -304,6 +304,7 @@ struct select {
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */
     unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
+    bool is_approximate;    /* that order is only roughly right, as from a vector index */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
     bool resolving_args;    /* of functions in FROM: bare names do not mean arguments */

@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/plan/plan_search.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
 #define SEEK_COST 10.0
@@ -31,6 +32,7 @@ enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan 
 enum { SKIPPED_LEAST = 64 }; /* rows for each value of a part of a key that is skipped */
 enum { FEW = 1000 }; /* searches, of which none is remembered */
 enum { RUNS_SUPPOSED = 100 }; /* of a query that needs rows outside */
+enum { SCAN_SHARE = 300 }; /* a search that costs this part of a scan grows with its table */
 enum { PROBED_TABLE = 1000, PROBED_RANGE = 16 }; /* rows, from which a range is worth counting */
 enum { ROW_BYTES = 64, VALUE_BYTES = 24 }; /* of a row that is kept */
 
@@ -413,7 +415,7 @@ bool sdb__from_equation(const struct from *f, const struct term *term, unsigned 
 {
     struct expr *x = term->expr;
 
-    if (x->kind != EXPR_BINARY || x->op != OP_EQ || !term_may_lead(f, term, i)) return false;
+    if ((!is_op(x, OP_EQ) && !is_op(x, OP_IS)) || !term_may_lead(f, term, i)) return false;
     if (term->only >= 0 && term->only != (int)i) return false;
     for (int side = 0; side < 2; side++) {
         *out_mine = side ? x->right : x->left;
@@ -534,6 +536,32 @@ void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
     f->placed = placed;
 }
 
+/* Whether a search of an access method is a filtered scan, as of a column table by zone maps. */
+static bool is_filtered_scan(const struct from *f, unsigned i, const struct choice *c)
+{
+    return c->method && !c->is_required && c->cost * SCAN_SHARE > from_rows(f->sources[i]) &&
+           c->cost > SKIPPED_LEAST;
+}
+
+bool sdb__from_is_independent(const struct from *f, unsigned i)
+{
+    const struct source *source = f->sources[i];
+    const struct expr select = {.kind = EXPR_EXISTS, .select = source->select};
+
+    if (source->lateral || source->among) return false;
+    if (source->with)
+        return with_is_kept(source->with) && !source->with->busy && !source->with->reaches;
+    if (!source->is_call)
+        return !sdb__expr_reads_outer_row(&select, f->cells) && sdb__expr_is_steady(&select, true);
+    for (const struct item *arg = source->args.first; arg; arg = arg->next)
+        if (sdb__from_needs(f, arg->expr) ||
+            (!f->placed && sdb__expr_reads_outer_row(arg->expr, f->cells)))
+            return false;
+    /* A series without a stop, or a program's function, may end only because of a LIMIT. */
+    return !f->core || !f->core->limit || source->function->list == sdb__json_each ||
+           (!source->function->own && source->args.count > 1);
+}
+
 /* Whether an index finds the rows of source `i` by a value of an earlier source or an outer row. */
 static bool is_searched(const struct from *f, unsigned i)
 {
@@ -567,7 +595,7 @@ static double count_uses(const struct from *f, unsigned i)
     struct expr *mine;
 
     if (!f->cells || f->cells->runs_once) return uses;
-    for (unsigned t = 0; t < f->term_count; t++)
+    for (unsigned t = 0; f->placed && t < f->term_count; t++)
         if (f->terms[t].outside && f->terms[t].needs == UINT64_C(1) << i &&
             !sdb__from_finds(f, &f->terms[t], i, &mine))
             return uses;
@@ -589,24 +617,66 @@ static double cost_of_keeping(const struct from *f, unsigned i, double *out_aski
     return alone->cost + alone->rows * KEEP_COST;
 }
 
+static bool follows_only_tables(const struct from *f)
+{
+    for (unsigned i = 0; i < f->count; i++)
+        if (f->placed >> i & 1 && !f->sources[i]->table) return false;
+    return true;
+}
+
+/* Whether a range index of the kept rows would find fewer of them than the best path so far. */
+static bool has_better_search(const struct from *f, unsigned i, const struct choice *best)
+{
+    struct join_search search;
+
+    if (best->by_key && !is_filtered_scan(f, i, best) &&
+        (best->method || best->equal_count || !best->lower == !best->upper))
+        return false;
+    return sdb__from_search(f, i, &search) &&
+           (!best->by_key || best->method || search.keys[1].own.expr);
+}
+
 /*
- * A hash of all rows pays if it is used more than once: for the rows so far, or for those outside
- * of a query within another.
+ * A hash or a range index of all rows pays if it is used more than once: for the rows so far, or
+ * for the outer rows of a subquery.
  */
 static void consider_hash(const struct from *f, unsigned i, double rows, struct choice *best)
 {
-    double asking;
     struct choice hash = {.hash = true, .rows = rows};
+    double asking, uses;
     struct expr *mine;
     bool found = false;
 
-    if (f->planner->live || (!f->placed && (!f->cells || !f->sources[i]->table))) return;
+    if (f->planner->live || (!f->placed && !f->cells)) return;
     for (unsigned t = 0; t < f->term_count && !found; t++)
         found = sdb__from_finds(f, &f->terms[t], i, &mine);
-    if (!found) return;
-    hash.cost = cost_of_keeping(f, i, &asking) / count_uses(f, i);
-    hash.cost += HASH_COST + asking + rows * GIVE_COST;
+    if (!found && !has_better_search(f, i, best)) return;
+    if (!f->placed && !f->sources[i]->table && !sdb__from_is_independent(f, i)) return;
+    uses = count_uses(f, i);
+    /* If the number of uses is a guess, repeated scans could cost without bound. */
+    if (is_filtered_scan(f, i, best) && (f->placed ? !follows_only_tables(f) : uses > 1))
+        uses = fmax(uses, 4 * SCAN_SHARE);
+    hash.cost = cost_of_keeping(f, i, &asking) / uses;
+    hash.cost += (found ? HASH_COST : SEEK_COST) + asking + rows * GIVE_COST;
     if (hash.cost < best->cost) *best = hash;
+}
+
+/* The rows of an independent function are kept, if a term can find them. */
+static struct choice consider_call(const struct from *f, unsigned i)
+{
+    struct choice c = {.by_key = true, .rows = ROW_FUNCTION_ROWS, .cost = SEEK_COST};
+    struct join_search search;
+    struct expr *mine;
+
+    if (f->planner->live || !f->sources[i]->is_call || (!f->placed && !f->cells)) return c;
+    for (unsigned t = 0; t < f->term_count && !c.hash; t++)
+        c.hash = sdb__from_finds(f, &f->terms[t], i, &mine);
+    c.hash = (c.hash || sdb__from_search(f, i, &search)) && sdb__from_is_independent(f, i);
+    if (c.hash)
+        c.rows = 1;
+    else if (!follows_only_tables(f) && sdb__from_is_independent(f, i))
+        c.cost *= SCAN_SHARE; /* a cross product of sources whose sizes are unknown */
+    return c;
 }
 
 void sdb__from_consider(const struct from *f, unsigned i, struct choice *best)
@@ -614,14 +684,15 @@ void sdb__from_consider(const struct from *f, unsigned i, struct choice *best)
     double rows, asking;
 
     if (f->sources[i]->is_call || f->sources[i]->lateral) {
-        *best = (struct choice){.by_key = true, .rows = ROW_FUNCTION_ROWS, .cost = SEEK_COST};
+        *best = consider_call(f, i);
         return;
     }
     rows = sdb__from_fan(f, i) * sdb__from_left(f, i, NULL);
     *best = (struct choice){.rows = rows, .cost = cost_of_scan(f, i)};
     if (f->placed) {
         best->cost = cost_of_keeping(f, i, &asking) / count_uses(f, i);
-        best->cost += f->own[i].rows + asking;
+        /* A cross product with a source of unknown size could cost without bound. */
+        best->cost += f->own[i].rows * (follows_only_tables(f) ? 1 : SCAN_SHARE) + asking;
     }
     consider_keys(f, i, best);
     if (!best->is_required) consider_hash(f, i, rows, best);

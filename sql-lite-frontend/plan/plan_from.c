@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/ops/keep.h"
 #include "sql-lite-frontend/ops/merge_join.h"
 #include "sql-lite-frontend/plan/key_probe.h"
+#include "sql-lite-frontend/plan/plan_search.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
@@ -288,6 +289,7 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
     by->probes = sdb__plan_alloc(f->planner, most, sizeof *by->probes);
     by->affinities = sdb__plan_alloc(f->planner, most, 1);
     by->collations = sdb__plan_alloc(f->planner, most, 1);
+    by->matches_null = sdb__plan_alloc(f->planner, most, sizeof *by->matches_null);
     for (unsigned t = 0; f->planner->p->status == SDB_OK && t < most; t++) {
         const struct expr *x = f->terms[t].expr;
         struct expr *own, *other;
@@ -296,6 +298,7 @@ static const struct hashing *build_hashing(struct from *f, unsigned i, const str
         if (!f->placed && sdb__from_calls(own)) continue;
         by->affinities[by->count] = (uint8_t)sdb__compare_affinity(x->left, x->right);
         by->collations[by->count] = (uint8_t)sdb__compare_collation(x->left, x->right);
+        by->matches_null[by->count] = x->op == OP_IS;
         by->keys[by->count] = compile(f, own, mine);
         by->probes[by->count++] = compile(f, other, known);
     }
@@ -336,6 +339,23 @@ static struct op *keep_rows(struct from *f, unsigned i, bool where, struct scope
     return keep;
 }
 
+static void build_search_of_kept(struct from *f, unsigned i, struct op *keep,
+                                 const struct scope *known)
+{
+    const struct scope kept = {keep->bindings, keep->width, NULL};
+    struct join_search found, *search;
+
+    if (!sdb__from_search(f, i, &found)) return;
+    search = sdb__plan_alloc(f->planner, 1, sizeof *search);
+    if (!search) return;
+    *search = found;
+    for (struct search_key *k = search->keys; k < search->keys + RANGE_KEYS_MAX; k++)
+        if (k->own.expr) k->own.code = compile(f, k->own.expr, &kept);
+    for (struct search_bound *b = search->bounds; b < search->bounds + search->bound_count; b++)
+        b->other.code = compile(f, b->other.expr, known);
+    sdb__keep_search(keep, search);
+}
+
 /* Those that go with the row in `outer`. */
 static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bool where)
 {
@@ -348,6 +368,7 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
 
     if (!keep) return NULL;
     by = build_hashing(f, i, &mine, &known);
+    if (!by) build_search_of_kept(f, i, keep, &known);
     kept = (struct scope){keep->bindings, keep->width, outer};
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, where, &kept, &count);
     if (!filters) return NULL;
@@ -471,20 +492,6 @@ static bool is_lateral(const struct from *f, const struct source *source)
     return source->lateral;
 }
 
-/* Whether source `i` lists the same JSON for every row, and an equation can find its members. */
-static bool is_hashed_call(const struct from *f, unsigned i)
-{
-    const struct source *source = f->sources[i];
-    struct expr *mine;
-
-    if (f->planner->live || !source->is_call || source->function->list != sdb__json_each ||
-        is_lateral(f, source))
-        return false;
-    for (unsigned t = 0; t < f->term_count; t++)
-        if (sdb__from_finds(f, &f->terms[t], i, &mine)) return true;
-    return false;
-}
-
 /* The rows of a table or subquery that a search finds for the row in `outer`. */
 static struct op *build_search(struct from *f, unsigned i, const struct choice *c,
                                struct scan_place place)
@@ -506,7 +513,7 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
 {
     struct source *source = f->sources[i];
     uint64_t there = f->placed | UINT64_C(1) << i;
-    const bool is_kept = source->join & JOIN_RIGHT || is_hashed_call(f, i);
+    const bool is_kept = source->join & JOIN_RIGHT || (source->is_call && c->hash);
     struct op *join, *right;
     struct cells *cells;
     unsigned width = 0;
@@ -581,6 +588,7 @@ static void order_first(struct from *f, struct select *core, bool *out_ordered)
     const unsigned i = f->order[0];
 
     core->presorted = 0;
+    core->is_approximate = false;
     core->streams = sdb__from_groups(f, core, i, f->steps, out_ordered);
     if (!core->aggregates && !core->group.count)
         *out_ordered = sdb__from_order(f, core, i, f->steps);
@@ -622,6 +630,23 @@ bool sdb__from_read(struct from *f, const struct select *core)
     for (unsigned i = 0; i < f->count; i++)
         sdb__from_say(f, f->sources[i]->on, is_late(f, i) ? (int)i : -1);
     return f->planner->p->status == SDB_OK;
+}
+
+double sdb__from_cost(struct planner *planner, const struct select *core, struct cells *cells,
+                      double *out_reading)
+{
+    struct resolved *resolved = NULL;
+    struct from f = {.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
+                     .wanted = INFINITY, .resolved = &resolved};
+    double cost;
+
+    if (!sdb__from_read(&f, core)) return -1;
+    if (f.count > 2) sdb__from_conclude(&f);
+    f.named = f.count;
+    sdb__from_add_key_lists(&f);
+    cost = sdb__from_order_joins(&f);
+    for (unsigned i = 0; cost >= 0 && i < f.count; i++) out_reading[i] = f.own[i].cost;
+    return cost;
 }
 
 struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,

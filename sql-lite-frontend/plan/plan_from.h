@@ -193,6 +193,8 @@ struct op *sdb__plan_real_affinity(struct planner *planner, const struct source 
 double sdb__from_limit(const struct select *core);
 /* The sources that an expression needs, with the queries in it. */
 uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
+/* Whether it reads a column of an enclosing query. `cells` may be NULL. */
+bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells);
 /* Does it call a function, which may refuse values that other terms leave out? */
 bool sdb__from_calls(const struct expr *x);
 /* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
@@ -214,8 +216,8 @@ void sdb__from_imply_bounds(struct from *f);
 void sdb__from_imply_arguments(struct from *f);
 
 /*
- * Does a term say that something of source `i` alone equals something known? *out_mine: that;
- * *out_other: what it equals.
+ * Does a term say that something of source `i` alone equals something known, by = or IS?
+ * *out_mine: that; *out_other: what it equals.
  */
 bool sdb__from_equation(const struct from *f, const struct term *term, unsigned i,
                         struct expr **out_mine, struct expr **out_other);
@@ -323,6 +325,14 @@ double sdb__from_fan(const struct from *f, unsigned i);
 double sdb__from_new(const struct from *f, unsigned i);
 /* Reads samples, and tries on them what is said of one source. */
 void sdb__from_sample(struct from *f);
+/* Whether the rows of a function or subquery are the same for all earlier and outer rows. */
+bool sdb__from_is_independent(const struct from *f, unsigned i);
+/*
+ * What joining the sources of a SELECT by row operators costs; negative if they cannot. There must
+ * be several. `out_reading` gets, by source, the cost of reading the rows that its own terms leave.
+ */
+double sdb__from_cost(struct planner *planner, const struct select *core, struct cells *cells,
+                      double *out_reading);
 /* The best way to a source's rows, given those before it; and as if it were alone. */
 void sdb__from_consider(const struct from *f, unsigned i, struct choice *best);
 void sdb__from_alone(struct from *f, unsigned i, struct choice *out);
@@ -374,6 +384,8 @@ bool sdb__source_has_key_on(const struct source *source, const struct expr *x);
 
 /* ---- subqueries in FROM (plan_views.c, plan_pushdown.c, plan_lookups.c) --------------------- */
 
+/* Gives a source of a SELECT another number, also in the columns that read it. */
+void sdb__select_renumber(struct select *select, struct source *source, int number);
 void sdb__plan_flatten(struct planner *planner, struct select *core);
 /* Copies the predicates of `core` that need only its source `s` into that subquery. */
 void sdb__push_predicates(struct parse *p, const struct select *core, const struct source *s);

@@ -36,11 +36,12 @@ static uint64_t args_need(const struct from *f, unsigned i)
     return needs;
 }
 
-/* Does a term say something of both? */
+/* Whether a term over source `i` and the placed sources could be tested as soon as it joins. */
 static bool is_joined(const struct from *f, unsigned i)
 {
     for (unsigned t = 0; t < f->term_count; t++)
-        if (f->terms[t].needs >> i & 1 && f->terms[t].needs & f->placed) return true;
+        if ((f->terms[t].needs & ~f->placed) == UINT64_C(1) << i && f->terms[t].needs & f->placed)
+            return true;
     return false;
 }
 
@@ -60,6 +61,8 @@ static uint64_t find_next(const struct from *f)
         if (f->sources[i]->join & JOIN_LEFT && ~f->placed & ((UINT64_C(1) << i) - 1) &&
             !MUTANT(left_join_comes_early))
             continue;
+        /* The step of a recursion starts from its new rows. The other sources can be kept. */
+        if (!f->placed && f->sources[i]->with && f->sources[i]->with->busy) return UINT64_C(1) << i;
         next |= UINT64_C(1) << i;
         if (is_joined(f, i)) joined |= UINT64_C(1) << i;
         if (fixed) break;

@@ -40,7 +40,8 @@ static bool equates(const struct from *f, unsigned i, const struct part *part, s
     bool written;
 
     *out = (struct merged){.term = term, .part = part};
-    return !part->expr && sdb__from_equation(f, term, i, &out->right, &out->left) &&
+    return !part->expr && is_op(term->expr, OP_EQ) &&
+           sdb__from_equation(f, term, i, &out->right, &out->left) &&
            sdb__from_column(out->right, source) == column &&
            sdb__from_column(out->left, f->sources[f->order[0]]) >= ROWID &&
            are_alike(out->left, out->right) &&

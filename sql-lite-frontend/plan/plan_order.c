@@ -541,6 +541,7 @@ bool sdb__from_order(const struct from *f, struct select *core, unsigned i, stru
                               !sdb__method_path(c->method)->is_resorted;
 
         if (!is_whole) core->presorted = sorted;
+        core->is_approximate = sorted && sdb__method_path(c->method)->is_resorted;
         if (sorted) return is_whole;
     }
     if (!m.whole && is_presorted(core, c, &m)) core->presorted = m.terms;

@@ -222,7 +222,8 @@ static void push(struct parse *p, const struct select *core, const struct source
         struct substitution s = {.p = p, .source = source, .arm = arm};
 
         /* A costly predicate is evaluated twice only if that may save reading rows. */
-        if (arm_accepts(&s, x) && (!r.is_costly || s.has_key || has_pushable_limit(core)))
+        if (arm_accepts(&s, x) &&
+            (!r.is_costly || s.has_key || (has_pushable_limit(core) && !arm->group.count)))
             arm->where = conjunction(p, arm->where, substitute(&s, x));
     }
 }

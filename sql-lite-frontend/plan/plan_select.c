@@ -143,9 +143,26 @@ static bool plan_results_of(struct planner *planner, const struct select *core, 
     return planned;
 }
 
+/*
+ * ORDER BY. An approximate order is cut into pages as it comes, and then each page is sorted, so
+ * that no row is on two of them. With `skips_offset` that takes the OFFSET out of the SELECT.
+ */
+static struct op *plan_sort(struct planner *planner, struct select *core, struct cells *cells,
+                            struct op *op, const struct results *r, bool skips_offset)
+{
+    const unsigned count = core->order.count;
+
+    if (!core->presorted || !core->is_approximate)
+        return sdb__op_sort(planner, op, r->orders, count, core->presorted, r->width);
+    op = sdb__op_sort(planner, op, r->orders, count, core->presorted, r->all);
+    op = plan_limit(planner, op, core, cells, skips_offset);
+    if (skips_offset) core->offset = NULL;
+    return sdb__op_sort(planner, op, r->orders, count, 0, r->width);
+}
+
 /* The operators of plan_core. With `typed`, that query reads the sources, and may group them. */
 static struct op *plan_clauses(struct planner *planner, struct select *core, struct cells *cells,
-                               bool *out_ordered, struct typed_query *typed)
+                               bool skips_offset, bool *out_ordered, struct typed_query *typed)
 {
     struct gathering calls = {.planner = planner, .core = core};
     struct results r = {0};
@@ -191,16 +208,17 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     if (core->distinct)
         op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true), ordered);
     if (core->order.count && !core->before && !ordered)
-        op = sdb__op_sort(planner, op, r.orders, core->order.count, core->presorted, r.width);
+        op = plan_sort(planner, core, cells, op, &r, skips_offset);
     return op;
 }
 
 /*
  * One SELECT, or VALUES. With `out_ordered` its ORDER BY and DISTINCT are wishes, which hold if a
- * key or an index has that order: then it becomes true.
+ * key or an index has that order: then it becomes true. `skips_offset`: the caller does not need
+ * the rows before the OFFSET.
  */
 static struct op *plan_core(struct planner *planner, struct select *core, struct cells *cells,
-                            bool *out_ordered)
+                            bool skips_offset, bool *out_ordered)
 {
     struct typed_query *typed = NULL;
     struct select *copy = NULL;
@@ -216,11 +234,11 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
         const struct outlined *outer = planner->outlined;
 
         sdb__outline_sources(planner, core);
-        op = plan_clauses(planner, core, cells, out_ordered, NULL);
+        op = plan_clauses(planner, core, cells, skips_offset, out_ordered, NULL);
         planner->outlined = outer;
         return op;
     }
-    op = plan_clauses(planner, copy, cells, NULL, typed);
+    op = plan_clauses(planner, copy, cells, false, NULL, typed);
     return op && sdb__vector_plan_storage(typed) ? op : NULL;
 }
 
@@ -272,14 +290,14 @@ static struct op *plan_side(struct planner *planner, struct select *side, struct
         !side->windowed)
         order = own_order(planner->p, side, firsts);
     if (planner->p->status != SDB_OK) return NULL;
-    if (!order.count) return plan_core(planner, side, cells, NULL);
+    if (!order.count) return plan_core(planner, side, cells, true, NULL);
     was = *side;
     side->before = NULL;
     side->order = order;
     side->limit = firsts->limit;
     side->offset = firsts->offset;
     side->distinct = side->distinct || firsts->distinct;
-    op = plan_core(planner, side, cells, out_ordered);
+    op = plan_core(planner, side, cells, false, out_ordered);
     if (!out_ordered) op = plan_limit(planner, op, side, cells, false);
     side->before = was.before;
     side->order = was.order;

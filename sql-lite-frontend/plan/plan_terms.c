@@ -46,6 +46,20 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x)
     return n.needs;
 }
 
+static bool is_not_outer(void *cells, struct expr *x)
+{
+    if (x->kind != EXPR_COLUMN) return true;
+    for (const struct cells *c = cells; c && c->outside; c = c->outside->cells)
+        for (unsigned i = 0; i < c->outside->count; i++)
+            if (c->outside->bindings[i].source == x->source) return false;
+    return true;
+}
+
+bool sdb__expr_reads_outer_row(const struct expr *x, struct cells *cells)
+{
+    return cells && !sdb__expr_walk_deep((struct expr *)x, is_not_outer, cells);
+}
+
 static bool is_no_call(void *context, struct expr *x)
 {
     (void)context;
@@ -147,6 +161,31 @@ struct expr *sdb__from_as_list(struct parse *p, struct expr *x)
     return in;
 }
 
+/* Whether `x` is `operand IS NULL`. */
+static bool tests_null(const struct expr *x, const struct expr *operand)
+{
+    const bool is_test = (x->kind == EXPR_UNARY && x->op == OP_IS_NULL) ||
+                         (is_op(x, OP_IS) && x->right->kind == EXPR_VALUE &&
+                          x->right->value.type == VALUE_NULL);
+
+    return is_test && sdb__expr_same(x->left, operand);
+}
+
+/* As a condition, a = b OR (a IS NULL AND b IS NULL) is a IS b, which a hash join can use. */
+static struct expr *as_null_safe_equality(struct parse *p, struct expr *x)
+{
+    const struct expr *equal, *nulls;
+
+    if (!is_op(x, OP_OR)) return x;
+    equal = is_op(x->left, OP_EQ) ? x->left : x->right;
+    nulls = equal == x->left ? x->right : x->left;
+    if (!is_op(equal, OP_EQ) || !is_op(nulls, OP_AND) || !sdb__expr_is_repeatable(equal)) return x;
+    if ((tests_null(nulls->left, equal->left) && tests_null(nulls->right, equal->right)) ||
+        (tests_null(nulls->left, equal->right) && tests_null(nulls->right, equal->left)))
+        return sdb__parse_binary(p, OP_IS, equal->left, equal->right);
+    return x;
+}
+
 void sdb__from_say(struct from *f, struct expr *x, int only)
 {
     struct term *terms = f->terms;
@@ -159,7 +198,7 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
         sdb__from_say(f, x->right, only);
         return;
     }
-    x = sdb__from_as_list(f->planner->p, x);
+    x = sdb__from_as_list(f->planner->p, as_null_safe_equality(f->planner->p, x));
     if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) {
         add_said(f, x, only);
         add_bound(f, x, only);

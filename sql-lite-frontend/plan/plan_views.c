@@ -66,6 +66,13 @@ static bool move_column(void *context, struct expr *x)
     return true;
 }
 
+void sdb__select_renumber(struct select *select, struct source *source, int number)
+{
+    (void)sdb__select_walk(select, NULL, move_column,
+                           &(struct numbering){.from = source->number, .to = number});
+    source->number = number;
+}
+
 static bool renumber(void *context, struct source *s)
 {
     struct numbering *n = context;

@@ -264,7 +264,7 @@ START_TEST(many_of_them_work_together)
         true);
     ask("WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 20000) SELECT "
         "count(*) FROM (VALUES(1), (2)) WHERE (SELECT count(*) FROM c WHERE i > column1) > 5", 1,
-        false);
+        true);
 }
 END_TEST
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * batch_vectors.c: turns the values of a batch into typed vectors, for table engines.
+ * batch_vectors.c: turns the values of a batch into typed vectors.
  *
  * A number takes half the space of a value, so each column is rewritten in place from its start.
  */
@@ -58,10 +58,12 @@ void sdb__batch_to_vectors(const sdb_reader *reader, unsigned width, struct row_
     for (unsigned i = 0; i < width; i++) {
         struct value *values = batch->values + (size_t)i * batch->capacity;
         uint8_t *nulls = batch->nulls + (size_t)i * batch->capacity, has_nulls = 0;
-        const enum vector_type type =
-            reader->layout.format == SDB_IMPORT_JSON && has_blob_value(values, batch->count)
-                ? VECTOR_MIXED : type_of(&reader->columns[reader->shown[i]], values, batch->count);
+        enum vector_type type;
 
+        if (reader->needed && !reader->needed[i]) continue;
+        type = reader->target.count && has_blob_value(values, batch->count)
+                   ? VECTOR_MIXED
+                   : type_of(&reader->columns[reader->shown[i]], values, batch->count);
         for (unsigned row = 0; row < batch->count; row++)
             has_nulls |= nulls[row] = values[row].type == VALUE_NULL;
         batch->vectors[i] = (struct vector){.type = (uint8_t)type, .values = values,

@@ -8,6 +8,7 @@
  */
 #include "engine/formats/tabular/byte_stream.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -21,6 +22,7 @@
 #include <zlib.h>
 #endif
 
+#include "engine/base/bytes.h"
 #include "engine/formats/tabular/memory_copy.h"
 
 enum { STORED_BYTES = 64 << 10, MAGIC_BYTES = 4, POLL_MS = 100 };
@@ -117,6 +119,10 @@ sdb_status sdb__stream_open(struct byte_stream *s, const char *path,
     if (S_ISDIR(facts.st_mode)) return fail_system(s, "cannot be read");
     start = S_ISREG(facts.st_mode) ? lseek(s->fd, 0, SEEK_CUR) : -1;
     if (start >= 0) {
+        const int64_t parts[] = {(int64_t)facts.st_ino, facts.st_size, facts.st_ctim.tv_sec,
+                                 facts.st_ctim.tv_nsec};
+
+        s->version = sdb__digest(parts, sizeof parts, 0);
         s->start = (uint64_t)start;
         s->size = facts.st_size > start ? (uint64_t)(facts.st_size - start) : 0;
         return SDB_OK;
@@ -180,6 +186,14 @@ sdb_status sdb__stream_rewind(struct byte_stream *s)
     free_decompressor(s);
     s->position = s->stored_at = s->stored_end = 0;
     return SDB_OK;
+}
+
+void sdb__stream_jump(struct byte_stream *s, uint64_t position)
+{
+    assert(s->version && !s->decompressor);
+    s->codec = SDB_IMPORT_UNCOMPRESSED;
+    s->position = position;
+    s->stored_at = s->stored_end = 0;
 }
 
 /* ---- stored bytes ------------------------------------------------------------------------- */

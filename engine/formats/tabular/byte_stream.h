@@ -17,6 +17,7 @@ struct byte_stream {
     uint64_t start;     /* of the data in `fd` */
     uint64_t position;  /* stored bytes read so far */
     uint64_t size;      /* of a regular file, or of the copy so far */
+    uint64_t version;   /* of a regular file: a digest of its identity, size and time of change */
     sdb_import_codec codec; /* 0 until the first read */
     void *decompressor;
     bool is_in_frame;   /* the compressed data must not end here */
@@ -40,6 +41,8 @@ void sdb__stream_done(struct byte_stream *s);
 SDB_MUST_USE sdb_status sdb__stream_read(struct byte_stream *s, uint8_t *to, size_t capacity,
                                          size_t *out_size);
 SDB_MUST_USE sdb_status sdb__stream_rewind(struct byte_stream *s);
+/* Continues at byte `position` of a regular file that is not compressed. */
+void sdb__stream_jump(struct byte_stream *s, uint64_t position);
 
 /* ---- sheet_stream.c, and what it needs ---------------------------------------------------- */
 

@@ -176,6 +176,28 @@ void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
         p->is_text = cell_count(p) < 2 * p->counts[class];
 }
 
+/* Everything that decides how a cell is added, or that only the first of its kind sets. */
+static bool has_same_state(const struct column_profile *a, const struct column_profile *b)
+{
+    for (int i = 0; i < CLASSES; i++)
+        if (!a->counts[i] != !b->counts[i]) return false;
+    return a->marks == b->marks && a->orders == b->orders && a->fraction == b->fraction &&
+           a->doubtful == b->doubtful && a->number_traits == b->number_traits &&
+           a->moment_traits == b->moment_traits && a->has_clock == b->has_clock &&
+           a->is_text == b->is_text && a->doubt.line == b->doubt.line;
+}
+
+bool sdb__profile_only_counted(const struct column_profile *before,
+                               const struct column_profile *grown,
+                               const struct column_profile *now)
+{
+    const uint64_t texts = now->counts[CLASS_TEXT];
+
+    return has_same_state(before, grown) && has_same_state(before, now) &&
+           (texts >= TEXTS_BEYOND_DOUBT ||
+            texts + grown->counts[CLASS_TEXT] - before->counts[CLASS_TEXT] < TEXTS_BEYOND_DOUBT);
+}
+
 /* ---- conversion --------------------------------------------------------------------------- */
 
 static sdb_status convert_integer(const struct number *n, unsigned mark, struct value *out)

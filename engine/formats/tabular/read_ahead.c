@@ -30,7 +30,7 @@ struct slot {
 struct read_ahead {
     sdb_reader *reader;
     sdb_import_options options; /* the reader's own, with the caller's callbacks */
-    const bool *needed;
+    bool wants_vectors;
     unsigned width;
     struct slot slots[SLOTS];
     struct slot *filling;
@@ -90,11 +90,11 @@ static sdb_status prepare_slot(const struct read_ahead *a, struct slot *slot)
     cells = (size_t)batch->capacity * (a->width + 1);
     batch->values = sdb__mem_alloc(allocator, cells * sizeof *batch->values);
     batch->lines = sdb__mem_alloc(allocator, batch->capacity * sizeof *batch->lines);
-    if (!a->needed) {
+    if (a->wants_vectors) {
         batch->vectors = sdb__mem_alloc(allocator, (a->width + 1) * sizeof *batch->vectors);
         batch->nulls = sdb__mem_alloc(allocator, cells);
     }
-    if (batch->values && batch->lines && (a->needed || (batch->vectors && batch->nulls)))
+    if (batch->values && batch->lines && (!a->wants_vectors || (batch->vectors && batch->nulls)))
         slot->text = sdb__mem_alloc(allocator, BATCH_TEXT_BYTES);
     return slot->text ? SDB_OK : SDB_NOMEM;
 }
@@ -103,10 +103,11 @@ static sdb_status add_row(const struct read_ahead *a, struct slot *slot)
 {
     struct row_batch *batch = &slot->batch;
     const struct value *from = a->reader->values;
+    const bool *needed = a->reader->needed;
     struct value *to = batch->values + batch->count;
 
     for (unsigned i = 0; i < a->width; i++, from++, to += batch->capacity) {
-        if (a->needed && !a->needed[i]) continue;
+        if (needed && !needed[i]) continue;
         *to = *from;
         if (!value_is_bytes(from)) continue;
         if (from->size > BATCH_TEXT_BYTES - slot->text_size) {
@@ -132,7 +133,8 @@ static void fill(struct read_ahead *a, struct slot *slot)
     }
     /* The last row may have changed the formats, which then do not describe these values. */
     if (a->reader->must_restart || a->reader->phase == PHASE_FAILED) slot->batch.count = 0;
-    if (!a->needed && slot->batch.count) sdb__batch_to_vectors(a->reader, a->width, &slot->batch);
+    if (a->wants_vectors && slot->batch.count)
+        sdb__batch_to_vectors(a->reader, a->width, &slot->batch);
     if (slot->status == SDB_OK) slot->status = status;
     if (slot->status >= SDB_OK) return;
     slot->error = sdb_errno();
@@ -174,7 +176,8 @@ static void *run(void *context)
 
 /* ---- the caller's side -------------------------------------------------------------------- */
 
-sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed, struct read_ahead **out)
+sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed, bool wants_vectors,
+                                struct read_ahead **out)
 {
     sdb_import_options *options = &reader->input.options;
     struct read_ahead *a = sdb__mem_zalloc(options->allocator, 1, sizeof *a);
@@ -187,7 +190,9 @@ sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed, struct r
     (void)pthread_mutex_init(&a->mutex, NULL);
     a->reader = reader;
     a->options = *options;
-    a->needed = needed;
+    a->wants_vectors = wants_vectors;
+    a->has_tried = reader->stop_offset != 0;
+    reader->needed = needed;
     a->width = reader->shown_count;
     options->notice = options->notice ? defer_notice : NULL;
     options->progress = defer_progress;
@@ -230,6 +235,7 @@ void sdb__read_ahead_close(struct read_ahead *ahead)
         sdb__buffer_done(allocator, &slot->notices);
     }
     ahead->reader->input.options = ahead->options;
+    ahead->reader->needed = NULL;
     (void)pthread_cond_destroy(&ahead->changed);
     (void)pthread_mutex_destroy(&ahead->mutex);
     sdb__mem_free(allocator, ahead);

@@ -16,6 +16,7 @@ struct row_batch {
     uint8_t *nulls;
 };
 
+/* Converts the columns that the reader needs. */
 void sdb__batch_to_vectors(const sdb_reader *reader, unsigned width, struct row_batch *batch);
 
 struct read_ahead;
@@ -23,10 +24,10 @@ struct read_ahead;
 /*
  * Takes over the reader until sdb__read_ahead_close. Its callbacks still run on the caller's
  * thread, from sdb__read_ahead_next. `needed`, by column, says which values are wanted, and must
- * outlive the result. NULL asks for all columns as vectors.
+ * outlive the result; NULL asks for all. A reader of one chunk gets no second thread.
  */
 SDB_MUST_USE sdb_status sdb__read_ahead_open(sdb_reader *reader, const bool *needed,
-                                             struct read_ahead **out);
+                                             bool wants_vectors, struct read_ahead **out);
 void sdb__read_ahead_close(struct read_ahead *ahead); /* NULL is allowed */
 /* Returns at least one row, valid until the next call; or SDB_END or the reader's error. */
 SDB_MUST_USE sdb_status sdb__read_ahead_next(struct read_ahead *ahead,

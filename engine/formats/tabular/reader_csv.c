@@ -435,6 +435,7 @@ sdb_status sdb__csv_next(sdb_reader *r)
     struct csv_row row;
 
     do {
+        if (reader_is_at_stop(r)) return SDB_END;
         TRY(scan(r, &row));
     } while ((!row.cells->size || row.count == 1) &&
              (is_blank_line(r, &row) || is_empty_row(r, &row)));

@@ -259,7 +259,7 @@ static sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsign
     if (*column < known && r->columns[*column].key_size == key->size &&
         memcmp(r->columns[*column].key, key->text, key->size) == 0)
         return SDB_OK;
-    status = sdb__column_for_key(r, key, r->phase != PHASE_FINAL, column);
+    status = sdb__column_for_key(r, key, r->phase != PHASE_FINAL && !r->is_clone, column);
     if (status == SDB_NOTFOUND) return sdb__reader_fail_changed(r);
     if (status == SDB_OK && *column == known) {
         r->cells[known] = (struct text_cell){0};
@@ -302,6 +302,7 @@ sdb_status sdb__json_next_record(sdb_reader *r)
     char next = 0;
 
     TRY(r->layout.is_array ? find_element(r) : peek(&r->input, &next));
+    if (reader_is_at_stop(r)) return SDB_END;
     TRY(scan(r, &record));
     if (reader_options(r)->flags & SDB_IMPORT_DOCUMENTS) {
         r->cells[0] = (struct text_cell){r->input.data + r->input.at - record.size,

@@ -7,6 +7,8 @@
  */
 #include "engine/formats/tabular/row_reader.h"
 
+#include <assert.h>
+
 #include "engine/base/mutant.h"
 #include "engine/formats/tabular/csv_sniff.h"
 #include "engine/formats/tabular/file_list.h"
@@ -61,6 +63,7 @@ void sdb_reader_close(sdb_reader *reader)
     sdb__reader_park(reader);
     if (!reader->is_clone) {
         free_if_set(reader, reader->columns);
+        free_if_set(reader, reader->marks);
         free_if_set(reader, reader->shown);
         free_if_set(reader, reader->name_slots);
         free_if_set(reader, reader->key_slots);
@@ -296,7 +299,9 @@ static sdb_status take_typed_row(sdb_reader *r)
         struct text_cell *cell = &r->cells[i];
         sdb_status status = SDB_OK;
 
-        if (is_missing(r, cell)) {
+        /* All cells are known to fit an inferred type, so such a column may be left unread. */
+        if ((r->needed && c->wanted == TYPE_INFERRED && !c->format.is_dropped &&
+             !r->needed[out - r->values]) || is_missing(r, cell)) {
             *out = value_null();
         } else if (cell->kind == CELL_BLOB) {
             *out = value_blob(cell->text, cell->size);
@@ -438,6 +443,17 @@ sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows)
     }
     r->must_restart = false;
     return sdb_reader_rewind(r);
+}
+
+sdb_status sdb__reader_profile(sdb_reader *r)
+{
+    sdb_status status;
+
+    assert(r->phase == PHASE_INFERRING);
+    while ((status = read_row(r)) == SDB_OK) continue;
+    if (status != SDB_END) return status == SDB_CONSTRAINT ? SDB_INVALID : status;
+    r->pass.has_ended = !reader_is_at_stop(r);
+    return SDB_OK;
 }
 
 sdb_status sdb__reader_step(sdb_reader *r)

@@ -9,6 +9,8 @@
 #ifndef SDB_ENGINE_FORMATS_TABULAR_ROW_READER_H
 #define SDB_ENGINE_FORMATS_TABULAR_ROW_READER_H
 
+#include <sdb/sync.h>
+
 #include "engine/formats/tabular/column_type.h"
 #include "engine/formats/tabular/csv_scan.h"
 #include "engine/formats/tabular/text_input.h"
@@ -63,6 +65,11 @@ struct pass {
     bool has_ended;
 };
 
+/* A place between two rows. */
+struct row_mark {
+    uint64_t offset, line;
+};
+
 enum reader_phase {
     PHASE_TEXT,        /* there are no types */
     PHASE_INFERRING,   /* rows are profiled, and not returned */
@@ -84,6 +91,10 @@ struct sdb_reader {
     uint64_t reported_line; /* the position of the last skipped row that got a notice */
     uint64_t total_rows;    /* once the types are final */
     struct pass pass;
+    struct row_mark *marks; /* where each chunk but the first starts (reader_chunks.c) */
+    size_t mark_count, mark_capacity;
+    uint64_t stop_offset;   /* if not 0, rows that start there or later are not read */
+    const bool *needed;     /* by shown column; the values of the others may be wrong. NULL: all */
     /* The columns of the file, of which `shown` lists those that are not dropped. */
     struct reader_column *columns;
     size_t column_capacity;
@@ -105,6 +116,11 @@ struct sdb_reader {
 static inline const sdb_import_options *reader_options(const struct sdb_reader *r)
 {
     return &r->input.options;
+}
+
+static inline bool reader_is_at_stop(const struct sdb_reader *r)
+{
+    return r->stop_offset && input_offset(&r->input) >= r->stop_offset;
 }
 
 /* The line of the current row, with the number of its file in the higher bits. */
@@ -142,6 +158,8 @@ SDB_MUST_USE sdb_status sdb__reader_begin_part(const char *path, sdb_import_opti
 SDB_MUST_USE sdb_status sdb__reader_next_cells(sdb_reader *r);
 /* Sets the types from `rows` more rows, or from the rest of the file, and rewinds. */
 SDB_MUST_USE sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows);
+/* Adds the rows up to r->stop_offset, or else up to the end, to the profiles. */
+SDB_MUST_USE sdb_status sdb__reader_profile(sdb_reader *r);
 /* As sdb_reader_next, into r->values and r->line. */
 SDB_MUST_USE sdb_status sdb__reader_step(sdb_reader *r);
 /* Frees what only reading needs. The types must be final; clones can still be made. */
@@ -152,6 +170,21 @@ SDB_MUST_USE sdb_status sdb__reader_clone(const sdb_reader *r,
                                           void *context, sdb_reader **out);
 /* Fails with SDB_INVALID, because the file no longer matches its columns. */
 sdb_status sdb__reader_fail_changed(const sdb_reader *r);
+
+/* ---- reader_chunks.c ---------------------------------------------------------------------- */
+
+/* Whether the rest of the file can be divided into several chunks of this size. */
+bool sdb__chunks_are_possible(const sdb_reader *r, uint64_t chunk_bytes);
+/* As sdb__reader_infer of all rows, but in parallel where chunks are possible. Sets r->marks. */
+SDB_MUST_USE sdb_status sdb__chunks_infer(sdb_reader *r, uint64_t chunk_bytes,
+                                          sdb_workers *workers);
+/* The number of chunks for a new clone of `r`: 1 if its file is no longer the one that was marked. */
+size_t sdb__chunks_count(const sdb_reader *r, const sdb_reader *clone);
+/* Makes a clone return the rows of one of several chunks. */
+void sdb__chunks_seek(const sdb_reader *r, sdb_reader *clone, size_t chunk);
+/* After the last of those rows: fails if the chunk did not end where it had ended before. */
+SDB_MUST_USE sdb_status sdb__chunks_check_end(const sdb_reader *r, const sdb_reader *clone,
+                                              size_t chunk);
 
 /* ---- reader_columns.c --------------------------------------------------------------------- */
 

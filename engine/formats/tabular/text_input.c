@@ -10,7 +10,7 @@
 
 #include "engine/base/ascii.h"
 
-enum { BLOCK_BYTES = 64 << 10, START_BYTES = 4 };
+enum { BLOCK_BYTES = 64 << 10, START_BYTES = 4, UTF8_MARK_BYTES = 3 };
 
 sdb_status sdb__input_init(struct sdb_input *in, const char *path,
                            const sdb_import_options *options)
@@ -259,6 +259,48 @@ sdb_status sdb__input_seek(struct sdb_input *in, uint64_t offset, uint64_t line)
     return SDB_OK;
 }
 
+bool sdb__input_can_jump(const struct sdb_input *in)
+{
+    return in->path && in->stream.version && in->stream.codec == SDB_IMPORT_UNCOMPRESSED &&
+           !in->stream.is_sheet && in->decoder.encoding <= SDB_IMPORT_UTF8 && !in->problem &&
+           !in->options.skip_footer;
+}
+
+static void empty_window(struct sdb_input *in, uint64_t offset, uint64_t line)
+{
+    in->at = in->end = in->filled = in->undecoded = 0;
+    in->offset = offset;
+    in->line = line;
+    in->is_last = in->has_stream_ended = false;
+    in->problem = DECODE_OK;
+}
+
+void sdb__input_jump(struct sdb_input *in, uint64_t offset, uint64_t line)
+{
+    sdb__stream_jump(&in->stream, offset + (in->decoder.has_bom ? UTF8_MARK_BYTES : 0));
+    empty_window(in, offset, line);
+    in->has_started = true;
+}
+
+sdb_status sdb__input_jump_to_line(struct sdb_input *in, uint64_t from, uint64_t end)
+{
+    uint8_t bytes[4096]; /* undecoded, since `from` may be inside a character */
+    size_t size = 1;
+
+    sdb__input_jump(in, from - 1, 1);
+    for (uint64_t at = from; at < end && size; at += size) {
+        const uint8_t *found;
+
+        TRY(sdb__stream_read(&in->stream, bytes, sizeof bytes, &size));
+        found = memchr(bytes, '\n', size);
+        if (!found) continue;
+        at += (uint64_t)(found - bytes);
+        sdb__input_jump(in, at, 1);
+        return at < end ? SDB_OK : SDB_END;
+    }
+    return SDB_END;
+}
+
 /* The next line end in the window, or NULL. */
 static const char *find_line_end(const struct sdb_input *in)
 {
@@ -357,10 +399,7 @@ sdb_status sdb_input_line(sdb_input *input, sdb_slice *out_line, uint64_t *out_n
 sdb_status sdb_input_rewind(sdb_input *input)
 {
     TRY(sdb__stream_rewind(&input->stream));
-    input->at = input->end = input->filled = input->undecoded = 0;
-    input->offset = 0;
-    input->line = 1;
-    input->is_last = input->has_started = input->has_stream_ended = false;
-    input->problem = DECODE_OK;
+    empty_window(input, 0, 1);
+    input->has_started = false;
     return SDB_OK;
 }

@@ -32,6 +32,8 @@ struct sdb_input {
     char *path;      /* NULL: standard input */
 };
 
+static inline uint64_t input_offset(const struct sdb_input *in) { return in->offset + in->at; }
+
 /* sdb__input_done follows, also after a failure. The struct must not move. */
 SDB_MUST_USE sdb_status sdb__input_init(struct sdb_input *in, const char *path,
                                         const sdb_import_options *options);
@@ -55,6 +57,12 @@ SDB_MUST_USE sdb_status sdb__input_extend(struct sdb_input *in);
 SDB_MUST_USE sdb_status sdb__input_sample(struct sdb_input *in, size_t bytes, uint64_t lines);
 /* Drops the text before `offset`, which is on line `line`. */
 SDB_MUST_USE sdb_status sdb__input_seek(struct sdb_input *in, uint64_t offset, uint64_t line);
+/* Whether the text so far is the bytes of a regular file, so that the next two calls may be used. */
+bool sdb__input_can_jump(const struct sdb_input *in);
+/* Continues at `offset`, which starts a character on line `line`, in either direction. */
+void sdb__input_jump(struct sdb_input *in, uint64_t offset, uint64_t line);
+/* Jumps to the first start of a line in [from, end), and calls it line 1. SDB_END: there is none. */
+SDB_MUST_USE sdb_status sdb__input_jump_to_line(struct sdb_input *in, uint64_t from, uint64_t end);
 SDB_MUST_USE sdb_status sdb__input_skip_lines(struct sdb_input *in, uint64_t count);
 /* Fails with SDB_LIMIT for the row that starts at `at`. */
 sdb_status sdb__input_fail_long_row(const struct sdb_input *in);

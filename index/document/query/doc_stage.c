@@ -237,6 +237,38 @@ static sdb_status compile_lookup_pipeline(struct stage_compiler *c, struct doc_s
     return SDB_OK;
 }
 
+/* Takes $eq of a top-level field and a variable of `let` that is a path as the join key. */
+static void find_lookup_key(struct doc_stage *s, const struct doc_expr *x)
+{
+    const struct doc_expr *variables = s->lookup.variables;
+
+    if (x->form != FORM_CALL) return;
+    for (unsigned i = 0; i < x->count && !strcmp(x->op->name, "$and"); i++)
+        find_lookup_key(s, x->args[i]);
+    for (unsigned i = 0; i < 2 && !s->lookup.key && !strcmp(x->op->name, "$eq"); i++) {
+        const struct doc_expr *field = x->args[i], *other = x->args[1 - i];
+
+        if (field->form != FORM_PATH || field->variable.size || field->path.count != 1 ||
+            other->form != FORM_PATH || other->path.count)
+            continue;
+        for (unsigned k = 0; k < variables->count; k++) {
+            if (!slice_equals(variables->names[k], other->variable) ||
+                variables->args[k]->form != FORM_PATH || variables->args[k]->variable.size)
+                continue;
+            s->lookup.key = variables->args[k];
+            s->lookup.foreign = field->path;
+        }
+    }
+}
+
+/* The join then finds a superset of what the first $match of the pipeline accepts. */
+static void find_lookup_key_in_filter(struct doc_stage *s, const struct doc_filter *filter)
+{
+    if (filter->kind == FILTER_EXPR) find_lookup_key(s, filter->expr);
+    for (const struct doc_filter *f = filter->first; f && filter->kind == FILTER_AND; f = f->next)
+        find_lookup_key_in_filter(s, f);
+}
+
 static sdb_status compile_lookup(struct stage_compiler *c, struct doc_stage *s, doc_ref spec,
                                  int unused)
 {
@@ -254,7 +286,11 @@ static sdb_status compile_lookup(struct stage_compiler *c, struct doc_stage *s, 
         return FAIL(SDB_INVALID, "$lookup needs from and as, and also localField and "
                     "foreignField, or a pipeline");
     TRY(sdb__doc_collection_name(c, "$lookup", from, &s->lookup.from));
-    return compile_lookup_pipeline(c, s, spec);
+    TRY(compile_lookup_pipeline(c, s, spec));
+    if (!s->lookup.local.count && s->lookup.variables && s->lookup.pipeline &&
+        s->lookup.pipeline->kind == STAGE_MATCH)
+        find_lookup_key_in_filter(s, s->lookup.pipeline->filter);
+    return SDB_OK;
 }
 
 static const struct stage_type {
@@ -528,11 +564,14 @@ static bool add_values(void *builder, doc_ref v, bool is_element)
 doc_ref sdb__doc_lookup_values(const struct doc_stage *stage, struct doc_env *env)
 {
     const struct doc_path *local = &stage->lookup.local;
-    const doc_ref document = sdb__doc_unshare_path(stage->lookup.program, env->root, local, env);
+    const doc_ref v = stage->lookup.key
+                          ? sdb__doc_eval(stage->lookup.key, env)
+                          : sdb__doc_unshare_path(stage->lookup.program, env->root, local, env);
     struct doc_builder b = doc_env_builder(env);
 
     sdb__doc_open(&b, TAG_ARRAY);
-    (void)sdb__doc_walk(document, local, 0, add_values, &b);
+    if (!stage->lookup.key) (void)sdb__doc_walk(v, local, 0, add_values, &b);
+    else if (v) sdb__doc_add(&b, v);
     if (b.size == DOC_EMPTY_SIZE) sdb__doc_add(&b, sdb__doc_null);
     return doc_env_close(env, &b);
 }

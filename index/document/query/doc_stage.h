@@ -85,6 +85,7 @@ struct doc_stage {
             const char *from;
             struct doc_path local, foreign, as; /* the first two may have no parts */
             const struct doc_expr *variables;   /* an object, or NULL */
+            const struct doc_expr *key; /* not NULL: its value takes the place of `local` */
             struct doc_program *program;        /* which shares the large variables */
             struct doc_stage *pipeline;
             const struct doc_traversal *traversal;

@@ -12,7 +12,7 @@
 
 #include "engine/formats/tabular/file_list.h"
 #include "engine/formats/tabular/memory_copy.h"
-#include "sql-lite-frontend/exec/op.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/method/instance.h"
 
@@ -25,20 +25,11 @@ struct notified_method {
     void *context;
 };
 
-struct file_table {
-    struct instance *instance;
-    sdb_reader *reader;
-    uint64_t rows;
-    struct run preparation; /* which has only a deadline and a watch */
-    sdb_status stop;        /* why that was cancelled */
-};
-
 struct file_scan {
     struct file_cursor cursor;
-    struct instance *instance;
+    struct file_watch watch;
+    const sdb_allocator *allocator;
     sdb_reader *reader;
-    struct run *run;
-    sdb_status stop;
 };
 
 /* ---- shared with sdb_import_table --------------------------------------------------------- */
@@ -165,6 +156,20 @@ static void close_table(struct instance *instance)
     sdb__mem_free(instance->allocator, table);
 }
 
+static sdb_status infer_types(struct file_table *table)
+{
+    enum { MORSEL_ROW_BYTES = 256 }; /* a chunk has 1 MiB by default */
+    const sdb_sql *sql = table->instance->sql;
+    const uint64_t rows = sql->options.morsel_rows;
+    const uint64_t chunk_bytes = (rows < UINT32_MAX ? rows : UINT32_MAX) * MORSEL_ROW_BYTES;
+    sdb_workers *workers = NULL;
+    sdb_status status = SDB_END;
+
+    if (sdb__chunks_are_possible(table->reader, chunk_bytes))
+        status = sdb__db_scanners(sql->databases[DATABASE_MAIN].db, &workers);
+    return status < SDB_OK ? status : sdb__chunks_infer(table->reader, chunk_bytes, workers);
+}
+
 static sdb_status infer(struct file_table *table, const char *path)
 {
     sdb_import_options options;
@@ -172,10 +177,10 @@ static sdb_status infer(struct file_table *table, const char *path)
 
     sdb__file_begin_preparation(table->instance->sql, &table->preparation);
     TRY(take_options(table, &options));
-    status = sdb_reader_open(path, &options, &table->reader);
+    status = sdb__reader_begin(path, &options, (struct target){0}, &table->reader);
+    if (status == SDB_OK && table->reader->phase != PHASE_TEXT) status = infer_types(table);
     TRY(status == SDB_CANCELLED && table->stop == SDB_TIMEOUT ? run_check(&table->preparation)
                                                               : status);
-    table->rows = table->reader->total_rows;
     sdb__reader_park(table->reader);
     return declare(table->instance, table->reader);
 }
@@ -199,27 +204,33 @@ sdb_status sdb__file_rows_open(struct instance *instance, bool is_new)
 
 static uint64_t estimate(struct instance *instance)
 {
-    return ((const struct file_table *)instance->self)->rows;
+    return ((const struct file_table *)instance->self)->reader->total_rows;
 }
 
 /* ---- scans -------------------------------------------------------------------------------- */
 
-static int check_run(void *context, uint64_t done, uint64_t total)
+int sdb__file_watch_poll(void *watch, uint64_t done, uint64_t total)
 {
-    struct file_scan *scan = context;
+    struct file_watch *w = watch;
 
     (void)done;
     (void)total;
-    scan->stop = run_check(scan->run);
-    return scan->stop != SDB_OK;
+    w->stop = run_check(w->run);
+    return w->stop != SDB_OK;
 }
 
-static sdb_status translate(const struct file_scan *scan, sdb_status status)
+sdb_status sdb__file_watch_status(struct file_watch *watch, sdb_status status)
 {
-    if (status == SDB_CANCELLED && scan->stop == SDB_TIMEOUT) return run_check(scan->run);
+    if (status == SDB_CANCELLED && watch->stop == SDB_TIMEOUT) return run_check(watch->run);
     if (status != SDB_INVALID && status != SDB_CONSTRAINT) return status;
-    scan->instance->sql->settings++; /* if the file has changed, a new plan will fit it */
+    watch->has_failed = true;
     return SDB_INVALID;
+}
+
+void sdb__file_watch_done(struct file_watch *watch)
+{
+    if (watch->has_failed) watch->run->sql->settings++; /* a new plan will fit a changed file */
+    watch->has_failed = false;
 }
 
 static void end_scan(struct file_scan *scan)
@@ -228,6 +239,7 @@ static void end_scan(struct file_scan *scan)
     sdb_reader_close(scan->reader);
     scan->cursor = (struct file_cursor){0};
     scan->reader = NULL;
+    sdb__file_watch_done(&scan->watch);
 }
 
 static sdb_status start(struct instance *instance, const struct method_scan *request, void **cursor)
@@ -238,17 +250,18 @@ static sdb_status start(struct instance *instance, const struct method_scan *req
     if (!scan) scan = *cursor = sdb__mem_zalloc(instance->allocator, 1, sizeof *scan);
     if (!scan) return SDB_NOMEM;
     end_scan(scan);
-    *scan = (struct file_scan){.instance = instance, .run = request->run,
+    *scan = (struct file_scan){.watch.run = request->run, .allocator = instance->allocator,
                                .cursor.width = instance->column_count};
-    TRY(translate(scan, sdb__reader_clone(table->reader, check_run, scan, &scan->reader)));
-    return sdb__read_ahead_open(scan->reader, request->needed, &scan->cursor.ahead);
+    TRY(sdb__file_watch_status(&scan->watch, sdb__reader_clone(table->reader, sdb__file_watch_poll,
+                                                               &scan->watch, &scan->reader)));
+    return sdb__read_ahead_open(scan->reader, request->needed, false, &scan->cursor.ahead);
 }
 
 static sdb_status next(void *cursor, struct method_batch *batch)
 {
     struct file_scan *scan = cursor;
 
-    return translate(scan, sdb__file_cursor_next(&scan->cursor, batch));
+    return sdb__file_watch_status(&scan->watch, sdb__file_cursor_next(&scan->cursor, batch));
 }
 
 static void close_cursor(void *cursor)
@@ -256,13 +269,14 @@ static void close_cursor(void *cursor)
     struct file_scan *scan = cursor;
 
     end_scan(scan);
-    sdb__mem_free(scan->instance->allocator, scan);
+    sdb__mem_free(scan->allocator, scan);
 }
 
 #define FILE_METHOD(function)                                                                      \
     {.name = (function), .is_eponymous_only = true, .open = sdb__file_rows_open,                   \
      .close = close_table, .estimate = estimate, .plan = sdb__file_rows_plan, .start = start,      \
-     .next = next, .close_cursor = close_cursor, .resolve_call = sdb__file_resolve}
+     .next = next, .close_cursor = close_cursor, .resolve_call = sdb__file_resolve,                \
+     .vectors = &sdb__file_vectors}
 
 const struct method sdb__method_read_csv = FILE_METHOD("read_csv");
 const struct method sdb__method_read_json = FILE_METHOD("read_json");

@@ -4,8 +4,31 @@
 #define SDB_SQL_FILES_IMPORT_FILE_ROWS_H
 
 #include "engine/formats/tabular/read_ahead.h"
+#include "sql-lite-frontend/batch/vector_source.h"
+#include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/parse/sql_text.h"
+
+/* The `self` of an instance of these functions. */
+struct file_table {
+    struct instance *instance;
+    sdb_reader *reader;     /* with final types, and without buffers */
+    struct run preparation; /* which has only a deadline and a watch */
+    sdb_status stop;        /* why that was cancelled */
+};
+
+/* Connects the readers of a scan to their statement. */
+struct file_watch {
+    struct run *run;
+    sdb_status stop;        /* why reading was cancelled */
+    atomic_bool has_failed; /* perhaps because the file has changed */
+};
+
+/* The progress callback of a reader on the connection's thread. */
+int sdb__file_watch_poll(void *watch, uint64_t done, uint64_t total);
+/* Turns a reader's status into the statement's, on any thread. */
+SDB_MUST_USE sdb_status sdb__file_watch_status(struct file_watch *watch, sdb_status status);
+void sdb__file_watch_done(struct file_watch *watch);
 
 /* A position in the batches of a reader. */
 struct file_cursor {
@@ -27,5 +50,6 @@ void sdb__file_route_notices(sdb_sql *sql, sdb_import_options *options);
 sdb_status sdb__file_rows_open(struct instance *instance, bool is_new);
 extern const struct method sdb__method_read_csv, sdb__method_read_json, sdb__method_read_geojson,
     sdb__method_read_xlsx;
+extern const struct vector_source sdb__file_vectors;
 
 #endif

@@ -144,13 +144,10 @@ static sdb_status insert_rows(struct table_load *load)
                    .close = close_source, .plan = sdb__file_rows_plan, .start = start, .next = next,
                    .close_cursor = close_cursor},
         .self = &source, .load = load, .cursor.width = load->count};
-    bool *needed = sdb__arena_alloc(&load->arena, load->count);
     sdb_status status;
 
-    if (!needed) return SDB_NOMEM;
-    memset(needed, true, load->count);
     TRY(sdb__method_register(load->sql, &source.method, NULL));
-    status = sdb__read_ahead_open(load->reader, needed, &source.cursor.ahead);
+    status = sdb__read_ahead_open(load->reader, NULL, false, &source.cursor.ahead);
     while (status == SDB_OK && !source.has_ended) status = insert_batch(&source);
     sdb__read_ahead_close(source.cursor.ahead);
     sdb__method_unregister(load->sql, SOURCE_NAME);
@@ -179,7 +176,7 @@ static sdb_status insert_vectors(struct table_load *load)
     struct read_ahead *ahead = NULL;
     sdb_status status;
 
-    TRY(sdb__read_ahead_open(load->reader, NULL, &ahead));
+    TRY(sdb__read_ahead_open(load->reader, NULL, true, &ahead));
     insert.context = ahead;
     status = sdb__bulk_insert(load->sql, &insert, &load->rows_inserted);
     load->rows_read = load->rows_inserted;

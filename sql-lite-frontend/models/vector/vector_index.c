@@ -309,4 +309,5 @@ const struct sql_feature sdb__feature_vector = {
                                &sdb__method_vector_index_stat),
     .functions = sdb__vector_sql_functions,
     .kinds = FEATURE_KINDS(&vector_index_kind),
+    .rewrite = sdb__vector_rewrite_select,
 };

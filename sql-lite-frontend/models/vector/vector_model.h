@@ -71,6 +71,16 @@ sdb_status sdb__vector_index_start(struct instance *instance, const struct metho
 sdb_status sdb__vector_index_next(void *cursor, struct method_batch *batch);
 void sdb__vector_index_close_cursor(void *cursor);
 
+/* ---- vector_rewrite.c --------------------------------------------------------------------- */
+
+struct group_stage;
+struct planner;
+struct select;
+
+/* The `rewrite` of the feature. */
+bool sdb__vector_rewrite_select(struct planner *planner, struct select *core,
+                                struct group_stage *stage);
+
 /* ---- libSQL's syntax (vector_libsql.c) ---------------------------------------------------- */
 
 sdb_status sdb__vector_adopt_index(struct sdb_stmt *stmt, const struct definition *definition);

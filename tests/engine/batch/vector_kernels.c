@@ -122,7 +122,7 @@ static int64_t key_of(const struct vector *v, uint8_t collation)
 
     keys = (struct vector_keys){.texts.allocator = &sdb__mem_default};
     MUST(sdb__vector_keys(v, (struct selection){sdb__vector_all, 1},
-                          (struct key_rule){AFFINITY_NONE, collation}, &keys));
+                          (struct key_rule){AFFINITY_NONE, collation, false}, &keys));
     key = keys.keys[0];
     sdb__arena_done(&keys.texts);
     sdb__buffer_done(&sdb__mem_default, &keys.collated);

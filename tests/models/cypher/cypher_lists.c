@@ -44,6 +44,8 @@ static const char *const readers[] = {
     "UNWIND l AS x WITH x WHERE any(y IN l WHERE y = x) AND none(y IN l WHERE -x = y)",
     "UNWIND [x IN l WHERE x IN range(1, size(l))] AS y",
     "UNWIND l AS x WITH l, x ORDER BY l, -x",
+    ("FOREACH (x IN l | CREATE (:Joined {k: x, size: size(l)})) WITH l UNWIND l AS x "
+     "MATCH (n:Joined {k: x * 1.0}) WHERE n.size = size(l)"),
     "UNWIND [l + 2, l + 1] AS k UNWIND l AS x WITH k, x ORDER BY k DESC WHERE last(k) = 1",
     "UNWIND l AS x WITH x WHERE size(l[..x]) = last(l[..x]) AND head(l[x - 1..]) = l[..x][-1]",
     "UNWIND l AS x WITH x WHERE x IN l[..x] AND NOT x IN l[x..] AND NOT x IN l[..x - 1]",

@@ -21,9 +21,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+import tpcds
+
 HERE = Path(__file__).resolve().parent
-SUITES = ["clickbench", "groupby", "join", "weblog"]
-SLOW_MS = 20  # the slowest ratio is taken among queries that take DuckDB longer than this
+SUITES = ["clickbench", "groupby", "join", "weblog", "retail", "ssb", "tpcds"]
+SLOW_MS = 50  # the slowest ratio is taken among queries that take either engine longer than this
 REAL_TOLERANCE = 1e-9
 
 
@@ -34,9 +36,10 @@ class Query:
     text: str
 
 
-def read_queries(suite: str, names: list[str]) -> list[Query]:
-    parts = re.findall(r"^-- (q\d+): (.*)\n([^;]*;)", (HERE / f"{suite}.sql").read_text(), re.M)
-    return [Query(*part) for part in parts if not names or part[0] in names]
+def read_queries(options: argparse.Namespace, suite: str) -> list[Query]:
+    text = tpcds.queries(options.tpcds) if suite == "tpcds" else (HERE / f"{suite}.sql").read_text()
+    parts = re.findall(r"^-- (q\d+): (.*)\n([^;]*;)", text, re.M)
+    return [Query(*part) for part in parts if not options.query or part[0] in options.query]
 
 
 def run(command: list[str], folder: Path, script: str = "") -> None:
@@ -52,19 +55,19 @@ def load(options: argparse.Namespace, suite: str, folder: Path) -> None:
     folder.mkdir(parents=True)
     theirs = (HERE / "macros.sql").read_text()
     theirs += f"CREATE TEMP MACRO row_total() AS {options.rows}::BIGINT;\n"
-    source = (HERE / f"{suite}.data.sql").read_text().replace("\n--   ", " ")
-    tables = re.findall(r"^-- table: (\w+)(.*)\n([\s\S]*?);$", source, re.M)
-    for name, columns, select in tables:
-        theirs += (f"CREATE TABLE {name}{columns}; INSERT INTO {name} {select};\n"
-                   f"COPY {name} TO '{name}.csv';\n")
+    source = (tpcds.tables(options.tpcds) if suite == "tpcds"
+              else (HERE / f"{suite}.data.sql").read_text().replace("\n--   ", " "))
+    table = re.compile(r"^-- table: (\w+)(.*)\n([\s\S]*?);$", re.M)
+    tables = table.findall(source)
+    theirs += table.sub(r"CREATE TABLE \1\2; INSERT INTO \1 \3; COPY \1 TO '\1.load.csv';", source)
     run([options.duckdb, "-bail", "peer.duckdb"], folder, theirs)
     for name, columns, _ in tables:
         strict = columns.replace("BIGINT", "INTEGER").replace("DOUBLE", "REAL")
         run([options.sdb, "column.sdb", f"CREATE TABLE {name}{strict} STRICT, ENGINE = COLUMN"],
             folder)
-        run([options.sdb, "import", "column.sdb", f"{name}.csv", "--table", name, "--header"],
+        run([options.sdb, "import", "column.sdb", f"{name}.load.csv", "--table", name, "--header"],
             folder)
-        (folder / f"{name}.csv").unlink()
+        (folder / f"{name}.load.csv").unlink()
     (folder / "loaded").touch()
 
 
@@ -74,8 +77,11 @@ class Peer:
     def __init__(self, options: argparse.Namespace, folder: Path) -> None:
         self.process = subprocess.Popen(
             [options.duckdb, "-bail", "-readonly", str(folder / "peer.duckdb")], text=True,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=folder)
         self.run(f"SET threads = {options.threads};\n.headers off\n.nullvalue ''")
+        self.run("SET default_null_order = 'nulls_first_on_asc_last_on_desc';")
+        if folder.name.startswith("tpcds"):
+            self.run("SET integer_division = true;")
 
     def run(self, script: str) -> float:
         """Returns the elapsed milliseconds."""
@@ -104,7 +110,7 @@ def measure_sdb(options: argparse.Namespace, folder: Path, query: Query,
     done = subprocess.run(
         [options.build / "bench/models/column/column_queries", folder / "column.sdb",
          str(options.threads), half, half, str(options.runs), scratch, path],
-        text=True, stdout=subprocess.PIPE, check=False)
+        text=True, stdout=subprocess.PIPE, check=False, cwd=folder)
     words = done.stdout.split()
     return None if done.returncode else (float(words[1]), int(words[-1]))
 
@@ -136,7 +142,7 @@ def same_answer(ours: Path, theirs: Path) -> bool:
 
 def run_suite(options: argparse.Namespace, suite: str, folder: Path, scratch: Path) -> bool:
     """Prints a suite's table, and returns whether all answers are right."""
-    queries = read_queries(suite, options.query)
+    queries = read_queries(options, suite)
     if not queries:
         return True
     ratios: list[float] = []
@@ -155,7 +161,7 @@ def run_suite(options: argparse.Namespace, suite: str, folder: Path, scratch: Pa
         right += is_right
         peak = max(peak, memory)
         ratios.append(theirs / max(ours, 0.01))
-        if theirs > SLOW_MS:
+        if max(ours, theirs) > SLOW_MS:
             slow.append((ratios[-1], query.name))
         print(f"| {query.name} {query.title} | {ours:.1f} | {theirs:.1f} | {ratios[-1]:.2f} | "
               f"{memory} | {'right' if is_right else 'WRONG'} |", flush=True)
@@ -173,7 +179,8 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="the build directory")
     parser.add_argument("--rows", type=int, default=1_000_000, help="of each large table")
-    parser.add_argument("--suite", nargs="+", choices=SUITES, default=SUITES)
+    parser.add_argument("--suite", nargs="+", choices=SUITES, help="all, but tpcds needs --tpcds")
+    parser.add_argument("--tpcds", type=Path, help="the folder with its schema and queries")
     parser.add_argument("--query", nargs="+", default=[], help="only these, such as q07")
     parser.add_argument("--runs", type=int, default=5, help="timed runs of each query")
     parser.add_argument("--threads", type=int, default=2)
@@ -186,6 +193,9 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if options.rows < 10_000 or options.runs < 1 or options.threads < 1 or options.memory < 0:
         parser.error("--rows must be at least 10000, --runs and --threads 1, and --memory 0")
+    options.suite = options.suite or [name for name in SUITES if options.tpcds or name != "tpcds"]
+    if "tpcds" in options.suite and not options.tpcds:
+        parser.error("the suite tpcds needs --tpcds; tpcds.py says what that folder holds")
     options.sdb = options.sdb or options.build / "sdb"
     options.duckdb = shutil.which(
         "duckdb", path=f"{os.environ.get('PATH', '')}:{options.build / 'duckdb/bin'}")

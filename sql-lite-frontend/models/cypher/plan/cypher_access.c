@@ -206,6 +206,25 @@ static void offer_label(struct chooser *c, struct cy_access access, struct cy_na
     }
 }
 
+static bool reads_variable(const struct cy_expr *x)
+{
+    for (unsigned i = 0; i < x->args.count; i++)
+        if (reads_variable(x->args.at[i])) return true;
+    return x->kind == X_VARIABLE;
+}
+
+/* Makes a scan of nodes a hash join, if a property must equal a value of the input row. */
+static void add_hash_key(struct cy_conditions conditions, struct cy_lookup *lookup)
+{
+    for (unsigned i = 0; i < conditions.count && !lookup->hashed_key; i++) {
+        const struct term term = term_of(conditions.at[i], lookup->variable);
+
+        if (term.kind != TERM_EQUAL || !term.key || !reads_variable(term.value)) continue;
+        lookup->hashed_key = term.key;
+        lookup->low = term.value;
+    }
+}
+
 struct cy_access sdb__cy_choose_access(const struct cy_planner *p, struct cy_conditions conditions,
                                        struct cy_variable *variable, const struct cy_element *edge)
 {
@@ -221,5 +240,6 @@ struct cy_access sdb__cy_choose_access(const struct cy_planner *p, struct cy_con
         if (x && x->kind == X_LABELS && x->names.count == 1 && applies_to(x, variable))
             offer_label(&c, any, x->names.at[0], &conditions.at[i]);
     }
+    if (c.best.lookup.kind == CY_SCAN && !edge) add_hash_key(conditions, &c.best.lookup);
     return c.best;
 }

@@ -64,6 +64,7 @@ struct cy_lookup {
     struct cy_name *label, *key; /* the label or type may be NULL; the first key of the index */
     struct graph_index index;
     const struct cy_expr *low, *high; /* `low` is also the value of a seek */
+    struct cy_name *hashed_key;       /* of a scan of nodes: it must equal `low`; may be NULL */
     bool is_list;                     /* it is a list of values */
     bool is_prefix;                   /* the range is the strings that begin with it */
     bool skips_existence;             /* a seek by id may return a node that does not exist */

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_join_scaling.c: crosses forms of joins with kinds of source, at two sizes.
+ *
+ * An operator polls the progress hook for each batch of rows or pairs that it visits, so the polls
+ * measure the rows visited. Each source has the rows k = 1 to n, once each.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/lib/suite.h"
+#include "tests/models/work_count.h"
+
+enum { SMALL = 1000, LARGE = 10 * SMALL, TEXT_BYTES = 2000 };
+
+#define COLUMNS(k) k " AS k, " k " + 1 AS next, nullif(" k ", 1) AS maybe, 'k' || " k " AS name"
+#define SERIES "generate_series(1, (SELECT n FROM size))"
+
+static const char *const sources[] = {
+    "by_row",
+    "by_column",
+    "kept",
+    "(SELECT " COLUMNS("k") " FROM by_row GROUP BY k)",
+    "(SELECT " COLUMNS("value") " FROM " SERIES ")",
+    "(SELECT " COLUMNS("value") " FROM json_each((SELECT list FROM size)))"};
+
+/* A and B stand for two sources. Each query returns n. */
+static const char *const forms[] = {
+    "SELECT count(*) FROM A a JOIN B b ON a.name = b.name",
+    "SELECT count(*) FROM A a JOIN B b ON a.maybe IS b.maybe",
+    "SELECT count(b.k) FROM A a LEFT JOIN B b ON a.maybe IS b.maybe AND a.k % 7 IS b.k % 7",
+    ("SELECT count(*) FROM A a JOIN B b "
+     "ON a.maybe = b.maybe OR (a.maybe IS NULL AND b.maybe IS NULL)"),
+    "SELECT count(*) FROM A a JOIN B b ON a.k * 2 = b.k + b.next - 1",
+    ("SELECT count(*) FROM A a LEFT JOIN A c ON c.k = a.k * 2 "
+     "JOIN B b ON b.k = coalesce(c.k, a.k)"),
+    "SELECT (count(*) + 1) / 2 FROM A a JOIN B b ON a.k = b.k OR a.k = b.next OR a.name = b.name",
+    "SELECT (count(*) + 1) / 2 FROM A a JOIN B b ON a.k IN (b.k, b.next)",
+    "SELECT (count(*) + 1) / 2 FROM A a JOIN B b ON a.k BETWEEN b.k AND b.next",
+    "SELECT count(b.k) FROM A a LEFT JOIN B b ON b.k > a.k - 1 AND b.k < a.k + 0.5",
+    "SELECT count(*) FROM A a JOIN B b ON a.k < b.next AND b.k < a.next",
+    "SELECT count(*) FROM A a FULL JOIN B b ON a.k >= b.k AND a.k < b.next",
+    "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.maybe IS a.maybe)",
+    "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k = a.k AND b.next > a.k)",
+    "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k <= a.k AND b.next > a.k)",
+    "SELECT count(*) FROM A a WHERE NOT EXISTS (SELECT 1 FROM B b WHERE b.k = -a.k OR b.k = -a.next)",
+    "SELECT sum((SELECT count(*) FROM B b WHERE b.name = a.name)) FROM A a",
+    "SELECT count((SELECT b.k FROM B b WHERE b.k = a.k ORDER BY b.name LIMIT 1)) FROM A a",
+    "SELECT count(*) FROM A a, json_each(json_array(a.k)) j JOIN B b ON b.k = j.value",
+    (", r(k) AS (SELECT min(k) FROM A UNION ALL SELECT b.next FROM B b JOIN r ON b.k = r.k) "
+     "SELECT count(*) - 1 FROM r")};
+
+enum { SOURCE_COUNT = sizeof sources / sizeof *sources, FORM_COUNT = sizeof forms / sizeof *forms };
+
+static sdb_db *dbs[2];
+static sdb_sql *connections[2];
+
+static void open_both_sizes(void)
+{
+    char text[TEXT_BYTES];
+
+    for (int i = 0; i < 2; i++) {
+        work_open(&dbs[i], &connections[i]);
+        (void)snprintf(text, sizeof text, "CREATE TABLE size AS SELECT count(*) AS n, "
+                       "json_group_array(value) AS list FROM generate_series(1, %d);"
+                       "CREATE TABLE by_row AS SELECT " COLUMNS("value") " FROM " SERIES
+                       " ORDER BY value * 7919 %% 10007;"
+                       "CREATE TABLE by_column ENGINE = COLUMN AS SELECT * FROM by_row",
+                       i ? LARGE : SMALL);
+        ck_assert_str_eq(sql_rows(connections[i], text), "");
+    }
+}
+
+static void close_both_sizes(void)
+{
+    for (int i = 0; i < 2; i++) work_close(dbs[i], connections[i]);
+}
+
+static void write_query(char *to, const char *form, const char *a, const char *b)
+{
+    char *end = to + TEXT_BYTES;
+
+    to += snprintf(to, TEXT_BYTES, "WITH RECURSIVE kept AS MATERIALIZED (SELECT * FROM by_row) ");
+    for (const char *at = form; *at; at++) {
+        const bool is_source = (*at == 'A' || *at == 'B') && at[-1] == ' ' && at[1] == ' ';
+
+        to += is_source ? snprintf(to, (size_t)(end - to), "%s", *at == 'A' ? a : b)
+                        : snprintf(to, (size_t)(end - to), "%c", *at);
+    }
+}
+
+/* How often the plan of a query has scanned the column table by rows, which polls only once. */
+static long count_column_scans(sdb_sql *sql, const char *query)
+{
+    char text[TEXT_BYTES + 20];
+    long most = 0;
+
+    (void)snprintf(text, sizeof text, "EXPLAIN ANALYZE %s", query);
+    for (const char *at = sql_rows(sql, text); (at = strstr(at, "COLUMNS")) != NULL; at++) {
+        const long opened = strtol(strstr(at, "opened=") + strlen("opened="), NULL, 10);
+
+        if (opened > most) most = opened;
+    }
+    return most;
+}
+
+START_TEST(ten_times_the_rows_take_ten_times_the_work)
+{
+    char query[TEXT_BYTES];
+
+    for (int pair = 0; pair < SOURCE_COUNT * SOURCE_COUNT; pair++) {
+        struct work work[2];
+
+        write_query(query, forms[_i], sources[pair / SOURCE_COUNT], sources[pair % SOURCE_COUNT]);
+        for (int i = 0; i < 2; i++) {
+            const char *rows;
+
+            (void)work_take();
+            rows = sql_rows(connections[i], query);
+            ck_assert_msg(strtol(rows, NULL, 10) == (i ? LARGE : SMALL), "%s: %s", query, rows);
+            work[i] = work_take();
+        }
+        work_check_tenfold(work, query);
+        ck_assert_msg(count_column_scans(connections[0], query) < 10, "scans: %s", query);
+    }
+}
+END_TEST
+
+/* Unary plus hides a condition from the planner, so that all pairs are tried. */
+START_TEST(a_search_finds_what_all_pairs_give)
+{
+    static const char *const conditions[] = {
+        "a.x IS b.x", "a.x IS b.t AND a.y IS b.y", "a.x < b.x AND a.y >= b.y", "a.t <= b.x",
+        "a.x BETWEEN b.x AND b.y", "a.x + 1 BETWEEN b.y AND b.t", "b.c > a.c AND b.c < a.t",
+        "a.x = b.y OR a.t = b.x OR (a.y > b.y AND a.x IS b.x)", "a.t IN (b.x, b.y, b.c)",
+        "b.c IN (a.t, a.x)", "a.c = b.t COLLATE NOCASE OR a.y = b.y"};
+    static const char *const shapes[] = {
+        "SELECT count(*), total(a.id * b.id) FROM %s a JOIN %s b ON %s%s%s",
+        "SELECT count(*), total(a.id * b.id) FROM %s a LEFT JOIN %s b ON %s%s%s",
+        "SELECT count(*), total(a.id * b.id) FROM %s a FULL JOIN %s b ON %s%s%s",
+        "SELECT total(id) FROM %s a WHERE NOT EXISTS (SELECT 1 FROM %s b WHERE %s%s%s)"};
+    const char *table = _i ? "mixed_columns" : "mixed";
+    sdb_sql *sql = connections[0];
+    char query[TEXT_BYTES], wanted[100];
+
+    ck_assert_str_eq(sql_rows(sql,
+        "CREATE TABLE mixed(id INTEGER, x INTEGER, y, t TEXT, c TEXT COLLATE NOCASE);"
+        "CREATE TABLE mixed_columns(id INTEGER, x INTEGER, y, t TEXT, c TEXT COLLATE NOCASE) "
+        "ENGINE = COLUMN;"
+        "INSERT INTO mixed SELECT value, nullif(value * 31 % 41, 7), CASE value % 9 WHEN 0 THEN "
+        "NULL WHEN 1 THEN value % 23 + 0.5 WHEN 2 THEN '' || value % 23 WHEN 3 THEN x'01' ELSE "
+        "value % 23 END, iif(value % 5, nullif(value % 37, 3), char(97 + value % 7)), "
+        "iif(value % 4, char(65 + value % 9 + value % 2 * 32), value % 11) "
+        "FROM generate_series(1, 600); INSERT INTO mixed_columns SELECT * FROM mixed"), "");
+    for (size_t c = 0; c < sizeof conditions / sizeof *conditions; c++)
+        for (size_t s = 0; s < sizeof shapes / sizeof *shapes; s++) {
+            (void)snprintf(query, sizeof query, shapes[s], table, table, "+(", conditions[c], ")");
+            (void)snprintf(wanted, sizeof wanted, "%s", sql_rows(sql, query));
+            (void)snprintf(query, sizeof query, shapes[s], table, table, "", conditions[c], "");
+            ck_assert_msg(strcmp(sql_rows(sql, query), wanted) == 0 && !strstr(wanted, "SDB_"),
+                          "%s: wanted %s", query, wanted);
+        }
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("join scaling");
+    TCase *joins = tcase_create("joins");
+
+    tcase_set_timeout(joins, 300);
+    tcase_add_checked_fixture(joins, open_both_sizes, close_both_sizes);
+    tcase_add_loop_test(joins, ten_times_the_rows_take_ten_times_the_work, 0, FORM_COUNT);
+    tcase_add_loop_test(joins, a_search_finds_what_all_pairs_give, 0, 2);
+    suite_add_tcase(suite, joins);
+    return suite_run(suite);
+}
