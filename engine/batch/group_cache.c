@@ -8,9 +8,8 @@
 
 enum {
     PAUSE_BATCHES = 16,
-    FREE_ENTRIES = 1 << 14,      /* more than this must be earned by ENTRIES_PER_ROW */
-    ENTRIES_PER_ROW = 8,
-    DICTIONARY_ENTRIES = 1 << 15 /* the most that are worth emptying for each dictionary */
+    FREE_ENTRIES = 1 << 14, /* more than this must be earned by ENTRIES_PER_ROW */
+    ENTRIES_PER_ROW = 8
 };
 
 static bool window_has_form(const struct key_window *w, const struct vector *v)
@@ -99,9 +98,6 @@ static size_t fit_windows(struct group_cache *cache, const struct vector *keys, 
     uint64_t most = FREE_ENTRIES + cache->rows_seen * ENTRIES_PER_ROW, entries = 1;
 
     if (most > cache->max_entries) most = cache->max_entries;
-    for (unsigned k = 0; k < count; k++)
-        if (keys[k].type == VECTOR_DICTIONARY && most > DICTIONARY_ENTRIES)
-            most = DICTIONARY_ENTRIES;
     for (unsigned k = 0; k < count; k++) {
         if (!fit_window(&cache->windows[k], &keys[k], s, most)) return 0;
         entries *= cache->windows[k].size + UINT64_C(1);
@@ -114,13 +110,19 @@ sdb_status sdb__group_cache_index(struct group_cache *cache, const sdb_allocator
                                   const struct vector *keys, unsigned key_count,
                                   struct selection s, uint32_t *out_indexes)
 {
+    uint64_t ids = 0;
     size_t entries;
 
     assert(cache->max_entries < UINT32_MAX / 2);
-    cache->rows_seen += s.count;
     if (!key_count || key_count > GROUP_CACHED_KEYS_MAX) return SDB_END;
-    for (unsigned k = 0; k < key_count; k++)
-        if (!vector_has_ints(&keys[k]) && keys[k].type != VECTOR_DICTIONARY) return SDB_END;
+    for (unsigned k = 0; k < key_count; k++) {
+        if (keys[k].type == VECTOR_DICTIONARY)
+            ids += keys[k].dictionary->id;
+        else if (!vector_has_ints(&keys[k]))
+            return SDB_END;
+    }
+    cache->rows_seen = s.count + (ids == cache->dictionary_ids ? cache->rows_seen : 0);
+    cache->dictionary_ids = ids;
     if (cache->pause) {
         cache->pause--;
         return SDB_END;

@@ -11,7 +11,7 @@
 
 #include "engine/batch/vector.h"
 
-enum { GROUP_CACHED_KEYS_MAX = 4 };
+enum { GROUP_CACHED_KEYS_MAX = 8 };
 
 struct key_window {
     uint8_t type, scale;
@@ -23,7 +23,8 @@ struct key_window {
 struct group_cache {
     uint32_t *entries; /* a group's number plus 1; 0: unknown */
     size_t capacity, max_entries;
-    uint64_t rows_seen;
+    uint64_t rows_seen;      /* since the dictionaries last changed */
+    uint64_t dictionary_ids; /* their sum */
     unsigned pause; /* batches for which it is not tried again */
     struct key_window windows[GROUP_CACHED_KEYS_MAX];
 };

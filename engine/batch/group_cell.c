@@ -5,6 +5,7 @@
 #include "engine/base/status.h"
 
 static_assert(offsetof(struct value, type) == CELL_SHORT_MAX, "short text precedes the type");
+static_assert(offsetof(struct value, subtype) == CELL_SHORT_MAX + 1, "the subtype follows it");
 static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "short text is stored as integers");
 
 int sdb__cells_compare(const struct value *a, const struct value *b, uint8_t collation)
@@ -43,8 +44,11 @@ void sdb__cells_from_vector(const struct vector *vector, struct selection s, str
             out[s.rows[i]] = form;
             out[s.rows[i]].i = v.ints[s.rows[i]];
         }
-    } else {
+    } else if (vector_is_tagged(&v)) {
         sdb__dictionary_prefetch(&v, s);
+        for (unsigned i = 0; i < s.count; i++)
+            cell_set(&out[s.rows[i]], vector_tagged_at(&v, s.rows[i]));
+    } else {
         for (unsigned i = 0; i < s.count; i++) out[s.rows[i]] = cell_at(&v, s.rows[i]);
     }
 }

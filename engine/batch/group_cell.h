@@ -37,18 +37,20 @@ static INLINE struct value cell_of_int(const struct vector *v, int64_t n)
                           .type = v->type == VECTOR_INT ? VALUE_INT : CELL_CODED + v->type};
 }
 
-/* Long text is not copied. */
-static INLINE struct value cell_of_value(const struct value *v)
+/* Long text is not copied. A cell is written as two words, because it is soon read as such. */
+static INLINE void cell_set(struct value *cell, const struct value *v)
 {
     const uint8_t *data = v->data;
-    const uint32_t size = v->size;
+    const uint64_t size = v->size;
     uint64_t low = 0, high = 0;
 
-    if (v->subtype) return *v;
-    if (v->type == VALUE_NULL) return value_null();
-    if (!value_is_bytes(v)) return (struct value){.i = v->i, .type = v->type};
-    if (v->type == VALUE_BLOB || size > CELL_SHORT_MAX) return *v;
-    if (size >= 8) {
+    if (v->subtype || v->type == VALUE_BLOB || (v->type == VALUE_TEXT && size > CELL_SHORT_MAX)) {
+        *cell = *v;
+        return;
+    }
+    if (v->type != VALUE_TEXT) {
+        low = v->type == VALUE_NULL ? 0 : (uint64_t)v->i;
+    } else if (size >= 8) {
         low = get_u64(data);
         high = (uint64_t)get_u32(data + size - 4) >> (CELL_SHORT_MAX - size) * 8;
     } else if (size >= 4) {
@@ -57,8 +59,17 @@ static INLINE struct value cell_of_value(const struct value *v)
         low = data[0] | (uint64_t)data[size / 2] << size / 2 * 8 |
               (uint64_t)data[size - 1] << (size - 1) * 8;
     }
-    return (struct value){.i = (int64_t)low, .size = (uint32_t)high, .type = CELL_SHORT,
-                          .subtype = (uint8_t)size};
+    high |= (v->type == VALUE_TEXT ? CELL_SHORT | size << 8 : v->type) << 32;
+    put_u64((uint8_t *)cell, low);
+    put_u64((uint8_t *)cell + sizeof low, high);
+}
+
+static INLINE struct value cell_of_value(const struct value *v)
+{
+    struct value cell;
+
+    cell_set(&cell, v);
+    return cell;
 }
 
 static INLINE struct value cell_at(const struct vector *v, unsigned row)

@@ -188,22 +188,24 @@ static struct selection hash_short_text(struct group_scratch *scratch, const str
                                         struct selection s)
 {
     uint8_t text[VECTOR_TEXT_MAX];
+    struct value converted;
     unsigned count = 0;
 
     for (unsigned i = 0; i < s.count; i++) {
         const uint16_t row = s.rows[i];
-        struct value cell = cells[row];
+        const struct value *cell = &cells[row];
 
-        if (SELDOM(cell.type >= CELL_CODED + VECTOR_INTERVAL ||
-                   (cell.type == VALUE_TEXT && cell.subtype))) {
-            struct value plain = cell_value(&cells[row], text);
+        if (SELDOM(cell->type >= CELL_CODED + VECTOR_INTERVAL ||
+                   (cell->type == VALUE_TEXT && cell->subtype))) {
+            struct value plain = cell_value(cell, text);
 
             plain.subtype = 0;
-            cell = cell_of_value(&plain);
+            cell_set(&converted, &plain);
+            cell = &converted;
         }
-        if (cell.type == CELL_SHORT &&
-            (cell.subtype != VECTOR_DATE_SIZE || (uint8_t)(cell.i >> 32) != '-'))
-            scratch->sums[row] += key_hash((uint64_t)cell.i + cell.subtype) ^ cell.size;
+        if (cell->type == CELL_SHORT &&
+            (cell->subtype != VECTOR_DATE_SIZE || (uint8_t)(cell->i >> 32) != '-'))
+            scratch->sums[row] += key_hash((uint64_t)cell->i + cell->subtype) ^ cell->size;
         else
             scratch->others[count++] = row;
     }

@@ -44,6 +44,15 @@ static inline struct join_slot *slot_of(const struct join_index *index, int64_t 
     return &index->slots[at];
 }
 
+static inline void prefetch_later_slot(const struct join_index *index, uint32_t entry)
+{
+    enum { AHEAD = 16 };
+
+    if (index->count - entry > AHEAD)
+        __builtin_prefetch(
+            &index->slots[key_hash((uint64_t)index->keys[entry + AHEAD]) >> index->shift]);
+}
+
 static sdb_status build_bitmap(struct join_index *index, const sdb_allocator *a)
 {
     /* One spare bit after the range stays 0, and stands for every key outside the range. */
@@ -68,7 +77,6 @@ static sdb_status build_bitmap(struct join_index *index, const sdb_allocator *a)
 
 static sdb_status build_hash_table(struct join_index *index, const sdb_allocator *a)
 {
-    enum { AHEAD = 16 };
     /* A small table is kept sparse, so that a missing key seldom meets another. */
     const uint64_t wanted = (uint64_t)index->count * (index->count < 8192 ? 8 : 2) + 2;
 
@@ -78,9 +86,7 @@ static sdb_status build_hash_table(struct join_index *index, const sdb_allocator
     for (uint32_t i = 0; i < index->count; i++) {
         struct join_slot *slot = slot_of(index, index->keys[i]);
 
-        if (index->count - i > AHEAD)
-            __builtin_prefetch(
-                &index->slots[key_hash((uint64_t)index->keys[i + AHEAD]) >> index->shift]);
+        prefetch_later_slot(index, i);
         if (!slot->number) *slot = (struct join_slot){index->keys[i], ++index->distinct};
     }
     return SDB_OK;
@@ -108,8 +114,10 @@ static inline uint32_t number_of(const struct join_index *index, uint32_t entry)
 {
     const int64_t key = index->keys[entry];
 
-    return index->words ? rank_of(index->words, offset_of(index, key))
-                        : slot_of(index, key)->number - 1;
+    if (index->words) return rank_of(index->words, offset_of(index, key));
+    if (index->distinct == index->count) return entry; /* keys are numbered as they appear */
+    prefetch_later_slot(index, entry);
+    return slot_of(index, key)->number - 1;
 }
 
 sdb_status sdb__join_index_list(struct join_index *index, const sdb_allocator *a,

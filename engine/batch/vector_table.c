@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "engine/batch/kernels.h"
+#include "engine/batch/value_interner.h"
 
 struct table_batch {
     struct table_batch *next;
@@ -145,6 +146,33 @@ static sdb_status concatenate_words(const struct concatenation *c, struct vector
     return SDB_OK;
 }
 
+/*
+ * Leaves each value once in the dictionary, unless most are distinct. Expressions and groupings over
+ * the column then work on few codes.
+ */
+static sdb_status remove_repeated_entries(const sdb_allocator *a, struct table_column *column)
+{
+    enum { TRIAL_ENTRIES = 1024 };
+    const uint32_t rows = column->dictionary.count;
+    struct value_interner interner = {.texts.allocator = a};
+    uint32_t *codes = sdb__mem_alloc(a, rows * sizeof *codes), row = 0;
+
+    if (!codes) return SDB_NOMEM;
+    for (; row < rows && interner.count < TRIAL_ENTRIES + row / 4; row++)
+        TRY(sdb__value_intern(&interner, &column->dictionary.entries[row], &codes[row]));
+    sdb__mem_free(a, interner.slots);
+    if (row < rows) {
+        sdb__mem_free(a, codes);
+        sdb__mem_free(a, interner.entries);
+        sdb__arena_done(&interner.texts);
+        return SDB_OK;
+    }
+    column->dictionary.entries = interner.entries;
+    column->dictionary.count = interner.count;
+    column->codes = codes;
+    return SDB_OK;
+}
+
 static sdb_status concatenate_values(const struct concatenation *c, struct table_column *out)
 {
     struct value *values = sdb__mem_alloc(c->texts->allocator, (c->rows + 1) * sizeof *values);
@@ -163,7 +191,7 @@ static sdb_status concatenate_values(const struct concatenation *c, struct table
         if (value_is_bytes(&values[i]))
             out->dictionary = (struct vector_dictionary){values, (uint32_t)at + 1,
                                                          sdb__vector_dictionary_id()};
-    return SDB_OK;
+    return out->dictionary.id ? remove_repeated_entries(c->texts->allocator, out) : SDB_OK;
 }
 
 static sdb_status concatenate(struct concatenation c, struct table_column *out)
@@ -248,8 +276,10 @@ void sdb__vector_table_gather(const struct table_column *column, const uint32_t 
                               struct selection s, struct vector_buffer *buffer, struct vector *out)
 {
     if (column->dictionary.id) {
-        *out = (struct vector){.type = VECTOR_DICTIONARY, .codes = rows,
-                               .dictionary = &column->dictionary};
+        for (unsigned i = 0; column->codes && i < s.count; i++)
+            buffer->codes[s.rows[i]] = column->codes[rows[s.rows[i]]];
+        *out = (struct vector){.type = VECTOR_DICTIONARY, .dictionary = &column->dictionary,
+                               .codes = column->codes ? buffer->codes : rows};
         sdb__vector_prefetch_entries(out, s);
         return;
     }

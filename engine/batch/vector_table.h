@@ -18,6 +18,7 @@
 struct table_column {
     struct vector vector;                /* of all rows */
     struct vector_dictionary dictionary; /* the same as tagged values, if any of them is text */
+    const uint32_t *codes;               /* by row, if that has each value once; otherwise NULL */
 };
 
 struct vector_table {
@@ -55,7 +56,7 @@ void sdb__vector_gather(const struct vector *from, const uint32_t *rows, struct 
                         struct vector_buffer *buffer, struct vector *out);
 /* Starts to load the selected entries of a large dictionary, and their text, into the cache. */
 void sdb__vector_prefetch_entries(const struct vector *v, struct selection s);
-/* Gathers from a table. Text comes as a dictionary whose codes are `rows` itself. */
+/* Gathers from a table. Text comes as a dictionary, whose codes may be `rows` itself. */
 void sdb__vector_table_gather(const struct table_column *column, const uint32_t *rows,
                               struct selection s, struct vector_buffer *buffer, struct vector *out);
 

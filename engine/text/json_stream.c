@@ -18,7 +18,7 @@ struct scanner {
     struct json_record *record;
     bool is_over_limit;
     unsigned depth;
-    char closers[SDB_IMPORT_DEPTH_MAX];
+    char *closers; /* by depth */
 };
 
 /* Failures at the end of the text become SCAN_MORE. */
@@ -53,7 +53,7 @@ static char peek(const struct scanner *s)
 
 static char peek_token(struct scanner *s)
 {
-    for (; s->at < s->end && json_is_space((char)*s->at); s->at++)
+    for (; s->at < s->end && *s->at <= ' ' && json_is_space((char)*s->at); s->at++)
         s->record->lines +=
             *s->at == '\n' || (*s->at == '\r' && (s->at + 1 == s->end || s->at[1] != '\n'));
     return peek(s);
@@ -179,9 +179,11 @@ static bool scan_value(struct scanner *s)
     return true;
 }
 
-enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
-                                struct json_record *record)
+/* With all calls inlined, the scanner stays in registers. */
+__attribute__((flatten)) enum scan_result sdb__json_scan(const char *at, const char *end,
+                                                         bool is_last, struct json_record *record)
 {
+    char closers[SDB_IMPORT_DEPTH_MAX];
     struct scanner s;
     bool is_valid;
 
@@ -191,6 +193,7 @@ enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
     s.record = record;
     s.is_over_limit = false;
     s.depth = 0;
+    s.closers = closers;
     is_valid = scan_value(&s);
     record->size = (size_t)(position(&s) - at);
     if (s.is_over_limit) return SCAN_LIMIT;

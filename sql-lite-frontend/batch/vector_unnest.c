@@ -5,9 +5,10 @@
  *     x [NOT] IN (uncorrelated)             a semi join, or a NULL-aware anti join
  *     [NOT] EXISTS (one table, correlated)  a semi or anti join with that table
  *     [NOT] EXISTS (a join, correlated)     the same with SELECT keys FROM ...
+ *     EXISTS (correlated), as under OR      a left join with SELECT keys GROUP BY keys
  *     (SELECT aggregates, correlated)       a left join with SELECT keys, aggregates GROUP BY keys
  *
- * The last two need a correlation made of equalities; the keys are their inner sides. A subquery of
+ * The last three need a correlation made of equalities; the keys are their inner sides. A subquery of
  * any other form stays as it is, and a row operator checks its conjunct after the join.
  *
  * Source: Kim, On Optimizing an SQL-like Nested Query, TODS 1982, with the left join that Ganski
@@ -287,11 +288,26 @@ static void unnest_scalar(struct typed_query *q, struct expr *x)
         *x = *result;
 }
 
+/* A key is not NULL if it has matched. */
+static void unnest_inner_exists(struct typed_query *q, struct expr *x)
+{
+    struct unnesting u;
+
+    if (!is_simple(q, x->select) || x->select->aggregates || !is_correlated(q, x->select) ||
+        !begin_unnesting(&u, q, x->select))
+        return;
+    u.select->group = sdb__items_copy(u.p, &u.results);
+    if (u.p->status == SDB_OK && finish_unnesting(&u, ROLE_LEFT))
+        *x = (struct expr){.kind = EXPR_UNARY, .op = OP_NOT_NULL,
+                           .left = new_column(u.p, u.number, 0), .at = x->at};
+}
+
 static bool unnest_scalars(void *query, struct expr *x)
 {
     struct typed_query *q = query;
 
     if (x->kind == EXPR_SELECT) unnest_scalar(q, x);
+    if (x->kind == EXPR_EXISTS) unnest_inner_exists(q, x);
     return q->planner->p->status == SDB_OK;
 }
 

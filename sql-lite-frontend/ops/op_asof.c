@@ -14,6 +14,8 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/plan/plan_asof.h"
 
+enum { HINT_COUNT = 4096 };
+
 struct asof_op {
     struct op op;
     struct op *child;
@@ -26,6 +28,7 @@ struct asof_op {
     struct since read;
     size_t prefix_size;      /* of the equation values in `made` */
     size_t next;
+    uint32_t *hints;         /* by a hash of the equation values: where their last search ended */
     bool has_null;           /* in `made`, which therefore matches nothing */
 };
 
@@ -103,23 +106,48 @@ static sdb_status asof_ensure_sorted(struct asof_op *a)
     return SDB_OK;
 }
 
+static bool is_before_probe(const struct asof_op *a, size_t position)
+{
+    const struct sort_key *key = &a->sorted.keys[position];
+
+    return compare_bytes(key->data, key->size, a->sorted.made.data, a->sorted.made.size) < 0;
+}
+
+/* Probes mostly come in time order, so the search gallops from the last place of their series. */
+static size_t find_probe(const struct asof_op *a, size_t hint)
+{
+    size_t low = hint < a->sorted.count ? hint : a->sorted.count, high = low;
+
+    for (size_t step = 1; low && !is_before_probe(a, low - 1); step *= 4) {
+        high = low - 1;
+        low = low > step ? low - step : 0;
+    }
+    for (size_t step = 1; high < a->sorted.count && is_before_probe(a, high); step *= 4) {
+        low = high + 1;
+        high = a->sorted.count - high > step ? high + step : a->sorted.count;
+    }
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (is_before_probe(a, middle))
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static sdb_status asof_open(struct op *op)
 {
     struct asof_op *a = (struct asof_op *)op;
+    uint32_t *hint;
 
     TRY(asof_ensure_sorted(a));
     TRY(asof_make_key(a, true, 0));
     if (a->spilled.sorter) return sdb__spool_seek_from(&a->spilled, asof_made(a));
-    a->next = 0;
-    for (size_t end = a->sorted.count; a->next < end;) {
-        const size_t middle = a->next + (end - a->next) / 2;
-        const struct sort_key *key = &a->sorted.keys[middle];
-
-        if (compare_bytes(key->data, key->size, a->sorted.made.data, a->sorted.made.size) < 0)
-            a->next = middle + 1;
-        else
-            end = middle;
-    }
+    hint = &a->hints[sdb__digest(a->sorted.made.data, a->prefix_size, 0) % HINT_COUNT];
+    a->next = find_probe(a, *hint);
+    *hint = (uint32_t)a->next;
     return SDB_OK;
 }
 
@@ -170,7 +198,8 @@ struct op *sdb__op_asof(struct planner *planner, struct op *child, struct cells 
                                         asof_describe};
     struct asof_op *a = sdb__op_new(planner, &kind, sizeof *a, child->width, true);
 
-    if (!a) return NULL;
+    if (a) a->hints = sdb__plan_alloc(planner, HINT_COUNT, sizeof *a->hints);
+    if (!a || !a->hints) return NULL;
     sdb__op_name(&a->op, child);
     a->op.rows = 1;
     a->child = child;
