@@ -12,7 +12,7 @@
 #include "engine/batch/join_index.h"
 
 enum {
-    FIRST_SLOT_BITS = 12,
+    FIRST_SLOT_BITS = 8,
     SLOT_BITS_MAX = 31,
     CACHED_SLOT_BITS = 14, /* with more slots than this, slots and records are prefetched */
     ABSORB_AHEAD = 24,     /* slots */
@@ -78,7 +78,7 @@ static inline void put_slot(uint64_t *slots, unsigned bits, uint64_t slot)
 static APART sdb_status grow_slots(struct group_table *table, size_t needed)
 {
     const size_t size = (size_t)1 << table->slot_bits;
-    unsigned bits = table->slot_bits + (table->slot_bits < 16 ? 2 : 1);
+    unsigned bits = table->slot_bits + (table->slot_bits < 12 ? 4 : table->slot_bits < 16 ? 2 : 1);
     uint64_t *slots;
 
     while ((size_t)1 << bits < needed) bits++;

@@ -19,7 +19,6 @@ enum {
 struct group_reader {
     struct grouper *grouper;
     struct group_reader *next_idle;
-    struct group_updater updater;
     struct group_columns columns;
     struct vector_buffer *buffers;
     struct partition_cursor cursors[STREAM_SEATS_MAX];
@@ -28,6 +27,7 @@ struct group_reader {
     uint64_t step;                /* so many hashes have fit into the table */
     const struct group_table *table;
     uint32_t at, end;             /* its records that are still to be returned */
+    struct group_updater updater; /* what comes before it starts zeroed */
     struct group_record *groups[VECTOR_ROWS];
     struct value results[VECTOR_ROWS];
     const struct value *cells[VECTOR_ROWS];
@@ -237,9 +237,10 @@ static sdb_status read_groups(void *reader, int column, struct selection s,
 static sdb_status new_group_reader(struct grouper *g)
 {
     const sdb_allocator *a = &g->pool.allocator;
-    struct group_reader *r = sdb__mem_zalloc(a, 1, sizeof *r);
+    struct group_reader *r = sdb__mem_alloc(a, sizeof *r);
 
     if (!r) return SDB_NOMEM;
+    memset(r, 0, offsetof(struct group_reader, updater));
     r->grouper = g;
     r->texts.allocator = a;
     r->step = UINT64_C(1) << 32;

@@ -19,6 +19,8 @@ sdb_status sdb__updater_init(struct group_updater *u, struct grouper *g)
 {
     unsigned arg_count = 1;
 
+    memset(u, 0, offsetof(struct group_updater, numbers));
+    if (!g->plan->layout.key_count) memset(u->numbers, 0, sizeof u->numbers);
     u->own_run = g->run_copy;
     u->own_run.watch = &u->watch;
     u->run = g->is_serial ? g->run : &u->own_run;

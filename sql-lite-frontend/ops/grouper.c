@@ -104,10 +104,11 @@ static uint64_t seat_share(struct grouper *g)
 static sdb_status new_seat(struct grouper *g, unsigned number)
 {
     const sdb_allocator *a = &g->pool.allocator;
-    struct group_seat *seat = sdb__mem_zalloc(a, 1, sizeof *seat);
+    struct group_seat *seat = sdb__mem_alloc(a, sizeof *seat);
     uint64_t entries;
 
     if (!seat) return SDB_NOMEM;
+    memset(seat, 0, offsetof(struct group_seat, updater));
     atomic_fetch_add_explicit(&g->seat_count, 1, memory_order_relaxed);
     seat->columns.vectors = sdb__mem_zalloc(a, g->max_width + 1, sizeof(struct vector));
     seat->columns.is_read = sdb__mem_alloc(a, g->max_width + 1);

@@ -24,6 +24,7 @@ struct group_updater {
     struct run own_run;
     struct watch watch;
     struct vector *args;
+    /* Scratch space, which starts undefined. */
     uint32_t numbers[VECTOR_ROWS];
     uint8_t *states[VECTOR_ROWS];
     struct selection parts[FEW_GROUPS];
@@ -31,12 +32,12 @@ struct group_updater {
 };
 
 struct group_seat {
-    struct group_updater updater;
     struct group_columns columns;
     struct row_partitions **partitions; /* by channel; NULL: none of its rows went there */
     bool skips_table;                   /* all rows are partitioned */
     uint64_t recent_rows, recent_hits, partitioned_rows;
     uint64_t morsel, position;
+    struct group_updater updater;       /* what comes before it starts zeroed */
     int64_t positions[VECTOR_ROWS];
     uint16_t hits[VECTOR_ROWS], misses[VECTOR_ROWS];
 };
