@@ -105,7 +105,9 @@ static bool unnest_table(struct typed_query *q, struct select *select, enum role
     struct source *source = select->from.first;
     unsigned i;
 
-    if (select->from.count != 1 || source->on || !select->where) return false;
+    if (select->from.count != 1 || source->on || !select->where ||
+        is_correlated(q, &(struct select){.from = select->from}))
+        return false;
     /* An alias of the subquery may have left a copy elsewhere, whose source has this number. */
     sdb__select_renumber(select, source, q->planner->next_source++);
     i = add_relation(q, source, role);

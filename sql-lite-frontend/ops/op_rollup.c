@@ -6,7 +6,7 @@
  *   times, with a level: the number of its set. The keys that the set lacks become NULL. The
  *   level is a key itself, for NULL may also be what a row has.
  * Costs: as if there were so many times as many rows; they are read once.
- * Not here: the total of no rows (op_group.c).
+ * Not here: the total of no rows (op_stream_group.c, grouper.c).
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"

@@ -35,40 +35,22 @@ static bool call_may_reject(const struct expr *call)
     return call->function->purity != PURE;
 }
 
-static bool call_has_side_effects(const struct expr *call)
+static bool cannot_reject(void *context, struct expr *x)
 {
-    return call->function->purity == IMPURE;
-}
-
-struct call_search {
-    bool (*matches)(const struct expr *call);
-};
-
-static bool is_no_match(void *context, struct expr *x)
-{
-    const struct call_search *search = context;
-
+    (void)context;
     return x->kind != EXPR_CALL || !x->function || !x->function->scalar ||
-           is_harmless(x->function) || !search->matches(x);
+           is_harmless(x->function) || !call_may_reject(x);
 }
 
-static bool cte_has_no_match(void *search, struct source *source)
+static bool cte_cannot_reject(void *context, struct source *source)
 {
     return !source->with || with_is_kept(source->with) ||
-           sdb__select_walk(source->with->select, cte_has_no_match, is_no_match, search);
+           sdb__select_walk(source->with->select, cte_cannot_reject, cannot_reject, context);
 }
 
-static bool has_matching_call(const struct expr *x, bool (*matches)(const struct expr *call))
+bool sdb__expr_may_reject(const struct expr *x)
 {
     struct select holder = {.where = (struct expr *)x};
 
-    return !sdb__select_walk(&holder, cte_has_no_match, is_no_match,
-                             &(struct call_search){matches});
-}
-
-bool sdb__expr_may_reject(const struct expr *x) { return has_matching_call(x, call_may_reject); }
-
-bool sdb__expr_has_side_effects(const struct expr *x)
-{
-    return has_matching_call(x, call_has_side_effects);
+    return !sdb__select_walk(&holder, cte_cannot_reject, cannot_reject, NULL);
 }

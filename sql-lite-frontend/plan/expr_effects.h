@@ -2,7 +2,7 @@
 /*
  * expr_effects.h: what a resolved expression may do besides returning a value.
  *
- * Both functions look into subqueries and into CTEs that are inlined. They ignore the body of a
+ * The search looks into subqueries and into CTEs that are inlined. It ignores the body of a
  * materialized CTE, which runs once for the statement whatever reads it.
  */
 #ifndef SDB_SQL_PLAN_EXPR_EFFECTS_H
@@ -18,7 +18,5 @@ struct expr;
  * not compute them for additional rows. Overflow and size limits do not count.
  */
 bool sdb__expr_may_reject(const struct expr *x);
-/* Whether computing it again could be noticed. random() and uuid() have no side effects. */
-bool sdb__expr_has_side_effects(const struct expr *x);
 
 #endif

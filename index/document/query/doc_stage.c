@@ -237,7 +237,7 @@ static sdb_status compile_lookup_pipeline(struct stage_compiler *c, struct doc_s
     return SDB_OK;
 }
 
-/* Takes $eq of a top-level field and a variable of `let` that is a path as the join key. */
+/* Takes $eq of a top-level field and a variable of `let` as the join key. */
 static void find_lookup_key(struct doc_stage *s, const struct doc_expr *x)
 {
     const struct doc_expr *variables = s->lookup.variables;
@@ -253,7 +253,7 @@ static void find_lookup_key(struct doc_stage *s, const struct doc_expr *x)
             continue;
         for (unsigned k = 0; k < variables->count; k++) {
             if (!slice_equals(variables->names[k], other->variable) ||
-                variables->args[k]->form != FORM_PATH || variables->args[k]->variable.size)
+                variables->args[k]->variables)
                 continue;
             s->lookup.key = variables->args[k];
             s->lookup.foreign = field->path;

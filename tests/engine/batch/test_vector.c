@@ -58,6 +58,8 @@ START_TEST(explain_shows_which_operators_run)
     PLAN_HAS("SELECT sum(price) FROM f", "VECTOR AGGREGATE");
     PLAN_HAS("SELECT name, count(*) FROM f GROUP BY 1", "VECTOR HASH FOR GROUP BY");
     PLAN_HAS("SELECT label FROM f JOIN d ON d.id = f.d", "VECTOR HASH JOIN");
+    PLAN_HAS("SELECT 1 FROM f WHERE id < 3 OR EXISTS (SELECT 1 FROM f g WHERE g.id = f.d)",
+             "VECTOR HASH JOIN");
     PLAN_HAS("SELECT 1 FROM f WHERE EXISTS (SELECT 1 FROM f g WHERE g.id = f.d)",
              "VECTOR SCAN g FOR SEMI JOIN");
     PLAN_HAS("SELECT 1 FROM f WHERE id > (SELECT avg(id) FROM f g WHERE g.d = f.d)",

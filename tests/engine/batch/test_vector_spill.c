@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * test_vector_spill.c: joins and window partitions that exceed the memory budget must give the rows
- * of row tables, and must not start over with row operators.
+ * of row tables, and must run on vectors.
  */
 #include "tests/engine/batch/vector_sides.h"
 

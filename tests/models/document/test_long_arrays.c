@@ -135,6 +135,25 @@ START_TEST(changes_in_place_give_the_result_of_copying)
 }
 END_TEST
 
+START_TEST(a_lookup_by_an_expression_takes_linear_work)
+{
+    struct work work[2];
+    char text[200];
+
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(text, sizeof text, "DELETE FROM c; INSERT INTO c(doc) SELECT "
+                       "json_object('k', value) FROM generate_series(1, %d)", i ? 5000 : 500);
+        EXPECT(sql_rows(sql, text), "");
+        (void)work_take();
+        EXPECT(aggregate(c, "[{'$lookup':{'from':'c','as':'f','let':{'next':{'$add':['$k',1]}},"
+                            "'pipeline':[{'$match':{'$expr':{'$eq':['$k','$$next']}}}]}},"
+                            "{'$unwind':'$f'},{'$count':'n'}]"), i ? "{'n':4999}" : "{'n':499}");
+        work[i] = work_take();
+    }
+    work_check_tenfold(work, "$lookup");
+}
+END_TEST
+
 START_TEST(reduce_takes_linear_work)
 {
     struct work work[2];
@@ -319,6 +338,7 @@ int main(void)
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, open_counted, close_counted);
     tcase_add_loop_test(cases, changes_in_place_give_the_result_of_copying, 0, COUNT(reductions));
+    tcase_add_test(cases, a_lookup_by_an_expression_takes_linear_work);
     tcase_add_loop_test(cases, reduce_takes_linear_work, 0, LINEAR_BODIES);
     tcase_add_loop_test(cases, a_second_array_is_not_read_for_each_element, 0, COUNT(readers));
     tcase_add_test(cases, shared_fields_return_to_the_results);

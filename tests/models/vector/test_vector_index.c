@@ -105,6 +105,51 @@ START_TEST(filters_and_joins_keep_their_recall)
 }
 END_TEST
 
+#define TO_ROW_5 "(SELECT v FROM t WHERE id = 5)"
+
+START_TEST(the_usual_forms_of_a_search_use_the_index)
+{
+    static const char *const queries[] = {
+        "SELECT id FROM t ORDER BY 1 - l2_distance(v, " TO_ROW_5 ") / 2 DESC LIMIT 1",
+        "SELECT t.id FROM t, t AS x WHERE x.id = 5 ORDER BY l2_distance(t.v, x.v) LIMIT 1",
+        "WITH q(e) AS " TO_ROW_5 " SELECT id FROM t ORDER BY l2_distance(v, (SELECT e FROM q)) "
+        "LIMIT 1",
+        "WITH q(e) AS (SELECT " TO_ROW_5 ") SELECT id FROM t, q ORDER BY l2_distance(v, e) LIMIT 1",
+        "SELECT id FROM t WHERE l2_distance(v, " TO_ROW_5 ") < 0.001 "
+        "ORDER BY l2_distance(v, " TO_ROW_5 ") LIMIT 9"};
+
+    fill_and_index(FILLED);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) {
+        ck_assert_msg(USES_INDEX(queries[i]), "%s", queries[i]);
+        GIVES(queries[i], "5");
+    }
+    GIVES("SELECT t.id FROM t, t AS x WHERE x.id = -1 ORDER BY l2_distance(t.v, x.v) LIMIT 1", "");
+    ck_assert(!USES_INDEX("SELECT id FROM t ORDER BY 1 - l2_distance(v, ?) LIMIT 5"));
+    DO("CREATE INDEX by_tag ON t(tag); CREATE TABLE mine(tag PRIMARY KEY); "
+       "INSERT INTO mine VALUES (3), (4)");
+    ck_assert(!USES_INDEX(NEAREST_WHERE("WHERE tag = ?2")));
+    ck_assert(!USES_INDEX(NEAREST_WHERE("WHERE tag IN (1, 2, 3)")));
+    ck_assert(!USES_INDEX(NEAREST_WHERE("WHERE id BETWEEN 10 AND 30")));
+    ck_assert(!USES_INDEX(NEAREST_WHERE("JOIN mine USING (tag)")));
+}
+END_TEST
+
+/* The lowest effort makes the order of the index rough. */
+START_TEST(pages_share_no_row)
+{
+    char page[200];
+
+    fill_and_index(FILLED);
+    DO("CREATE TABLE seen(id INTEGER PRIMARY KEY)");
+    for (int offset = 0; offset < 300; offset += TOP) {
+        (void)snprintf(page, sizeof page, "INSERT INTO seen SELECT id FROM t INDEXED BY near "
+                       "ORDER BY l2_distance(v, zeroblob(96), 0.01) LIMIT 10 OFFSET %d", offset);
+        DO(page);
+    }
+    GIVES("SELECT count(*) FROM seen", "300");
+}
+END_TEST
+
 START_TEST(replaced_rows_keep_recall_and_free_their_space)
 {
     int64_t bytes;
@@ -305,6 +350,8 @@ int main(void)
     tcase_add_test(cases, the_planner_uses_the_index_only_for_the_nearest_few);
     tcase_add_loop_test(cases, default_recall_is_high, 0, 3);
     tcase_add_test(cases, filters_and_joins_keep_their_recall);
+    tcase_add_test(cases, the_usual_forms_of_a_search_use_the_index);
+    tcase_add_test(cases, pages_share_no_row);
     tcase_add_loop_test(cases, replaced_rows_keep_recall_and_free_their_space, 0, 2);
     tcase_add_test(cases, centroids_follow_the_data);
     tcase_add_test(cases, every_metric_and_format_is_served);

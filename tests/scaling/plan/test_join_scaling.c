@@ -43,7 +43,12 @@ static const char *const forms[] = {
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.maybe IS a.maybe)",
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k = a.k AND b.next > a.k)",
     "SELECT count(*) FROM A a WHERE EXISTS (SELECT 1 FROM B b WHERE b.k <= a.k AND b.next > a.k)",
-    "SELECT count(*) FROM A a WHERE NOT EXISTS (SELECT 1 FROM B b WHERE b.k = -a.k OR b.k = -a.next)",
+    ("SELECT count(*) FROM A a "
+     "WHERE NOT EXISTS (SELECT 1 FROM B b WHERE b.k = -a.k OR b.k = -a.next)"),
+    ("SELECT count(*) FROM A a WHERE a.k = 1 "
+     "OR EXISTS (SELECT 1 FROM B b WHERE b.maybe = a.maybe AND b.k > 0)"),
+    ("SELECT count(*) FROM A a WHERE EXISTS "
+     "(SELECT 1 FROM (SELECT sum(next) AS total FROM B b WHERE b.k = a.k) WHERE total > a.k)"),
     "SELECT sum((SELECT count(*) FROM B b WHERE b.name = a.name)) FROM A a",
     "SELECT count((SELECT b.k FROM B b WHERE b.k = a.k ORDER BY b.name LIMIT 1)) FROM A a",
     "SELECT count(*) FROM A a, json_each(json_array(a.k)) j JOIN B b ON b.k = j.value",
@@ -130,6 +135,7 @@ END_TEST
 START_TEST(a_search_finds_what_all_pairs_give)
 {
     static const char *const conditions[] = {
+        "a.x = b.t", "a.c = b.c AND a.y = b.y",
         "a.x IS b.x", "a.x IS b.t AND a.y IS b.y", "a.x < b.x AND a.y >= b.y", "a.t <= b.x",
         "a.x BETWEEN b.x AND b.y", "a.x + 1 BETWEEN b.y AND b.t", "b.c > a.c AND b.c < a.t",
         "a.x = b.y OR a.t = b.x OR (a.y > b.y AND a.x IS b.x)", "a.t IN (b.x, b.y, b.c)",
@@ -138,7 +144,8 @@ START_TEST(a_search_finds_what_all_pairs_give)
         "SELECT count(*), total(a.id * b.id) FROM %s a JOIN %s b ON %s%s%s",
         "SELECT count(*), total(a.id * b.id) FROM %s a LEFT JOIN %s b ON %s%s%s",
         "SELECT count(*), total(a.id * b.id) FROM %s a FULL JOIN %s b ON %s%s%s",
-        "SELECT total(id) FROM %s a WHERE NOT EXISTS (SELECT 1 FROM %s b WHERE %s%s%s)"};
+        "SELECT total(id) FROM %s a WHERE NOT EXISTS (SELECT 1 FROM %s b WHERE %s%s%s)",
+        "SELECT total(id) FROM %s a WHERE id < 9 OR NOT EXISTS (SELECT 1 FROM %s b WHERE %s%s%s)"};
     const char *table = _i ? "mixed_columns" : "mixed";
     sdb_sql *sql = connections[0];
     char query[TEXT_BYTES], wanted[100];
