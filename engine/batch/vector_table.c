@@ -147,8 +147,8 @@ static sdb_status concatenate_words(const struct concatenation *c, struct vector
 }
 
 /*
- * Leaves each value once in the dictionary, unless most are distinct. Expressions and groupings over
- * the column then work on few codes.
+ * Leaves each value once in the dictionary, unless most are distinct. Expressions and groupings
+ * over the column then work on few codes.
  */
 static sdb_status remove_repeated_entries(const sdb_allocator *a, struct table_column *column)
 {

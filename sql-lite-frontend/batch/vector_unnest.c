@@ -8,8 +8,8 @@
  *     EXISTS (correlated), as under OR      a left join with SELECT keys GROUP BY keys
  *     (SELECT aggregates, correlated)       a left join with SELECT keys, aggregates GROUP BY keys
  *
- * The last three need a correlation made of equalities; the keys are their inner sides. A subquery of
- * any other form stays as it is, and a row operator checks its conjunct after the join.
+ * The last three need a correlation made of equalities; the keys are their inner sides. A subquery
+ * of any other form stays as it is, and a row operator checks its conjunct after the join.
  *
  * Source: Kim, On Optimizing an SQL-like Nested Query, TODS 1982, with the left join that Ganski
  * and Wong (SIGMOD 1987) added for count().

@@ -88,3 +88,18 @@ struct term *sdb__threshold_term(const struct from *f, unsigned i, const struct 
     }
     return NULL;
 }
+
+bool sdb__order_pays(const struct from *f, unsigned i, double limit, const struct choice *c,
+                     const struct choice *sorted, struct term *threshold)
+{
+    double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield : 1);
+
+    if (threshold) {
+        const double with = sdb__from_left(f, i, NULL);
+
+        threshold->is_implied = true;
+        results *= sdb__from_left(f, i, NULL) / fmax(with, 1e-12);
+        threshold->is_implied = false;
+    }
+    return limit > 0 && sorted->cost * fmin(limit / fmax(results, 1), 1) < c->cost;
+}

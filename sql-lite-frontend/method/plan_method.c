@@ -492,25 +492,6 @@ void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choic
     if (is_impossible && !best->is_required) best->cost = IMPOSSIBLE_COST;
 }
 
-/*
- * Does reading an index in order, until a LIMIT is reached, cost less than path `c`? Rows that fail
- * a `threshold`, which may be NULL, end the scan and do not prolong it.
- */
-static bool pays_to_sort(const struct from *f, unsigned i, double limit, const struct choice *c,
-                         const struct choice *sorted, struct term *threshold)
-{
-    double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield : 1);
-
-    if (threshold) {
-        const double with = sdb__from_left(f, i, NULL);
-
-        threshold->is_implied = true;
-        results *= sdb__from_left(f, i, NULL) / fmax(with, 1e-12);
-        threshold->is_implied = false;
-    }
-    return limit > 0 && sorted->cost * fmin(limit / fmax(results, 1), 1) < c->cost;
-}
-
 static bool is_not_window_call(void *context, struct expr *x)
 {
     (void)context;
@@ -553,7 +534,7 @@ static unsigned try_order(const struct from *f, const struct select *core, unsig
     }
     found = choice_of(f, i, m);
     if (!is_chosen && !f->sources[i]->indexed_by &&
-        !pays_to_sort(f, i, sdb__from_limit(&page), c, &found, threshold))
+        !sdb__order_pays(f, i, sdb__from_limit(&page), c, &found, threshold))
         return 0;
     m->plan.expected = (uint64_t)fmin(sdb__from_limit(&page), UINT32_MAX);
     *c = found;

@@ -543,25 +543,6 @@ static bool is_filtered_scan(const struct from *f, unsigned i, const struct choi
            c->cost > SKIPPED_LEAST;
 }
 
-bool sdb__from_is_independent(const struct from *f, unsigned i)
-{
-    const struct source *source = f->sources[i];
-    const struct expr select = {.kind = EXPR_EXISTS, .select = source->select};
-
-    if (source->lateral || source->among) return false;
-    if (source->with)
-        return with_is_kept(source->with) && !source->with->busy && !source->with->reaches;
-    if (!source->is_call)
-        return !sdb__expr_reads_outer_row(&select, f->cells) && sdb__expr_is_steady(&select, true);
-    for (const struct item *arg = source->args.first; arg; arg = arg->next)
-        if (sdb__from_needs(f, arg->expr) ||
-            (!f->placed && sdb__expr_reads_outer_row(arg->expr, f->cells)))
-            return false;
-    /* A series without a stop, or a program's function, may end only because of a LIMIT. */
-    return !f->core || !f->core->limit || source->function->list == sdb__json_each ||
-           (!source->function->own && source->args.count > 1);
-}
-
 /* Whether an index finds the rows of source `i` by a value of an earlier source or an outer row. */
 static bool is_searched(const struct from *f, unsigned i)
 {

@@ -2,6 +2,7 @@
 /* plan_search.c: turns comparisons, BETWEEN, IN and OR into the branches of a range index. */
 #include "sql-lite-frontend/plan/plan_search.h"
 
+#include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/plan/expr_effects.h"
 
 struct search_builder {
@@ -142,4 +143,23 @@ static bool leads_to_rows(const struct from *f, const struct term *term, unsigne
 bool sdb__from_search(const struct from *f, unsigned i, struct join_search *out)
 {
     return !f->planner->live && sdb__find_join_search(f, i, f->placed, leads_to_rows, NULL, out);
+}
+
+bool sdb__from_is_independent(const struct from *f, unsigned i)
+{
+    const struct source *source = f->sources[i];
+    const struct expr select = {.kind = EXPR_EXISTS, .select = source->select};
+
+    if (source->lateral || source->among) return false;
+    if (source->with)
+        return with_is_kept(source->with) && !source->with->busy && !source->with->reaches;
+    if (!source->is_call)
+        return !sdb__expr_reads_outer_row(&select, f->cells) && sdb__expr_is_steady(&select, true);
+    for (const struct item *arg = source->args.first; arg; arg = arg->next)
+        if (sdb__from_needs(f, arg->expr) ||
+            (!f->placed && sdb__expr_reads_outer_row(arg->expr, f->cells)))
+            return false;
+    /* A series without a stop, or a program's function, may end only because of a LIMIT. */
+    return !f->core || !f->core->limit || source->function->list == sdb__json_each ||
+           (!source->function->own && source->args.count > 1);
 }

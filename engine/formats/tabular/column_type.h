@@ -81,8 +81,8 @@ void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell
 void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
                       const struct parsed_cell *parsed, uint64_t line);
 /*
- * `grown` is a copy of `before` to which cells were added. Did they only raise counts, in a way that
- * they would also have raised those of `now`, a later state of `before`?
+ * `grown` is a copy of `before` to which cells were added. Did they only raise counts, in a way
+ * that they would also have raised those of `now`, a later state of `before`?
  */
 bool sdb__profile_only_counted(const struct column_profile *before,
                                const struct column_profile *grown,

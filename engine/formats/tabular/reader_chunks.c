@@ -29,7 +29,7 @@ struct trial {
 
 struct round {
     sdb_reader *reader;
-    uint64_t first, chunk_bytes; /* trial i has the rows that start in the i-th chunk from `first` */
+    uint64_t first, chunk_bytes; /* a trial has the rows that start in its chunk */
     struct reader_column *before;
     unsigned column_count;
     struct trial *trials;
@@ -67,7 +67,7 @@ static sdb_status profile_chunk(const struct round *round, size_t index, sdb_rea
     else
         sdb__input_jump(in, round->first, 1);
     clone->stop_offset = input_offset(in);
-    TRY(sdb__reader_profile(clone)); /* it stops where the previous chunk would: after white space */
+    TRY(sdb__reader_profile(clone)); /* it skips white space, as the previous chunk does */
     t->start = input_offset(in);
     clone->stop_offset = chunk_start(round, index + 1);
     in->line = 1;
@@ -99,7 +99,8 @@ static bool is_valid(const struct round *round, const struct trial *t)
 
     if (!t->is_complete || r->column_count != round->column_count ||
         (t->start != input_offset(&r->input) && !MUTANT(import_trusts_line_start)) ||
-        t->decoder.encoding != decoder->encoding || t->decoder.is_unchecked != decoder->is_unchecked)
+        t->decoder.encoding != decoder->encoding ||
+        t->decoder.is_unchecked != decoder->is_unchecked)
         return false;
     for (unsigned i = 0; i < r->column_count; i++)
         if (!sdb__profile_only_counted(&round->before[i].profile, &t->columns[i].profile,
@@ -254,10 +255,10 @@ void sdb__chunks_seek(const sdb_reader *r, sdb_reader *clone, size_t chunk)
     sdb__input_jump(&clone->input, start.offset, start.line);
 }
 
-sdb_status sdb__chunks_check_end(const sdb_reader *r, const sdb_reader *clone, size_t chunk)
+sdb_status sdb__chunks_finish(const sdb_reader *r, const sdb_reader *clone, size_t chunk)
 {
     if (chunk == r->mark_count || (input_offset(&clone->input) == r->marks[chunk].offset &&
                                    clone->input.line == r->marks[chunk].line))
-        return SDB_OK;
+        return SDB_END;
     return sdb__reader_fail_changed(clone);
 }

@@ -178,13 +178,12 @@ bool sdb__chunks_are_possible(const sdb_reader *r, uint64_t chunk_bytes);
 /* As sdb__reader_infer of all rows, but in parallel where chunks are possible. Sets r->marks. */
 SDB_MUST_USE sdb_status sdb__chunks_infer(sdb_reader *r, uint64_t chunk_bytes,
                                           sdb_workers *workers);
-/* The number of chunks for a new clone of `r`: 1 if its file is no longer the one that was marked. */
+/* The number of chunks for a new clone of `r`: 1 if the file has changed since it was marked. */
 size_t sdb__chunks_count(const sdb_reader *r, const sdb_reader *clone);
 /* Makes a clone return the rows of one of several chunks. */
 void sdb__chunks_seek(const sdb_reader *r, sdb_reader *clone, size_t chunk);
-/* After the last of those rows: fails if the chunk did not end where it had ended before. */
-SDB_MUST_USE sdb_status sdb__chunks_check_end(const sdb_reader *r, const sdb_reader *clone,
-                                              size_t chunk);
+/* After the last of those rows: SDB_END, or an error if the chunk no longer ends at its mark. */
+sdb_status sdb__chunks_finish(const sdb_reader *r, const sdb_reader *clone, size_t chunk);
 
 /* ---- reader_columns.c --------------------------------------------------------------------- */
 

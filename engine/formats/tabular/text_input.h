@@ -57,11 +57,11 @@ SDB_MUST_USE sdb_status sdb__input_extend(struct sdb_input *in);
 SDB_MUST_USE sdb_status sdb__input_sample(struct sdb_input *in, size_t bytes, uint64_t lines);
 /* Drops the text before `offset`, which is on line `line`. */
 SDB_MUST_USE sdb_status sdb__input_seek(struct sdb_input *in, uint64_t offset, uint64_t line);
-/* Whether the text so far is the bytes of a regular file, so that the next two calls may be used. */
+/* Whether the text so far is the bytes of a regular file, as the next two calls require. */
 bool sdb__input_can_jump(const struct sdb_input *in);
 /* Continues at `offset`, which starts a character on line `line`, in either direction. */
 void sdb__input_jump(struct sdb_input *in, uint64_t offset, uint64_t line);
-/* Jumps to the first start of a line in [from, end), and calls it line 1. SDB_END: there is none. */
+/* Jumps to the first line start in [from, end), and calls it line 1. SDB_END: there is none. */
 SDB_MUST_USE sdb_status sdb__input_jump_to_line(struct sdb_input *in, uint64_t from, uint64_t end);
 SDB_MUST_USE sdb_status sdb__input_skip_lines(struct sdb_input *in, uint64_t count);
 /* Fails with SDB_LIMIT for the row that starts at `at`. */

@@ -110,12 +110,11 @@ static sdb_status next_batch(void *self, struct selection *out)
 {
     struct chunk_reader *reader = self;
     struct vector_file_scan *scan = reader->scan;
-    const sdb_status status = sdb__read_ahead_next(reader->ahead, &reader->batch);
+    sdb_status status = sdb__read_ahead_next(reader->ahead, &reader->batch);
 
     if (status == SDB_OK) *out = (struct selection){sdb__vector_all, reader->batch->count};
     if (status == SDB_END && scan->chunk_count > 1)
-        TRY(sdb__file_watch_status(&scan->watch,
-                                   sdb__chunks_check_end(scan->file, reader->clone, reader->chunk)));
+        status = sdb__chunks_finish(scan->file, reader->clone, reader->chunk);
     return sdb__file_watch_status(&scan->watch, status);
 }
 
